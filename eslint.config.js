@@ -84,6 +84,10 @@ export default tseslint.config(
         },
         { selector: "ExportDefaultDeclaration", message: "No default exports." },
         { selector: "ExportAllDeclaration", message: "No barrels." },
+        {
+          selector: "ObjectExpression > SpreadElement > ObjectExpression",
+          message: "Write the properties out (conventions.md, Shape).",
+        },
       ],
     },
   },

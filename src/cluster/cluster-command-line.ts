@@ -58,7 +58,8 @@ export function clusterCommandLine(args: readonly string[]): ClusterCommandLine 
     }
     if (positionals.length > 1) return wrongUsage(`one file at most, not ${positionals.join(" ")}`);
     return {
-      ...{ kind: "run", data },
+      kind: "run",
+      data,
       nodeCount: nodeCountOf(values.nodes, data),
       basePort: numberOf("--base-port", values["base-port"], [0, 60_000]),
       overrides: settingsOf(first, values.override),
@@ -118,7 +119,8 @@ function numberOf(option: string, text: string, [least, most]: readonly [number,
 
 function wrongUsage(reason: string): ClusterCommandLine {
   return {
-    ...{ kind: "exit", code: EXIT_CODES.usage },
+    kind: "exit",
+    code: EXIT_CODES.usage,
     text: `cluster: ${reason}\ntry: cluster --help`,
   };
 }

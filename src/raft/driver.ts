@@ -158,7 +158,10 @@ export class RaftDriver implements RaftClient {
     const { endOffset, flushedEndOffset, leadsUntilMs, replicas, voters } = this.#node;
     return {
       ...this.leader,
-      ...{ endOffset, flushedEndOffset, highWatermark: this.highWatermark, leadsUntilMs },
+      endOffset,
+      flushedEndOffset,
+      highWatermark: this.highWatermark,
+      leadsUntilMs,
       voters: voters.all,
       replicas: replicas.map(({ key, ...progress }) => ({ ...key, ...progress })),
     };
@@ -180,7 +183,10 @@ export class RaftDriver implements RaftClient {
     const baseOffset = this.nextOffset;
     const lastOffset = baseOffset + values.length - 1;
     const append = this.#delivery.expect({
-      ...{ baseOffset, lastOffset, leaderEpoch, timestampMs },
+      baseOffset,
+      lastOffset,
+      leaderEpoch,
+      timestampMs,
       records: values,
     });
     this.#step({ kind: "propose", recordCount: values.length, bytes });
@@ -195,7 +201,10 @@ export class RaftDriver implements RaftClient {
     const timestampMs = this.#ports.clock.wallMs();
     const offset = this.nextOffset;
     const append = this.#delivery.expect({
-      ...{ baseOffset: offset, lastOffset: offset, leaderEpoch, timestampMs },
+      baseOffset: offset,
+      lastOffset: offset,
+      leaderEpoch,
+      timestampMs,
       records: [],
     });
     this.#step({ kind: "proposeVoters", change });

@@ -114,9 +114,12 @@ export class IsrState {
     const before = this.#followers.get(brokerId);
     const isSame = before?.brokerEpoch === brokerEpoch;
     this.#followers.set(brokerId, {
-      ...{ brokerEpoch, isConnected: true, safeOffset: -1 },
+      brokerEpoch,
+      isConnected: true,
+      safeOffset: -1,
       caughtUpMs: isSame ? before.caughtUpMs : -Infinity,
-      ...{ markOffset: marks.writtenEndOffset, markMs: nowMs },
+      markOffset: marks.writtenEndOffset,
+      markMs: nowMs,
     });
   }
 

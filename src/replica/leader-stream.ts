@@ -108,10 +108,15 @@ export class LeaderStream {
       return;
     }
     const followed: Followed = {
-      ...{ slot: this.#nextSlot, log, state: "unstated", session: 0 },
+      slot: this.#nextSlot,
+      log,
+      state: "unstated",
+      session: 0,
       reported: { receivedOffset: 0, safeOffset: 0, logStartOffset: 0, isHeld: false },
       underWay: new SizesByOffset(),
-      ...{ misfitCount: 0, backoffMs: 0, retry: null },
+      misfitCount: 0,
+      backoffMs: 0,
+      retry: null,
     };
     this.#nextSlot += 1;
     this.#bySlot.set(followed.slot, followed);

@@ -91,7 +91,9 @@ export class LeaderStreams implements Streams {
     if (known !== undefined) return known;
     const { hello, addressOf, throttle } = this.#options;
     const stream = new LeaderStream(this.#dependencies, {
-      ...{ leaderId, hello, throttle },
+      leaderId,
+      hello,
+      throttle,
       address: () => addressOf(leaderId),
       settling: this.#settling,
     });

@@ -23,7 +23,8 @@ export interface LogEnd extends AskedLog {
 
 export function logEndOf({ topicId, partitionIndex }: AskedLog, log: PartitionLog): LogEnd {
   return {
-    ...{ topicId, partitionIndex },
+    topicId,
+    partitionIndex,
     lastEpoch: log.latestLeaderEpoch,
     endOffset: log.logEndOffset,
     isDamaged: log.failure !== null || log.damage.length > 0,

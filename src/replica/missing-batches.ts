@@ -56,7 +56,9 @@ export function decodeAskedBatches(bytes: Buffer): AskedBatches {
   const offset = reader.uint(3);
   const anchor = { offset: reader.uint(5), leaderEpoch: reader.optionalUint(6) ?? -1 };
   return {
-    ...{ topicId: uuidFromBytes(topicId), partitionIndex: reader.uint(2), offset },
+    topicId: uuidFromBytes(topicId),
+    partitionIndex: reader.uint(2),
+    offset,
     range: { offset, endOffset: reader.uint(4), anchor },
   };
 }

@@ -39,9 +39,12 @@ export async function keepVote(
         await metadata.submit(REMOVE_RAFT_VOTER, lost, TIMEOUT_MS);
       }
       const joining = {
-        ...{ clusterId: null, voterId, voterDirectoryId },
+        clusterId: null,
+        voterId,
+        voterDirectoryId,
         listeners: [...endpoints],
-        ...{ timeoutMs: TIMEOUT_MS, ackWhenCommitted: true },
+        timeoutMs: TIMEOUT_MS,
+        ackWhenCommitted: true,
       };
       await metadata.submit(ADD_RAFT_VOTER, joining, TIMEOUT_MS);
       logger.info({ voterId, voterDirectoryId }, "this node has a vote in the quorum now");

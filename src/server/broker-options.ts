@@ -152,7 +152,12 @@ export function nodeMetadataOptionsOf(
 function quorumOptionsOf(peers: PeerOptions, config: BrokerConfig): QuorumOptions {
   const { nodeId, isController, listener, voters, bootstrap, timing, fetchMaxBytes } = peers;
   return {
-    ...{ nodeId, isController, voters, bootstrap, timing, fetchMaxBytes },
+    nodeId,
+    isController,
+    voters,
+    bootstrap,
+    timing,
+    fetchMaxBytes,
     autoJoin: isController && peers.autoJoin,
     listen: { host: listener.host, port: listener.port },
     advertised: { host: listener.advertisedHost, port: listener.advertisedPort },

@@ -1,7 +1,6 @@
 import { untilAborted } from "../base/abort.ts";
 import { must } from "../base/assert.ts";
 import type { DiskError } from "../base/disk.ts";
-import type { Uuid } from "../base/ids.ts";
 import type { Ports } from "../base/ports.ts";
 import { TimerQueue } from "../base/timer-queue.ts";
 import { ReplicaManager } from "../replica/manager.ts";
@@ -17,12 +16,12 @@ import {
   nodeMetadataOptionsOf,
   topicConfigsOf,
 } from "./broker-options.ts";
+import { directoryOf, greatestProducerId, shardsOf } from "./broker-parts.ts";
 import { brokerListDefault, ConfigAdmin } from "./config-admin.ts";
 import type { BrokerConfig } from "./config-keys.ts";
 import { LiveConfig } from "./config-layers.ts";
 import { overruledNotice } from "./config-notices.ts";
 import { GROUP_METADATA_TOPIC, GroupCoordinator } from "./coordinator/group-coordinator.ts";
-import { partitionCoordinatorLog } from "./coordinator/partition-log.ts";
 import { Dispatcher } from "./dispatch.ts";
 import { FetchSessions } from "./fetch-sessions.ts";
 import { createHandlers } from "./handlers.ts";
@@ -226,7 +225,10 @@ class NodeBroker implements Broker {
     );
     this.#onClose(() => coordinator.close());
     const moves = new ReplicaMoves({
-      ...{ replicas, logs, clock, logger },
+      replicas,
+      logs,
+      clock,
+      logger,
       assignDirectory: ({ topicId, partitionIndex }, directoryId) =>
         lifecycle.assignDirectories([{ topicId, partitionIndex, directoryId }], MOVE_TIMEOUT_MS),
     });
@@ -257,11 +259,20 @@ class NodeBroker implements Broker {
     );
     const handlers = createHandlers(
       {
-        ...{ ...parts, fetchSessions, moves, clock, disk, offload, logger },
+        ...parts,
+        fetchSessions,
+        moves,
+        clock,
+        disk,
+        offload,
+        logger,
         clusterId: logs.clusterId,
         greatestProducerId: () => greatestProducerId(logs),
         configAdmin: new ConfigAdmin({
-          ...{ metadata, clock, logger, topicConfigs: this.#topicConfigs },
+          metadata,
+          clock,
+          logger,
+          topicConfigs: this.#topicConfigs,
           settings: () => this.#live.settings,
           logLevels: this.#limits.logLevels ?? null,
         }),
@@ -271,7 +282,12 @@ class NodeBroker implements Broker {
     const dispatcher = new Dispatcher(handlers, { clock, logger });
     await this.#listeners.serve((...request) => dispatcher.start(...request));
     this.#metrics = new BrokerMetrics({
-      ...{ clock, logs, replicas, dispatcher, fetchSessions, listeners: this.#listeners },
+      clock,
+      logs,
+      replicas,
+      dispatcher,
+      fetchSessions,
+      listeners: this.#listeners,
       metadata: this.#metadataMetricsParts(
         metadata,
         (topic, index) => replicas.partition(topic, index)?.refusal(-1) === null,
@@ -288,7 +304,9 @@ class NodeBroker implements Broker {
     isServed: MetadataMetricsParts["isServed"],
   ): MetadataMetricsParts {
     return {
-      ...{ metadata, isServed, clock: this.#ports.clock },
+      metadata,
+      isServed,
+      clock: this.#ports.clock,
       nodeId: this.#config["node.id"],
       isBroker: this.#isBroker,
       isController: this.#config["process.roles"].includes("controller"),
@@ -319,7 +337,10 @@ class NodeBroker implements Broker {
     };
     const node = await openNodeMetadata(
       {
-        ...{ ports: this.#ports, logs, timers, signal: this.#stop.signal },
+        ports: this.#ports,
+        logs,
+        timers,
+        signal: this.#stop.signal,
         watchRaft: this.#limits.watchRaft ?? ((raft) => raft),
         onMetadataLost: (error) => {
           if (this.#closing === null) this.#limits.onMetadataLost?.(error);
@@ -378,21 +399,7 @@ class NodeBroker implements Broker {
     const publisher = new Publisher<Partition>(
       {
         replicas,
-        coordinator: {
-          onLeadership: (partitionIndex, leaderEpoch, partition) => {
-            const load = (): void => {
-              const log = partitionCoordinatorLog(partition);
-              coordinator.onLeadership(partitionIndex, leaderEpoch, log);
-            };
-            // A shard ends with its log, and what it knew has to be read again.
-            partition.setHealListener(() => {
-              coordinator.onResignation(partitionIndex);
-              load();
-            });
-            load();
-          },
-          onResignation: (partitionIndex) => coordinator.onResignation(partitionIndex),
-        },
+        coordinator: shardsOf(coordinator),
         topicConfigs: this.#topicConfigs,
         logger: this.#ports.logger,
       },
@@ -448,19 +455,4 @@ interface Parts extends NodeMetadata {
 
 function partitionCountOf(image: MetadataImage, topic: string): number | null {
   return image.topicsByName.get(topic)?.partitions.length ?? null;
-}
-
-/** Of all that a log here knows, or -1. */
-function greatestProducerId(logs: LogManager): number {
-  let greatest = -1;
-  for (const log of logs.logsOnline()) greatest = Math.max(greatest, log.greatestProducerId);
-  return greatest;
-}
-
-/** The id of the directory that holds the partition's log; null when it is not open. */
-function directoryOf(logs: LogManager, topic: string, partitionIndex: number): Uuid | null {
-  const log = logs.log(topic, partitionIndex);
-  if (log === undefined) return null;
-  const directory = logs.directories.find(({ path }) => log.directory.startsWith(`${path}/`));
-  return must(directory, "a log lies in one of the directories").directoryId;
 }

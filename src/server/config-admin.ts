@@ -82,7 +82,10 @@ export class ConfigAdmin {
     const { metadata, topicConfigs, logLevels, clock, settings } = this.#dependencies;
     const { image } = metadata;
     const state = describedState({
-      ...{ image, logLevels, nodeId: this.#nodeId, settings: settings() },
+      image,
+      logLevels,
+      nodeId: this.#nodeId,
+      settings: settings(),
       topicConfigs: topicConfigs.under(image),
     });
     const refuse = refusals(request.resources);
@@ -141,7 +144,8 @@ export class ConfigAdmin {
       const item = prepared[index];
       if (item?.kind !== "answered") return must(answers.next().value, "each has its answer");
       return {
-        ...{ resourceType, resourceName },
+        resourceType,
+        resourceName,
         errorCode: errorCode(item.error?.name ?? "NONE"),
         errorMessage: item.error?.message ?? null,
       };

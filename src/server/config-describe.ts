@@ -92,7 +92,8 @@ export function describeConfigs(
   const wanted = new Set(configurationKeys);
   const isWanted = ({ name }: Entry): boolean => wanted.size === 0 || wanted.has(name);
   return {
-    ...{ resourceType, resourceName },
+    resourceType,
+    resourceName,
     errorCode: 0,
     errorMessage: "",
     configs: answer.entries.filter(isWanted).map((entry) => ({
@@ -122,7 +123,8 @@ function found(entries: readonly Entry[]): Found {
 
 function refusedResult({ resourceType, resourceName }: Resource, refusal: Refusal): Result {
   return {
-    ...{ resourceType, resourceName },
+    resourceType,
+    resourceName,
     errorCode: errorCode(refusal.name),
     errorMessage: refusal.message,
     configs: [],
@@ -206,7 +208,9 @@ function topicEntries({ image, settings, inherited }: DescribedState, topic: str
     const [first] = synonyms;
     const brokerKey = typeof first === "string" ? first : (first?.[0] ?? null);
     return entry({
-      ...{ name, type, doc },
+      name,
+      type,
+      doc,
       own: { text: overrides.get(name), source: TOPIC_CONFIG },
       inherited: inherited.get(name) ?? null,
       synonyms: brokerKey === null ? [] : settings.synonyms(brokerKey),
@@ -224,7 +228,10 @@ function groupEntries({ image, settings }: DescribedState, group: string): reado
         ? settings.synonyms(brokerKey)
         : [{ name, value: defaultText, source: CONFIG_SOURCES.default }];
     return entry({
-      ...{ name, type, doc, synonyms },
+      name,
+      type,
+      doc,
+      synonyms,
       own: { text: overrides.get(name), source: GROUP_CONFIG },
       inherited: defaultText ?? settings.formatted(brokerKey),
     });
@@ -235,7 +242,11 @@ function clientMetricsEntries({ image }: DescribedState, name: string): readonly
   const overrides = configOf(image, CLIENT_METRICS_RESOURCE, name);
   return Object.entries(CLIENT_METRICS_CONFIGS).map(([key, { type, defaultText, doc }]) =>
     entry({
-      ...{ name: key, type, doc, synonyms: [], inherited: defaultText },
+      name: key,
+      type,
+      doc,
+      synonyms: [],
+      inherited: defaultText,
       own: { text: overrides.get(key), source: CLIENT_METRICS_CONFIG },
     }),
   );
@@ -255,7 +266,9 @@ function entry(about: {
   const synonyms =
     value === null ? about.synonyms : [{ name, value, source: own.source }, ...about.synonyms];
   return {
-    ...{ name, synonyms, doc },
+    name,
+    synonyms,
+    doc,
     value: value ?? about.inherited,
     source: synonyms[0]?.source ?? CONFIG_SOURCES.default,
     isReadOnly: false,
@@ -299,7 +312,12 @@ function brokerEntry(name: string, value: string | null, synonyms: readonly Syno
 
 function loggerEntries(logLevels: LogLevels | null): readonly Entry[] {
   return [...(logLevels?.all() ?? [])].map(([name, value]) => ({
-    ...{ name, value, source: BROKER_LOGGER_CONFIG, synonyms: [], kind: null, doc: null },
+    name,
+    value,
+    source: BROKER_LOGGER_CONFIG,
+    synonyms: [],
+    kind: null,
+    doc: null,
     isReadOnly: false,
     isSensitive: false,
   }));

@@ -56,7 +56,8 @@ export async function main(command: CommandLine & { readonly kind: "run" }): Pro
   const warning = openFilesWarning(maxOpenFiles);
   if (warning !== null) logger.warn({}, warning);
   const limits = {
-    ...{ logLevels: levels, ...(maxOpenFiles === null ? {} : { maxOpenFiles }) },
+    logLevels: levels,
+    ...(maxOpenFiles === null ? {} : { maxOpenFiles }),
     onMetadataLost: (error: DiskError) => void life.metadataLost(error),
   };
   const [directory = ""] = config["log.dirs"];

@@ -80,7 +80,10 @@ export async function openNodeMetadata(
   onClose(() => raft.close());
   const metadata = await MetadataManager.open(
     {
-      ...{ raft: dependencies.watchRaft(raft), clock, timers, logger },
+      raft: dependencies.watchRaft(raft),
+      clock,
+      timers,
+      logger,
       random: random.fork("metadata"),
       channel: peers?.channel ?? null,
       onLeaderChange: () => peers?.follow(raft.quorum.voters),
@@ -102,7 +105,7 @@ export async function openNodeMetadata(
     void keepVote({ raft, metadata, timers, logger, signal: dependencies.signal }, self);
   }
   const lifecycle = new BrokerLifecycle(
-    { ...{ metadata, clock, timers, logger }, random: random.fork("broker") },
+    { metadata, clock, timers, logger, random: random.fork("broker") },
     options.lifecycle,
   );
   node.lifecycle = lifecycle;
@@ -152,11 +155,12 @@ async function openPeers(
   const { directoryId } = metadataDirectory(logs);
   const { NodePeers } = await loadQuorumModules();
   const peers = await NodePeers.open(
-    { ...{ clock, logger, openRpc, timers }, random: random.fork("peers") },
+    { clock, logger, openRpc, timers, random: random.fork("peers") },
     options,
     {
       state: () => ({
-        ...{ clusterId, directoryId },
+        clusterId,
+        directoryId,
         brokerEpoch: node.lifecycle?.brokerEpoch ?? null,
         leader: node.raft?.leader ?? NO_LEADER_KNOWN,
         voterAddress: (nodeId) => voterAddress(node.raft, nodeId),
@@ -190,7 +194,10 @@ async function openRaft(
   const { disk, clock, logger, random } = ports;
   const { path: logDirectory, directoryId } = metadataDirectory(logs);
   const raftOptions = {
-    ...{ logDirectory, nodeId, directoryId, snapshots },
+    logDirectory,
+    nodeId,
+    directoryId,
+    snapshots,
     onDiskFailure: (error: DiskError) => {
       logs.onDiskFailure(logDirectory, error);
       if (quorum !== null && !isShortage(error)) onMetadataLost(error);
@@ -204,7 +211,8 @@ async function openRaft(
   const keys = await formQuorum(
     { disk, clock, logger, transport },
     {
-      ...{ logDirectory, clusterId },
+      logDirectory,
+      clusterId,
       self: { nodeId, directoryId },
       voterIds: quorum.voters.map((voter) => voter.nodeId),
       isController: quorum.isController,

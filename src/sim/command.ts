@@ -65,7 +65,12 @@ export async function judgeSeed<Result extends SeedResult>(
   const { user, system } = process.cpuUsage(started);
   const { hash, virtualMs, faultyMs, faults, story } = first;
   return {
-    ...{ seed, hash, virtualMs, faultyMs, faults, story },
+    seed,
+    hash,
+    virtualMs,
+    faultyMs,
+    faults,
+    story,
     description: workload.describe(first),
     counts: { faults: faultCountOf(first), ...workload.countsOf(first) },
     problems: [

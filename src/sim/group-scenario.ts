@@ -170,14 +170,17 @@ export class GroupScenario {
     const isCalm = who.groupId === KEPT;
     return new SimMember(
       {
-        ...{ ...this.#world(topics), random, isOver: who.isOver },
+        ...this.#world(topics),
+        random,
+        isOver: who.isOver,
         fetch: (client, position, { maxWaitMs }) =>
           fetchOnce(client, position, { random, history, offload, maxWaitMs }),
         runOf: () => groups.run,
       },
       {
         ...who,
-        ...{ isCalm, pauseMs: 0 },
+        isCalm,
+        pauseMs: 0,
         sessionTimeoutMs: isCalm ? CALM_SESSION_MS : sessionTimeoutMs,
         rebalanceTimeoutMs,
       },

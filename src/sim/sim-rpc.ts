@@ -90,7 +90,12 @@ export class SimRpcNet {
     const connection: SimRpcConnection = new SimRpcConnection(
       { ...this.#dependencies, links: this.links },
       {
-        ...{ owner, address, service, opening, listener, hasPower },
+        owner,
+        address,
+        service,
+        opening,
+        listener,
+        hasPower,
         maxMessageBytes: this.#maxMessageBytes,
         accepter: () => {
           if (!hasPower(address.host)) return { kind: "silent" };

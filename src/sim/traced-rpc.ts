@@ -32,7 +32,8 @@ function tracedRpc(rpc: Rpc, trace: Trace): Rpc {
       trace.add("rpc bound", listener.port);
       const { host, port } = listener;
       return {
-        ...{ host, port },
+        host,
+        port,
         close: () => {
           trace.add("rpc unlisten", port);
           return listener.close();

@@ -113,7 +113,8 @@ class SegmentRepair {
     const { disk } = this.#dependencies;
     const { directory } = log;
     const found = await repairSegment(this.#dependencies, segment, this.#fetch, {
-      ...{ directory, rule },
+      directory,
+      rule,
       gaps: stretches.map((stretch) => this.#gap(stretch)),
       endOffset: log.segments.endOffsetOf(segment, log.logEndOffset),
       epochAt: (offset) => log.leaderEpochAt(offset),

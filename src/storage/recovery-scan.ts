@@ -177,7 +177,11 @@ async function scanSegment(
   );
   await rewriting.write();
   const segment = {
-    ...{ baseOffset, file, fileBytes, indexes, txns },
+    baseOffset,
+    file,
+    fileBytes,
+    indexes,
+    txns,
     producers: encodeProducerSnapshot(producers.state.snapshot()),
     sizeBytes: scan.endPosition,
     nextOffset: scan.nextOffset,

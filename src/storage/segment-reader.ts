@@ -57,8 +57,10 @@ export async function readSegment(
     // So that the next read of it does not look through the whole segment again.
     const { offset } = options;
     segment.damage.add({
-      ...{ position, endPosition: position + 1 },
-      ...{ offset, endOffset: offset + 1 },
+      position,
+      endPosition: position + 1,
+      offset,
+      endOffset: offset + 1,
       reason,
     });
     throw corrupt(segment, offset, position, reason, error);

@@ -147,8 +147,13 @@ async function finish(
   const { indexes, scan } = await scanIndexes(
     { file, clock },
     {
-      ...{ baseOffset, intervalBytes, endOffset, epochAt },
-      ...{ endPosition: sizeBytes, checksCrc: true, durableOffset: Infinity },
+      baseOffset,
+      intervalBytes,
+      endOffset,
+      epochAt,
+      endPosition: sizeBytes,
+      checksCrc: true,
+      durableOffset: Infinity,
     },
   );
   // Derived anew by who reads it next (segment-transactions.ts).

@@ -204,7 +204,10 @@ function keptWhereLeaderless(image: MetadataImage, topicName: string): Buffer[] 
       })
       .map(({ partitionIndex: partitionId, eligibleLeaderReplicas, lastKnownElr }) =>
         metadataRecord("partitionChange", {
-          ...{ topicId, partitionId, eligibleLeaderReplicas, lastKnownElr },
+          topicId,
+          partitionId,
+          eligibleLeaderReplicas,
+          lastKnownElr,
         }),
       ),
   );

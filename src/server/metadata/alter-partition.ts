@@ -185,7 +185,12 @@ function stateOf(partition: PartitionImage): Altered {
 
 function refusal({ partitionIndex }: Wanted, error: ErrorName): Altered {
   return {
-    ...{ partitionIndex, errorCode: errorCode(error) },
-    ...{ leaderId: 0, leaderEpoch: 0, isr: [], leaderRecoveryState: 0, partitionEpoch: 0 },
+    partitionIndex,
+    errorCode: errorCode(error),
+    leaderId: 0,
+    leaderEpoch: 0,
+    isr: [],
+    leaderRecoveryState: 0,
+    partitionEpoch: 0,
   };
 }

@@ -95,7 +95,8 @@ export class BestLogElections {
     const { askLogEnds, logger } = this.#dependencies;
     const { brokerId } = broker;
     const asked = awaited.map(({ topic: { topicId }, partition: { partitionIndex } }) => ({
-      ...{ topicId, partitionIndex },
+      topicId,
+      partitionIndex,
     }));
     this.#asking.add(brokerId);
     try {

@@ -40,10 +40,14 @@ export const BROKER_REGISTRATION = command(CONTROLLER_APIS.brokerRegistration, {
 export function registrationOf(wanted: RegistrationRequest): RegisterBrokerCommand {
   const { brokerId, incarnationId, listeners, features, rack, logDirs } = wanted;
   return {
-    ...{ brokerId, incarnationId, rack },
+    brokerId,
+    incarnationId,
+    rack,
     endPoints: listeners,
     features: features.map(({ name, minSupportedVersion, maxSupportedVersion }) => ({
-      ...{ name, minVersion: minSupportedVersion, maxVersion: maxSupportedVersion },
+      name,
+      minVersion: minSupportedVersion,
+      maxVersion: maxSupportedVersion,
     })),
     logDirs: logDirs.filter((id) => id !== LOST_DIRECTORY),
     hasOfflineDirectories: logDirs.includes(LOST_DIRECTORY),
@@ -99,7 +103,9 @@ export const CONTROLLER_REGISTRATION = command(CONTROLLER_APIS.controllerRegistr
   decide: ({ controllerId, incarnationId, listeners, features }) => {
     const endPoints = listeners;
     const ranges = features.map(({ name, minSupportedVersion, maxSupportedVersion }) => ({
-      ...{ name, minVersion: minSupportedVersion, maxVersion: maxSupportedVersion },
+      name,
+      minVersion: minSupportedVersion,
+      maxVersion: maxSupportedVersion,
     }));
     const told = { controllerId, incarnationId, endPoints, features: ranges };
     return (image) => {

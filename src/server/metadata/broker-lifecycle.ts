@@ -200,7 +200,9 @@ export class BrokerLifecycle {
       incarnationId: randomUuid(random),
       listeners: endPoints.map((endPoint) => ({ ...endPoint })),
       features: SUPPORTED_FEATURES.map(({ name, minVersion, maxVersion }) => ({
-        ...{ name, minSupportedVersion: minVersion, maxSupportedVersion: maxVersion },
+        name,
+        minSupportedVersion: minVersion,
+        maxSupportedVersion: maxVersion,
       })),
       rack,
       isMigratingZkBroker: false,

@@ -54,7 +54,9 @@ export class BrokerSessions {
     const isShuttingDown = image.brokers.get(brokerId)?.isInControlledShutdown === true;
     const shutdownOffset = isShuttingDown ? (before ?? image.offset) : null;
     this.#sessions.set(brokerId, {
-      ...{ brokerEpoch, metadataOffset, shutdownOffset },
+      brokerEpoch,
+      metadataOffset,
+      shutdownOffset,
       lastContactMs: nowMs,
     });
   }

@@ -166,7 +166,8 @@ export const UPDATE_FEATURES = command(APIS.updateFeatures, {
     ({ featureUpdates, validateOnly }, { nodeId }) =>
     (image) => {
       const updates = featureUpdates.map(({ feature, maxVersionLevel, upgradeType }) => ({
-        ...{ feature, maxVersionLevel },
+        feature,
+        maxVersionLevel,
         upgradeType: UPGRADE_TYPES.get(upgradeType) ?? ("unknown" as const),
       }));
       const decided = updateFeatures(image, { nodeId, updates, validateOnly });
@@ -241,7 +242,8 @@ function refusedAlterations(
 
 function alterationAnswer({ resourceType, resourceName }: Resource, error: ItemError | null) {
   return {
-    ...{ resourceType, resourceName },
+    resourceType,
+    resourceName,
     errorCode: errorCode(error?.name ?? "NONE"),
     errorMessage: error?.message ?? null,
   };

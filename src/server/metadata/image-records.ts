@@ -73,7 +73,8 @@ function partitionRecord(topicId: TopicImage["topicId"], partition: PartitionIma
   const { partitionIndex: partitionId, eligibleLeaderReplicas, lastKnownElr, ...rest } = partition;
   return metadataRecord("partition", {
     ...rest,
-    ...{ topicId, partitionId },
+    topicId,
+    partitionId,
     // As Kafka writes them: empty ones are not there.
     eligibleLeaderReplicas: eligibleLeaderReplicas.length === 0 ? null : eligibleLeaderReplicas,
     lastKnownElr: lastKnownElr.length === 0 ? null : lastKnownElr,

@@ -104,7 +104,10 @@ export class MetadataManager {
     this.#controller = controller;
     const { nodeId, defaults, configRules } = options;
     const context = {
-      ...{ nodeId, random: dependencies.random, defaults, configRules },
+      nodeId,
+      random: dependencies.random,
+      defaults,
+      configRules,
       sessions: new BrokerSessions(options),
       nowMs: () => dependencies.clock.nowMs(),
       wallMs: () => dependencies.clock.wallMs(),
@@ -113,7 +116,8 @@ export class MetadataManager {
     const apis = new ControllerApis(controller, context, CONTROLLER_COMMANDS);
     this.#apis = apis;
     this.#client = new ControllerClient({
-      ...{ ...dependencies, apis },
+      ...dependencies,
+      apis,
       isActive: () => controller.image !== null,
     });
     this.#publication = new ImagePublication({ nodeId });

@@ -275,7 +275,9 @@ export class Publisher<P> implements MetadataPublisher {
       isr.includes(brokerId) || eligibleLeaderReplicas.includes(brokerId);
     return {
       ...this.#replica(topic, partition, settings),
-      ...{ partitionEpoch, replicas, isr },
+      partitionEpoch,
+      replicas,
+      isr,
       isElectableElsewhere: others.some(isEligible),
     };
   }
@@ -290,7 +292,9 @@ export class Publisher<P> implements MetadataPublisher {
       topic: topic.name,
       topicId: topic.topicId,
       directoryId: this.#directoryOf(partition),
-      ...{ partitionIndex, leaderEpoch, ...settings },
+      partitionIndex,
+      leaderEpoch,
+      ...settings,
     };
   }
 

@@ -64,7 +64,8 @@ export class GrpcRpc implements Rpc {
     return GrpcListener.open(
       { clock: this.#clock },
       {
-        ...{ address, services },
+        address,
+        services,
         credentials: serverCredentials(this.#tls),
         serverOptions: this.#channelOptions,
       },

@@ -109,7 +109,8 @@ export class CutRpc implements Rpc {
 
   #stream(nodeId: number | null, side: Pick<CutStreamOptions, "remote" | "listener">): CutStream {
     const stream = new CutStream(this.#dependencies.clock, {
-      ...{ ...side, nodeId },
+      ...side,
+      nodeId,
       isCut: (direction, peer) =>
         direction === "there"
           ? this.#isSilent(this.#nodeId, peer)

@@ -121,13 +121,15 @@ export class NodePeers {
     this.transport = new PeerTransport(link, { hello, addresses, bootstrap: options.bootstrap });
     const leader = (): LeaderAndEpoch => state().leader;
     this.channel = new ControlClient(link, {
-      ...{ hello, leader },
+      hello,
+      leader,
       // This node leads, and does not know it yet: nobody asks itself.
       addressOf: (nodeId) =>
         nodeId === options.nodeId ? null : (addresses.get(nodeId) ?? state().voterAddress(nodeId)),
     });
     this.#server = new ControlServer(link, {
-      ...{ hello, leader },
+      hello,
+      leader,
       serve: (request) => service.serve(request),
       onSessionLost: (session) => service.brokerGone(session),
     });

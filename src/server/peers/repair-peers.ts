@@ -73,7 +73,11 @@ function resignation(
 ) {
   const others = isr.filter((brokerId) => brokerId !== nodeId);
   const partition = {
-    ...{ partitionIndex, leaderEpoch, partitionEpoch, newIsr: [], leaderRecoveryState: 0 },
+    partitionIndex,
+    leaderEpoch,
+    partitionEpoch,
+    newIsr: [],
+    leaderRecoveryState: 0,
     newIsrWithEpochs: others.map((brokerId) => ({ brokerId, brokerEpoch: -1 })),
   };
   return { brokerId: nodeId, brokerEpoch, topics: [{ topicId, partitions: [partition] }] };

@@ -65,7 +65,8 @@ export class NodeReplication {
     this.#leaders = new LeaderStreams(
       { rpc: peers.rpc, clock, random, logger },
       {
-        ...{ hello: peers.hello, throttle: options.throttles.follower },
+        hello: peers.hello,
+        throttle: options.throttles.follower,
         addressOf: (brokerId) => addressOf(metadata, brokerId),
       },
     );
@@ -141,7 +142,9 @@ function replicationOf(
     return changes.map((change) => outcomeOf(answer.topics, change));
   };
   return {
-    ...{ streams, alterIsr, brokers },
+    streams,
+    alterIsr,
+    brokers,
     holdsLease: () => clock.nowMs() - lifecycle.confirmedMs < leaseMs,
     lagMaxMs: () => lagMaxMs,
   };
@@ -157,7 +160,10 @@ function requestOf(
     topics.set(topicId, topic);
     const { leaderEpoch, partitionEpoch, members } = proposal;
     topic.partitions.push({
-      ...{ partitionIndex, leaderEpoch, partitionEpoch, newIsr: [] },
+      partitionIndex,
+      leaderEpoch,
+      partitionEpoch,
+      newIsr: [],
       newIsrWithEpochs: members.map((member) => ({ ...member })),
       // Kafka's RECOVERED: what this leader has is what is committed now.
       leaderRecoveryState: hasLostRecords ? RECOVERING : 0,

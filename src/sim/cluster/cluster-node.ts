@@ -109,24 +109,13 @@ export class ClusterNode {
 
   /** Starts a process on what the disk holds; resolves when it serves or has given up, never if it dies. */
   async start(): Promise<void> {
-    const { clock, net, rpc, random, offload, trace, watcher } = this.#dependencies;
+    const { random, offload, trace, watcher } = this.#dependencies;
     if (this.process !== null) return;
     this.startCount += 1;
     this.cleanStarts.push(this.#hasCleanMark());
     const name = `${this.machine}-${this.startCount}`;
     trace.add("start", name);
-    const processClock = new ProcessClock(clock);
-    const processDisk = this.disk.process();
-    const process: NodeProcess = {
-      number: this.startCount,
-      clock: processClock,
-      disk: processDisk,
-      faults: new FaultyDisk({ disk: processDisk, clock: processClock }),
-      host: net.host(),
-      rpc: rpc.host(this.machine),
-      gate: new Gate(clock),
-      ...{ broker: null, raft: null, replicas: null, isStarted: false, isStopping: false },
-    };
+    const process = this.#newProcess();
     this.process = process;
     const threads = { clock: process.clock, random: random.fork(`${name}-threads`) };
     const ports = {
@@ -166,6 +155,26 @@ export class ClusterNode {
       this.#end("kill");
       watcher.onRefusal(this, error);
     }
+  }
+
+  #newProcess(): NodeProcess {
+    const { clock, net, rpc } = this.#dependencies;
+    const processClock = new ProcessClock(clock);
+    const processDisk = this.disk.process();
+    return {
+      number: this.startCount,
+      clock: processClock,
+      disk: processDisk,
+      faults: new FaultyDisk({ disk: processDisk, clock: processClock }),
+      host: net.host(),
+      rpc: rpc.host(this.machine),
+      gate: new Gate(clock),
+      broker: null,
+      raft: null,
+      replicas: null,
+      isStarted: false,
+      isStopping: false,
+    };
   }
 
   /** kill -9: what the process had written is in the page cache, all else is gone. */

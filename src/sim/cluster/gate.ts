@@ -171,7 +171,10 @@ function connectionGate(connection: Connection, pass: Gate["pass"]): Connection 
   });
   const { remoteAddress, remotePort, localAddress, localPort } = connection;
   return {
-    ...{ remoteAddress, remotePort, localAddress, localPort },
+    remoteAddress,
+    remotePort,
+    localAddress,
+    localPort,
     get queuedBytes() {
       return connection.queuedBytes;
     },

@@ -34,7 +34,8 @@ export class PlatterLog {
   readonly #known = new Map<string, { bytes: Buffer; batches: PlatterBatch[]; end: number }>();
 
   #knownState: { readonly bytes: Buffer; readonly state: StoredQuorumState | null } = {
-    ...{ bytes: Buffer.alloc(0), state: null },
+    bytes: Buffer.alloc(0),
+    state: null,
   };
 
   constructor(platter: MemoryDisk, logDirectory: string) {
@@ -108,7 +109,8 @@ export class PlatterLog {
     }
     if (isSame && position === known.end) return batches;
     this.#known.set(name, {
-      ...{ batches, end: position },
+      batches,
+      end: position,
       bytes: Buffer.from(bytes.subarray(0, position)),
     });
     return batches;

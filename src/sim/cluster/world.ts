@@ -192,8 +192,13 @@ function optionsOf(plan: ClusterPlan): ClusterNodeOptions[] {
     const given = Object.entries(settings).map(([key, value]) => ({ key, value, where: "sim" }));
     const { config } = resolveConfig(given);
     return {
-      ...{ nodeId, isBroker, isController, clientPort, config },
-      ...{ logDirectory, otherDirectories },
+      nodeId,
+      isBroker,
+      isController,
+      clientPort,
+      config,
+      logDirectory,
+      otherDirectories,
     };
   });
 }

@@ -120,7 +120,8 @@ export class ClusterClient {
       try {
         const topics = names.map((name) => ({ name }));
         const body = {
-          ...{ topics, allowAutoTopicCreation: false },
+          topics,
+          allowAutoTopicCreation: false,
           includeTopicAuthorizedOperations: false,
         };
         const client = await this.any();

@@ -30,7 +30,8 @@ export class DataCluster {
   get places(): readonly Place[] {
     return this.plan.topics.flatMap(({ name, partitionCount }) =>
       Array.from({ length: partitionCount }, (_, partitionIndex) => ({
-        ...{ topic: name, partitionIndex },
+        topic: name,
+        partitionIndex,
       })),
     );
   }
@@ -39,7 +40,9 @@ export class DataCluster {
   clientWorld(name: string): ClientWorld {
     const { net, clock, brokers } = this.world;
     return {
-      ...{ net, clock, random: this.#random.fork(name) },
+      net,
+      clock,
+      random: this.#random.fork(name),
       bootstrapPorts: brokers.map(({ options }) => options.clientPort),
       sleep: (ms) => this.world.sleep(ms),
     };
@@ -86,7 +89,9 @@ export class DataCluster {
           const role = replica instanceof Partition ? "leads" : "follows";
           const { logEndOffset, writtenEndOffset, safeEndOffset, failure } = replica?.log ?? {};
           return `${id} ${role} ${JSON.stringify({
-            ...{ logEndOffset, writtenEndOffset, safeEndOffset },
+            logEndOffset,
+            writtenEndOffset,
+            safeEndOffset,
             highWatermark: replica?.highWatermark,
             failure: failure?.message,
           })}`;

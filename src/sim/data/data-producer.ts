@@ -120,9 +120,15 @@ export class DataProducer {
     this.#names = world.topics.map(({ name }) => name);
     this.#lanes = world.topics.flatMap((topic) =>
       Array.from({ length: topic.partitionCount }, (_, partitionIndex) => ({
-        ...{ topic: topic.name, partitionIndex, key: keyOf(topic, partitionIndex) },
-        ...{ waiting: [], flying: [], producerEpoch: 0, nextSequence: 0 },
-        ...{ encodedCount: 0, retryAtMs: 0 },
+        topic: topic.name,
+        partitionIndex,
+        key: keyOf(topic, partitionIndex),
+        waiting: [],
+        flying: [],
+        producerEpoch: 0,
+        nextSequence: 0,
+        encodedCount: 0,
+        retryAtMs: 0,
       })),
     );
   }
@@ -186,8 +192,13 @@ export class DataProducer {
     });
     const fillerBytes = randomBelow(random, MAX_FILLER_BYTES);
     lane?.waiting.push({
-      ...{ values, fillerBytes, startedMs: this.#nowMs, bytes: null, number: 0 },
-      ...{ isInDoubt: false, isSettled: false },
+      values,
+      fillerBytes,
+      startedMs: this.#nowMs,
+      bytes: null,
+      number: 0,
+      isInDoubt: false,
+      isSettled: false,
     });
   }
 
@@ -257,7 +268,8 @@ export class DataProducer {
   async #produce(client: SimClient, brokerId: number, sent: readonly Sent[]): Promise<void> {
     for (const { batch } of sent) batch.isInDoubt = true;
     const body = {
-      ...{ acks: this.#options.acks, timeoutMs: 4_000 },
+      acks: this.#options.acks,
+      timeoutMs: 4_000,
       topicData: topicsOf(sent, (topic) => this.#client.topic(topic)?.topicId),
     };
     if (this.#options.acks === 0) {
@@ -374,7 +386,12 @@ export class DataProducer {
       return { kind: "send", key: lane.key, value, ...offset };
     });
     history.add({
-      ...{ kind: "send", process: producer, outcome, startedMs: batch.startedMs, endedMs, steps },
+      kind: "send",
+      process: producer,
+      outcome,
+      startedMs: batch.startedMs,
+      endedMs,
+      steps,
       idempotent: isIdempotent,
     });
     if (baseOffset < 0 || acks === 0) return;

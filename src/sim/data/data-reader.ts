@@ -65,8 +65,13 @@ export class DataReader {
   #assign(seeks: boolean): void {
     const nowMs = this.#world.clock.nowMs;
     this.#world.history.add({
-      ...{ kind: "assign", process: this.#name, outcome: "ok", seeks },
-      ...{ startedMs: nowMs, endedMs: nowMs, keys: this.#positions.map(({ key }) => key) },
+      kind: "assign",
+      process: this.#name,
+      outcome: "ok",
+      seeks,
+      startedMs: nowMs,
+      endedMs: nowMs,
+      keys: this.#positions.map(({ key }) => key),
     });
   }
 
@@ -110,7 +115,12 @@ export class DataReader {
       const endedMs = this.#world.clock.nowMs;
       const { history } = this.#world;
       history.add({
-        ...{ kind: "poll", process: this.#name, outcome: "ok", startedMs, endedMs, steps },
+        kind: "poll",
+        process: this.#name,
+        outcome: "ok",
+        startedMs,
+        endedMs,
+        steps,
         isolation: "read_uncommitted",
       });
     }

@@ -55,7 +55,10 @@ export async function fetchFrom(
   const { brokerId, positions, maxWaitMs } = call;
   const names = [...new Set(positions.map(({ topic }) => topic))];
   const body = {
-    ...{ maxWaitMs, minBytes: 1, maxBytes: 1_000_000, isolationLevel: 0 },
+    maxWaitMs,
+    minBytes: 1,
+    maxBytes: 1_000_000,
+    isolationLevel: 0,
     topics: names.map((topic) => ({
       topicId: client.topic(topic)?.topicId ?? ZERO_UUID,
       partitions: positions

@@ -34,7 +34,10 @@ export class FleetingTopic {
     const { random, isOver, sleep } = producer;
     for (let life = 1; !isOver(); life += 1) {
       const topic: PlannedTopic = {
-        ...{ name: NAME, partitionCount: 1, replicationFactor: 3, config: {} },
+        name: NAME,
+        partitionCount: 1,
+        replicationFactor: 3,
+        config: {},
         label: `${NAME}.${life}`,
       };
       this.keys.push(`${topic.label}-0`);

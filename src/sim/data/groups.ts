@@ -87,12 +87,17 @@ export class DataGroups {
       const { isOver } = this.#options;
       return new SimMember(
         {
-          ...{ ...this.#world(), random: world.random, isOver },
+          ...this.#world(),
+          random: world.random,
+          isOver,
           fetch: (_client, position, options) => this.#fetch(reader, position, options),
           runOf: (client) => (this.#isCoordinator(client) ? this.#groups.run : -1),
         },
         {
-          ...{ groupId: GROUP, name, isCalm: false, pauseMs: PAUSE_MS },
+          groupId: GROUP,
+          name,
+          isCalm: false,
+          pauseMs: PAUSE_MS,
           groupInstanceId: index === 0 ? "static-0" : null,
           sessionTimeoutMs: SESSION_TIMEOUT_MS,
           rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
@@ -118,7 +123,9 @@ export class DataGroups {
     const { verdict } = this.#cluster.world;
     return {
       history: { report: (rule, detail) => verdict.report(rule as Rule, detail) },
-      ...{ groups: this.#groups, topics: this.#topics(), sleep: this.#clients.sleep },
+      groups: this.#groups,
+      topics: this.#topics(),
+      sleep: this.#clients.sleep,
       connect: (clientId) => this.#connect(clientId),
     };
   }
@@ -189,8 +196,13 @@ export class DataGroups {
     this.#options.judgeRange(isThere, () => `${reader} goes on in ${key} at ${offset}`);
     if (records.length > 0) {
       this.#history.add({
-        ...{ kind: "poll", process: reader, outcome: "ok", isolation: "read_uncommitted" },
-        ...{ startedMs, endedMs: world.clock.nowMs, steps: [{ kind: "poll", key, records }] },
+        kind: "poll",
+        process: reader,
+        outcome: "ok",
+        isolation: "read_uncommitted",
+        startedMs,
+        endedMs: world.clock.nowMs,
+        steps: [{ kind: "poll", key, records }],
       });
     }
     return { error, nextOffset };

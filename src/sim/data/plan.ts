@@ -62,7 +62,10 @@ export function planOf(random: Random): DataPlan {
     ],
     producers: [
       {
-        ...{ name: "idempotent", acks: -1, isIdempotent: true, batchesPerSecond: 7 },
+        name: "idempotent",
+        acks: -1,
+        isIdempotent: true,
+        batchesPerSecond: 7,
         compression: "lz4",
       },
       { name: "plain", acks: -1, isIdempotent: false, batchesPerSecond: 4 },
@@ -75,9 +78,11 @@ export function planOf(random: Random): DataPlan {
     isElrEnabled: randomBelow(random, 5) > 0,
     mayLose: false,
     settings: {
-      ...{ "log.flush.interval.messages": "1", "min.insync.replicas": "2" },
+      "log.flush.interval.messages": "1",
+      "min.insync.replicas": "2",
       // Shorter than many faults, so that leaders shrink ISRs as well.
-      ...{ "replica.lag.time.max.ms": "4000", "group.min.session.timeout.ms": "1000" },
+      "replica.lag.time.max.ms": "4000",
+      "group.min.session.timeout.ms": "1000",
       // All that is read comes from the disk (R10).
       ...(randomBelow(random, 2) === 0 && { "holdfast.tail.cache.bytes": "0" }),
       // Whoever was away goes on with a snapshot, which does not say what was deleted (E16).

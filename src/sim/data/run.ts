@@ -62,8 +62,14 @@ export async function runDataSeed(options: DataRunOptions): Promise<DataRunResul
   const { verdict, clock } = world;
   const { history, report, faultyMs, faults } = scenario;
   return {
-    ...{ seed, plan, hash: trace.digest(), lines: trace.lines },
-    ...{ eventCount: clock.eventCount, virtualMs: clock.nowMs, faultyMs, report },
+    seed,
+    plan,
+    hash: trace.digest(),
+    lines: trace.lines,
+    eventCount: clock.eventCount,
+    virtualMs: clock.nowMs,
+    faultyMs,
+    report,
     faults: Object.fromEntries(faults.counts),
     ackedOperationCount: history.ackedOperationCount,
     acked: history.acked,

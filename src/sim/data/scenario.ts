@@ -68,7 +68,8 @@ export class DataScenario {
     this.#random = random;
     this.cluster = new DataCluster(world, plan, random.fork("clients"));
     this.#groups = new DataGroups(this.cluster, this.history, {
-      ...{ memberCount: plan.memberCount, isOver: () => this.#isOver },
+      memberCount: plan.memberCount,
+      isOver: () => this.#isOver,
       judgeRange: (isThere, detail) => this.#judgeRange(isThere, detail),
     });
     const checks = new ReplicaChecks(world, plan);
@@ -162,7 +163,9 @@ export class DataScenario {
   #producerWorld(name: string): ProducerWorld {
     return {
       ...this.cluster.clientWorld(name),
-      ...{ history: this.history, topics: this.#plan.topics, isOver: () => this.#isOver },
+      history: this.history,
+      topics: this.#plan.topics,
+      isOver: () => this.#isOver,
       report: (detail) => {
         if (!this.#plan.mayLose) this.#world.verdict.report("X1", detail);
       },
@@ -174,7 +177,9 @@ export class DataScenario {
     const { verdict } = this.#world;
     return {
       ...this.cluster.clientWorld(name),
-      ...{ history: this.history, topics: this.#plan.topics, isOver: () => this.#isOver },
+      history: this.history,
+      topics: this.#plan.topics,
+      isOver: () => this.#isOver,
       fetch: verdict,
       judgeRange: (isThere: boolean, detail: () => string) => this.#judgeRange(isThere, detail),
     };

@@ -130,8 +130,10 @@ export class TopicAdmin {
 
   async #disableElr(): Promise<void> {
     const update = {
-      ...{ feature: ELR_FEATURE, maxVersionLevel: 0 },
-      ...{ allowDowngrade: false, upgradeType: SAFE_DOWNGRADE },
+      feature: ELR_FEATURE,
+      maxVersionLevel: 0,
+      allowDowngrade: false,
+      upgradeType: SAFE_DOWNGRADE,
     };
     await this.#untilDone(async (client, connection) => {
       const body = { timeoutMs: TIMEOUT_MS, featureUpdates: [update] };

@@ -91,7 +91,11 @@ function row(
   const settings = acks.flatMap((each) =>
     unclean.flatMap((isUncleanElectionEnabled) =>
       elr.map((isElrEnabled) => ({
-        ...{ acks: each, minInsyncReplicas: min, flush, isUncleanElectionEnabled, isElrEnabled },
+        acks: each,
+        minInsyncReplicas: min,
+        flush,
+        isUncleanElectionEnabled,
+        isElrEnabled,
       })),
     ),
   );

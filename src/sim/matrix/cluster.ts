@@ -198,7 +198,12 @@ function optionsOf(nodeId: number, given: Readonly<Record<string, string>>) {
     Object.entries(settings).map(([key, value]) => ({ key, value, where: "sim" })),
   );
   return {
-    ...{ nodeId, isBroker: !isController, isController, clientPort, logDirectory: DIRECTORY },
-    ...{ config, writebackAgeMs: WRITEBACK_AGE_MS },
+    nodeId,
+    isBroker: !isController,
+    isController,
+    clientPort,
+    logDirectory: DIRECTORY,
+    config,
+    writebackAgeMs: WRITEBACK_AGE_MS,
   };
 }

@@ -58,8 +58,12 @@ export async function runMatrix(
   const count = (verdict: CellVerdict): number =>
     reports.filter((report) => report.verdict === verdict).length;
   const summary = {
-    ...{ cells: reports.length, seeds: seeds.length, seconds: (clock.nowMs() - startMs) / 1000 },
-    ...{ violations: count("VIOLATION"), notSeen: count("not seen"), findings: findings.length },
+    cells: reports.length,
+    seeds: seeds.length,
+    seconds: (clock.nowMs() - startMs) / 1000,
+    violations: count("VIOLATION"),
+    notSeen: count("not seen"),
+    findings: findings.length,
   };
   if (options.isJson) {
     console.log(JSON.stringify({ summary, findings, cells: reports.map(jsonOf) }, null, 1));
@@ -94,13 +98,22 @@ function nameOf({ column, course, seed }: ColumnRun): string {
 function jsonOf(report: CellReport) {
   const { expected, observed, verdict, witnessSeed, runs } = report;
   return {
-    ...{ cell: cellName(report), expected, observed: Object.fromEntries(observed) },
-    ...{ verdict, witnessSeed },
+    cell: cellName(report),
+    expected,
+    observed: Object.fromEntries(observed),
+    verdict,
+    witnessSeed,
     runs: runs.map(({ column, cell }) => ({
-      ...{ seed: column.seed, course: column.course, hash: column.hash },
-      ...{ settings: cell.outcome.settings, faultMs: cell.outcome.faultMs },
-      ...{ sent: cell.outcome.sentCount, acked: cell.outcome.acked.length },
-      ...{ lostCount: cell.lost.length, lost: cell.lost, exposure: exposureOf(cell) },
+      seed: column.seed,
+      course: column.course,
+      hash: column.hash,
+      settings: cell.outcome.settings,
+      faultMs: cell.outcome.faultMs,
+      sent: cell.outcome.sentCount,
+      acked: cell.outcome.acked.length,
+      lostCount: cell.lost.length,
+      lost: cell.lost,
+      exposure: exposureOf(cell),
       writeGapMs: Math.round(cell.outcome.writeGapMs),
       violations: cell.violations,
       timeline: column.story,

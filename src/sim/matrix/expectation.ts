@@ -97,7 +97,8 @@ function stateOf(settings: DurabilitySettings, startIsr: StartIsr): State {
   // Who left the ISR when it fell below min.insync.replicas has all that is committed: nothing was since (R6).
   const committed = REPLICAS.slice(0, Math.max(startIsr, min));
   return {
-    ...{ settings, startIsr },
+    settings,
+    startIsr,
     holders: acks === "all" ? committed : ["L"],
     eligible: isElrEnabled ? committed : REPLICAS.slice(0, startIsr),
   };

@@ -81,8 +81,14 @@ export async function runColumn(
     return facts === undefined ? [] : [{ row, outcome: facts, ...judge(facts) }];
   });
   return {
-    ...{ column, course: plan.fault.course, seed, hash: trace.digest(), cells, findings },
-    ...{ eventCount: cluster.clock.eventCount, story: cluster.story },
+    column,
+    course: plan.fault.course,
+    seed,
+    hash: trace.digest(),
+    cells,
+    findings,
+    eventCount: cluster.clock.eventCount,
+    story: cluster.story,
   };
 }
 

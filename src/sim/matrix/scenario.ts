@@ -114,7 +114,8 @@ export class MatrixScenario {
     const before = this.#stateNow();
     const lasting = inject(
       {
-        ...{ cluster: this.#cluster, random: this.#random.fork("fault") },
+        cluster: this.#cluster,
+        random: this.#random.fork("fault"),
         topics: this.#plan.topics.map(({ name }) => name),
       },
       this.#plan.fault,
@@ -205,7 +206,9 @@ export class MatrixScenario {
     const { kind } = this.#plan.fault;
     const showsAvailability = SHOWS_AVAILABILITY.has(kind);
     const reader = {
-      ...{ cluster: this.#cluster, random: this.#random, offload: this.#offload },
+      cluster: this.#cluster,
+      random: this.#random,
+      offload: this.#offload,
       history: this.#history,
     };
     for (const { name, settings } of this.#plan.topics) {
@@ -215,7 +218,12 @@ export class MatrixScenario {
       const acked = writer.acks.map(ackedRecord);
       const successorId = this.#cluster.nextLeader(name, leaderEpoch);
       partitions.set(name, {
-        ...{ settings, startIsr, fault, faultMs, acked, syncedEndOffsets },
+        settings,
+        startIsr,
+        fault,
+        faultMs,
+        acked,
+        syncedEndOffsets,
         successor: successorId === null ? null : replicaOf(successorId),
         found: await readTopic(reader, name, await this.#writeLast(name)),
         wentOn:
@@ -272,7 +280,10 @@ export class MatrixScenario {
     await this.#ask(async (client) => {
       const answer = await client.request(APIS.createTopics, client.version(APIS.createTopics, 7), {
         topics: this.#plan.topics.map(({ name, settings }) => ({
-          ...{ name, numPartitions: -1, replicationFactor: -1, assignments },
+          name,
+          numPartitions: -1,
+          replicationFactor: -1,
+          assignments,
           configs: Object.entries(topicSettings(settings)).map(([key, value]) => ({
             name: key,
             value,

@@ -19,7 +19,10 @@ const ansi =
   (text) =>
     `\u001b[${code}m${text}\u001b[0m`;
 export const TERMINAL_COLOURS: Colours = {
-  ...{ bold: ansi(1), good: ansi(32), loss: ansi(33), bad: ansi(31) },
+  bold: ansi(1),
+  good: ansi(32),
+  loss: ansi(33),
+  bad: ansi(31),
 };
 
 const WIDTHS = { cell: 21, settings: 25, expected: 34, observed: 38, verdict: 13 };

@@ -271,8 +271,12 @@ export class AdminClient {
     const client = await this.#connected();
     const answer = await this.#within(
       client.request(APIS.initProducerId, client.version(APIS.initProducerId, 4), {
-        ...{ transactionalId: null, transactionTimeoutMs: 60_000 },
-        ...{ producerId: -1, producerEpoch: -1, enable2Pc: false, keepPreparedTxn: false },
+        transactionalId: null,
+        transactionTimeoutMs: 60_000,
+        producerId: -1,
+        producerEpoch: -1,
+        enable2Pc: false,
+        keepPreparedTxn: false,
       }),
     );
     if (answer.errorCode === 0) this.#world.history.onProducerId(answer.producerId);

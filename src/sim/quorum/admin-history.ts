@@ -39,8 +39,13 @@ export class AdminHistory {
 
   newTopic(name: string): TopicFacts {
     const facts: TopicFacts = {
-      ...{ name, mayExist: false, mayBeGone: true, topicId: null },
-      ...{ partitionCounts: new Set(), retentions: new Set([null]), events: [] },
+      name,
+      mayExist: false,
+      mayBeGone: true,
+      topicId: null,
+      partitionCounts: new Set(),
+      retentions: new Set([null]),
+      events: [],
       openChanges: { create: false, delete: false, retentions: new Set() },
     };
     this.topics.push(facts);

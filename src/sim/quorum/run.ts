@@ -49,8 +49,13 @@ export async function runQuorumSeed(options: QuorumRunOptions): Promise<QuorumRu
   await driveWorld(world, random.fork("stalls"), () => scenario.run());
   const { verdict, clock } = world;
   return {
-    ...{ seed, plan, hash: trace.digest(), lines: trace.lines },
-    ...{ eventCount: clock.eventCount, virtualMs: clock.nowMs, faultyMs: scenario.faultyMs },
+    seed,
+    plan,
+    hash: trace.digest(),
+    lines: trace.lines,
+    eventCount: clock.eventCount,
+    virtualMs: clock.nowMs,
+    faultyMs: scenario.faultyMs,
     commandCount: world.reference.commandCount,
     faults: Object.fromEntries(scenario.faults),
     epochCount: world.wire.epochCount,

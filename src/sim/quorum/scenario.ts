@@ -79,7 +79,10 @@ export class QuorumScenario {
     const { history } = this;
     return new AdminClient(
       {
-        ...{ net, history, random: this.#random.fork(name), brokerCount: brokers.length },
+        net,
+        history,
+        random: this.#random.fork(name),
+        brokerCount: brokers.length,
         ports: brokers.map(({ options }) => options.clientPort),
         sleep: (ms) => this.#world.sleep(ms),
         isOver: () => this.#isOver,

@@ -1,0 +1,45 @@
+import { must } from "../base/assert.ts";
+import type { Uuid } from "../base/ids.ts";
+import type { Partition } from "../replica/partition.ts";
+import type { LogManager } from "../storage/log-manager.ts";
+import type { GroupCoordinator } from "./coordinator/group-coordinator.ts";
+import { partitionCoordinatorLog } from "./coordinator/partition-log.ts";
+import type { PublisherDependencies } from "./metadata/publisher.ts";
+
+// How the parts of a broker look to each other; broker.ts puts them together.
+
+/** The group coordinator, for whoever learns which partitions of its topic are led here. */
+export function shardsOf(
+  coordinator: GroupCoordinator,
+): PublisherDependencies<Partition>["coordinator"] {
+  return {
+    onLeadership: (partitionIndex, leaderEpoch, partition) => {
+      const load = (): void => {
+        const log = partitionCoordinatorLog(partition);
+        coordinator.onLeadership(partitionIndex, leaderEpoch, log);
+      };
+      // A shard ends with its log, and what it knew has to be read again.
+      partition.setHealListener(() => {
+        coordinator.onResignation(partitionIndex);
+        load();
+      });
+      load();
+    },
+    onResignation: (partitionIndex) => coordinator.onResignation(partitionIndex),
+  };
+}
+
+/** Of all that a log here knows, or -1. */
+export function greatestProducerId(logs: LogManager): number {
+  let greatest = -1;
+  for (const log of logs.logsOnline()) greatest = Math.max(greatest, log.greatestProducerId);
+  return greatest;
+}
+
+/** The id of the directory that holds the partition's log; null when it is not open. */
+export function directoryOf(logs: LogManager, topic: string, partitionIndex: number): Uuid | null {
+  const log = logs.log(topic, partitionIndex);
+  if (log === undefined) return null;
+  const directory = logs.directories.find(({ path }) => log.directory.startsWith(`${path}/`));
+  return must(directory, "a log lies in one of the directories").directoryId;
+}
