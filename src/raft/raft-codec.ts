@@ -215,9 +215,10 @@ export function encodeRaftMessage(message: RaftMessage): Buffer {
 export function decodeRaftMessage(bytes: Buffer): RaftMessage {
   const reader = new ProtobufReader(bytes);
   for (const number of reader.fields) {
-    const fields = reader.message(number);
     const codec = BY_NUMBER.get(number);
-    if (codec !== undefined && fields !== null) return codec.read(fields);
+    if (codec === undefined) continue;
+    const fields = reader.message(number);
+    if (fields !== null) return codec.read(fields);
   }
   throw new ProtobufError("it is no message of the quorum that this version knows");
 }

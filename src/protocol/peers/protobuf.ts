@@ -16,9 +16,12 @@ const FIXED64 = 1;
 const BYTES = 2;
 const FIXED32 = 5;
 
+const NO_BYTES = Buffer.alloc(0);
+
 /** Writes one message, field by field. */
 export class ProtobufWriter {
-  readonly #chunks: Buffer[] = [];
+  /** Varints and bytes, in their order. */
+  readonly #parts: (number | Buffer)[] = [];
   #lengthBytes = 0;
 
   uint(field: number, value: number): void {
@@ -49,55 +52,71 @@ export class ProtobufWriter {
 
   /** Written also when there is nothing in it. */
   message(field: number, write: (writer: ProtobufWriter) => void): void {
-    const inner = new ProtobufWriter();
-    write(inner);
-    this.#push(varint(field * 8 + BYTES));
-    this.#push(varint(inner.#lengthBytes));
-    for (const chunk of inner.#chunks) this.#push(chunk);
+    this.#varint(field * 8 + BYTES);
+    const lengthIndex = this.#parts.push(0) - 1;
+    const start = this.#lengthBytes;
+    write(this);
+    const innerBytes = this.#lengthBytes - start;
+    this.#parts[lengthIndex] = innerBytes;
+    this.#lengthBytes += varintBytes(innerBytes);
   }
 
   /** The one place where bytes are copied. */
   finish(): Buffer {
-    return Buffer.concat(this.#chunks, this.#lengthBytes);
+    const bytes = Buffer.allocUnsafe(this.#lengthBytes);
+    let at = 0;
+    for (const part of this.#parts) {
+      if (typeof part === "number") {
+        at = writeVarint(bytes, at, part);
+      } else {
+        bytes.set(part, at);
+        at += part.length;
+      }
+    }
+    return bytes;
   }
 
   #number(field: number, value: number): void {
     assert(Number.isSafeInteger(value) && value >= 0, "a field's number is whole and not below 0");
-    this.#push(varint(field * 8 + VARINT));
-    this.#push(varint(value));
+    this.#varint(field * 8 + VARINT);
+    this.#varint(value);
   }
 
   #delimited(field: number, bytes: Buffer): void {
-    this.#push(varint(field * 8 + BYTES));
-    this.#push(varint(bytes.length));
-    this.#push(bytes);
+    this.#varint(field * 8 + BYTES);
+    this.#varint(bytes.length);
+    this.#parts.push(bytes);
+    this.#lengthBytes += bytes.length;
   }
 
-  #push(chunk: Buffer): void {
-    this.#chunks.push(chunk);
-    this.#lengthBytes += chunk.length;
+  #varint(value: number): void {
+    this.#parts.push(value);
+    this.#lengthBytes += varintBytes(value);
   }
+}
+
+interface Entry {
+  readonly field: number;
+  readonly value: number | Buffer;
 }
 
 /** One message, read; its bytes are slices of what was given. A field that is not there has its default. */
 export class ProtobufReader {
-  readonly #fields = new Map<number, (number | Buffer)[]>();
+  /** As they came. A message has few kinds of them: to look through all is cheaper than to sort them. */
+  readonly #entries: Entry[] = [];
 
   /** Throws ProtobufError. */
   constructor(bytes: Buffer) {
     const cursor = new Cursor(bytes);
     for (let count = 0; !cursor.isAtEnd; count += 1) {
       if (count === MAX_FIELDS) throw new ProtobufError(`more than ${MAX_FIELDS} fields`);
-      const { field, value } = cursor.field();
-      const values = this.#fields.get(field);
-      if (values === undefined) this.#fields.set(field, [value]);
-      else values.push(value);
+      this.#entries.push(cursor.entry());
     }
   }
 
-  /** Whose field numbers are there. */
+  /** The numbers of the fields, as they came. */
   get fields(): Iterable<number> {
-    return this.#fields.keys();
+    return this.#entries.map(({ field }) => field);
   }
 
   uint(field: number): number {
@@ -105,7 +124,7 @@ export class ProtobufReader {
   }
 
   optionalUint(field: number): number | null {
-    const value = this.#fields.get(field)?.at(-1);
+    const value = this.#last(field);
     return value === undefined ? null : asNumber(field, value);
   }
 
@@ -114,7 +133,7 @@ export class ProtobufReader {
   }
 
   repeatedUint(field: number): readonly number[] {
-    return (this.#fields.get(field) ?? []).flatMap((value) =>
+    return this.#all(field).flatMap((value) =>
       // A writer may also pack them all into one.
       typeof value === "number" ? value : new Cursor(value).packed(),
     );
@@ -125,20 +144,30 @@ export class ProtobufReader {
   }
 
   bytes(field: number): Buffer {
-    const value = this.#fields.get(field)?.at(-1);
-    return value === undefined ? Buffer.alloc(0) : asBytes(field, value);
+    const value = this.#last(field);
+    return value === undefined ? NO_BYTES : asBytes(field, value);
   }
 
   /** null: it is not there. */
   message(field: number): ProtobufReader | null {
-    const value = this.#fields.get(field)?.at(-1);
+    const value = this.#last(field);
     return value === undefined ? null : new ProtobufReader(asBytes(field, value));
   }
 
   messages(field: number): readonly ProtobufReader[] {
-    return (this.#fields.get(field) ?? []).map(
-      (value) => new ProtobufReader(asBytes(field, value)),
-    );
+    return this.#all(field).map((value) => new ProtobufReader(asBytes(field, value)));
+  }
+
+  #last(field: number): Entry["value"] | undefined {
+    let last;
+    for (const entry of this.#entries) if (entry.field === field) last = entry.value;
+    return last;
+  }
+
+  #all(field: number): Entry["value"][] {
+    const values = [];
+    for (const entry of this.#entries) if (entry.field === field) values.push(entry.value);
+    return values;
   }
 }
 
@@ -154,7 +183,7 @@ class Cursor {
     return this.#at === this.#bytes.length;
   }
 
-  field(): { readonly field: number; readonly value: number | Buffer } {
+  entry(): Entry {
     const tag = this.varint();
     const field = Math.floor(tag / 8);
     if (field === 0) throw new ProtobufError("a field has the number 0");
@@ -203,15 +232,19 @@ class Cursor {
   }
 }
 
-function varint(value: number): Buffer {
-  const bytes: number[] = [];
+function varintBytes(value: number): number {
+  let count = 1;
+  for (let limit = 128; value >= limit; limit *= 128) count += 1;
+  return count;
+}
+
+/** Returns the position behind it. */
+function writeVarint(bytes: Buffer, position: number, value: number): number {
+  let at = position;
   let rest = value;
-  while (rest >= 128) {
-    bytes.push((rest % 128) + 128);
-    rest = Math.floor(rest / 128);
-  }
-  bytes.push(rest);
-  return Buffer.from(bytes);
+  for (; rest >= 128; rest = Math.floor(rest / 128)) bytes[at++] = (rest & 0x7f) | 0x80;
+  bytes[at] = rest;
+  return at + 1;
 }
 
 function asNumber(field: number, value: number | Buffer): number {
