@@ -1,3 +1,4 @@
+import { byteAt } from "../base/big-endian.ts";
 import { BufferPool } from "../base/buffer-pool.ts";
 import { ProtocolError } from "./errors.ts";
 
@@ -28,8 +29,8 @@ export class FrameDecoder {
   readonly #maxFrameBytes: number;
   readonly #pool: BufferPool;
   readonly #admitsLarge: (head: Buffer) => boolean;
-  /** Bytes of a size prefix that is not complete yet. */
-  readonly #prefix = Buffer.alloc(FRAME_SIZE_BYTES);
+  /** The int32 that the bytes of a size prefix are shifted into. */
+  #prefix = 0;
   #prefixBytes = 0;
   /** Size of the frame that is not complete yet, its prefix left out; null: there is none. */
   #frameBytes: number | null = null;
@@ -74,7 +75,7 @@ export class FrameDecoder {
   received(byteCount: number): Buffer[] {
     const frames: Buffer[] = [];
     if (this.#place === null) {
-      this.#cut(sharedScratch.subarray(0, byteCount), frames);
+      this.#cut(sharedScratch, byteCount, frames);
       return frames;
     }
     this.#placedBytes += byteCount;
@@ -88,7 +89,7 @@ export class FrameDecoder {
     let rest = chunk;
     while (rest.length > 0) {
       if (this.#place === null) {
-        this.#cut(rest, frames);
+        this.#cut(rest, rest.length, frames);
         break;
       }
       const copied = rest.copy(this.target);
@@ -108,38 +109,41 @@ export class FrameDecoder {
   }
 
   /** Takes frames, and the beginning of one, out of bytes that are another's; none is pending. */
-  #cut(bytes: Buffer, frames: Buffer[]): void {
-    let position = this.#completePrefix(bytes);
+  #cut(bytes: Buffer, byteCount: number, frames: Buffer[]): void {
+    let position = this.#completePrefix(bytes, 0, byteCount);
     while (this.#frameBytes !== null) {
       const frameBytes = this.#frameBytes;
-      const end = position + frameBytes;
-      this.#admit(bytes.subarray(position, end), frameBytes);
-      if (end > bytes.length) {
-        this.#keep(bytes.subarray(position), frameBytes);
+      const part = bytes.subarray(position, Math.min(position + frameBytes, byteCount));
+      this.#admit(part, frameBytes);
+      if (part.length < frameBytes) {
+        this.#keep(part, frameBytes);
         return;
       }
       const frame = this.#pool.take(frameBytes);
-      bytes.copy(frame, 0, position, end);
+      frame.set(part);
       frames.push(frame);
       this.#frameBytes = null;
-      position = end + this.#completePrefix(bytes.subarray(end));
+      position = this.#completePrefix(bytes, position + frameBytes, byteCount);
     }
   }
 
-  /** Takes what the size prefix lacks; returns how many bytes that were. */
-  #completePrefix(bytes: Buffer): number {
-    const copied = bytes.copy(this.#prefix, this.#prefixBytes);
-    this.#prefixBytes += copied;
+  /** Takes what the size prefix lacks, as far as it is there; returns the position behind that. */
+  #completePrefix(bytes: Buffer, start: number, end: number): number {
+    let position = start;
+    for (; position < end && this.#prefixBytes < FRAME_SIZE_BYTES; position += 1) {
+      this.#prefix = (this.#prefix << 8) | byteAt(bytes, position);
+      this.#prefixBytes += 1;
+    }
     if (this.#prefixBytes === FRAME_SIZE_BYTES) {
-      this.#frameBytes = this.#checkedSize(this.#prefix.readInt32BE(0));
+      this.#frameBytes = this.#checkedSize(this.#prefix);
       this.#prefixBytes = 0;
     }
-    return copied;
+    return position;
   }
 
   #keep(bytes: Buffer, frameBytes: number): void {
     const place = this.#pool.take(placeBytesFor(bytes.length, frameBytes));
-    bytes.copy(place);
+    place.set(bytes);
     this.#place = place;
     this.#placedBytes = bytes.length;
   }

@@ -1,4 +1,5 @@
-import { type Uuid, uuidFromBytes } from "../base/ids.ts";
+import { byteAt, int16At, int32At, int64At } from "../base/big-endian.ts";
+import type { Uuid } from "../base/ids.ts";
 import { ProtocolError, type ProtocolErrorKind } from "./errors.ts";
 import { EMPTY_BYTES } from "./plan.ts";
 
@@ -84,7 +85,7 @@ export class Reader {
   }
 
   int16(): number {
-    return this.buffer.readInt16BE(this.#take(2));
+    return int16At(this.buffer, this.#take(2));
   }
 
   uint16(): number {
@@ -92,7 +93,7 @@ export class Reader {
   }
 
   int32(): number {
-    return this.buffer.readInt32BE(this.#take(4));
+    return int32At(this.buffer, this.#take(4));
   }
 
   uint32(): number {
@@ -101,9 +102,7 @@ export class Reader {
 
   /** An int64 that must be a safe integer. */
   int64(): number {
-    const position = this.#take(8);
-    const high = this.buffer.readInt32BE(position);
-    const value = high * 2 ** 32 + this.buffer.readUInt32BE(position + 4);
+    const value = int64At(this.buffer, this.#take(8));
     if (!Number.isSafeInteger(value)) this.failUnsafe();
     return value;
   }
@@ -118,7 +117,7 @@ export class Reader {
 
   uuid(): Uuid {
     const start = this.#take(16);
-    return uuidFromBytes(this.buffer.subarray(start, start + 16));
+    return this.buffer.toString("base64url", start, start + 16) as Uuid;
   }
 
   /** An unsigned varint of at most 32 bits. */
@@ -270,7 +269,7 @@ export class Reader {
 
   #byte(): number {
     this.need(1);
-    return this.buffer.readUInt8(this.position++);
+    return byteAt(this.buffer, this.position++);
   }
 
   #text(length: number): string | null {

@@ -1,4 +1,5 @@
 import { assert } from "../base/assert.ts";
+import { int32At, int64At, setInt64 } from "../base/big-endian.ts";
 import { DamagedFileError } from "./checkpoint.ts";
 import { IndexBytes } from "./index-bytes.ts";
 
@@ -57,8 +58,8 @@ export class TimeIndex {
     const { content } = this.#bytes;
     const at = index * ENTRY_BYTES;
     return {
-      timestampMs: Number(content.readBigInt64BE(at)),
-      offset: this.baseOffset + content.readInt32BE(at + 8),
+      timestampMs: int64At(content, at),
+      offset: this.baseOffset + int32At(content, at + 8),
     };
   }
 
@@ -72,7 +73,7 @@ export class TimeIndex {
     if (timestampMs <= (last?.timestampMs ?? -1)) return false;
     assert(last === null || offset > last.offset, "offsets of a time index rise");
     const at = this.#bytes.grow();
-    this.#bytes.content.writeBigInt64BE(BigInt(timestampMs), at);
+    setInt64(this.#bytes.content, at, timestampMs);
     this.#bytes.content.writeInt32BE(offset - this.baseOffset, at + 8);
     return true;
   }

@@ -1,3 +1,4 @@
+import { int16At, int32At, int64At, setInt64 } from "../../base/big-endian.ts";
 import type { CompressionType } from "../../base/offload.ts";
 import { crc32c } from "../../base/crc32c.ts";
 import { KafkaError } from "../errors.ts";
@@ -57,11 +58,11 @@ export function batchBaseOffset(bytes: Buffer, position = 0): number {
 
 /** Size of the whole batch, from its first 12 bytes; less than `BATCH_OVERHEAD` means damage. */
 export function batchSizeBytes(bytes: Buffer, position = 0): number {
-  return LOG_OVERHEAD + bytes.readInt32BE(position + LENGTH_OFFSET);
+  return LOG_OVERHEAD + int32At(bytes, position + LENGTH_OFFSET);
 }
 
 export function batchLeaderEpoch(bytes: Buffer, position = 0): number {
-  return bytes.readInt32BE(position + LEADER_EPOCH_OFFSET);
+  return int32At(bytes, position + LEADER_EPOCH_OFFSET);
 }
 
 export function batchMagic(bytes: Buffer, position = 0): number {
@@ -69,15 +70,15 @@ export function batchMagic(bytes: Buffer, position = 0): number {
 }
 
 export function batchCrc(bytes: Buffer, position = 0): number {
-  return bytes.readUInt32BE(position + CRC_OFFSET);
+  return int32At(bytes, position + CRC_OFFSET) >>> 0;
 }
 
 export function batchAttributes(bytes: Buffer, position = 0): number {
-  return bytes.readInt16BE(position + ATTRIBUTES_OFFSET);
+  return int16At(bytes, position + ATTRIBUTES_OFFSET);
 }
 
 export function batchLastOffsetDelta(bytes: Buffer, position = 0): number {
-  return bytes.readInt32BE(position + LAST_OFFSET_DELTA_OFFSET);
+  return int32At(bytes, position + LAST_OFFSET_DELTA_OFFSET);
 }
 
 export function batchLastOffset(bytes: Buffer, position = 0): number {
@@ -110,12 +111,12 @@ export function batchProducerId(bytes: Buffer, position = 0): number {
 }
 
 export function batchProducerEpoch(bytes: Buffer, position = 0): number {
-  return bytes.readInt16BE(position + PRODUCER_EPOCH_OFFSET);
+  return int16At(bytes, position + PRODUCER_EPOCH_OFFSET);
 }
 
 /** -1: no sequence. */
 export function batchBaseSequence(bytes: Buffer, position = 0): number {
-  return bytes.readInt32BE(position + BASE_SEQUENCE_OFFSET);
+  return int32At(bytes, position + BASE_SEQUENCE_OFFSET);
 }
 
 /** Sequences go on at 0 after 2^31 - 1. -1: no sequence. */
@@ -131,7 +132,7 @@ export function incrementSequence(sequence: number, increment: number): number {
 }
 
 export function batchRecordCount(bytes: Buffer, position = 0): number {
-  return bytes.readInt32BE(position + RECORD_COUNT_OFFSET);
+  return int32At(bytes, position + RECORD_COUNT_OFFSET);
 }
 
 export function isTransactional(bytes: Buffer, position = 0): boolean {
@@ -168,7 +169,7 @@ export function stampBatch(
   baseOffset: number,
   leaderEpoch: number,
 ): void {
-  writeInt64(bytes, position, baseOffset);
+  setInt64(bytes, position, baseOffset);
   bytes.writeInt32BE(leaderEpoch, position + LEADER_EPOCH_OFFSET);
 }
 
@@ -178,14 +179,14 @@ export function stampLogAppendTime(bytes: Buffer, position: number, timestampMs:
     batchAttributes(bytes, position) | LOG_APPEND_TIME_FLAG,
     position + ATTRIBUTES_OFFSET,
   );
-  writeInt64(bytes, position + MAX_TIMESTAMP_OFFSET, timestampMs);
+  setInt64(bytes, position + MAX_TIMESTAMP_OFFSET, timestampMs);
   bytes.writeUInt32BE(computeCrc(bytes, position), position + CRC_OFFSET);
 }
 
 /** Corrects the greatest timestamp, and the CRC with it; nothing is done when it is right. */
 export function stampMaxTimestamp(bytes: Buffer, position: number, timestampMs: number): void {
   if (batchMaxTimestamp(bytes, position) === timestampMs) return;
-  writeInt64(bytes, position + MAX_TIMESTAMP_OFFSET, timestampMs);
+  setInt64(bytes, position + MAX_TIMESTAMP_OFFSET, timestampMs);
   bytes.writeUInt32BE(computeCrc(bytes, position), position + CRC_OFFSET);
 }
 
@@ -310,12 +311,7 @@ function computeCrc(bytes: Buffer, position: number): number {
 }
 
 function int64(bytes: Buffer, position: number): number {
-  const value = bytes.readInt32BE(position) * 2 ** 32 + bytes.readUInt32BE(position + 4);
+  const value = int64At(bytes, position);
   if (value > Number.MAX_SAFE_INTEGER) return Number.MAX_SAFE_INTEGER;
   return value < Number.MIN_SAFE_INTEGER ? Number.MIN_SAFE_INTEGER : value;
-}
-
-function writeInt64(bytes: Buffer, position: number, value: number): void {
-  bytes.writeInt32BE(Math.floor(value / 2 ** 32), position);
-  bytes.writeUInt32BE(value >>> 0, position + 4);
 }
