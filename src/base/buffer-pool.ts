@@ -7,6 +7,11 @@ const CLASS_COUNT = 8;
 /** A power of two of records and what goes around it shall fit in the class of that power. */
 const HEADROOM_BYTES = 4 * 1024;
 
+interface Pooled {
+  readonly whole: Buffer;
+  isLent: boolean;
+}
+
 /**
  * Buffers that are used again. Memory outside the heap that comes and goes with every request makes the
  * garbage collector run for it alone ("external memory pressure": a quarter of the time of a broker
@@ -14,13 +19,13 @@ const HEADROOM_BYTES = 4 * 1024;
  */
 export class BufferPool {
   readonly #maxFreeBytes: number;
-  readonly #free: Buffer[][] = Array.from({ length: CLASS_COUNT }, () => []);
+  readonly #free: Pooled[][] = Array.from({ length: CLASS_COUNT }, () => []);
   #freeBytes = 0;
   /** When, counted in takes, a buffer of each class was last asked for. */
   readonly #lastTaken: number[] = Array.from({ length: CLASS_COUNT }, () => 0);
   #takeCount = 0;
-  /** What is out, so that nothing comes back twice, and nothing that was not ours. */
-  readonly #lent = new WeakSet<ArrayBufferLike>();
+  /** By their memory, so that nothing comes back twice, and nothing that was not ours. */
+  readonly #all = new WeakMap<ArrayBufferLike, Pooled>();
 
   /** `maxFreeBytes`: of the buffers that wait to be used again. */
   constructor(options: { readonly maxFreeBytes: number }) {
@@ -37,23 +42,29 @@ export class BufferPool {
     if (byteCount < MIN_POOLED_BYTES || index >= CLASS_COUNT) return Buffer.allocUnsafe(byteCount);
     this.#takeCount += 1;
     this.#lastTaken[index] = this.#takeCount;
-    let whole = this.#free[index]?.pop();
-    if (whole === undefined) whole = Buffer.allocUnsafeSlow(classBytes(index));
-    else this.#freeBytes -= whole.length;
-    this.#lent.add(whole.buffer);
-    return whole.subarray(0, byteCount);
+    let pooled = this.#free[index]?.pop();
+    if (pooled === undefined) {
+      pooled = { whole: Buffer.allocUnsafeSlow(classBytes(index)), isLent: true };
+      this.#all.set(pooled.whole.buffer, pooled);
+    } else {
+      pooled.isLent = true;
+      this.#freeBytes -= pooled.whole.length;
+    }
+    return pooled.whole.subarray(0, byteCount);
   }
 
   /** What `take` gave, or any slice of it: nothing reads or writes it from now on. */
   release(buffer: Buffer): void {
-    const { byteLength } = buffer.buffer;
+    const memory = buffer.buffer;
+    const { byteLength } = memory;
     const index = classFor(byteLength);
     // Of its own size, or a slice of the slab that Node makes small buffers from, whose size is Node's affair.
     if (index >= CLASS_COUNT || byteLength !== classBytes(index)) return;
-    assert(this.#lent.delete(buffer.buffer), "a buffer comes back once, to the pool it is from");
-    const whole = Buffer.from(buffer.buffer);
-    this.#free[index]?.push(whole);
-    this.#freeBytes += whole.length;
+    const pooled = this.#all.get(memory);
+    assert(pooled?.isLent === true, "a buffer comes back once, to the pool it is from");
+    pooled.isLent = false;
+    this.#free[index]?.push(pooled);
+    this.#freeBytes += byteLength;
     while (this.#freeBytes > this.#maxFreeBytes) this.#forgetOne();
   }
 
@@ -65,7 +76,7 @@ export class BufferPool {
       if (oldest === -1 || this.#takenAt(index) < this.#takenAt(oldest)) oldest = index;
     }
     const forgotten = must(this.#free[oldest]?.pop(), "bytes that are free are in some buffer");
-    this.#freeBytes -= forgotten.length;
+    this.#freeBytes -= forgotten.whole.length;
   }
 
   #takenAt(index: number): number {

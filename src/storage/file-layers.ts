@@ -45,7 +45,7 @@ export class DirtyExtents {
     } else {
       const continued = before !== undefined && endOf(before) === position;
       const wanted = continued ? Math.min(2 * before.buffer.length, MAX_SLAB_BYTES) : 0;
-      const buffer = Buffer.allocUnsafeSlow(Math.max(wanted, source.length));
+      const buffer = Buffer.allocUnsafe(Math.max(wanted, source.length));
       buffer.set(source, 0);
       const slab = { position, buffer, usedBytes: source.length };
       this.#slabs.splice(this.#indexFrom(position), 0, slab);

@@ -40,9 +40,9 @@ export class LogReads {
     this.#tail = tail;
   }
 
-  async read(options: LogReadOptions): Promise<LogReadResult> {
+  read(options: LogReadOptions): Promise<LogReadResult> {
     const { offset, maxBytes, minOneBatch, mayLend = false } = options;
-    return await this.#reading(async () => {
+    return this.#reading(async () => {
       const { logStartOffset, logEndOffset } = this.#log;
       if (offset < logStartOffset || offset > logEndOffset) {
         const range = `${logStartOffset} to ${logEndOffset}`;

@@ -111,7 +111,9 @@ export class LogWriter {
   }
 
   get safeEndOffset(): number {
-    return this.#policy.safeEndOffset(this.#dependencies.clock.nowMs());
+    // Asked several times for each batch; without flush.ms it is the same at any time.
+    const isTimed = this.#policy.flushMs !== Infinity;
+    return this.#policy.safeEndOffset(isTimed ? this.#dependencies.clock.nowMs() : 0);
   }
 
   /** Of the batches that were taken and that no sync has covered yet. */
@@ -348,7 +350,7 @@ export class LogWriter {
       this.#failed(error);
     } finally {
       // The first failure is told at once, but what runs beside it can still reach the disk.
-      await Promise.allSettled(parts);
+      if (this.#hasEnded()) await Promise.allSettled(parts);
       this.#flushCount -= 1;
       this.#startFlush();
       this.#wake();

@@ -292,8 +292,8 @@ export class Log {
    * end of a segment: an empty answer means that there is nothing (yet) below `endOffset`.
    * Throws KafkaError OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR, NOT_LEADER_OR_FOLLOWER.
    */
-  async read(options: LogReadOptions): Promise<LogReadResult> {
-    return await this.#reads.read(options);
+  read(options: LogReadOptions): Promise<LogReadResult> {
+    return this.#reads.read(options);
   }
 
   /** The first record below `endOffset` with that timestamp or a later one. Throws as `read` does. */

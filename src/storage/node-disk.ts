@@ -217,10 +217,14 @@ class NodeFile implements DiskFile {
       let rest = buffers.filter((buffer) => buffer.length > 0);
       let at = position;
       while (rest.length > 0) {
-        const writtenBytes = await this.#writeFirst(rest, at);
+        const first = this.#maySynchronously() ? firstOf(rest, SYNCHRONOUS_WRITE_BYTES) : [];
+        const writtenBytes =
+          first.length > 0 ? this.#writeNow(first, at) : await this.#writeInPool(rest, at);
         // A short write is no error: it is continued, and the reason for it, if it lasts, comes then.
         rest = withoutFirst(rest, writtenBytes);
         at += writtenBytes;
+        // What has gathered meanwhile is read in between; the thread pool would let more gather still.
+        if (first.length > 0 && rest.length > 0) await afterPoll(this.#clock);
       }
     } finally {
       this.#leave();
@@ -228,16 +232,9 @@ class NodeFile implements DiskFile {
   }
 
   /** Writes some of the buffers, the first ones; returns how many bytes. */
-  async #writeFirst(buffers: readonly Uint8Array[], position: number): Promise<number> {
-    const slice = firstOf(buffers, SYNCHRONOUS_WRITE_BYTES);
-    if (slice.length > 0 && this.#maySynchronously()) {
-      const writtenBytes = this.#writeNow(slice, position);
-      // What has gathered meanwhile is read in between; the thread pool would let more gather still.
-      if (slice.length < buffers.length) await afterPoll(this.#clock);
-      return writtenBytes;
-    }
+  #writeInPool(buffers: readonly Uint8Array[], position: number): Promise<number> {
     const all = buffers.slice(0, MAX_VECTORS);
-    return await perform<number>(this.#lanes.operations, "write", this.path, (done) =>
+    return perform<number>(this.#lanes.operations, "write", this.path, (done) =>
       fs.writev(this.#descriptor, all, position, done),
     );
   }

@@ -52,6 +52,8 @@ export class TailCache {
   readonly #free: Buffer[] = [];
   /** Those with slabs, in order of use, the least recent first. */
   readonly #tails = new Set<LogTail>();
+  /** The last of them; null: not known. */
+  #newest: LogTail | null = null;
 
   /** 0: nothing is cached. */
   constructor(options: { readonly capacityBytes: number }) {
@@ -70,11 +72,14 @@ export class TailCache {
 
   /** Only tails call it, as they do the others. */
   touch(tail: LogTail): void {
+    if (tail === this.#newest) return;
+    this.#newest = tail;
     this.#tails.delete(tail);
     this.#tails.add(tail);
   }
 
   forget(tail: LogTail): void {
+    this.#newest = null;
     this.#tails.delete(tail);
   }
 
@@ -170,7 +175,7 @@ export class LogTail {
     if (slab === null) return Buffer.from(batch);
     const position = slab.endPositions.at(-1) ?? 0;
     const end = position + batch.length;
-    batch.copy(slab.bytes, position);
+    slab.bytes.set(batch, position);
     slab.endOffsets.push(endOffset);
     slab.endPositions.push(end);
     this.#cache.touch(this);

@@ -413,7 +413,7 @@ export class VolatileRoot {
         this.#truncate(use("truncate"), length);
         await Promise.resolve();
       },
-      size: () => Promise.resolve(use("size").layers.length),
+      size: async () => await Promise.resolve(use("size").layers.length),
       close: async () => {
         if (isClosed) return;
         isClosed = true;
