@@ -1,6 +1,7 @@
 import { assert } from "../base/assert.ts";
 import type { ErrorName } from "../protocol/errors.ts";
 import type { LogReadOptions, LogReadResult } from "../storage/log.ts";
+import { hasSpareReplica, type IsrSizes } from "./high-watermark.ts";
 import type { ReadableFollower } from "./readable-partition.ts";
 import type { ReplicaPosition } from "./replication-messages.ts";
 import type { Follower, FollowerSession, LedPartitionWatcher } from "./replication-ports.ts";
@@ -11,6 +12,7 @@ export interface SessionHost {
   readonly highWatermark: number;
   readonly logStartOffset: number;
   readonly logEndOffset: number;
+  readonly isrSizes: IsrSizes;
   readForFollower(options: Omit<LogReadOptions, "endOffset">): Promise<LogReadResult>;
   onProgress(follower: Follower, receivedOffset: number, safeOffset: number): void;
   onSessionEnd(follower: Follower): void;
@@ -101,6 +103,10 @@ class Session implements FollowerSession {
 
   get logEndOffset(): number {
     return this.#host.logEndOffset;
+  }
+
+  get hasSpareReplica(): boolean {
+    return hasSpareReplica(this.#host.isrSizes);
   }
 
   read(options: Omit<LogReadOptions, "endOffset">): Promise<LogReadResult> {

@@ -22,6 +22,8 @@ export interface FollowerStreamDependencies {
   readonly partitions: LedPartitions;
   /** Default: followers catch up as fast as they can. */
   readonly throttle?: Throttle | undefined;
+  /** How long a high watermark that has moved may wait for records to go with. Default: not at all. */
+  readonly marksLingerMs?: number | undefined;
 }
 
 /** What is read at a time, and what goes together in one message; a batch may be larger. */
@@ -63,8 +65,10 @@ export class FollowerStream {
   readonly #reading = new Set<SentSession>();
   /** Read, and to be sent. */
   readonly #ready = new Set<SentSession>();
-  /** Of which the marks go alone. */
+  /** Of which the marks have moved. */
   readonly #marks = new Set<SentSession>();
+  /** While it runs, marks are no reason for a message. */
+  #lingerTimer: Timer | null = null;
   readonly #answers: LeaderAnswer[] = [];
   #isTurnDue = false;
   /** Something waits for the throttle. */
@@ -104,6 +108,7 @@ export class FollowerStream {
   end(): void {
     this.#isOver = true;
     this.#throttleTimer?.cancel();
+    this.#lingerTimer?.cancel();
     for (const session of this.#slots.values()) this.#finish(session);
     this.#slots.clear();
   }
@@ -140,7 +145,7 @@ export class FollowerStream {
       return null;
     }
     sent.begin(outcome);
-    this.#news.add(sent);
+    this.#onNews(sent);
     return null;
   }
 
@@ -155,12 +160,31 @@ export class FollowerStream {
     const partition = this.#dependencies.partitions.ledPartition(topicId, partitionIndex);
     if (typeof partition === "string") return { kind: "refused", error: partition };
     return partition.follow(this.#follower, statement, {
-      onNews: () => {
-        this.#news.add(sent);
-        this.#wake();
-      },
+      onNews: () => this.#onNews(sent),
       onEnd: (error: ErrorName) => this.#answer(sent, { kind: "refused", error }),
     });
+  }
+
+  #onNews(sent: SentSession): void {
+    if (sent.isUnread || sent.isReading) this.#news.add(sent);
+    else this.#noteMarks(sent);
+    this.#wake();
+  }
+
+  #noteMarks(sent: SentSession): void {
+    if (!sent.hasNewMarks) return;
+    const { clock, marksLingerMs = 0 } = this.#dependencies;
+    if (marksLingerMs === 0 || sent.areMarksUrgent) {
+      this.#lingerTimer?.cancel();
+      this.#lingerTimer = null;
+    } else if (this.#marks.size === 0) {
+      // Others that are there linger already, or are due.
+      this.#lingerTimer ??= clock.after(marksLingerMs, () => {
+        this.#lingerTimer = null;
+        this.#wake();
+      });
+    }
+    this.#marks.add(sent);
   }
 
   #progress(progress: Progress): string | null {
@@ -192,12 +216,18 @@ export class FollowerStream {
 
   /** Once in a turn of the event loop, after all that has arrived. */
   #wake(): void {
-    if (this.#isTurnDue || this.#isOver) return;
+    if (this.#isTurnDue || this.#isOver || !this.#hasWork) return;
     this.#isTurnDue = true;
     this.#dependencies.clock.afterPoll(() => {
       this.#isTurnDue = false;
       if (!this.#isHeldUp) this.#turn();
     });
+  }
+
+  get #hasWork(): boolean {
+    const sessionCount = this.#news.size + this.#unread.size + this.#ready.size;
+    const areMarksDue = this.#marks.size > 0 && this.#lingerTimer === null;
+    return sessionCount > 0 || this.#answers.length > 0 || areMarksDue;
   }
 
   /** Goes on with `onDrain`. */
@@ -222,9 +252,7 @@ export class FollowerStream {
       this.#maybeReadLater(sent);
     }
     this.#startReads();
-    for (const sent of news) {
-      if (!sent.isReading && sent.hasNewMarks) this.#marks.add(sent);
-    }
+    for (const sent of news) if (!sent.isReading) this.#noteMarks(sent);
     this.#send();
   }
 
@@ -310,7 +338,7 @@ export class FollowerStream {
   #onRead(sent: SentSession, result: LogReadResult): void {
     if (sent.isOver || result.records.length === 0) {
       result.release?.();
-      if (sent.hasNewMarks) this.#marks.add(sent);
+      this.#noteMarks(sent);
       return;
     }
     if (this.#isBeyondShare(sent, result.records.length)) {
@@ -327,11 +355,11 @@ export class FollowerStream {
 
   #send(): void {
     let entryCount = 0;
-    while (!this.#isHeldUp) {
+    while (this.#hasWork && !this.#isHeldUp) {
       const answers = this.#answers.splice(0, MAX_ENTRIES);
       const frames: Frame[] = [];
       const releases = this.#takeRecords(frames);
-      this.#takeMarks(frames);
+      if (frames.length > 0 || this.#lingerTimer === null) this.#takeMarks(frames);
       if (frames.length + answers.length === 0) return;
       this.#stream.send(encodeLeaderMessage({ frames, answers }));
       for (const release of releases) release();

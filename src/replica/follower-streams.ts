@@ -2,19 +2,15 @@ import type { Logger } from "../base/logger.ts";
 import type { RpcAdmission, RpcOpening, RpcService, RpcStream } from "../base/rpc.ts";
 import { encodeHello, type Hello, judgeHello } from "../protocol/peers/hello.ts";
 import { FollowerStream, type FollowerStreamDependencies } from "./follower-stream.ts";
-import type { Follower, LedPartitions } from "./replication-ports.ts";
-import type { Throttle } from "./throttle.ts";
+import type { Follower } from "./replication-ports.ts";
 
 export interface FollowerStreamsDependencies extends Pick<FollowerStreamDependencies, "clock"> {
   readonly logger: Logger;
 }
 
-export interface FollowerStreamsOptions {
+export interface FollowerStreamsOptions extends Omit<FollowerStreamDependencies, "clock"> {
   /** What this node says of itself, at each opening. */
   readonly hello: () => Hello;
-  readonly partitions: LedPartitions;
-  /** Default: followers catch up as fast as they can. */
-  readonly throttle?: Throttle;
 }
 
 interface Visitor {
@@ -81,8 +77,7 @@ export class FollowerStreams {
 
   #welcome(follower: Follower, stream: RpcStream) {
     const { clock, logger } = this.#dependencies;
-    const { partitions, throttle } = this.#options;
-    const sending = new FollowerStream({ clock, partitions, throttle }, follower, stream);
+    const sending = new FollowerStream({ clock, ...this.#options }, follower, stream);
     const visitor = { follower, stream, sending };
     // It has started anew, or lost the other one without this node having noticed yet.
     this.#visitors.get(follower.brokerId)?.stream.destroy();

@@ -36,6 +36,11 @@ export function hasEnoughInsyncReplicas(sizes: IsrSizes): boolean {
   );
 }
 
+/** Whether it still would be with one member less. */
+export function hasSpareReplica(sizes: IsrSizes): boolean {
+  return hasEnoughInsyncReplicas({ ...sizes, committedIsrSize: sizes.committedIsrSize - 1 });
+}
+
 /** A topic of fewer replicas than min.insync.replicas asks for all that it has (R6, KIP-966). */
 export function effectiveMinInsyncReplicas(
   minInsyncReplicas: number,

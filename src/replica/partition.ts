@@ -343,7 +343,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   }
 
   readForFollower(options: Omit<LogReadOptions, "endOffset">): Promise<LogReadResult> {
-    return this.log.read({ ...options, endOffset: this.logEndOffset });
+    return this.log.read({ endOffset: this.logEndOffset, ...options });
   }
 
   onProgress(follower: Follower, receivedOffset: number, safeOffset: number): void {

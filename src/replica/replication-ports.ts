@@ -23,6 +23,8 @@ export interface FollowerSession {
   readonly highWatermark: number;
   readonly logStartOffset: number;
   readonly logEndOffset: number;
+  /** Whether the high watermark could move on under another leader, without this one (R6). */
+  readonly hasSpareReplica: boolean;
   /** Only what is written comes; empty: there is nothing yet. Throws KafkaError as Log.read does. */
   read(options: Omit<LogReadOptions, "endOffset">): Promise<LogReadResult>;
   /** The follower's log has come so far, and starts there; left out: where it did. Neither end falls within a session. */

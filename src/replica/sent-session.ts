@@ -94,6 +94,15 @@ export class SentSession {
     return highWatermark !== this.#sentHighWatermark || logStartOffset !== this.#sentLogStartOffset;
   }
 
+  /**
+   * A deletion waits for the log start. And a follower that would take over with too small an ISR stays at the high
+   * watermark that it was told (R6): what was acked above it could not be read.
+   */
+  get areMarksUrgent(): boolean {
+    const { hasSpareReplica, logStartOffset } = must(this.#session, "it is not over");
+    return !hasSpareReplica || logStartOffset !== this.#sentLogStartOffset;
+  }
+
   begin(session: FollowerSession): void {
     this.#session = session;
   }

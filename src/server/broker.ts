@@ -373,6 +373,7 @@ class NodeBroker implements Broker {
         throttles: replicationThrottles(clock, () => node.metadata.image, this.#config),
         lagMaxMs: this.#config["replica.lag.time.max.ms"].value,
         sessionTimeoutMs: this.#config["broker.session.timeout.ms"],
+        areFollowersRead: this.#config["replica.selector.class"] !== null,
       },
     );
     this.#onClose(() => streams.close());

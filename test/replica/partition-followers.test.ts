@@ -66,6 +66,11 @@ describe("a leader with followers", () => {
     expect(partition.highWatermark).toBe(3);
   });
 
+  test("R6: a follower's session knows whether the ISR could do without its leader", () => {
+    expect(sessionOf(lead().partition).session.hasSpareReplica).toBe(true);
+    expect(sessionOf(lead({ isr: [1, 2] }).partition).session.hasSpareReplica).toBe(false);
+  });
+
   test("R13: a member is in sync that has all that the leader has written, however long its disk takes for the rest", () => {
     let nowMs = 0;
     const { log, partition } = lead({ isr: [1, 2] }, { nowMs: () => nowMs });

@@ -97,6 +97,7 @@ interface TestSession extends FollowerSession {
 export class TestLed implements LedPartition {
   readonly log = new TestLog();
   highWatermark = 0;
+  hasSpareReplica = true;
   /** Sessions that go on, by broker. */
   readonly sessions = new Map<number, TestSession>();
   /** What they have told; null: nothing, or nothing that counts any more. */
@@ -179,6 +180,9 @@ export class TestLed implements LedPartition {
     const led = this;
     const session: TestSession = {
       ...{ follower, watcher, leaderEpoch: this.leaderEpoch },
+      get hasSpareReplica() {
+        return led.hasSpareReplica;
+      },
       get highWatermark() {
         return led.highWatermark;
       },

@@ -132,12 +132,16 @@ export class StreamWorld {
     this.nodes = new SimNodes(seed);
   }
 
-  async leader(id: number, leds = new TestLeds(), pace?: ThrottleOptions): Promise<TestLeader> {
+  async leader(
+    id: number,
+    leds = new TestLeds(),
+    { pace, marksLingerMs }: { pace?: ThrottleOptions; marksLingerMs?: number } = {},
+  ): Promise<TestLeader> {
     const { rpc, clock } = this.nodes.process(`node-${id}`);
     const { logger, warnings } = listeningLogger();
     const streams = new FollowerStreams(
       { clock, logger },
-      { hello: () => helloOf(id, id), partitions: leds, ...throttleOf(clock, pace) },
+      { hello: () => helloOf(id, id), partitions: leds, marksLingerMs, ...throttleOf(clock, pace) },
     );
     const wire = new Wire();
     await listen(rpc, id, wire.tap(streams.service));

@@ -104,6 +104,49 @@ describe("records between brokers", () => {
     expect(leader.wire.recordBytes).toBe(0);
   });
 
+  describe("a high watermark that may linger", () => {
+    let led: TestLed;
+
+    beforeEach(async () => {
+      world = new StreamWorld();
+      leader = await world.leader(1, undefined, { marksLingerMs: 200 });
+      led = lead(0);
+      led.append({ count: 10 });
+      led.append({ count: 10 });
+      follow(0, {}, world.follower(2));
+      await world.nodes.runFor(500);
+      leader.wire.messages.length = 0;
+      led.setHighWatermark(10);
+      await world.nodes.runFor(100);
+    });
+
+    test("goes with the next records, and not again", async () => {
+      led.append();
+      await world.nodes.runFor(500);
+      expect(leader.wire.frames).toMatchObject([{ highWatermark: 10 }]);
+      expect(leader.wire.recordBytes).toBeGreaterThan(0);
+    });
+
+    test("goes alone when its time is over, however often it has moved since", async () => {
+      led.setHighWatermark(20);
+      await world.nodes.runFor(110);
+      expect(leader.wire.frames).toMatchObject([{ highWatermark: 20 }]);
+    });
+
+    test("does not hold back a log's start", async () => {
+      led.removeBefore(10);
+      await world.nodes.runFor(10);
+      expect(leader.wire.frames).toMatchObject([{ highWatermark: 10, logStartOffset: 10 }]);
+    });
+
+    test("R6: goes at once where the next leader could not move it", async () => {
+      led.hasSpareReplica = false;
+      led.setHighWatermark(20);
+      await world.nodes.runFor(10);
+      expect(leader.wire.frames).toMatchObject([{ highWatermark: 20 }]);
+    });
+  });
+
   test("an idle partition says nothing at all", async () => {
     const led = lead(0);
     led.append();

@@ -16,7 +16,7 @@ async function setUp(side: "leader" | "follower", options: { highWatermark?: num
     isThrottled: ({ topicId }) => topicId === topicOf(0),
   };
   const world = new StreamWorld();
-  const leader = await world.leader(1, undefined, side === "leader" ? pace : undefined);
+  const leader = await world.leader(1, undefined, side === "leader" ? { pace } : {});
   const follower = world.follower(2, undefined, side === "follower" ? pace : undefined);
   const partitions = [0, 1].map((topic) => {
     const led = new TestLed();

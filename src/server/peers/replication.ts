@@ -28,6 +28,12 @@ import { repairPeersOf } from "./repair-peers.ts";
 /** A leader learns of it by the metadata, so that nobody waits for the answer for long. */
 const ALTER_PARTITION_TIMEOUT_MS = 10_000;
 
+/**
+ * Where no consumer is sent to followers, none waits for their high watermarks. Told at once, those are a third of all
+ * messages between brokers. Kafka's followers hear of them within replica.fetch.wait.max.ms, 500 ms.
+ */
+const MARKS_LINGER_MS = 50;
+
 export interface NodeReplicationParts {
   readonly peers: NodePeers;
   readonly metadata: MetadataManager;
@@ -44,6 +50,8 @@ export interface NodeReplicationOptions {
   readonly nodeId: number;
   readonly lagMaxMs: number;
   readonly sessionTimeoutMs: number;
+  /** Whether consumers are sent to followers (KIP-392). */
+  readonly areFollowersRead: boolean;
 }
 
 /** What makes the partitions of a node one with those of the others: streams, ISR changes, the lease. */
@@ -79,7 +87,12 @@ export class NodeReplication {
     const isDeaf = (): boolean => metadata.hasFailed;
     this.#followers = new FollowerStreams(
       { clock, logger },
-      { hello: peers.hello, partitions: replicas, throttle: this.#options.throttles.leader },
+      {
+        hello: peers.hello,
+        partitions: replicas,
+        throttle: this.#options.throttles.leader,
+        marksLingerMs: this.#options.areFollowersRead ? 0 : MARKS_LINGER_MS,
+      },
     );
     peers.serveReplication(this.#followers.service);
     peers.serveLogEnds((asked) => replicas.logEnds(asked));
