@@ -120,8 +120,9 @@ export class MemoryDisk implements Disk {
       parent.entries.set(name, node);
     }
     if (node.kind === "directory") throw new DiskError("EISDIR", path, "open");
-    if (options.truncate === true) node.length = 0;
-    return new MemoryFile(path, node);
+    const file = new MemoryFile(path, node);
+    if (options.truncate === true) file.truncateNow(0);
+    return file;
   }
 
   /** The names in a directory, for checkers; none when it is not there. */

@@ -23,6 +23,21 @@ async function durableFile(disk: Disk, name: string, text: string): Promise<Disk
 }
 
 describe("SimDisk", () => {
+  test("a file of the platter that is opened empty has zeros where it grows, not what it had", () => {
+    const { platter } = diskWorld(0).disk;
+    platter.openNow("/a", { create: true }).writeNow([Buffer.from("old")], 0);
+    platter.openNow("/a", { truncate: true }).truncateNow(3);
+    expect(platter.contentOf("/a")).toEqual(Buffer.alloc(3));
+  });
+
+  test("the size of a closed file is refused as all else is", async () => {
+    const { disk, run } = diskWorld(0);
+    const file = await run(disk.process().open(`${DIRECTORY}/a`, { create: true }));
+    await run(file.close());
+    const outcome = await run(file.size().catch((error: unknown) => error));
+    expect(outcome).toMatchObject({ code: "EBADF" });
+  });
+
   test("kill -9 keeps what the process wrote; a write in flight happens in part or not at all", async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 30; seed += 1) {
