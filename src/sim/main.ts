@@ -89,7 +89,7 @@ async function serve([workloadName = "data", once]: readonly string[]): Promise<
     return judgeSeed(workloadName === "load" ? LOAD_WORKLOAD : DATA_WORKLOAD, seed, options);
   };
   // Modules that are loaded at first use would take real time in the first run only.
-  const isWarm = run(0);
+  const isWarm = judgeSeed(DATA_WORKLOAD, 0, { ...options, isOnce: true });
   serveSeeds((seed) => isWarm.then(() => run(seed)));
 }
 

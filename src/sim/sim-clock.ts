@@ -47,9 +47,9 @@ export class SimClock {
     timer: new EventQueue(),
     io: new EventQueue(),
   };
-  #polls: Event[] = [];
+  readonly #polls: Event[] = [];
   /** Those of `#polls` that were there when their phase began. */
-  #pollsInTurn: Event[] = [];
+  readonly #pollsInTurn: Event[] = [];
   #phase: "timers" | "io" | "polls" = "timers";
   #nowMs = 0;
   #nextOrder = 0;
@@ -111,8 +111,7 @@ export class SimClock {
       else if (this.#phase === "io") {
         this.#phase = "polls";
         // A stall may have come before all of the last turn had run.
-        this.#pollsInTurn.push(...this.#polls);
-        this.#polls = [];
+        if (this.#polls.length > 0) this.#pollsInTurn.push(...this.#polls.splice(0));
       } else this.#phase = "timers";
     }
     return null;
@@ -166,9 +165,13 @@ export class ProcessClock implements Clock {
   }
 }
 
+const MIN_SWEEP_COUNT = 32;
+
 /** A heap of events by (due time, order of scheduling). */
 class EventQueue {
-  readonly #heap: Event[] = [];
+  #heap: Event[] = [];
+  /** At this size what was cancelled is swept out: most events are timeouts that never come. */
+  #sweepCount = MIN_SWEEP_COUNT;
 
   firstMs(): number {
     this.#dropCancelled();
@@ -176,6 +179,15 @@ class EventQueue {
   }
 
   push(event: Event): void {
+    this.#insert(event);
+    if (this.#heap.length < this.#sweepCount) return;
+    const events = this.#heap;
+    this.#heap = [];
+    for (const each of events) if (!each.isOff) this.#insert(each);
+    this.#sweepCount = Math.max(MIN_SWEEP_COUNT, 2 * this.#heap.length);
+  }
+
+  #insert(event: Event): void {
     const heap = this.#heap;
     let index = heap.length;
     while (index > 0) {

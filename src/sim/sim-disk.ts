@@ -210,7 +210,7 @@ export class ProcessDisk implements Disk {
   lock(directory: string): Promise<DiskLock> {
     const { locks } = this.#options;
     return this.#later(() => {
-      if (locks.has(directory)) throw new DiskError("EBUSY", directory, "lock");
+      if (locks.has(directory)) return Promise.reject(new DiskError("EBUSY", directory, "lock"));
       locks.set(directory, this);
       return {
         release: () =>
@@ -259,31 +259,30 @@ export class ProcessDisk implements Disk {
   }
 
   #later<T>(call: () => T | Promise<T>): Promise<T> {
-    return this.#alive(
-      new Promise<T>((resolve, reject) => {
-        this.#options.delay(() => {
-          if (this.#isDead) return;
-          try {
-            resolve(call());
-          } catch (error) {
-            reject(error instanceof Error ? error : new Error(String(error)));
-          }
-        });
-      }),
-    );
+    return new Promise((resolve, reject) => {
+      this.#options.delay(() => {
+        if (!this.#isDead) this.#settle(Promise.resolve(call()), resolve, reject);
+      });
+    });
+  }
+
+  #alive<T>(promise: Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => this.#settle(promise, resolve, reject));
   }
 
   /** What a dead process waits for never comes. */
-  #alive<T>(promise: Promise<T>): Promise<T> {
-    return new Promise((resolve, reject) => {
-      promise.then(
-        (value) => {
-          if (!this.#isDead) resolve(value);
-        },
-        (error: unknown) => {
-          if (!this.#isDead) reject(error instanceof Error ? error : new Error(String(error)));
-        },
-      );
-    });
+  #settle<T>(
+    outcome: Promise<T>,
+    resolve: (value: T) => void,
+    reject: (error: unknown) => void,
+  ): void {
+    outcome.then(
+      (value) => {
+        if (!this.#isDead) resolve(value);
+      },
+      (error: unknown) => {
+        if (!this.#isDead) reject(error);
+      },
+    );
   }
 }

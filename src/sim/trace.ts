@@ -1,8 +1,6 @@
 import { createHash } from "node:crypto";
 
 const BUFFER_BYTES = 64 * 1024;
-/** Longer than the paths of files. */
-const SHORT_TEXT = 80;
 /** Lines kept for a look at what happened last. */
 const KEPT_LINES = 200_000;
 
@@ -18,6 +16,8 @@ export class Trace {
   readonly #buffer = Buffer.allocUnsafe(BUFFER_BYTES);
   readonly #view = new DataView(this.#buffer.buffer, this.#buffer.byteOffset, BUFFER_BYTES);
   readonly #lines: string[] | null;
+  /** Texts come again and again: each is spelled out once, and goes by its number from then on. */
+  readonly #textNumbers = new Map<string, number>();
   #usedBytes = 0;
   #count = 0;
 
@@ -42,13 +42,13 @@ export class Trace {
       if (typeof value === "number") {
         this.#number(value);
       } else if (value instanceof Uint8Array) {
-        this.#text(`#${value.length}:`);
+        this.#number(value.length);
         this.#bytes(value);
       } else {
         this.#text(typeof value === "string" ? value : String(value));
       }
     }
-    this.#text("\n");
+    this.#number(values.length);
     if (this.#lines !== null && this.#lines.length < KEPT_LINES) {
       this.#lines.push([name, ...values.map(readable)].join(" "));
     }
@@ -61,19 +61,14 @@ export class Trace {
   }
 
   #text(text: string): void {
-    // One byte between values, so that "ab","c" and "a","bc" differ; latin1 is enough for a hash.
-    if (this.#usedBytes + text.length + 1 > BUFFER_BYTES) this.#flush();
-    if (text.length + 1 > BUFFER_BYTES) {
-      this.#hash.update(text).update("\0");
+    const known = this.#textNumbers.get(text);
+    if (known !== undefined) {
+      this.#number(known);
       return;
     }
-    const buffer = this.#buffer;
-    let end = this.#usedBytes;
-    if (text.length > SHORT_TEXT) end += buffer.write(text, end, "latin1");
-    // A call into the runtime costs more than a few characters.
-    else for (let at = 0; at < text.length; at += 1) buffer[end++] = text.charCodeAt(at);
-    buffer[end++] = 0;
-    this.#usedBytes = end;
+    this.#textNumbers.set(text, this.#textNumbers.size);
+    this.#number(-1 - text.length);
+    this.#bytes(Buffer.from(text));
   }
 
   #number(value: number): void {

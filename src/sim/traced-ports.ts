@@ -248,10 +248,10 @@ async function toldLater<T>(
   trace.add(name, ...values);
   try {
     const result = await call();
-    trace.add(`${name} done`, values[0], typeof result === "number" ? result : null);
+    trace.add(name, "done", values[0], typeof result === "number" ? result : null);
     return result;
   } catch (error) {
-    trace.add(`${name} failed`, values[0], error instanceof Error ? error.message : String(error));
+    trace.add(name, "failed", values[0], error instanceof Error ? error.message : String(error));
     throw error;
   }
 }

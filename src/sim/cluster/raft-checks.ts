@@ -27,7 +27,8 @@ interface State {
 }
 
 /** What is known of one process, as it was at the last look. */
-interface Look extends State {
+interface Look {
+  readonly state: State;
   /** Since when it leads, or its process goes on after a pause. */
   readonly sinceMs: number;
   readonly atMs: number;
@@ -192,9 +193,9 @@ export class RaftChecks {
     const isLeader = leader.leaderId === node.id;
     const now = { highWatermark, nextOffset, epoch, isLeader };
     // Only the rules about time have to be looked at then, and now and then is enough.
-    if (before && isSame(before, now) && nowMs() - before.atMs < LOOK_INTERVAL_MS) return;
+    if (before && isSame(before.state, now) && nowMs() - before.atMs < LOOK_INTERVAL_MS) return;
     const sinceMs = this.#sinceMs(process, before, now);
-    this.#looks.set(process, { ...now, sinceMs, atMs: nowMs() });
+    this.#looks.set(process, { state: now, sinceMs, atMs: nowMs() });
     verdict.that(
       "K10",
       nextOffset >= highWatermark,
@@ -204,14 +205,16 @@ export class RaftChecks {
       this.#lookAtVoters(node, raft);
       return;
     }
-    this.#compare(node, process, before, now);
+    this.#compare(node, process, before.state, now);
     if (!isLeader) return;
-    if (!before.isLeader || epoch !== before.epoch) wire.onLeader(node.machine, node.id, epoch);
+    if (!before.state.isLeader || epoch !== before.state.epoch)
+      wire.onLeader(node.machine, node.id, epoch);
     if (!process.gate.isShut) this.#lookAtMajority(node, process, sinceMs);
   }
 
   #sinceMs({ gate }: NodeProcess, before: Look | undefined, now: State): number {
-    const goesOn = before?.isLeader === now.isLeader && before.epoch === now.epoch && !gate.isShut;
+    const goesOn =
+      before?.state.isLeader === now.isLeader && before.state.epoch === now.epoch && !gate.isShut;
     return goesOn ? before.sinceMs : this.#dependencies.nowMs();
   }
 

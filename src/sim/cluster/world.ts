@@ -110,6 +110,7 @@ export class ClusterWorld implements NodeWatcher {
   /** After each event. */
   look(): void {
     const nodes = this.nodes.filter(({ process }) => process?.gate.takeNews());
+    if (nodes.length === 0) return;
     this.raft.look(nodes);
     this.observer?.look(nodes);
   }

@@ -32,13 +32,15 @@ export class DataHistory {
 
   /** Acked, and polled by nobody: with a reader of all that is there at the end, those that are lost. */
   lost(): readonly AckedRecord[] {
-    const polled = new Set<string>();
+    const polled = new Map<string, Set<unknown>>();
     for (const operation of this.operations) {
       if (operation.kind !== "poll") continue;
-      for (const step of operation.steps) {
-        for (const { value } of step.records) polled.add(`${step.key} ${value}`);
+      for (const { key, records } of operation.steps) {
+        const values = polled.get(key) ?? new Set();
+        polled.set(key, values);
+        for (const { value } of records) values.add(value);
       }
     }
-    return this.acked.filter(({ key, value }) => !polled.has(`${key} ${value}`));
+    return this.acked.filter(({ key, value }) => polled.get(key)?.has(value) !== true);
   }
 }

@@ -1,3 +1,4 @@
+import { must } from "../../base/assert.ts";
 import type { Uuid } from "../../base/ids.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
 import { APIS } from "../../protocol/apis.ts";
@@ -186,10 +187,11 @@ export class DataProducer {
   #make(): void {
     const { random } = this.#world;
     const lane = this.#lanes[randomBelow(random, this.#lanes.length)];
-    const values = Array.from({ length: 1 + randomBelow(random, MAX_RECORDS) }, () => {
+    const values: string[] = [];
+    for (let left = randomBelow(random, MAX_RECORDS); left >= 0; left -= 1) {
       this.#madeCount += 1;
-      return `${this.#options.name}:${this.#madeCount}`;
-    });
+      values.push(`${this.#options.name}:${this.#madeCount}`);
+    }
     const fillerBytes = randomBelow(random, MAX_FILLER_BYTES);
     lane?.waiting.push({
       values,
@@ -243,12 +245,11 @@ export class DataProducer {
   }
 
   async #send(brokerId: number, lanes: readonly Lane[]): Promise<void> {
-    const taken = lanes.flatMap((lane) => {
-      const batch = lane.waiting.shift();
-      if (batch === undefined) return [];
+    const taken = lanes.map((lane) => {
+      const batch = must(lane.waiting.shift(), "what is sendable has a batch");
       lane.flying.push(batch);
       batch.bytes ??= this.#encode(lane, batch);
-      return [{ lane, batch, bytes: batch.bytes }];
+      return { lane, batch, bytes: batch.bytes };
     });
     this.#inFlight.set(brokerId, (this.#inFlight.get(brokerId) ?? 0) + 1);
     try {
@@ -336,7 +337,7 @@ export class DataProducer {
     const { acks } = this.#options;
     const { topicId } = this.#client.topic(topic) ?? {};
     if (acks === 0 || topicId === undefined) return;
-    this.#world.onAck({ ...from, topicId, partitionIndex, endOffset, acks });
+    this.#world.onAck({ topicId, partitionIndex, endOffset, acks, ...from });
   }
 
   /** Back to its place, to be sent after a while. */
@@ -382,8 +383,8 @@ export class DataProducer {
     const { name: producer, acks, isIdempotent } = this.#options;
     const endedMs = this.#nowMs;
     const steps = batch.values.map((value, index): Send => {
-      const offset = baseOffset < 0 ? {} : { offset: baseOffset + index };
-      return { kind: "send", key: lane.key, value, ...offset };
+      if (baseOffset < 0) return { kind: "send", key: lane.key, value };
+      return { kind: "send", key: lane.key, value, offset: baseOffset + index };
     });
     history.add({
       kind: "send",
