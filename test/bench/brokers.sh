@@ -94,6 +94,14 @@ ticks_of_others() {
   awk -v ours="$ours" '/^cpu /{print $2 + $3 + $4 + $7 + $8 + $9 - ours}' /proc/stat
 }
 
+# A virtual machine gives free memory back to its host within seconds (free page reporting), and pays when it touches it again:
+# a write to the page cache costs twice as much then. Without this, whoever finds what the other has just freed would win.
+touch_memory() { # [VAR=value ...] of a measurement: as much as its records will take, and a quarter more
+  local N=0 SIZE=1024 RF=1 "$@"
+  dd if=/dev/zero of="$work/touched" bs=1M count=$((N * SIZE * RF * 5 / 4 >> 20)) status=none
+  rm "$work/touched"
+}
+
 record() { tee -a "$OUT" >&2; }
 
 result() { # BENCH 'fields' '{json}': one line for the broker that was selected
@@ -106,6 +114,7 @@ measure() {
   select_broker "$1"; shift 2
   echo "$(date +%T) $broker $script $*" >&2
   [ -e "$here/$script" ] && script=$here/$script || script=$kit/$script
+  touch_memory "$@"
   local lines start_ms ticks others
   start_ms=$(date +%s%3N) ticks=$(ticks_of_others)
   lines=$(env BOOTSTRAP="$bootstrap" BROKER_PIDS="$broker_pid" LABEL="$broker" "$@" "$script")

@@ -257,10 +257,6 @@ part_failover() {
   stop_all
 }
 
-# A virtual machine pays for memory that it touches for the first time; whoever comes first would pay for both.
-dd if=/dev/zero of="$work/touched" bs=1M count=6144 status=none
-rm "$work/touched"
-
 for part in "${parts[@]}"; do
   echo "$(date +%T) part $part" >&2
   "part_$part"
