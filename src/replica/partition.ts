@@ -62,7 +62,6 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   #hasLostRecords = false;
   /** Since this replica leads. */
   readonly traffic: Traffic = noTraffic();
-  readonly beyondEnd = "OFFSET_OUT_OF_RANGE";
   #config: PartitionConfig;
   #leadership: Leadership;
   /** Of `#leadership` and `#config`. */
@@ -293,6 +292,11 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   get mayAck(): boolean {
     const isAlone = leadsAlone(this.#leadership, this.#config) && !this.#isr.hasPendingFollower;
     return isAlone || this.#context.holdsLease();
+  }
+
+  /** Without a lease another leader may have gone on, and a consumer who comes from there must not begin anew (R15, R-19). */
+  get beyondEnd(): ErrorName {
+    return this.mayAck ? "OFFSET_OUT_OF_RANGE" : "NOT_LEADER_OR_FOLLOWER";
   }
 
   /** Gives the acks that have been due since the lease was lost (R15), or since another broker is gone. */

@@ -42,7 +42,7 @@ export interface ReadablePartition {
   /** Why it does not serve a client that knows `currentLeaderEpoch` (-1: none), or null. */
   refusal(currentLeaderEpoch: number): ErrorName | null;
   /** What there is to say of an offset above `logEndOffset`. */
-  readonly beyondEnd: "OFFSET_OUT_OF_RANGE" | "OFFSET_NOT_AVAILABLE";
+  readonly beyondEnd: ErrorName;
   /** Who else could serve a read from that offset on; nobody knows but the leader. */
   followersWith(offset: number): readonly ReadableFollower[];
   /** Tells the watcher of each advance until `unwatch`. False: there will be none, the partition ended. */

@@ -237,6 +237,19 @@ describe("a leader whose log was full", () => {
 
 describe("the lease (R15)", () => {
   test.each([
+    [true, true, "OFFSET_OUT_OF_RANGE"],
+    [false, false, "OFFSET_OUT_OF_RANGE"],
+    [false, true, "NOT_LEADER_OR_FOLLOWER"],
+  ])(
+    "R-19: held: %s, another could lead: %s; above the log's end it is %s",
+    (isHeld, isElectableElsewhere, error) => {
+      const isr = isElectableElsewhere ? [1, 2] : [1];
+      const { partition } = lead({ isr, isElectableElsewhere }, { holdsLease: () => isHeld });
+      expect(partition.beyondEnd).toBe(error);
+    },
+  );
+
+  test.each([
     ["acks=1", ONE],
     ["acks=all", ALL],
   ])("without it no ack of %s is given where another could lead", async (_name, options) => {
