@@ -1,6 +1,12 @@
 import type { KafkaError } from "../protocol/errors.ts";
-import { type AckKind, AckQueue, type AckWaiter } from "./delayed.ts";
+import { type AckKind, AckQueue, type AckWaiter, type RequiredAcks } from "./delayed.ts";
 import type { PartitionLog } from "./partition-log.ts";
+
+/** Who appends. Only clients are held to acks and the ISR's size; a coordinator always asks for all. */
+export interface AppendOptions {
+  readonly requiredAcks: RequiredAcks;
+  readonly origin: "client" | "coordinator";
+}
 
 /** The marks that acks wait for. */
 export interface AckMarks {

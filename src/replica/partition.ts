@@ -4,13 +4,7 @@ import { Mailbox } from "../base/mailbox.ts";
 import { type ErrorName, KafkaError } from "../protocol/errors.ts";
 import type { LogAppendResult, LogConfig, LogReadOptions, LogReadResult } from "../storage/log.ts";
 import { isrSizesOf, type Leadership, leadsAlone, type PartitionConfig } from "./assignments.ts";
-import {
-  type AckKind,
-  type AckSource,
-  type AckWaiter,
-  type RequiredAcks,
-  whenAcked,
-} from "./delayed.ts";
+import { type AckKind, type AckSource, type AckWaiter, whenAcked } from "./delayed.ts";
 import { endOfEpoch } from "./end-of-epoch.ts";
 import { FollowerSessions, type SessionHost } from "./follower-sessions.ts";
 import {
@@ -19,7 +13,7 @@ import {
   IsrState,
   type LeaderMarks,
 } from "./isr-state.ts";
-import { markOf, PartitionAcks } from "./partition-acks.ts";
+import { type AppendOptions, markOf, PartitionAcks } from "./partition-acks.ts";
 import type { PartitionLog } from "./partition-log.ts";
 import { judgePosition } from "./reconcile.ts";
 import type {
@@ -38,12 +32,6 @@ import type {
 import { noTraffic, type Traffic } from "./traffic.ts";
 import { UnexposedBytes } from "./unexposed-bytes.ts";
 import { hasEnoughInsyncReplicas, type IsrSizes, nextHighWatermark } from "./high-watermark.ts";
-
-/** Who appends. Only clients are held to acks and the ISR's size; a coordinator always asks for all. */
-export interface AppendOptions {
-  readonly requiredAcks: RequiredAcks;
-  readonly origin: "client" | "coordinator";
-}
 
 /**
  * One partition that this node leads. All that changes it is synchronous and runs on the event loop
