@@ -1,9 +1,13 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { must } from "../base/assert.ts";
+import { SystemClock } from "../base/clock.ts";
 import type { SeedOutcome } from "./command.ts";
 
 /** What the program is told that it is to run seeds for another one, followed by the workload and `isOnce`. */
 export const WORKER = "--worker";
+
+/** Of real time. The bounds on events and virtual time do not see an event that never ends. */
+const MAX_SEED_MS = 300_000;
 
 /** Processes that run seeds beside each other, each one at a time: this program again. */
 export class SeedProcesses {
@@ -20,7 +24,7 @@ export class SeedProcesses {
     this.#idle = [...this.#all];
   }
 
-  /** In the order of the calls, as soon as a process has nothing else to do. Rejects when it ends instead. */
+  /** In the order of the calls, as soon as a process has nothing else to do. Rejects when it ends instead, or hangs. */
   async run(seed: number): Promise<SeedOutcome> {
     const worker = this.#idle.pop() ?? (await this.#whenIdle());
     try {
@@ -45,10 +49,19 @@ export class SeedProcesses {
 
 function ask(worker: ChildProcess, seed: number): Promise<SeedOutcome> {
   return new Promise((resolve, reject) => {
-    const onExit = (code: number | null): void =>
+    const timer = new SystemClock().after(MAX_SEED_MS, () => {
+      reject(
+        new Error(`seed ${seed} has not ended in ${MAX_SEED_MS} ms: look for an endless loop`),
+      );
+      worker.kill();
+    });
+    const onExit = (code: number | null): void => {
+      timer.cancel();
       reject(new Error(`the process that ran seed ${seed} has ended with ${code}`));
+    };
     worker.once("exit", onExit);
     worker.once("message", (outcome: SeedOutcome) => {
+      timer.cancel();
       worker.off("exit", onExit);
       resolve(outcome);
     });
