@@ -112,7 +112,9 @@ export class BestLogElections {
     } finally {
       this.#asking.delete(brokerId);
     }
-    this.look();
+    // A log that is not open is left out of an answer. That is asked for again with the next look: at once, a controller
+    // that asks itself would never come back to its event loop.
+    if (awaited.some((each) => !this.#isUnknown(each, broker))) this.look();
   }
 
   #elect(image: MetadataImage, awaited: readonly AwaitedPartition[], nowMs: number): void {

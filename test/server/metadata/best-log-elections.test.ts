@@ -43,8 +43,8 @@ describe("the looks for the best log (R11)", () => {
   let image: MetadataImage;
   let clock: ManualClock;
   let asked: (readonly [brokerId: number, logs: readonly AskedLog[]])[];
-  /** Of each broker that answers. */
-  let ends: Map<number, number>;
+  /** Of each broker that answers; null: its log is not open. */
+  let ends: Map<number, number | null>;
 
   beforeEach(() => {
     image = STRANDED;
@@ -69,6 +69,11 @@ describe("the looks for the best log (R11)", () => {
       const endOffset = ends.get(brokerId);
       if (endOffset === undefined) return Promise.reject(new Error("nobody is there"));
       const { brokerEpoch } = image.brokers.get(brokerId)!;
+      if (endOffset === null) {
+        // Once, so that a loop of questions comes to an end, and is seen.
+        ends.delete(brokerId);
+        return Promise.resolve({ brokerEpoch, ends: [] });
+      }
       const end = { lastEpoch: 0, endOffset, isDamaged: false };
       const answer: LogEnds = { brokerEpoch, ends: logs.map((each) => ({ ...each, ...end })) };
       return Promise.resolve(answer);
@@ -106,6 +111,21 @@ describe("the looks for the best log (R11)", () => {
     clock.advance(WAIT_MS);
     looks.look();
     expect(partition()).toMatchObject({ leader: 2, isr: [2], leaderRecoveryState: 1 });
+  });
+
+  test("seed 581: ask who says nothing of a log with the next look, not at once", async () => {
+    ends = new Map([
+      [2, null],
+      [3, null],
+    ]);
+    const looks = elections();
+    looks.look();
+    await settle();
+    expect(asked).toHaveLength(2);
+    ends.set(2, 5).set(3, 9);
+    looks.look();
+    await settle();
+    expect(partition().leader).toBe(3);
   });
 
   test("wait anew for a partition that was led in between, whatever else is awaited", async () => {
