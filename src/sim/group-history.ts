@@ -63,6 +63,8 @@ export class GroupHistory {
   readonly #options: GroupHistoryOptions;
   readonly #registers = new Map<string, Write[]>();
   readonly #groups = new Map<string, GroupFacts>();
+  /** Generations, of which nobody knows whether the coordinator before or after a failover has told. */
+  readonly #joinedAcrossRuns = new Set<string>();
   #tick = 0;
   /** Starts of the broker so far. */
   #run = 0;
@@ -174,7 +176,10 @@ export class GroupHistory {
   /** A JoinGroup was answered: the member is in this generation (G1, G7). */
   onJoined(told: Told, leaderId: string, isNewInstance: boolean): void {
     // Of a run that has ended since, nothing follows for the one that is.
-    if (told.run !== this.#run) return;
+    if (told.run !== this.#run) {
+      this.#joinedAcrossRuns.add(`${told.groupId}/${told.generationId}`);
+      return;
+    }
     this.onServed(told);
     const { groupId, generationId, memberId, run } = told;
     const group = this.#group(groupId);
@@ -206,6 +211,7 @@ export class GroupHistory {
     const group = this.#group(groupId);
     const generation = group.generations.get(generationId);
     if (generation === undefined) {
+      if (this.#joinedAcrossRuns.has(`${groupId}/${generationId}`)) return;
       this.#options.report("G7", `${groupId}: nobody joined generation ${generationId}`);
       return;
     }

@@ -60,11 +60,17 @@ export class FaultyDisk implements Disk {
   #rules: readonly ActiveRule[] = [];
   #recorder: ((call: DiskCall) => void) | null = null;
   #onFault: (rule: FaultRule, call: DiskCall) => void = () => undefined;
+  #delayedCount = 0;
 
   constructor({ disk, clock }: FaultyDiskDependencies, rules: readonly NewFaultRule[] = []) {
     this.#inner = disk;
     this.#clock = clock;
     this.setRules(rules);
+  }
+
+  /** A delay that has begun outlasts its rule. */
+  get isDelaying(): boolean {
+    return this.#delayedCount > 0;
   }
 
   /** These and no other from now on; all counts begin anew. */
@@ -182,7 +188,9 @@ export class FaultyDisk implements Disk {
     const isSync = operation === "datasync" || operation === "syncDir";
     const early = isSync && refusal === undefined ? settled(call()) : null;
     if (delayMs > 0) {
+      this.#delayedCount += 1;
       await new Promise<void>((resume) => this.#clock.after(delayMs, resume));
+      this.#delayedCount -= 1;
     }
     if (refusal !== undefined) throw new DiskError(refusal.code, path, operation);
     return await (early === null ? call() : early());

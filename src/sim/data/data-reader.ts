@@ -96,8 +96,15 @@ export class DataReader {
     const startedMs = this.#world.clock.nowMs;
     try {
       const call = { brokerId, positions, maxWaitMs: MAX_WAIT_MS };
+      const asked = new Map(positions.map((position) => [position, position.offset]));
       const all = await fetchFrom(this.#world.fetch, this.#client, call);
-      this.#take(all, startedMs);
+      // The next leader may have answered first, and with more.
+      const isOvertaken = ({ position, nextOffset }: Fetched): boolean =>
+        position.offset !== asked.get(position) && nextOffset < position.offset;
+      this.#take(
+        all.filter((each) => !isOvertaken(each)),
+        startedMs,
+      );
       if (all.some(({ error }) => error !== "NONE")) await this.#world.sleep(RETRY_BACKOFF_MS);
     } catch (error) {
       if (!(error instanceof ConnectionLostError)) throw error;

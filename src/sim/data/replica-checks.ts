@@ -160,10 +160,20 @@ export class ReplicaChecks {
     if (hosted instanceof Partition) {
       this.#onLeader(node, seen, hosted);
       this.#watchProposals(story, hosted);
+      this.#watchEnd(node, seen, hosted);
     } else {
       story.onFollower(node.id, leaderEpoch);
     }
     return seen;
+  }
+
+  /** What a leader commits in the event in which it ends, no look after that event sees. */
+  #watchEnd(node: ClusterNode, seen: Seen, partition: Partition): void {
+    const resign = partition.resign.bind(partition);
+    partition.resign = () => {
+      if (partition.highWatermark !== seen.highWatermark) this.#onLeaderMark(node, seen, partition);
+      resign();
+    };
   }
 
   #watchProposals(story: PartitionStory, partition: Partition): void {

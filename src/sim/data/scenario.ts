@@ -130,14 +130,18 @@ export class DataScenario {
 
   /** R16: with nothing else wrong, a process that dies is missed at once. */
   async #missKilled(): Promise<void> {
-    const { brokers, leader, reference, clock, verdict } = this.#world;
+    const { brokers, controllers, leader, reference, clock, verdict } = this.#world;
     const others = brokers.filter((node) => node !== leader);
     const node = must(others[randomBelow(this.#random, others.length)], "several brokers");
     const isMissed = (): boolean => reference.image.brokers.get(node.id)?.isFenced === true;
     verdict.tell(`node ${node.id} is killed, and nothing else`);
     node.kill();
-    const killedMs = clock.nowMs;
-    while (!isMissed() && clock.nowMs < killedMs + MAX_DETECTION_MS) await this.#world.sleep(20);
+    let sinceMs = clock.nowMs;
+    while (!isMissed() && clock.nowMs < sinceMs + MAX_DETECTION_MS) {
+      // While a disk of the last fault still stalls there may be no majority to decide it.
+      if (controllers.some(({ process }) => process?.faults.isDelaying)) sinceMs = clock.nowMs;
+      await this.#world.sleep(20);
+    }
     verdict.that("R16", isMissed(), () => `node ${node.id} is not fenced`);
     this.#world.start(node);
     await this.#untilInSync("all replicas in sync after a kill");
