@@ -1,5 +1,5 @@
 import { byteAt, int16At, int32At, int64At } from "../base/big-endian.ts";
-import type { Uuid } from "../base/ids.ts";
+import { type Uuid, uuidFromBytes } from "../base/ids.ts";
 import { ProtocolError, type ProtocolErrorKind } from "./errors.ts";
 import { EMPTY_BYTES } from "./plan.ts";
 
@@ -117,7 +117,7 @@ export class Reader {
 
   uuid(): Uuid {
     const start = this.#take(16);
-    return this.buffer.toString("base64url", start, start + 16) as Uuid;
+    return uuidFromBytes(this.buffer.subarray(start, start + 16));
   }
 
   /** An unsigned varint of at most 32 bits. */

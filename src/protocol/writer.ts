@@ -1,5 +1,6 @@
 import { type Uuid } from "../base/ids.ts";
 import { ProtocolError } from "./errors.ts";
+import { uvarintBytes, writeUvarint } from "./uvarint.ts";
 
 /** Byte fields of this size or more go out by reference. Below, copying is cheaper than a chunk. */
 export const REFERENCE_BYTES = 4096;
@@ -129,12 +130,7 @@ export class Writer {
   /** An unsigned varint of at most 32 bits. */
   uvarint(value: number): void {
     this.need(5);
-    let rest = value;
-    while (rest > 0x7f) {
-      this.buffer[this.position++] = (rest & 0x7f) | 0x80;
-      rest >>>= 7;
-    }
-    this.buffer[this.position++] = rest;
+    this.position = writeUvarint(this.buffer, this.position, value);
   }
 
   /** A zigzag varint of at most 32 bits. */
@@ -303,10 +299,3 @@ export class Writer {
 const SHORT_STRING_LENGTH = 64;
 
 const USED_UP: Buffer = Buffer.alloc(0);
-
-/** How many bytes the unsigned varint takes. */
-export function uvarintBytes(value: number): number {
-  let count = 1;
-  for (let rest = value >>> 7; rest > 0; rest >>>= 7) count += 1;
-  return count;
-}

@@ -1,4 +1,5 @@
 import { assert } from "../../base/assert.ts";
+import { uvarintBytes, writeUvarint } from "../uvarint.ts";
 
 // The wire form of Protocol Buffers, as far as messages between nodes need it: whole numbers from 0 to 2^53,
 // booleans, texts, bytes, messages. The .proto files beside the codecs say what is where; tests read each
@@ -58,7 +59,7 @@ export class ProtobufWriter {
     write(this);
     const innerBytes = this.#lengthBytes - start;
     this.#parts[lengthIndex] = innerBytes;
-    this.#lengthBytes += varintBytes(innerBytes);
+    this.#lengthBytes += uvarintBytes(innerBytes);
   }
 
   /** The one place where bytes are copied. */
@@ -67,7 +68,7 @@ export class ProtobufWriter {
     let at = 0;
     for (const part of this.#parts) {
       if (typeof part === "number") {
-        at = writeVarint(bytes, at, part);
+        at = writeUvarint(bytes, at, part);
       } else {
         bytes.set(part, at);
         at += part.length;
@@ -91,7 +92,7 @@ export class ProtobufWriter {
 
   #varint(value: number): void {
     this.#parts.push(value);
-    this.#lengthBytes += varintBytes(value);
+    this.#lengthBytes += uvarintBytes(value);
   }
 }
 
@@ -230,21 +231,6 @@ class Cursor {
     this.#at = end;
     return bytes;
   }
-}
-
-function varintBytes(value: number): number {
-  let count = 1;
-  for (let limit = 128; value >= limit; limit *= 128) count += 1;
-  return count;
-}
-
-/** Returns the position behind it. */
-function writeVarint(bytes: Buffer, position: number, value: number): number {
-  let at = position;
-  let rest = value;
-  for (; rest >= 128; rest = Math.floor(rest / 128)) bytes[at++] = (rest & 0x7f) | 0x80;
-  bytes[at] = rest;
-  return at + 1;
 }
 
 function asNumber(field: number, value: number | Buffer): number {

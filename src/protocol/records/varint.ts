@@ -1,3 +1,5 @@
+import { uvarintBytes, writeUvarint } from "../uvarint.ts";
+
 /**
  * Zigzag varints and varlongs of records. The reader is a cursor over bytes that anybody may have
  * sent: it throws a plain Error where they end too early; `record.ts` gives that its name.
@@ -72,17 +74,16 @@ export class RecordCursor {
 
 /** Bytes of the zigzag varint of an int32. */
 export function varintBytes(value: number): number {
-  const raw = ((value << 1) ^ (value >> 31)) >>> 0;
-  return raw < 0x80 ? 1 : Math.ceil((32 - Math.clz32(raw)) / 7);
+  return uvarintBytes(zigzag32(value));
 }
 
 /** Writes an int32; returns the position after it. */
 export function writeVarint(target: Buffer, position: number, value: number): number {
-  let at = position;
-  let raw = ((value << 1) ^ (value >> 31)) >>> 0;
-  for (; raw >= 0x80; raw >>>= 7) target[at++] = (raw & 0x7f) | 0x80;
-  target[at++] = raw;
-  return at;
+  return writeUvarint(target, position, zigzag32(value));
+}
+
+function zigzag32(value: number): number {
+  return ((value << 1) ^ (value >> 31)) >>> 0;
 }
 
 /** Bytes of the zigzag varlong of a safe integer. */

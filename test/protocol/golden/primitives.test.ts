@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import { uuidFromBytes, uuidToBytes } from "../../../src/base/ids.ts";
 import { Reader } from "../../../src/protocol/reader.ts";
-import { uvarintBytes, Writer } from "../../../src/protocol/writer.ts";
+import { uvarintBytes } from "../../../src/protocol/uvarint.ts";
+import { Writer } from "../../../src/protocol/writer.ts";
 import { grouped, report } from "./check.ts";
 import { readVectors } from "./vectors.ts";
 
