@@ -1,18 +1,34 @@
 import { takeInTurns } from "../../base/clock.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
 import { Guard } from "../guard.ts";
+import type { Finding } from "./verdict.ts";
 import type { ClusterWorld } from "./world.ts";
 
 /** A run that needs more has lost its way. */
 const MAX_EVENTS = 2_000_000;
 const MAX_VIRTUAL_MS = 600_000;
 
+/** What has become of a world, whatever its workload. */
+export interface DrivenWorld {
+  readonly hash: string;
+  readonly lines: readonly string[];
+  readonly eventCount: number;
+  readonly virtualMs: number;
+  /** Changes of partitions' leaders. */
+  readonly electionCount: number;
+  /** By rule: how often it was looked at. */
+  readonly looks: ReadonlyMap<string, number>;
+  readonly story: readonly string[];
+  /** Empty when all went well. */
+  readonly findings: readonly Finding[];
+}
+
 /** Lets the world's time pass until the scenario is over, or something is found. */
 export async function driveWorld(
   world: ClusterWorld,
   random: Random,
   scenario: () => Promise<void>,
-): Promise<void> {
+): Promise<DrivenWorld> {
   const guard = new Guard();
   const stop = watchRejections(world);
   try {
@@ -23,6 +39,17 @@ export async function driveWorld(
   for (const { what, stack } of guard.violations) {
     world.verdict.report("guard", `${what}\n${stack}`);
   }
+  const { trace, clock, images, verdict } = world;
+  return {
+    hash: trace.digest(),
+    lines: trace.lines,
+    eventCount: clock.eventCount,
+    virtualMs: clock.nowMs,
+    electionCount: images.electionCount,
+    looks: verdict.looks,
+    story: verdict.story,
+    findings: verdict.findings,
+  };
 }
 
 /** One event, drain the microtasks, look, next; until the scenario is over, or something is found. */

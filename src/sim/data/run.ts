@@ -2,8 +2,7 @@ import type { Offload } from "../../base/offload.ts";
 import { SeededRandom } from "../../base/random.ts";
 import { loadQuorumModules } from "../../server/node-metadata.ts";
 import type { Report } from "../checker/report.ts";
-import { driveWorld } from "../cluster/drive.ts";
-import type { Finding } from "../cluster/verdict.ts";
+import { type DrivenWorld, driveWorld } from "../cluster/drive.ts";
 import { ClusterWorld } from "../cluster/world.ts";
 import { Trace } from "../trace.ts";
 import type { AckedRecord } from "./data-history.ts";
@@ -20,13 +19,9 @@ export interface DataRunOptions {
   readonly script?: DataScript;
 }
 
-export interface DataRunResult {
+export interface DataRunResult extends DrivenWorld {
   readonly seed: number;
-  readonly hash: string;
-  readonly lines: readonly string[];
   readonly plan: DataPlan;
-  readonly eventCount: number;
-  readonly virtualMs: number;
   /** How long faults went on. */
   readonly faultyMs: number;
   readonly faults: Readonly<Record<string, number>>;
@@ -39,13 +34,6 @@ export interface DataRunResult {
   readonly operations: ReadonlyMap<string, number>;
   /** What the history checker says; null: the run has not come so far. */
   readonly report: Report | null;
-  /** Changes of partitions' leaders. */
-  readonly electionCount: number;
-  /** By rule: how often it was looked at. */
-  readonly looks: ReadonlyMap<string, number>;
-  readonly story: readonly string[];
-  /** Empty when all went well. */
-  readonly findings: readonly Finding[];
 }
 
 /** Runs the data workload in a world of its own. The same seed, plan and script give the same result. */
@@ -58,16 +46,12 @@ export async function runDataSeed(options: DataRunOptions): Promise<DataRunResul
   const trace = new Trace({ keepsLines: options.keepsLines ?? false });
   const world = new ClusterWorld({ random: random.fork("world"), offload, trace }, plan);
   const scenario = new DataScenario(world, plan, random.fork("scenario"));
-  await driveWorld(world, random.fork("stalls"), () => scenario.run(script));
-  const { verdict, clock } = world;
+  const driven = await driveWorld(world, random.fork("stalls"), () => scenario.run(script));
   const { history, report, faultyMs, faults } = scenario;
   return {
+    ...driven,
     seed,
     plan,
-    hash: trace.digest(),
-    lines: trace.lines,
-    eventCount: clock.eventCount,
-    virtualMs: clock.nowMs,
     faultyMs,
     report,
     faults: Object.fromEntries(faults.counts),
@@ -75,9 +59,5 @@ export async function runDataSeed(options: DataRunOptions): Promise<DataRunResul
     acked: history.acked,
     lost: report === null ? [] : history.lost(),
     operations: history.counts,
-    electionCount: world.images.electionCount,
-    looks: verdict.looks,
-    story: verdict.story,
-    findings: verdict.findings,
   };
 }

@@ -2,10 +2,9 @@ import type { Offload } from "../../base/offload.ts";
 import { SeededRandom } from "../../base/random.ts";
 import { loadQuorumModules } from "../../server/node-metadata.ts";
 import { Trace } from "../trace.ts";
-import { driveWorld } from "../cluster/drive.ts";
+import { type DrivenWorld, driveWorld } from "../cluster/drive.ts";
 import { type QuorumPlan, planOf } from "./plan.ts";
 import { QuorumScenario } from "./scenario.ts";
-import type { Finding } from "../cluster/verdict.ts";
 import { ClusterWorld } from "../cluster/world.ts";
 
 export interface QuorumRunOptions {
@@ -14,13 +13,9 @@ export interface QuorumRunOptions {
   readonly keepsLines?: boolean;
 }
 
-export interface QuorumRunResult {
+export interface QuorumRunResult extends DrivenWorld {
   readonly seed: number;
-  readonly hash: string;
-  readonly lines: readonly string[];
   readonly plan: QuorumPlan;
-  readonly eventCount: number;
-  readonly virtualMs: number;
   /** How long faults went on. */
   readonly faultyMs: number;
   readonly commandCount: number;
@@ -28,13 +23,7 @@ export interface QuorumRunResult {
   readonly epochCount: number;
   readonly answeredCount: number;
   readonly unknownCount: number;
-  readonly electionCount: number;
   readonly uncleanStartCount: number;
-  /** By rule: how often it was looked at. */
-  readonly looks: ReadonlyMap<string, number>;
-  readonly story: readonly string[];
-  /** Empty when all went well. */
-  readonly findings: readonly Finding[];
 }
 
 /** Runs the workload of several nodes in a world of its own. The same seed gives the same result. */
@@ -46,25 +35,17 @@ export async function runQuorumSeed(options: QuorumRunOptions): Promise<QuorumRu
   const trace = new Trace({ keepsLines: options.keepsLines ?? false });
   const world = new ClusterWorld({ random: random.fork("world"), offload, trace }, plan);
   const scenario = new QuorumScenario(world, plan, random.fork("scenario"));
-  await driveWorld(world, random.fork("stalls"), () => scenario.run());
-  const { verdict, clock } = world;
+  const driven = await driveWorld(world, random.fork("stalls"), () => scenario.run());
   return {
+    ...driven,
     seed,
     plan,
-    hash: trace.digest(),
-    lines: trace.lines,
-    eventCount: clock.eventCount,
-    virtualMs: clock.nowMs,
     faultyMs: scenario.faultyMs,
     commandCount: world.reference.commandCount,
     faults: Object.fromEntries(scenario.faults),
     epochCount: world.wire.epochCount,
     answeredCount: scenario.history.answeredCount,
     unknownCount: scenario.history.unknownCount,
-    electionCount: world.images.electionCount,
     uncleanStartCount: world.images.uncleanStartCount,
-    looks: verdict.looks,
-    story: verdict.story,
-    findings: verdict.findings,
   };
 }
