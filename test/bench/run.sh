@@ -257,6 +257,9 @@ part_failover() {
   stop_all
 }
 
+# For what does not go through `measure`, or names no N.
+touch_memory N=5000000
+
 for part in "${parts[@]}"; do
   echo "$(date +%T) part $part" >&2
   "part_$part"
