@@ -57,6 +57,10 @@ export class Containers implements Cluster {
       await containers.#create(settings);
       try {
         return await use(containers);
+      } catch (error) {
+        // What the nodes have said goes with their containers.
+        console.error(await docker(...containers.#compose, "logs", "--no-color", "--tail", "40"));
+        throw error;
       } finally {
         await docker(...containers.#compose, "down", "--volumes", "--timeout", "1");
       }

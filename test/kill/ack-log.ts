@@ -53,7 +53,12 @@ export class AckLog {
         if (done === null) this.#acked(line);
         else resolve({ sent: Number(done[1]), failed: Number(done[2]), isCrashed: false });
       });
-      producer.on("close", () => {
+      let complaints = "";
+      producer.stderr.on("data", (text: string) => (complaints += text));
+      producer.on("close", (exitCode, signal) => {
+        if (exitCode !== 0 && signal !== "SIGKILL") {
+          console.error(`a producer has ended with ${exitCode ?? signal}:\n${complaints}`);
+        }
         resolve({ sent: this.count, failed: 0, isCrashed: true });
       });
     });
@@ -72,11 +77,13 @@ export class AckLog {
 
   /**
    * Acts when that many records were acknowledged, synchronously with an ack that came just now: one
-   * that we got to see late is passed over, so that what happens next is close to an ack.
+   * that we got to see late is passed over, so that what happens next is close to an ack. Resolves when that is
+   * done; with false where the producer has ended before, and nothing was done.
    */
-  whenFresh(count: number, act: (ageMs: () => number) => Promise<void>): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#wanted = { count, act: (ageMs) => void act(ageMs).then(resolve, reject) };
+  whenFresh(count: number, act: (ageMs: () => number) => Promise<void>): Promise<boolean> {
+    return new Promise((resolve) => {
+      this.#wanted = { count, act: (ageMs) => resolve(act(ageMs).then(() => true)) };
+      void this.finished.then(() => resolve(false));
     });
   }
 

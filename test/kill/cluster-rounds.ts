@@ -146,7 +146,7 @@ async function strikeRounds(
       await gone;
     });
     // A producer that has broken down has no more acks to strike at, and all the more to be looked at.
-    if ((await Promise.race([struck, acks.finished])) !== undefined) break;
+    if (!(await struck)) break;
     if (fault === undefined) {
       await nodes.start(targets);
     } else {
@@ -207,16 +207,35 @@ export async function partitionsBy(
   return [];
 }
 
-/** Each round begins as table A does: all replicas in the ISR. */
+/** Each round begins as table A does: all replicas in the ISR. Every node is asked: one that was cut off knows of no change. */
 export async function allInSync(nodes: Cluster): Promise<void> {
-  await until(async () => {
-    const partitions = await partitionsBy(nodes);
-    const isInSync = partitions.every(
-      ({ isrNodes, replicaNodes, leaderId }) =>
-        leaderId !== -1 && isrNodes.length === replicaNodes.length,
+  const isSo = async () => {
+    const known = await Promise.all(
+      nodes.runningIds.map((nodeId) => partitionsBy(nodes, [nodeId])),
     );
-    return partitions.length > 0 && isInSync;
-  }, "all replicas are in sync");
+    return known.every((partitions) => partitions.length > 0 && partitions.every(isInSync));
+  };
+  const views = async () =>
+    (await Promise.all(nodes.runningIds.map((nodeId) => viewOf(nodes, nodeId)))).join("\n");
+  await until(isSo, "all replicas are in sync", views);
+}
+
+type KnownPartition = Awaited<ReturnType<typeof partitionsBy>>[number];
+
+function isInSync({ isrNodes, replicaNodes, leaderId }: KnownPartition): boolean {
+  return leaderId !== -1 && isrNodes.length === replicaNodes.length;
+}
+
+/** What is not in sync, as this node knows it. */
+async function viewOf(nodes: Cluster, nodeId: number): Promise<string> {
+  const partitions = await partitionsBy(nodes, [nodeId]);
+  const behind = partitions
+    .filter((partition) => !isInSync(partition))
+    .map(
+      (each) =>
+        `${each.topic}-${each.partitionIndex} (leader ${each.leaderId}, ISR ${each.isrNodes.join()})`,
+    );
+  return `node ${nodeId}: ${behind.length} of ${partitions.length} are not: ${behind.slice(0, 6).join(", ")}`;
 }
 
 async function targetsOf(nodes: Cluster, victim: Victim): Promise<readonly number[]> {

@@ -97,8 +97,7 @@ export async function killRounds(options: BrokerOptions, plan: KillPlan): Promis
         ackToKillMs.push(ageMs());
         await gone;
       });
-      const ended = Promise.race([plainAcks.finished, keyedAcks.finished]).then(() => true);
-      hasProducerEnded = await Promise.race([killed.then(() => false), ended]);
+      hasProducerEnded = !(await Promise.race([killed, keyedAcks.finished.then(() => false)]));
       await target.kill9();
       await deleting;
       const startedMs = performance.now();

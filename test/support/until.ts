@@ -3,11 +3,20 @@ import { setTimeout as pause } from "node:timers/promises";
 const LONG_MS = 180_000;
 const PAUSE_MS = 20;
 
-/** Asks another process again and again, until it has come so far; how long that takes is its own affair. */
-export async function until(isSo: () => boolean | Promise<boolean>, what: string): Promise<void> {
+/**
+ * Asks another process again and again, until it has come so far; how long that takes is its own affair. `instead` says, for the
+ * error, how things stand when it does not.
+ */
+export async function until(
+  isSo: () => boolean | Promise<boolean>,
+  what: string,
+  instead?: () => Promise<string>,
+): Promise<void> {
   const deadlineMs = performance.now() + LONG_MS;
   while (!(await isSo())) {
-    if (performance.now() > deadlineMs) throw new Error(`not within three minutes: ${what}`);
+    if (performance.now() > deadlineMs) {
+      throw new Error(`not within three minutes: ${what}${instead ? `\n${await instead()}` : ""}`);
+    }
     await pause(PAUSE_MS);
   }
 }
