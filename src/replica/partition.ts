@@ -16,6 +16,7 @@ import {
 import { type AppendOptions, markOf, PartitionAcks } from "./partition-acks.ts";
 import type { PartitionLog } from "./partition-log.ts";
 import { judgePosition } from "./reconcile.ts";
+import { withoutLease } from "./refusal.ts";
 import type {
   PartitionWatcher,
   ReadableFollower,
@@ -211,10 +212,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     if (this.#leadership.replicas.length > 1) {
       this.#isr.willAppend(this.log.writtenEndOffset, this.#context.nowMs());
     }
-    const result = this.log.append(batch, {
-      leaderEpoch: this.#leadership.leaderEpoch,
-      origin: options.origin,
-    });
+    const result = this.#appendToLog(batch, options);
     if (result.kind === "appended") {
       this.#unexposed.add(result.lastOffset + 1, batch.length);
       this.traffic.messagesIn += result.lastOffset - result.baseOffset + 1;
@@ -428,6 +426,14 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
       },
       onHealed: () => this.#healed(),
     });
+  }
+
+  #appendToLog(batch: Buffer, { origin }: AppendOptions): LogAppendResult {
+    try {
+      return this.log.append(batch, { leaderEpoch: this.leaderEpoch, origin });
+    } catch (error) {
+      throw this.mayAck ? error : withoutLease(error);
+    }
   }
 
   #refuseUnlessAppendable({ requiredAcks }: AppendOptions): void {

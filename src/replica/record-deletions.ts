@@ -62,7 +62,7 @@ function startAfter(partition: Partition, offset: number): number {
   // Records above it are nobody's yet (S13).
   if (offset < -1 || offset > highWatermark) {
     const range = `0 to ${highWatermark}`;
-    throw new KafkaError("OFFSET_OUT_OF_RANGE", `offset ${offset} is not within ${range}`);
+    throw new KafkaError(partition.beyondEnd, `offset ${offset} is not within ${range}`);
   }
   return offset === -1 ? highWatermark : offset;
 }

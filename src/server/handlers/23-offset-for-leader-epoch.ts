@@ -1,8 +1,9 @@
 import { APIS } from "../../protocol/apis.ts";
-import { errorCode } from "../../protocol/errors.ts";
+import { errorCode, type ErrorName } from "../../protocol/errors.ts";
 import type { OffsetForLeaderEpochResponse } from "../../protocol/messages/23-offset-for-leader-epoch.ts";
 import { endOfEpoch, UNKNOWN_END } from "../../replica/end-of-epoch.ts";
 import type { ReplicaManager } from "../../replica/manager.ts";
+import type { Partition } from "../../replica/partition.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
 // OffsetForLeaderEpoch, versions 2-4 (KIP-101, KIP-320): where a leader epoch ended, by which consumers
@@ -26,8 +27,7 @@ export function offsetForLeaderEpochHandler({
         topic,
         partitions: partitions.map((wanted): PartitionAnswer => {
           const found = replicas.find(hosted, wanted.partition, false);
-          const refusal =
-            typeof found === "string" ? found : found.refusal(wanted.currentLeaderEpoch);
+          const refusal = typeof found === "string" ? found : refusalOf(found, wanted);
           const end =
             typeof found === "string" || refusal !== null
               ? UNKNOWN_END
@@ -42,4 +42,15 @@ export function offsetForLeaderEpochHandler({
       };
     }),
   }));
+}
+
+/** Without a lease a later epoch may be the next leader's: told that there is none, a consumer would begin anew (R15, R-19). */
+function refusalOf(
+  partition: Partition,
+  wanted: { readonly currentLeaderEpoch: number; readonly leaderEpoch: number },
+): ErrorName | null {
+  const mayBeDeposed = wanted.leaderEpoch > partition.leaderEpoch && !partition.mayAck;
+  return (
+    partition.refusal(wanted.currentLeaderEpoch) ?? (mayBeDeposed ? "NOT_LEADER_OR_FOLLOWER" : null)
+  );
 }

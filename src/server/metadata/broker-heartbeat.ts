@@ -33,7 +33,7 @@ export interface HeartbeatAnswer {
 }
 
 export interface HeartbeatTerms {
-  readonly sessions: Pick<BrokerSessions, "isShutdownKnown">;
+  readonly sessions: Pick<BrokerSessions, "isShutdownKnown" | "fencingOffset">;
   readonly topicConfigs: TopicConfigs;
 }
 
@@ -42,7 +42,8 @@ type Next = "fenced" | "unfenced" | "leaving" | "stopping";
 
 /**
  * BrokerHeartbeat (BrokerHeartbeatManager). A broker is let lead only when it has applied its own
- * registration, and so everything that R5 took from it (K16: the registration's offset is its epoch). One
+ * registration, and so everything that R5 took from it (K16: the registration's offset is its epoch). Beyond
+ * Kafka, it must have applied its fencing, too: else the answer would renew its lease for what others lead by now (R15). One
  * that wants to stop first hands over what others can lead, and is let go when all know of it. Throws
  * KafkaError STALE_BROKER_EPOCH.
  */
@@ -84,7 +85,8 @@ function nextState(
 ): Next {
   const { brokerId, wantFence, wantShutDown } = command;
   const broker = registeredBroker(image, brokerId);
-  if (broker.isFenced) return nextOfFenced(broker, command);
+  if (broker.isFenced)
+    return nextOfFenced(broker, command, sessions.fencingOffset(image, brokerId));
   if (broker.isInControlledShutdown) {
     const isLet = !leadsForOthers(image, brokerId) && sessions.isShutdownKnown(image, brokerId);
     return isLet ? "stopping" : "leaving";
@@ -95,14 +97,14 @@ function nextState(
   return wantFence ? "fenced" : "unfenced";
 }
 
-function nextOfFenced(broker: BrokerImage, command: HeartbeatCommand): Next {
+function nextOfFenced(broker: BrokerImage, command: HeartbeatCommand, fencingOffset: number): Next {
   if (command.wantShutDown) return "stopping";
   const hasDirectory = broker.logDirs.some(
     (id) => id !== LOST_DIRECTORY && !command.offlineLogDirs.includes(id),
   );
   // Who has begun to leave comes back as another incarnation: this heartbeat was sent before that.
   const mayReturn = !command.wantFence && !broker.isInControlledShutdown && hasDirectory;
-  return mayReturn && isCaughtUp(broker, command) ? "unfenced" : "fenced";
+  return mayReturn && command.currentMetadataOffset >= fencingOffset ? "unfenced" : "fenced";
 }
 
 function transition(

@@ -8,7 +8,11 @@ interface Session {
   readonly metadataOffset: number;
   /** Once all active brokers have applied this, nobody asks the broker any more: it may stop. */
   readonly shutdownOffset: number | null;
+  /** Of a broker that is fenced: once it has applied this, it knows all that was taken from it. */
+  readonly fencingOffset: number | null;
 }
+
+const NO_OFFSETS = { shutdownOffset: null, fencingOffset: null };
 
 /**
  * When the active controller last heard of each broker, by the monotonic clock. It is not in the log, and
@@ -50,13 +54,14 @@ export class BrokerSessions {
     const known = this.#sessions.get(brokerId);
     // A heartbeat of an incarnation that is gone keeps nobody alive.
     if (known !== undefined && known.brokerEpoch > brokerEpoch) return;
-    const before = known?.brokerEpoch === brokerEpoch ? known.shutdownOffset : null;
-    const isShuttingDown = image.brokers.get(brokerId)?.isInControlledShutdown === true;
-    const shutdownOffset = isShuttingDown ? (before ?? image.offset) : null;
+    const before = known?.brokerEpoch === brokerEpoch ? known : NO_OFFSETS;
+    const { isInControlledShutdown, isFenced } = image.brokers.get(brokerId) ?? {};
     this.#sessions.set(brokerId, {
       brokerEpoch,
       metadataOffset,
-      shutdownOffset,
+      shutdownOffset:
+        isInControlledShutdown === true ? (before.shutdownOffset ?? image.offset) : null,
+      fencingOffset: isFenced === true ? (before.fencingOffset ?? image.offset) : null,
       lastContactMs: nowMs,
     });
   }
@@ -83,6 +88,14 @@ export class BrokerSessions {
   nextDeadlineMs(): number | null {
     const deadlines = [...this.#sessions.values()].map((session) => this.#deadlineMs(session));
     return deadlines.length === 0 ? null : Math.min(...deadlines);
+  }
+
+  /**
+   * An offset not before the fencing of a broker that is fenced: where the log ended when it was first heard of since. That
+   * stands still, so the broker gets there however much is decided meanwhile.
+   */
+  fencingOffset(image: MetadataImage, brokerId: number): number {
+    return this.#sessions.get(brokerId)?.fencingOffset ?? image.offset;
   }
 
   /** Whether all that clients may be sent to have applied what the broker's controlled shutdown moved. */

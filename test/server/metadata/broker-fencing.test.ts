@@ -13,6 +13,7 @@ import {
 import {
   brokerHeartbeat,
   type HeartbeatCommand,
+  type HeartbeatTerms,
 } from "../../../src/server/metadata/broker-heartbeat.ts";
 import {
   type RegisterBrokerCommand,
@@ -58,11 +59,16 @@ const fenced = (image: MetadataImage, ...brokerIds: number[]): MetadataImage =>
     ...brokerIds.map((id) => (current: MetadataImage) => fenceBroker(current, id, topicConfigs)),
   );
 
+const SESSIONS: HeartbeatTerms["sessions"] = {
+  isShutdownKnown: () => true,
+  fencingOffset: ({ offset }) => offset,
+};
+
 function beat(
   image: MetadataImage,
   brokerId: number,
   over: Partial<HeartbeatCommand> = {},
-  sessions: Pick<BrokerSessions, "isShutdownKnown"> = { isShutdownKnown: () => true },
+  sessions: HeartbeatTerms["sessions"] = SESSIONS,
 ) {
   const { records, answer } = brokerHeartbeat(
     image,
@@ -81,6 +87,21 @@ function beat(
 }
 
 describe("a broker that is fenced", () => {
+  test("R15: stays so until it knows that, whatever else is decided meanwhile", () => {
+    const sessions = new BrokerSessions({ sessionTimeoutMs: 9_000 });
+    const { brokerEpoch } = IMAGE.brokers.get(1)!;
+    const isFencedAt = (image: MetadataImage, metadataOffset: number): boolean => {
+      const after = beat(image, 1, { currentMetadataOffset: metadataOffset }, sessions);
+      sessions.touch({ brokerId: 1, brokerEpoch, metadataOffset }, after.image, 0);
+      return after.answer.isFenced;
+    };
+    const deposed = fenced(IMAGE, 1);
+    const later = fenced(deposed, 2);
+    expect(isFencedAt(deposed, IMAGE.offset)).toBe(true);
+    expect(isFencedAt(later, deposed.offset - 1)).toBe(true);
+    expect(isFencedAt(later, deposed.offset)).toBe(false);
+  });
+
   test("leads nothing and is in no ISR; the fencing itself comes last", () => {
     const { records } = fenceBroker(IMAGE, 1, topicConfigs);
     expect(decoded(records).map(({ kind }) => kind)).toEqual([
@@ -239,7 +260,8 @@ describe("a heartbeat", () => {
     const early = beat(image, 2, { currentMetadataOffset: brokerEpoch - 1 });
     expect(early.answer).toEqual({ isCaughtUp: false, isFenced: true, shouldShutDown: false });
     expect(early.records).toEqual([]);
-    const late = beat(image, 2, { currentMetadataOffset: brokerEpoch });
+    const justRegistered = { ...SESSIONS, fencingOffset: () => brokerEpoch };
+    const late = beat(image, 2, { currentMetadataOffset: brokerEpoch }, justRegistered);
     expect(late.answer).toEqual({ isCaughtUp: true, isFenced: false, shouldShutDown: false });
     expect(partitionOf(late.image)).toMatchObject({ leader: 2, isr: [2] });
     expect(partitionOf(late.image).eligibleLeaderReplicas).toEqual([3]);
@@ -268,7 +290,7 @@ describe("a heartbeat", () => {
 
 describe("a controlled shutdown", () => {
   test("moves what others can lead, then lets the broker go when all know of it", () => {
-    const waiting = { isShutdownKnown: () => false };
+    const waiting = { ...SESSIONS, isShutdownKnown: () => false };
     const leaving = beat(IMAGE, 1, { wantShutDown: true }, waiting);
     expect(leaving.answer).toMatchObject({ isFenced: false, shouldShutDown: false });
     expect(partitionOf(leaving.image)).toMatchObject({ leader: 2, isr: [2, 3] });

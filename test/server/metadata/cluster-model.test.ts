@@ -5,12 +5,15 @@ import type { MetadataImage } from "../../../src/server/metadata/image.ts";
 import { ClusterModel, type Planted } from "./cluster-model.ts";
 
 const SEEDS = 200;
+/** The search for a planted mistake ends where it is found. */
+const MAX_PLANTED_SEEDS = 2_000;
 const STEPS = 250;
 
 /** The first problem that some seed finds, and how often each thing happened until then. */
 function explore(planted?: Planted) {
   const counts = new Map<string, number>();
-  for (let seed = 1; seed <= SEEDS; seed += 1) {
+  const lastSeed = planted === undefined ? SEEDS : MAX_PLANTED_SEEDS;
+  for (let seed = 1; seed <= lastSeed; seed += 1) {
     const model = new ClusterModel(seed, planted);
     const steps = model.run(STEPS);
     for (const [what, count] of model.counts) counts.set(what, (counts.get(what) ?? 0) + count);
