@@ -1,5 +1,6 @@
 # Three nodes as in the combined plaintext example that Apache Kafka keeps for its own image
 # (docker/examples/docker-compose-files/cluster/combined/plaintext), setting for setting: IMAGE chooses whose it is.
+# PORT_1 to PORT_3 move its ports on the host, two of which are such as systems give to outgoing connections.
 x-settings: &settings
   KAFKA_PROCESS_ROLES: "broker,controller"
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT"
@@ -21,26 +22,26 @@ services:
     image: ${IMAGE}
     hostname: kafka-1
     container_name: kafka-1
-    ports: ["29092:9092"]
+    ports: ["${PORT_1:-29092}:9092"]
     environment:
       <<: *settings
       KAFKA_NODE_ID: 1
-      KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka-1:19092,PLAINTEXT_HOST://localhost:29092"
+      KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka-1:19092,PLAINTEXT_HOST://localhost:${PORT_1:-29092}"
   kafka-2:
     image: ${IMAGE}
     hostname: kafka-2
     container_name: kafka-2
-    ports: ["39092:9092"]
+    ports: ["${PORT_2:-39092}:9092"]
     environment:
       <<: *settings
       KAFKA_NODE_ID: 2
-      KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka-2:19092,PLAINTEXT_HOST://localhost:39092"
+      KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka-2:19092,PLAINTEXT_HOST://localhost:${PORT_2:-39092}"
   kafka-3:
     image: ${IMAGE}
     hostname: kafka-3
     container_name: kafka-3
-    ports: ["49092:9092"]
+    ports: ["${PORT_3:-49092}:9092"]
     environment:
       <<: *settings
       KAFKA_NODE_ID: 3
-      KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka-3:19092,PLAINTEXT_HOST://localhost:49092"
+      KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka-3:19092,PLAINTEXT_HOST://localhost:${PORT_3:-49092}"
