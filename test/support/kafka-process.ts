@@ -65,7 +65,8 @@ export class KafkaProcess {
   ): Promise<KafkaProcess> {
     const OVERRIDES = overrides.map((setting) => `--override ${setting}`).join(" ");
     const child = spawn("bash", [NODE, "exec", "1", "1", folder], {
-      env: { ...process.env, HEAP: "-Xmx512m", OVERRIDES },
+      // It does not live long enough for the optimising compiler to pay.
+      env: { ...process.env, HEAP: "-Xmx512m -XX:TieredStopAtLevel=1", OVERRIDES },
       stdio: ["ignore", "pipe", "pipe"],
     });
     ownProcess(child, folder);

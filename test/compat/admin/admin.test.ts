@@ -53,8 +53,10 @@ beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "holdfast-"));
   const classes = join(folder, "classes");
   await compileProbe(classes);
-  kafka = await ofKafka(classes);
-  holdfast = await ofHoldfast(classes);
+  // Both mostly wait, for the calls that must time out. Neither is left running where the other fails.
+  const probes = [ofKafka(classes), ofHoldfast(classes)] as const;
+  await Promise.allSettled(probes);
+  [kafka, holdfast] = await Promise.all(probes);
   const names = new Set([...kafka.cases.keys(), ...holdfast.cases.keys()]);
   differences = [...names]
     .map((name) => ({
