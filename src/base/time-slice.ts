@@ -24,3 +24,28 @@ export class TimeSlice {
     this.#startMs = this.#clock.nowMs();
   }
 }
+
+/** The time that many short tasks have together in a turn of the event loop, from when the first of them asks. */
+export class TurnTime {
+  readonly #clock: SliceClock;
+  /** null: nobody has asked in this turn. */
+  #startMs: number | null = null;
+
+  constructor(clock: SliceClock) {
+    this.#clock = clock;
+  }
+
+  get isOver(): boolean {
+    const nowMs = this.#clock.nowMs();
+    if (this.#startMs !== null) return nowMs - this.#startMs >= SLICE_MS;
+    this.#startMs = nowMs;
+    this.#clock.afterPoll(() => {
+      this.#startMs = null;
+    });
+    return false;
+  }
+
+  next(): Promise<void> {
+    return new Promise((resolve) => this.#clock.afterPoll(resolve));
+  }
+}

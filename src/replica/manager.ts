@@ -386,7 +386,7 @@ export class ReplicaManager implements LedPartitions {
   async #lead(assignment: LeaderAssignment, knownMark: number | null): Promise<Partition> {
     const log = await this.#openLog(assignment);
     const highWatermark = knownMark ?? this.#checkpointed(assignment);
-    const start = { ...configOf(assignment), highWatermark };
+    const start = { highWatermark, ...configOf(assignment) };
     const partition = new Partition(log, assignment, assignment, start, this.#leaderContext);
     // Closed while the log was opening: it must not acknowledge any more.
     if (this.#isClosed) partition.resign();

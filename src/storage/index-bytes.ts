@@ -1,6 +1,7 @@
 import { DamagedFileError } from "./checkpoint.ts";
 
 const FIRST_ENTRY_COUNT = 64;
+const NO_BYTES = Buffer.alloc(0);
 
 /** The entries of an index as they lie in its file, growing, and how many of them the file has. */
 export class IndexBytes {
@@ -18,7 +19,7 @@ export class IndexBytes {
   }
 
   static empty(entryBytes: number): IndexBytes {
-    return new IndexBytes(entryBytes, Buffer.alloc(0), 0);
+    return new IndexBytes(entryBytes, NO_BYTES, 0);
   }
 
   /** A file's content, taken to be stored. Throws DamagedFileError when an entry is cut off. */

@@ -1,6 +1,7 @@
 import { assert } from "../base/assert.ts";
 import type { DiskError } from "../base/disk.ts";
 import type { Uuid } from "../base/ids.ts";
+import { TurnTime } from "../base/time-slice.ts";
 import { BackgroundTasks } from "./background-tasks.ts";
 import { cleanerOf } from "./directory-cleaning.ts";
 import { DirectoryHealth, type DirectoryLog, storageError } from "./directory-health.ts";
@@ -66,6 +67,7 @@ export class LogManager {
   readonly #placement: LogPlacement;
   readonly #health: DirectoryHealth;
   readonly #limiter: Limiter;
+  readonly #turnTime: TurnTime;
   readonly #segmentCache: SegmentCache;
   readonly #tailCache: TailCache;
   /** What is going on with a partition, by directory name: one thing at a time. */
@@ -93,6 +95,7 @@ export class LogManager {
     this.#recoveryReport = new RecoveryReport(dependencies);
     for (const { path, partitions } of usable) this.#recoveryReport.expect(path, partitions.size);
     this.#limiter = limiter;
+    this.#turnTime = new TurnTime(dependencies.clock);
     this.#background = new BackgroundTasks(dependencies.timers);
     this.#tailCache = new TailCache({ capacityBytes: options.tailCacheBytes ?? 0 });
     const share = Math.floor((options.maxOpenFiles ?? Infinity) * OPEN_SEGMENTS_SHARE);
@@ -338,10 +341,12 @@ export class LogManager {
   }
 
   async #openLog(key: string, id: PartitionId, config: LogConfig): Promise<Log> {
+    // A new log needs no disk, so thousands of them would be made in one turn.
+    if (this.#turnTime.isOver) await this.#turnTime.next();
     const directory =
       this.#placement.holderOf(id) ??
       (await findDamagedPartition(
-        { ...this.#dependencies, health: this.#health },
+        { health: this.#health, ...this.#dependencies },
         this.#directories,
         key,
         id.topicId,
@@ -390,12 +395,12 @@ export class LogManager {
         config,
         isNew,
         isClean: directory.isInOrder(key),
-        ...directory.checkpointsOf(id),
         topicId: id.topicId,
         onFailure: (error) => this.#health.failed(directory, error),
         beforeTruncation: (limits) => directory.lowerCheckpoints(id, limits),
         forgetCleaning: (offset) => directory.forgetCleaning(id, offset),
         onDamage: () => this.#onDamage(id),
+        ...directory.checkpointsOf(id),
       },
     );
   }

@@ -488,7 +488,7 @@ export class Log {
 
   #changesOf(): LogChanges {
     const { timers } = this.#dependencies;
-    const dependencies = { ...this.#segmentDependencies, timers, parentSync: this.#parentSync };
+    const dependencies = { timers, parentSync: this.#parentSync, ...this.#segmentDependencies };
     return new LogChanges(dependencies, {
       state: () => this.#state,
       config: () => this.#config,
@@ -510,7 +510,6 @@ export class Log {
     options: { readonly logStartOffset: number; readonly isDirectoryDurable: boolean },
   ): LogState {
     const dependencies: LogStateDependencies = {
-      ...this.#segmentDependencies,
       timers: this.#dependencies.timers,
       parentSync: this.#parentSync,
       random: this.#dependencies.random,
@@ -521,6 +520,7 @@ export class Log {
       onFailure: (error) => {
         if (this.#state === state) this.#onFailure(error);
       },
+      ...this.#segmentDependencies,
     };
     const { directory, topicId } = this.#options;
     const state: LogState = new LogState(

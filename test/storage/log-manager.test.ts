@@ -734,3 +734,19 @@ test("idempotent producers are forgotten after producer.id.expiration.ms", async
   send(9)();
   await manager.close(null);
 });
+
+test("logs that are made by the hundred leave the event loop to others in between", async () => {
+  const { dependencies, start } = managerWorld();
+  const manager = await start();
+  const madeCount = () => [...manager.logsOnline()].length;
+  // Each takes a millisecond.
+  const startMs = dependencies.clock.nowMs();
+  dependencies.clock.nowMs = () => startMs + madeCount();
+  const opened = Array.from({ length: 500 }, (_, n) => manager.openLog(partition(n), CONFIG));
+  for (let before = 0; before < opened.length; before = madeCount()) {
+    await loopTurn();
+    expect(madeCount() - before).toBeLessThan(50);
+  }
+  await Promise.all(opened);
+  await manager.close(null);
+});

@@ -238,7 +238,7 @@ export class Publisher<P> implements MetadataPublisher {
     const followed = this.#guard(topic.name, partitionIndex, "followed", async () => {
       const replica = this.#replica(topic, partition, settings);
       const isInSync = partition.isr.includes(this.#nodeId);
-      await this.#replicas.becomeFollower({ ...replica, leaderId: leader, isInSync });
+      await this.#replicas.becomeFollower({ leaderId: leader, isInSync, ...replica });
       this.#maybeReconfigure(topic.name, configs);
     });
     // Its log may have to be cut first for the leader before. As with a removal, nobody else waits for that disk. But at the end
@@ -274,11 +274,11 @@ export class Publisher<P> implements MetadataPublisher {
     const isEligible = (brokerId: number): boolean =>
       isr.includes(brokerId) || eligibleLeaderReplicas.includes(brokerId);
     return {
-      ...this.#replica(topic, partition, settings),
       partitionEpoch,
       replicas,
       isr,
       isElectableElsewhere: others.some(isEligible),
+      ...this.#replica(topic, partition, settings),
     };
   }
 

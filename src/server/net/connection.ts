@@ -3,11 +3,11 @@ import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock, Timer } from "../../base/clock.ts";
 import type { MemoryBudget } from "../../base/memory-budget.ts";
 import type { Connection } from "../../base/net.ts";
+import type { TurnTime } from "../../base/time-slice.ts";
 import { ProtocolError } from "../../protocol/errors.ts";
 import { FrameDecoder } from "../../protocol/frame.ts";
 import type { FrameReader, ReadingTurns } from "./reading-turns.ts";
 import { Slot } from "./slot.ts";
-import type { TurnTime } from "./turn-time.ts";
 import { UnsentAnswers } from "./unsent-answers.ts";
 
 /** Requests of one connection in work at a time; the client's next ones wait in its socket. */

@@ -4,13 +4,13 @@ import type { Logger } from "../../base/logger.ts";
 import type { Connection, Listener, Net } from "../../base/net.ts";
 import type { EndPoint, ListenerConfig } from "../config-listeners.ts";
 import { MemoryBudget } from "../../base/memory-budget.ts";
+import { TurnTime } from "../../base/time-slice.ts";
 import { APIS, apiByKey } from "../../protocol/apis.ts";
 import { includesVersion } from "../../protocol/schema.ts";
 import { QuietLogger } from "../quiet-logger.ts";
 import { ClientConnection, type StartRequest } from "./connection.ts";
 import { ConnectionCounts, type ConnectionLimits } from "./connection-limits.ts";
 import { ReadingTurns } from "./reading-turns.ts";
-import { TurnTime } from "./turn-time.ts";
 
 /** A bound listener, and what clients are told of it. */
 export interface BoundListener {

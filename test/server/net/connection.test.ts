@@ -8,8 +8,8 @@ import {
   type RequestHooks,
 } from "../../../src/server/net/connection.ts";
 import { MemoryBudget } from "../../../src/base/memory-budget.ts";
+import { TurnTime } from "../../../src/base/time-slice.ts";
 import { ReadingTurns } from "../../../src/server/net/reading-turns.ts";
-import { TurnTime } from "../../../src/server/net/turn-time.ts";
 import { ManualClock } from "../../base/manual-clock.ts";
 import { frame, MemoryConnection } from "../support/memory-connection.ts";
 import { RecordingLogger } from "../support/recording-logger.ts";
