@@ -172,7 +172,7 @@ export class LogManager {
 
   /** The path of the directory that holds the partition. */
   pathOf(topic: string, partitionIndex: number): string | undefined {
-    return this.#holder(partitionDirectoryName(topic, partitionIndex))?.path;
+    return this.#placement.find(partitionDirectoryName(topic, partitionIndex))?.path;
   }
 
   /** The partition's log, when it is made, is to lie in the directory of that path. */
@@ -192,7 +192,7 @@ export class LogManager {
    * sees the move through, or gives it up. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   beginMove(id: PartitionId, path: string): Promise<LogMove> {
-    const from = this.#holder(partitionDirectoryName(id.topic, id.partitionIndex));
+    const from = this.#placement.find(partitionDirectoryName(id.topic, id.partitionIndex));
     const to = this.#directories.find((each) => each.path === path);
     assert(from !== undefined && to !== undefined, "a log is moved from and to a directory");
     return this.#moves.begin(id, from, to);
@@ -267,11 +267,9 @@ export class LogManager {
 
   /** The high watermark that was checkpointed before this start. */
   checkpointedHighWatermark(topic: string, partitionIndex: number): number | undefined {
-    return this.#holder(partitionDirectoryName(topic, partitionIndex))?.checkpointOf(
-      "replication-offset-checkpoint",
-      topic,
-      partitionIndex,
-    );
+    return this.#placement
+      .find(partitionDirectoryName(topic, partitionIndex))
+      ?.checkpointOf("replication-offset-checkpoint", topic, partitionIndex);
   }
 
   /** Partitions with a directory here whose topic is known, opened or not. */
@@ -286,7 +284,7 @@ export class LogManager {
   /** The log, if it is open. */
   log(topic: string, partitionIndex: number): Log | undefined {
     const key = partitionDirectoryName(topic, partitionIndex);
-    return this.#holder(key)?.logs.get(key);
+    return this.#placement.find(key)?.logs.get(key);
   }
 
   /**
@@ -405,18 +403,9 @@ export class LogManager {
     );
   }
 
-  #holder(key: string, topicId?: Uuid): LogDirectory | undefined {
-    const holders = this.#directories.filter(({ partitions }) => {
-      const found = partitions.get(key);
-      return found !== undefined && (topicId === undefined || found.topicId === topicId);
-    });
-    // Another one may have what a move had no room to take away.
-    return holders.find(({ logs }) => logs.has(key)) ?? holders[0];
-  }
-
   #takeAway(how: "remove" | "setAside", key: string, topicId?: Uuid): Promise<void> {
     return this.#inTurn(key, async () => {
-      const directory = this.#holder(key, topicId);
+      const directory = this.#placement.find(key, topicId);
       if (directory !== undefined) await this.#removal[how](directory, key);
     });
   }

@@ -1,10 +1,10 @@
-import { ZERO_UUID } from "../base/ids.ts";
+import { type Uuid, ZERO_UUID } from "../base/ids.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { partitionDirectoryName } from "./file-names.ts";
 import type { LogDirectory } from "./log-directory.ts";
 import type { PartitionId } from "./log-manager-options.ts";
 
-/** Where the logs of new partitions go, and which partitions are not known to be new. */
+/** Where logs lie, where those of new partitions go, and which partitions are not known to be new. */
 export class LogPlacement {
   readonly #directories: readonly LogDirectory[];
   readonly #unusablePaths: () => readonly string[];
@@ -40,6 +40,16 @@ export class LogPlacement {
   /** The partition's log, when it is made, is to lie in the directory of that path, if it takes anything. */
   prefer(topic: string, partitionIndex: number, path: string): void {
     this.#preferredPaths.set(partitionDirectoryName(topic, partitionIndex), path);
+  }
+
+  /** The directory that has a partition's directory of that name; with an id, of that topic alone. */
+  find(key: string, topicId?: Uuid): LogDirectory | undefined {
+    const holders = this.#directories.filter(({ partitions }) => {
+      const found = partitions.get(key);
+      return found !== undefined && (topicId === undefined || found.topicId === topicId);
+    });
+    // Another one may have what a move had no room to take away.
+    return holders.find(({ logs }) => logs.has(key)) ?? holders[0];
   }
 
   /**
