@@ -402,6 +402,7 @@ class NodeBroker implements Broker {
         replicas,
         coordinator: shardsOf(coordinator),
         topicConfigs: this.#topicConfigs,
+        clock: this.#ports.clock,
         logger: this.#ports.logger,
       },
       { nodeId: this.#config["node.id"] },

@@ -1,6 +1,8 @@
 import { InvariantError } from "../../base/assert.ts";
+import type { Clock } from "../../base/clock.ts";
 import type { Uuid } from "../../base/ids.ts";
 import type { Logger } from "../../base/logger.ts";
+import { TimeSlice } from "../../base/time-slice.ts";
 import type { LogConfig } from "../../storage/log.ts";
 import type { MetadataDelta } from "./image-builder.ts";
 import {
@@ -80,6 +82,7 @@ export interface PublisherDependencies<P> {
   readonly replicas: ReplicaHost<P>;
   readonly coordinator: CoordinatorHost<P>;
   readonly topicConfigs: TopicConfigs;
+  readonly clock: Clock;
   readonly logger: Logger;
 }
 
@@ -98,6 +101,7 @@ export class Publisher<P> implements MetadataPublisher {
   readonly #replicas: ReplicaHost<P>;
   readonly #coordinator: CoordinatorHost<P>;
   readonly #topicConfigs: TopicConfigs;
+  readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #nodeId: number;
   readonly #concurrency: number;
@@ -108,6 +112,7 @@ export class Publisher<P> implements MetadataPublisher {
     this.#replicas = dependencies.replicas;
     this.#coordinator = dependencies.coordinator;
     this.#topicConfigs = dependencies.topicConfigs;
+    this.#clock = dependencies.clock;
     this.#logger = dependencies.logger;
     this.#nodeId = options.nodeId;
     this.#concurrency = options.concurrency ?? DEFAULT_CONCURRENCY;
@@ -120,7 +125,7 @@ export class Publisher<P> implements MetadataPublisher {
   async apply(delta: MetadataDelta): Promise<void> {
     this.#image = delta.image;
     this.#replicas.follow(delta.image);
-    await this.#run(delta.removedTopics.flatMap((topic) => this.#removals(topic)));
+    await this.#removeTopics(delta.removedTopics);
     const changes = delta.changedTopics.flatMap((topic) =>
       this.#changes(delta.image, delta.previous.topicsById.get(topic.topicId), topic),
     );
@@ -166,10 +171,15 @@ export class Publisher<P> implements MetadataPublisher {
     this.#replicas.updateConfig(topic, this.#settings(this.#image, topic));
   }
 
-  #removals(topic: TopicImage): Task[] {
-    return topic.partitions
-      .filter((partition) => partition.replicas.includes(this.#nodeId))
-      .map((partition) => () => this.#remove(topic, partition));
+  /** No removal waits for the disk, so thousands of them would be one turn of the event loop. */
+  async #removeTopics(topics: readonly TopicImage[]): Promise<void> {
+    const slice = new TimeSlice(this.#clock);
+    for (const topic of topics) {
+      for (const partition of topic.partitions) {
+        if (slice.isOver) await slice.next();
+        if (partition.replicas.includes(this.#nodeId)) await this.#remove(topic, partition);
+      }
+    }
   }
 
   #changes(image: MetadataImage, before: TopicImage | undefined, topic: TopicImage): Task[] {

@@ -7,6 +7,7 @@ import type { MetadataImage } from "../../../src/server/metadata/image.ts";
 import { ImagePublication } from "../../../src/server/metadata/image-publication.ts";
 import { imageRecords } from "../../../src/server/metadata/image-records.ts";
 import { Publisher } from "../../../src/server/metadata/publisher.ts";
+import { ManualClock } from "../../storage/support/manual-clock.ts";
 import { clusterOf, DEFAULTS, topic, uuid, withTopics } from "./cluster-image.ts";
 import { RecordingHost } from "./sim-node.ts";
 
@@ -33,7 +34,13 @@ function targetOf(host: RecordingHost) {
   const { topicConfigs } = DEFAULTS;
   return {
     publisher: new Publisher(
-      { replicas: host, coordinator: host, topicConfigs, logger: SILENT_LOGGER },
+      {
+        replicas: host,
+        coordinator: host,
+        topicConfigs,
+        clock: new ManualClock(),
+        logger: SILENT_LOGGER,
+      },
       { nodeId: 1 },
     ),
     directoryOf: () => null,

@@ -1,12 +1,14 @@
 import { describe, expect, test } from "vitest";
 import { ZERO_UUID } from "../../../src/base/ids.ts";
 import { InvariantError } from "../../../src/base/assert.ts";
+import { loopTurn } from "../../../src/base/clock.ts";
 import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { metadataRecord } from "../../../src/server/metadata/controller.ts";
 import { deleteTopics } from "../../../src/server/metadata/delete-topics.ts";
 import type { MetadataImage } from "../../../src/server/metadata/image.ts";
 import { ImageBuilder, wholeImage } from "../../../src/server/metadata/image-builder.ts";
 import { Publisher } from "../../../src/server/metadata/publisher.ts";
+import { ManualClock } from "../../storage/support/manual-clock.ts";
 import { clusterOf, DEFAULTS, topic, uuid, withTopics } from "./cluster-image.ts";
 import { RecordingHost } from "./sim-node.ts";
 
@@ -24,10 +26,10 @@ const IMAGE = withTopics(
   topic("__consumer_offsets", on(1)),
 );
 
-function publisherFor(host: RecordingHost, concurrency = 32) {
+function publisherFor(host: RecordingHost, concurrency = 32, clock = new ManualClock()) {
   const { topicConfigs } = DEFAULTS;
   return new Publisher(
-    { replicas: host, coordinator: host, topicConfigs, logger: SILENT_LOGGER },
+    { replicas: host, coordinator: host, topicConfigs, clock, logger: SILENT_LOGGER },
     { nodeId: 1, concurrency },
   );
 }
@@ -88,6 +90,19 @@ describe("the publisher", () => {
     );
     expect(host.events).toEqual(["remove mine-0", "lead mine-0 0"]);
     expect(host.led.get("mine-0")!.topicId).toBe(topicId);
+  });
+
+  test("a topic of many partitions is removed over several turns of the event loop", async () => {
+    const [host, clock] = [new RecordingHost(), new ManualClock()];
+    // Each takes a millisecond.
+    clock.nowMs = () => host.events.length;
+    const image = withTopics(IMAGE, topic("wide", on(...Array<number>(100).fill(1))));
+    const { records } = deleteTopics(image, [{ name: "wide", topicId: ZERO_UUID }]);
+    const applied = publisherFor(host, 32, clock).apply(delta(image, records));
+    await loopTurn();
+    expect(host.events.length).toBeLessThan(20);
+    await applied;
+    expect(host.events).toHaveLength(100);
   });
 
   test("a log whose disk hangs is removed without anything else waiting for it", async () => {

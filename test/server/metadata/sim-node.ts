@@ -161,6 +161,7 @@ export async function startNode(
       replicas: host,
       coordinator: host,
       topicConfigs,
+      clock: process.clock,
       logger: process.logger,
     },
     { nodeId: 1 },
