@@ -1,5 +1,6 @@
 // Makes or deletes so many partitions, in topics of at most a thousand; ends when all have leaders.
 //   node test/bench/partitions.mjs create|delete BOOTSTRAP COUNT
+import { setTimeout } from "node:timers/promises";
 import kafkajs from "kafkajs";
 
 const PER_TOPIC = 1000;
@@ -18,6 +19,17 @@ const admin = kafka.admin();
 await admin.connect();
 for (const each of topics) {
   if (operation === "delete") await admin.deleteTopics({ topics: [each.topic], timeout: 120_000 });
-  else await admin.createTopics({ topics: [each], waitForLeaders: true, timeout: 120_000 });
+  else await admin.createTopics({ topics: [each], waitForLeaders: false, timeout: 120_000 });
 }
+while (operation === "create" && (await ledCount()) < Number(count)) await setTimeout(200);
 await admin.disconnect();
+
+/** By asking for all topics: Kafka answers CreateTopics before its broker knows them, and kafkajs gives up on an unknown one. */
+async function ledCount() {
+  const names = await admin.listTopics();
+  const known = topics.map(({ topic }) => topic).filter((topic) => names.includes(topic));
+  if (known.length === 0) return 0;
+  const described = await admin.fetchTopicMetadata({ topics: known });
+  const partitions = described.topics.flatMap((each) => each.partitions);
+  return partitions.filter(({ leader }) => leader >= 0).length;
+}
