@@ -2,6 +2,7 @@ import { InvariantError } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Uuid } from "../../base/ids.ts";
 import type { Logger } from "../../base/logger.ts";
+import { MailboxClosedError } from "../../base/mailbox.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
 import type { LogConfig } from "../../storage/log.ts";
 import type { MetadataDelta } from "./image-builder.ts";
@@ -323,6 +324,8 @@ export class Publisher<P> implements MetadataPublisher {
       await task();
     } catch (error) {
       if (error instanceof InvariantError) throw error;
+      // Handled: the node stops, and its next start does what is left.
+      if (error instanceof MailboxClosedError) return;
       // Handled: the partition answers errors by itself, and one bad disk must not stop the rest.
       this.#logger.error({ topic, partitionIndex, err: error }, `partition could not be ${what}`);
     }

@@ -1,8 +1,9 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { ZERO_UUID } from "../../../src/base/ids.ts";
 import { InvariantError } from "../../../src/base/assert.ts";
 import { loopTurn } from "../../../src/base/clock.ts";
 import { SILENT_LOGGER } from "../../../src/base/logger.ts";
+import { MailboxClosedError } from "../../../src/base/mailbox.ts";
 import { metadataRecord } from "../../../src/server/metadata/controller.ts";
 import { deleteTopics } from "../../../src/server/metadata/delete-topics.ts";
 import type { MetadataImage } from "../../../src/server/metadata/image.ts";
@@ -103,6 +104,19 @@ describe("the publisher", () => {
     expect(host.events.length).toBeLessThan(20);
     await applied;
     expect(host.events).toHaveLength(100);
+  });
+
+  test("partitions that a stop has overtaken are no errors", async () => {
+    const host = new RecordingHost();
+    host.becomeLeader = () => Promise.reject(new MailboxClosedError());
+    const logger = { ...SILENT_LOGGER, error: vi.fn() };
+    const { topicConfigs } = DEFAULTS;
+    const publisher = new Publisher(
+      { replicas: host, coordinator: host, topicConfigs, clock: new ManualClock(), logger },
+      { nodeId: 1 },
+    );
+    await publisher.apply(wholeImage(IMAGE));
+    expect(logger.error).not.toHaveBeenCalled();
   });
 
   test("a log whose disk hangs is removed without anything else waiting for it", async () => {
