@@ -35,7 +35,7 @@ import {
   clearElrRecord,
 } from "./messages/metadata/topics.ts";
 import { must } from "../base/assert.ts";
-import { codecFor } from "./codec.ts";
+import { codecFor, joined } from "./codec.ts";
 import { ProtocolError } from "./errors.ts";
 import { Reader } from "./reader.ts";
 import type { Encodable, Infer, Message } from "./schema.ts";
@@ -103,7 +103,7 @@ export function encodeMetadataRecord<K extends MetadataRecordKind>(
   writer.uvarint(must(message.apiKey, "a metadata record has a key"));
   writer.uvarint(version);
   codecFor(message, version).encodeTo(writer, record);
-  return Buffer.concat(writer.finish());
+  return joined(writer.finish());
 }
 
 /** Reads the value of a record of the metadata log. Throws ProtocolError, also on an unknown key. */

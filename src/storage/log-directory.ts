@@ -254,8 +254,9 @@ export class LogDirectory {
     readonly logStartOffset: number;
     readonly cleanedOffset: number;
   } {
+    const key = partitionDirectoryName(topic, partitionIndex);
     const offsetOf = (name: CheckpointName): number =>
-      this.checkpointOf(name, topic, partitionIndex) ?? 0;
+      this.checkpoints.get(name)?.get(key)?.offset ?? 0;
     return {
       recoveryPoint: offsetOf("recovery-point-offset-checkpoint"),
       logStartOffset: offsetOf("log-start-offset-checkpoint"),

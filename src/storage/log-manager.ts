@@ -175,6 +175,13 @@ export class LogManager {
     return this.#placement.find(partitionDirectoryName(topic, partitionIndex))?.path;
   }
 
+  /** The id of the directory that holds the partition's log; null when that is not open. */
+  directoryIdOf(topic: string, partitionIndex: number): Uuid | null {
+    const key = partitionDirectoryName(topic, partitionIndex);
+    const directory = this.#placement.find(key);
+    return directory?.logs.has(key) === true ? directory.directoryId : null;
+  }
+
   /** The partition's log, when it is made, is to lie in the directory of that path. */
   preferPath(topic: string, partitionIndex: number, path: string): void {
     this.#placement.prefer(topic, partitionIndex, path);
@@ -341,18 +348,11 @@ export class LogManager {
   async #openLog(key: string, id: PartitionId, config: LogConfig): Promise<Log> {
     // A new log needs no disk, so thousands of them would be made in one turn.
     if (this.#turnTime.isOver) await this.#turnTime.next();
-    const directory =
-      this.#placement.holderOf(id) ??
-      (await findDamagedPartition(
-        { health: this.#health, ...this.#dependencies },
-        this.#directories,
-        key,
-        id.topicId,
-      ));
+    const isNew = this.#placement.find(key) === undefined;
+    const directory = isNew ? undefined : await this.#homeOf(key, id);
     const open = directory?.logs.get(key);
     if (open !== undefined) return open;
-    const isNew = !this.#directories.some(({ partitions }) => partitions.has(key));
-    await this.#removal.makeWay(this.#directories, directory, key, id);
+    if (!isNew) await this.#removal.makeWay(this.#directories, directory, key, id);
     const chosen = directory ?? this.#placement.place(id);
     // At once, so that many partitions that are made together are spread.
     chosen.partitions.set(key, id);
@@ -366,6 +366,15 @@ export class LogManager {
     chosen.logs.set(key, log);
     if (log.damage.length > 0) this.#onDamage(id);
     return log;
+  }
+
+  /** Of the directories that hold the name, the one that holds this topic's log. */
+  async #homeOf(key: string, id: PartitionId): Promise<LogDirectory | undefined> {
+    const dependencies = { health: this.#health, ...this.#dependencies };
+    return (
+      this.#placement.holderOf(id) ??
+      (await findDamagedPartition(dependencies, this.#directories, key, id.topicId))
+    );
   }
 
   #open(

@@ -44,12 +44,15 @@ export class LogPlacement {
 
   /** The directory that has a partition's directory of that name; with an id, of that topic alone. */
   find(key: string, topicId?: Uuid): LogDirectory | undefined {
-    const holders = this.#directories.filter(({ partitions }) => {
-      const found = partitions.get(key);
-      return found !== undefined && (topicId === undefined || found.topicId === topicId);
-    });
-    // Another one may have what a move had no room to take away.
-    return holders.find(({ logs }) => logs.has(key)) ?? holders[0];
+    let first: LogDirectory | undefined;
+    for (const directory of this.#directories) {
+      const found = directory.partitions.get(key);
+      if (found === undefined || (topicId !== undefined && found.topicId !== topicId)) continue;
+      // Another one may have what a move had no room to take away.
+      if (directory.logs.has(key)) return directory;
+      first ??= directory;
+    }
+    return first;
   }
 
   /**

@@ -74,7 +74,8 @@ export class Log {
   readonly #options: LogOptions;
   readonly #reads: LogReads;
   readonly #tail: LogTail;
-  readonly #changes: LogChanges;
+  /** Made when it is first wanted: most logs of a wide topic never change but by appends. */
+  #madeChanges: LogChanges | null = null;
   #config: LogConfig;
   #listener: LogListener | null = null;
   #state: LogState;
@@ -97,7 +98,6 @@ export class Log {
     const tailCache = dependencies.tailCache ?? new TailCache({ capacityBytes: 0 });
     this.#tail = tailCache.open(() => this.writtenEndOffset);
     this.#reads = new LogReads(dependencies.clock, this, this.#tail);
-    this.#changes = this.#changesOf();
     this.#state = this.#newState(recovered, {
       logStartOffset: options.logStartOffset ?? 0,
       isDirectoryDurable: options.isClean === true && recovered.segments.length > 0,
@@ -120,7 +120,7 @@ export class Log {
       options.isNew === true ? emptyLog(options) : await recoverLog(segmentDependencies, options);
     const log = new Log(dependencies, segmentDependencies, parentSync, options, recovered);
     try {
-      await log.#state.measure();
+      if (options.isNew !== true) await log.#state.measure();
       if (recovered.flushedEndOffset < recovered.logEndOffset) await log.flush();
     } catch (error) {
       await log.abandon();
@@ -191,7 +191,7 @@ export class Log {
 
   /** Whether its files are being cut or repaired: it takes no batches then. */
   get isCutting(): boolean {
-    return this.#changes.isCutting;
+    return this.#madeChanges?.isCutting === true;
   }
 
   /** Whether replicas may have different batches of it, each as it was compacted. */
@@ -279,7 +279,7 @@ export class Log {
    */
   appendReplicated(batch: Buffer): void {
     this.refuseUnlessUsable();
-    assert(!this.#changes.isCutting, "nothing is appended to a log while it is cut");
+    assert(!this.isCutting, "nothing is appended to a log while it is cut");
     assert(batch.length === batchSizeBytes(batch), "one whole batch is appended");
     assert(batchBaseOffset(batch) >= this.logEndOffset, "a log's offsets increase (S1)");
     const endOffset = batchLastOffset(batch) + 1;
@@ -386,7 +386,7 @@ export class Log {
   /** Begins a new segment now, whose file is made at once; false when the active one is empty. */
   rollSegment(): boolean {
     this.refuseUnlessUsable();
-    return !this.#changes.isCutting && this.#state.maybeRoll();
+    return !this.isCutting && this.#state.maybeRoll();
   }
 
   /** Resolves when the segment takes no more and is durable as a whole; false: not now. Throws KafkaError. */
@@ -416,7 +416,7 @@ export class Log {
    */
   async removeSegmentsBelow(offset: number, reason: string): Promise<number> {
     this.refuseUnlessUsable();
-    const removedCount = await this.#changes.removeSegmentsBelow(offset, reason);
+    const removedCount = await this.#changes().removeSegmentsBelow(offset, reason);
     if (removedCount > 0) this.#listener?.onAdvance();
     return removedCount;
   }
@@ -430,7 +430,7 @@ export class Log {
     old: readonly Segment[],
     putInPlace: () => Promise<readonly string[]>,
   ): Promise<boolean> {
-    return this.#changes.replaceSegments(old, putInPlace);
+    return this.#changes().replaceSegments(old, putInPlace);
   }
 
   /**
@@ -442,7 +442,7 @@ export class Log {
     left: readonly DamagedStretch[],
     putInPlace: () => Promise<readonly string[]>,
   ): Promise<boolean> {
-    const isReplaced = await this.#changes.replaceDamaged(old, left, putInPlace);
+    const isReplaced = await this.#changes().replaceDamaged(old, left, putInPlace);
     if (isReplaced) this.#listener?.onHealed?.();
     return isReplaced;
   }
@@ -457,7 +457,7 @@ export class Log {
    * truncation above all. Throws what the task throws, and KafkaError KAFKA_STORAGE_ERROR.
    */
   undisturbed<T>(task: () => Promise<T>): Promise<T> {
-    return this.#changes.undisturbed(task);
+    return this.#changes().undisturbed(task);
   }
 
   /**
@@ -467,12 +467,12 @@ export class Log {
    * meanwhile. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   truncateTo(endOffset: number): Promise<void> {
-    return this.#changes.truncateTo(endOffset);
+    return this.#changes().truncateTo(endOffset);
   }
 
   /** Removes all there is, durably; the log is empty and goes on at the offset. Else as `truncateTo`. */
   truncateFullyAndStartAt(offset: number): Promise<void> {
-    return this.#changes.truncateFullyAndStartAt(offset);
+    return this.#changes().truncateFullyAndStartAt(offset);
   }
 
   /**
@@ -483,13 +483,14 @@ export class Log {
    */
   async heal(): Promise<void> {
     if (this.failure === null || this.#isClosed) return;
-    if (await this.#changes.heal()) this.#listener?.onHealed?.();
+    if (await this.#changes().heal()) this.#listener?.onHealed?.();
   }
 
-  #changesOf(): LogChanges {
+  #changes(): LogChanges {
+    if (this.#madeChanges !== null) return this.#madeChanges;
     const { timers } = this.#dependencies;
     const dependencies = { timers, parentSync: this.#parentSync, ...this.#segmentDependencies };
-    return new LogChanges(dependencies, {
+    this.#madeChanges = new LogChanges(dependencies, {
       state: () => this.#state,
       config: () => this.#config,
       options: this.#options,
@@ -503,6 +504,7 @@ export class Log {
         this.#tail.forgetBelow(offset);
       },
     });
+    return this.#madeChanges;
   }
 
   #newState(
@@ -535,7 +537,7 @@ export class Log {
     this.#isClosed = true;
     // Whoever is in the middle of a change must not wait for a sync that we no longer want.
     if (!isOrderly) this.#state.writer.stop();
-    await this.#changes.close();
+    await this.#changes().close();
     try {
       if (isOrderly) await this.#settle();
     } finally {
