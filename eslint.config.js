@@ -118,6 +118,7 @@ export default tseslint.config(
         process: "readonly",
         console: "readonly",
         require: "readonly",
+        __dirname: "readonly",
         module: "readonly",
         performance: "readonly",
         setTimeout: "readonly",

@@ -10,6 +10,8 @@ RUN npm ci --omit=dev --ignore-scripts
 FROM dependencies AS build
 RUN npm ci --ignore-scripts
 COPY tsconfig.json ./
+COPY bin bin
+COPY scripts scripts
 COPY src src
 RUN npm run bundle
 

@@ -1,5 +1,3 @@
-import { must } from "../base/assert.ts";
-import type { Uuid } from "../base/ids.ts";
 import type { Partition } from "../replica/partition.ts";
 import type { LogManager } from "../storage/log-manager.ts";
 import type { GroupCoordinator } from "./coordinator/group-coordinator.ts";
@@ -34,12 +32,4 @@ export function greatestProducerId(logs: LogManager): number {
   let greatest = -1;
   for (const log of logs.logsOnline()) greatest = Math.max(greatest, log.greatestProducerId);
   return greatest;
-}
-
-/** The id of the directory that holds the partition's log; null when it is not open. */
-export function directoryOf(logs: LogManager, topic: string, partitionIndex: number): Uuid | null {
-  const log = logs.log(topic, partitionIndex);
-  if (log === undefined) return null;
-  const directory = logs.directories.find(({ path }) => log.directory.startsWith(`${path}/`));
-  return must(directory, "a log lies in one of the directories").directoryId;
 }

@@ -16,7 +16,7 @@ import {
   nodeMetadataOptionsOf,
   topicConfigsOf,
 } from "./broker-options.ts";
-import { directoryOf, greatestProducerId, shardsOf } from "./broker-parts.ts";
+import { greatestProducerId, shardsOf } from "./broker-parts.ts";
 import { brokerListDefault, ConfigAdmin } from "./config-admin.ts";
 import type { BrokerConfig } from "./config-keys.ts";
 import { LiveConfig } from "./config-layers.ts";
@@ -30,8 +30,9 @@ import type { LogLevels } from "./log-levels.ts";
 import { brokerOverrides, clusterOverrides, type MetadataImage } from "./metadata/image.ts";
 import { PEER_ENDPOINT } from "./metadata/image-queries.ts";
 import type { MetadataManager } from "./metadata/metadata-manager.ts";
-import { loadQuorumModules, type NodeMetadata, openNodeMetadata } from "./node-metadata.ts";
+import { type NodeMetadata, openNodeMetadata } from "./node-metadata.ts";
 import { peerOptionsOf } from "./peer-options.ts";
+import { NodeReplication } from "./peers/replication.ts";
 import { Publisher } from "./metadata/publisher.ts";
 import type { TopicConfigs } from "./metadata/topic-configs.ts";
 import { BrokerMetrics } from "./metrics.ts";
@@ -210,7 +211,7 @@ class NodeBroker implements Broker {
     // A stop, from below: no new requests; groups answer what they have parked; appends get their
     // acknowledgements; only then do partitions refuse, and whoever is left is cut off.
     this.#onClose(() => this.#listeners.close(CLOSE_TIMEOUT_MS));
-    const replicas = await this.#openReplicas(logs, node);
+    const replicas = this.#openReplicas(logs, node);
     this.#limits.watchReplicas?.(replicas);
     this.#onClose(() => this.#listeners.drained(DRAIN_TIMEOUT_MS));
     const coordinator = new GroupCoordinator(
@@ -356,7 +357,7 @@ class NodeBroker implements Broker {
     return node;
   }
 
-  async #openReplicas(logs: LogManager, { peers, ...node }: NodeMetadata): Promise<ReplicaManager> {
+  #openReplicas(logs: LogManager, { peers, ...node }: NodeMetadata): ReplicaManager {
     const { clock, disk, logger, random } = this.#ports;
     const nodeId = this.#config["node.id"];
     const parts = { clock, logger, logs, nodeId, memory: this.#listeners.budget };
@@ -365,7 +366,6 @@ class NodeBroker implements Broker {
       this.#onClose(() => replicas.close());
       return replicas;
     }
-    const { NodeReplication } = await loadQuorumModules();
     const streams = new NodeReplication(
       { ...node, peers, logs, disk, clock, logger, random: random.fork("replication") },
       {
@@ -420,7 +420,7 @@ class NodeBroker implements Broker {
         previousBrokerEpoch: logs.previousBrokerEpoch,
       },
       publisher,
-      directoryOf: (topic, partitionIndex) => directoryOf(logs, topic, partitionIndex),
+      directoryOf: (topic, partitionIndex) => logs.directoryIdOf(topic, partitionIndex),
       storedPartitions: logs,
     });
     await untilAborted(this.#stop.signal, registered);

@@ -7,6 +7,7 @@ import { KafkaError } from "../protocol/errors.ts";
 import type { RaftTiming } from "../raft/core/state.ts";
 import { RaftDriver } from "../raft/driver.ts";
 import type { RaftPeers } from "../raft/driver-options.ts";
+import { formQuorum } from "../raft/form-quorum.ts";
 import type { RaftClient } from "../raft/raft-client.ts";
 import type { SnapshotSettings } from "../raft/snapshot-keeper.ts";
 import type { LogManager } from "../storage/log-manager.ts";
@@ -15,7 +16,7 @@ import { BrokerLifecycle, type BrokerLifecycleOptions } from "./metadata/broker-
 import { activeBrokers } from "./metadata/image-queries.ts";
 import { MetadataManager, type MetadataManagerOptions } from "./metadata/metadata-manager.ts";
 import { listenError } from "./net/listeners.ts";
-import type { NodePeers, NodePeersOptions } from "./peers/node-peers.ts";
+import { NodePeers, type NodePeersOptions } from "./peers/node-peers.ts";
 
 /** A node that is not the whole cluster. */
 export interface QuorumOptions extends NodePeersOptions {
@@ -118,24 +119,6 @@ export async function openNodeMetadata(
   return { metadata, lifecycle, peers, hasQuorum };
 }
 
-let quorumModules: ReturnType<typeof importQuorumModules> | null = null;
-
-/**
- * What only a node of several needs: a lone one does without, and starts the sooner. Once loaded it takes no
- * real time any more, which the simulator relies on.
- */
-export function loadQuorumModules(): ReturnType<typeof importQuorumModules> {
-  quorumModules ??= importQuorumModules();
-  return quorumModules;
-}
-
-async function importQuorumModules() {
-  const { NodePeers } = await import("./peers/node-peers.ts");
-  const { formQuorum } = await import("../raft/form-quorum.ts");
-  const { NodeReplication } = await import("./peers/replication.ts");
-  return { NodePeers, NodeReplication, formQuorum };
-}
-
 /** What comes to be after the streams that ask for it. */
 interface Parts {
   raft: RaftDriver | null;
@@ -153,7 +136,6 @@ async function openPeers(
   const { clock, random, logger, openRpc } = ports;
   const { clusterId } = logs;
   const { directoryId } = metadataDirectory(logs);
-  const { NodePeers } = await loadQuorumModules();
   const peers = await NodePeers.open(
     { clock, logger, openRpc, timers, random: random.fork("peers") },
     options,
@@ -207,7 +189,6 @@ async function openRaft(
   if (quorum === null || peers === null) return RaftDriver.open(raftPorts, raftOptions);
   const { transport } = peers;
   const { clusterId } = logs;
-  const { formQuorum } = await loadQuorumModules();
   const keys = await formQuorum(
     { disk, clock, logger, transport },
     {

@@ -6,11 +6,11 @@ import type { Ports } from "../base/ports.ts";
 import { SystemRandom } from "../base/random.ts";
 import { NodeDisk } from "../storage/node-disk.ts";
 import { restorePageCache } from "../storage/page-cache-image.ts";
-import type { VolatileDisk } from "../storage/volatile-disk.ts";
+import { VolatileDisk } from "../storage/volatile-disk.ts";
 import type { BrokerConfig } from "./config-keys.ts";
 import { votersOf } from "./config-quorum.ts";
-import type { DiskFaults } from "./main-disk-faults.ts";
-import type { PeerFaults } from "./main-peer-faults.ts";
+import { DiskFaults } from "./main-disk-faults.ts";
+import { PeerFaults } from "./main-peer-faults.ts";
 import { NodeNet } from "./net/node-net.ts";
 import { NodeOffload } from "./offload.ts";
 
@@ -40,9 +40,9 @@ export async function nodePorts(
 ): Promise<NodePorts> {
   const clock = new SystemClock();
   const random = new SystemRandom();
-  const diskFaults = await maybeDiskFaults(config, { clock, logger });
+  const diskFaults = maybeDiskFaults(config, { clock, logger });
   if (diskFaults !== null) onFaults(diskFaults);
-  const peerFaults = await maybePeerFaults(config, { clock, logger });
+  const peerFaults = maybePeerFaults(config, { clock, logger });
   if (peerFaults !== null) onFaults(peerFaults);
   const nodeDisk = new NodeDisk({ clock, random });
   for (const directory of config["log.dirs"]) {
@@ -51,7 +51,7 @@ export async function nodePorts(
     }
   }
   const platter = diskFaults?.over(nodeDisk, "platter") ?? nodeDisk;
-  const volatileDisk = await maybeVolatile(config, { disk: platter, clock, random });
+  const volatileDisk = maybeVolatile(config, { disk: platter, clock, random });
   const cached: Disk = volatileDisk ?? nodeDisk;
   const disk = diskFaults?.over(cached, "call") ?? cached;
   const net = new NodeNet();
@@ -67,33 +67,30 @@ export async function nodePorts(
   return { ports, volatileDisk };
 }
 
-async function maybeDiskFaults(
+function maybeDiskFaults(
   config: BrokerConfig,
   dependencies: { readonly clock: SystemClock; readonly logger: Logger },
-): Promise<DiskFaults | null> {
+): DiskFaults | null {
   const path = config["holdfast.disk.faults"];
   if (path === null) return null;
-  const { DiskFaults } = await import("./main-disk-faults.ts");
   const hasPlatter = config["holdfast.disk.page.cache"] === "process";
   return DiskFaults.load(dependencies, { path, hasPlatter });
 }
 
-async function maybePeerFaults(
+function maybePeerFaults(
   config: BrokerConfig,
   dependencies: { readonly clock: SystemClock; readonly logger: Logger },
-): Promise<PeerFaults | null> {
+): PeerFaults | null {
   const path = config["holdfast.peer.faults"];
   if (path === null) return null;
-  const { PeerFaults } = await import("./main-peer-faults.ts");
   return PeerFaults.load(dependencies, path);
 }
 
-async function maybeVolatile(
+function maybeVolatile(
   config: BrokerConfig,
   dependencies: ConstructorParameters<typeof VolatileDisk>[0],
-): Promise<VolatileDisk | null> {
+): VolatileDisk | null {
   if (config["holdfast.disk.page.cache"] === "os") return null;
-  const { VolatileDisk } = await import("../storage/volatile-disk.ts");
   return new VolatileDisk(dependencies, {
     directories: config["log.dirs"],
     ageMs: config["holdfast.disk.page.cache.age.ms"].value,

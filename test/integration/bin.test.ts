@@ -266,13 +266,27 @@ describe("a directory that cannot be used is named with the way out, and nothing
 describe("a broker", () => {
   test("names a place in its sources, not in the program", async () => {
     const script = `
-      const { main } = await import("./dist/bin/main.js");
-      await main({ loaded: { config: null } }).catch((error) => console.log(error.stack));`;
-    const child = spawn(process.execPath, ["--input-type=module", "--eval", script]);
+      const { run } = require("./bin/program.js").loadProgram();
+      process.on = () => {
+        console.log(new Error().stack);
+        process.exit();
+      };
+      run([]);`;
+    const child = spawn(process.execPath, ["--eval", script]);
     const chunks = (await child.stdout.toArray()) as Buffer[];
     expect(Buffer.concat(chunks).toString()).toMatch(
-      /at main \(.*\/src\/server\/main\.ts:\d+:\d+\)/,
+      /at (async )?main \(.*\/src\/server\/main\.ts:\d+:\d+\)/,
     );
+  });
+
+  test("runs without its code cache where V8 does not take it", async () => {
+    const script = `
+      const { CODE_CACHE, compileProgram, loadProgram } = require("./bin/program.js");
+      console.log(compileProgram(fs.readFileSync(CODE_CACHE)).cachedDataRejected);
+      loadProgram().run(["--help"]);`;
+    const child = spawn(process.execPath, ["--no-opt", "--eval", script]);
+    const chunks = (await child.stdout.toArray()) as Buffer[];
+    expect(Buffer.concat(chunks).toString()).toMatch(/^true\n.*--override/s);
   });
 
   test("says when the address that clients are told cannot be reached, and goes on", async () => {

@@ -1,6 +1,5 @@
 import type { Offload } from "../../base/offload.ts";
 import { SeededRandom } from "../../base/random.ts";
-import { loadQuorumModules } from "../../server/node-metadata.ts";
 import type { Report } from "../checker/report.ts";
 import { type DrivenWorld, driveWorld } from "../cluster/drive.ts";
 import { ClusterWorld } from "../cluster/world.ts";
@@ -39,7 +38,6 @@ export interface DataRunResult extends DrivenWorld {
 /** Runs the data workload in a world of its own. The same seed, plan and script give the same result. */
 export async function runDataSeed(options: DataRunOptions): Promise<DataRunResult> {
   const { seed, offload, script = null } = options;
-  await loadQuorumModules();
   const random = new SeededRandom(`data-${seed}`);
   const drawn = planOf(random.fork("plan"));
   const plan = options.plan?.(drawn) ?? drawn;

@@ -2,7 +2,6 @@ import { must } from "../../base/assert.ts";
 import { takeInTurns } from "../../base/clock.ts";
 import type { Offload } from "../../base/offload.ts";
 import { SeededRandom } from "../../base/random.ts";
-import { loadQuorumModules } from "../../server/node-metadata.ts";
 import { Guard } from "../guard.ts";
 import { Trace } from "../trace.ts";
 import { COURSES, type Course, type FaultKind, type Row, type StartIsr } from "./cells.ts";
@@ -52,7 +51,6 @@ export async function runColumn(
   seed: number,
   offload: Offload,
 ): Promise<ColumnRun> {
-  await loadQuorumModules();
   const { kind, startIsr, isElrEnabled } = column;
   const plan = planOf(column, seed);
   const random = new SeededRandom(`matrix-${kind}-${startIsr}-${isElrEnabled}-${seed}`);

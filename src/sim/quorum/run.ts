@@ -1,6 +1,5 @@
 import type { Offload } from "../../base/offload.ts";
 import { SeededRandom } from "../../base/random.ts";
-import { loadQuorumModules } from "../../server/node-metadata.ts";
 import { Trace } from "../trace.ts";
 import { type DrivenWorld, driveWorld } from "../cluster/drive.ts";
 import { type QuorumPlan, planOf } from "./plan.ts";
@@ -29,7 +28,6 @@ export interface QuorumRunResult extends DrivenWorld {
 /** Runs the workload of several nodes in a world of its own. The same seed gives the same result. */
 export async function runQuorumSeed(options: QuorumRunOptions): Promise<QuorumRunResult> {
   const { seed, offload } = options;
-  await loadQuorumModules();
   const random = new SeededRandom(`quorum-${seed}`);
   const plan = planOf(random.fork("plan"));
   const trace = new Trace({ keepsLines: options.keepsLines ?? false });

@@ -1,5 +1,4 @@
 import type { Random } from "../../../src/base/random.ts";
-import { loadQuorumModules } from "../../../src/server/node-metadata.ts";
 import { InlineOffload } from "../../../src/server/offload.ts";
 import { ClusterWorld } from "../../../src/sim/cluster/world.ts";
 import { DataCluster, type Place } from "../../../src/sim/data/data-cluster.ts";
@@ -11,7 +10,6 @@ export const PLACE: Place = { topic: "orders", partitionIndex: 0 };
 
 /** Three nodes that all have the partition, and nothing else to do. */
 export async function threeNodes(random: Random): Promise<DataCluster> {
-  await loadQuorumModules();
   const drawn = planOf(random);
   // Whoever is there leads soon.
   const config = { "min.insync.replicas": "2", "unclean.leader.election.enable": "true" };
