@@ -42,7 +42,8 @@ function layerOf(path: string): string {
 const DOORS: readonly { readonly module: RegExp; readonly files: RegExp }[] = [
   {
     module: /^(node:)?fs(\/promises)?$/,
-    files: /^src\/(storage\/node-disk\.ts|server\/(config|main)[a-z-]*\.ts|cluster\/[a-z-]+\.ts)$/,
+    files:
+      /^src\/(storage\/node-disk\.ts|server\/(config|main|net\/socket-writer)[a-z-]*\.ts|cluster\/[a-z-]+\.ts)$/,
   },
   {
     module: /^(node:)?(net|tls)$/,

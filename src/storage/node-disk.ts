@@ -11,6 +11,7 @@ import {
   type OpenOptions,
 } from "../base/disk.ts";
 import { type Random, SystemRandom } from "../base/random.ts";
+import { withoutFirst } from "../base/vectors.ts";
 import { type LockFiles, takeDirectoryLock } from "./directory-lock.ts";
 import { type Callback, codeOf, Lanes, perform, translated } from "./disk-lanes.ts";
 import { SyncDescriptors } from "./sync-descriptors.ts";
@@ -354,20 +355,6 @@ function afterPoll(clock: Clock): Promise<void> {
   return new Promise((settle) => {
     clock.afterPoll(settle);
   });
-}
-
-function withoutFirst(buffers: readonly Uint8Array[], bytes: number): Uint8Array[] {
-  let rest = bytes;
-  let index = 0;
-  for (; index < buffers.length; index += 1) {
-    const length = buffers[index]?.length ?? 0;
-    if (rest < length) break;
-    rest -= length;
-  }
-  const left = buffers.slice(index);
-  const first = left[0];
-  if (rest > 0 && first !== undefined) left[0] = first.subarray(rest);
-  return left;
 }
 
 /** The calls that the lock's protocol is made of; each is atomic in the file system. */

@@ -5,11 +5,9 @@ import {
   Socket,
   type SocketConstructorOpts,
 } from "node:net";
-import { assert } from "../../base/assert.ts";
+import { assert, must } from "../../base/assert.ts";
 import type { Connection, ConnectionListener, Listener, Net, OnSent } from "../../base/net.ts";
-
-/** Bytes that may wait in a socket before `write` says so. */
-const WRITE_QUEUE_BYTES = 1024 * 1024;
+import { SocketWriter } from "./socket-writer.ts";
 
 /** Connections that the system accepts before we do (socket.listen.backlog.size of Kafka is 50). */
 const BACKLOG = 511;
@@ -22,9 +20,8 @@ export class NodeNet implements Net {
     address: { readonly host: string; readonly port: number },
     onConnection: (connection: Connection) => void,
   ): Promise<Listener> {
-    const server = createServer(
-      { noDelay: true, highWaterMark: WRITE_QUEUE_BYTES, pauseOnConnect: true },
-      (socket) => onConnection(new NodeConnection(socket)),
+    const server = createServer({ noDelay: true, pauseOnConnect: true }, (socket) =>
+      onConnection(new NodeConnection(socket)),
     );
     return new Promise((resolve, reject) => {
       server.once("error", reject);
@@ -61,19 +58,13 @@ class NodeListener implements Listener {
   }
 }
 
-/** What Node's handle of a socket was given to write, and what of it waits (net.Socket looks there, too). */
-interface WriteQueue {
-  readonly bytesWritten?: unknown;
-  readonly writeQueueSize?: unknown;
-}
-
 class NodeConnection implements Connection {
   readonly remoteAddress: string;
   readonly remotePort: number;
   readonly localAddress: string;
   readonly localPort: number;
   #socket: Socket;
-  #isCorked = false;
+  #writer: SocketWriter | null = null;
   #failure: Error | null = null;
 
   constructor(socket: Socket) {
@@ -87,13 +78,7 @@ class NodeConnection implements Connection {
   }
 
   get queuedBytes(): number {
-    const socket = this.#socket as Socket & { _handle?: WriteQueue | null };
-    const { bytesWritten, writeQueueSize } = socket._handle ?? {};
-    // Without them a write counts whole until all of it has left.
-    if (typeof bytesWritten !== "number" || typeof writeQueueSize !== "number") {
-      return socket.writableLength;
-    }
-    return socket.bytesWritten - bytesWritten + writeQueueSize;
+    return this.#writer?.queuedBytes ?? 0;
   }
 
   listen(listener: ConnectionListener): void {
@@ -105,31 +90,15 @@ class NodeConnection implements Connection {
       this.#socket = reader;
       reader.on("error", (error) => (this.#failure = error));
     }
+    this.#writer = new SocketWriter(this.#socket, () => listener.onDrain());
     this.#socket
-      .on("drain", () => listener.onDrain())
       .on("end", () => listener.onEnd())
       .on("close", () => listener.onClose(this.#failure));
     this.#socket.resume();
   }
 
   write(buffers: readonly Uint8Array[], onSent?: OnSent): boolean {
-    const socket = this.#socket;
-    if (!this.#isCorked) {
-      this.#isCorked = true;
-      socket.cork();
-      // After the microtasks of this turn, so that answers which become ready together leave in one writev.
-      process.nextTick(() => {
-        this.#isCorked = false;
-        socket.uncork();
-      });
-    }
-    const last = buffers.length - 1;
-    for (const [index, buffer] of buffers.entries()) {
-      // Called with an error, too, when the connection closes before.
-      if (index === last && onSent !== undefined) socket.write(buffer, onSent);
-      else socket.write(buffer);
-    }
-    return socket.writableLength < WRITE_QUEUE_BYTES;
+    return must(this.#writer, "a connection is listened to first").write(buffers, onSent);
   }
 
   pause(): void {
@@ -141,7 +110,7 @@ class NodeConnection implements Connection {
   }
 
   end(): void {
-    this.#socket.end();
+    (this.#writer ?? this.#socket).end();
   }
 
   destroy(): void {
@@ -174,18 +143,17 @@ function socketReadingInto(accepted: Socket, listener: ConnectionListener): Sock
   if (typeof handle?.useUserBuffer !== "function") return null;
   owner._handle = null;
   // `handle` is what the server itself gives to the sockets that it makes; the types leave it out.
-  const options: SocketConstructorOpts & ConnectOpts & { handle: unknown; highWaterMark: number } =
-    {
-      handle,
-      highWaterMark: WRITE_QUEUE_BYTES,
-      onread: {
-        buffer: () => listener.readTarget?.() ?? NO_BYTES,
-        callback: (byteCount, buffer) => {
-          listener.onData(Buffer.from(buffer.buffer, buffer.byteOffset, byteCount));
-          return true;
-        },
+  const options: SocketConstructorOpts & ConnectOpts & { handle: unknown } = {
+    handle,
+    onread: {
+      buffer: () => listener.readTarget?.() ?? NO_BYTES,
+      callback: (byteCount, buffer) => {
+        // The very buffer that was given.
+        listener.onData((buffer as Buffer).subarray(0, byteCount));
+        return true;
       },
-    };
+    },
+  };
   return new Socket(options);
 }
 

@@ -1,0 +1,11 @@
+/** What is left of a vectored write of which so many bytes were taken. */
+export function withoutFirst(buffers: readonly Uint8Array[], byteCount: number): Uint8Array[] {
+  const left: Uint8Array[] = [];
+  let takenBytes = byteCount;
+  for (const buffer of buffers) {
+    if (takenBytes < buffer.length)
+      left.push(takenBytes > 0 ? buffer.subarray(takenBytes) : buffer);
+    takenBytes = Math.max(0, takenBytes - buffer.length);
+  }
+  return left;
+}
