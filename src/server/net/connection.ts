@@ -8,6 +8,7 @@ import { ProtocolError } from "../../protocol/errors.ts";
 import { FrameDecoder } from "../../protocol/frame.ts";
 import type { FrameReader, ReadingTurns } from "./reading-turns.ts";
 import { Slot } from "./slot.ts";
+import { guessProtocol, tricklePauseMs } from "./strangers.ts";
 import { UnsentAnswers } from "./unsent-answers.ts";
 
 /** Requests of one connection in work at a time; the client's next ones wait in its socket. */
@@ -79,6 +80,8 @@ export interface ClientConnectionDependencies {
   readonly admitsLarge: (head: Buffer) => boolean;
   /** Called once, when a request was answered: the peer speaks Kafka's protocol. */
   readonly onKnown: () => void;
+  /** Called at most once: a stranger has sent what is no frame of a request. He is not served, and waits for `drain`. */
+  readonly onGarbage: () => void;
   /** Called once, when the connection is gone. */
   readonly onClosed: () => void;
 }
@@ -120,7 +123,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   #state: "open" | "draining" | "ending" | "closed" = "open";
   #isPaused = false;
   #isPeerSlow = false;
-  /** It came too early, and is not served yet. */
+  /** It came too early, or it trickles, and is not read for a while. */
   #isHeldBack = false;
   #isKnown = false;
   #lastActivityMs: number;
@@ -166,17 +169,8 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
       onEnd: () => this.destroy(),
       onClose: () => this.#onClose(),
     });
-    if (holdMs === 0) {
-      this.#watchIdle(this.#maxIdleMs);
-      return;
-    }
-    this.#isHeldBack = true;
-    this.#pause();
-    this.#timer = this.#dependencies.clock.after(holdMs, () => {
-      this.#isHeldBack = false;
-      this.#watchIdle(this.#maxIdleMs);
-      this.#startWaiting();
-    });
+    if (holdMs === 0) this.#watchIdle(this.#maxIdleMs);
+    else this.#holdBack(holdMs);
   }
 
   /** To be called now and then while the node's memory is tight: whoever holds some for too long is cut off. */
@@ -213,7 +207,20 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     this.#connection.destroy();
   }
 
+  #holdBack(holdMs: number): void {
+    if (this.#state !== "open") return;
+    this.#isHeldBack = true;
+    this.#pause();
+    this.#stopTimer();
+    this.#timer = this.#dependencies.clock.after(holdMs, () => {
+      this.#isHeldBack = false;
+      this.#watchIdle(this.#maxIdleMs);
+      this.#startWaiting();
+    });
+  }
+
   #onData(chunk: Buffer): void {
+    if (this.#state === "draining") this.#pause();
     if (this.#state !== "open") return;
     this.#lastActivityMs = this.#dependencies.clock.nowMs();
     try {
@@ -228,6 +235,9 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     }
     this.#countPlace(this.#decoder.placeBytes);
     this.#startWaiting();
+    if (this.#isKnown || this.#placeBytes === 0) return;
+    const pauseMs = tricklePauseMs(chunk.length, this.#lastActivityMs - this.#placeSinceMs);
+    if (pauseMs > 0) this.#holdBack(pauseMs);
   }
 
   /** A frame that is not complete yet holds so many bytes now. */
@@ -252,7 +262,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     while (this.#state === "open" && this.#mayStart()) {
       this.#start(must(this.#waiting[this.#startedCount++], "a request waits"));
       // One a turn, and more while there is time: what a client has sent ahead must not hold up others.
-      if (this.#waitingCount > 0 && this.#dependencies.turnTime.isOver) this.#yield();
+      if (this.#waitingCount() > 0 && this.#dependencies.turnTime.isOver) this.#yield();
     }
     this.#dropStarted();
     this.#isStarting = false;
@@ -268,7 +278,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     });
   }
 
-  get #waitingCount(): number {
+  #waitingCount(): number {
     return this.#waiting.length - this.#startedCount;
   }
 
@@ -310,7 +320,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
 
   /** Whether it may be read on: there is room for more here and on the node, and the peer takes answers. */
   #mayRead(): boolean {
-    if (this.#waitingCount > 0 || this.#isPeerSlow || this.#isHeldBack) return false;
+    if (this.#waitingCount() > 0 || this.#isPeerSlow || this.#isHeldBack) return false;
     if (this.#slots.length > 0 && !this.#hasRoomForMore()) return false;
     const { budget, turns } = this.#dependencies;
     return this.#placeBytes === 0 || budget.hasRoom || turns.isFirst(this);
@@ -386,7 +396,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
       this.#unsent.left(byteCount);
       budget.release(byteCount);
       onSent();
-      if (this.#unsent.bytes === 0 && this.#waitingCount > 0) this.#startWaiting();
+      if (this.#unsent.bytes === 0 && this.#waitingCount() > 0) this.#startWaiting();
     });
     if (!isTaken) this.#isPeerSlow = true;
   }
@@ -457,11 +467,18 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   #refuseStream(error: ProtocolError, chunk: Buffer): void {
     this.#dependencies.logger.warn(
       { connectionId: this.connectionId, clientHost: this.clientHost },
-      `closing a connection that does not speak Kafka's protocol: ${error.message}${guess(chunk)}`,
+      `closing a connection that does not speak Kafka's protocol: ${error.message}${guessProtocol(chunk)}`,
     );
     this.#decoder.close();
     this.#countPlace(0);
-    this.drain();
+    if (this.#isKnown || this.#slots.length > 0) {
+      this.drain();
+      return;
+    }
+    this.#stopReading();
+    // Until he sends more: if he leaves by himself, that is heard.
+    this.#resume();
+    this.#dependencies.onGarbage();
   }
 
   #onClose(): void {
@@ -494,14 +511,4 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     this.#timer?.cancel();
     this.#timer = null;
   }
-}
-
-/** What the peer may have meant, from the first bytes of a stream that is not Kafka's. */
-function guess(chunk: Buffer): string {
-  if (chunk[0] === 0x16 && chunk[1] === 0x03) {
-    return "; it looks like TLS, which this listener does not speak";
-  }
-  return /^(GET|POST|PUT|HEAD|OPTIONS) /.test(chunk.toString("latin1", 0, 8))
-    ? "; it looks like HTTP, which this port does not speak"
-    : "";
 }

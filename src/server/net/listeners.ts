@@ -9,8 +9,13 @@ import { APIS, apiByKey } from "../../protocol/apis.ts";
 import { includesVersion } from "../../protocol/schema.ts";
 import { QuietLogger } from "../quiet-logger.ts";
 import { ClientConnection, type StartRequest } from "./connection.ts";
-import { ConnectionCounts, type ConnectionLimits } from "./connection-limits.ts";
+import {
+  ConnectionCounts,
+  type ConnectionLimits,
+  type ConnectionRefusal,
+} from "./connection-limits.ts";
 import { ReadingTurns } from "./reading-turns.ts";
+import { Tarpit } from "./tarpit.ts";
 
 /** A bound listener, and what clients are told of it. */
 export interface BoundListener {
@@ -82,7 +87,8 @@ export class Listeners {
   readonly #pool = new BufferPool({ maxFreeBytes: MAX_FREE_FRAME_BYTES });
   readonly #connections = new Set<ClientConnection>();
   /** Those of them that have not shown yet that they speak Kafka's protocol, oldest first. */
-  readonly #strangers = new Map<ClientConnection, string>();
+  readonly #strangers = new Set<ClientConnection>();
+  readonly #tarpit: Tarpit<ClientConnection>;
   #refusedCount = 0;
   readonly #whenEmpty: (() => void)[] = [];
   readonly #bound = new Map<string, Listener>();
@@ -99,6 +105,7 @@ export class Listeners {
     this.#counts = new ConnectionCounts(dependencies.clock, options.limits);
     this.budget = new MemoryBudget(options.maxQueuedRequestBytes);
     this.#turnTime = new TurnTime(dependencies.clock);
+    this.#tarpit = new Tarpit(dependencies.clock);
     this.budget.setPressureListener(() => this.#watchPressure());
   }
 
@@ -205,7 +212,8 @@ export class Listeners {
         needsNoRoom: (frame) => !LARGE_ANSWERS.has(apiKeyOf(frame)),
         admitsLarge: beginsLikeARequest,
         onKnown: () => this.#strangers.delete(client),
-        onClosed: () => this.#forget(client, host),
+        onGarbage: () => this.#tarpit.add(client),
+        onClosed: () => this.#forget(client),
       },
       {
         connectionId: connectionIdOf(connection, this.#nextConnection++),
@@ -215,28 +223,36 @@ export class Listeners {
       },
     );
     this.#connections.add(client);
-    this.#strangers.set(client, listenerName);
+    this.#strangers.add(client);
     client.start(this.#counts.add(host, listenerName));
   }
 
   #refusal(host: string, listenerName: string): string | null {
     if (this.#isDraining) return "the broker is stopping";
-    let refusal = this.#counts.refusal(host, listenerName);
-    if (refusal?.kind === "full" && this.#dropStranger(listenerName)) {
-      refusal = this.#counts.refusal(host, listenerName);
-    }
-    return refusal?.reason ?? null;
+    const refusal = this.#counts.refusal(host, listenerName);
+    if (refusal === null) return null;
+    const inTheWay = this.#inTheWay(refusal, host, listenerName);
+    if (inTheWay === undefined) return refusal.reason;
+    inTheWay.destroy();
+    this.#forget(inTheWay);
+    return this.#counts.refusal(host, listenerName)?.reason ?? null;
   }
 
-  /** Makes room: of those who have not said anything sensible yet, the one that had the most time to. */
-  #dropStranger(listenerName: string): boolean {
-    for (const [stranger, itsListener] of this.#strangers) {
-      if (itsListener !== listenerName) continue;
-      stranger.destroy();
-      this.#forget(stranger, stranger.clientHost);
-      return true;
+  /**
+   * Who has to make room. Of an address that has all it may, one that is not served anyway; on a node that is full, of those
+   * who have not said anything sensible yet the one that had the most time to.
+   */
+  #inTheWay(
+    { kind }: ConnectionRefusal,
+    host: string,
+    listenerName: string,
+  ): ClientConnection | undefined {
+    if (kind === "too-fast") return undefined;
+    if (kind === "too-many") return this.#tarpit.oldestOf(host);
+    for (const stranger of this.#strangers) {
+      if (stranger.listenerName === listenerName) return stranger;
     }
-    return false;
+    return undefined;
   }
 
   #watchPressure(): void {
@@ -257,10 +273,11 @@ export class Listeners {
   }
 
   /** Once, at the latest when it has closed. */
-  #forget(client: ClientConnection, host: string): void {
+  #forget(client: ClientConnection): void {
     if (!this.#connections.delete(client)) return;
     this.#strangers.delete(client);
-    this.#counts.remove(host, client.listenerName);
+    this.#tarpit.delete(client);
+    this.#counts.remove(client.clientHost, client.listenerName);
     if (this.#connections.size > 0) return;
     for (const wake of this.#whenEmpty.splice(0)) wake();
   }

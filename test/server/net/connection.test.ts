@@ -25,6 +25,7 @@ function setUp(
     turnTime?: TurnTime;
     maxRequestBytes?: number;
     maxIdleMs?: number;
+    onGarbage?: () => void;
   } = {},
 ) {
   const connection = new MemoryConnection();
@@ -59,6 +60,7 @@ function setUp(
       needsNoRoom: (bytes) => !bytes.toString("latin1").includes("large answer"),
       admitsLarge: (head) => head.toString("latin1", 0, 4) !== "junk",
       onKnown: () => (knownCount += 1),
+      onGarbage: options.onGarbage ?? ((): void => client.drain()),
       onClosed: () => (closedCount += 1),
     },
     {
@@ -535,6 +537,47 @@ describe("a peer that is not known yet", () => {
     connection.send(Buffer.alloc(2_000, "k"));
     expect(connection.isEnded).toBe(true);
     expect(logger.lines[0]!.message).toContain("a frame of 50000 bytes that is no request");
+  });
+
+  test("and sends garbage is not served while he waits for his end, nor read twice", () => {
+    let garbageCount = 0;
+    const { connection, client, started } = setUp({ onGarbage: () => (garbageCount += 1) });
+    connection.send(partOf(-1, 0));
+    expect([garbageCount, connection.isEnded, connection.isPaused]).toEqual([1, false, false]);
+    connection.send(frame("now"));
+    expect([garbageCount, started, connection.isPaused]).toEqual([1, [], true]);
+    client.drain();
+    expect([connection.isEnded, connection.isPaused]).toEqual([true, false]);
+  });
+
+  test("and trickles is read ever more seldom, and served in the end", async () => {
+    const { connection, clock, started } = setUp();
+    const bytes = frame("now, and a byte a second, for a long time");
+    const readAtMs: number[] = [];
+    let readBytes = 0;
+    for (let sentBytes = 5; readBytes < bytes.length; sentBytes += 1) {
+      if (!connection.isPaused) {
+        connection.send(bytes.subarray(readBytes, sentBytes));
+        readBytes = sentBytes;
+        readAtMs.push(clock.nowMs());
+      }
+      await clock.advance(1_000);
+    }
+    expect(readAtMs.map((ms) => ms / 1_000)).toEqual([0, 1, 2, 4, 8, 16, 26, 36, 46]);
+    expect(started).toHaveLength(1);
+    expect(connection.isPaused).toBe(false);
+  });
+
+  test("is the only one to wait: a client that trickles is read, and told of garbage at once", async () => {
+    const { connection, clock } = setUp({ onGarbage: () => expect.unreachable() });
+    connection.send(frame("now"));
+    for (const byte of frame("now")) {
+      connection.send(Buffer.of(byte));
+      expect(connection.isPaused).toBe(false);
+      await clock.advance(1_000);
+    }
+    connection.send(partOf(-1, 0));
+    expect(connection.isEnded).toBe(true);
   });
 
   test("may send 32 KiB of anything", () => {

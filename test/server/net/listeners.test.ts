@@ -1,11 +1,13 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
-import { SystemClock } from "../../../src/base/clock.ts";
+import { type Clock, SystemClock } from "../../../src/base/clock.ts";
 import type { Outcome, StartRequest } from "../../../src/server/net/connection.ts";
 import { Listeners, type ListenersOptions } from "../../../src/server/net/listeners.ts";
 import type { Connection } from "../../../src/base/net.ts";
 import { NodeNet } from "../../../src/server/net/node-net.ts";
+import { TARPIT_BURST } from "../../../src/server/net/tarpit.ts";
+import { ManualClock } from "../../base/manual-clock.ts";
 import { until } from "../../support/until.ts";
 import { limitsOf } from "../support/connection-limits.ts";
 import { frame } from "../support/memory-connection.ts";
@@ -25,10 +27,10 @@ afterEach(async () => {
   for (const close of toClose.splice(0).reverse()) await close();
 });
 
-function listenersOn(options: Partial<ListenersOptions> = {}) {
+function listenersOn(options: Partial<ListenersOptions> = {}, clock: Clock = new SystemClock()) {
   const logger = new RecordingLogger();
   const listeners = new Listeners(
-    { net: new NodeNet(), clock: new SystemClock(), logger },
+    { net: new NodeNet(), clock, logger },
     {
       listeners: [LOOPBACK],
       maxRequestBytes: 1024 * 1024,
@@ -215,6 +217,37 @@ describe("over real sockets", () => {
     known.write(frame("c"));
     expect(await readBytes(known, 5)).toEqual(frame("c"));
     expect(listeners.connectionCounts).toEqual(new Map([["PLAINTEXT", 3]]));
+  });
+
+  test("a flood of garbage is kept waiting, and makes room for a client of its address", async () => {
+    const clock = new ManualClock();
+    const limits = limitsOf({ maxConnectionsPerIp: TARPIT_BURST + 1 });
+    const { listeners } = listenersOn({ limits }, clock);
+    await listeners.bindFreePorts();
+    await listeners.serve(echo);
+    const { port } = listeners.bound[0]!;
+    const connectionCount = (): number | undefined => listeners.connectionCounts.get("PLAINTEXT");
+    const flood = (count: number) =>
+      Promise.all(
+        Array.from({ length: count }, async () => {
+          const socket = await client(port);
+          socket.on("error", () => undefined).write("GET / HTTP/1.1\r\n");
+          return socket.resume();
+        }),
+      );
+    await flood(TARPIT_BURST);
+    // The last to come is answered when all before it were accepted.
+    const known = await client(port);
+    known.write(frame("a"));
+    await readBytes(known, 5);
+    await until(() => connectionCount() === 1, "the first burst is thrown out");
+    await flood(TARPIT_BURST);
+    await until(() => clock.pendingCount === 1, "the second one waits for its end");
+    await until(() => connectionCount() === TARPIT_BURST + 1, "all of it is there");
+    const newcomer = await client(port);
+    newcomer.write(frame("b"));
+    expect(await readBytes(newcomer, 5)).toEqual(frame("b"));
+    expect([connectionCount(), listeners.refusedCount]).toEqual([TARPIT_BURST + 1, 0]);
   });
 
   test("a full node of clients refuses who comes", async () => {

@@ -1,0 +1,73 @@
+import { must } from "../../base/assert.ts";
+import type { Clock, Timer } from "../../base/clock.ts";
+
+/** So many are let go without a wait, after a quiet time. */
+export const TARPIT_BURST = 100;
+/** From then on one is let go each time so long has passed. */
+export const TARPIT_PACE_MS = 20;
+
+/** A connection that has sent what is not Kafka's protocol, and is not served any more. */
+export interface Offender {
+  readonly clientHost: string;
+  /** Tells the peer that it is over. */
+  drain(): void;
+}
+
+/**
+ * Where connections that do not speak Kafka's protocol wait for their end (docs/decisions/0015). Who is thrown out comes
+ * back, and a connection costs more than fifty requests: so the node, and not the peers, decides how often that happens.
+ * Addresses take turns, and one that floods does not keep another waiting.
+ */
+export class Tarpit<T extends Offender> {
+  readonly #clock: Pick<Clock, "nowMs" | "after">;
+  /** By address, whose turn is next first; oldest first. No set is empty. */
+  readonly #waiting = new Map<string, Set<T>>();
+  /** When the next may go. */
+  #nextMs = -Infinity;
+  #timer: Timer | null = null;
+
+  constructor(clock: Pick<Clock, "nowMs" | "after">) {
+    this.#clock = clock;
+  }
+
+  /** It is drained in its turn, which may be now. */
+  add(offender: T): void {
+    const ofHost = this.#waiting.get(offender.clientHost) ?? new Set();
+    this.#waiting.set(offender.clientHost, ofHost.add(offender));
+    if (this.#timer === null) this.#letGo();
+  }
+
+  /** The one of that address that has waited the longest. */
+  oldestOf(host: string): T | undefined {
+    return this.#waiting.get(host)?.values().next().value;
+  }
+
+  /** It has ended otherwise, or never was here. */
+  delete(offender: T): void {
+    const ofHost = this.#waiting.get(offender.clientHost);
+    if (ofHost?.delete(offender) !== true || ofHost.size > 0) return;
+    this.#waiting.delete(offender.clientHost);
+    if (this.#waiting.size > 0) return;
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
+
+  #letGo(): void {
+    const nowMs = this.#clock.nowMs();
+    this.#timer = null;
+    this.#nextMs = Math.max(this.#nextMs, nowMs - (TARPIT_BURST - 1) * TARPIT_PACE_MS);
+    for (const [host, ofHost] of this.#waiting) {
+      if (this.#nextMs > nowMs) {
+        this.#timer = this.#clock.after(this.#nextMs - nowMs, () => this.#letGo());
+        return;
+      }
+      this.#nextMs += TARPIT_PACE_MS;
+      const offender = must(this.oldestOf(host), "an address is here while one of it waits");
+      ofHost.delete(offender);
+      // To the end of the order, where this loop comes to it again.
+      this.#waiting.delete(host);
+      if (ofHost.size > 0) this.#waiting.set(host, ofHost);
+      offender.drain();
+    }
+  }
+}
