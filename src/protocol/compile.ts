@@ -1,3 +1,4 @@
+import { uuidAt } from "../base/ids.ts";
 import { generateDecoder } from "./generate-decoder.ts";
 import { generateEncoder } from "./generate-encoder.ts";
 import { EMPTY_BYTES, type StructPlan } from "./plan.ts";
@@ -24,7 +25,7 @@ export function compileDecoder(
   subject: string,
 ): ((reader: Reader) => StructValue) | null {
   const text = generateDecoder(plan, subject);
-  return evaluate(text, { EMPTY_BYTES, UNKNOWN_TAGS }) as ReturnType<typeof compileDecoder>;
+  return evaluate(text, DECODER_SCOPE) as ReturnType<typeof compileDecoder>;
 }
 
 /** The encoder of the plan; null where the process does not allow code generation. */
@@ -36,6 +37,8 @@ export function compileEncoder(
   const scope = { ...ENCODER_SCOPE, F: fields };
   return evaluate(text, scope) as ReturnType<typeof compileEncoder>;
 }
+
+const DECODER_SCOPE = { EMPTY_BYTES, UNKNOWN_TAGS, uuidAt };
 
 const ENCODER_SCOPE = {
   EMPTY_BYTES,

@@ -5,8 +5,8 @@ import { ProtocolError } from "./errors.ts";
 /** Bytes of the int32 that stands before every frame. */
 export const FRAME_SIZE_BYTES = 4;
 
-/** Where bytes go whose frame is not known yet. */
-const SCRATCH_BYTES = 64 * 1024;
+/** Where bytes go whose frame is not known yet. To copy so much costs less than a second read. */
+const SCRATCH_BYTES = 128 * 1024;
 /** One for all streams: what is read into it is taken out before anybody reads again. */
 const sharedScratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES);
 const noPool = new BufferPool({ maxFreeBytes: 0 });

@@ -12,7 +12,7 @@ import { blobMethod, defaultText, fixedRun, functionName, isFixed } from "./gene
 /**
  * The text of a function expression `(r: Reader) => value`, for compile.ts. Fields of fixed size that
  * follow each other share one bounds check; each struct is a function of its own, which V8 inlines.
- * In scope besides: `EMPTY_BYTES`, `UNKNOWN_TAGS`.
+ * In scope besides: `EMPTY_BYTES`, `UNKNOWN_TAGS`, `uuidAt`.
  */
 export function generateDecoder(plan: StructPlan, subject: string): string {
   const functions: string[] = [];
@@ -101,7 +101,7 @@ function primitiveText(kind: PrimitivePlan["kind"], into: string, offset: number
     case "float64":
       return `${into} = b.readDoubleBE(p + ${offset});`;
     case "uuid":
-      return `${into} = b.toString("base64url", p + ${offset}, p + ${offset + 16});`;
+      return `${into} = uuidAt(b, p + ${offset});`;
   }
 }
 

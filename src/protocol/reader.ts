@@ -1,5 +1,5 @@
 import { byteAt, int16At, int32At, int64At } from "../base/big-endian.ts";
-import { type Uuid, uuidFromBytes } from "../base/ids.ts";
+import { type Uuid, UUID_BYTES, uuidAt } from "../base/ids.ts";
 import { ProtocolError, type ProtocolErrorKind } from "./errors.ts";
 import { EMPTY_BYTES } from "./plan.ts";
 
@@ -116,8 +116,7 @@ export class Reader {
   }
 
   uuid(): Uuid {
-    const start = this.#take(16);
-    return uuidFromBytes(this.buffer.subarray(start, start + 16));
+    return uuidAt(this.buffer, this.#take(UUID_BYTES));
   }
 
   /** An unsigned varint of at most 32 bits. */

@@ -1,4 +1,4 @@
-import { type Uuid } from "../base/ids.ts";
+import { setUuid, type Uuid, UUID_BYTES } from "../base/ids.ts";
 import { ProtocolError } from "./errors.ts";
 import { uvarintBytes, writeUvarint } from "./uvarint.ts";
 
@@ -10,9 +10,6 @@ const SCRATCH_BYTES = 64 * 1024;
 
 /** A result above this keeps the writer's buffer instead of a copy cut to size. */
 const MAX_COPIED_BYTES = 32 * 1024;
-
-const UUID_BYTES = 16;
-const UUID_TEXT_LENGTH = 22;
 
 const MAX_INT16 = 0x7fff;
 const MAX_INT32 = 0x7fffffff;
@@ -121,10 +118,8 @@ export class Writer {
 
   /** Writes the sixteen bytes at a position where there is room. */
   uuidAt(position: number, value: Uuid): void {
-    const isUuid =
-      value.length === UUID_TEXT_LENGTH &&
-      this.buffer.write(value, position, UUID_BYTES, "base64url") === UUID_BYTES;
-    if (!isUuid) throw new ProtocolError("not-encodable", `"${value}" is no uuid`);
+    if (setUuid(this.buffer, position, value)) return;
+    throw new ProtocolError("not-encodable", `"${value}" is no uuid`);
   }
 
   /** An unsigned varint of at most 32 bits. */

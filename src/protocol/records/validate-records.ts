@@ -54,19 +54,20 @@ export function validateRecords(batch: Buffer, body: Buffer, rules: RecordRules)
   const recordCount = batchRecordCount(batch);
   const refused = new RefusedRecords();
   const cursor = new SwiftCursor(body);
+  const bodyBytes = body.length;
   let maxTimestamp = NO_TIMESTAMP;
   for (let index = 0; index < recordCount; index += 1) {
-    const sizeBytes = cursor.varint();
+    const sizeBytes = cursor.next("varint");
     const end = cursor.at + sizeBytes;
-    if (sizeBytes < 0 || end > body.length) damaged(index, "goes beyond its batch");
+    if (sizeBytes < 0 || end > bodyBytes) damaged(index, "goes beyond its batch");
     // Attributes of a record: none are defined.
     cursor.at += 1;
-    const timestamp = baseTimestamp + cursor.varlong();
-    const offsetDelta = cursor.varint();
+    const timestamp = baseTimestamp + cursor.next("varlong");
+    const offsetDelta = cursor.next("varint");
     if (offsetDelta !== index) damaged(index, `has the offset delta ${offsetDelta}`);
     const keyBytes = cursor.skipNullable();
     cursor.skipNullable();
-    const headerCount = cursor.varint();
+    const headerCount = cursor.next("varint");
     if (headerCount !== 0) skipHeaders(cursor, headerCount, end);
     // Lengths only lead on, so that whatever a lie about one has skipped is found here.
     if (cursor.at !== end) damaged(index, "is not as long as what it holds");
@@ -131,34 +132,26 @@ class SwiftCursor {
     this.#bytes = bytes;
   }
 
-  varint(): number {
-    const raw = this.#bytes[this.at] ?? 0xff;
-    if (raw >= 0x80) return this.#twoBytes() ?? this.#read("varint");
-    this.at += 1;
-    return (raw >>> 1) ^ -(raw & 1);
-  }
-
-  varlong(): number {
-    const raw = this.#bytes[this.at] ?? 0xff;
-    if (raw >= 0x80) return this.#twoBytes() ?? this.#read("varlong");
-    this.at += 1;
+  next(type: "varint" | "varlong"): number {
+    const bytes = this.#bytes;
+    const at = this.at;
+    let raw = bytes[at] ?? 0xff;
+    if (raw < 0x80) this.at = at + 1;
+    else {
+      const second = bytes[at + 1] ?? 0xff;
+      if (second >= 0x80) return this.#read(type);
+      raw = (raw & 0x7f) | (second << 7);
+      this.at = at + 2;
+    }
     return (raw >>> 1) ^ -(raw & 1);
   }
 
   /** Skips a length, -1 for null, and so many bytes. Returns the length. */
   skipNullable(): number {
-    const sizeBytes = this.varint();
+    const sizeBytes = this.next("varint");
     if (sizeBytes < -1) refuse("a length in a record is negative");
     if (sizeBytes > 0) this.at += sizeBytes;
     return sizeBytes;
-  }
-
-  #twoBytes(): number | null {
-    const second = this.#bytes[this.at + 1] ?? 0xff;
-    if (second >= 0x80) return null;
-    const raw = ((this.#bytes[this.at] ?? 0) & 0x7f) | (second << 7);
-    this.at += 2;
-    return (raw >>> 1) ^ -(raw & 1);
   }
 
   #read(type: "varint" | "varlong"): number {

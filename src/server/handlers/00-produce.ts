@@ -90,7 +90,7 @@ export function produceHandler(
         : append.finish(request.timeoutMs, () => ({
             responses,
             nodeEndpoints:
-              context.apiVersion >= FIRST_VERSION_WITH_LEADERS
+              append.hasError && context.apiVersion >= FIRST_VERSION_WITH_LEADERS
                 ? nameLeaders(responses, dependencies, context)
                 : [],
           })),
@@ -136,6 +136,11 @@ class ProduceAppend {
     this.#clientBatches = dependencies.clientBatches;
     this.#request = request;
     this.#context = context;
+  }
+
+  /** Whether any partition was refused so far. */
+  get hasError(): boolean {
+    return this.#hasError;
   }
 
   topic(request: TopicRequest): TopicAnswer {
