@@ -216,33 +216,33 @@ export class FollowerStream {
 
   /** Once in a turn of the event loop, after all that has arrived. */
   #wake(): void {
-    if (this.#isTurnDue || this.#isOver || !this.#hasWork) return;
+    if (this.#isTurnDue || this.#isOver || !this.#hasWork()) return;
     this.#isTurnDue = true;
     this.#dependencies.clock.afterPoll(() => {
       this.#isTurnDue = false;
-      if (!this.#isHeldUp) this.#turn();
+      if (!this.#isHeldUp()) this.#turn();
     });
   }
 
-  get #hasWork(): boolean {
+  #hasWork(): boolean {
     const sessionCount = this.#news.size + this.#unread.size + this.#ready.size;
     const areMarksDue = this.#marks.size > 0 && this.#lingerTimer === null;
     return sessionCount > 0 || this.#answers.length > 0 || areMarksDue;
   }
 
   /** Goes on with `onDrain`. */
-  get #isHeldUp(): boolean {
+  #isHeldUp(): boolean {
     return this.#isOver || this.#stream.queuedBytes >= MAX_QUEUED_BYTES;
   }
 
-  get #underWayBytes(): number {
+  #underWayBytes(): number {
     return this.#sentBytes - this.#consumedBytes;
   }
 
-  get #freeBytes(): number {
+  #freeBytes(): number {
     let readingBytes = 0;
     for (const sent of this.#reading) readingBytes += sent.readingBytes;
-    return CREDIT_BYTES - this.#underWayBytes - this.#readyBytes - readingBytes;
+    return CREDIT_BYTES - this.#underWayBytes() - this.#readyBytes - readingBytes;
   }
 
   #turn(): void {
@@ -271,7 +271,7 @@ export class FollowerStream {
    */
   #startReads(): void {
     for (const sent of this.#unread) {
-      const freeBytes = this.#freeBytes;
+      const freeBytes = this.#freeBytes();
       if (freeBytes < RESERVE_BYTES) break;
       if (this.#usedWith(sent) > freeBytes || this.#isThrottled(sent)) continue;
       // It is the next one: others that catch up would take again and again what comes back.
@@ -280,7 +280,7 @@ export class FollowerStream {
     }
     for (const sent of this.#awaited) {
       // Also for a small piece: a batch may be larger.
-      const freeBytes = this.#freeBytes;
+      const freeBytes = this.#freeBytes();
       if (freeBytes < READ_BYTES) return;
       const isInShare = this.#usedWith(sent) <= freeBytes + RESERVE_BYTES;
       if (!isInShare || sent.underWayBytes > 0 || neededFor(sent) > freeBytes) continue;
@@ -296,7 +296,7 @@ export class FollowerStream {
   #isBeyondShare(sent: SentSession, sizeBytes: number): boolean {
     const moreBytes = sizeBytes - sent.readingBytes;
     const isShared = this.#shares.size > 1;
-    return isShared && moreBytes > 0 && sent.share.usedBytes > this.#freeBytes - moreBytes;
+    return isShared && moreBytes > 0 && sent.share.usedBytes > this.#freeBytes() - moreBytes;
   }
 
   #beginRead(sent: SentSession, maxBytes: number): void {
@@ -355,7 +355,7 @@ export class FollowerStream {
 
   #send(): void {
     let entryCount = 0;
-    while (this.#hasWork && !this.#isHeldUp) {
+    while (this.#hasWork() && !this.#isHeldUp()) {
       const answers = this.#answers.splice(0, MAX_ENTRIES);
       const frames: Frame[] = [];
       const releases = this.#takeRecords(frames);
@@ -386,7 +386,7 @@ export class FollowerStream {
     for (const sent of this.#ready) {
       const { readyBytes } = sent;
       if (messageBytes > 0 && messageBytes + readyBytes > READ_BYTES) break;
-      if (this.#underWayBytes > 0 && this.#underWayBytes + readyBytes > CREDIT_BYTES) break;
+      if (this.#underWayBytes() > 0 && this.#underWayBytes() + readyBytes > CREDIT_BYTES) break;
       this.#ready.delete(sent);
       this.#readyBytes -= readyBytes;
       this.#sentBytes += readyBytes;

@@ -322,7 +322,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     const answer = judgePosition({ ...view, ...ends }, statement);
     if (answer !== null) return answer;
     const session = this.#sessions.begin(this, follower, statement, watcher);
-    this.#isr.connect(follower, this.#marks, this.#context.nowMs());
+    this.#isr.connect(follower, this.#marks(), this.#context.nowMs());
     return session;
   }
 
@@ -338,19 +338,19 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
 
   onProgress(follower: Follower, receivedOffset: number, safeOffset: number): void {
     const progress = { receivedOffset, safeOffset };
-    this.#isr.progress(follower, progress, this.#marks, this.#context.nowMs());
+    this.#isr.progress(follower, progress, this.#marks(), this.#context.nowMs());
     this.#advance();
     if (!this.#leadership.isr.includes(follower.brokerId)) this.#context.onIsrNews(this);
   }
 
   onSessionEnd(follower: Follower): void {
-    this.#isr.disconnect(follower, this.#marks, this.#context.nowMs());
+    this.#isr.disconnect(follower, this.#marks(), this.#context.nowMs());
   }
 
   /** See IsrState. */
   proposeIsr(lagMaxMs: number, brokers: BrokerIncarnations): IsrProposal | null {
     if (this.refusal(-1) !== null) return null;
-    return this.#isr.propose(this.#marks, { nowMs: this.#context.nowMs(), lagMaxMs }, brokers);
+    return this.#isr.propose(this.#marks(), { nowMs: this.#context.nowMs(), lagMaxMs }, brokers);
   }
 
   /** See IsrState. */
@@ -398,7 +398,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     this.#isrSizes = isrSizesOf(leadership, this.#config);
     this.#advance();
     // It caught up before it was known here to be out, and where the ISR is too small for writes it has no more news.
-    if (this.#isr.hasCaughtUpOutsider(this.#marks)) this.#context.onIsrNews(this);
+    if (this.#isr.hasCaughtUpOutsider(this.#marks())) this.#context.onIsrNews(this);
   }
 
   /** New settings of the topic. Only the manager calls it. */
@@ -491,7 +491,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     else this.#context.onHeldBack(this);
   }
 
-  get #marks(): LeaderMarks {
+  #marks(): LeaderMarks {
     return {
       highWatermark: this.#highWatermark,
       writtenEndOffset: this.log.writtenEndOffset,

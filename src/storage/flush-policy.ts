@@ -43,6 +43,11 @@ export class FlushPolicy {
     return this.#flushMs;
   }
 
+  /** Whether a count of messages asks for syncs. */
+  get isCounting(): boolean {
+    return this.#flushMessages !== Infinity;
+  }
+
   /** When the first byte that is not flushed was written; null: all is flushed. */
   get oldestUnflushedMs(): number | null {
     return this.#oldestMs.find((ms) => ms !== null) ?? null;
@@ -61,13 +66,13 @@ export class FlushPolicy {
     if (flushMessages === this.#flushMessages && flushMs === this.#flushMs) return false;
     this.#flushMessages = flushMessages;
     this.#flushMs = flushMs;
-    if (!this.#keepsEnds) this.#unflushedEnds = [];
+    if (!this.#keepsEnds()) this.#unflushedEnds = [];
     return true;
   }
 
   /** The batches that end there are in the page cache. */
   wrote(batchEnds: readonly number[], nowMs: number): void {
-    if (this.#keepsEnds) for (const end of batchEnds) this.#unflushedEnds.push(end);
+    if (this.#keepsEnds()) for (const end of batchEnds) this.#unflushedEnds.push(end);
     this.#writtenEndOffset = batchEnds.at(-1) ?? this.#writtenEndOffset;
     this.#oldestMs[this.#oldestMs.length - 1] ??= nowMs;
   }
@@ -118,7 +123,7 @@ export class FlushPolicy {
     return this.#unflushedEnds.findLast((end) => end <= limit) ?? this.#flushedEndOffset;
   }
 
-  get #keepsEnds(): boolean {
+  #keepsEnds(): boolean {
     return this.#flushMessages > 1 && this.#flushMessages !== Infinity;
   }
 }

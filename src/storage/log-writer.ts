@@ -30,6 +30,9 @@ const MAX_SYNCS = 2;
 /** A sync of more than that takes so long that zeros would cost what they save. */
 const MAX_RUN_OVER_ZEROS = 128 * 1024;
 
+/** So much is worth a write of its own, where no sync waits behind it: waiting for more costs more than the call. */
+const MIN_PROMPT_BYTES = 8 * 1024;
+
 /** Batches that go to one segment, one after the other: one `writev`. */
 interface Run {
   readonly segment: Segment;
@@ -152,7 +155,7 @@ export class LogWriter {
     run.batchEnds.push(endOffset);
     run.byteCount += batch.length;
     this.#takenBytes += batch.length;
-    this.#startPump();
+    this.#startPump(batch.length >= MIN_PROMPT_BYTES && !this.#policy.isCounting);
   }
 
   /** Begins a segment that has no batches yet: its file is made at once. */
@@ -200,8 +203,8 @@ export class LogWriter {
    * what it left half done must not be called an orderly end.
    */
   async settle(): Promise<void> {
-    while (!this.#isStopped && !this.#isSettled) {
-      const isUnflushed = this.writtenEndOffset > this.flushedEndOffset || this.#isDirty;
+    while (!this.#isStopped && !this.#isSettled()) {
+      const isUnflushed = this.writtenEndOffset > this.flushedEndOffset || this.#isDirty();
       if (isUnflushed && this.#flushCount === 0) this.#requestFlush();
       await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
     }
@@ -243,11 +246,13 @@ export class LogWriter {
     this.#startPump();
   }
 
-  #startPump(): void {
+  #startPump(isPrompt = false): void {
     if (this.#isPumping) return;
     this.#isPumping = true;
-    // After the poll all requests that have arrived in this turn are in the queue.
-    this.#dependencies.clock.afterPoll(() => void this.#pump());
+    const pump = (): void => void this.#pump();
+    // When its event is over all that came with the batch is in the queue; after the poll, all that has arrived in this turn.
+    if (isPrompt) void Promise.resolve().then(pump);
+    else this.#dependencies.clock.afterPoll(pump);
   }
 
   async #pump(): Promise<void> {
@@ -329,7 +334,7 @@ export class LogWriter {
   /** Begins the flush that is wanted, if there is one and it may run beside those under way. */
   #startFlush(): void {
     if (!this.#isFlushWanted || this.#isStopped) return;
-    const isOfBatches = this.#isOfBatches;
+    const isOfBatches = this.#isOfBatches();
     const maxCount = isOfBatches && this.#isFlushOfBatches ? MAX_SYNCS : 1;
     if (this.#flushCount >= maxCount) return;
     this.#isFlushWanted = false;
@@ -388,17 +393,17 @@ export class LogWriter {
   }
 
   /** Whether a flush would sync the batches of one segment and nothing else. */
-  get #isOfBatches(): boolean {
+  #isOfBatches(): boolean {
     const hasNames = this.#hasNewNames || this.#unnamed.size > 0;
     return this.#segments.length === 1 && !hasNames && !this.#dependencies.hasDirtyFiles();
   }
 
-  get #isSettled(): boolean {
+  #isSettled(): boolean {
     const isIdle = !this.#isPumping && this.#flushCount === 0;
-    return isIdle && this.#segments.length === 1 && !this.#isDirty;
+    return isIdle && this.#segments.length === 1 && !this.#isDirty();
   }
 
-  get #isDirty(): boolean {
+  #isDirty(): boolean {
     return this.#segments.some((segment) => segment.needsFlush);
   }
 

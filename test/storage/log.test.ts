@@ -59,6 +59,28 @@ describe("append", () => {
     expect(await readAll(log)).toEqual(batches);
   });
 
+  test.each([
+    { flushMessages: Infinity, writeCount: 2 },
+    { flushMessages: 1, writeCount: 1 },
+  ])(
+    "writes a large batch at once, unless a sync is to cover others too: flush.messages=$flushMessages",
+    async ({ flushMessages, writeCount }) => {
+      const { open, disk } = logWorld();
+      const log = await open();
+      log.updateConfig({ ...CONFIG, flushMessages });
+      log.append(batchOf(1), CLIENT);
+      await log.flush();
+      await settle();
+      for (const large of [batchOf(1_000), batchOf(1_000)]) {
+        log.append(large, CLIENT);
+        // All that follows from this event, and no turn of the event loop.
+        for (let count = 0; count < 100; count += 1) await Promise.resolve();
+      }
+      await log.flush();
+      expect(disk.count("writev", ".log")).toBe(1 + writeCount);
+    },
+  );
+
   test("writes what one turn brought in one write, as it came", async () => {
     const { open, disk } = logWorld();
     const log = await open();
