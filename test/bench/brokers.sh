@@ -6,6 +6,9 @@ OUT=${OUT:-$work/bench.jsonl}
 export RUNDIR=$work/run
 mkdir -p "$RUNDIR"
 
+# With it every Node parses all certificate authorities before it runs a line: a tenth of a second that is not the broker's.
+unset NODE_EXTRA_CA_CERTS
+
 KAFKA_PORT=19092 # fixed in the kit
 HOLDFAST_PORT=19192
 nodes=1 # of each broker; 3: see start_clusters
