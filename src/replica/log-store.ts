@@ -1,18 +1,12 @@
-import type { Uuid } from "../base/ids.ts";
 import type { LogConfig } from "../storage/log.ts";
+import type { PartitionId } from "../storage/log-manager-options.ts";
 import type { PartitionLog } from "./partition-log.ts";
 
 /** Where partitions' logs live: LogManager, as far as replicas need it. */
 export interface LogStore {
-  openLog(
-    id: {
-      readonly topic: string;
-      readonly partitionIndex: number;
-      readonly topicId: Uuid;
-      readonly directoryId?: Uuid;
-    },
-    config: LogConfig,
-  ): Promise<PartitionLog>;
+  openLog(id: PartitionId, config: LogConfig): Promise<PartitionLog>;
+  /** What makes the log at once, if there is none and that needs no disk; else null. */
+  creatorOf(id: PartitionId): ((config: LogConfig) => PartitionLog) | null;
   deleteLog(topic: string, partitionIndex: number): Promise<void>;
   /** Notes the log's start, durably. */
   checkpointLogStart(log: PartitionLog): Promise<void>;

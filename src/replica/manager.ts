@@ -1,8 +1,8 @@
-import { assert } from "../base/assert.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Uuid } from "../base/ids.ts";
 import type { Logger } from "../base/logger.ts";
 import { MemoryBudget } from "../base/memory-budget.ts";
+import { TimeSlice } from "../base/time-slice.ts";
 import { TimerQueue } from "../base/timer-queue.ts";
 import type { ErrorName } from "../protocol/errors.ts";
 import type { PartitionId } from "../storage/log-manager-options.ts";
@@ -19,6 +19,7 @@ import {
   type LeaderAssignment,
   type ReplicaAssignment,
 } from "./assignments.ts";
+import { HostedTopics } from "./hosted-topics.ts";
 import { IsrChanges } from "./isr-changes.ts";
 import type { LeaderContext } from "./leader-context.ts";
 import { LogStarts } from "./log-starts.ts";
@@ -33,10 +34,6 @@ import { isStorageError } from "./refusal.ts";
 import { ALONE, type Replication } from "./replication.ts";
 import type { LedPartitions } from "./replication-ports.ts";
 import { addTraffic, noTraffic, type Traffic } from "./traffic.ts";
-
-interface OwnTopic extends HostedTopic {
-  readonly partitions: Map<number, HostedPartition>;
-}
 
 /** Produce timeouts are 30 s and more; a fetch's wait is half a second. */
 const PRODUCE_GRANULARITY_MS = 100;
@@ -56,8 +53,7 @@ export class ReplicaManager implements LedPartitions {
   readonly #timers: TimerQueue;
   readonly #produceDeadlines: Deadlines;
   readonly #fetchDeadlines: Deadlines;
-  readonly #topicsByName = new Map<string, OwnTopic>();
-  readonly #topicsById = new Map<Uuid, OwnTopic>();
+  readonly #topics = new HostedTopics();
   #cluster: ClusterTopics = { topicsByName: new Map(), topicsById: new Map() };
   readonly #changes = new PartitionChanges();
   readonly #logStarts: LogStarts;
@@ -88,7 +84,7 @@ export class ReplicaManager implements LedPartitions {
     // A log that is open and not led yet keeps the mark that it was found with.
     this.#logs.setHighWatermarkSource(
       (topic, partitionIndex) =>
-        replicaOf(this.#topicsByName.get(topic)?.partitions.get(partitionIndex))?.highWatermark ??
+        replicaOf(this.#topics.byName(topic)?.partitions.get(partitionIndex))?.highWatermark ??
         this.#logs.checkpointedHighWatermark(topic, partitionIndex),
     );
     this.#timers = new TimerQueue(dependencies.clock);
@@ -121,17 +117,17 @@ export class ReplicaManager implements LedPartitions {
 
   /** The topic of that name with the partitions that are here; undefined: the cluster has none. */
   topicByName(name: string): HostedTopic | undefined {
-    return this.#topicsByName.get(name) ?? elsewhere(this.#cluster.topicsByName.get(name));
+    return this.#topics.byName(name) ?? elsewhere(this.#cluster.topicsByName.get(name));
   }
 
   /** The topic of that id with the partitions that are here; undefined: the cluster has none. */
   topicById(topicId: Uuid): HostedTopic | undefined {
-    return this.#topicsById.get(topicId) ?? elsewhere(this.#cluster.topicsById.get(topicId));
+    return this.#topics.byId(topicId) ?? elsewhere(this.#cluster.topicsById.get(topicId));
   }
 
   /** All topics with partitions here. */
   get topics(): IterableIterator<HostedTopic> {
-    return this.#topicsByName.values();
+    return this.#topics.all;
   }
 
   /** Of all partitions that are, or were, here. */
@@ -157,12 +153,13 @@ export class ReplicaManager implements LedPartitions {
 
   /** The partition if it is led here and its log is readable. */
   partition(topic: string, partitionIndex: number): Partition | undefined {
-    return onlineOf(this.#topicsByName.get(topic)?.partitions.get(partitionIndex));
+    const topicId = this.topicByName(topic)?.topicId;
+    return topicId && this.partitionById(topicId, partitionIndex);
   }
 
   /** The replica that is here, whoever leads, if its log could be opened. */
   replica(topicId: Uuid, partitionIndex: number): Replica | undefined {
-    return replicaOf(this.#topicsById.get(topicId)?.partitions.get(partitionIndex));
+    return replicaOf(this.#topics.get(topicId, partitionIndex));
   }
 
   /** Whether the replica is to be here, and its log could not be opened. */
@@ -172,7 +169,7 @@ export class ReplicaManager implements LedPartitions {
 
   /** The same by the topic's id. */
   partitionById(topicId: Uuid, partitionIndex: number): Partition | undefined {
-    return onlineOf(this.#topicsById.get(topicId)?.partitions.get(partitionIndex));
+    return onlineOf(this.#topics.get(topicId, partitionIndex));
   }
 
   /**
@@ -184,11 +181,12 @@ export class ReplicaManager implements LedPartitions {
     partitionIndex: number,
     isById: boolean,
   ): Partition | ErrorName {
-    const partition = topic?.partitions.get(partitionIndex);
+    if (topic === undefined) return isById ? "UNKNOWN_TOPIC_ID" : "UNKNOWN_TOPIC_OR_PARTITION";
+    const partition =
+      topic.partitions.get(partitionIndex) ?? this.#topics.get(topic.topicId, partitionIndex);
     if (partition instanceof Partition) return partition;
     if (partition instanceof OfflinePartition) return "KAFKA_STORAGE_ERROR";
     if (partition instanceof FollowedPartition) return "NOT_LEADER_OR_FOLLOWER";
-    if (topic === undefined) return isById ? "UNKNOWN_TOPIC_ID" : "UNKNOWN_TOPIC_OR_PARTITION";
     const { partitions = [] } = this.#cluster.topicsById.get(topic.topicId) ?? {};
     return partitionIndex >= 0 && partitionIndex < partitions.length
       ? "NOT_LEADER_OR_FOLLOWER"
@@ -252,7 +250,7 @@ export class ReplicaManager implements LedPartitions {
 
   /** Other brokers have come, gone, or may lead again: whoever was kept out of an ISR may be let in. */
   onBrokers(): void {
-    for (const partition of this.#led()) {
+    for (const partition of this.#topics.led()) {
       partition.releaseAcks();
       if (partition.isr.length < partition.replicas.length) this.#isrChanges.consider(partition);
     }
@@ -280,6 +278,27 @@ export class ReplicaManager implements LedPartitions {
       if (hosted instanceof FollowedPartition) await this.#unfollow(hosted);
       return await this.#lead(assignment, replicaOf(hosted)?.highWatermark ?? null);
     });
+  }
+
+  /**
+   * `becomeLeader` of a partition of which nothing is here, not on the disk either; false for any other, and nothing is done.
+   * Whoever asks for it finds it from now on, but it is made only then, or by `makeDeferred`. Until that has resolved the
+   * caller changes neither it nor its topic.
+   */
+  maybeLeadDeferred(assignment: LeaderAssignment): boolean {
+    const { topic, topicId, partitionIndex, config } = assignment;
+    if (this.#isClosed || this.#changes.has(topic, partitionIndex)) return false;
+    const isNameFree = (this.#topics.byName(topic)?.topicId ?? topicId) === topicId;
+    if (!isNameFree || this.#hosted(assignment) !== undefined) return false;
+    const create = this.#logs.creatorOf(assignment);
+    if (create === null) return false;
+    this.#topics.defer(assignment, () => this.#leadWith(create(config), assignment, 0));
+    return true;
+  }
+
+  /** Makes the partitions that nobody has asked for yet, and leaves the event loop to others in between. */
+  makeDeferred(): Promise<void> {
+    return this.#topics.makeDeferred(new TimeSlice(this.#clock));
   }
 
   /**
@@ -336,7 +355,7 @@ export class ReplicaManager implements LedPartitions {
       } catch (error) {
         const leadership = replica instanceof Partition ? replica.leadership : null;
         const offline = new OfflinePartition(replica, leadership);
-        this.#topicsById.get(topicId)?.partitions.set(partitionIndex, offline);
+        if (this.#topics.byId(topicId) !== undefined) this.#topics.set(replica, offline);
         if (replica instanceof Partition) replica.resign();
         else await this.#unfollow(replica);
         throw error;
@@ -346,7 +365,7 @@ export class ReplicaManager implements LedPartitions {
 
   /** New settings of the topic, for all its partitions here. */
   updateConfig(topic: string, settings: AssignedSettings): void {
-    const partitions = this.#topicsByName.get(topic)?.partitions.values() ?? [];
+    const partitions = this.#topics.byName(topic)?.partitions.values() ?? [];
     for (const partition of partitions) {
       if (partition instanceof FollowedPartition) partition.updateConfig(settings.config);
       onlineOf(partition)?.updateConfig(configOf(settings));
@@ -360,10 +379,11 @@ export class ReplicaManager implements LedPartitions {
    */
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#topics.dropDeferred();
     const changed = this.#changes.close();
     this.#isrChanges.close();
     const ends: Promise<void>[] = [];
-    for (const topic of this.#topicsByName.values()) {
+    for (const topic of this.topics) {
       for (const partition of topic.partitions.values()) {
         onlineOf(partition)?.resign();
         if (partition instanceof FollowedPartition) ends.push(this.#unfollow(partition));
@@ -377,7 +397,7 @@ export class ReplicaManager implements LedPartitions {
   /** An older topic of the name ends. */
   async #makeWay({ topic, topicId, partitionIndex }: ReplicaAssignment): Promise<void> {
     refuseFormer(this.#cluster, { topic, topicId });
-    const present = this.#topicsByName.get(topic);
+    const present = this.#topics.byName(topic);
     if (present === undefined || present.topicId === topicId) return;
     this.#forgetTopic(present);
     await this.#logs.deleteLog(topic, partitionIndex);
@@ -385,12 +405,15 @@ export class ReplicaManager implements LedPartitions {
 
   async #lead(assignment: LeaderAssignment, knownMark: number | null): Promise<Partition> {
     const log = await this.#openLog(assignment);
-    const highWatermark = knownMark ?? this.#checkpointed(assignment);
+    return this.#leadWith(log, assignment, knownMark ?? this.#checkpointed(assignment));
+  }
+
+  #leadWith(log: PartitionLog, assignment: LeaderAssignment, highWatermark: number): Partition {
     const start = { highWatermark, ...configOf(assignment) };
     const partition = new Partition(log, assignment, assignment, start, this.#leaderContext);
     // Closed while the log was opening: it must not acknowledge any more.
     if (this.#isClosed) partition.resign();
-    this.#host(assignment, partition);
+    this.#topics.set(assignment, partition);
     return partition;
   }
 
@@ -405,7 +428,7 @@ export class ReplicaManager implements LedPartitions {
       onReady: (partition) => this.#replication.streams.follow(partition.leaderId, partition),
     });
     followed.update(assignment);
-    this.#host(assignment, followed);
+    this.#topics.set(assignment, followed);
     if (this.#isClosed) await followed.close();
     // A log that has no room says when it has: until then it would be taken for one that keeps up.
     else if (followed.leaderId !== NO_LEADER && log.failure === null)
@@ -432,7 +455,7 @@ export class ReplicaManager implements LedPartitions {
     } catch (error) {
       if (isStorageError(error)) {
         this.#logger.error({ topic, partitionIndex, err: error }, "partition is offline");
-        this.#host(assignment, offlineFrom(this.#hosted(assignment), assignment));
+        this.#topics.set(assignment, offlineFrom(this.#hosted(assignment), assignment));
       }
       throw error;
     }
@@ -443,37 +466,15 @@ export class ReplicaManager implements LedPartitions {
     const lagMaxMs = this.#replication.lagMaxMs();
     if (lagMaxMs === Infinity) return;
     this.#timers.after(lagMaxMs / 2, () => {
-      for (const partition of this.#led()) {
+      for (const partition of this.#topics.led()) {
         if (partition.isr.length > 1) this.#isrChanges.consider(partition);
       }
       this.#watchLag();
     });
   }
 
-  *#led(): IterableIterator<Partition> {
-    for (const { partitions } of this.#topicsByName.values()) {
-      for (const partition of partitions.values()) {
-        if (partition instanceof Partition) yield partition;
-      }
-    }
-  }
-
   #hosted({ topicId, partitionIndex }: AskedLog): HostedPartition | undefined {
-    return this.#topicsById.get(topicId)?.partitions.get(partitionIndex);
-  }
-
-  #host(assignment: ReplicaAssignment, partition: HostedPartition): void {
-    let topic = this.#topicsByName.get(assignment.topic);
-    assert(
-      topic === undefined || topic.topicId === assignment.topicId,
-      "a topic of another id was removed first",
-    );
-    if (topic === undefined) {
-      topic = { name: assignment.topic, topicId: assignment.topicId, partitions: new Map() };
-      this.#topicsByName.set(topic.name, topic);
-      this.#topicsById.set(topic.topicId, topic);
-    }
-    topic.partitions.set(assignment.partitionIndex, partition);
+    return this.#topics.get(topicId, partitionIndex);
   }
 
   #forgetTopic(topic: HostedTopic): void {
@@ -483,14 +484,7 @@ export class ReplicaManager implements LedPartitions {
   }
 
   #forget(name: string, partitionIndex: number): void {
-    const topic = this.#topicsByName.get(name);
-    const partition = topic?.partitions.get(partitionIndex);
-    if (topic === undefined || partition === undefined) return;
-    topic.partitions.delete(partitionIndex);
-    if (topic.partitions.size === 0) {
-      this.#topicsByName.delete(name);
-      this.#topicsById.delete(topic.topicId);
-    }
+    const partition = this.#topics.delete(name, partitionIndex);
     if (partition instanceof FollowedPartition) void this.#unfollow(partition);
     const online = onlineOf(partition);
     if (online !== undefined) this.#endLed(online);

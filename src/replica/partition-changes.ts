@@ -24,6 +24,11 @@ export class PartitionChanges {
     }
   }
 
+  /** Whether a change of the partition is under way. */
+  has(topic: string, partitionIndex: number): boolean {
+    return this.#changes.has(`${topic}-${partitionIndex}`);
+  }
+
   /** Takes no more; resolves when nothing is under way. */
   async close(): Promise<void> {
     this.#isClosed = true;

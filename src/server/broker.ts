@@ -87,7 +87,7 @@ const MOVE_TIMEOUT_MS = 3_000;
 
 /** What the metadata means for a node that is no broker. */
 const NOTHING_HERE = {
-  publisher: { apply: () => Promise.resolve() },
+  publisher: { apply: () => Promise.resolve(), finish: () => Promise.resolve() },
   directoryOf: () => null,
   assignDirectories: () => Promise.resolve(),
   storedPartitions: {

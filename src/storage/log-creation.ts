@@ -1,18 +1,37 @@
 import type { Disk } from "../base/disk.ts";
 import type { Uuid } from "../base/ids.ts";
 import { writeSynced } from "./atomic-file.ts";
-import type { DirectorySync } from "./directory-sync.ts";
+import { DirectorySync } from "./directory-sync.ts";
 import { PARTITION_METADATA } from "./file-names.ts";
 import { LeaderEpochs } from "./leader-epochs.ts";
-import type { LogOptions } from "./log-config.ts";
+import type { LogDependencies, LogOptions } from "./log-config.ts";
 import { encodePartitionMetadata } from "./partition-metadata.ts";
 import { ProducerState } from "./producer-state.ts";
 import type { RecoveredLog } from "./recovery.ts";
+import type { SegmentDependencies } from "./segment.ts";
+import { SegmentCache } from "./segment-cache.ts";
+
+/** Open inactive segments of a log that shares no cache with others. */
+const OWN_CACHE_COUNT = 16;
 
 /** Whose the directory is, and the syncs of the one that it lies in. */
 export interface LogOwner {
   readonly topicId: Uuid | undefined;
   readonly parentSync: DirectorySync;
+}
+
+/** What the segments of such a log are given. */
+export function segmentDependenciesOf(
+  { disk, clock, logger, segmentCache, recoveryReport: report }: LogDependencies,
+  { onDamage }: LogOptions,
+): SegmentDependencies {
+  const cache = segmentCache ?? new SegmentCache(OWN_CACHE_COUNT);
+  return { disk, clock, logger, cache, report, onDamage };
+}
+
+/** For a log that shares the syncs of the directory that it lies in with no other. */
+export function parentSyncOf(disk: Disk, directory: string): DirectorySync {
+  return new DirectorySync(disk, directory.slice(0, directory.lastIndexOf("/")) || "/");
 }
 
 /**

@@ -88,6 +88,8 @@ export class LogDirectory {
   failure: DiskError | null = null;
   /** Set while there is no room in it. */
   fullness: DiskError | null = null;
+  /** A partition that is gone still stands in a checkpoint: there was no room to write it anew. */
+  hasStaleEntries = false;
 
   readonly #dependencies: LogDirectoryDependencies;
   readonly #lock: DiskLock;
@@ -97,8 +99,6 @@ export class LogDirectory {
   /** How often log starts were to be noted, and how many of those calls are met. */
   #startsAskedCount = 0;
   #startsNotedCount = 0;
-  /** A partition that is gone still stands in a checkpoint: there was no room to write it anew. */
-  #hasStaleEntries = false;
   #meta: MetaProperties | null;
   #cleanShutdown: CleanShutdown | null = null;
   readonly #wasEmpty: boolean;
@@ -324,7 +324,7 @@ export class LogDirectory {
     this.partitions.delete(key);
     this.logs.delete(key);
     for (const values of this.checkpoints.values()) {
-      if (values.delete(key)) this.#hasStaleEntries = true;
+      if (values.delete(key)) this.hasStaleEntries = true;
     }
     await this.sync.sync();
   }
@@ -334,13 +334,13 @@ export class LogDirectory {
    * point of an older log must not be taken for one of a new log under the same name. Throws DiskError.
    */
   async dropStaleEntries(): Promise<void> {
-    if (!this.#hasStaleEntries) return;
+    if (!this.hasStaleEntries) return;
     await this.#mailbox.run(async () => {
-      if (!this.#hasStaleEntries) return;
+      if (!this.hasStaleEntries) return;
       for (const [name, values] of this.checkpoints) {
         await this.#write(name, encodeOffsetCheckpoint([...values.values()]));
       }
-      this.#hasStaleEntries = false;
+      this.hasStaleEntries = false;
     });
   }
 
@@ -440,7 +440,7 @@ export class LogDirectory {
           values.set(key, entry);
           continue;
         }
-        this.#hasStaleEntries = true;
+        this.hasStaleEntries = true;
         if (name === "recovery-point-offset-checkpoint" && entry.offset > 0) this.#gone.push(key);
       }
     } catch (error) {

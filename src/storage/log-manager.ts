@@ -25,8 +25,8 @@ import type {
   LogManagerOptions,
   PartitionId,
 } from "./log-manager-options.ts";
-import { LogPlacement } from "./log-placement.ts";
-import { type StoredLog, storedLogsOf } from "./stored-logs.ts";
+import { addLog, LogPlacement } from "./log-placement.ts";
+import { partitionsOf, type StoredLog, storedLogsOf } from "./stored-logs.ts";
 import { TailCache } from "./tail-cache.ts";
 import { recoverUnopened } from "./unopened-logs.ts";
 import { Turns } from "./turns.ts";
@@ -132,7 +132,7 @@ export class LogManager {
       ...dependencies,
       health: this.#health,
       inTurn: (key, task) => this.#inTurn(key, task),
-      open: (directory, key, id, config) => this.#open(directory, key, id, config),
+      open: (...place) => Log.open(...this.#openingOf(...place)),
       removal: this.#removal,
     });
     this.#cleaner = cleanerOf(dependencies, options.cleaner, {
@@ -281,11 +281,7 @@ export class LogManager {
 
   /** Partitions with a directory here whose topic is known, opened or not. */
   partitionsOnDisk(): readonly PartitionId[] {
-    return this.#directories.flatMap((directory) =>
-      [...directory.partitions.values()].flatMap(({ topic, partitionIndex, topicId }) =>
-        topicId === null ? [] : [{ topic, partitionIndex, topicId }],
-      ),
-    );
+    return this.#directories.flatMap(partitionsOf);
   }
 
   /** The log, if it is open. */
@@ -302,6 +298,21 @@ export class LogManager {
   openLog(id: PartitionId, config: LogConfig): Promise<Log> {
     const key = partitionDirectoryName(id.topic, id.partitionIndex);
     return this.#inTurn(key, () => this.#limiter.run(() => this.#openLog(key, id, config)));
+  }
+
+  /**
+   * What makes the partition's log at once, now or later, in the place of `openLog`; nothing else is asked for the partition
+   * in between. null: the disk has to be looked at, or written to, first; or where the log is to lie is not decided.
+   */
+  creatorOf(id: PartitionId): ((config: LogConfig) => Log) | null {
+    const key = partitionDirectoryName(id.topic, id.partitionIndex);
+    const directory = this.#turns.has(key) ? undefined : this.#placement.placeAtOnce(key, id);
+    if (directory === undefined) return null;
+    return (config) => {
+      const log = Log.create(...this.#openingOf(directory, key, id, config));
+      directory.partitions.set(key, id);
+      return addLog(directory, key, log);
+    };
   }
 
   /**
@@ -348,44 +359,36 @@ export class LogManager {
   async #openLog(key: string, id: PartitionId, config: LogConfig): Promise<Log> {
     // A new log needs no disk, so thousands of them would be made in one turn.
     if (this.#turnTime.isOver) await this.#turnTime.next();
-    const isNew = this.#placement.find(key) === undefined;
-    const directory = isNew ? undefined : await this.#homeOf(key, id);
+    const repair = { health: this.#health, ...this.#dependencies };
+    const directory =
+      this.#placement.holderOf(id) ??
+      (await findDamagedPartition(repair, this.#directories, key, id.topicId));
     const open = directory?.logs.get(key);
     if (open !== undefined) return open;
-    if (!isNew) await this.#removal.makeWay(this.#directories, directory, key, id);
+    const isNew = this.#placement.find(key) === undefined;
+    await this.#removal.makeWay(this.#directories, directory, key, id);
     const chosen = directory ?? this.#placement.place(id);
     // At once, so that many partitions that are made together are spread.
     chosen.partitions.set(key, id);
     const log = await this.#health.guard(chosen, async () => {
       await chosen.dropStaleEntries();
-      return await this.#open(chosen, key, id, config, isNew);
+      const opening = this.#openingOf(chosen, key, id, config);
+      return isNew ? Log.create(...opening) : await Log.open(...opening);
     });
     if (log === null) throw storageError(chosen);
-    // The directory went offline while the log was being opened (R9).
-    if (chosen.failure !== null) log.fail(chosen.failure);
-    chosen.logs.set(key, log);
+    addLog(chosen, key, log);
     if (log.damage.length > 0) this.#onDamage(id);
     return log;
   }
 
-  /** Of the directories that hold the name, the one that holds this topic's log. */
-  async #homeOf(key: string, id: PartitionId): Promise<LogDirectory | undefined> {
-    const dependencies = { health: this.#health, ...this.#dependencies };
-    return (
-      this.#placement.holderOf(id) ??
-      (await findDamagedPartition(dependencies, this.#directories, key, id.topicId))
-    );
-  }
-
-  #open(
+  #openingOf(
     directory: LogDirectory,
     key: string,
     id: PartitionId,
     config: LogConfig,
-    isNew = false,
-  ): Promise<Log> {
+  ): Parameters<typeof Log.open> {
     const { disk, clock, logger, timers, random } = this.#dependencies;
-    return Log.open(
+    return [
       {
         disk,
         clock,
@@ -400,7 +403,6 @@ export class LogManager {
       {
         directory: `${directory.path}/${key}`,
         config,
-        isNew,
         isClean: directory.isInOrder(key),
         topicId: id.topicId,
         onFailure: (error) => this.#health.failed(directory, error),
@@ -409,7 +411,7 @@ export class LogManager {
         onDamage: () => this.#onDamage(id),
         ...directory.checkpointsOf(id),
       },
-    );
+    ];
   }
 
   #takeAway(how: "remove" | "setAside", key: string, topicId?: Uuid): Promise<void> {

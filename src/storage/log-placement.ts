@@ -1,6 +1,7 @@
 import { type Uuid, ZERO_UUID } from "../base/ids.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { partitionDirectoryName } from "./file-names.ts";
+import type { Log } from "./log.ts";
 import type { LogDirectory } from "./log-directory.ts";
 import type { PartitionId } from "./log-manager-options.ts";
 
@@ -75,6 +76,16 @@ export class LogPlacement {
   }
 
   /**
+   * The directory that the cluster has the partition in, if no directory knows of that name, nor may its checkpoints: a log
+   * can begin there without the disk.
+   */
+  placeAtOnce(key: string, { directoryId }: PartitionId): LogDirectory | undefined {
+    const assigned = this.#directories.find((each) => each.directoryId === directoryId);
+    const isReady = assigned?.failure === null && !assigned.hasStaleEntries;
+    return isReady && this.find(key) === undefined ? assigned : undefined;
+  }
+
+  /**
    * The directory for a partition that has none: nothing was ever written to it, if the cluster knows it
    * to be in one that can be read. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
@@ -98,6 +109,14 @@ export class LogPlacement {
       "it was not found while a log directory could not be opened: restart",
     );
   }
+}
+
+/** The log is the directory's from now on. */
+export function addLog(directory: LogDirectory, key: string, log: Log): Log {
+  // The directory went offline while the log was on its way (R9).
+  if (directory.failure !== null) log.fail(directory.failure);
+  directory.logs.set(key, log);
+  return log;
 }
 
 function outOfSight(paths: readonly string[]): KafkaError {

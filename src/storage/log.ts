@@ -13,7 +13,7 @@ import {
   stampLogAppendTime,
 } from "../protocol/records/batch.ts";
 import { checkClientBatch } from "./client-batch.ts";
-import { DirectorySync } from "./directory-sync.ts";
+import type { DirectorySync } from "./directory-sync.ts";
 import type {
   LogAppendOptions,
   LogAppendResult,
@@ -27,13 +27,12 @@ import type {
   TimestampedOffset,
 } from "./log-config.ts";
 import { LogChanges } from "./log-changes.ts";
-import { emptyLog } from "./log-creation.ts";
+import { emptyLog, parentSyncOf, segmentDependenciesOf } from "./log-creation.ts";
 import { LogReads } from "./log-reads.ts";
 import type { LogSegments } from "./log-segments.ts";
 import { LogState, type LogStateDependencies } from "./log-state.ts";
 import type { ProducerSnapshotEntry } from "./producer-snapshot.ts";
 import { type RecoveredLog, recoverLog } from "./recovery.ts";
-import { SegmentCache } from "./segment-cache.ts";
 import type { Segment, SegmentDependencies } from "./segment.ts";
 import type { DamagedStretch } from "./segment-damage.ts";
 import { type LogTail, TailCache } from "./tail-cache.ts";
@@ -51,9 +50,6 @@ export type {
   LogReadResult,
   TimestampedOffset,
 } from "./log-config.ts";
-
-/** Open inactive segments of a log that shares no cache with others. */
-const OWN_CACHE_COUNT = 16;
 
 /**
  * One partition's log: Kafka's segment files, one writer, many readers.
@@ -85,13 +81,13 @@ export class Log {
   private constructor(
     dependencies: LogDependencies,
     segmentDependencies: SegmentDependencies,
-    parentSync: DirectorySync,
     options: LogOptions,
     recovered: RecoveredLog,
   ) {
     this.#dependencies = dependencies;
     this.#segmentDependencies = segmentDependencies;
-    this.#parentSync = parentSync;
+    this.#parentSync =
+      dependencies.parentSync ?? parentSyncOf(dependencies.disk, options.directory);
     this.#options = options;
     this.directory = options.directory;
     this.#config = options.config;
@@ -110,23 +106,23 @@ export class Log {
    * reads of it are refused (R10). Throws DiskError.
    */
   static async open(dependencies: LogDependencies, options: LogOptions): Promise<Log> {
-    const { disk, clock, logger, recoveryReport: report } = dependencies;
-    const cache = dependencies.segmentCache ?? new SegmentCache(OWN_CACHE_COUNT);
-    const { onDamage } = options;
-    const segmentDependencies = { disk, clock, logger, cache, report, onDamage };
-    const parentPath = options.directory.slice(0, options.directory.lastIndexOf("/")) || "/";
-    const parentSync = dependencies.parentSync ?? new DirectorySync(disk, parentPath);
-    const recovered =
-      options.isNew === true ? emptyLog(options) : await recoverLog(segmentDependencies, options);
-    const log = new Log(dependencies, segmentDependencies, parentSync, options, recovered);
+    const segmentDependencies = segmentDependenciesOf(dependencies, options);
+    const recovered = await recoverLog(segmentDependencies, options);
+    const log = new Log(dependencies, segmentDependencies, options, recovered);
     try {
-      if (options.isNew !== true) await log.#state.measure();
+      await log.#state.measure();
       if (recovered.flushedEndOffset < recovered.logEndOffset) await log.flush();
     } catch (error) {
       await log.abandon();
       throw log.failure ?? error;
     }
     return log;
+  }
+
+  /** The log of a directory that is known not to exist. No I/O: that is made with the first write. */
+  static create(dependencies: LogDependencies, options: LogOptions): Log {
+    const segmentDependencies = segmentDependenciesOf(dependencies, options);
+    return new Log(dependencies, segmentDependencies, options, emptyLog(options));
   }
 
   /** For those who read and maintain the log; it changes by the log's own methods. */

@@ -1,4 +1,5 @@
 import type { LogDirectory } from "./log-directory.ts";
+import type { PartitionId } from "./log-manager-options.ts";
 
 /** A log in a directory, for those who ask what takes the room. */
 export interface StoredLog {
@@ -21,4 +22,11 @@ export function storedLogsOf({ logs, partitions }: LogDirectory): StoredLog[] {
     stored.push({ topic, partitionIndex, sizeBytes, offsetLag: 0, isFuture: false });
   }
   return stored;
+}
+
+/** Those in the directory whose topic is known, opened or not. */
+export function partitionsOf({ partitions }: LogDirectory): PartitionId[] {
+  return [...partitions.values()].flatMap(({ topic, partitionIndex, topicId }) =>
+    topicId === null ? [] : [{ topic, partitionIndex, topicId }],
+  );
 }

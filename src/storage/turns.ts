@@ -14,6 +14,11 @@ export class Turns {
     return result;
   }
 
+  /** Whether a task of the key is under way. */
+  has(key: string): boolean {
+    return this.#pending.has(key);
+  }
+
   /** Resolves when the tasks that are under way now have ended, one way or the other. */
   async settled(): Promise<void> {
     await Promise.allSettled(this.#pending.values());

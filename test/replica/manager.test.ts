@@ -362,3 +362,68 @@ describe("ReplicaManager", () => {
     expect(node.clock.pendingCount).toBe(0);
   });
 });
+
+describe("a partition that is deferred", () => {
+  function setUp(count: number) {
+    const node = new Node();
+    const wide = { name: "t", topicId: TOPIC_ID, partitions: Array.from({ length: count }) };
+    const { replicas } = node;
+    replicas.follow({
+      topicsByName: new Map([["t", wide]]),
+      topicsById: new Map([[TOPIC_ID, wide]]),
+    });
+    for (const partitionIndex of wide.partitions.keys()) {
+      expect(replicas.maybeLeadDeferred(assignmentOf({ partitionIndex }))).toBe(true);
+    }
+    return { node, replicas, logs: node.logs.logs };
+  }
+
+  test("is made by whoever asks for it first, once", () => {
+    const { replicas, logs } = setUp(4);
+    expect(logs.size).toBe(0);
+    const topic = replicas.topicByName("t");
+    const partition = replicas.find(topic, 1, false);
+    expect(partition).toMatchObject({ partitionIndex: 1, isLeader: true });
+    expect(replicas.find(topic, 1, false)).toBe(partition);
+    expect(replicas.partition("t", 2)?.partitionIndex).toBe(2);
+    expect(replicas.replica(TOPIC_ID, 3)?.partitionIndex).toBe(3);
+    expect([...logs.keys()]).toEqual(["t-1", "t-2", "t-3"]);
+  });
+
+  test("is made without being asked for, in turns of the event loop", async () => {
+    const { node, replicas, logs } = setUp(100);
+    const asked = replicas.partition("t", 50);
+    // Each takes a millisecond.
+    node.clock.nowMs = () => logs.size;
+    const turns: (() => void)[] = [];
+    node.clock.afterPoll = (callback) => void turns.push(callback);
+    const made = replicas.makeDeferred();
+    expect(logs.size).toBe(1);
+    for (let turn = turns.shift(); turn !== undefined; turn = turns.shift()) {
+      const before = logs.size;
+      turn();
+      await settle();
+      expect(logs.size - before).toBeLessThanOrEqual(5);
+    }
+    await made;
+    expect(replicas.topicByName("t")?.partitions.size).toBe(100);
+    expect(replicas.partition("t", 50)).toBe(asked);
+  });
+
+  test("is not made on a node that stops", async () => {
+    const { replicas, logs } = setUp(2);
+    await replicas.close();
+    expect(replicas.find(replicas.topicByName("t"), 1, false)).toBe("NOT_LEADER_OR_FOLLOWER");
+    expect(logs.size).toBe(0);
+  });
+
+  test("is none that is here, or is being opened, or whose name an older topic has", async () => {
+    const node = new Node();
+    const opened = node.lead();
+    expect(node.replicas.maybeLeadDeferred(assignmentOf({}))).toBe(false);
+    await opened;
+    expect(node.replicas.maybeLeadDeferred(assignmentOf({}))).toBe(false);
+    const newer = assignmentOf({ topicId: OTHER_TOPIC_ID, partitionIndex: 1 });
+    expect(node.replicas.maybeLeadDeferred(newer)).toBe(false);
+  });
+});

@@ -303,6 +303,15 @@ export class FakeLogStore implements LogStore {
     return log;
   }
 
+  creatorOf(id: { topic: string; partitionIndex: number }): (() => FakeLog) | null {
+    const key = `${id.topic}-${id.partitionIndex}`;
+    if (this.logs.has(key)) return null;
+    return () => {
+      this.logs.set(key, new FakeLog());
+      return this.log(id.topic, id.partitionIndex);
+    };
+  }
+
   async checkpointLogStart(log: PartitionLog): Promise<void> {
     await this.checkpointGate;
     this.checkpointedStarts.push(log.logStartOffset);

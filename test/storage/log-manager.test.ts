@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { loopTurn } from "../../src/base/clock.ts";
+import { DiskError } from "../../src/base/disk.ts";
 import { SeededRandom } from "../../src/base/random.ts";
 import type { Uuid } from "../../src/base/ids.ts";
 import {
@@ -749,4 +750,48 @@ test("logs that are made by the hundred leave the event loop to others in betwee
   }
   await Promise.all(opened);
   await manager.close(null);
+});
+
+describe("a log is made at once", () => {
+  test("without the disk, and is found again with what was written to it", async () => {
+    const { disk, start } = managerWorld();
+    const manager = await start();
+    await settle();
+    const id = { ...partition(0), directoryId: manager.directories[0]!.directoryId! };
+    const callCount = disk.calls.length;
+    const log = manager.creatorOf(id)!(CONFIG);
+    expect(disk.calls).toHaveLength(callCount);
+    expect(manager.log("topic", 0)).toBe(log);
+    log.append(batchOf(3), CLIENT);
+    await manager.close(null);
+    const again = await start();
+    expect(again.creatorOf(id)).toBeNull();
+    expect((await again.openLog(id, CONFIG)).logEndOffset).toBe(3);
+    await again.close(null);
+  });
+
+  test("only where the cluster has it, and when nothing of the name is left (E16)", async () => {
+    const manager = await managerWorld().start();
+    const id = { ...partition(0), directoryId: manager.directories[0]!.directoryId! };
+    expect(manager.creatorOf(partition(0))).toBeNull();
+    const opened = manager.openLog(partition(0, TOPIC_B), CONFIG);
+    expect(manager.creatorOf(id)).toBeNull();
+    (await opened).append(batchOf(1), CLIENT);
+    expect(manager.creatorOf(id)).toBeNull();
+    const deleted = manager.deleteLog("topic", 0);
+    expect(manager.creatorOf(id)).toBeNull();
+    await deleted;
+    await settle();
+    expect(manager.creatorOf(id)!(CONFIG).logEndOffset).toBe(0);
+    await manager.close(null);
+  });
+
+  test("and has failed if its directory has gone offline in between (R9)", async () => {
+    const manager = await managerWorld().start();
+    const id = { ...partition(0), directoryId: manager.directories[0]!.directoryId! };
+    const create = manager.creatorOf(id)!;
+    manager.onDiskFailure("/data", new DiskError("EIO", "/data", "datasync"));
+    expect(create(CONFIG).failure?.code).toBe("EIO");
+    await manager.close(null);
+  });
 });

@@ -188,6 +188,7 @@ export class ImagePublication {
     this.#image = delta.image;
     for (const listener of this.#listeners) listener(delta.image, delta);
     this.#waiters.reach(delta.image.offset);
+    await publisher.finish();
   }
 
   /**

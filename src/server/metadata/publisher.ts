@@ -57,6 +57,10 @@ export interface ReplicaHost<P> {
   /** These are the cluster's topics from now on. */
   follow(image: MetadataImage): void;
   becomeLeader(leadership: PublishedLeadership): Promise<P>;
+  /** As `becomeLeader`, if the partition is new, but it is made when somebody asks for it; false: nothing is done. */
+  maybeLeadDeferred(leadership: PublishedLeadership): boolean;
+  /** Makes those that nobody has asked for. */
+  makeDeferred(): Promise<void>;
   becomeFollower(follower: PublishedFollower): Promise<void>;
   /** Whatever comes after it for a partition of the name waits for it. */
   remove(topic: string, partitionIndex: number): Promise<void>;
@@ -75,8 +79,10 @@ export interface CoordinatorHost<P> {
 
 /** Takes the change between two images into this node. */
 export interface MetadataPublisher {
-  /** Resolves when this node serves the new image. Calls do not overlap. */
+  /** Resolves when this node serves the new image. Calls do not overlap, with each other or with `finish`. */
   apply(delta: MetadataDelta): Promise<void>;
+  /** Does what clients need not wait for, once they are told of the image; called after each `apply`. */
+  finish(): Promise<void>;
 }
 
 export interface PublisherDependencies<P> {
@@ -94,6 +100,9 @@ export interface PublisherOptions {
 }
 
 const DEFAULT_CONCURRENCY = 32;
+
+/** So many partitions of a topic are made before anybody hears of it: it takes some milliseconds. */
+const UNDEFERRED_COUNT = 64;
 
 type Task = () => Promise<void>;
 
@@ -132,6 +141,10 @@ export class Publisher<P> implements MetadataPublisher {
     );
     await this.#run(changes);
     this.#reconfigure(delta);
+  }
+
+  finish(): Promise<void> {
+    return this.#replicas.makeDeferred();
   }
 
   /** Tries again to open what the disk has refused: there is room again. */
@@ -189,7 +202,7 @@ export class Publisher<P> implements MetadataPublisher {
     return topic.partitions.flatMap((partition) => {
       const old = before?.partitions[partition.partitionIndex];
       if (old === partition) return [];
-      if (this.#isLed(partition)) return [() => this.#lead(topic, old, partition, settings)];
+      if (this.#isLed(partition)) return this.#leadOrDefer(topic, old, partition, settings);
       const wasReplica = old?.replicas.includes(this.#nodeId) === true;
       if (!partition.replicas.includes(this.#nodeId)) {
         return wasReplica ? [() => this.#remove(topic, partition)] : [];
@@ -199,6 +212,22 @@ export class Publisher<P> implements MetadataPublisher {
       const isUntouched = partition.leader === NO_LEADER && isAlone;
       return isUntouched ? [] : [() => this.#follow(topic, old, partition, settings)];
     });
+  }
+
+  /** Nobody waits until all partitions of a wide topic are made (docs/decisions/0016). */
+  #leadOrDefer(
+    topic: TopicImage,
+    old: PartitionImage | undefined,
+    partition: PartitionImage,
+    settings: PublishedSettings,
+  ): Task[] {
+    const isDeferred =
+      old === undefined &&
+      partition.partitionIndex >= UNDEFERRED_COUNT &&
+      // A coordinator takes its partition at once.
+      topic.name !== GROUP_METADATA_TOPIC &&
+      this.#replicas.maybeLeadDeferred(this.#leadership(topic, partition, settings));
+    return isDeferred ? [] : [() => this.#lead(topic, old, partition, settings)];
   }
 
   #isLed({ leader }: PartitionImage): boolean {

@@ -43,7 +43,7 @@ async function registered() {
   );
   await lifecycle.start({
     broker: { endPoints: [], rack: null, logDirs: [], previousBrokerEpoch: null },
-    publisher: { apply: () => Promise.resolve() },
+    publisher: { apply: () => Promise.resolve(), finish: () => Promise.resolve() },
     directoryOf: () => null,
     storedPartitions: {
       partitionsOnDisk: () => [],

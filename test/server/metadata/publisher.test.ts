@@ -371,3 +371,16 @@ describe("the publisher", () => {
     expect(greatest).toBe(4);
   });
 });
+
+test("most of a wide topic is made when clients have been told of it, but no coordinator's partition", async () => {
+  const wide = on(...Array.from({ length: 100 }, () => 1));
+  const image = withTopics(clusterOf(1), topic("wide", wide), topic("__consumer_offsets", wide));
+  const host = new RecordingHost();
+  host.deferred = [];
+  const publisher = publisherFor(host);
+  await publisher.apply(wholeImage(image));
+  expect(host.led.size).toBe(64 + 100);
+  expect(new Set(host.deferred.map((each) => each.topic))).toEqual(new Set(["wide"]));
+  await publisher.finish();
+  expect(host.led.size).toBe(200);
+});

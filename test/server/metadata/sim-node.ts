@@ -51,6 +51,18 @@ export class RecordingHost {
     return leadership;
   }
 
+  /** Those that wait for `makeDeferred`; null: it defers none. */
+  deferred: PublishedLeadership[] | null = null;
+
+  maybeLeadDeferred(leadership: PublishedLeadership): boolean {
+    this.deferred?.push(leadership);
+    return this.deferred !== null;
+  }
+
+  async makeDeferred(): Promise<void> {
+    for (const each of this.deferred?.splice(0) ?? []) await this.becomeLeader(each);
+  }
+
   follow(): void {
     // It is not asked about partitions.
   }

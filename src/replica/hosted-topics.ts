@@ -1,0 +1,99 @@
+import { assert } from "../base/assert.ts";
+import type { Uuid } from "../base/ids.ts";
+import type { TimeSlice } from "../base/time-slice.ts";
+import type { PartitionId } from "../storage/log-manager-options.ts";
+import type { HostedPartition, HostedTopic } from "./hosted-topic.ts";
+import { Partition } from "./partition.ts";
+
+interface OwnTopic extends HostedTopic {
+  readonly partitions: Map<number, HostedPartition>;
+}
+
+/**
+ * The partitions of this node, by topic. Some may be deferred: they are made when somebody asks for one by `get`, or by
+ * `makeDeferred`; a topic's `partitions` has them only then (docs/decisions/0016).
+ */
+export class HostedTopics {
+  readonly #byName = new Map<string, OwnTopic>();
+  readonly #byId = new Map<Uuid, OwnTopic>();
+  readonly #deferred = new Map<Uuid, Map<number, () => void>>();
+
+  /** Those with partitions here. */
+  get all(): IterableIterator<HostedTopic> {
+    return this.#byName.values();
+  }
+
+  *led(): IterableIterator<Partition> {
+    for (const { partitions } of this.all) {
+      for (const partition of partitions.values()) {
+        if (partition instanceof Partition) yield partition;
+      }
+    }
+  }
+
+  byName(name: string): HostedTopic | undefined {
+    return this.#byName.get(name);
+  }
+
+  byId(topicId: Uuid): HostedTopic | undefined {
+    return this.#byId.get(topicId);
+  }
+
+  get(topicId: Uuid, partitionIndex: number): HostedPartition | undefined {
+    const deferred = this.#deferred.get(topicId);
+    const make = deferred?.get(partitionIndex);
+    deferred?.delete(partitionIndex);
+    make?.();
+    return this.#byId.get(topicId)?.partitions.get(partitionIndex);
+  }
+
+  set({ topic: name, topicId, partitionIndex }: PartitionId, partition: HostedPartition): void {
+    let topic = this.#byName.get(name);
+    assert(
+      topic === undefined || topic.topicId === topicId,
+      "a topic of another id was removed first",
+    );
+    if (topic === undefined) {
+      topic = { name, topicId, partitions: new Map() };
+      this.#byName.set(name, topic);
+      this.#byId.set(topicId, topic);
+    }
+    topic.partitions.set(partitionIndex, partition);
+  }
+
+  /** Returns what was here. */
+  delete(name: string, partitionIndex: number): HostedPartition | undefined {
+    const topic = this.#byName.get(name);
+    const partition = topic?.partitions.get(partitionIndex);
+    topic?.partitions.delete(partitionIndex);
+    if (topic?.partitions.size === 0) {
+      this.#byName.delete(name);
+      this.#byId.delete(topic.topicId);
+    }
+    return partition;
+  }
+
+  /** `make` is called at most once, and `set`s the partition. */
+  defer({ topicId, partitionIndex }: PartitionId, make: () => void): void {
+    const deferred = this.#deferred.get(topicId) ?? new Map<number, () => void>();
+    this.#deferred.set(topicId, deferred.set(partitionIndex, make));
+  }
+
+  /** Resolves when none is deferred any more. */
+  async makeDeferred(slice: TimeSlice): Promise<void> {
+    for (const [topicId, deferred] of this.#deferred) {
+      // Whoever waits to hear of the topic comes first.
+      await slice.next();
+      for (const partitionIndex of deferred.keys()) {
+        this.get(topicId, partitionIndex);
+        if (slice.isOver) await slice.next();
+      }
+      this.#deferred.delete(topicId);
+    }
+  }
+
+  /** Those that are deferred will never be made. */
+  dropDeferred(): void {
+    for (const deferred of this.#deferred.values()) deferred.clear();
+  }
+}
