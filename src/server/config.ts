@@ -16,7 +16,7 @@ import { isRefusedKey } from "./config-refused-keys.ts";
 import type { ConfigSpec } from "./config-spec.ts";
 import { ConfigValueError } from "./config-types.ts";
 
-// Read by bin/broker through require() before anything else: synchronous, and light to import.
+// Read before anything else, and before the thread pool exists: all of it is synchronous.
 
 export type { Notice } from "./config-notices.ts";
 export type { Setting } from "./config-properties.ts";

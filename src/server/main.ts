@@ -40,7 +40,7 @@ const HEAP_GROWTH = "--heap-growing-percent=300";
 /** Standard input, output and error, as far as they are a terminal's. */
 const TERMINALS = [0, 1, 2].filter((descriptor) => isatty(descriptor));
 
-/** Runs the broker until a signal or a fatal error ends the process. Called once, by bin/broker. */
+/** Runs the broker until a signal or a fatal error ends the process. Called once, by program.ts. */
 export async function main(command: CommandLine & { readonly kind: "run" }): Promise<void> {
   setFlagsFromString(HEAP_GROWTH);
   if (!import.meta.url.endsWith(".ts")) nameSourcesInStacks();

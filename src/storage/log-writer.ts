@@ -48,8 +48,8 @@ interface FlushWaiter {
 }
 
 /**
- * The one writer of a log's files. Batches that were queued in one turn of the event loop, or while
- * a write was running, leave in one `writev`; syncs run beside the writes and beside each other, and one
+ * The one writer of a log's files. Batches that were queued in one turn of the event loop (large ones: in one
+ * event), or while a write was running, leave in one `writev`; syncs run beside the writes and beside each other, and one
  * sync covers all that was written before it began (group commit). It counts when those that began
  * before it have succeeded, too. A failed write or sync is final (R9, S8).
  */
