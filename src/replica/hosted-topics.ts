@@ -79,6 +79,10 @@ export class HostedTopics {
     this.#deferred.set(topicId, deferred.set(partitionIndex, make));
   }
 
+  isDeferred(topicId: Uuid, partitionIndex: number): boolean {
+    return this.#deferred.get(topicId)?.has(partitionIndex) === true;
+  }
+
   /** Resolves when none is deferred any more. */
   async makeDeferred(slice: TimeSlice): Promise<void> {
     for (const [topicId, deferred] of this.#deferred) {

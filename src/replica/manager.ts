@@ -164,10 +164,16 @@ export class ReplicaManager implements LedPartitions {
 
   /** Whether the replica is to be here, and its log could not be opened. */
   isOffline(topicId: Uuid, partitionIndex: number): boolean {
-    return this.#hosted({ topicId, partitionIndex }) instanceof OfflinePartition;
+    return this.#topics.byId(topicId)?.partitions.get(partitionIndex) instanceof OfflinePartition;
   }
 
-  /** The same by the topic's id. */
+  /** Whether a client would be served. As `isOffline` it may be asked of all partitions: it makes none. */
+  isServed(topicId: Uuid, partitionIndex: number): boolean {
+    if (this.#topics.isDeferred(topicId, partitionIndex)) return true;
+    return this.partitionById(topicId, partitionIndex)?.refusal(-1) === null;
+  }
+
+  /** As `partition`, by the topic's id. */
   partitionById(topicId: Uuid, partitionIndex: number): Partition | undefined {
     return onlineOf(this.#topics.get(topicId, partitionIndex));
   }

@@ -289,10 +289,7 @@ class NodeBroker implements Broker {
       dispatcher,
       fetchSessions,
       listeners: this.#listeners,
-      metadata: this.#metadataMetricsParts(
-        metadata,
-        (topic, index) => replicas.partition(topic, index)?.refusal(-1) === null,
-      ),
+      metadata: this.#metadataMetricsParts(metadata, (id, index) => replicas.isServed(id, index)),
     });
   }
 

@@ -1,3 +1,4 @@
+import type { Uuid } from "../base/ids.ts";
 import type { Clock } from "../base/clock.ts";
 import type { MetadataImage } from "./metadata/image.ts";
 import type { MetadataManager } from "./metadata/metadata-manager.ts";
@@ -12,7 +13,7 @@ export interface MetadataMetricsParts {
   readonly isController: boolean;
   readonly uncleanLeaderElections: () => number;
   /** Whether this node, which is to lead the partition, does. */
-  readonly isServed: (topic: string, partitionIndex: number) => boolean;
+  readonly isServed: (topicId: Uuid, partitionIndex: number) => boolean;
 }
 
 /** What a node knows of its cluster, and how new that is. */
@@ -66,10 +67,10 @@ function controllerGauges(
 
 function countPartitions({ nodeId, isServed }: MetadataMetricsParts, image: MetadataImage) {
   const counts = { partitionCount: 0, offlineCount: 0, imbalancedCount: 0 };
-  for (const { name, partitions } of image.topicsById.values()) {
+  for (const { topicId, partitions } of image.topicsById.values()) {
     counts.partitionCount += partitions.length;
     for (const { partitionIndex, leader, replicas } of partitions) {
-      const isOffline = leader < 0 || (leader === nodeId && !isServed(name, partitionIndex));
+      const isOffline = leader < 0 || (leader === nodeId && !isServed(topicId, partitionIndex));
       if (isOffline) counts.offlineCount += 1;
       else if (leader !== replicas[0]) counts.imbalancedCount += 1;
     }

@@ -380,6 +380,10 @@ describe("a partition that is deferred", () => {
 
   test("is made by whoever asks for it first, once", () => {
     const { replicas, logs } = setUp(4);
+    expect([replicas.isServed(TOPIC_ID, 1), replicas.isOffline(TOPIC_ID, 1)]).toEqual([
+      true,
+      false,
+    ]);
     expect(logs.size).toBe(0);
     const topic = replicas.topicByName("t");
     const partition = replicas.find(topic, 1, false);

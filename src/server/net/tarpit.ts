@@ -5,6 +5,8 @@ import type { Clock, Timer } from "../../base/clock.ts";
 export const TARPIT_BURST = 100;
 /** From then on one is let go each time so long has passed. */
 export const TARPIT_PACE_MS = 20;
+/** Beyond so many nobody is kept: they hold descriptors, also where the peer has gone unheard. */
+export const TARPIT_CAPACITY = 16_384;
 
 /** A connection that has sent what is not Kafka's protocol, and is not served any more. */
 export interface Offender {
@@ -22,6 +24,7 @@ export class Tarpit<T extends Offender> {
   readonly #clock: Pick<Clock, "nowMs" | "after">;
   /** By address, whose turn is next first; oldest first. No set is empty. */
   readonly #waiting = new Map<string, Set<T>>();
+  #count = 0;
   /** When the next may go. */
   #nextMs = -Infinity;
   #timer: Timer | null = null;
@@ -32,6 +35,11 @@ export class Tarpit<T extends Offender> {
 
   /** It is drained in its turn, which may be now. */
   add(offender: T): void {
+    if (this.#count === TARPIT_CAPACITY) {
+      offender.drain();
+      return;
+    }
+    this.#count += 1;
     const ofHost = this.#waiting.get(offender.clientHost) ?? new Set();
     this.#waiting.set(offender.clientHost, ofHost.add(offender));
     if (this.#timer === null) this.#letGo();
@@ -45,7 +53,9 @@ export class Tarpit<T extends Offender> {
   /** It has ended otherwise, or never was here. */
   delete(offender: T): void {
     const ofHost = this.#waiting.get(offender.clientHost);
-    if (ofHost?.delete(offender) !== true || ofHost.size > 0) return;
+    if (ofHost?.delete(offender) !== true) return;
+    this.#count -= 1;
+    if (ofHost.size > 0) return;
     this.#waiting.delete(offender.clientHost);
     if (this.#waiting.size > 0) return;
     this.#timer?.cancel();
@@ -64,6 +74,7 @@ export class Tarpit<T extends Offender> {
       this.#nextMs += TARPIT_PACE_MS;
       const offender = must(this.oldestOf(host), "an address is here while one of it waits");
       ofHost.delete(offender);
+      this.#count -= 1;
       // To the end of the order, where this loop comes to it again.
       this.#waiting.delete(host);
       if (ofHost.size > 0) this.#waiting.set(host, ofHost);

@@ -3,6 +3,7 @@ import {
   type Offender,
   Tarpit,
   TARPIT_BURST,
+  TARPIT_CAPACITY,
   TARPIT_PACE_MS,
 } from "../../../src/server/net/tarpit.ts";
 import { ManualClock } from "../../base/manual-clock.ts";
@@ -54,6 +55,18 @@ test("who has left by himself takes no turn, and leaves no timer", async () => {
   expect(gone).toEqual(["a2"]);
   tarpit.delete(third);
   expect(clock.pendingCount).toBe(0);
+});
+
+test("when it is full, who comes is let go at once", async () => {
+  const { clock, tarpit, gone, add, flood } = setUp();
+  flood();
+  const kept = Array.from({ length: TARPIT_CAPACITY }, () => add("flood"));
+  add("a");
+  expect(gone).toEqual(["a"]);
+  tarpit.delete(kept[7]!);
+  await clock.advance(TARPIT_PACE_MS);
+  for (const host of ["b", "c", "d"]) add(host);
+  expect(gone).toEqual(["a", "flood", "d"]);
 });
 
 test("a quiet time, however long, earns one burst", async () => {
