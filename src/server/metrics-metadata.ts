@@ -1,5 +1,5 @@
-import type { Uuid } from "../base/ids.ts";
 import type { Clock } from "../base/clock.ts";
+import type { Uuid } from "../base/ids.ts";
 import type { MetadataImage } from "./metadata/image.ts";
 import type { MetadataManager } from "./metadata/metadata-manager.ts";
 import type { MetricsText } from "./metrics-text.ts";
