@@ -129,8 +129,6 @@ part_hostile() {
       beside_attack elsewhere "$port"
       beside_attack broker "$HOLDFAST_PORT"
       result "hostile-memory" "\"attack\": \"$kind\", \"connections\": $count" "$(memory_of "$broker_pid")"
-      # Who trickles is not read for up to ten seconds, nor is his end: that shall not fall into the next run alone.
-      [ $kind != trickle ] || sleep 10
     done
   done
   kill "$bystander"

@@ -6,9 +6,9 @@ import type { Connection } from "../../base/net.ts";
 import type { TurnTime } from "../../base/time-slice.ts";
 import { ProtocolError } from "../../protocol/errors.ts";
 import { FrameDecoder } from "../../protocol/frame.ts";
+import { guessProtocol } from "./guess-protocol.ts";
 import type { FrameReader, ReadingTurns } from "./reading-turns.ts";
 import { Slot } from "./slot.ts";
-import { guessProtocol, tricklePauseMs } from "./strangers.ts";
 import { UnsentAnswers } from "./unsent-answers.ts";
 
 /** Requests of one connection in work at a time; the client's next ones wait in its socket. */
@@ -123,7 +123,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   #state: "open" | "draining" | "ending" | "closed" = "open";
   #isPaused = false;
   #isPeerSlow = false;
-  /** It came too early, or it trickles, and is not read for a while. */
+  /** It came too early, and is not served yet. */
   #isHeldBack = false;
   #isKnown = false;
   #lastActivityMs: number;
@@ -169,8 +169,17 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
       onEnd: () => this.destroy(),
       onClose: () => this.#onClose(),
     });
-    if (holdMs === 0) this.#watchIdle(this.#maxIdleMs);
-    else this.#holdBack(holdMs);
+    if (holdMs === 0) {
+      this.#watchIdle(this.#maxIdleMs);
+      return;
+    }
+    this.#isHeldBack = true;
+    this.#pause();
+    this.#timer = this.#dependencies.clock.after(holdMs, () => {
+      this.#isHeldBack = false;
+      this.#watchIdle(this.#maxIdleMs);
+      this.#startWaiting();
+    });
   }
 
   /** To be called now and then while the node's memory is tight: whoever holds some for too long is cut off. */
@@ -207,18 +216,6 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     this.#connection.destroy();
   }
 
-  #holdBack(holdMs: number): void {
-    if (this.#state !== "open") return;
-    this.#isHeldBack = true;
-    this.#pause();
-    this.#stopTimer();
-    this.#timer = this.#dependencies.clock.after(holdMs, () => {
-      this.#isHeldBack = false;
-      this.#watchIdle(this.#maxIdleMs);
-      this.#startWaiting();
-    });
-  }
-
   #onData(chunk: Buffer): void {
     if (this.#state === "draining") this.#pause();
     if (this.#state !== "open") return;
@@ -235,9 +232,6 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     }
     this.#countPlace(this.#decoder.placeBytes);
     this.#startWaiting();
-    if (this.#isKnown || this.#placeBytes === 0) return;
-    const pauseMs = tricklePauseMs(chunk.length, this.#lastActivityMs - this.#placeSinceMs);
-    if (pauseMs > 0) this.#holdBack(pauseMs);
   }
 
   /** A frame that is not complete yet holds so many bytes now. */

@@ -550,33 +550,9 @@ describe("a peer that is not known yet", () => {
     expect([connection.isEnded, connection.isPaused]).toEqual([true, false]);
   });
 
-  test("and trickles is read ever more seldom, and served in the end", async () => {
-    const { connection, clock, started } = setUp();
-    const bytes = frame("now, and a byte a second, for a long time");
-    const readAtMs: number[] = [];
-    let readBytes = 0;
-    for (let sentBytes = 5; readBytes < bytes.length; sentBytes += 1) {
-      if (!connection.isPaused) {
-        connection.send(bytes.subarray(readBytes, sentBytes));
-        readBytes = sentBytes;
-        readAtMs.push(clock.nowMs());
-      }
-      await clock.advance(1_000);
-    }
-    expect(readAtMs.map((ms) => ms / 1_000)).toEqual([0, 1, 2, 4, 8, 16, 26, 36, 46]);
-    expect(started).toHaveLength(1);
-    expect(connection.isPaused).toBe(false);
-  });
-
-  test("is the only one to wait: a client that trickles is read, and told of garbage at once", async () => {
-    const { connection, clock } = setUp({ onGarbage: () => expect.unreachable() });
-    connection.send(frame("now"));
-    for (const byte of frame("now")) {
-      connection.send(Buffer.of(byte));
-      expect(connection.isPaused).toBe(false);
-      await clock.advance(1_000);
-    }
-    connection.send(partOf(-1, 0));
+  test("is the only one to wait: a client is told of his garbage at once", () => {
+    const { connection } = setUp({ onGarbage: () => expect.unreachable() });
+    connection.send(frame("now"), partOf(-1, 0));
     expect(connection.isEnded).toBe(true);
   });
 
