@@ -88,8 +88,8 @@ export class LogDirectory {
   failure: DiskError | null = null;
   /** Set while there is no room in it. */
   fullness: DiskError | null = null;
-  /** A partition that is gone still stands in a checkpoint: there was no room to write it anew. */
-  hasStaleEntries = false;
+  /** Partitions that are gone and still stand in a checkpoint, which is written anew before the next log is opened. */
+  readonly staleKeys = new Set<string>();
 
   readonly #dependencies: LogDirectoryDependencies;
   readonly #lock: DiskLock;
@@ -324,7 +324,7 @@ export class LogDirectory {
     this.partitions.delete(key);
     this.logs.delete(key);
     for (const values of this.checkpoints.values()) {
-      if (values.delete(key)) this.hasStaleEntries = true;
+      if (values.delete(key)) this.staleKeys.add(key);
     }
     await this.sync.sync();
   }
@@ -334,13 +334,13 @@ export class LogDirectory {
    * point of an older log must not be taken for one of a new log under the same name. Throws DiskError.
    */
   async dropStaleEntries(): Promise<void> {
-    if (!this.hasStaleEntries) return;
+    if (this.staleKeys.size === 0) return;
     await this.#mailbox.run(async () => {
-      if (!this.hasStaleEntries) return;
+      if (this.staleKeys.size === 0) return;
       for (const [name, values] of this.checkpoints) {
         await this.#write(name, encodeOffsetCheckpoint([...values.values()]));
       }
-      this.hasStaleEntries = false;
+      this.staleKeys.clear();
     });
   }
 
@@ -440,7 +440,7 @@ export class LogDirectory {
           values.set(key, entry);
           continue;
         }
-        this.hasStaleEntries = true;
+        this.staleKeys.add(key);
         if (name === "recovery-point-offset-checkpoint" && entry.offset > 0) this.#gone.push(key);
       }
     } catch (error) {

@@ -81,7 +81,7 @@ export class LogPlacement {
    */
   placeAtOnce(key: string, { directoryId }: PartitionId): LogDirectory | undefined {
     const assigned = this.#directories.find((each) => each.directoryId === directoryId);
-    const isReady = assigned?.failure === null && !assigned.hasStaleEntries;
+    const isReady = assigned?.failure === null && !assigned.staleKeys.has(key);
     return isReady && this.find(key) === undefined ? assigned : undefined;
   }
 

@@ -786,6 +786,22 @@ describe("a log is made at once", () => {
     await manager.close(null);
   });
 
+  test("beside a deleted one that a checkpoint still knows, but not in its place", async () => {
+    const manager = await managerWorld().start();
+    const { directoryId } = manager.directories[0]!;
+    const log = await manager.openLog(partition(0, TOPIC_B), CONFIG);
+    log.append(batchOf(1), CLIENT);
+    await log.flush();
+    await manager.checkpointRecoveryPoint(log);
+    await manager.deleteLog("topic", 0);
+    await settle();
+    const creatorOf = (index: number) =>
+      manager.creatorOf({ ...partition(index), directoryId: directoryId! });
+    expect(creatorOf(0)).toBeNull();
+    expect(creatorOf(1)).not.toBeNull();
+    await manager.close(null);
+  });
+
   test("and has failed if its directory has gone offline in between (R9)", async () => {
     const manager = await managerWorld().start();
     const id = { ...partition(0), directoryId: manager.directories[0]!.directoryId! };
