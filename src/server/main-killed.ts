@@ -1,5 +1,6 @@
 import { closeSync, openSync, renameSync, unlinkSync, writevSync } from "node:fs";
 import type { Logger } from "../base/logger.ts";
+import { withoutFirst } from "../base/vectors.ts";
 import { PAGE_CACHE_FILE, pageCacheImage } from "../storage/page-cache-image.ts";
 import type { VolatileDisk } from "../storage/volatile-disk.ts";
 import { EXIT_CODES } from "./config-command-line.ts";
@@ -32,7 +33,7 @@ function leave(path: string, image: readonly Buffer[]): void {
   const descriptor = openSync(unfinished, "w");
   try {
     for (let index = 0; index < image.length; index += MAX_VECTORS) {
-      let rest = image.slice(index, index + MAX_VECTORS);
+      let rest: readonly Uint8Array[] = image.slice(index, index + MAX_VECTORS);
       while (rest.length > 0) rest = withoutFirst(rest, writevSync(descriptor, rest));
     }
   } catch (error) {
@@ -44,13 +45,4 @@ function leave(path: string, image: readonly Buffer[]): void {
   }
   // Whole or not at all.
   renameSync(unfinished, path);
-}
-
-function withoutFirst(buffers: readonly Buffer[], bytes: number): Buffer[] {
-  let left = bytes;
-  return buffers.flatMap((buffer) => {
-    const gone = Math.min(left, buffer.length);
-    left -= gone;
-    return gone === buffer.length ? [] : [buffer.subarray(gone)];
-  });
 }

@@ -118,12 +118,12 @@ export class FlushPolicy {
       const unflushedMs = nowMs - oldestUnflushedMs;
       if (unflushedMs > STALE_INTERVALS * this.#flushMs) return this.#flushedEndOffset;
     }
-    if (this.#flushMessages === Infinity) return this.#writtenEndOffset;
+    if (!this.isCounting) return this.#writtenEndOffset;
     const limit = this.#flushedEndOffset + this.#flushMessages - 1;
     return this.#unflushedEnds.findLast((end) => end <= limit) ?? this.#flushedEndOffset;
   }
 
   #keepsEnds(): boolean {
-    return this.#flushMessages > 1 && this.#flushMessages !== Infinity;
+    return this.#flushMessages > 1 && this.isCounting;
   }
 }

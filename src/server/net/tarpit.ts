@@ -17,7 +17,7 @@ export interface Offender {
 
 /**
  * Where connections that do not speak Kafka's protocol wait for their end (docs/decisions/0015). Who is thrown out comes
- * back, and a connection costs more than fifty requests: so the node, and not the peers, decides how often that happens.
+ * back, and a new connection is costly: so the node, and not the peers, decides how often that happens.
  * Addresses take turns, and one that floods does not keep another waiting.
  */
 export class Tarpit<T extends Offender> {
