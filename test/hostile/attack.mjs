@@ -4,7 +4,9 @@
 // of them does one thing (KIND):
 //   silent    nothing
 //   garbage   sends 2 KiB that are no request; thrown out, it comes back and sends them again
-//   trickle   begins a large Produce request, and goes on with one byte a second
+//   trickle   begins a large Produce request, and goes on with one byte a second; thrown out, it comes back
+//   known-trickle
+//             the same, after a request that is answered
 //   deaf-metadata, deaf-fetch
 //             asks for all topics, or for the large records of the topic "large", again and again, and reads
 //             no answer; thrown out, it comes back
@@ -12,9 +14,11 @@
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { connect } from "node:net";
+import { performance } from "node:perf_hooks";
 import { setInterval, setTimeout } from "node:timers";
 
 const [port, kind, count] = [Number(process.argv[2]), process.argv[3], Number(process.argv[4])];
+const SECOND_MS = 1000;
 const PER_ADDRESS = 1000;
 const AT_A_TIME = 200;
 const COME_BACK_MS = kind.startsWith("deaf") ? 1_000 : 10_000;
@@ -25,6 +29,9 @@ const DEAF_REQUESTS = 200;
 
 /** The size of a frame of 1 MiB and the header of a Produce request. */
 const LARGE_PRODUCE = Buffer.from("00100000000000090000000100047465737400", "hex");
+
+/** ApiVersions, version 0, without a client id. */
+const GREETING = Buffer.from("0000000a0012000000000001ffff", "hex");
 
 /** By kind. */
 const DEAF = {
@@ -41,23 +48,24 @@ const DEAF = {
 };
 
 let connectedCount = 0;
-/** What goes on with something each second: socket -> the bytes. */
-const goingOn = new Map();
+/** Who goes on with something each second, by the millisecond that is his: socket -> the bytes. */
+const goingOn = Array.from({ length: SECOND_MS }, () => new Map());
 
 function open(index) {
   const localAddress = `127.0.0.${2 + Math.floor(index / PER_ADDRESS)}`;
   const socket = connect({ host: "127.0.0.1", port, localAddress });
   if (kind.startsWith("deaf")) socket.pause();
+  const ofItsMoment = goingOn[index % SECOND_MS];
   let hasConnected = false;
   socket.on("connect", () => {
     hasConnected = true;
     connectedCount += 1;
-    act(socket);
+    act(socket, ofItsMoment);
   });
   socket.on("error", () => undefined);
   socket.on("close", () => {
     if (hasConnected) connectedCount -= 1;
-    goingOn.delete(socket);
+    ofItsMoment.delete(socket);
     setTimeout(() => open(index), COME_BACK_MS * (0.5 + (index % SPREAD) / SPREAD));
   });
   return new Promise((resolve) => {
@@ -65,7 +73,7 @@ function open(index) {
   });
 }
 
-function act(socket) {
+function act(socket, ofItsMoment) {
   switch (kind) {
     case "silent":
       socket.resume();
@@ -75,31 +83,29 @@ function act(socket) {
       socket.write(randomBytes(2048));
       break;
     case "trickle":
+    case "known-trickle":
       socket.resume();
+      if (kind === "known-trickle") socket.write(GREETING);
       socket.write(LARGE_PRODUCE);
-      goingOn.set(socket, Buffer.alloc(1));
+      ofItsMoment.set(socket, Buffer.alloc(1));
       break;
     case "deaf-metadata":
     case "deaf-fetch":
       socket.write(Buffer.concat(Array.from({ length: DEAF_REQUESTS }, () => DEAF[kind])));
-      goingOn.set(socket, DEAF[kind]);
+      ofItsMoment.set(socket, DEAF[kind]);
       break;
     default:
       throw new Error(`no such attack: ${kind}`);
   }
 }
 
-/** Each once a second, and at a moment of its own. */
-const SLICES = 100;
-let slice = 0;
+/** Those whose moment has passed since the last look: a timer that is late makes the attack no weaker. */
+let doneMs = Math.floor(performance.now());
 setInterval(() => {
-  slice = (slice + 1) % SLICES;
-  let index = 0;
-  for (const [socket, bytes] of goingOn) {
-    if (index % SLICES === slice) socket.write(bytes);
-    index += 1;
+  for (const nowMs = performance.now(); doneMs < nowMs; doneMs += 1) {
+    for (const [socket, bytes] of goingOn[doneMs % SECOND_MS]) socket.write(bytes);
   }
-}, 1000 / SLICES);
+}, 1);
 
 for (let start = 0; start < count; start += AT_A_TIME) {
   const size = Math.min(AT_A_TIME, count - start);

@@ -1,4 +1,6 @@
 import { describe, expect, test } from "vitest";
+import { TRICKLE } from "../../src/server/net/trickle.ts";
+import { until } from "../support/until.ts";
 import { canOpenFiles, MIB, Target } from "./support.ts";
 
 /** Besides the clients'. */
@@ -12,16 +14,20 @@ describe.runIf(canOpenFiles(2 * ATTACKERS))(
   () => {
     const target = new Target({ "num.partitions": 4 });
 
-    test.each(["silent", "garbage", "trickle"])(
+    test.each(["silent", "garbage", "trickle", "known-trickle"])(
       "%s: bounded memory, and a stock client beside them loses nothing",
       async (kind) => {
         const before = target.residentBytes();
-        await target.underAttack(kind, ATTACKERS, async () => {
+        // On a full node only strangers make room.
+        const count = kind === "known-trickle" ? ATTACKERS - 100 : ATTACKERS;
+        await target.underAttack(kind, count, async () => {
           await target.produceAndConsume(`beside-${kind}`);
           const growth = target.residentBytes() - before;
-          console.log(`${kind}: ${(growth / MIB).toFixed(1)} MiB for ${ATTACKERS} connections`);
+          console.log(`${kind}: ${(growth / MIB).toFixed(1)} MiB for ${count} connections`);
           expect(growth).toBeLessThan(ATTACKERS * MAX_BYTES_EACH);
           if (kind !== "garbage") expect(await target.connections()).toBeGreaterThan(ATTACKERS / 2);
+          if (kind === "trickle")
+            await until(() => target.output.includes(TRICKLE), "one is told of");
         });
       },
     );

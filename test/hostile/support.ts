@@ -79,8 +79,8 @@ export class Target {
     try {
       const [line] = (await once(createInterface({ input: child.stdout }), "line")) as [string];
       const { connected } = JSON.parse(line) as { connected: number };
-      // Who sends garbage, or is deaf, is thrown out, and comes back, all the time.
-      if (kind === "silent" || kind === "trickle") {
+      // Who sends garbage, trickles as a stranger, or is deaf, is thrown out, and comes back, all the time.
+      if (kind === "silent" || kind === "known-trickle") {
         expect(connected).toBeGreaterThan(count - MAX_REFUSED);
       }
       await use();

@@ -1,4 +1,3 @@
-import { must } from "../../base/assert.ts";
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock, Timer } from "../../base/clock.ts";
 import type { MemoryBudget } from "../../base/memory-budget.ts";
@@ -9,7 +8,9 @@ import { FrameDecoder } from "../../protocol/frame.ts";
 import { guessProtocol } from "./guess-protocol.ts";
 import type { FrameReader, ReadingTurns } from "./reading-turns.ts";
 import { Slot } from "./slot.ts";
+import { TRICKLE, Trickle } from "./trickle.ts";
 import { UnsentAnswers } from "./unsent-answers.ts";
+import { WaitingRequests } from "./waiting-requests.ts";
 
 /** Requests of one connection in work at a time; the client's next ones wait in its socket. */
 export const MAX_REQUESTS_IN_WORK = 64;
@@ -80,8 +81,8 @@ export interface ClientConnectionDependencies {
   readonly admitsLarge: (head: Buffer) => boolean;
   /** Called once, when a request was answered: the peer speaks Kafka's protocol. */
   readonly onKnown: () => void;
-  /** Called at most once: a stranger has sent what is no frame of a request. He is not served, and waits for `drain`. */
-  readonly onGarbage: () => void;
+  /** Called at most once: a stranger sends garbage, or trickles. He is not served, and waits for `drain`. */
+  readonly onOffence: () => void;
   /** Called once, when the connection is gone. */
   readonly onClosed: () => void;
 }
@@ -112,20 +113,19 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   readonly #connection: Connection;
   readonly #decoder: FrameDecoder;
   readonly #maxIdleMs: number;
-  /** Read, but not started yet. */
-  #waiting: Buffer[] = [];
-  /** Those of them that were started; cut off by the half, as each shift costs the array's length. */
-  #startedCount = 0;
+  readonly #waiting: WaitingRequests;
   /** Started; the first is the next to be answered. */
   readonly #slots: Slot[] = [];
   #bytesInWork = 0;
   /** Invariant: `open` reads, `draining` only answers, `ending` waits for its bytes to leave. */
   #state: "open" | "draining" | "ending" | "closed" = "open";
   #isPaused = false;
+  #isListeningForEnd = false;
   #isPeerSlow = false;
   /** It came too early, and is not served yet. */
   #isHeldBack = false;
-  #isKnown = false;
+  /** null: a request of the peer was answered, and he is no stranger any more. */
+  #stranger: Trickle | null = new Trickle();
   #lastActivityMs: number;
   /** Idleness; then the time that is left for the peer to end. */
   #timer: Timer | null = null;
@@ -154,6 +154,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
       dependencies.pool,
       dependencies.admitsLarge,
     );
+    this.#waiting = new WaitingRequests(dependencies.budget);
     this.#unsent = new UnsentAnswers(dependencies.clock);
     this.#maxIdleMs = options.maxIdleMs;
     this.#lastActivityMs = dependencies.clock.nowMs();
@@ -210,6 +211,12 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     this.#maybeEnd();
   }
 
+  /** Of an offender: reads on to the peer's end, which lies behind all that he has sent. */
+  listenForEnd(): void {
+    this.#isListeningForEnd = true;
+    this.#resume();
+  }
+
   /** Closes at once. */
   destroy(): void {
     this.#stopReading();
@@ -217,17 +224,20 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   }
 
   #onData(chunk: Buffer): void {
-    if (this.#state === "draining") this.#pause();
+    if (this.#state === "draining" && !this.#isListeningForEnd) this.#pause();
     if (this.#state !== "open") return;
-    this.#lastActivityMs = this.#dependencies.clock.nowMs();
+    const nowMs = this.#dependencies.clock.nowMs();
+    const silenceMs = nowMs - this.#lastActivityMs;
+    this.#lastActivityMs = nowMs;
     try {
-      for (const frame of this.#decoder.received(chunk.length)) {
-        this.#dependencies.budget.take(frame.length);
-        this.#waiting.push(frame);
-      }
+      for (const frame of this.#decoder.received(chunk.length)) this.#waiting.add(frame);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      this.#refuseStream(error, chunk);
+      this.#refuseStream(error.message + guessProtocol(chunk));
+      return;
+    }
+    if (this.#waiting.isEmpty && this.#stranger?.goesOn(chunk.length, silenceMs) === true) {
+      this.#refuseStream(TRICKLE);
       return;
     }
     this.#countPlace(this.#decoder.placeBytes);
@@ -254,11 +264,10 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     if (this.#isStarting || this.#isYielding) return;
     this.#isStarting = true;
     while (this.#state === "open" && this.#mayStart()) {
-      this.#start(must(this.#waiting[this.#startedCount++], "a request waits"));
+      this.#start(this.#waiting.take());
       // One a turn, and more while there is time: what a client has sent ahead must not hold up others.
-      if (this.#waitingCount() > 0 && this.#dependencies.turnTime.isOver) this.#yield();
+      if (!this.#waiting.isEmpty && this.#dependencies.turnTime.isOver) this.#yield();
     }
-    this.#dropStarted();
     this.#isStarting = false;
     this.#pauseOrResume();
   }
@@ -272,27 +281,9 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     });
   }
 
-  #waitingCount(): number {
-    return this.#waiting.length - this.#startedCount;
-  }
-
-  #dropWaiting(): void {
-    for (const frame of this.#waiting.slice(this.#startedCount)) {
-      this.#dependencies.budget.release(frame.length);
-    }
-    this.#waiting = [];
-    this.#startedCount = 0;
-  }
-
-  #dropStarted(): void {
-    if (this.#startedCount * 2 < this.#waiting.length) return;
-    this.#waiting = this.#waiting.slice(this.#startedCount);
-    this.#startedCount = 0;
-  }
-
   /** Whether the request that is next may be in work now, beside those that are. */
   #mayStart(): boolean {
-    const next = this.#waiting[this.#startedCount];
+    const next = this.#waiting.next;
     if (next === undefined || this.#isPeerSlow || this.#isHeldBack || this.#isYielding)
       return false;
     const { budget, mayOverlap, needsNoRoom } = this.#dependencies;
@@ -314,7 +305,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
 
   /** Whether it may be read on: there is room for more here and on the node, and the peer takes answers. */
   #mayRead(): boolean {
-    if (this.#waitingCount() > 0 || this.#isPeerSlow || this.#isHeldBack) return false;
+    if (!this.#waiting.isEmpty || this.#isPeerSlow || this.#isHeldBack) return false;
     if (this.#slots.length > 0 && !this.#hasRoomForMore()) return false;
     const { budget, turns } = this.#dependencies;
     return this.#placeBytes === 0 || budget.hasRoom || turns.isFirst(this);
@@ -390,14 +381,14 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
       this.#unsent.left(byteCount);
       budget.release(byteCount);
       onSent();
-      if (this.#unsent.bytes === 0 && this.#waitingCount() > 0) this.#startWaiting();
+      if (this.#unsent.bytes === 0 && !this.#waiting.isEmpty) this.#startWaiting();
     });
     if (!isTaken) this.#isPeerSlow = true;
   }
 
   #becomeKnown(): void {
-    if (this.#isKnown) return;
-    this.#isKnown = true;
+    if (this.#stranger === null) return;
+    this.#stranger = null;
     this.#dependencies.onKnown();
   }
 
@@ -438,7 +429,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     if (this.#state !== "open") return;
     this.#state = "draining";
     this.#dependencies.budget.forget(this.#onRoom);
-    this.#dropWaiting();
+    this.#waiting.drop();
     this.#pause();
   }
 
@@ -458,28 +449,28 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     this.#resume();
   }
 
-  #refuseStream(error: ProtocolError, chunk: Buffer): void {
+  #refuseStream(reason: string): void {
     this.#dependencies.logger.warn(
       { connectionId: this.connectionId, clientHost: this.clientHost },
-      `closing a connection that does not speak Kafka's protocol: ${error.message}${guessProtocol(chunk)}`,
+      `closing a connection that does not speak Kafka's protocol: ${reason}`,
     );
     this.#decoder.close();
     this.#countPlace(0);
-    if (this.#isKnown || this.#slots.length > 0) {
+    if (this.#stranger === null || this.#slots.length > 0) {
       this.drain();
       return;
     }
     this.#stopReading();
     // Until he sends more: if he leaves by himself, that is heard.
     this.#resume();
-    this.#dependencies.onGarbage();
+    this.#dependencies.onOffence();
   }
 
   #onClose(): void {
     this.#state = "closed";
     this.#dependencies.budget.forget(this.#onRoom);
     this.#stopTimer();
-    this.#dropWaiting();
+    this.#waiting.drop();
     this.#decoder.close();
     this.#countPlace(0);
     this.#letGo();

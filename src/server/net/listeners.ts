@@ -212,7 +212,7 @@ export class Listeners {
         needsNoRoom: (frame) => !LARGE_ANSWERS.has(apiKeyOf(frame)),
         admitsLarge: beginsLikeARequest,
         onKnown: () => this.#strangers.delete(client),
-        onGarbage: () => this.#tarpit.add(client),
+        onOffence: () => this.#tarpit.add(client),
         onClosed: () => this.#forget(client),
       },
       {

@@ -8,9 +8,11 @@ export const TARPIT_PACE_MS = 20;
 /** Beyond so many nobody is kept: they hold descriptors, also where the peer has gone unheard. */
 export const TARPIT_CAPACITY = 16_384;
 
-/** A connection that has sent what is not Kafka's protocol, and is not served any more. */
+/** A connection that has sent what is not Kafka's protocol, or a trickle, and is not served any more. */
 export interface Offender {
   readonly clientHost: string;
+  /** Its turn is next: what it sends is read and dropped, so that it is heard if the peer has gone. Idempotent. */
+  listenForEnd(): void;
   /** Tells the peer that it is over. */
   drain(): void;
 }
@@ -18,7 +20,7 @@ export interface Offender {
 /**
  * Where connections that do not speak Kafka's protocol wait for their end (docs/decisions/0015). Who is thrown out comes
  * back, and a new connection is costly: so the node, and not the peers, decides how often that happens.
- * Addresses take turns, and one that floods does not keep another waiting.
+ * Addresses take turns, and one that floods does not keep another waiting. Who has gone meanwhile uses up no turn.
  */
 export class Tarpit<T extends Offender> {
   readonly #clock: Pick<Clock, "nowMs" | "after">;
@@ -55,9 +57,12 @@ export class Tarpit<T extends Offender> {
     const ofHost = this.#waiting.get(offender.clientHost);
     if (ofHost?.delete(offender) !== true) return;
     this.#count -= 1;
-    if (ofHost.size > 0) return;
-    this.#waiting.delete(offender.clientHost);
-    if (this.#waiting.size > 0) return;
+    if (ofHost.size === 0) this.#waiting.delete(offender.clientHost);
+    const [nextHost] = this.#waiting.keys();
+    if (nextHost !== undefined) {
+      this.oldestOf(nextHost)?.listenForEnd();
+      return;
+    }
     this.#timer?.cancel();
     this.#timer = null;
   }
@@ -67,12 +72,13 @@ export class Tarpit<T extends Offender> {
     this.#timer = null;
     this.#nextMs = Math.max(this.#nextMs, nowMs - (TARPIT_BURST - 1) * TARPIT_PACE_MS);
     for (const [host, ofHost] of this.#waiting) {
+      const offender = must(this.oldestOf(host), "an address is here while one of it waits");
       if (this.#nextMs > nowMs) {
         this.#timer = this.#clock.after(this.#nextMs - nowMs, () => this.#letGo());
+        offender.listenForEnd();
         return;
       }
       this.#nextMs += TARPIT_PACE_MS;
-      const offender = must(this.oldestOf(host), "an address is here while one of it waits");
       ofHost.delete(offender);
       this.#count -= 1;
       // To the end of the order, where this loop comes to it again.

@@ -25,7 +25,7 @@ function setUp(
     turnTime?: TurnTime;
     maxRequestBytes?: number;
     maxIdleMs?: number;
-    onGarbage?: () => void;
+    onOffence?: () => void;
   } = {},
 ) {
   const connection = new MemoryConnection();
@@ -60,7 +60,7 @@ function setUp(
       needsNoRoom: (bytes) => !bytes.toString("latin1").includes("large answer"),
       admitsLarge: (head) => head.toString("latin1", 0, 4) !== "junk",
       onKnown: () => (knownCount += 1),
-      onGarbage: options.onGarbage ?? ((): void => client.drain()),
+      onOffence: options.onOffence ?? ((): void => client.drain()),
       onClosed: () => (closedCount += 1),
     },
     {
@@ -541,7 +541,7 @@ describe("a peer that is not known yet", () => {
 
   test("and sends garbage is not served while he waits for his end, nor read twice", () => {
     let garbageCount = 0;
-    const { connection, client, started } = setUp({ onGarbage: () => (garbageCount += 1) });
+    const { connection, client, started } = setUp({ onOffence: () => (garbageCount += 1) });
     connection.send(partOf(-1, 0));
     expect([garbageCount, connection.isEnded, connection.isPaused]).toEqual([1, false, false]);
     connection.send(frame("now"));
@@ -550,10 +550,64 @@ describe("a peer that is not known yet", () => {
     expect([connection.isEnded, connection.isPaused]).toEqual([true, false]);
   });
 
+  test("and has offended is read to his end when his turn is next, but not served", () => {
+    const { connection, client, started } = setUp({ onOffence: () => undefined });
+    connection.send(partOf(-1, 0), frame("now"));
+    client.listenForEnd();
+    connection.send(frame("now"));
+    expect([started, connection.isPaused, connection.isEnded]).toEqual([[], false, false]);
+  });
+
   test("is the only one to wait: a client is told of his garbage at once", () => {
-    const { connection } = setUp({ onGarbage: () => expect.unreachable() });
+    const { connection } = setUp({ onOffence: () => expect.unreachable() });
     connection.send(frame("now"), partOf(-1, 0));
     expect(connection.isEnded).toBe(true);
+  });
+
+  describe("and sends the rest of a frame in pieces", () => {
+    /** Each so many ms after the one before; returns how many were sent before he was an offender. */
+    async function offendsAfter(
+      pieces: readonly (readonly [ms: number, bytes: number])[],
+      first = "",
+    ) {
+      let offenceCount = 0;
+      const { connection, clock, logger, budget } = setUp({ onOffence: () => (offenceCount += 1) });
+      if (first !== "") connection.send(frame(first));
+      connection.send(partOf(1_000, 10));
+      let count = 0;
+      for (const [ms, bytes] of pieces) {
+        await clock.advance(ms);
+        connection.send(Buffer.alloc(bytes));
+        count += 1;
+        if (offenceCount > 0 || connection.isEnded) return { count, connection, logger, budget };
+      }
+      return { count: null, connection, logger, budget };
+    }
+    const drop = [1_000, 1] as const;
+
+    test("is a trickler at the second drop: nothing is held for him, and he is not read on", async () => {
+      const { count, connection, logger, budget } = await offendsAfter([drop, drop, drop]);
+      expect([count, budget.usedBytes]).toEqual([2, 0]);
+      expect(logger.lines[0]!.message).toContain("by fewer than 16 bytes in 500 ms");
+      connection.send(Buffer.alloc(1));
+      expect(connection.isPaused).toBe(true);
+    });
+
+    test.each([
+      ["byte by byte, but without long waits", Array.from({ length: 50 }, () => [500, 1] as const)],
+      [
+        "after long waits, but not by drops",
+        Array.from({ length: 50 }, () => [9_000, 16] as const),
+      ],
+      ["with a drop now and then", [drop, [0, 100], drop, [0, 100], drop] as const],
+      ["of which the second drop is the last", [[0, 988], drop, drop] as const],
+    ])("%s is none", async (_, pieces) => {
+      expect((await offendsAfter(pieces)).count).toBeNull();
+    });
+
+    test("is the only one to be a trickler: a client may take his time, as with Kafka", async () => {
+      expect((await offendsAfter([drop, drop, drop], "now")).count).toBeNull();
+    });
   });
 
   test("may send 32 KiB of anything", () => {

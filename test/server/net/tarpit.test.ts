@@ -12,8 +12,13 @@ function setUp() {
   const clock = new ManualClock();
   const tarpit = new Tarpit<Offender>(clock);
   const gone: string[] = [];
+  const listenedTo = new Set<string>();
   const add = (clientHost: string, name = ""): Offender => {
-    const offender = { clientHost, drain: () => gone.push(clientHost + name) };
+    const offender = {
+      clientHost,
+      listenForEnd: () => listenedTo.add(clientHost + name),
+      drain: () => gone.push(clientHost + name),
+    };
     tarpit.add(offender);
     return offender;
   };
@@ -21,7 +26,7 @@ function setUp() {
     for (let count = 0; count < TARPIT_BURST; count += 1) add("flood");
     expect(gone.splice(0)).toHaveLength(TARPIT_BURST);
   };
-  return { clock, tarpit, gone, add, flood };
+  return { clock, tarpit, gone, listenedTo, add, flood };
 }
 
 test("beyond a burst they are let go at the pace, the oldest first", async () => {
@@ -55,6 +60,15 @@ test("who has left by himself takes no turn, and leaves no timer", async () => {
   expect(gone).toEqual(["a2"]);
   tarpit.delete(third);
   expect(clock.pendingCount).toBe(0);
+});
+
+test("only who is next is listened to: those who have gone are found one by one, without a wait", () => {
+  const { tarpit, gone, listenedTo, add, flood } = setUp();
+  flood();
+  const [first] = [add("a", "1"), add("a", "2"), add("a", "3")];
+  expect([...listenedTo]).toEqual(["a1"]);
+  tarpit.delete(first);
+  expect([[...listenedTo], gone]).toEqual([["a1", "a2"], []]);
 });
 
 test("when it is full, who comes is let go at once", async () => {
