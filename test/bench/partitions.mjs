@@ -1,10 +1,10 @@
 // Makes or deletes so many partitions, in topics of at most a thousand; ends when all have leaders.
-//   node test/bench/partitions.mjs create|delete BOOTSTRAP COUNT
+//   node test/bench/partitions.mjs create|delete COUNT BOOTSTRAP
 import { setTimeout } from "node:timers/promises";
 import kafkajs from "kafkajs";
 
 const PER_TOPIC = 1000;
-const [operation, bootstrap, count] = process.argv.slice(2);
+const [operation, count, bootstrap] = process.argv.slice(2);
 const topics = Array.from({ length: Math.ceil(Number(count) / PER_TOPIC) }, (_, index) => ({
   topic: `held-${count}-${index}`,
   numPartitions: Math.min(PER_TOPIC, Number(count) - index * PER_TOPIC),

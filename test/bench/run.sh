@@ -2,7 +2,7 @@
 # Holdfast and Apache Kafka side by side: the same clients, the same machine, one run, taken in turn.
 #
 #   npm run bench -- [PART...]      startup throughput tail latency flush acks memory recovery partitions
-#                                   connections hostile cluster failover; default: all
+#                                   held connections hostile cluster failover; default: all
 #
 # RUNS (3): rounds of each part. NODE (node): what runs Holdfast. Needs `npm run build`, and
 # test/peers/kafka/setup.sh to have run. Appends one JSON line a measurement to $OUT (default: a temporary file)
@@ -15,7 +15,7 @@ root=$(cd "$here/../.." && pwd)
 
 RUNS=${RUNS:-3}
 parts=("$@")
-[ ${#parts[@]} -gt 0 ] || parts=(startup throughput tail latency flush acks memory recovery partitions connections hostile cluster failover)
+[ ${#parts[@]} -gt 0 ] || parts=(startup throughput tail latency flush acks memory recovery partitions held connections hostile cluster failover)
 
 part_startup() {
   for round in $(seq "$RUNS"); do
@@ -62,26 +62,39 @@ part_latency() {
   done
 }
 
-# One topic of a thousand partitions, a thousand topics of one; then latency, processor time and memory beside up to
-# ten thousand.
+# One topic of a thousand partitions, a thousand topics of one.
 part_partitions() {
   for round in $(seq "$RUNS"); do
     start_both
     pair bench-partitions.sh COUNT=1000
     stop_all
   done
+}
+
+# Latency, processor time and memory beside up to ten thousand partitions.
+part_held() {
   start_both
   local count
   for count in 10 100 1000 10000; do
-    for broker in $(in_turn); do
-      select_broker "$broker"
-      node "$here/partitions.mjs" create "$bootstrap" $count
-      TAG="\"partitions\": $count" measure "$broker" bench-e2e.sh RATE=200 SECS=8 ACKS=all
-      result "partitions-held" "\"partitions\": $count" "$(memory_of "$broker_pid")"
-      node "$here/partitions.mjs" delete "$bootstrap" $count
+    on_both node "$here/partitions.mjs" create $count
+    for round in $(seq "$RUNS"); do
+      for broker in $(in_turn); do beside "$broker" partitions-held "\"partitions\": $count"; done
     done
+    on_both node "$here/partitions.mjs" delete $count
   done
   stop_all
+}
+
+on_both() { # COMMAND...: with the address of each broker as its last argument
+  for broker in kafka holdfast; do
+    select_broker $broker
+    "$@" "$bootstrap"
+  done
+}
+
+beside() { # BROKER BENCH 'fields': a point of a curve
+  TAG=$3 measure "$1" bench-e2e.sh RATE=200 SECS=6 ACKS=all
+  result "$2" "$3" "$(memory_of "$broker_pid")"
 }
 
 # Latency, processor time and memory beside many connections.
@@ -91,25 +104,29 @@ part_connections() {
   start_both "" --override max.connections.per.ip=20000
   for count in 10 100 1000 5000; do
     for state in idle busy; do
-      for broker in $(in_turn); do
-        select_broker "$broker"
-        coproc held { exec node "$here/connections.mjs" "$bootstrap" "$count" $state; }
-        local holder=$held_PID in=${held[1]}
-        read -r _ <&"${held[0]}"
-        TAG="\"connections\": $count, \"state\": \"$state\"" measure "$broker" bench-e2e.sh RATE=200 SECS=8 ACKS=all
-        result "connections" "\"connections\": $count, \"state\": \"$state\"" "$(memory_of "$broker_pid")"
-        exec {in}>&-
-        wait "$holder" || true
+      for round in $(seq "$RUNS"); do
+        for broker in $(in_turn); do beside_connections; done
       done
     done
   done
   stop_all
 }
 
-# From produce() to the consumer at 1,000 msg/s: alone, while ATTACKERS (10000) connections that nobody asked for
-# (test/hostile/attack.mjs) go to another process, and beside them. Ours only.
+beside_connections() { # $count of them to $broker, in that $state
+  select_broker "$broker"
+  coproc held { exec node "$here/connections.mjs" "$bootstrap" "$count" $state; }
+  local holder=$held_PID in=${held[1]}
+  read -r _ <&"${held[0]}"
+  beside "$broker" connections "\"connections\": $count, \"state\": \"$state\""
+  exec {in}>&-
+  wait "$holder" || true
+}
+
+# From produce() to the consumer at 1,000 msg/s: alone, and beside ATTACKERS (10000) connections that nobody asked for
+# (test/hostile/attack.mjs). Ours only. To make them takes a third of a core, which a real attacker has elsewhere: so
+# once he competes with the broker and its clients, and once he yields to them (the scheduler's idle class).
 part_hostile() {
-  local count=${ATTACKERS:-10000} files kind port from
+  local count=${ATTACKERS:-10000} files kind
   files=$(ulimit -Hn)
   if [ "$files" != unlimited ] && [ "$files" -lt $((2 * count)) ]; then
     echo "part hostile is skipped: $count connections need $((2 * count)) open files, ulimit -Hn says $files" >&2
@@ -117,34 +134,35 @@ part_hostile() {
   fi
   ulimit -n "$files"
   rm -rf "$work/data"
-  start_holdfast
+  # The idle class yields only to its own session.
+  SETSID= start_holdfast
   OUT=/dev/null measure holdfast bench-rdkafka.sh N=300000
   OUT=/dev/null measure holdfast bench-e2e.sh RATE=1000 SECS=8 ACKS=all
-  exec {from}< <(exec node "$here/bystander.mjs")
-  local bystander=$!
-  read -r port <&"$from"
   for round in $(seq "$RUNS"); do
     for kind in silent garbage trickle; do
       TAG="\"attack\": \"none\", \"before\": \"$kind\"" measure holdfast bench-e2e.sh RATE=1000 SECS=12 ACKS=all
-      beside_attack elsewhere "$port"
-      beside_attack broker "$HOLDFAST_PORT"
+      beside_attack yields --idle
+      beside_attack competes --other
       result "hostile-memory" "\"attack\": \"$kind\", \"connections\": $count" "$(memory_of "$broker_pid")"
     done
   done
-  kill "$bystander"
   stop_all
   node "$here/hostile-table.mjs" "$OUT"
 }
 
-beside_attack() { # TARGET port: latency while $count connections of $kind are at that port
-  coproc attack { exec node "$root/test/hostile/attack.mjs" "$2" "$kind" "$count"; }
-  local attacker=$attack_PID in=${attack[1]}
+beside_attack() { # WHAT-THE-ATTACKER-DOES chrt's-policy: latency beside $count connections of $kind
+  coproc attack { exec chrt "$2" 0 node "$root/test/hostile/attack.mjs" $HOLDFAST_PORT "$kind" "$count"; }
+  local attacker=$attack_PID in=${attack[1]} tag="\"attack\": \"$kind\", \"attacker\": \"$1\", \"connections\": $count"
   read -r _ <&"${attack[0]}"
-  TAG="\"attack\": \"$kind\", \"target\": \"$1\", \"connections\": $count" \
-    measure holdfast bench-e2e.sh RATE=1000 SECS=12 ACKS=all
+  local segments=$(tcp_segments)
+  TAG=$tag measure holdfast bench-e2e.sh RATE=1000 SECS=12 ACKS=all
+  # Who yields must not send less.
+  result hostile-segments "$tag" "{\"segments\": $(($(tcp_segments) - segments))}"
   exec {in}>&-
   wait "$attacker" || true
 }
+
+tcp_segments() { awk '/^Tcp: [0-9]/{print $12}' /proc/net/snmp; } # sent by the whole machine so far
 
 # Every batch synced before its ack, on both sides.
 part_flush() {
