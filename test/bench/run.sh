@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Holdfast and Apache Kafka side by side: the same clients, the same machine, one run, taken in turn.
 #
-#   npm run bench -- [PART...]      startup throughput tail latency flush acks memory recovery partitions
+#   npm run bench -- [PART...]      startup throughput tail latency synced flush acks memory recovery partitions
 #                                   held connections hostile cluster failover; default: all
 #
 # RUNS (3): rounds of each part. NODE (node): what runs Holdfast. Needs `npm run build`, and
@@ -15,7 +15,7 @@ root=$(cd "$here/../.." && pwd)
 
 RUNS=${RUNS:-3}
 parts=("$@")
-[ ${#parts[@]} -gt 0 ] || parts=(startup throughput tail latency flush acks memory recovery partitions held connections hostile cluster failover)
+[ ${#parts[@]} -gt 0 ] || parts=(startup throughput tail latency synced flush acks memory recovery partitions held connections hostile cluster failover)
 
 part_startup() {
   for round in $(seq "$RUNS"); do
@@ -48,18 +48,18 @@ part_tail() {
   stop_all
 }
 
-# From produce() to the ack, and to the consumer, at a fixed rate; then the same with every batch synced.
-part_latency() {
-  local flush rate
-  for flush in "" 1; do
-    start_both $flush
-    for round in $(seq "$RUNS"); do
-      for rate in 200 1000; do
-        TAG="\"rate\": $rate${flush:+, \"flush\": $flush}" pair bench-e2e.sh RATE=$rate SECS=12 ACKS=all
-      done
+part_latency() { latencies ""; }
+part_synced() { latencies 1; }
+
+latencies() { # FLUSH: from produce() to the ack, and to the consumer, at a fixed rate; with 1 every batch is synced
+  local flush=$1 rate
+  start_both $flush
+  for round in $(seq "$RUNS"); do
+    for rate in 200 1000; do
+      TAG="\"rate\": $rate${flush:+, \"flush\": $flush}" pair bench-e2e.sh RATE=$rate SECS=12 ACKS=all
     done
-    stop_all
   done
+  stop_all
 }
 
 # One topic of a thousand partitions, a thousand topics of one.
