@@ -57,9 +57,15 @@ latencies() { # FLUSH: from produce() to the ack, and to the consumer, at a fixe
   for round in $(seq "$RUNS"); do
     for rate in 200 1000; do
       TAG="\"rate\": $rate${flush:+, \"flush\": $flush}" pair bench-e2e.sh RATE=$rate SECS=12 ACKS=all
+      [ -z "$flush" ] || disk_alone $rate
     done
   done
   stop_all
+}
+
+disk_alone() { # RATE: what no broker can be faster than; it stands in our column
+  select_broker holdfast
+  result bare-sync "\"rate\": $1" "$(node "$here/bare-sync.mjs" "$work/bare" "$1" 10)"
 }
 
 # One topic of a thousand partitions, a thousand topics of one.
