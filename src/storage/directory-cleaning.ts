@@ -58,7 +58,8 @@ function cleanableLogs({
     logsOnline,
     cleanedOffset: (log) => {
       const { directory, partition } = placeOf(log);
-      return directory.checkpoints.offsetOf("cleaner-offset-checkpoint", partition) ?? 0;
+      const { topic, partitionIndex } = partition;
+      return directory.checkpointOf("cleaner-offset-checkpoint", topic, partitionIndex) ?? 0;
     },
     stableEndOffset: (log) => {
       const { topic, partitionIndex } = placeOf(log).partition;
@@ -66,13 +67,13 @@ function cleanableLogs({
       return Math.min(highWatermark, log.firstUnstableOffset(highWatermark) ?? highWatermark);
     },
     checkpointFlushed: (log) =>
-      write(log, (directory) => directory.checkpoints.writeEnds(highWatermarkOf)),
+      write(log, (directory) => directory.writeCheckpoints(highWatermarkOf)),
     checkpointCleaned: (log, cleanedOffset) =>
       write(log, (directory) =>
-        directory.checkpoints.write("cleaner-offset-checkpoint", (each, partition) =>
+        directory.writeCheckpoint("cleaner-offset-checkpoint", (each, topic, partitionIndex) =>
           each === log
             ? cleanedOffset
-            : (directory.checkpoints.offsetOf("cleaner-offset-checkpoint", partition) ?? null),
+            : (directory.checkpointOf("cleaner-offset-checkpoint", topic, partitionIndex) ?? null),
         ),
       ),
   };

@@ -25,7 +25,7 @@ import type {
   LogManagerOptions,
   PartitionId,
 } from "./log-manager-options.ts";
-import { LogPlacement } from "./log-placement.ts";
+import { addLog, LogPlacement } from "./log-placement.ts";
 import { partitionsOf, type StoredLog, storedLogsOf } from "./stored-logs.ts";
 import { TailCache } from "./tail-cache.ts";
 import { recoverUnopened } from "./unopened-logs.ts";
@@ -119,7 +119,7 @@ export class LogManager {
     this.#health = new DirectoryHealth({
       ...dependencies,
       logsOf: (directory) => this.#logsOf(directory),
-      rewrite: (directory) => directory.checkpoints.rewrite(this.#highWatermarks),
+      rewrite: (directory) => directory.rewriteCheckpoints(this.#highWatermarks),
       onHealed: () => this.#onHealed(),
     });
     this.#removal = new LogRemoval({
@@ -256,7 +256,7 @@ export class LogManager {
    * view. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   checkpointLogStart(log: Log): Promise<void> {
-    return this.#note(log, (directory) => directory.checkpoints.writeStarts());
+    return this.#note(log, (directory) => directory.writeLogStarts());
   }
 
   /**
@@ -264,7 +264,7 @@ export class LogManager {
    * compaction has left. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   checkpointRecoveryPoint(log: Log): Promise<void> {
-    return this.#note(log, (directory) => directory.checkpoints.writeEnds(this.#highWatermarks));
+    return this.#note(log, (directory) => directory.writeCheckpoints(this.#highWatermarks));
   }
 
   /** What replication-offset-checkpoint holds; without one, each log's safe end (one replica). */
@@ -276,7 +276,7 @@ export class LogManager {
   checkpointedHighWatermark(topic: string, partitionIndex: number): number | undefined {
     return this.#placement
       .find(partitionDirectoryName(topic, partitionIndex))
-      ?.checkpoints.offsetOf("replication-offset-checkpoint", { topic, partitionIndex });
+      ?.checkpointOf("replication-offset-checkpoint", topic, partitionIndex);
   }
 
   /** Partitions with a directory here whose topic is known, opened or not. */
@@ -311,8 +311,7 @@ export class LogManager {
     return (config) => {
       const log = Log.create(...this.#openingOf(directory, key, id, config));
       directory.partitions.set(key, id);
-      directory.addLog(key, log);
-      return log;
+      return addLog(directory, key, log);
     };
   }
 
@@ -372,12 +371,12 @@ export class LogManager {
     // At once, so that many partitions that are made together are spread.
     chosen.partitions.set(key, id);
     const log = await this.#health.guard(chosen, async () => {
-      await chosen.checkpoints.dropStale();
+      await chosen.dropStaleEntries();
       const opening = this.#openingOf(chosen, key, id, config);
       return isNew ? Log.create(...opening) : await Log.open(...opening);
     });
     if (log === null) throw storageError(chosen);
-    chosen.addLog(key, log);
+    addLog(chosen, key, log);
     if (log.damage.length > 0) this.#onDamage(id);
     return log;
   }
@@ -407,10 +406,10 @@ export class LogManager {
         isClean: directory.isInOrder(key),
         topicId: id.topicId,
         onFailure: (error) => this.#health.failed(directory, error),
-        beforeTruncation: (limits) => directory.checkpoints.lower(id, limits),
-        forgetCleaning: (offset) => directory.checkpoints.forgetCleaning(id, offset),
+        beforeTruncation: (limits) => directory.lowerCheckpoints(id, limits),
+        forgetCleaning: (offset) => directory.forgetCleaning(id, offset),
         onDamage: () => this.#onDamage(id),
-        ...directory.checkpoints.forOpening(id),
+        ...directory.checkpointsOf(id),
       },
     ];
   }
@@ -510,8 +509,8 @@ export class LogManager {
    */
   async #checkpoint(directory: LogDirectory, hasStarts: boolean): Promise<void> {
     await this.#health.guard(directory, async () => {
-      await directory.checkpoints.writeEnds(this.#highWatermarks);
-      if (hasStarts) await directory.checkpoints.writeStarts();
+      await directory.writeCheckpoints(this.#highWatermarks);
+      if (hasStarts) await directory.writeLogStarts();
     });
   }
 

@@ -18,7 +18,7 @@ export async function recoverUnopened(
     {
       directory: `${directory.path}/${key}`,
       config: DEFAULT_LOG_CONFIG,
-      ...directory.checkpoints.forOpening(stored),
+      ...directory.checkpointsOf(stored),
     },
   );
   await log.close();
