@@ -58,8 +58,7 @@ function cleanableLogs({
     logsOnline,
     cleanedOffset: (log) => {
       const { directory, partition } = placeOf(log);
-      const { topic, partitionIndex } = partition;
-      return directory.checkpointOf("cleaner-offset-checkpoint", topic, partitionIndex) ?? 0;
+      return directory.checkpoints.offsetOf("cleaner-offset-checkpoint", partition) ?? 0;
     },
     stableEndOffset: (log) => {
       const { topic, partitionIndex } = placeOf(log).partition;
@@ -67,13 +66,13 @@ function cleanableLogs({
       return Math.min(highWatermark, log.firstUnstableOffset(highWatermark) ?? highWatermark);
     },
     checkpointFlushed: (log) =>
-      write(log, (directory) => directory.writeCheckpoints(highWatermarkOf)),
+      write(log, (directory) => directory.checkpoints.writeEnds(highWatermarkOf)),
     checkpointCleaned: (log, cleanedOffset) =>
       write(log, (directory) =>
-        directory.writeCheckpoint("cleaner-offset-checkpoint", (each, topic, partitionIndex) =>
+        directory.checkpoints.write("cleaner-offset-checkpoint", (each, partition) =>
           each === log
             ? cleanedOffset
-            : (directory.checkpointOf("cleaner-offset-checkpoint", topic, partitionIndex) ?? null),
+            : (directory.checkpoints.offsetOf("cleaner-offset-checkpoint", partition) ?? null),
         ),
       ),
   };

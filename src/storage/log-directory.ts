@@ -2,16 +2,11 @@ import { must } from "../base/assert.ts";
 import { type Disk, DiskError, type DiskLock } from "../base/disk.ts";
 import type { Uuid } from "../base/ids.ts";
 import type { Logger } from "../base/logger.ts";
-import { Mailbox } from "../base/mailbox.ts";
 import { type Random, randomUuid } from "../base/random.ts";
 import { replaceFile } from "./atomic-file.ts";
-import {
-  DamagedFileError,
-  decodeOffsetCheckpoint,
-  encodeOffsetCheckpoint,
-  type PartitionOffset,
-} from "./checkpoint.ts";
+import { DamagedFileError } from "./checkpoint.ts";
 import { type CleanShutdown, putCleanShutdown, takeCleanShutdown } from "./clean-shutdown.ts";
+import { DirectoryCheckpoints } from "./directory-checkpoints.ts";
 import { asDirectoryError, DirectoryError } from "./directory-error.ts";
 import { removeDirectory, sizeOf, syncParents } from "./directory-files.ts";
 import { DirectorySync } from "./directory-sync.ts";
@@ -25,7 +20,6 @@ import {
 } from "./file-names.ts";
 import type { Limiter } from "./limiter.ts";
 import type { Log } from "./log.ts";
-import type { TruncationLimits } from "./log-config.ts";
 import { listUnlessMissing, readUnlessMissing } from "./log-files.ts";
 import {
   decodeMetaProperties,
@@ -34,20 +28,6 @@ import {
   type MetaProperties,
 } from "./meta-properties.ts";
 import { decodePartitionMetadata } from "./partition-metadata.ts";
-
-/** Kafka's names of the offset checkpoints. */
-export type CheckpointName =
-  | "recovery-point-offset-checkpoint"
-  | "log-start-offset-checkpoint"
-  | "replication-offset-checkpoint"
-  | "cleaner-offset-checkpoint";
-
-const CHECKPOINTS: readonly CheckpointName[] = [
-  "recovery-point-offset-checkpoint",
-  "log-start-offset-checkpoint",
-  "replication-offset-checkpoint",
-  "cleaner-offset-checkpoint",
-];
 
 /** Logs that one line names. */
 const MAX_NAMED = 20;
@@ -68,13 +48,11 @@ export interface StoredPartition {
   readonly topicId: Uuid | null;
 }
 
-/** null: nothing is to be noted of the log. */
-type OffsetOf = (log: Log, topic: string, partitionIndex: number) => number | null;
-
 /** One of log.dirs: its lock, its identity, its checkpoints and the partitions in it. */
 export class LogDirectory {
   readonly path: string;
   readonly sync: DirectorySync;
+  readonly checkpoints: DirectoryCheckpoints;
   /** By directory name. */
   readonly partitions = new Map<string, StoredPartition>();
   readonly logs = new Map<string, Log>();
@@ -82,30 +60,18 @@ export class LogDirectory {
   readonly futures: StoredPartition[] = [];
   /** Of partitions whose logs were closed in this run: whether in order. */
   readonly closedInOrder = new Map<string, boolean>();
-  /** Of partitions whose logs are open the last value that was written, of others the one found. */
-  readonly checkpoints = new Map<CheckpointName, Map<string, PartitionOffset>>();
   /** Set for ever when a write or sync in it has failed (R9). */
   failure: DiskError | null = null;
   /** Set while there is no room in it. */
   fullness: DiskError | null = null;
-  /** Partitions that are gone and still stand in a checkpoint, which is written anew before the next log is opened. */
-  readonly staleKeys = new Set<string>();
 
   readonly #dependencies: LogDirectoryDependencies;
   readonly #lock: DiskLock;
-  readonly #mailbox = new Mailbox();
-  /** null: a write was refused, and may be there all the same. */
-  readonly #written = new Map<CheckpointName, Buffer | null>();
-  /** How often log starts were to be noted, and how many of those calls are met. */
-  #startsAskedCount = 0;
-  #startsNotedCount = 0;
   #meta: MetaProperties | null;
   #cleanShutdown: CleanShutdown | null = null;
   readonly #wasEmpty: boolean;
   #namesToRemove: readonly string[] = [];
   #namesSetAside: readonly string[] = [];
-  /** Logs that are noted with records, and are not there. After an orderly stop somebody has taken them away. */
-  readonly #gone: string[] = [];
 
   private constructor(
     dependencies: LogDirectoryDependencies,
@@ -119,7 +85,7 @@ export class LogDirectory {
     this.#lock = lock;
     this.#meta = meta;
     this.#wasEmpty = meta === null;
-    for (const name of CHECKPOINTS) this.checkpoints.set(name, new Map());
+    this.checkpoints = new DirectoryCheckpoints(dependencies, this);
   }
 
   /**
@@ -233,156 +199,29 @@ export class LogDirectory {
         this.partitions.set(name, { ...id, topicId });
       }),
     );
-    for (const name of CHECKPOINTS) await this.#loadCheckpoint(name);
-    if (this.#cleanShutdown === null || this.#gone.length === 0) return;
-    // What is there is in order, but the node has less than its cluster believes (R5).
+    const gone = await this.checkpoints.load();
+    if (this.#cleanShutdown === null || gone.length === 0) return;
+    // Somebody has taken them away. What is there is in order, but the node has less than its cluster believes (R5).
     this.#cleanShutdown = { brokerEpoch: null };
     this.#dependencies.logger.warn(
-      { directory: this.path, count: this.#gone.length, logs: this.#gone.slice(0, MAX_NAMED) },
+      { directory: this.path, count: gone.length, logs: gone.slice(0, MAX_NAMED) },
       "logs that were here at the last stop are gone: this node is in no ISR until it has caught up",
     );
   }
 
-  checkpointOf(name: CheckpointName, topic: string, partitionIndex: number): number | undefined {
-    const key = partitionDirectoryName(topic, partitionIndex);
-    return this.checkpoints.get(name)?.get(key)?.offset;
-  }
-
-  /** What a log is opened with. */
-  checkpointsOf({ topic, partitionIndex }: StoredPartition): {
-    readonly recoveryPoint: number;
-    readonly logStartOffset: number;
-    readonly cleanedOffset: number;
-  } {
-    const key = partitionDirectoryName(topic, partitionIndex);
-    const offsetOf = (name: CheckpointName): number =>
-      this.checkpoints.get(name)?.get(key)?.offset ?? 0;
-    return {
-      recoveryPoint: offsetOf("recovery-point-offset-checkpoint"),
-      logStartOffset: offsetOf("log-start-offset-checkpoint"),
-      cleanedOffset: offsetOf("cleaner-offset-checkpoint"),
-    };
-  }
-
-  /**
-   * The partition's log is about to be cut: nothing that is noted of it lies beyond the limits when
-   * this resolves. Throws DiskError.
-   */
-  async lowerCheckpoints(
-    { topic, partitionIndex }: StoredPartition,
-    { endOffset, logStartOffset }: TruncationLimits,
-  ): Promise<void> {
-    const key = partitionDirectoryName(topic, partitionIndex);
-    await this.#mailbox.run(async () => {
-      for (const [name, values] of this.checkpoints) {
-        const noted = values.get(key);
-        const limit = name === "log-start-offset-checkpoint" ? logStartOffset : endOffset;
-        if (noted !== undefined && noted.offset > limit) {
-          values.set(key, { ...noted, offset: limit });
-        } else if (this.#written.get(name) !== null) {
-          continue;
-        }
-        await this.#write(name, encodeOffsetCheckpoint([...values.values()]));
-      }
-    });
-  }
-
-  /**
-   * Writes the checkpoint unless it is as it was written last, with the values that open logs give
-   * now. Calls run one after the other. Throws DiskError.
-   */
-  async writeCheckpoint(name: CheckpointName, offsetOf: OffsetOf): Promise<void> {
-    await this.#mailbox.run(() => this.#noteOffsets(name, offsetOf));
-  }
-
-  /** Notes the offsets of a partition that is about to appear here, durably. Throws DiskError. */
-  async noteCheckpoints(
-    { topic, partitionIndex }: Omit<StoredPartition, "topicId">,
-    offsets: ReadonlyMap<CheckpointName, number>,
-  ): Promise<void> {
-    const key = partitionDirectoryName(topic, partitionIndex);
-    await this.#mailbox.run(async () => {
-      for (const [name, offset] of offsets) {
-        const values = must(this.checkpoints.get(name), "every checkpoint has a map");
-        if (offset > 0) values.set(key, { topic, partitionIndex, offset });
-        else values.delete(key);
-        await this.#write(name, encodeOffsetCheckpoint([...values.values()]));
-      }
-    });
-  }
-
-  /** Notes, durably, that no compaction of the partition's log has been beyond the offset. Throws DiskError. */
-  async forgetCleaning(partition: Omit<StoredPartition, "topicId">, offset: number): Promise<void> {
-    const { topic, partitionIndex } = partition;
-    const noted = this.checkpointOf("cleaner-offset-checkpoint", topic, partitionIndex) ?? 0;
-    if (noted <= offset) return;
-    await this.noteCheckpoints(partition, new Map([["cleaner-offset-checkpoint", offset]]));
+  /** The log is this directory's from now on. */
+  addLog(key: string, log: Log): void {
+    // The directory went offline while the log was on its way (R9).
+    if (this.failure !== null) log.fail(this.failure);
+    this.logs.set(key, log);
   }
 
   /** Forgets a partition whose directory was renamed, durably. Throws DiskError. */
   async forget(key: string): Promise<void> {
     this.partitions.delete(key);
     this.logs.delete(key);
-    for (const values of this.checkpoints.values()) {
-      if (values.delete(key)) this.staleKeys.add(key);
-    }
+    this.checkpoints.forget(key);
     await this.sync.sync();
-  }
-
-  /**
-   * Takes what is gone out of the checkpoints. Before a log is made it must have succeeded: the recovery
-   * point of an older log must not be taken for one of a new log under the same name. Throws DiskError.
-   */
-  async dropStaleEntries(): Promise<void> {
-    if (this.staleKeys.size === 0) return;
-    await this.#mailbox.run(async () => {
-      if (this.staleKeys.size === 0) return;
-      for (const [name, values] of this.checkpoints) {
-        await this.#write(name, encodeOffsetCheckpoint([...values.values()]));
-      }
-      this.staleKeys.clear();
-    });
-  }
-
-  /**
-   * High watermarks and recovery points, which go together (R10). The logs forget the transactions that are
-   * committed. Throws DiskError.
-   */
-  async writeCheckpoints(
-    highWatermarkOf: (topic: string, partitionIndex: number) => number | undefined,
-  ): Promise<void> {
-    await this.writeCheckpoint("replication-offset-checkpoint", (log, topic, partitionIndex) => {
-      const highWatermark = highWatermarkOf(topic, partitionIndex) ?? log.safeEndOffset;
-      log.forgetTransactionsBelow(highWatermark);
-      return highWatermark;
-    });
-    await this.writeCheckpoint("recovery-point-offset-checkpoint", (log) => log.flushedEndOffset);
-  }
-
-  /** All that may not have fitted while there was no room. Throws DiskError. */
-  async rewriteCheckpoints(
-    highWatermarkOf: (topic: string, partitionIndex: number) => number | undefined,
-  ): Promise<void> {
-    await this.dropStaleEntries();
-    await this.writeCheckpoints(highWatermarkOf);
-    await this.writeLogStarts();
-  }
-
-  /**
-   * Where logs start that do not start at 0. One writing is for all who ask before it begins: a leader's retention moves the
-   * starts of many logs that follow. Throws DiskError.
-   */
-  async writeLogStarts(): Promise<void> {
-    this.#startsAskedCount += 1;
-    const call = this.#startsAskedCount;
-    await this.#mailbox.run(async () => {
-      if (call <= this.#startsNotedCount) return;
-      const askedCount = this.#startsAskedCount;
-      await this.#noteOffsets("log-start-offset-checkpoint", (log) =>
-        log.logStartOffset > 0 ? log.logStartOffset : null,
-      );
-      this.#startsNotedCount = askedCount;
-    });
   }
 
   /** Removes what an earlier run had marked for deletion, and what is noted of it. Throws DiskError. */
@@ -391,7 +230,7 @@ export class LogDirectory {
     this.#namesToRemove = [];
     const { disk } = this.#dependencies;
     for (const name of names) await removeDirectory(disk, `${this.path}/${name}`, isWanted);
-    await this.dropStaleEntries();
+    await this.checkpoints.dropStale();
   }
 
   /** Says what room is taken by logs that an earlier run has set aside: nobody else looks at them. */
@@ -414,7 +253,7 @@ export class LogDirectory {
   }
 
   async unlock(): Promise<void> {
-    await this.#mailbox.close();
+    await this.checkpoints.close();
     await this.#lock.release();
   }
 
@@ -427,54 +266,6 @@ export class LogDirectory {
       if (error instanceof DamagedFileError) return null;
       throw error;
     }
-  }
-
-  async #loadCheckpoint(name: CheckpointName): Promise<void> {
-    const bytes = await readUnlessMissing(this.#dependencies.disk, `${this.path}/${name}`);
-    if (bytes === null) return;
-    const values = must(this.checkpoints.get(name), "every checkpoint has a map");
-    try {
-      for (const entry of decodeOffsetCheckpoint(bytes)) {
-        const key = partitionDirectoryName(entry.topic, entry.partitionIndex);
-        if (this.partitions.has(key)) {
-          values.set(key, entry);
-          continue;
-        }
-        this.staleKeys.add(key);
-        if (name === "recovery-point-offset-checkpoint" && entry.offset > 0) this.#gone.push(key);
-      }
-    } catch (error) {
-      if (!(error instanceof DamagedFileError)) throw error;
-      // Without it more is scanned; nothing else depends on it.
-      this.#dependencies.logger.warn(
-        { file: `${this.path}/${name}`, reason: error.message },
-        "the checkpoint is damaged and starts anew",
-      );
-      values.clear();
-    }
-    this.#written.set(name, bytes);
-  }
-
-  async #noteOffsets(name: CheckpointName, offsetOf: OffsetOf): Promise<void> {
-    const values = must(this.checkpoints.get(name), "every checkpoint has a map");
-    for (const [key, log] of this.logs) {
-      const partition = this.partitions.get(key);
-      // What is noted of a log that is being cut was lowered for that; whoever is asked may not know of it yet.
-      if (partition === undefined || log.failure !== null || log.isCutting) continue;
-      const { topic, partitionIndex } = partition;
-      const offset = offsetOf(log, topic, partitionIndex);
-      if (offset === null) values.delete(key);
-      else values.set(key, { topic, partitionIndex, offset });
-    }
-    await this.#write(name, encodeOffsetCheckpoint([...values.values()]));
-  }
-
-  async #write(name: CheckpointName, content: Buffer): Promise<void> {
-    if (this.#written.get(name)?.equals(content) === true) return;
-    this.#written.set(name, null);
-    await replaceFile(this.#dependencies.disk, `${this.path}/${name}`, content);
-    await this.sync.sync();
-    this.#written.set(name, content);
   }
 }
 

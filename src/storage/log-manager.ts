@@ -25,7 +25,7 @@ import type {
   LogManagerOptions,
   PartitionId,
 } from "./log-manager-options.ts";
-import { addLog, LogPlacement } from "./log-placement.ts";
+import { LogPlacement } from "./log-placement.ts";
 import { partitionsOf, type StoredLog, storedLogsOf } from "./stored-logs.ts";
 import { TailCache } from "./tail-cache.ts";
 import { recoverUnopened } from "./unopened-logs.ts";
@@ -119,7 +119,7 @@ export class LogManager {
     this.#health = new DirectoryHealth({
       ...dependencies,
       logsOf: (directory) => this.#logsOf(directory),
-      rewrite: (directory) => directory.rewriteCheckpoints(this.#highWatermarks),
+      rewrite: (directory) => directory.checkpoints.rewrite(this.#highWatermarks),
       onHealed: () => this.#onHealed(),
     });
     this.#removal = new LogRemoval({
@@ -256,7 +256,7 @@ export class LogManager {
    * view. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   checkpointLogStart(log: Log): Promise<void> {
-    return this.#note(log, (directory) => directory.writeLogStarts());
+    return this.#note(log, (directory) => directory.checkpoints.writeStarts());
   }
 
   /**
@@ -264,7 +264,7 @@ export class LogManager {
    * compaction has left. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   checkpointRecoveryPoint(log: Log): Promise<void> {
-    return this.#note(log, (directory) => directory.writeCheckpoints(this.#highWatermarks));
+    return this.#note(log, (directory) => directory.checkpoints.writeEnds(this.#highWatermarks));
   }
 
   /** What replication-offset-checkpoint holds; without one, each log's safe end (one replica). */
@@ -276,7 +276,7 @@ export class LogManager {
   checkpointedHighWatermark(topic: string, partitionIndex: number): number | undefined {
     return this.#placement
       .find(partitionDirectoryName(topic, partitionIndex))
-      ?.checkpointOf("replication-offset-checkpoint", topic, partitionIndex);
+      ?.checkpoints.offsetOf("replication-offset-checkpoint", { topic, partitionIndex });
   }
 
   /** Partitions with a directory here whose topic is known, opened or not. */
@@ -311,7 +311,8 @@ export class LogManager {
     return (config) => {
       const log = Log.create(...this.#openingOf(directory, key, id, config));
       directory.partitions.set(key, id);
-      return addLog(directory, key, log);
+      directory.addLog(key, log);
+      return log;
     };
   }
 
@@ -371,12 +372,12 @@ export class LogManager {
     // At once, so that many partitions that are made together are spread.
     chosen.partitions.set(key, id);
     const log = await this.#health.guard(chosen, async () => {
-      await chosen.dropStaleEntries();
+      await chosen.checkpoints.dropStale();
       const opening = this.#openingOf(chosen, key, id, config);
       return isNew ? Log.create(...opening) : await Log.open(...opening);
     });
     if (log === null) throw storageError(chosen);
-    addLog(chosen, key, log);
+    chosen.addLog(key, log);
     if (log.damage.length > 0) this.#onDamage(id);
     return log;
   }
@@ -406,10 +407,10 @@ export class LogManager {
         isClean: directory.isInOrder(key),
         topicId: id.topicId,
         onFailure: (error) => this.#health.failed(directory, error),
-        beforeTruncation: (limits) => directory.lowerCheckpoints(id, limits),
-        forgetCleaning: (offset) => directory.forgetCleaning(id, offset),
+        beforeTruncation: (limits) => directory.checkpoints.lower(id, limits),
+        forgetCleaning: (offset) => directory.checkpoints.forgetCleaning(id, offset),
         onDamage: () => this.#onDamage(id),
-        ...directory.checkpointsOf(id),
+        ...directory.checkpoints.forOpening(id),
       },
     ];
   }
@@ -509,8 +510,8 @@ export class LogManager {
    */
   async #checkpoint(directory: LogDirectory, hasStarts: boolean): Promise<void> {
     await this.#health.guard(directory, async () => {
-      await directory.writeCheckpoints(this.#highWatermarks);
-      if (hasStarts) await directory.writeLogStarts();
+      await directory.checkpoints.writeEnds(this.#highWatermarks);
+      if (hasStarts) await directory.checkpoints.writeStarts();
     });
   }
 

@@ -4,13 +4,14 @@ import type { Uuid } from "../base/ids.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Random } from "../base/random.ts";
 import { KafkaError } from "../protocol/errors.ts";
+import type { CheckpointName } from "./directory-checkpoints.ts";
 import { removeDirectory } from "./directory-files.ts";
 import type { DirectoryHealth } from "./directory-health.ts";
 import { markedDirectoryName, partitionDirectoryName } from "./file-names.ts";
 import { CopyAbortedError, LogCopy } from "./log-copy.ts";
 import type { CopyPace } from "./copy-pace.ts";
 import { makeLogDirectory } from "./log-creation.ts";
-import type { CheckpointName, LogDirectory } from "./log-directory.ts";
+import type { LogDirectory } from "./log-directory.ts";
 import type { Log, LogConfig } from "./log.ts";
 import type { PartitionId } from "./log-manager-options.ts";
 import type { LogRemoval } from "./log-removal.ts";
@@ -232,9 +233,7 @@ export class LogMove {
     this.#isAssigned = true;
     await removal.remove(from, key);
     this.to.partitions.set(key, id);
-    this.to.logs.set(key, log);
-    // Its directory went offline meanwhile (R9).
-    if (this.to.failure !== null) log.fail(this.to.failure);
+    this.to.addLog(key, log);
     this.#onEnd();
     logger.info(
       { from: from.path, to: this.to.path, log: key },
@@ -247,7 +246,7 @@ export class LogMove {
   async #rename(highWatermark: number): Promise<void> {
     const { key, id } = this.#route;
     await this.#copy.finish(this.log);
-    await this.to.noteCheckpoints(id, this.#checkpoints(highWatermark));
+    await this.to.checkpoints.note(id, this.#checkpoints(highWatermark));
     await this.#dependencies.disk.rename(this.#futurePath, `${this.to.path}/${key}`);
     this.#isNamed = true;
     await this.to.sync.sync();
@@ -256,8 +255,7 @@ export class LogMove {
 
   #checkpoints(highWatermark: number): ReadonlyMap<CheckpointName, number> {
     const { id, from } = this.#route;
-    const { topic, partitionIndex } = id;
-    const cleaned = from.checkpointOf("cleaner-offset-checkpoint", topic, partitionIndex) ?? 0;
+    const cleaned = from.checkpoints.offsetOf("cleaner-offset-checkpoint", id) ?? 0;
     return new Map([
       ["recovery-point-offset-checkpoint", this.log.logEndOffset],
       ["log-start-offset-checkpoint", this.log.logStartOffset],

@@ -1,7 +1,6 @@
 import { type Uuid, ZERO_UUID } from "../base/ids.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { partitionDirectoryName } from "./file-names.ts";
-import type { Log } from "./log.ts";
 import type { LogDirectory } from "./log-directory.ts";
 import type { PartitionId } from "./log-manager-options.ts";
 
@@ -81,7 +80,7 @@ export class LogPlacement {
    */
   placeAtOnce(key: string, { directoryId }: PartitionId): LogDirectory | undefined {
     const assigned = this.#directories.find((each) => each.directoryId === directoryId);
-    const isReady = assigned?.failure === null && !assigned.staleKeys.has(key);
+    const isReady = assigned?.failure === null && !assigned.checkpoints.isStale(key);
     return isReady && this.find(key) === undefined ? assigned : undefined;
   }
 
@@ -109,14 +108,6 @@ export class LogPlacement {
       "it was not found while a log directory could not be opened: restart",
     );
   }
-}
-
-/** The log is the directory's from now on. */
-export function addLog(directory: LogDirectory, key: string, log: Log): Log {
-  // The directory went offline while the log was on its way (R9).
-  if (directory.failure !== null) log.fail(directory.failure);
-  directory.logs.set(key, log);
-  return log;
 }
 
 function outOfSight(paths: readonly string[]): KafkaError {

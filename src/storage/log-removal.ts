@@ -94,7 +94,7 @@ export class LogRemoval {
         "removing the log that a move to another directory has left",
       );
       await this.remove(directory, key);
-      await health.guard(directory, () => directory.dropStaleEntries());
+      await health.guard(directory, () => directory.checkpoints.dropStale());
       return;
     }
     const movedTo = await this.#moveAside(directory, key, "stray");

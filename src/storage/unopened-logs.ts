@@ -18,7 +18,7 @@ export async function recoverUnopened(
     {
       directory: `${directory.path}/${key}`,
       config: DEFAULT_LOG_CONFIG,
-      ...directory.checkpointsOf(stored),
+      ...directory.checkpoints.forOpening(stored),
     },
   );
   await log.close();
