@@ -124,8 +124,9 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   #isPeerSlow = false;
   /** It came too early, and is not served yet. */
   #isHeldBack = false;
-  /** null: a request of the peer was answered, and he is no stranger any more. */
-  #stranger: Trickle | null = new Trickle();
+  /** No request of the peer was answered yet. */
+  #isStranger = true;
+  readonly #trickle = new Trickle();
   #lastActivityMs: number;
   /** Idleness; then the time that is left for the peer to end. */
   #timer: Timer | null = null;
@@ -236,7 +237,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
       this.#refuseStream(error.message + guessProtocol(chunk));
       return;
     }
-    if (this.#waiting.isEmpty && this.#stranger?.goesOn(chunk.length, silenceMs) === true) {
+    if (this.#isStranger && this.#waiting.isEmpty && this.#trickle.goesOn(chunk.length, silenceMs)) {
       this.#refuseStream(TRICKLE);
       return;
     }
@@ -387,8 +388,8 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   }
 
   #becomeKnown(): void {
-    if (this.#stranger === null) return;
-    this.#stranger = null;
+    if (!this.#isStranger) return;
+    this.#isStranger = false;
     this.#dependencies.onKnown();
   }
 
@@ -456,7 +457,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     );
     this.#decoder.close();
     this.#countPlace(0);
-    if (this.#stranger === null || this.#slots.length > 0) {
+    if (!this.#isStranger || this.#slots.length > 0) {
       this.drain();
       return;
     }

@@ -1,4 +1,3 @@
-import { must } from "../../base/assert.ts";
 import type { Clock, Timer } from "../../base/clock.ts";
 
 /** So many are let go without a wait, after a quiet time. */
@@ -54,37 +53,48 @@ export class Tarpit<T extends Offender> {
 
   /** It has ended otherwise, or never was here. */
   delete(offender: T): void {
-    const ofHost = this.#waiting.get(offender.clientHost);
-    if (ofHost?.delete(offender) !== true) return;
-    this.#count -= 1;
-    if (ofHost.size === 0) this.#waiting.delete(offender.clientHost);
-    const [nextHost] = this.#waiting.keys();
-    if (nextHost !== undefined) {
-      this.oldestOf(nextHost)?.listenForEnd();
-      return;
-    }
+    if (!this.#remove(offender)) return;
+    this.#next()?.listenForEnd();
+    if (this.#count > 0) return;
     this.#timer?.cancel();
     this.#timer = null;
+  }
+
+  /** Whose turn is next. */
+  #next(): T | undefined {
+    const [host] = this.#waiting.keys();
+    return host === undefined ? undefined : this.oldestOf(host);
+  }
+
+  /** Whether it was here. */
+  #remove(offender: T): boolean {
+    const ofHost = this.#waiting.get(offender.clientHost);
+    if (ofHost?.delete(offender) !== true) return false;
+    this.#count -= 1;
+    if (ofHost.size === 0) this.#waiting.delete(offender.clientHost);
+    return true;
   }
 
   #letGo(): void {
     const nowMs = this.#clock.nowMs();
     this.#timer = null;
     this.#nextMs = Math.max(this.#nextMs, nowMs - (TARPIT_BURST - 1) * TARPIT_PACE_MS);
-    for (const [host, ofHost] of this.#waiting) {
-      const offender = must(this.oldestOf(host), "an address is here while one of it waits");
+    for (let offender = this.#next(); offender !== undefined; offender = this.#next()) {
       if (this.#nextMs > nowMs) {
         this.#timer = this.#clock.after(this.#nextMs - nowMs, () => this.#letGo());
         offender.listenForEnd();
         return;
       }
       this.#nextMs += TARPIT_PACE_MS;
-      ofHost.delete(offender);
-      this.#count -= 1;
-      // To the end of the order, where this loop comes to it again.
-      this.#waiting.delete(host);
-      if (ofHost.size > 0) this.#waiting.set(host, ofHost);
+      this.#remove(offender);
+      this.#sendToBack(offender.clientHost);
       offender.drain();
     }
+  }
+
+  #sendToBack(host: string): void {
+    const ofHost = this.#waiting.get(host);
+    this.#waiting.delete(host);
+    if (ofHost !== undefined) this.#waiting.set(host, ofHost);
   }
 }
