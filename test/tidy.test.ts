@@ -56,7 +56,8 @@ const DOORS: readonly { readonly module: RegExp; readonly files: RegExp }[] = [
     files: /^src\/(cluster\/|sim\/seed-processes\.ts$)/,
   },
   { module: /^(node:)?(worker_threads|cluster|dgram|http|https)$/, files: /^$/ },
-  { module: /^@grpc\//, files: /\/grpc-[a-z-]+\.ts$/ },
+  { module: /^(node:)?http2$/, files: /\/grpc-[a-z-]+\.ts$/ },
+  { module: /^@grpc\//, files: /^$/ },
 ];
 
 describe("tidy", () => {

@@ -5,15 +5,13 @@ import { fileURLToPath } from "node:url";
 /**
  * From now on stacks name the places in our sources, as with Node's --enable-source-maps. But a map is
  * read when the first stack is, not when the program is: that would be a seventh of the time to start.
- * Nor is it read for the errors of gRPC and of the system: gRPC looks at the stack of one for each call that fails, Node's
- * streams for each that ends a socket. The map would hold up the event loop for a tenth of a second and more, just when
- * another node has died, or because a client has hung up.
+ * Nor is it read for the errors of the system: Node's streams look at the stack of each that ends a socket. The map would
+ * hold up the event loop for a tenth of a second and more, just when another node has died or a client has hung up.
  */
 export function nameSourcesInStacks(): void {
   const maps = new Map<string, SourceMap | null>();
   Error.prepareStackTrace = (error, frames) => {
-    const isOfGrpc = frames[0]?.getFileName()?.includes("/@grpc/grpc-js/") === true;
-    const isEveryday = isOfGrpc || "syscall" in error;
+    const isEveryday = "syscall" in error;
     const places = frames.map((frame: Frame) =>
       isEveryday ? String(frame) : inSources(frame, maps),
     );

@@ -28,9 +28,9 @@ test("a lone node loads nothing of gRPC", () => {
   for (const entry of ["src/server/main.ts", "src/server/config-command-line.ts"]) {
     const loaded = [...loadedWith(entry)];
     expect(loaded.length).toBeGreaterThan(10);
-    expect(loaded.filter((path) => /grpc/.test(path))).toEqual([]);
+    expect(loaded.filter((path) => /grpc|http2/.test(path))).toEqual([]);
   }
   // The way of looking would find it.
-  expect([...loadedWith("src/server/net/grpc-rpc.ts")]).toContain("@grpc/grpc-js");
+  expect([...loadedWith("src/server/net/grpc-rpc.ts")]).toContain("node:http2");
   expect([...loadedWith("src/server/main.ts")]).toContain("src/server/broker.ts");
 });

@@ -237,7 +237,11 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
       this.#refuseStream(error.message + guessProtocol(chunk));
       return;
     }
-    if (this.#isStranger && this.#waiting.isEmpty && this.#trickle.goesOn(chunk.length, silenceMs)) {
+    if (
+      this.#isStranger &&
+      this.#waiting.isEmpty &&
+      this.#trickle.goesOn(chunk.length, silenceMs)
+    ) {
       this.#refuseStream(TRICKLE);
       return;
     }

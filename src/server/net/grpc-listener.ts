@@ -1,20 +1,26 @@
-import { createServer, type Server as NetServer, type Socket } from "node:net";
 import {
-  type ChannelOptions,
-  type ConnectionInjector,
-  Metadata,
-  Server,
-  type ServerCredentials,
-  type ServerDuplexStream,
-  status,
-} from "@grpc/grpc-js";
+  createSecureServer,
+  createServer as createPlainServer,
+  type IncomingHttpHeaders,
+  type ServerHttp2Session,
+  type ServerHttp2Stream,
+} from "node:http2";
+import { createServer, type Server as NetServer, type Socket } from "node:net";
+import type { SecureContextOptions } from "node:tls";
 import { assert } from "../../base/assert.ts";
 import type { Clock, Timer } from "../../base/clock.ts";
 import type { Listener } from "../../base/net.ts";
-import type { RpcAddress, RpcService, RpcStream, RpcStreamListener } from "../../base/rpc.ts";
-
-/** In the request what the opener says of itself, in the response what it is answered. */
-export const HELLO_KEY = "holdfast-hello-bin";
+import type { RpcAddress, RpcAdmission, RpcService } from "../../base/rpc.ts";
+import { GrpcCall, LOST } from "./grpc-call.ts";
+import {
+  CONTENT_TYPE,
+  HELLO_HEADER,
+  helloOf,
+  SESSION_OPTIONS,
+  STATUS,
+  statusHeaders,
+  WINDOW_BYTES,
+} from "./grpc-wire.ts";
 
 /** A connection on which no stream was admitted, or the last has ended, is closed after so long. */
 const STRANGER_TIMEOUT_MS = 10_000;
@@ -23,31 +29,34 @@ const MAX_STRANGERS = 64;
 const MAX_STREAMS_PER_CONNECTION = 16;
 const BACKLOG = 511;
 
-type Call = ServerDuplexStream<Buffer, Buffer>;
+const RESPONSE = { ":status": 200, "content-type": CONTENT_TYPE };
 
 export interface GrpcListenerOptions {
   readonly address: RpcAddress;
   readonly services: ReadonlyMap<string, RpcService>;
-  readonly credentials: ServerCredentials;
-  readonly serverOptions: ChannelOptions;
+  /** null: plaintext. */
+  readonly tls: SecureContextOptions | null;
+  readonly maxMessageBytes: number;
 }
 
 interface Guest {
+  readonly remote: string;
   readonly socket: Socket;
   /** Admitted ones that have not ended. */
   streamCount: number;
   timer: Timer | null;
 }
 
-/** A port for other nodes. Connections are accepted here and counted, and only then given to gRPC. */
+/** A port for other nodes. Connections are accepted here and counted, and only then given to HTTP/2. */
 export class GrpcListener implements Listener {
   readonly host: string;
   readonly port: number;
   readonly #clock: Clock;
-  readonly #server: Server;
-  readonly #injector: ConnectionInjector;
+  readonly #options: GrpcListenerOptions;
+  /** It does not listen itself. */
+  readonly #http2Server: NetServer;
   readonly #netServer: NetServer;
-  /** By address and port of the other side, as gRPC names it. */
+  /** By address and port of the other side. */
   readonly #guests = new Map<string, Guest>();
   #isClosed = false;
 
@@ -78,16 +87,10 @@ export class GrpcListener implements Listener {
     this.port = address.port;
     this.#clock = dependencies.clock;
     this.#netServer = netServer;
-    this.#server = new Server({
-      ...options.serverOptions,
-      "grpc.max_concurrent_streams": MAX_STREAMS_PER_CONNECTION,
-    });
-    for (const [name, service] of options.services) {
-      // Not inside gRPC's own call, which would take a bug of ours for an answer to the peer.
-      const handler = (call: Call): void => queueMicrotask(() => this.#onCall(call, service));
-      this.#server.register<Buffer, Buffer>(`/${name}`, handler, asItIs, asItIs, "bidi");
-    }
-    this.#injector = this.#server.createConnectionInjector(options.credentials);
+    this.#options = options;
+    this.#http2Server = http2Server(options.tls).on("session", (session: ServerHttp2Session) =>
+      this.#onSession(session),
+    );
     netServer.on("connection", (socket) => this.#onConnection(socket));
     // Out of file descriptors, for one: that connection is lost, the listener goes on.
     netServer.on("error", () => undefined);
@@ -98,24 +101,22 @@ export class GrpcListener implements Listener {
       this.#isClosed = true;
       this.#netServer.close();
       for (const { socket } of this.#guests.values()) socket.destroy();
-      this.#injector.destroy();
-      this.#server.forceShutdown();
     }
     return Promise.resolve();
   }
 
   #onConnection(socket: Socket): void {
-    const name = `${socket.remoteAddress ?? ""}:${socket.remotePort ?? 0}`;
-    const guest: Guest = { socket, streamCount: 0, timer: null };
-    this.#guests.set(name, guest);
+    const remote = remoteOf(socket);
+    const guest: Guest = { remote, socket, streamCount: 0, timer: null };
+    this.#guests.set(remote, guest);
     socket.on("error", () => undefined);
     socket.once("close", () => {
       guest.timer?.cancel();
-      if (this.#guests.get(name) === guest) this.#guests.delete(name);
+      if (this.#guests.get(remote) === guest) this.#guests.delete(remote);
     });
     this.#expectStream(guest);
     this.#maybeEvict();
-    this.#injector.injectConnection(socket);
+    this.#http2Server.emit("connection", socket);
   }
 
   #expectStream(guest: Guest): void {
@@ -127,116 +128,81 @@ export class GrpcListener implements Listener {
     if (strangers.length > MAX_STRANGERS) strangers[0]?.socket.destroy();
   }
 
-  #onCall(call: Call, service: RpcService): void {
-    const guest = this.#guests.get(call.getPeer());
-    const [opening] = call.metadata.get(HELLO_KEY);
+  #onSession(session: ServerHttp2Session): void {
+    const guest = this.#guests.get(remoteOf(session.socket));
     if (guest === undefined) {
-      refuse(call, "the connection has gone since");
+      session.destroy();
       return;
     }
-    if (!(opening instanceof Buffer)) {
-      refuse(call, "this port is for the nodes of a Holdfast cluster");
+    // Node would only end its half of the connection, and wait for the other.
+    session.on("error", () => guest.socket.destroy());
+    session.on("stream", (stream, headers) => this.#onStream(guest, stream, headers));
+    session.setLocalWindowSize(WINDOW_BYTES);
+  }
+
+  #onStream(guest: Guest, stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
+    stream.on("error", () => undefined);
+    if (stream.closed || stream.destroyed || guest.socket.destroyed) return;
+    const method = headers[":path"] ?? "";
+    const service = this.#options.services.get(method.slice(1));
+    if (service === undefined || headers[":method"] !== "POST") {
+      refuse(stream, STATUS.unimplemented, "this node does not implement that method");
       return;
     }
-    const admission = service({ bytes: opening, remote: call.getPeer() });
-    if (admission.kind === "silent") return;
-    if (admission.kind === "rejected") {
-      refuse(call, admission.message);
+    const bytes = helloOf(headers);
+    if (bytes === null) {
+      refuse(stream, STATUS.permissionDenied, "this port is for the nodes of a Holdfast cluster");
       return;
     }
+    const admission = service({ bytes, remote: guest.remote });
+    if (admission.kind === "rejected") refuse(stream, STATUS.permissionDenied, admission.message);
+    if (admission.kind === "admitted") this.#accept(guest, stream, admission);
+  }
+
+  #accept(
+    guest: Guest,
+    stream: ServerHttp2Stream,
+    { answer, onStream }: RpcAdmission & { readonly kind: "admitted" },
+  ): void {
+    const { remote, socket } = guest;
     guest.streamCount += 1;
     guest.timer?.cancel();
-    const metadata = new Metadata();
-    metadata.set(HELLO_KEY, admission.answer);
-    call.sendMetadata(metadata);
-    const stream = new AcceptedStream(call, guest.socket);
-    stream.listen(admission.onStream(stream), () => {
+    const onOver = (): void => {
       guest.streamCount -= 1;
-      if (guest.streamCount === 0 && !guest.socket.destroyed) this.#expectStream(guest);
-    });
-  }
-}
-
-/** The other end of a stream that was opened to this node. */
-class AcceptedStream implements RpcStream {
-  readonly remote: string;
-  readonly #call: Call;
-  /** Of the connection, which is the stream's own. */
-  readonly #socket: Socket;
-  #queuedBytes = 0;
-  #state: "open" | "ending" | "over" = "open";
-  #onOver: () => void = () => undefined;
-  #onDrain: () => void = () => undefined;
-
-  constructor(call: Call, socket: Socket) {
-    this.remote = call.getPeer();
-    this.#call = call;
-    this.#socket = socket;
-  }
-
-  listen(listener: RpcStreamListener, onOver: () => void): void {
-    this.#onOver = onOver;
-    this.#onDrain = () => listener.onDrain?.();
-    const over = (kind: "ended" | "lost", message: string): void => {
-      const isHeard = this.#state === "open";
-      this.#finish();
-      if (isHeard) listener.onEnd({ kind, message });
+      if (guest.streamCount === 0 && !socket.destroyed) this.#expectStream(guest);
     };
-    this.#call
-      .on("data", (message: Buffer) => {
-        if (this.#state === "open") listener.onMessage(message);
-      })
-      .on("end", () => {
-        // Also the first that is heard when the connection breaks, and then its socket is known to be gone.
-        if (this.#socket.destroyed || this.#socket.readableEnded) {
-          over("lost", "the connection is lost");
-          return;
-        }
-        if (this.#state === "open") this.#call.end();
-        over("ended", "ended");
-      })
-      .on("cancelled", () => over("lost", "the connection is lost"))
-      .on("error", (error: Error) => over("lost", error.message))
-      .on("close", () => over("lost", "the connection is lost"));
-  }
-
-  get queuedBytes(): number {
-    return this.#queuedBytes;
-  }
-
-  send(message: Buffer): void {
-    if (this.#state !== "open") return;
-    this.#queuedBytes += message.length;
-    this.#call.write(message, () => {
-      this.#queuedBytes -= message.length;
-      if (this.#queuedBytes === 0 && this.#state === "open") this.#onDrain();
+    const hello = { [HELLO_HEADER]: answer.toString("base64") };
+    stream.respond({ ...RESPONSE, ...hello }, { waitForTrailers: true });
+    stream.once("wantTrailers", () => stream.sendTrailers(statusHeaders(STATUS.ok, "")));
+    const call = new GrpcCall(
+      { clock: this.#clock, stream, socket },
+      { remote, maxMessageBytes: this.#options.maxMessageBytes, onOver },
+    );
+    call.listen(onStream(call));
+    call.begin(() => {
+      // Node tells an end, too, of a stream that was reset or has lost its connection.
+      const isBroken = stream.aborted || stream.destroyed;
+      if (call.isOpen && !isBroken) stream.end();
+      call.finish(isBroken ? LOST : { kind: "ended", message: "ended" });
     });
   }
-
-  end(): void {
-    if (this.#state !== "open") return;
-    this.#state = "ending";
-    this.#call.end();
-  }
-
-  destroy(): void {
-    if (this.#state === "over") return;
-    this.#finish();
-    // What waits in it goes with it.
-    this.#socket.destroy();
-  }
-
-  #finish(): void {
-    if (this.#state === "over") return;
-    this.#state = "over";
-    this.#onOver();
-  }
 }
 
-function refuse(call: Call, details: string): void {
-  call.emit("error", { code: status.PERMISSION_DENIED, details });
+function http2Server(tls: SecureContextOptions | null): NetServer {
+  const settings = {
+    ...SESSION_OPTIONS.settings,
+    maxConcurrentStreams: MAX_STREAMS_PER_CONNECTION,
+  };
+  const options = { ...SESSION_OPTIONS, settings };
+  if (tls === null) return createPlainServer(options);
+  return createSecureServer({ ...options, ...tls, requestCert: true, rejectUnauthorized: true });
 }
 
-function asItIs(bytes: Buffer): Buffer {
-  return bytes;
+function remoteOf({ remoteAddress = "", remotePort = 0 }: Socket): string {
+  return `${remoteAddress}:${remotePort}`;
+}
+
+/** gRPC's "Trailers-Only". Node resets a stream that was answered and never read, so nothing more is taken on it. */
+function refuse(stream: ServerHttp2Stream, code: number, message: string): void {
+  stream.respond({ ...RESPONSE, ...statusHeaders(code, message) }, { endStream: true });
 }

@@ -1,15 +1,7 @@
-import {
-  type ChannelOptions,
-  Client,
-  type ClientDuplexStream,
-  credentials as channelCredentials,
-  Metadata,
-  ServerCredentials,
-  type ServiceError,
-  status,
-  type StatusObject,
-} from "@grpc/grpc-js";
-import type { Clock, Timer } from "../../base/clock.ts";
+import { type ClientHttp2Stream, connect, type IncomingHttpHeaders } from "node:http2";
+import { connect as connectTcp, isIP, type Socket } from "node:net";
+import { connect as connectTls, type SecureContextOptions } from "node:tls";
+import type { Clock } from "../../base/clock.ts";
 import type { Listener } from "../../base/net.ts";
 import {
   addressText,
@@ -21,7 +13,17 @@ import {
   type RpcStreamListener,
   type RpcTls,
 } from "../../base/rpc.ts";
-import { GrpcListener, HELLO_KEY } from "./grpc-listener.ts";
+import { GrpcCall, LOST } from "./grpc-call.ts";
+import { GrpcListener } from "./grpc-listener.ts";
+import {
+  CONTENT_TYPE,
+  HELLO_HEADER,
+  helloOf,
+  SESSION_OPTIONS,
+  STATUS,
+  statusOf,
+  WINDOW_BYTES,
+} from "./grpc-wire.ts";
 
 export interface GrpcRpcOptions {
   /** null: plaintext. */
@@ -34,41 +36,24 @@ export interface GrpcRpcOptions {
 const MAX_MESSAGE_BYTES = 128 * 1024 * 1024;
 /** Without an answer to the opening for so long, there will be none. */
 const OPEN_TIMEOUT_MS = 3_000;
-/** What one stream may hold on its way. */
-const FLOW_CONTROL_WINDOW_BYTES = 8 * 1024 * 1024;
 
-/** Refusals of whoever listens there; anything else is the network's. */
-const REJECTIONS: ReadonlySet<number> = new Set([
-  status.UNAUTHENTICATED,
-  status.PERMISSION_DENIED,
-  status.UNIMPLEMENTED,
-  status.INVALID_ARGUMENT,
-  status.FAILED_PRECONDITION,
-  status.RESOURCE_EXHAUSTED,
-  status.OUT_OF_RANGE,
-]);
-
-/** Streams between nodes over gRPC (design.md, sections 8 and 9). Imported only when there is another node. */
+/** Streams between nodes over gRPC (design.md, section 8; decisions/0017). Imported only when there is another node. */
 export class GrpcRpc implements Rpc {
   readonly #clock: Clock;
-  readonly #tls: RpcTls | null;
-  readonly #channelOptions: ChannelOptions;
+  readonly #tls: SecureContextOptions | null;
+  readonly #maxMessageBytes: number;
 
   constructor(dependencies: { readonly clock: Clock }, options: GrpcRpcOptions) {
+    const { tls } = options;
     this.#clock = dependencies.clock;
-    this.#tls = options.tls;
-    this.#channelOptions = channelOptions(options.maxMessageBytes ?? MAX_MESSAGE_BYTES);
+    this.#tls = tls && { ca: tls.authorities, cert: tls.certificateChain, key: tls.privateKey };
+    this.#maxMessageBytes = options.maxMessageBytes ?? MAX_MESSAGE_BYTES;
   }
 
   listen(address: RpcAddress, services: ReadonlyMap<string, RpcService>): Promise<Listener> {
     return GrpcListener.open(
       { clock: this.#clock },
-      {
-        address,
-        services,
-        credentials: serverCredentials(this.#tls),
-        serverOptions: this.#channelOptions,
-      },
+      { address, services, tls: this.#tls, maxMessageBytes: this.#maxMessageBytes },
     );
   }
 
@@ -78,154 +63,85 @@ export class GrpcRpc implements Rpc {
     opening: Buffer,
     listener: RpcStreamListener,
   ): RpcStream {
-    const client = new Client(
-      // Not by way of a resolver's scheme: a host may look like one.
-      addressText(address),
-      clientCredentials(this.#tls),
-      this.#channelOptions,
+    const socket = dial(address, this.#tls);
+    // Before the session hears of it, which tells its streams only that they are cancelled.
+    socket.on("error", (error) => call.abort(endOf(error)));
+    const stream = request(socket, this.#tls === null ? "http" : "https", service, opening);
+    const openTimer = this.#clock.after(OPEN_TIMEOUT_MS, () => {
+      call.abort({ kind: "timedOut", message: `no answer in ${OPEN_TIMEOUT_MS} ms` });
+    });
+    const onOver = (): void => {
+      openTimer.cancel();
+      socket.destroy();
+    };
+    const call = new GrpcCall(
+      { clock: this.#clock, stream, socket },
+      { remote: addressText(address), maxMessageBytes: this.#maxMessageBytes, onOver },
     );
-    const metadata = new Metadata();
-    metadata.set(HELLO_KEY, opening);
-    const call = client.makeBidiStreamRequest(`/${service}`, asItIs, asItIs, metadata);
-    return new OpenedStream(
-      { clock: this.#clock, client, call },
-      { remote: addressText(address), listener },
-    );
-  }
-}
-
-function channelOptions(maxMessageBytes: number): ChannelOptions {
-  return {
-    "grpc.max_receive_message_length": maxMessageBytes,
-    "grpc.max_send_message_length": -1,
-    "grpc-node.flow_control_window": FLOW_CONTROL_WINDOW_BYTES,
-    // A channel is used for one connection: whoever wants another one waits as its own clock says.
-    "grpc.initial_reconnect_backoff_ms": 100,
-    "grpc.max_reconnect_backoff_ms": 1000,
-    "grpc.dns_min_time_between_resolutions_ms": 1000,
-    "grpc.service_config_disable_resolution": 1,
-    "grpc.enable_http_proxy": 0,
-    "grpc.enable_retries": 0,
-    "grpc.enable_channelz": 0,
-    "grpc.keepalive_time_ms": 2000,
-    "grpc.keepalive_timeout_ms": 2000,
-    "grpc.keepalive_permit_without_calls": 1,
-    "grpc.use_local_subchannel_pool": 1,
-  };
-}
-
-function clientCredentials(tls: RpcTls | null) {
-  if (tls === null) return channelCredentials.createInsecure();
-  const { authorities, certificateChain, privateKey } = tls;
-  return channelCredentials.createSsl(
-    Buffer.from(authorities),
-    Buffer.from(privateKey),
-    Buffer.from(certificateChain),
-  );
-}
-
-function serverCredentials(tls: RpcTls | null): ServerCredentials {
-  if (tls === null) return ServerCredentials.createInsecure();
-  const { authorities, certificateChain, privateKey } = tls;
-  const pair = { private_key: Buffer.from(privateKey), cert_chain: Buffer.from(certificateChain) };
-  return ServerCredentials.createSsl(Buffer.from(authorities), [pair], true);
-}
-
-interface OpenedStreamDependencies {
-  readonly clock: Clock;
-  readonly client: Client;
-  readonly call: ClientDuplexStream<Buffer, Buffer>;
-}
-
-/** The opener's end, with the connection that is its own. */
-class OpenedStream implements RpcStream {
-  readonly remote: string;
-  readonly #client: Client;
-  readonly #call: ClientDuplexStream<Buffer, Buffer>;
-  readonly #listener: RpcStreamListener;
-  readonly #openTimer: Timer;
-  #queuedBytes = 0;
-  /** `closed`: this side has ended it, and hears no more. */
-  #state: "opening" | "open" | "closed" | "over" = "opening";
-
-  constructor(
-    { clock, client, call }: OpenedStreamDependencies,
-    options: { readonly remote: string; readonly listener: RpcStreamListener },
-  ) {
-    this.remote = options.remote;
-    this.#client = client;
-    this.#call = call;
-    this.#listener = options.listener;
-    this.#openTimer = clock.after(OPEN_TIMEOUT_MS, () => {
-      this.#finish({ kind: "timedOut", message: `no answer in ${OPEN_TIMEOUT_MS} ms` });
+    call.listen(listener);
+    let end = LOST;
+    stream.on("trailers", (trailers: IncomingHttpHeaders) => (end = endBy(trailers)));
+    stream.on("response", (headers) => {
+      openTimer.cancel();
+      const answer = helloOf(headers);
+      if (answer === null) {
+        const message = statusOf(headers)?.message ?? "whoever listens there is no node of ours";
+        call.abort({ kind: "rejected", message });
+        return;
+      }
+      if (call.isOpen) listener.onOpen?.(answer);
+      call.begin(() => call.finish(end));
     });
-    call.on("metadata", (metadata: Metadata) => this.#onMetadata(metadata));
-    call.on("data", (message: Buffer) => {
-      if (this.#state === "open") this.#listener.onMessage(message);
-    });
-    call.on("error", (error: ServiceError) => this.#finish(endOf(error)));
-    call.on("status", (result: StatusObject) => {
-      if (result.code === status.OK) this.#finish({ kind: "ended", message: "ended" });
-    });
-  }
-
-  get queuedBytes(): number {
-    return this.#queuedBytes;
-  }
-
-  send(message: Buffer): void {
-    if (this.#state === "closed" || this.#state === "over") return;
-    this.#queuedBytes += message.length;
-    this.#call.write(message, () => {
-      this.#queuedBytes -= message.length;
-      if (this.#queuedBytes === 0 && this.#state === "open") this.#listener.onDrain?.();
-    });
-  }
-
-  end(): void {
-    if (this.#state === "closed" || this.#state === "over") return;
-    // The connection is closed when the other side has taken it all, or is gone.
-    this.#state = "closed";
-    this.#openTimer.cancel();
-    this.#call.end();
-  }
-
-  destroy(): void {
-    if (this.#state === "over") return;
-    this.#state = "closed";
-    this.#finish({ kind: "lost", message: "destroyed" });
-  }
-
-  #onMetadata(metadata: Metadata): void {
-    const [answer] = metadata.get(HELLO_KEY);
-    if (this.#state !== "opening") return;
-    this.#openTimer.cancel();
-    if (!(answer instanceof Buffer)) {
-      this.#finish({ kind: "rejected", message: "whoever listens there is no node of ours" });
-      return;
-    }
-    this.#state = "open";
-    this.#listener.onOpen?.(answer);
-  }
-
-  #finish(end: RpcEnd): void {
-    if (this.#state === "over") return;
-    const isHeard = this.#state !== "closed";
-    this.#state = "over";
-    this.#openTimer.cancel();
-    this.#call.cancel();
-    this.#client.close();
-    if (isHeard) this.#listener.onEnd(end);
+    return call;
   }
 }
 
-function endOf({ code, details }: ServiceError): RpcEnd {
-  if (REJECTIONS.has(code)) return { kind: "rejected", message: details };
-  // grpc-js has no code of its own for it; the tests would notice another wording.
-  const isRefused = code === status.UNAVAILABLE && details.includes("ECONNREFUSED");
-  return { kind: isRefused ? "refused" : "lost", message: details };
+function dial(address: RpcAddress, tls: SecureContextOptions | null): Socket {
+  const { port } = address;
+  // It is what another node says. Newer Nodes throw for a zero byte, older ones take the name to end there.
+  const host = address.host.replaceAll("\0", " ");
+  if (tls === null) return connectTcp({ host, port });
+  // An address is no server name (RFC 6066); the certificate is held against either.
+  const name = isIP(host) === 0 ? { servername: host } : {};
+  return connectTls({ ...tls, ...name, host, port, ALPNProtocols: ["h2"] });
 }
 
-function asItIs(bytes: Buffer): Buffer {
-  return bytes;
+function request(
+  socket: Socket,
+  scheme: "http" | "https",
+  service: string,
+  opening: Buffer,
+): ClientHttp2Stream {
+  // No node looks at the authority, and not every host makes a URL.
+  const session = connect(`${scheme}://holdfast`, {
+    ...SESSION_OPTIONS,
+    createConnection: () => socket,
+  });
+  // Its stream is told as well.
+  session.on("error", () => undefined);
+  session.once("connect", () => {
+    if (!session.destroyed) session.setLocalWindowSize(WINDOW_BYTES);
+  });
+  return session.request({
+    ":method": "POST",
+    ":path": `/${service}`,
+    "content-type": CONTENT_TYPE,
+    te: "trailers",
+    [HELLO_HEADER]: opening.toString("base64"),
+  });
+}
+
+function endBy(trailers: IncomingHttpHeaders): RpcEnd {
+  const status = statusOf(trailers);
+  if (status === null) return LOST;
+  if (status.code === STATUS.ok) return { kind: "ended", message: "ended" };
+  return { kind: "lost", message: status.message };
+}
+
+/** A host that has several addresses is tried at each, and fails with the errors of all. */
+function endOf(error: Error): RpcEnd {
+  const errors = (error instanceof AggregateError ? error.errors : [error]) as Error[];
+  const isRefused = errors.some((one) => "code" in one && one.code === "ECONNREFUSED");
+  const message = errors.map((one) => one.message).join("; ");
+  return { kind: isRefused ? "refused" : "lost", message };
 }

@@ -38,9 +38,9 @@ describe("a stranger at the port of the nodes", () => {
     return {
       kind: "admitted",
       answer: encodeHello(SELF),
-      onStream: () => {
+      onStream: (stream) => {
         admitted += 1;
-        return { onMessage: () => undefined, onEnd: () => undefined };
+        return { onMessage: (message) => stream.send(message), onEnd: () => undefined };
       },
     };
   }
@@ -147,16 +147,22 @@ describe("a stranger at the port of the nodes", () => {
     const rpc = new GrpcRpc({ clock }, { tls: null });
     const opens: Buffer[] = [];
     const ends: string[] = [];
+    let echoCount = 0;
     const hello = encodeHello({ ...SELF, nodeId: 2 });
     const stream = rpc.open({ host: "127.0.0.1", port: port.port }, SERVICE, hello, {
       onOpen: (answer) => void opens.push(answer),
-      onMessage: () => undefined,
+      onMessage: () => void (echoCount += 1),
       onEnd: ({ kind }) => void ends.push(kind),
     });
     await until(() => opens.length === 1);
     const more = Array.from({ length: 100 }, () => dial());
     await until(() => more.filter(({ isOver }) => isOver).length === 100 - 64);
-    await clock.advance(60_000);
+    // Second by second: an echo is behind the pings and their answers.
+    for (let second = 1; second <= 60; second += 1) {
+      await clock.advance(1_000);
+      stream.send(Buffer.from("still there?"));
+      await until(() => echoCount === second || ends.length > 0);
+    }
     await until(() => more.every(({ isOver }) => isOver));
     expect([admitted, ends]).toEqual([1, []]);
     stream.end();
