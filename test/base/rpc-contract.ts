@@ -120,6 +120,17 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
       await world.until(() => near.stream!.queuedBytes === 0 && far.stream!.queuedBytes === 0);
     });
 
+    test("both sides send more at once than the network holds, and neither waits for the other", async () => {
+      await start();
+      const { near, far } = await connected();
+      const texts = Array.from({ length: 48 }, () => "x".repeat(256 * 1024));
+      near.say(...texts);
+      far.say(...texts);
+      const count = () => near.messages.length + far.messages.length;
+      await world.until(() => count() === 96 || near.ends.length > 0);
+      expect([count(), near.ends]).toEqual([96, []]);
+    });
+
     test("either side is told when all that it has sent has left, each time", async () => {
       await start();
       const { near, far } = await connected();

@@ -6,6 +6,8 @@ import { GrpcWireError, MessageReader, prefixOf } from "./grpc-wire.ts";
 
 /** The other side is asked so often whether it is there, and has so long to answer. */
 const PING_MS = 2_000;
+/** A timer that is later has met a stall. */
+const LATE_MS = 50;
 
 export const LOST: RpcEnd = { kind: "lost", message: "the connection is lost" };
 
@@ -34,7 +36,8 @@ export class GrpcCall implements RpcStream {
   #queuedBytes = 0;
   #queuedCount = 0;
   #pingTimer: Timer | null = null;
-  #isPingAnswered = true;
+  /** Since the last ping: its answer, or bytes of messages, behind which that may wait. */
+  #wasHeard = true;
   #state: "open" | "ending" | "over" = "open";
 
   constructor(dependencies: GrpcCallDependencies, options: GrpcCallOptions) {
@@ -117,6 +120,7 @@ export class GrpcCall implements RpcStream {
 
   #onData(chunk: Buffer): void {
     if (this.#state === "over") return;
+    this.#wasHeard = true;
     this.#reader.push(chunk);
     for (let message = this.#next(); message !== null; message = this.#next()) {
       this.#listener?.onMessage(message);
@@ -133,21 +137,24 @@ export class GrpcCall implements RpcStream {
     }
   }
 
-  #pingLater(): void {
+  #pingLater(mayBePutOff = true): void {
     const { clock } = this.#dependencies;
-    // After the poll: where this process has stood still, the answer waits in the socket.
-    this.#pingTimer = clock.after(PING_MS, () => clock.afterPoll(() => this.#ping()));
+    const dueMs = clock.nowMs() + PING_MS;
+    this.#pingTimer = clock.after(PING_MS, () => {
+      // This process has stood still: the ping may not have left, or its answer was not read.
+      if (mayBePutOff && clock.nowMs() - dueMs > LATE_MS) this.#pingLater(false);
+      else this.#ping();
+    });
   }
 
   #ping(): void {
-    if (this.#state === "over") return;
     const { session } = this.#dependencies.stream;
-    if (session === undefined || session.destroyed || !this.#isPingAnswered) {
+    if (session === undefined || session.destroyed || !this.#wasHeard) {
       this.abort({ kind: "lost", message: `no answer to a ping in ${PING_MS} ms` });
       return;
     }
-    this.#isPingAnswered = false;
-    session.ping((error) => (this.#isPingAnswered = error === null));
+    this.#wasHeard = false;
+    session.ping((error) => (this.#wasHeard ||= error === null));
     this.#pingLater();
   }
 }

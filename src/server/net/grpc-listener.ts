@@ -19,7 +19,6 @@ import {
   SESSION_OPTIONS,
   STATUS,
   statusHeaders,
-  WINDOW_BYTES,
 } from "./grpc-wire.ts";
 
 /** A connection on which no stream was admitted, or the last has ended, is closed after so long. */
@@ -137,7 +136,6 @@ export class GrpcListener implements Listener {
     // Node would only end its half of the connection, and wait for the other.
     session.on("error", () => guest.socket.destroy());
     session.on("stream", (stream, headers) => this.#onStream(guest, stream, headers));
-    session.setLocalWindowSize(WINDOW_BYTES);
   }
 
   #onStream(guest: Guest, stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {

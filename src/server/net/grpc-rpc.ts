@@ -22,7 +22,6 @@ import {
   SESSION_OPTIONS,
   STATUS,
   statusOf,
-  WINDOW_BYTES,
 } from "./grpc-wire.ts";
 
 export interface GrpcRpcOptions {
@@ -36,6 +35,11 @@ export interface GrpcRpcOptions {
 const MAX_MESSAGE_BYTES = 128 * 1024 * 1024;
 /** Without an answer to the opening for so long, there will be none. */
 const OPEN_TIMEOUT_MS = 3_000;
+/**
+ * What may be on its way to the opener, as records are. The other way keeps HTTP/2's 64 KiB, which a socket takes at once:
+ * Node 20 reads nothing while a write waits, so two ends that both filled their sockets would wait for each other.
+ */
+const WINDOW_BYTES = 8 * 1024 * 1024;
 
 /** Streams between nodes over gRPC (design.md, section 8; decisions/0017). Imported only when there is another node. */
 export class GrpcRpc implements Rpc {
@@ -115,6 +119,7 @@ function request(
   // No node looks at the authority, and not every host makes a URL.
   const session = connect(`${scheme}://holdfast`, {
     ...SESSION_OPTIONS,
+    settings: { ...SESSION_OPTIONS.settings, initialWindowSize: WINDOW_BYTES },
     createConnection: () => socket,
   });
   // Its stream is told as well.

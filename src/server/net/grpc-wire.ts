@@ -10,18 +10,18 @@ export const HELLO_HEADER = "holdfast-hello-bin";
 
 export const STATUS = { ok: 0, permissionDenied: 7, unimplemented: 12 } as const;
 
-/** What a connection, and so its one stream, may hold on its way. */
-export const WINDOW_BYTES = 8 * 1024 * 1024;
-
 /** Of both ends. */
 export const SESSION_OPTIONS = {
-  settings: { enablePush: false, initialWindowSize: WINDOW_BYTES, maxFrameSize: 1024 * 1024 },
+  settings: { enablePush: false, maxFrameSize: 1024 * 1024 },
   // In megabytes. Node counts what waits to be sent, which is the sender's to bound, and takes no headers beyond it.
   maxSessionMemory: 2 ** 31,
 } as const satisfies SessionOptions;
 
 /** A flag, whether the message is compressed, and its length. */
 const PREFIX_BYTES = 5;
+
+/** It may quote what a stranger has sent, and must fit into a header. */
+const MAX_STATUS_CHARACTERS = 1_000;
 
 /** null: there is none. */
 export function helloOf(headers: IncomingHttpHeaders): Buffer | null {
@@ -32,7 +32,7 @@ export function helloOf(headers: IncomingHttpHeaders): Buffer | null {
 /** The headers that end a call. */
 export function statusHeaders(code: number, message: string): Record<string, string> {
   // By way of its bytes: a lone surrogate cannot be encoded.
-  const encoded = encodeURI(Buffer.from(message).toString());
+  const encoded = encodeURI(Buffer.from(message.slice(0, MAX_STATUS_CHARACTERS)).toString());
   return { "grpc-status": String(code), "grpc-message": encoded };
 }
 

@@ -180,6 +180,18 @@ describe("a stream to what is no node", () => {
 });
 
 describe("pings", () => {
+  test("blame nobody for a stall of this process", async () => {
+    const clock = new ManualClock();
+    const { stream, told, ends } = open((await echo()).port, { clock });
+    await until(() => told.length > 0);
+    // The ping, and before the event loop has turned, a stall.
+    void clock.stall(2_000);
+    await clock.stall(5_000);
+    stream.send(Buffer.from("still there?"));
+    await until(() => told.length > 1 || ends.length > 0);
+    expect(ends).toEqual([]);
+  });
+
   test("tell both ends of a network that has fallen silent", async () => {
     const clock = new ManualClock();
     const far = await echo(clock);

@@ -61,6 +61,10 @@ describe("the status of a gRPC call", () => {
     expect(statusOf(statusHeaders(7, "\ud800"))?.message).toBe("\ufffd");
   });
 
+  test("is cut where it would not fit into a header", () => {
+    expect(statusHeaders(7, "€".repeat(30_000))["grpc-message"]!.length).toBeLessThan(16 * 1024);
+  });
+
   test("that is badly encoded is shown as it is", () => {
     expect(statusOf({ "grpc-status": "7", "grpc-message": "100%" })?.message).toBe("100%");
   });
