@@ -214,9 +214,9 @@ function outlive(place: Place, name: string): Promise<Liveness> {
     socket.once("connect", () => {
       isConnected = true;
     });
-    socket.on("error", (error) => {
-      // A reset after the connect is the end that we wait for.
-      if (!isConnected) resolve(livenessAfter(error));
+    socket.on("error", (error: NodeJS.ErrnoException) => {
+      // A reset is the end that we wait for, also where it is heard before the connect.
+      if (!isConnected && error.code !== "ECONNRESET") resolve(livenessAfter(error));
     });
     socket.once("close", () => resolve("absent"));
     socket.setTimeout(CONTENDER_PATIENCE_MS, () => {

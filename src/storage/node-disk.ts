@@ -358,7 +358,7 @@ function afterPoll(clock: Clock): Promise<void> {
 }
 
 /** The calls that the lock's protocol is made of; each is atomic in the file system. */
-const LOCK_FILES: LockFiles = {
+export const LOCK_FILES: LockFiles = {
   list: (directory) => attemptSync("lock", directory, () => fs.readdirSync(directory)),
   rename: (from, to) => attemptSync("lock", from, () => fs.renameSync(from, to)),
   unlink: (path) =>

@@ -7,7 +7,8 @@ import { once } from "node:events";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { DiskError, type DiskLock } from "../../src/base/disk.ts";
 import { SeededRandom } from "../../src/base/random.ts";
-import { NodeDisk } from "../../src/storage/node-disk.ts";
+import { type LockFiles, takeDirectoryLock } from "../../src/storage/directory-lock.ts";
+import { LOCK_FILES, NodeDisk } from "../../src/storage/node-disk.ts";
 
 let directory = "";
 beforeEach(() => {
@@ -98,6 +99,23 @@ describe("the lock of a directory", () => {
       expect(readdirSync(directory)).toEqual([".lock"]);
       await winners[0]!.release();
     }
+  });
+
+  test("a contender that yields before it has taken our call is not in the way", async () => {
+    const greater = createServer().listen(join(directory, ".lock-ffffffffffffffff"));
+    await once(greater, "listening");
+    const files: LockFiles = {
+      ...LOCK_FILES,
+      list: (path) => {
+        // Behind our connect, and before the event loop turns.
+        queueMicrotask(() => greater.close());
+        return LOCK_FILES.list(path);
+      },
+    };
+    const random = new SeededRandom("smaller");
+    const lock = await takeDirectoryLock({ files, random }, { directory, procDirectory: null });
+    expect(readdirSync(directory)).toEqual([".lock"]);
+    await lock.release();
   });
 
   test("a path too long for a socket works through the open directory", async () => {
