@@ -16,7 +16,13 @@ import { ImageBuilder } from "../../../src/server/metadata/image-builder.ts";
 import { createTopics, type CreatableTopic } from "../../../src/server/metadata/create-topics.ts";
 import { TopicConfigs } from "../../../src/server/metadata/topic-configs.ts";
 
-const random = new SeededRandom("cluster image");
+const SEED = "cluster image";
+let random = new SeededRandom(SEED);
+
+/** `uuid` gives the same ids again, from the first on: replicas are placed by them. */
+export function restartUuids(): void {
+  random = new SeededRandom(SEED);
+}
 
 /** An id of its own for each call. */
 export function uuid(): Uuid {
