@@ -8,17 +8,8 @@ const BUILD = "test/support/build.ts";
 /** They end what hangs, and nothing else: a machine that is busy with other suites is several times slower. */
 const LIMITS = { testTimeout: 120_000, hookTimeout: 120_000 };
 
-/** Tests that compute make much garbage, and little of it lives long. */
-const ROOMY = { execArgv: ["--max-semi-space-size=64"] };
-
-/** One process for many files, which spares loading and compiling the broker for each. */
-const SHARED = { ...ROOMY, isolate: false, setupFiles: ["test/support/each-file.ts"] };
-
-/** They replace modules, which others must not have loaded before. */
-const MOCKING = ["test/flips/flips.test.ts"];
-
 /**
- * `unit`, `mocking` and `golden` need only Node; `integration` starts the built broker as a process; `kill` and
+ * `unit` and `golden` need only Node; `integration` starts the built broker as a process; `kill` and
  * `compat` install the stock clients that they drive (test/peers/kafka/setup.sh).
  */
 export default defineConfig({
@@ -35,13 +26,10 @@ export default defineConfig({
           exclude: [
             "test/protocol/golden/**",
             "test/{integration,kill,compat,faults,hostile,quorum,docker}/**",
-            ...MOCKING,
           ],
-          ...SHARED,
           ...LIMITS,
         },
       },
-      { test: { name: "mocking", include: MOCKING, ...LIMITS } },
       {
         test: {
           name: "golden",
@@ -62,7 +50,6 @@ export default defineConfig({
         test: {
           name: "faults",
           include: ["test/faults/**/*.test.ts"],
-          ...ROOMY,
           globalSetup: [BUILD],
           testTimeout: 240_000,
           hookTimeout: 900_000,

@@ -16,13 +16,7 @@ import { ImageBuilder } from "../../../src/server/metadata/image-builder.ts";
 import { createTopics, type CreatableTopic } from "../../../src/server/metadata/create-topics.ts";
 import { TopicConfigs } from "../../../src/server/metadata/topic-configs.ts";
 
-const SEED = "cluster image";
-let random = new SeededRandom(SEED);
-
-/** `uuid` gives the same ids again, from the first on: replicas are placed by them. */
-export function restartUuids(): void {
-  random = new SeededRandom(SEED);
-}
+const random = new SeededRandom("cluster image");
 
 /** An id of its own for each call. */
 export function uuid(): Uuid {
