@@ -31,13 +31,12 @@ describe.runIf(canOpenFiles(2 * ATTACKERS)).each([
     });
   });
 
-  if (kind !== "garbage" && kind !== "trickle") return;
   test("a flood of refusals is no flood of log lines", () => {
     const perSecond = new Map<string, number>();
     for (const [, second] of target.output.matchAll(/"level":"warn","time":"([^.]+)/g)) {
       perSecond.set(second!, (perSecond.get(second!) ?? 0) + 1);
     }
-    expect(perSecond.size).toBeGreaterThan(0);
+    if (kind === "garbage" || kind === "trickle") expect(perSecond.size).toBeGreaterThan(0);
     expect(Math.max(...perSecond.values())).toBeLessThan(100);
   });
 });
