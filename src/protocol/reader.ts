@@ -2,6 +2,7 @@ import { byteAt, int16At, int32At, int64At } from "../base/big-endian.ts";
 import { type Uuid, UUID_BYTES, uuidAt } from "../base/ids.ts";
 import { ProtocolError, type ProtocolErrorKind } from "./errors.ts";
 import { EMPTY_BYTES } from "./plan.ts";
+import { textAt } from "./text.ts";
 
 /** A tagged field that the schema does not know, as it came. */
 export interface UnknownTag {
@@ -273,8 +274,7 @@ export class Reader {
 
   #text(length: number): string | null {
     if (length <= 0) return length === 0 ? "" : this.#null(length);
-    const start = this.#take(length);
-    return this.buffer.toString("utf8", start, start + length);
+    return textAt(this.buffer, this.#take(length), length);
   }
 
   #slice(length: number): Buffer | null {

@@ -199,14 +199,14 @@ export const MAX_PARKED_MS = 600_000;
 
 /**
  * Deadlines of parked requests. Nearly all requests are answered long before, thousands a second, so
- * a deadline costs one entry of a Set and leaves nothing behind when it is cancelled; a timer belongs
+ * a deadline costs one link of a ring and leaves nothing behind when it is cancelled; a timer belongs
  * to a whole bucket. A request expires up to `granularityMs` late, never early.
  */
 export class Deadlines {
   readonly #clock: { nowMs(): number };
   readonly #timers: DeadlineTimers;
   readonly #granularityMs: number;
-  readonly #buckets = new Map<number, Bucket>();
+  readonly #buckets = new Map<number, Link>();
 
   constructor(
     dependencies: { readonly clock: { nowMs(): number }; readonly timers: DeadlineTimers },
@@ -220,7 +220,9 @@ export class Deadlines {
   /** How many requests are parked. */
   get parkedCount(): number {
     let count = 0;
-    for (const bucket of this.#buckets.values()) count += bucket.size;
+    for (const bucket of this.#buckets.values()) {
+      for (let link = bucket.next; link !== bucket; link = link.next) count += 1;
+    }
     return count;
   }
 
@@ -231,33 +233,48 @@ export class Deadlines {
     const index = Math.ceil(dueMs / this.#granularityMs);
     let bucket = this.#buckets.get(index);
     if (bucket === undefined) {
-      bucket = new Set();
+      bucket = new Link(null);
       this.#buckets.set(index, bucket);
       this.#timers.after(index * this.#granularityMs - nowMs, () => this.#expire(index));
     }
-    return new BucketEntry(bucket, parked);
+    return bucket.append(parked);
   }
 
   #expire(index: number): void {
     const bucket = must(this.#buckets.get(index), "a bucket lives until its timer runs");
     this.#buckets.delete(index);
-    for (const entry of bucket) entry.parked.expire();
+    for (let link = bucket.next; link.parked !== null; link = bucket.next) {
+      link.cancel();
+      link.parked.expire();
+    }
   }
 }
 
-type Bucket = Set<BucketEntry>;
+/** One of the ring that a bucket is. A Set would call into the runtime for each hash, and to shrink again. */
+class Link implements Deadline {
+  /** null: the bucket itself, where its ring begins and ends. */
+  readonly parked: Expirable | null;
+  next: Link = this;
+  #previous: Link = this;
 
-class BucketEntry implements Deadline {
-  readonly parked: Expirable;
-  readonly #bucket: Bucket;
-
-  constructor(bucket: Bucket, parked: Expirable) {
-    this.#bucket = bucket;
+  constructor(parked: Expirable | null) {
     this.parked = parked;
-    bucket.add(this);
+  }
+
+  /** Of a bucket: behind all that are in it. */
+  append(parked: Expirable): Link {
+    const link = new Link(parked);
+    link.next = this;
+    link.#previous = this.#previous;
+    this.#previous.next = link;
+    this.#previous = link;
+    return link;
   }
 
   cancel(): void {
-    this.#bucket.delete(this);
+    this.#previous.next = this.next;
+    this.next.#previous = this.#previous;
+    this.next = this;
+    this.#previous = this;
   }
 }

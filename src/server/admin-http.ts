@@ -44,7 +44,8 @@ export class AdminHttp {
       forceCloseConnections: true,
     });
     server.server.maxConnections = MAX_CONNECTIONS;
-    const processMetrics = await openProcessMetrics();
+    // Not before somebody asks: to sample the event loop's delay wakes the process a hundred times a second.
+    let opening: Promise<ProcessMetrics> | undefined;
     server.get("/livez", () => ({ status: "alive" }));
     server.get("/readyz", (_request, reply) => {
       const checks = broker.health();
@@ -56,6 +57,7 @@ export class AdminHttp {
       };
     });
     server.get("/metrics", async (_request, reply) => {
+      const processMetrics = await (opening ??= openProcessMetrics());
       void reply.type(processMetrics.registry.contentType);
       const ofBroker = await broker.metrics();
       return `${ofBroker}${processMetrics.idleness()}${await processMetrics.registry.metrics()}`;
@@ -80,7 +82,7 @@ export class AdminHttp {
 interface ProcessMetrics {
   /** prom-client's: memory, CPU, open files, garbage collection, the event loop's delay. */
   readonly registry: Registry;
-  /** How much of the time since the last call the event loop had nothing to do. */
+  /** How much of the time since the last call, or the start, the event loop had nothing to do. */
   idleness(): string;
 }
 
@@ -88,7 +90,7 @@ async function openProcessMetrics(): Promise<ProcessMetrics> {
   const { collectDefaultMetrics, Registry } = await import("prom-client");
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });
-  let last = performance.eventLoopUtilization();
+  let last = { idle: 0, active: 0, utilization: 0 };
   return {
     registry,
     idleness: () => {

@@ -147,6 +147,32 @@ describe("Deadlines", () => {
     expect(isExpired).toBe(false);
   });
 
+  test("the others of its moment still do, in order; also where it is cancelled twice, or by one of them", () => {
+    fc.assert(
+      fc.property(fc.array(fc.nat(9)), fc.array(fc.nat(9)), (before, byFirst) => {
+        const { clock, deadlines } = setUp();
+        const all = Array.from({ length: 10 }, (_, index) => index);
+        const expired: number[] = [];
+        const places = all.map((index) =>
+          deadlines.add(50, {
+            expire: () => {
+              if (expired.push(index) === 1) cancel(byFirst);
+            },
+          }),
+        );
+        const cancel = (indexes: number[]): void => {
+          for (const index of indexes) places[index]!.cancel();
+        };
+        cancel(before);
+        const left = all.filter((index) => !before.includes(index));
+        expect(deadlines.parkedCount).toBe(left.length);
+        clock.advance(60);
+        expect(expired).toEqual(left.filter((index, at) => at === 0 || !byFirst.includes(index)));
+        expect(deadlines.parkedCount).toBe(0);
+      }),
+    );
+  });
+
   test("a thousand of the same moment share a timer", () => {
     const { clock, deadlines } = setUp();
     let expiredCount = 0;
