@@ -6,7 +6,7 @@ import type {
   ReadablePartition,
 } from "./readable-partition.ts";
 import { noTraffic, type Traffic } from "./traffic.ts";
-import { UnexposedBytes } from "./unexposed-bytes.ts";
+import { SizesByOffset } from "./sizes-by-offset.ts";
 
 /** The replica that is read. */
 export interface FollowedReplica {
@@ -31,7 +31,7 @@ export class FollowedReads implements ReadablePartition {
   maxMessageBytes = Infinity;
   readonly #replica: FollowedReplica;
   readonly #watchers = new Set<PartitionWatcher>();
-  readonly #unexposed = new UnexposedBytes();
+  readonly #unexposed = new SizesByOffset();
   #exposedOffset: number;
   #exposedBytes = 0;
 
@@ -101,7 +101,8 @@ export class FollowedReads implements ReadablePartition {
     const { highWatermark } = this;
     if (highWatermark <= this.#exposedOffset) return;
     this.#exposedOffset = highWatermark;
-    const bytes = this.#unexposed.takeUpTo(highWatermark);
+    // It may also move over what was in the log before anybody counted.
+    const bytes = Math.max(1, this.#unexposed.takeUpTo(highWatermark));
     this.#exposedBytes += bytes;
     for (const watcher of this.#watchers) watcher.onExposed(bytes);
   }

@@ -31,7 +31,7 @@ import type {
   LedPartitionWatcher,
 } from "./replication-ports.ts";
 import { noTraffic, type Traffic } from "./traffic.ts";
-import { UnexposedBytes } from "./unexposed-bytes.ts";
+import { SizesByOffset } from "./sizes-by-offset.ts";
 import { hasEnoughInsyncReplicas, type IsrSizes, nextHighWatermark } from "./high-watermark.ts";
 
 /**
@@ -62,7 +62,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   #highWatermark: number;
   /** Clients' batches that are not ready yet, and all that came after them. */
   readonly #arrivals = new Mailbox();
-  readonly #unexposed = new UnexposedBytes();
+  readonly #unexposed = new SizesByOffset();
   #exposedBytes = 0;
   #onHealed: () => void = () => undefined;
   readonly #acks = new PartitionAcks();
@@ -479,7 +479,8 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
       logEndOffset,
     }));
     this.#highWatermark = highWatermark;
-    const bytes = this.#unexposed.takeUpTo(highWatermark);
+    // It may also move over what was in the log before anybody counted.
+    const bytes = Math.max(1, this.#unexposed.takeUpTo(highWatermark));
     this.#exposedBytes += bytes;
     return bytes;
   }

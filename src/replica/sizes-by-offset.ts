@@ -1,4 +1,7 @@
-/** Sizes of what lies one behind the other in a log, by where each ends. */
+/** Behind so many the last are noted as one, and so taken out late: a high watermark may stand for days while producers go on. */
+const MAX_ENTRIES = 1_000;
+
+/** Sizes of what lies one behind the other in a log, by where each ends: batches above the high watermark, frames under way. */
 export class SizesByOffset {
   readonly #endOffsets: number[] = [];
   readonly #sizesBytes: number[] = [];
@@ -11,9 +14,14 @@ export class SizesByOffset {
 
   /** Something that ends at `endOffset`, behind all before. */
   add(endOffset: number, sizeBytes: number): void {
-    this.#endOffsets.push(endOffset);
-    this.#sizesBytes.push(sizeBytes);
     this.#totalBytes += sizeBytes;
+    let entryBytes = sizeBytes;
+    if (this.#endOffsets.length === MAX_ENTRIES) {
+      this.#endOffsets.pop();
+      entryBytes += this.#sizesBytes.pop() ?? 0;
+    }
+    this.#endOffsets.push(endOffset);
+    this.#sizesBytes.push(entryBytes);
   }
 
   /** Takes out what ends at `offset` or before; returns how many bytes that were. */
@@ -30,6 +38,13 @@ export class SizesByOffset {
     this.#sizesBytes.splice(0, count);
     this.#totalBytes -= bytes;
     return bytes;
+  }
+
+  /** The log ends there now: what lay beyond is gone. */
+  truncateTo(endOffset: number): void {
+    const count = this.#endOffsets.findLastIndex((each) => each <= endOffset) + 1;
+    this.#endOffsets.length = count;
+    for (const sizeBytes of this.#sizesBytes.splice(count)) this.#totalBytes -= sizeBytes;
   }
 
   /** Takes out all. */

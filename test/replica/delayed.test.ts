@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { TimerQueue } from "../../src/base/timer-queue.ts";
 import { KafkaError } from "../../src/protocol/errors.ts";
 import { AckGroup, AckQueue, type AckWaiter, Deadlines } from "../../src/replica/delayed.ts";
-import { UnexposedBytes } from "../../src/replica/unexposed-bytes.ts";
+import { SizesByOffset } from "../../src/replica/sizes-by-offset.ts";
 import { ManualClock, stateOf } from "./support.ts";
 
 interface Waiting extends AckWaiter {
@@ -192,24 +192,24 @@ describe("Deadlines", () => {
   });
 });
 
-describe("UnexposedBytes", () => {
-  test("an advance takes the batches that it passes, each once, and never less than a byte", () => {
-    const bytes = new UnexposedBytes();
+describe("SizesByOffset", () => {
+  test("an advance takes the batches that it passes, each once", () => {
+    const bytes = new SizesByOffset();
     bytes.add(5, 100);
     bytes.add(6, 10);
     bytes.add(9, 1_000);
     expect(bytes.takeUpTo(6)).toBe(110);
-    expect(bytes.takeUpTo(8)).toBe(1);
+    expect(bytes.takeUpTo(8)).toBe(0);
     expect(bytes.takeUpTo(9)).toBe(1_000);
   });
 
   test("what gathers while the high watermark stands is noted in a bounded space, and counted whole", () => {
-    const bytes = new UnexposedBytes();
+    const bytes = new SizesByOffset();
     for (let endOffset = 1; endOffset <= 5_000; endOffset += 1) bytes.add(endOffset, 10);
     expect(bytes.totalBytes).toBe(50_000);
     expect(bytes.takeUpTo(999)).toBe(9_990);
     // All behind are one by now.
-    expect(bytes.takeUpTo(4_999)).toBe(1);
+    expect(bytes.takeUpTo(4_999)).toBe(0);
     bytes.add(5_001, 7);
     expect(bytes.takeUpTo(5_000)).toBe(40_010);
     expect(bytes.totalBytes).toBe(7);
