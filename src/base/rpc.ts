@@ -21,6 +21,18 @@ export interface RpcEnd {
   readonly message: string;
 }
 
+/** Without an answer to the opening for so long, there will be none. */
+export const OPEN_TIMEOUT_MS = 3_000;
+/** The other side is asked so often whether it is there, and has so long to answer: a silent break is noticed after once to twice that. */
+export const PING_MS = 2_000;
+
+export const ENDED: RpcEnd = { kind: "ended", message: "ended" };
+export const LOST: RpcEnd = { kind: "lost", message: "the connection is lost" };
+export const UNANSWERED: RpcEnd = {
+  kind: "timedOut",
+  message: `no answer in ${OPEN_TIMEOUT_MS} ms`,
+};
+
 /** Told what happens to a stream; never called from inside a call of ours. */
 export interface RpcStreamListener {
   /** The other side has admitted us; first call. Whoever is opened to is not told. */

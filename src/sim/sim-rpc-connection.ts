@@ -2,22 +2,19 @@ import { must } from "../base/assert.ts";
 import { type Random, randomBelow } from "../base/random.ts";
 import {
   addressText,
+  ENDED,
+  LOST,
+  OPEN_TIMEOUT_MS,
+  PING_MS,
   type RpcAddress,
   type RpcEnd,
   type RpcService,
   type RpcStream,
   type RpcStreamListener,
+  UNANSWERED,
 } from "../base/rpc.ts";
 import type { SimClock } from "./sim-clock.ts";
 import type { SimLinks } from "./sim-links.ts";
-
-/** As in GrpcRpc. */
-const OPEN_TIMEOUT_MS = 3_000;
-/** A ping every two seconds, and two seconds for its answer: so late a silent break is noticed. */
-const KEEPALIVE_MIN_MS = 2_000;
-const KEEPALIVE_MAX_MS = 4_000;
-
-const LOST: RpcEnd = { kind: "lost", message: "the connection is lost" };
 
 /** A process, as its connections know it: by itself, and by where it runs. */
 export interface Owner {
@@ -82,7 +79,7 @@ export class SimRpcConnection {
     there.push(0, () => this.#onOpening());
     dependencies.clock.schedule("timer", OPEN_TIMEOUT_MS, () => {
       if (this.opener.isAnswered) return;
-      this.opener.giveUp({ kind: "timedOut", message: `no answer in ${OPEN_TIMEOUT_MS} ms` });
+      this.opener.giveUp(UNANSWERED);
     });
   }
 
@@ -134,7 +131,7 @@ export class SimRpcConnection {
 
   #missAnswers(end: StreamEnd, isStill: () => boolean): void {
     const { clock, random } = this.#dependencies;
-    const delayMs = KEEPALIVE_MIN_MS + randomBelow(random, KEEPALIVE_MAX_MS - KEEPALIVE_MIN_MS);
+    const delayMs = PING_MS + randomBelow(random, PING_MS);
     clock.schedule("timer", delayMs, () => {
       if (isStill()) end.giveUp(LOST);
     });
@@ -255,7 +252,7 @@ class StreamEnd implements RpcStream {
   end(): void {
     if (this.#state !== "open") return;
     this.#close("closed");
-    this.pushEnd({ kind: "ended", message: "ended" });
+    this.pushEnd(ENDED);
   }
 
   destroy(): void {

@@ -1,15 +1,17 @@
 import type { Http2Stream } from "node:http2";
 import type { Socket } from "node:net";
 import type { Clock, Timer } from "../../base/clock.ts";
-import type { RpcEnd, RpcStream, RpcStreamListener } from "../../base/rpc.ts";
+import {
+  LOST,
+  PING_MS,
+  type RpcEnd,
+  type RpcStream,
+  type RpcStreamListener,
+} from "../../base/rpc.ts";
 import { GrpcWireError, MessageReader, prefixOf } from "./grpc-wire.ts";
 
-/** The other side is asked so often whether it is there, and has so long to answer. */
-const PING_MS = 2_000;
 /** A timer that is later has met a stall. */
 const LATE_MS = 50;
-
-export const LOST: RpcEnd = { kind: "lost", message: "the connection is lost" };
 
 export interface GrpcCallDependencies {
   readonly clock: Clock;

@@ -10,8 +10,14 @@ import type { SecureContextOptions } from "node:tls";
 import { assert } from "../../base/assert.ts";
 import type { Clock, Timer } from "../../base/clock.ts";
 import type { Listener } from "../../base/net.ts";
-import type { RpcAddress, RpcAdmission, RpcService } from "../../base/rpc.ts";
-import { GrpcCall, LOST } from "./grpc-call.ts";
+import {
+  ENDED,
+  LOST,
+  type RpcAddress,
+  type RpcAdmission,
+  type RpcService,
+} from "../../base/rpc.ts";
+import { GrpcCall } from "./grpc-call.ts";
 import {
   CONTENT_TYPE,
   HELLO_HEADER,
@@ -181,7 +187,7 @@ export class GrpcListener implements Listener {
       // Node tells an end, too, of a stream that was reset or has lost its connection.
       const isBroken = stream.aborted || stream.destroyed;
       if (call.isOpen && !isBroken) stream.end();
-      call.finish(isBroken ? LOST : { kind: "ended", message: "ended" });
+      call.finish(isBroken ? LOST : ENDED);
     });
   }
 }

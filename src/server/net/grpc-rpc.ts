@@ -5,6 +5,9 @@ import type { Clock } from "../../base/clock.ts";
 import type { Listener } from "../../base/net.ts";
 import {
   addressText,
+  ENDED,
+  LOST,
+  OPEN_TIMEOUT_MS,
   type Rpc,
   type RpcAddress,
   type RpcEnd,
@@ -12,8 +15,9 @@ import {
   type RpcStream,
   type RpcStreamListener,
   type RpcTls,
+  UNANSWERED,
 } from "../../base/rpc.ts";
-import { GrpcCall, LOST } from "./grpc-call.ts";
+import { GrpcCall } from "./grpc-call.ts";
 import { GrpcListener } from "./grpc-listener.ts";
 import {
   CONTENT_TYPE,
@@ -33,8 +37,6 @@ export interface GrpcRpcOptions {
 
 /** Above the largest batch that a broker takes (socket.request.max.bytes is 100 MiB). */
 const MAX_MESSAGE_BYTES = 128 * 1024 * 1024;
-/** Without an answer to the opening for so long, there will be none. */
-const OPEN_TIMEOUT_MS = 3_000;
 /**
  * What may be on its way to the opener, as records are. The other way keeps HTTP/2's 64 KiB, which a socket takes at once:
  * Node 20 reads nothing while a write waits, so two ends that both filled their sockets would wait for each other.
@@ -71,9 +73,7 @@ export class GrpcRpc implements Rpc {
     // Before the session hears of it, which tells its streams only that they are cancelled.
     socket.on("error", (error) => call.abort(endOf(error)));
     const stream = request(socket, this.#tls === null ? "http" : "https", service, opening);
-    const openTimer = this.#clock.after(OPEN_TIMEOUT_MS, () => {
-      call.abort({ kind: "timedOut", message: `no answer in ${OPEN_TIMEOUT_MS} ms` });
-    });
+    const openTimer = this.#clock.after(OPEN_TIMEOUT_MS, () => call.abort(UNANSWERED));
     const onOver = (): void => {
       openTimer.cancel();
       socket.destroy();
@@ -139,7 +139,7 @@ function request(
 function endBy(trailers: IncomingHttpHeaders): RpcEnd {
   const status = statusOf(trailers);
   if (status === null) return LOST;
-  if (status.code === STATUS.ok) return { kind: "ended", message: "ended" };
+  if (status.code === STATUS.ok) return ENDED;
   return { kind: "lost", message: status.message };
 }
 

@@ -2,12 +2,16 @@ import type { Clock, Timer } from "../../base/clock.ts";
 import type { Listener } from "../../base/net.ts";
 import {
   addressText,
+  LOST,
+  OPEN_TIMEOUT_MS,
+  PING_MS,
   type Rpc,
   type RpcAddress,
   type RpcEnd,
   type RpcService,
   type RpcStream,
   type RpcStreamListener,
+  UNANSWERED,
 } from "../../base/rpc.ts";
 import { nodeIdIn } from "../../protocol/peers/hello.ts";
 
@@ -22,13 +26,6 @@ export interface CutRpcOptions {
   /** Whom this node finds where. What it has found since counts as well. */
   readonly nodes: readonly (RpcAddress & { readonly nodeId: number })[];
 }
-
-/** As GrpcRpc has it: without an answer to an opening, and to a ping, for so long. */
-const OPEN_TIMEOUT_MS = 3_000;
-const KEEPALIVE_TIMEOUT_MS = 4_000;
-
-const LOST: RpcEnd = { kind: "lost", message: "the connection is lost" };
-const UNANSWERED: RpcEnd = { kind: "timedOut", message: `no answer in ${OPEN_TIMEOUT_MS} ms` };
 
 /**
  * The way to other nodes, cut as a network is: in one direction or both, by silence and not by a reset. What
@@ -223,7 +220,7 @@ class CutStream implements RpcStream {
   #minds(isBroken: boolean): void {
     const isAnswerable = this.#inner !== null;
     if (isBroken) {
-      const timeoutMs = isAnswerable ? KEEPALIVE_TIMEOUT_MS : OPEN_TIMEOUT_MS;
+      const timeoutMs = isAnswerable ? 2 * PING_MS : OPEN_TIMEOUT_MS;
       this.#patience ??= this.#clock.after(timeoutMs, () => this.#giveUp());
       return;
     }
