@@ -10,15 +10,12 @@ import { GrpcRpc } from "../../src/server/net/grpc-rpc.ts";
 import { proxies } from "../server/net/proxies.ts";
 import { TestFollowed, TestLed, TestLeds, topicOf } from "./stream-support.ts";
 import { helloOf, Wire } from "./stream-world.ts";
+import { turnUntil } from "../support/until.ts";
 
 const TOPIC_COUNT = 4;
 const BATCH_BYTES = 100_000;
 /** 50 MB in all. */
 const BATCH_COUNT = 125;
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await loopTurn();
-}
 
 /** The rest is proven in virtual time; here is what only the real network can show. */
 describe("records between brokers over gRPC", () => {
@@ -65,11 +62,11 @@ describe("records between brokers over gRPC", () => {
       for (const led of all) led.append({ sizeBytes: BATCH_BYTES, fill: index });
       if (index > BATCH_COUNT / 2) await loopTurn();
     }
-    await until(() => followed.some(({ log }) => log.logEndOffset > BATCH_COUNT / 3));
+    await turnUntil(() => followed.some(({ log }) => log.logEndOffset > BATCH_COUNT / 3));
     way.break();
-    await until(() => all.every(({ progress }) => progress.get(2)?.safe === BATCH_COUNT));
+    await turnUntil(() => all.every(({ progress }) => progress.get(2)?.safe === BATCH_COUNT));
     for (const led of all) led.setHighWatermark(BATCH_COUNT);
-    await until(() => followed.every(({ highWatermark }) => highWatermark === BATCH_COUNT));
+    await turnUntil(() => followed.every(({ highWatermark }) => highWatermark === BATCH_COUNT));
     for (const [topic, { log, problems }] of followed.entries()) {
       const expected = all[topic]!.log.batches;
       // Compared as bytes: an equality of values takes seconds for so many.

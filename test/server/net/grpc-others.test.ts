@@ -13,20 +13,17 @@ import {
   type StatusObject,
 } from "@grpc/grpc-js";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { type Clock, loopTurn, SystemClock } from "../../../src/base/clock.ts";
+import { type Clock, SystemClock } from "../../../src/base/clock.ts";
 import type { RpcEnd, RpcService } from "../../../src/base/rpc.ts";
 import { GrpcRpc } from "../../../src/server/net/grpc-rpc.ts";
 import { HELLO_HEADER } from "../../../src/server/net/grpc-wire.ts";
 import { ManualClock } from "../../base/manual-clock.ts";
+import { turnUntil } from "../../support/until.ts";
 
 const SERVICE = "test.Echo/Exchange";
 const TEXTS = ["one", "", "x".repeat(3 * 1024 * 1024), "last"];
 
 const asItIs = (bytes: Buffer): Buffer => bytes;
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await loopTurn();
-}
 
 function helloWith(text: string): Metadata {
   const metadata = new Metadata();
@@ -92,7 +89,7 @@ describe("beside gRPC's own implementation", () => {
     for (const text of TEXTS) call.write(Buffer.from(text));
     call.end();
     const [{ code }] = (await once(call, "status")) as [StatusObject];
-    await until(() => told.length > TEXTS.length);
+    await turnUntil(() => told.length > TEXTS.length);
     expect([code, told]).toEqual([status.OK, ["welcome them", ...TEXTS]]);
     expect(ends.map(({ kind }) => kind)).toEqual(["ended"]);
   });
@@ -107,7 +104,7 @@ describe("beside gRPC's own implementation", () => {
     });
     const { stream, told, ends } = open(port);
     for (const text of TEXTS) stream.send(Buffer.from(text));
-    await until(() => ends.length > 0);
+    await turnUntil(() => ends.length > 0);
     expect([told, ends[0]!.kind]).toEqual([["welcome me", ...TEXTS], "ended"]);
   });
 
@@ -117,7 +114,7 @@ describe("beside gRPC's own implementation", () => {
       call.emit("error", { code: status.PERMISSION_DENIED, details }),
     );
     const { ends } = open(port);
-    await until(() => ends.length > 0);
+    await turnUntil(() => ends.length > 0);
     expect(ends).toEqual([{ kind: "rejected", message: details }]);
   });
 });
@@ -150,7 +147,7 @@ describe("a stream to what is no node", () => {
       answer(stream);
     });
     const { ends } = open(await portOf(server));
-    await until(() => ends.length > 0);
+    await turnUntil(() => ends.length > 0);
     expect(ends.map((end) => end.kind)).toEqual([kind]);
   });
 
@@ -165,7 +162,7 @@ describe("a stream to what is no node", () => {
 
   test("by a name that cannot be is lost", async () => {
     const { ends } = open((await echo()).port, { host: `localhost\0${"x".repeat(300)}` });
-    await until(() => ends.length > 0);
+    await turnUntil(() => ends.length > 0);
     expect(ends[0]!.kind).toBe("lost");
   });
 
@@ -174,7 +171,7 @@ describe("a stream to what is no node", () => {
     const port = await portOf(server);
     server.close();
     const { ends } = open(port, { host: "localhost" });
-    await until(() => ends.length > 0);
+    await turnUntil(() => ends.length > 0);
     expect(ends[0]!.kind).toBe("refused");
   });
 });
@@ -183,12 +180,12 @@ describe("pings", () => {
   test("blame nobody for a stall of this process", async () => {
     const clock = new ManualClock();
     const { stream, told, ends } = open((await echo()).port, { clock });
-    await until(() => told.length > 0);
+    await turnUntil(() => told.length > 0);
     // The ping, and before the event loop has turned, a stall.
     void clock.stall(2_000);
     await clock.stall(5_000);
     stream.send(Buffer.from("still there?"));
-    await until(() => told.length > 1 || ends.length > 0);
+    await turnUntil(() => told.length > 1 || ends.length > 0);
     expect(ends).toEqual([]);
   });
 
@@ -203,7 +200,7 @@ describe("pings", () => {
       onward.on("data", (chunk) => isCut || near.write(chunk)).on("error", () => undefined);
     });
     const near = open(await portOf(network), { clock });
-    await until(() => near.told.length > 0);
+    await turnUntil(() => near.told.length > 0);
     isCut = true;
     await clock.advance(3_999);
     expect([near.ends, far.ends]).toEqual([[], []]);

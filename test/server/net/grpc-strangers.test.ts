@@ -1,13 +1,13 @@
 import { connect, type Socket } from "node:net";
 import { Client, credentials, Metadata, type ServiceError } from "@grpc/grpc-js";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { loopTurn } from "../../../src/base/clock.ts";
 import type { Listener } from "../../../src/base/net.ts";
 import type { RpcAdmission, RpcOpening } from "../../../src/base/rpc.ts";
 import { uuidFromBytes } from "../../../src/base/ids.ts";
 import { encodeHello, judgeHello } from "../../../src/protocol/peers/hello.ts";
 import { GrpcRpc } from "../../../src/server/net/grpc-rpc.ts";
 import { ManualClock } from "../../base/manual-clock.ts";
+import { turnUntil } from "../../support/until.ts";
 
 const SERVICE = "holdfast.Raft/Exchange";
 
@@ -20,10 +20,6 @@ const SELF = {
 };
 
 const OTHER = uuidFromBytes(Buffer.alloc(16, 2));
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await loopTurn();
-}
 
 describe("a stranger at the port of the nodes", () => {
   let clock: ManualClock;
@@ -94,18 +90,18 @@ describe("a stranger at the port of the nodes", () => {
     ["TLS, where there is none", Buffer.from("16030100c8010000c40303", "hex")],
   ])("that speaks %s is cut off, and is told nothing of use", async (_what, bytes) => {
     const stranger = dial(bytes);
-    await until(() => stranger.isOver);
+    await turnUntil(() => stranger.isOver);
     expect(Buffer.concat(stranger.got).length).toBeLessThan(200);
     expect(admitted).toBe(0);
   });
 
   test("that says nothing is cut off after ten seconds", async () => {
     const stranger = dial();
-    await until(() => clock.pendingCount === 1);
+    await turnUntil(() => clock.pendingCount === 1);
     await clock.advance(9_999);
     expect(stranger.socket.destroyed).toBe(false);
     await clock.advance(1);
-    await until(() => stranger.isOver);
+    await turnUntil(() => stranger.isOver);
   });
 
   test("that is a gRPC client without a hello is refused, and cut off after ten seconds", async () => {
@@ -141,7 +137,7 @@ describe("a stranger at the port of the nodes", () => {
 
   test("that comes in hundreds costs no more than sixty-four connections, and shuts nobody out", async () => {
     const strangers = Array.from({ length: 300 }, () => dial());
-    await until(() => strangers.filter(({ isOver }) => isOver).length === 300 - 64);
+    await turnUntil(() => strangers.filter(({ isOver }) => isOver).length === 300 - 64);
     expect(clock.pendingCount).toBe(64);
     // The oldest have gone; a node of the cluster still comes in, and stays.
     const rpc = new GrpcRpc({ clock }, { tls: null });
@@ -154,16 +150,16 @@ describe("a stranger at the port of the nodes", () => {
       onMessage: () => void (echoCount += 1),
       onEnd: ({ kind }) => void ends.push(kind),
     });
-    await until(() => opens.length === 1);
+    await turnUntil(() => opens.length === 1);
     const more = Array.from({ length: 100 }, () => dial());
-    await until(() => more.filter(({ isOver }) => isOver).length === 100 - 64);
+    await turnUntil(() => more.filter(({ isOver }) => isOver).length === 100 - 64);
     // Second by second: an echo is behind the pings and their answers.
     for (let second = 1; second <= 60; second += 1) {
       await clock.advance(1_000);
       stream.send(Buffer.from("still there?"));
-      await until(() => echoCount === second || ends.length > 0);
+      await turnUntil(() => echoCount === second || ends.length > 0);
     }
-    await until(() => more.every(({ isOver }) => isOver));
+    await turnUntil(() => more.every(({ isOver }) => isOver));
     expect([admitted, ends]).toEqual([1, []]);
     stream.end();
   });
@@ -189,7 +185,7 @@ describe("a stranger at the port of the nodes", () => {
     };
     stranger.socket.on("drain", pour);
     pour();
-    await until(() => stranger.isOver);
+    await turnUntil(() => stranger.isOver);
     expect(sentBytes).toBeLessThan(8 * 1024 * 1024);
   });
 });

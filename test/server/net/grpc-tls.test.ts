@@ -1,13 +1,14 @@
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { loopTurn, SystemClock } from "../../../src/base/clock.ts";
+import { SystemClock } from "../../../src/base/clock.ts";
 import type { Listener } from "../../../src/base/net.ts";
 import type { RpcEnd } from "../../../src/base/rpc.ts";
 import type { RpcTls } from "../../../src/base/rpc.ts";
 import { GrpcRpc } from "../../../src/server/net/grpc-rpc.ts";
 import { CONTRACT_MAX_MESSAGE_BYTES, describeRpcContract } from "../../base/rpc-contract.ts";
 import { proxies } from "./proxies.ts";
+import { turnUntil } from "../../support/until.ts";
 
 function pem(name: string): string {
   return readFileSync(`test/support/certificates/${name}`, "utf8");
@@ -27,10 +28,6 @@ function rpcWith(tls: RpcTls | null): GrpcRpc {
     { clock: new SystemClock() },
     { tls, maxMessageBytes: CONTRACT_MAX_MESSAGE_BYTES },
   );
-}
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await loopTurn();
 }
 
 describe("streams between nodes with certificates of both sides", () => {
@@ -67,7 +64,7 @@ describe("streams between nodes with certificates of both sides", () => {
       onMessage: () => undefined,
       onEnd: (end: RpcEnd) => void told.push(end.kind),
     });
-    await until(() => told.length > 0);
+    await turnUntil(() => told.length > 0);
     stream.destroy();
     return told[0]!;
   }
@@ -91,7 +88,7 @@ describe("streams between nodes with certificates of both sides", () => {
     socket.on("error", () => undefined).on("close", () => (isOver = true));
     socket.write(Buffer.alloc(5_000, 0x41));
     socket.resume();
-    await until(() => isOver);
+    await turnUntil(() => isOver);
     expect(admitted).toBe(0);
   });
 });
@@ -99,7 +96,7 @@ describe("streams between nodes with certificates of both sides", () => {
 describeRpcContract("GrpcRpc with TLS", () => {
   const rpc = rpcWith(tlsOf("cluster", "cluster"));
   return Promise.resolve({
-    ...{ listening: rpc, opening: rpc, host: "127.0.0.1", until },
+    ...{ listening: rpc, opening: rpc, host: "127.0.0.1", until: turnUntil },
     ...proxies(),
   });
 });

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from "vitest";
-import { loopTurn, SystemClock } from "../../../src/base/clock.ts";
+import { SystemClock } from "../../../src/base/clock.ts";
 import { uuidFromBytes } from "../../../src/base/ids.ts";
 import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import type { Listener } from "../../../src/base/net.ts";
@@ -14,15 +14,12 @@ import { ControlClient } from "../../../src/server/peers/control-client.ts";
 import { CONTROL_SERVICE } from "../../../src/server/peers/control-codec.ts";
 import { ControlServer, type LostSession } from "../../../src/server/peers/control-server.ts";
 import { proxies } from "../net/proxies.ts";
+import { turnUntil } from "../../support/until.ts";
 
 const clock = new SystemClock();
 const rpc = new GrpcRpc({ clock }, { tls: null });
 const dependencies = { rpc, clock, random: new SeededRandom(1), logger: SILENT_LOGGER };
 const ANYWHERE = { host: "127.0.0.1", port: 0 };
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await loopTurn();
-}
 
 function helloOf(nodeId: number, address: RpcAddress | null = null): Hello {
   const directoryId = uuidFromBytes(Buffer.alloc(16, nodeId));
@@ -69,15 +66,15 @@ describe("nodes that talk over gRPC", () => {
       ...{ position: 0, sizeBytes: bytes.length, bytes },
     };
     two!.send(1, large);
-    await until(() => got[0]!.length === 1);
+    await turnUntil(() => got[0]!.length === 1);
     one!.send(2, { kind: "refusal", epoch: 4, leaderId: 2 });
-    await until(() => got[1]!.length === 1);
+    await turnUntil(() => got[1]!.length === 1);
     // Compared as bytes: an equality of values takes seconds for so many.
     const [chunk] = got[0]!;
     expect(chunk?.kind === "snapshotChunk" && chunk.bytes.equals(bytes)).toBe(true);
     expect(got[1]).toEqual([{ kind: "refusal", epoch: 4, leaderId: 2 }]);
     await ports[0]!.close();
-    await until(() => unreachable.length >= 2);
+    await turnUntil(() => unreachable.length >= 2);
     expect(new Set(unreachable)).toEqual(new Set([1]));
   });
 
@@ -113,7 +110,7 @@ describe("nodes that talk over gRPC", () => {
     await brokersPort.close();
     client.close();
     way.break();
-    await until(() => lost.length === 1);
+    await turnUntil(() => lost.length === 1);
     expect(lost).toMatchObject([{ brokerId: 9, brokerEpoch: 7 }]);
   });
 });
