@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, normalize, relative } from "node:path";
 import { describe, expect, test } from "vitest";
 
-/** The house rules that are about files as a whole; eslint.config.js says the rest to the editor. */
+/** The house rules that are about files as a whole; .oxlintrc.json has the others. */
 
 const LAYERS: Record<string, readonly string[]> = {
   base: ["base"],
@@ -91,6 +91,13 @@ describe("tidy", () => {
     const wrong = pure.filter((file) => /\basync\b|\bawait\b|\bPromise\b/.test(file.text));
     expect(pure.length).toBeGreaterThan(0);
     expect(wrong.map((file) => file.path)).toEqual([]);
+  });
+
+  test.each([
+    ["the time comes from Clock, not from a new Date", /(?<![`"])new Date\(\)/],
+    ["properties are written out, not spread from a literal (conventions.md, Shape)", /\.\.\.\{/],
+  ])("%s", (_rule, breach) => {
+    expect(files.filter((file) => breach.test(file.text)).map((file) => file.path)).toEqual([]);
   });
 
   test("relative imports name the .ts file", () => {

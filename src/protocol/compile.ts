@@ -54,7 +54,7 @@ const ENCODER_SCOPE = {
 /** The value of the expression, or null. */
 function evaluate(expression: string, scope: Readonly<Record<string, unknown>>): unknown {
   try {
-    // eslint-disable-next-line @typescript-eslint/no-implied-eval -- see the top of this file.
+    // oxlint-disable-next-line typescript/no-implied-eval -- see the top of this file.
     const make = new Function(...Object.keys(scope), `"use strict"; return ${expression};`) as (
       ...values: unknown[]
     ) => unknown;

@@ -93,7 +93,8 @@ export type EncodableFields<F extends Fields> = {
   readonly [K in keyof F as F[K]["mayBeLeftOut"] extends true ? never : K]: F[K]["encodable"];
 } & {
   readonly [K in keyof F as F[K]["mayBeLeftOut"] extends true ? K : never]?:
-    F[K]["encodable"] | undefined;
+    | F[K]["encodable"]
+    | undefined;
 };
 
 type Or<T, O> = O extends { readonly nullable: string | true } ? T | null : T;
@@ -108,7 +109,7 @@ type Optional<O> = O extends
 
 type Built<T, O> = Field<Or<T, O>, Or<T, O>, Optional<O>>;
 
-/* eslint-disable-next-line @typescript-eslint/no-empty-object-type -- "no options" must infer as such. */
+/* oxlint-disable-next-line typescript/no-empty-object-type -- "no options" must infer as such. */
 type None = {};
 
 const NO_OPTIONS = {};

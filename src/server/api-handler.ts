@@ -33,7 +33,9 @@ export const CLOSE_CONNECTION: unique symbol = Symbol("close connection");
 
 /** What a handler's function gives back, at once or later. */
 export type HandlerAnswer<Res extends Message> =
-  Encodable<Res> | typeof NO_RESPONSE | typeof CLOSE_CONNECTION;
+  | Encodable<Res>
+  | typeof NO_RESPONSE
+  | typeof CLOSE_CONNECTION;
 
 /** What dispatch does next for this request: send these bytes (a whole frame), nothing, or close. */
 export type Reply = readonly Buffer[] | typeof NO_RESPONSE | typeof CLOSE_CONNECTION;

@@ -52,7 +52,8 @@ type Alteration = AlterConfigsResponse["responses"][number];
 
 /** A resource of a request: refused (or, for loggers, done) here, or for the controller. */
 type Prepared =
-  { readonly kind: "answered"; readonly error: ItemError | null } | { readonly kind: "passed" };
+  | { readonly kind: "answered"; readonly error: ItemError | null }
+  | { readonly kind: "passed" };
 
 /** The request names no time; Kafka's forwarding waits as long. */
 const TIMEOUT_MS = 60_000;

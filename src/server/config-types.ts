@@ -7,7 +7,15 @@ export interface LongSetting {
 
 /** The names of Kafka's ConfigDef.Type, in small letters. */
 export type ConfigKind =
-  "boolean" | "string" | "int" | "short" | "long" | "double" | "list" | "class" | "password";
+  | "boolean"
+  | "string"
+  | "int"
+  | "short"
+  | "long"
+  | "double"
+  | "list"
+  | "class"
+  | "password";
 
 /** How the text of a setting becomes a value, and back. */
 export interface ConfigType<T> {

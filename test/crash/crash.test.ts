@@ -18,7 +18,7 @@ async function recorded(script: (disk: RecordingDisk) => Promise<void>): Promise
     isOver = true;
   });
   // Set by the script.
-  // eslint-disable-next-line @typescript-eslint/no-unnecessary-condition
+  // oxlint-disable-next-line typescript/no-unnecessary-condition
   while (!isOver) {
     await new Promise((resolve) => setImmediate(resolve));
     disk.performOne(null);

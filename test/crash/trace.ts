@@ -43,7 +43,10 @@ export interface FailedSync {
 
 /** What happened, in order: changes, syncs, and what the product has promised in between. */
 export type TraceEvent = (
-  Change | Sync | FailedSync | { readonly kind: "fact"; readonly fact: Fact }
+  | Change
+  | Sync
+  | FailedSync
+  | { readonly kind: "fact"; readonly fact: Fact }
 ) & {
   /** Path and call site, for messages. */
   readonly where: () => string;

@@ -365,7 +365,7 @@ export class World {
       if (steps > MAX_STEPS) throw new Error("the machine goes round for ever");
       const isBusy = await this.step();
       // Set while the step ran.
-      // eslint-disable-next-line @typescript-eslint/no-unnecessary-condition
+      // oxlint-disable-next-line typescript/no-unnecessary-condition
       if (isSettled) return await promise;
       if (!isBusy) throw new Error("the machine waits for something that never comes");
     }

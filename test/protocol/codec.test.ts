@@ -241,7 +241,7 @@ describe("which codec", () => {
   test("where code generation is not allowed the interpreter takes over", () => {
     vi.stubGlobal(
       "Function",
-      // eslint-disable-next-line @typescript-eslint/no-extraneous-class -- it is called with new.
+      // oxlint-disable-next-line typescript/no-extraneous-class -- it is called with new.
       class {
         constructor() {
           throw new EvalError("Code generation from strings disallowed for this context");

@@ -176,7 +176,7 @@ export class TestLed implements LedPartition {
   #session(follower: Follower, watcher: LedPartitionWatcher): FollowerSession {
     const { brokerId } = follower;
     const isCurrent = (): boolean => this.sessions.get(brokerId) === session;
-    // eslint-disable-next-line @typescript-eslint/no-this-alias -- the getters of the object below
+    // oxlint-disable-next-line typescript/no-this-alias -- the getters of the object below
     const led = this;
     const session: TestSession = {
       ...{ follower, watcher, leaderEpoch: this.leaderEpoch },

@@ -54,7 +54,8 @@ export type CommitRequest = Omit<CommitCommand, "kind">;
 
 /** Either what was asked for, or why not. */
 export type GroupAnswer<T> =
-  { readonly error: null; readonly value: T } | { readonly error: ErrorName };
+  | { readonly error: null; readonly value: T }
+  | { readonly error: ErrorName };
 
 /**
  * The group coordinator of this broker: for each partition of __consumer_offsets that it leads, the

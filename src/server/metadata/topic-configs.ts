@@ -25,7 +25,11 @@ export type TopicConfig = {
 
 /** Where a value comes from; `configSourceId` gives Kafka's number. */
 export type ConfigSource =
-  "topic" | "dynamicBroker" | "dynamicDefault" | "staticBroker" | "default";
+  | "topic"
+  | "dynamicBroker"
+  | "dynamicDefault"
+  | "staticBroker"
+  | "default";
 
 /** One setting as clients are told it. */
 export interface TopicConfigEntry {

@@ -18,7 +18,18 @@ export const LOSSES = {
 export type Loss = keyof typeof LOSSES;
 
 export type Rule =
-  "R2" | "R3" | "R4" | "R5" | "R6" | "R7" | "R8" | "R9" | "R10" | "R11" | "R13" | "R15";
+  | "R2"
+  | "R3"
+  | "R4"
+  | "R5"
+  | "R6"
+  | "R7"
+  | "R8"
+  | "R9"
+  | "R10"
+  | "R11"
+  | "R13"
+  | "R15";
 
 export interface Expectation {
   /** Empty: no acked record is lost. */

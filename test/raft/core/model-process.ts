@@ -38,7 +38,11 @@ export interface ProcessPorts {
 }
 
 export type ProcessCount =
-  "truncations" | "elections" | "snapshotsTaken" | "snapshotsLoaded" | "voterChanges";
+  | "truncations"
+  | "elections"
+  | "snapshotsTaken"
+  | "snapshotsLoaded"
+  | "voterChanges";
 
 /** A snapshot that is fetched. */
 interface Part {
