@@ -2,6 +2,7 @@ import type { FastifyInstance } from "fastify";
 import { performance } from "node:perf_hooks";
 import type { Registry } from "prom-client";
 import { assert } from "../base/assert.ts";
+import { type Clock, delay } from "../base/clock.ts";
 import type { HealthCheck } from "./health.ts";
 import { MetricsText } from "./metrics-text.ts";
 
@@ -15,6 +16,8 @@ export interface ObservedBroker {
 /** Scrapers and probes are few; nobody else is to make the broker hold anything here. */
 const MAX_CONNECTIONS = 64;
 const TIMEOUT_MS = 10_000;
+/** The first scrape waits for some samples of the event loop's delay: the least of none is told as 292 years. */
+const FIRST_SAMPLES_MS = 50;
 
 /**
  * The HTTP port for whoever watches over the broker: `/livez` (the process answers), `/readyz` (clients
@@ -34,6 +37,7 @@ export class AdminHttp {
   static async open(
     broker: ObservedBroker,
     address: { readonly host: string; readonly port: number },
+    clock: Clock,
   ): Promise<AdminHttp> {
     const { default: fastify } = await import("fastify");
     const server = fastify({
@@ -57,7 +61,7 @@ export class AdminHttp {
       };
     });
     server.get("/metrics", async (_request, reply) => {
-      const processMetrics = await (opening ??= openProcessMetrics());
+      const processMetrics = await (opening ??= openProcessMetrics(clock));
       void reply.type(processMetrics.registry.contentType);
       const ofBroker = await broker.metrics();
       return `${ofBroker}${processMetrics.idleness()}${await processMetrics.registry.metrics()}`;
@@ -80,16 +84,17 @@ export class AdminHttp {
 }
 
 interface ProcessMetrics {
-  /** prom-client's: memory, CPU, open files, garbage collection, the event loop's delay. */
+  /** prom-client's: memory, CPU, open files, garbage collection, the event loop's delay. Its totals begin at the first scrape. */
   readonly registry: Registry;
   /** How much of the time since the last call, or the start, the event loop had nothing to do. */
   idleness(): string;
 }
 
-async function openProcessMetrics(): Promise<ProcessMetrics> {
+async function openProcessMetrics(clock: Clock): Promise<ProcessMetrics> {
   const { collectDefaultMetrics, Registry } = await import("prom-client");
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });
+  await delay(clock, FIRST_SAMPLES_MS);
   let last = { idle: 0, active: 0, utilization: 0 };
   return {
     registry,

@@ -25,7 +25,7 @@ export async function openAdminPort(
   }
   await delay(clock, LOADING_DELAY_MS);
   try {
-    const { port } = await AdminHttp.open(broker, place);
+    const { port } = await AdminHttp.open(broker, place, clock);
     const url = `http://${place.host.includes(":") ? `[${place.host}]` : place.host}:${port}`;
     logger.info({ adminPort: port }, `health and metrics: ${url}/readyz and ${url}/metrics`);
   } catch (error) {

@@ -31,7 +31,7 @@ beforeAll(async () => {
   );
   const { ports } = await nodePorts(config, SILENT_LOGGER);
   broker = await createBroker(ports, config);
-  admin = await AdminHttp.open(broker, { host: "127.0.0.1", port: 0 });
+  admin = await AdminHttp.open(broker, { host: "127.0.0.1", port: 0 }, ports.clock);
   expect(await get("/readyz")).toMatchObject({ status: 503 });
   await broker.start();
   client = await TcpClient.open(broker.listeners[0]!.port);
