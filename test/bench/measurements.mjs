@@ -9,9 +9,7 @@ export function readRows(path) {
     .map((line) => JSON.parse(line));
 }
 
-/** Of an even number, the mean of the two in the middle. */
+/** The lower one of the two in the middle of an even number. */
 export function median(values) {
-  const sorted = values.toSorted((a, b) => a - b);
-  const middle = (sorted.length - 1) / 2;
-  return (sorted[Math.floor(middle)] + sorted[Math.ceil(middle)]) / 2;
+  return values.toSorted((a, b) => a - b)[Math.floor((values.length - 1) / 2)];
 }
