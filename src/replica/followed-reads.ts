@@ -1,4 +1,5 @@
 import type { ErrorName } from "../protocol/errors.ts";
+import { ExposedBytes } from "./exposed-bytes.ts";
 import type { PartitionLog } from "./partition-log.ts";
 import type {
   PartitionWatcher,
@@ -6,7 +7,6 @@ import type {
   ReadablePartition,
 } from "./readable-partition.ts";
 import { noTraffic, type Traffic } from "./traffic.ts";
-import { SizesByOffset } from "./sizes-by-offset.ts";
 
 /** The replica that is read. */
 export interface FollowedReplica {
@@ -31,9 +31,8 @@ export class FollowedReads implements ReadablePartition {
   maxMessageBytes = Infinity;
   readonly #replica: FollowedReplica;
   readonly #watchers = new Set<PartitionWatcher>();
-  readonly #unexposed = new SizesByOffset();
+  readonly #exposed = new ExposedBytes();
   #exposedOffset: number;
-  #exposedBytes = 0;
 
   constructor(replica: FollowedReplica) {
     this.#replica = replica;
@@ -66,7 +65,7 @@ export class FollowedReads implements ReadablePartition {
   }
 
   get exposedBytes(): number {
-    return this.#exposedBytes;
+    return this.#exposed.totalBytes;
   }
 
   refusal(currentLeaderEpoch: number): ErrorName | null {
@@ -93,7 +92,7 @@ export class FollowedReads implements ReadablePartition {
 
   /** A batch was taken in that ends there. */
   noteBatch(endOffset: number, sizeBytes: number): void {
-    this.#unexposed.add(endOffset, sizeBytes);
+    this.#exposed.noteBatch(endOffset, sizeBytes);
   }
 
   /** The high watermark, or what is written, may have moved. */
@@ -101,15 +100,13 @@ export class FollowedReads implements ReadablePartition {
     const { highWatermark } = this;
     if (highWatermark <= this.#exposedOffset) return;
     this.#exposedOffset = highWatermark;
-    // It may also move over what was in the log before anybody counted.
-    const bytes = Math.max(1, this.#unexposed.takeUpTo(highWatermark));
-    this.#exposedBytes += bytes;
+    const bytes = this.#exposed.exposeUpTo(highWatermark);
     for (const watcher of this.#watchers) watcher.onExposed(bytes);
   }
 
   /** The log was cut, or has lost what was not written. */
   truncated(): void {
-    this.#unexposed.truncateTo(this.logEndOffset);
+    this.#exposed.truncateTo(this.logEndOffset);
     this.#exposedOffset = this.highWatermark;
   }
 

@@ -6,6 +6,7 @@ import type { LogAppendResult, LogConfig, LogReadOptions, LogReadResult } from "
 import { isrSizesOf, type Leadership, leadsAlone, type PartitionConfig } from "./assignments.ts";
 import { type AckKind, type AckSource, type AckWaiter, whenAcked } from "./delayed.ts";
 import { endOfEpoch } from "./end-of-epoch.ts";
+import { ExposedBytes } from "./exposed-bytes.ts";
 import { FollowerSessions, type SessionHost } from "./follower-sessions.ts";
 import {
   type BrokerIncarnations,
@@ -31,7 +32,6 @@ import type {
   LedPartitionWatcher,
 } from "./replication-ports.ts";
 import { noTraffic, type Traffic } from "./traffic.ts";
-import { SizesByOffset } from "./sizes-by-offset.ts";
 import { hasEnoughInsyncReplicas, type IsrSizes, nextHighWatermark } from "./high-watermark.ts";
 
 /**
@@ -62,8 +62,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   #highWatermark: number;
   /** Clients' batches that are not ready yet, and all that came after them. */
   readonly #arrivals = new Mailbox();
-  readonly #unexposed = new SizesByOffset();
-  #exposedBytes = 0;
+  readonly #exposed = new ExposedBytes();
   #onHealed: () => void = () => undefined;
   readonly #acks = new PartitionAcks();
   readonly #watchers = new Set<PartitionWatcher>();
@@ -150,7 +149,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
 
   /** Committed, and not synced here: what was acknowledged and a power cut would take from this replica. */
   get ackedUnsyncedBytes(): number {
-    return Math.max(0, this.log.unsyncedBytes - this.#unexposed.totalBytes);
+    return Math.max(0, this.log.unsyncedBytes - this.#exposed.unexposedBytes);
   }
 
   get replicas(): readonly number[] {
@@ -168,7 +167,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
 
   /** About how many bytes the high watermark has moved over since this replica leads. Never falls. */
   get exposedBytes(): number {
-    return this.#exposedBytes;
+    return this.#exposed.totalBytes;
   }
 
   get config(): PartitionConfig {
@@ -214,7 +213,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     }
     const result = this.#appendToLog(batch, options);
     if (result.kind === "appended") {
-      this.#unexposed.add(result.lastOffset + 1, batch.length);
+      this.#exposed.noteBatch(result.lastOffset + 1, batch.length);
       this.traffic.messagesIn += result.lastOffset - result.baseOffset + 1;
       this.traffic.bytesIn += batch.length;
     }
@@ -479,10 +478,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
       logEndOffset,
     }));
     this.#highWatermark = highWatermark;
-    // It may also move over what was in the log before anybody counted.
-    const bytes = Math.max(1, this.#unexposed.takeUpTo(highWatermark));
-    this.#exposedBytes += bytes;
-    return bytes;
+    return this.#exposed.exposeUpTo(highWatermark);
   }
 
   /** Gives the acks that are due, or holds them back (R15). */
@@ -517,7 +513,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
       logEndOffset,
     }));
     this.#leaderEpochStartOffset = Math.min(this.#leaderEpochStartOffset, logEndOffset);
-    this.#unexposed.truncateTo(logEndOffset);
+    this.#exposed.truncateTo(logEndOffset);
     this.#advance();
     this.#onHealed();
   }

@@ -1,11 +1,14 @@
-/** Behind so many the last are noted as one, and so taken out late: a high watermark may stand for days while producers go on. */
-const MAX_ENTRIES = 1_000;
-
 /** Sizes of what lies one behind the other in a log, by where each ends: batches above the high watermark, frames under way. */
 export class SizesByOffset {
   readonly #endOffsets: number[] = [];
   readonly #sizesBytes: number[] = [];
+  readonly #maxCount: number;
   #totalBytes = 0;
+
+  /** From the `maxCount`th on all are noted as one, and so taken out late. */
+  constructor(maxCount = Infinity) {
+    this.#maxCount = maxCount;
+  }
 
   /** Of all that is there. */
   get totalBytes(): number {
@@ -16,7 +19,7 @@ export class SizesByOffset {
   add(endOffset: number, sizeBytes: number): void {
     this.#totalBytes += sizeBytes;
     let entryBytes = sizeBytes;
-    if (this.#endOffsets.length === MAX_ENTRIES) {
+    if (this.#endOffsets.length === this.#maxCount) {
       this.#endOffsets.pop();
       entryBytes += this.#sizesBytes.pop() ?? 0;
     }

@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest";
 import { TimerQueue } from "../../src/base/timer-queue.ts";
 import { KafkaError } from "../../src/protocol/errors.ts";
 import { AckGroup, AckQueue, type AckWaiter, Deadlines } from "../../src/replica/delayed.ts";
+import { ExposedBytes } from "../../src/replica/exposed-bytes.ts";
 import { SizesByOffset } from "../../src/replica/sizes-by-offset.ts";
 import { ManualClock, stateOf } from "./support.ts";
 
@@ -192,26 +193,35 @@ describe("Deadlines", () => {
   });
 });
 
-describe("SizesByOffset", () => {
-  test("an advance takes the batches that it passes, each once", () => {
-    const bytes = new SizesByOffset();
-    bytes.add(5, 100);
-    bytes.add(6, 10);
-    bytes.add(9, 1_000);
-    expect(bytes.takeUpTo(6)).toBe(110);
-    expect(bytes.takeUpTo(8)).toBe(0);
-    expect(bytes.takeUpTo(9)).toBe(1_000);
+describe("ExposedBytes", () => {
+  test("an advance takes the batches that it passes, each once, and never less than a byte", () => {
+    const bytes = new ExposedBytes();
+    bytes.noteBatch(5, 100);
+    bytes.noteBatch(6, 10);
+    bytes.noteBatch(9, 1_000);
+    expect(bytes.exposeUpTo(6)).toBe(110);
+    expect(bytes.exposeUpTo(8)).toBe(1);
+    expect(bytes.exposeUpTo(9)).toBe(1_000);
+    expect(bytes.totalBytes).toBe(1_111);
   });
 
   test("what gathers while the high watermark stands is noted in a bounded space, and counted whole", () => {
-    const bytes = new SizesByOffset();
-    for (let endOffset = 1; endOffset <= 5_000; endOffset += 1) bytes.add(endOffset, 10);
-    expect(bytes.totalBytes).toBe(50_000);
-    expect(bytes.takeUpTo(999)).toBe(9_990);
+    const bytes = new ExposedBytes();
+    for (let endOffset = 1; endOffset <= 5_000; endOffset += 1) bytes.noteBatch(endOffset, 10);
+    expect(bytes.unexposedBytes).toBe(50_000);
+    expect(bytes.exposeUpTo(999)).toBe(9_990);
     // All behind are one by now.
-    expect(bytes.takeUpTo(4_999)).toBe(0);
-    bytes.add(5_001, 7);
-    expect(bytes.takeUpTo(5_000)).toBe(40_010);
-    expect(bytes.totalBytes).toBe(7);
+    expect(bytes.exposeUpTo(4_999)).toBe(1);
+    bytes.noteBatch(5_001, 7);
+    expect(bytes.exposeUpTo(5_000)).toBe(40_010);
+    expect(bytes.unexposedBytes).toBe(7);
   });
+});
+
+test("SizesByOffset without a bound gives each back when it is passed, however many there are", () => {
+  const sizes = new SizesByOffset();
+  for (let endOffset = 1; endOffset <= 5_000; endOffset += 1) sizes.add(endOffset, 10);
+  expect(sizes.takeUpTo(4_999)).toBe(49_990);
+  expect(sizes.takeUpTo(4_999)).toBe(0);
+  expect(sizes.clear()).toBe(10);
 });
