@@ -105,6 +105,19 @@ touch_memory() { # [VAR=value ...] of a measurement: as much as its records will
   rm "$work/touched"
 }
 
+# A broker whose turn it is not still compiles, cleans and deletes, and would be found in the other's slowest acks. It cannot be
+# stopped, as its nodes would give each other up; so its sessions get the least share of the processors (19), and later their own (0).
+renice_other() { # NICE: of the broker that is not selected
+  local pids pid
+  if [ $nodes = 3 ]; then pids=$(cat "$work/$([ $broker = kafka ] && echo holdfast || echo kafka)"/node?.pid 2>/dev/null) || true
+  elif [ $broker = kafka ]; then pids=$holdfast_pid
+  else pids=$(cat "$RUNDIR/node1.pid" 2>/dev/null) || true; fi
+  for pid in $pids; do
+    [ ! -e "/proc/$pid/autogroup" ] || echo "$1" >"/proc/$pid/autogroup"
+    sleep 0.1 # Linux takes ten such wishes a second.
+  done
+}
+
 record() { tee -a "$OUT" >&2; }
 
 result() { # BENCH 'fields' '{json}': one line for the broker that was selected
@@ -118,11 +131,13 @@ measure() {
   echo "$(date +%T) $broker $script $*" >&2
   [ -e "$here/$script" ] && script=$here/$script || script=$kit/$script
   touch_memory "$@"
+  renice_other 19
   local lines start_ms ticks others
   start_ms=$(date +%s%3N) ticks=$(ticks_of_others)
   lines=$(env BOOTSTRAP="$bootstrap" BROKER_PIDS="$broker_pid" LABEL="$broker" "$@" "$script")
   others=$(awk "BEGIN{printf \"%.2f\", ($(ticks_of_others) - $ticks) * 10 / ($(date +%s%3N) - $start_ms)}")
   sed "s/^{/{${TAG:+$TAG, }\"others_cores\": $others, /" <<<"$lines" | record
+  renice_other 0
   sync
 }
 
