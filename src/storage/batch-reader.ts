@@ -49,8 +49,8 @@ export class BatchReader {
   readonly #pool: BufferPool;
   readonly #range: BatchRange;
   /** From the pool. */
-  #memory: Buffer | null = null;
-  #bytes: Buffer = NO_BYTES;
+  #memory: Buffer | null;
+  #bytes: Buffer;
   /** Where `#bytes` begins in the file, and where in it the current batch begins. */
   #start: number;
   #at = 0;
@@ -59,10 +59,13 @@ export class BatchReader {
   /** Whether the current batch's offsets are known from elsewhere. */
   #isExpected = false;
 
-  constructor(file: DiskFile, pool: BufferPool, range: BatchRange) {
+  /** `first`: what lies at the range's position, where that was read before; from the pool, and the reader's now. */
+  constructor(file: DiskFile, pool: BufferPool, range: BatchRange, first: Buffer | null = null) {
     this.#file = file;
     this.#pool = pool;
     this.#range = range;
+    this.#memory = first;
+    this.#bytes = first ?? NO_BYTES;
     this.#start = range.position;
     this.#minOffset = range.offset;
   }

@@ -1,7 +1,10 @@
 import type { BufferPool } from "../base/buffer-pool.ts";
+import type { Clock } from "../base/clock.ts";
 import { KafkaError } from "../protocol/errors.ts";
+import { BATCH_OVERHEAD } from "../protocol/records/batch.ts";
 import { BatchReader, type BatchRange, MisplacedError } from "./batch-reader.ts";
 import type { LogReadResult } from "./log-config.ts";
+import type { ReadAhead, Stretch } from "./read-ahead.ts";
 import type { Segment, SegmentView } from "./segment.ts";
 
 /** How much may lie between an index entry and the batch that is looked for, beside its interval. */
@@ -20,7 +23,9 @@ export interface SegmentReadOptions {
 
 /** What a reader must know of the log around the segment. */
 export interface SegmentReadContext {
+  readonly clock: Clock;
   readonly pool: BufferPool;
+  readonly readAhead: ReadAhead;
   /** Where the next segment begins, or the log ends now. */
   readonly endOffset: () => number;
   /** Of the batch that begins at the offset; -1: not known. */
@@ -90,21 +95,47 @@ async function locateAndRead(
   options: SegmentReadOptions,
   context: SegmentReadContext,
 ): Promise<LogReadResult | null> {
+  const { offset } = options;
+  const hint = segment.hints.get(offset);
+  const ahead = hint === undefined ? null : context.readAhead.take(segment, hint);
+  const first = ahead === null ? null : await ahead;
   return await segment.use(async (view) => {
-    const { range, entryOffset, slackBytes } = locate(segment, view, options.offset, context);
+    const good = goodRange(segment, offset, context);
+    const { range, entryOffset, slackBytes } =
+      hint === undefined
+        ? locate(segment, view, offset, good)
+        : { range: { ...good, position: hint, offset }, entryOffset: null, slackBytes: 0 };
     const maxBytes = Math.min(Math.max(options.maxBytes, 0), MAX_READ_BYTES);
-    const reader = new BatchReader(view.file, context.pool, range);
+    const reader = new BatchReader(view.file, context.pool, range, first);
     try {
       await reader.fill(maxBytes + slackBytes);
       if (entryOffset !== null) reader.expect(entryOffset);
-      if (!(await reader.findOffset(options.offset, maxBytes))) return null;
+      if (!(await reader.findOffset(offset, maxBytes))) return null;
       const result = await takeBatches(reader, { ...options, maxBytes });
-      if (result.records.length > 0) segment.hints.put(result.nextOffset, reader.position);
-      return result;
+      if (result.records.length === 0) return result;
+      segment.hints.put(result.nextOffset, reader.position);
+      if (hint === undefined) return result;
+      const { position } = reader;
+      const sizeBytes = Math.min(maxBytes + BATCH_OVERHEAD, range.endPosition - position);
+      return thenReadAhead(result, { segment, position, sizeBytes }, context);
     } finally {
       reader.release();
     }
   });
+}
+
+/** Who went on where a read had ended will do so again. Not before he has it: until then sending needs the processor. */
+function thenReadAhead(
+  result: LogReadResult,
+  next: Stretch,
+  { readAhead, clock }: SegmentReadContext,
+): LogReadResult {
+  const release = (): void => {
+    result.release?.();
+    // A follower does not wait for that, and is further by now.
+    if (next.segment.hints.isNewest(result.nextOffset)) readAhead.start(next, clock);
+  };
+  return { ...result, release };
 }
 
 async function takeBatches(
@@ -131,18 +162,13 @@ interface Location {
   readonly slackBytes: number;
 }
 
-/** Where to begin to read, and where the next damaged stretch, or the file, ends it. */
+/** Where in the range to begin to read, by the index. */
 function locate(
   segment: Segment,
   { indexes }: SegmentView,
   offset: number,
-  context: SegmentReadContext,
+  range: BatchRange,
 ): Location {
-  const range = goodRange(segment, offset, context);
-  const hint = segment.hints.get(offset);
-  if (hint !== undefined) {
-    return { range: { ...range, position: hint, offset }, entryOffset: null, slackBytes: 0 };
-  }
   const slackBytes = segment.indexIntervalBytes + SLACK_BYTES;
   const entry = indexes.offsets.floor(offset);
   if (entry === null || entry.position <= range.position) {

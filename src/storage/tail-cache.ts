@@ -2,6 +2,7 @@ import { assert } from "../base/assert.ts";
 import { BufferPool } from "../base/buffer-pool.ts";
 import { batchBaseOffset } from "../protocol/records/batch.ts";
 import type { LogReadResult } from "./log-config.ts";
+import { ReadAhead } from "./read-ahead.ts";
 import type { SegmentReadOptions } from "./segment-reader.ts";
 
 /** The unit that partitions take and give up; a larger batch gets one of its own size. */
@@ -44,6 +45,7 @@ interface Slab {
 export class TailCache {
   /** For what is not in the cache and is read from files. */
   readonly readPool = new BufferPool({ maxFreeBytes: MAX_FREE_READ_BYTES });
+  readonly readAhead = new ReadAhead(this.readPool);
   readonly #capacityBytes: number;
   /** Slabs of the tails, free ones, and those that were given up and are still read. */
   #heldBytes = 0;
@@ -209,6 +211,10 @@ export class LogTail {
 
   get readPool(): BufferPool {
     return this.#cache.readPool;
+  }
+
+  get readAhead(): ReadAhead {
+    return this.#cache.readAhead;
   }
 
   /** Forgets all: what is cached may not be the log's any more, or the log is closed. */
