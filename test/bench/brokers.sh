@@ -31,7 +31,7 @@ wait_ready() { "$peers/venv/bin/python" "$kit/rawpoll.py" "127.0.0.1:$1" --broke
 
 # In a session of its own, as single.sh starts Kafka: Linux shares the processors out by session first (sched_autogroup_enabled).
 start_holdfast() { # settings...
-  ${SETSID-setsid} $(holdfast_command "$work/data" "$@") >>"$work/holdfast.log" 2>&1 &
+  setsid $(holdfast_command "$work/data" "$@") >>"$work/holdfast.log" 2>&1 &
   holdfast_pid=$!
   wait_ready $HOLDFAST_PORT || { tail "$work/holdfast.log" >&2; return 1; }
 }

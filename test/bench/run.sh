@@ -129,8 +129,8 @@ beside_connections() { # $count of them to $broker, in that $state
 }
 
 # From produce() to the consumer at 1,000 msg/s: alone, and beside ATTACKERS (10000) connections that nobody asked for
-# (test/hostile/attack.mjs). Ours only. To make them takes a third of a core, which a real attacker has elsewhere: so
-# once he competes with the broker and its clients, and once he yields to them (the scheduler's idle class).
+# (test/hostile/attack.mjs). Ours only. A real attacker is on another machine, and this one is disturbed by him and by his sockets
+# whomever they lead to: so each attack is also aimed elsewhere, at a process that accepts and does no more.
 part_hostile() {
   local count=${ATTACKERS:-10000} files kind
   files=$(ulimit -Hn)
@@ -140,15 +140,14 @@ part_hostile() {
   fi
   ulimit -n "$files"
   rm -rf "$work/data"
-  # The idle class yields only to its own session.
-  SETSID= start_holdfast
+  start_holdfast
   OUT=/dev/null measure holdfast bench-rdkafka.sh N=300000
   OUT=/dev/null measure holdfast bench-e2e.sh RATE=1000 SECS=8 ACKS=all
   for round in $(seq "$RUNS"); do
     for kind in silent garbage trickle; do
       TAG="\"attack\": \"none\", \"before\": \"$kind\"" measure holdfast bench-e2e.sh RATE=1000 SECS=12 ACKS=all
-      beside_attack yields --idle
-      beside_attack competes --other
+      beside_attack_elsewhere
+      beside_attack broker $HOLDFAST_PORT
       result "hostile-memory" "\"attack\": \"$kind\", \"connections\": $count" "$(memory_of "$broker_pid")"
     done
   done
@@ -156,19 +155,26 @@ part_hostile() {
   node "$here/hostile-table.mjs" "$OUT"
 }
 
-beside_attack() { # WHAT-THE-ATTACKER-DOES chrt's-policy: latency beside $count connections of $kind
-  coproc attack { exec chrt "$2" 0 node "$root/test/hostile/attack.mjs" $HOLDFAST_PORT "$kind" "$count"; }
-  local attacker=$attack_PID in=${attack[1]} tag="\"attack\": \"$kind\", \"attacker\": \"$1\", \"connections\": $count"
+beside_attack() { # TARGET PORT: the broker's latency while $count connections of $kind go there
+  coproc attack { exec node "$root/test/hostile/attack.mjs" "$2" "$kind" "$count"; }
+  local attacker=$attack_PID in=${attack[1]}
   read -r _ <&"${attack[0]}"
-  local segments=$(tcp_segments)
-  TAG=$tag measure holdfast bench-e2e.sh RATE=1000 SECS=12 ACKS=all
-  # Who yields must not send less.
-  result hostile-segments "$tag" "{\"segments\": $(($(tcp_segments) - segments))}"
+  TAG="\"attack\": \"$kind\", \"target\": \"$1\", \"connections\": $count" measure holdfast bench-e2e.sh RATE=1000 SECS=12 ACKS=all
   exec {in}>&-
   wait "$attacker" || true
 }
 
-tcp_segments() { awk '/^Tcp: [0-9]/{print $12}' /proc/net/snmp; } # sent by the whole machine so far
+beside_attack_elsewhere() {
+  local said port bystander
+  exec {said}< <(exec node -e '
+    const server = net.createServer({ pauseOnConnect: true });
+    server.listen({ port: 0, host: "127.0.0.1", backlog: 4096 }, () => console.log(`${server.address().port}`));')
+  bystander=$!
+  read -r port <&"$said"
+  beside_attack elsewhere "$port"
+  kill "$bystander"
+  exec {said}<&-
+}
 
 # Every batch synced before its ack, on both sides.
 part_flush() {
