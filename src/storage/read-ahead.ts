@@ -41,9 +41,10 @@ export class ReadAhead {
     this.#pool = pool;
   }
 
-  /** Begins to read it, if that is worth it and there is room. Of more readers than places some are served, and none in vain. */
+  /** Begins to read it, if that is worth it and there is room. Of more readers than places some are served: they do not drive each other out. */
   start(stretch: Stretch, clock: Clock): void {
     if (stretch.sizeBytes < MIN_BYTES || stretch.sizeBytes > MAX_BYTES) return;
+    if (this.#indexOf(stretch.segment, stretch.position) !== -1) return;
     const nowMs = clock.nowMs();
     const [oldest] = this.#pieces;
     if (oldest !== undefined && this.#pieces.length === MAX_COUNT) {
@@ -59,10 +60,12 @@ export class ReadAhead {
    * `Segment.use`: the read may wait for one who waits for all uses to end.
    */
   take(segment: Segment, position: number): Promise<Buffer | null> | null {
-    const index = this.#pieces.findIndex(
-      (piece) => piece.segment === segment && piece.position === position,
-    );
+    const index = this.#indexOf(segment, position);
     return index === -1 ? null : (this.#pieces.splice(index, 1)[0]?.bytes ?? null);
+  }
+
+  #indexOf(segment: Segment, position: number): number {
+    return this.#pieces.findIndex((each) => each.segment === segment && each.position === position);
   }
 
   /** Null: it cannot be read. Whoever wants it tries for himself, and hears why. */

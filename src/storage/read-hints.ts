@@ -7,13 +7,11 @@ const MAX_COUNT = 16;
 export class ReadHints {
   /** In order of use, oldest first. */
   readonly #positions = new Map<number, number>();
-  #newestOffset = -1;
 
   /** A batch that contains or follows `offset` begins at `position`, and none before it does. */
   put(offset: number, position: number): void {
     this.#positions.delete(offset);
     this.#positions.set(offset, position);
-    this.#newestOffset = offset;
     if (this.#positions.size <= MAX_COUNT) return;
     for (const oldest of this.#positions.keys()) {
       this.#positions.delete(oldest);
@@ -23,11 +21,6 @@ export class ReadHints {
 
   get(offset: number): number | undefined {
     return this.#positions.get(offset);
-  }
-
-  /** Whether no read has ended since one ended there. */
-  isNewest(offset: number): boolean {
-    return offset === this.#newestOffset;
   }
 
   clear(): void {

@@ -132,8 +132,7 @@ function thenReadAhead(
 ): LogReadResult {
   const release = (): void => {
     result.release?.();
-    // A follower does not wait for that, and is further by now.
-    if (next.segment.hints.isNewest(result.nextOffset)) readAhead.start(next, clock);
+    readAhead.start(next, clock);
   };
   return { ...result, release };
 }

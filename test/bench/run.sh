@@ -166,7 +166,7 @@ beside_attack() { # TARGET PORT: the broker's latency while $count connections o
 
 beside_attack_elsewhere() {
   local said port bystander
-  exec {said}< <(exec node -e '
+  exec {said}< <(exec timeout 120 node -e '
     const server = net.createServer({ pauseOnConnect: true });
     server.listen({ port: 0, host: "127.0.0.1", backlog: 4096 }, () => console.log(`${server.address().port}`));')
   bystander=$!

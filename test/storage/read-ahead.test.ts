@@ -63,13 +63,11 @@ describe("reading ahead", () => {
     expect((await read(log, 2, 2 * BATCH_BYTES)).nextOffset).toBe(4);
   });
 
-  test("nothing is read for one who is further already when he lets go", async () => {
+  test("what waits already is not read again for one who repeats his fetch", async () => {
     const { open, readsOf } = node();
     const log = await open();
-    await consume(log, 0);
-    const underWay = await read(log, 1);
-    await read(log, 2);
-    expect(await readsOf(() => underWay.release?.())).toBe(0);
+    await consume(log, 0, 1);
+    expect(await readsOf(() => consume(log, 1))).toBe(1);
   });
 
   test("what was cut off meanwhile is not served: its successor is", async () => {
