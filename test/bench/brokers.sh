@@ -82,11 +82,14 @@ select_broker() { # sets bootstrap and broker_pid; of a cluster, all of them
   local port=$KAFKA_PORT
   [ "$1" = kafka ] || port=$HOLDFAST_PORT
   bootstrap=127.0.0.1:$port
-  if [ $nodes = 3 ]; then
-    bootstrap+=,127.0.0.1:$((port + 1)),127.0.0.1:$((port + 2))
-    broker_pid=$(cat "$work/$1"/node?.pid 2>/dev/null | xargs) || true
-  elif [ "$1" = holdfast ]; then broker_pid=$holdfast_pid
-  else broker_pid=$(cat "$RUNDIR/node1.pid"); fi
+  [ $nodes != 3 ] || bootstrap+=,127.0.0.1:$((port + 1)),127.0.0.1:$((port + 2))
+  broker_pid=$(pids_of "$1")
+}
+
+pids_of() { # BROKER: of its nodes
+  if [ $nodes = 3 ]; then cat "$work/$1"/node?.pid 2>/dev/null | xargs || true
+  elif [ "$1" = holdfast ]; then echo "$holdfast_pid"
+  else cat "$RUNDIR/node1.pid"; fi
 }
 
 # Ticks (100/s) of processor time that went elsewhere than to the brokers, this script and what it has run.
@@ -108,11 +111,9 @@ touch_memory() { # [VAR=value ...] of a measurement: as much as its records will
 # A broker whose turn it is not still compiles, cleans and deletes, and would be found in the other's slowest acks. It cannot be
 # stopped, as its nodes would give each other up; so its sessions get the least share of the processors (19), and later their own (0).
 renice_other() { # NICE: of the broker that is not selected
-  local pids pid
-  if [ $nodes = 3 ]; then pids=$(cat "$work/$([ $broker = kafka ] && echo holdfast || echo kafka)"/node?.pid 2>/dev/null) || true
-  elif [ $broker = kafka ]; then pids=$holdfast_pid
-  else pids=$(cat "$RUNDIR/node1.pid" 2>/dev/null) || true; fi
-  for pid in $pids; do
+  local other=kafka pid
+  [ $broker = holdfast ] || other=holdfast
+  for pid in $(pids_of $other 2>/dev/null); do
     [ ! -e "/proc/$pid/autogroup" ] || echo "$1" >"/proc/$pid/autogroup"
     sleep 0.1 # Linux takes ten such wishes a second.
   done
