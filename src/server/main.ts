@@ -1,5 +1,4 @@
 import { isatty } from "node:tty";
-import { setFlagsFromString } from "node:v8";
 import type { Clock } from "../base/clock.ts";
 import type { DiskError } from "../base/disk.ts";
 import type { Logger } from "../base/logger.ts";
@@ -31,24 +30,11 @@ const SAME_SIGNAL_MS = 500;
 /** Flushing the page cache of holdfast.disk.page.cache=process on the way out of a failure. */
 const FLUSH_TIMEOUT_MS = 5_000;
 
-/**
- * The buffers that come and go with each message count for V8 as growth of its heap, which is small here. Left to itself
- * it collects all of it several times a second under replication, and that is half of the processor time.
- */
-const HEAP_GROWTH = "--heap-growing-percent=300";
-
-/**
- * The way of a request is a hundred small functions, and it finds the processor's caches cold. With V8's 920 bytes the
- * inlining ends in the middle of `validateRecords`; twice that saves a twelfth of the processor time, for a second of compiling.
- */
-const INLINING = "--max-inlined-bytecode-size-cumulative=2000";
-
 /** Standard input, output and error, as far as they are a terminal's. */
 const TERMINALS = [0, 1, 2].filter((descriptor) => isatty(descriptor));
 
 /** Runs the broker until a signal or a fatal error ends the process. Called once, by program.ts. */
 export async function main(command: CommandLine & { readonly kind: "run" }): Promise<void> {
-  setFlagsFromString(`${HEAP_GROWTH} ${INLINING}`);
   if (!import.meta.url.endsWith(".ts")) nameSourcesInStacks();
   const { config, notices } = command.loaded;
   const { logger, levels } = await createLogger(config["holdfast.log.level"]);
