@@ -59,6 +59,8 @@ const MAX_BACKOFF_MS = 1_000;
 const ADDRESS_RETRY_MS = 1_000;
 /** In one message and one turn of the event loop. */
 const MAX_ENTRIES = 1_000;
+/** With less than that to give back, what is written is told of together with its sync. */
+const MIN_CREDIT_BYTES = CREDIT_BYTES / 4;
 
 /** The follower's end of the stream to one leader (decision 0012). It connects at once, and again. */
 export class LeaderStream {
@@ -355,6 +357,7 @@ export class LeaderStream {
   #flush(): void {
     // `onOpen` comes back here.
     if (this.#isClosed || this.#link === null || this.#link.peer === null) return;
+    if (this.#mayWaitForSyncs()) return;
     const droppedSlots = this.#droppedSlots.splice(0, MAX_ENTRIES);
     const statements: Statement[] = [];
     const progress: Progress[] = [];
@@ -372,6 +375,22 @@ export class LeaderStream {
     if (entryCount === 0 && consumedBytes === this.#reportedConsumedBytes) return;
     this.#reportedConsumedBytes = consumedBytes;
     this.#link.send(encodeFollowerMessage({ droppedSlots, statements, progress, consumedBytes }));
+  }
+
+  /** Whether all that there is to tell is that a little more is written: no ack waits for that, and the sync's end comes back here. */
+  #mayWaitForSyncs(): boolean {
+    if (this.#droppedSlots.length + this.#unstated.size > 0) return false;
+    if (this.#moved.size >= MAX_ENTRIES) return false;
+    if (this.#receivedBytes - this.#reportedConsumedBytes >= MIN_CREDIT_BYTES) return false;
+    if (this.#consumedBytes > this.#reportedConsumedBytes) return false;
+    for (const { log, reported } of this.#moved) {
+      const isAsTold =
+        log.safeOffset <= reported.safeOffset &&
+        log.position.logStartOffset === reported.logStartOffset &&
+        this.#heldLogs.has(log) === reported.isHeld;
+      if (!isAsTold) return false;
+    }
+    return true;
   }
 
   #state(followed: Followed): Statement {

@@ -310,25 +310,47 @@ describe("a follower, whatever its leader says", () => {
     expect(log.problems).toEqual([]);
   });
 
-  test("what was written, and what was made safe of it, is told when it moves, and given back", async () => {
+  test("what was written and made safe is told, and given back", async () => {
     const log = await followed();
     leader.got.length = 0;
     leader.say({ frames: [frame(1, 0), frame(1, 1)] });
     await world.nodes.runFor(20);
     expect(leader.got).toEqual([{ ...NOTHING, progress: [progress(0, 1, 2)], consumedBytes: 200 }]);
     expect(log.log.logEndOffset).toBe(2);
-    // A safe offset may step back in the log (R4): that is not told.
+  });
+
+  /** The log takes the frames, and comes so far with them; returns what the leader is told for it. */
+  async function toldOf(
+    log: TestFollowed,
+    frames: Frame[],
+    offsets: { readonly receivedOffset: number; readonly safeOffset: number },
+  ): Promise<FollowerMessage[]> {
+    leader.got.length = 0;
     log.options.writeMs = Infinity;
-    leader.say({ frames: [frame(1, 2)] });
+    leader.say({ frames });
     await world.nodes.runFor(20);
-    Object.assign(log, { receivedOffset: 3, safeOffset: 1 });
+    Object.assign(log, offsets);
     log.tell();
     await world.nodes.runFor(20);
-    expect(leader.got.at(-1)).toEqual({
-      ...NOTHING,
-      progress: [progress(0, 1, 3, 2)],
-      consumedBytes: 300,
-    });
+    return leader.got;
+  }
+
+  test("a little that is written is told of in one message with its sync", async () => {
+    const log = await followed();
+    expect(await toldOf(log, [frame(1, 0)], { receivedOffset: 1, safeOffset: 0 })).toEqual([]);
+    expect(await toldOf(log, [frame(1, 1)], { receivedOffset: 2, safeOffset: 1 })).toEqual([
+      { ...NOTHING, progress: [progress(0, 1, 2, 1)], consumedBytes: 200 },
+    ]);
+  });
+
+  test("much that is written is given back before its sync; a safe offset that steps back (R4) is not told", async () => {
+    const log = await followed();
+    await toldOf(log, [frame(1, 0)], { receivedOffset: 1, safeOffset: 1 });
+    const records = testBatch(1, 0, { sizeBytes: CREDIT_BYTES / 4 }).bytes;
+    const offsets = { receivedOffset: 2, safeOffset: 0 };
+    expect(await toldOf(log, [frame(1, 1, { records })], offsets)).toEqual([
+      { ...NOTHING, progress: [progress(0, 1, 2, 1)], consumedBytes: 100 + records.length },
+    ]);
   });
 
   test("a frame of an older session is dropped after a statement, and its bytes are given back", async () => {
