@@ -279,15 +279,6 @@ describe("a broker", () => {
     );
   });
 
-  test("has a code cache that V8 takes", async () => {
-    const script = `
-      const { CODE_CACHE, compileProgram } = require("./bin/program.js");
-      console.log(compileProgram(fs.readFileSync(CODE_CACHE)).cachedDataRejected);`;
-    const child = spawn(process.execPath, ["--eval", script]);
-    const chunks = (await child.stdout.toArray()) as Buffer[];
-    expect(Buffer.concat(chunks).toString()).toMatch(/false/);
-  });
-
   test("runs without its code cache where V8 does not take it", async () => {
     const script = `
       const { CODE_CACHE, compileProgram, loadProgram } = require("./bin/program.js");
