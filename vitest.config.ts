@@ -10,7 +10,7 @@ const LIMITS = { testTimeout: 120_000, hookTimeout: 120_000 };
 
 /**
  * `unit` and `golden` need only Node; `integration` starts the built broker as a process; `kill` and
- * `compat` install the stock clients that they drive (test/peers/kafka/setup.sh).
+ * `compat` install the stock clients that they drive (test/bench/kafka/setup.sh).
  */
 export default defineConfig({
   test: {
@@ -22,25 +22,29 @@ export default defineConfig({
       {
         test: {
           name: "unit",
-          include: ["test/**/*.test.ts"],
-          exclude: [
-            "test/protocol/golden/**",
-            "test/{integration,kill,compat,faults,hostile,quorum,docker}/**",
-          ],
+          include: ["test/unit/**/*.test.ts"],
           ...LIMITS,
         },
       },
       {
         test: {
           name: "golden",
-          include: ["test/protocol/golden/**/*.test.ts"],
+          include: ["test/golden/**/*.test.ts"],
+          ...LIMITS,
+        },
+      },
+      {
+        test: {
+          name: "model",
+          include: ["test/model/**/*.test.ts"],
+          exclude: ["test/model/disk-faults/**"],
           ...LIMITS,
         },
       },
       {
         test: {
           name: "integration",
-          include: ["test/integration/**/*.test.ts"],
+          include: ["test/e2e/integration/**/*.test.ts"],
           globalSetup: [BUILD],
           // Beyond that of `until`, which says what it has waited for.
           testTimeout: 240_000,
@@ -48,8 +52,8 @@ export default defineConfig({
       },
       {
         test: {
-          name: "faults",
-          include: ["test/faults/**/*.test.ts"],
+          name: "disk-faults",
+          include: ["test/model/disk-faults/**/*.test.ts"],
           globalSetup: [BUILD],
           testTimeout: 240_000,
           hookTimeout: 900_000,
@@ -58,7 +62,7 @@ export default defineConfig({
       {
         test: {
           name: "hostile",
-          include: ["test/hostile/**/*.test.ts"],
+          include: ["test/e2e/hostile/**/*.test.ts"],
           globalSetup: [BUILD],
           testTimeout: 300_000,
           hookTimeout: 120_000,
@@ -68,7 +72,7 @@ export default defineConfig({
       {
         test: {
           name: "kill",
-          include: ["test/kill/**/*.test.ts"],
+          include: ["test/e2e/kill/**/*.test.ts"],
           globalSetup: [BUILD, "test/support/stock-clients.ts"],
           testTimeout: 900_000,
           hookTimeout: 900_000,
@@ -78,7 +82,7 @@ export default defineConfig({
       {
         test: {
           name: "quorum",
-          include: ["test/quorum/**/*.test.ts"],
+          include: ["test/e2e/quorum/**/*.test.ts"],
           globalSetup: [BUILD],
           testTimeout: 900_000,
           hookTimeout: 120_000,
@@ -88,8 +92,8 @@ export default defineConfig({
       {
         test: {
           name: "docker",
-          include: ["test/docker/**/*.test.ts"],
-          globalSetup: ["test/support/stock-clients.ts", "test/docker/engine.ts"],
+          include: ["test/e2e/docker/**/*.test.ts"],
+          globalSetup: ["test/support/stock-clients.ts", "test/e2e/docker/engine.ts"],
           testTimeout: 600_000,
           fileParallelism: false,
         },

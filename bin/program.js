@@ -27,7 +27,7 @@ const V8_FLAGS = [
   `--gc-memory-reducer-start-delay-ms=${2 ** 31 - 1}`,
 ];
 
-/** The exports of src/server/program.ts; null: it was not built. */
+/** The exports of src/server/process/program.ts; null: it was not built. */
 function loadProgram() {
   if (!existsSync(SCRIPT)) return null;
   const program = { exports: {} };

@@ -24,14 +24,14 @@ rmSync(dirname(SCRIPT), { recursive: true, force: true });
 
 await build({
   ...common,
-  entryPoints: ["src/cluster/cluster.ts"],
+  entryPoints: { cluster: "src/cli/cluster/main.ts" },
   outdir: dirname(SCRIPT),
   format: "esm",
 });
 
 await build({
   ...common,
-  entryPoints: ["src/server/program.ts"],
+  entryPoints: ["src/server/process/program.ts"],
   outfile: SCRIPT,
   format: "cjs",
   minifyWhitespace: true,

@@ -1,9 +1,9 @@
 import { type Logger, SILENT_LOGGER } from "./base/logger.ts";
 import { createBroker as composeBroker } from "./server/broker.ts";
-import { EMBEDDED_SETTINGS, resolveConfig } from "./server/config.ts";
-import { nodePorts } from "./server/node-ports.ts";
+import { EMBEDDED_SETTINGS, resolveConfig } from "./server/config/config.ts";
+import { nodePorts } from "./server/process/node-ports.ts";
 
-export { KafkaError } from "./protocol/errors.ts";
+export { KafkaError } from "./protocol/errors/kafka-error.ts";
 
 /** A broker inside another program, a test for instance. */
 export interface BrokerOptions {

@@ -4,7 +4,7 @@ import { createWriteStream, type WriteStream } from "node:fs";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { must } from "../base/assert.ts";
-import type { BrokerMessage } from "../server/main-parent.ts";
+import type { BrokerMessage } from "../server/process/parent.ts";
 
 export interface NodeProcessOptions {
   /** A properties file; the overrides go over it. */

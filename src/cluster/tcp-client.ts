@@ -1,10 +1,10 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import type { Api } from "../protocol/apis.ts";
-import { codecFor } from "../protocol/codec.ts";
+import { codecFor } from "../protocol/codec/codec.ts";
 import { FrameDecoder } from "../protocol/frame.ts";
 import { decodeResponseHeader, encodeRequestFrame } from "../protocol/header.ts";
-import type { Encodable, Infer, Message } from "../protocol/schema.ts";
+import type { Encodable, Infer, Message } from "../protocol/codec/schema.ts";
 
 const CLOSED = "the broker closed the connection";
 const MAX_FRAME_BYTES = 256 * 1024 * 1024;

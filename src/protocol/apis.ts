@@ -154,7 +154,7 @@ import {
   updateRaftVoterResponse,
 } from "./messages/82-update-raft-voter.ts";
 import { must } from "../base/assert.ts";
-import { includesVersion, type Message, parseVersions } from "./schema.ts";
+import { includesVersion, type Message, parseVersions } from "./codec/schema.ts";
 
 /** One request and its response, under a key of the protocol. */
 export interface Api<Req extends Message = Message, Res extends Message = Message> {

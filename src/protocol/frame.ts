@@ -1,6 +1,6 @@
 import { byteAt } from "../base/big-endian.ts";
 import { BufferPool } from "../base/buffer-pool.ts";
-import { ProtocolError } from "./errors.ts";
+import { ProtocolError } from "./errors/kafka-error.ts";
 
 /** Bytes of the int32 that stands before every frame. */
 export const FRAME_SIZE_BYTES = 4;

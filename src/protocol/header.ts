@@ -1,10 +1,10 @@
 import { type Api, apiByKey, requestHeaderVersion, responseHeaderVersion } from "./apis.ts";
-import { codecFor } from "./codec.ts";
+import { codecFor } from "./codec/codec.ts";
 import { FRAME_SIZE_BYTES } from "./frame.ts";
 import { requestHeader, responseHeader } from "./messages/internal/headers.ts";
-import { Reader } from "./reader.ts";
-import { type Encodable, includesVersion, type Message } from "./schema.ts";
-import { Writer } from "./writer.ts";
+import { Reader } from "./codec/reader.ts";
+import { type Encodable, includesVersion, type Message } from "./codec/schema.ts";
+import { Writer } from "./codec/writer.ts";
 
 export interface DecodedRequestHeader {
   readonly apiKey: number;

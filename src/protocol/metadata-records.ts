@@ -35,11 +35,11 @@ import {
   clearElrRecord,
 } from "./messages/metadata/topics.ts";
 import { must } from "../base/assert.ts";
-import { codecFor, joined } from "./codec.ts";
-import { ProtocolError } from "./errors.ts";
-import { Reader } from "./reader.ts";
-import type { Encodable, Infer, Message } from "./schema.ts";
-import { Writer } from "./writer.ts";
+import { codecFor, joined } from "./codec/codec.ts";
+import { ProtocolError } from "./errors/kafka-error.ts";
+import { Reader } from "./codec/reader.ts";
+import type { Encodable, Infer, Message } from "./codec/schema.ts";
+import { Writer } from "./codec/writer.ts";
 
 /** Every record of the metadata log, by its name without "Record". */
 export const METADATA_RECORDS = {

@@ -2,14 +2,15 @@ import { assert } from "../base/assert.ts";
 import type { Clock } from "../base/clock.ts";
 import { TimeSlice } from "../base/time-slice.ts";
 import { DiskError } from "../base/disk.ts";
-import { KafkaError } from "../protocol/errors.ts";
+import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import { BATCH_OVERHEAD } from "../protocol/records/batch.ts";
-import type { LogReadOptions, LogReadResult } from "../storage/log-config.ts";
-import { readCommittedBatches } from "./committed-batches.ts";
-import type { SnapshotHead } from "./control-records.ts";
+import type { LogReadOptions, LogReadResult } from "../storage/segment/log-config.ts";
+import { readCommittedBatches } from "./log/committed-batches.ts";
+import type { SnapshotHead } from "./log/control-records.ts";
 import type { SnapshotId } from "./core/messages.ts";
-import { SnapshotError } from "./snapshot-file.ts";
-import type { CommittedBatch, LeaderAndEpoch, RaftAppend, RaftListener } from "./raft-client.ts";
+import { SnapshotError } from "./log/snapshot-file.ts";
+import type { LeaderAndEpoch, RaftAppend, RaftListener } from "./raft-client.ts";
+import type { CommittedBatch } from "./log/committed-batches.ts";
 
 export interface DeliveryDependencies {
   readonly clock: Clock;

@@ -2,17 +2,17 @@ import { assert } from "../base/assert.ts";
 import { DiskError } from "../base/disk.ts";
 import { Mailbox } from "../base/mailbox.ts";
 import { batchRecordCount } from "../protocol/records/batch.ts";
-import { Answers } from "./answers.ts";
-import { epochStartBatch, votersBatch } from "./control-records.ts";
+import { Answers } from "./responses.ts";
+import { epochStartBatch, votersBatch } from "./log/control-records.ts";
 import type { Effect, EpochStart, QuorumState, RaftEvent, VotersAppend } from "./core/events.ts";
 import type { SnapshotId } from "./core/messages.ts";
 import type { RaftNode } from "./core/node.ts";
 import type { ReplicaKey } from "./core/voters.ts";
 import type { RaftPeers } from "./driver-options.ts";
-import type { MetadataLog, MetadataLogPorts } from "./metadata-log.ts";
-import { writeQuorumState } from "./quorum-state.ts";
-import { ReplicaLog } from "./replica-log.ts";
-import { SnapshotKeeper, type SnapshotSettings } from "./snapshot-keeper.ts";
+import type { MetadataLog, MetadataLogPorts } from "./log/metadata-log.ts";
+import { writeQuorumState } from "./log/quorum-state.ts";
+import { ReplicaLog } from "./log/replica-log.ts";
+import { SnapshotKeeper, type SnapshotSettings } from "./log/snapshot-keeper.ts";
 
 /** Effects that need the disk. */
 export type DiskEffect = Exclude<Effect, { kind: "send" | "commit" | "leaderChange" }>;

@@ -3,9 +3,9 @@ import type { Uuid } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import type { RaftTiming } from "./core/state.ts";
 import type { Voter } from "./core/voters.ts";
-import type { MetadataLogPorts } from "./metadata-log.ts";
-import type { SnapshotSettings } from "./snapshot-keeper.ts";
-import type { RaftTransport } from "./transport.ts";
+import type { MetadataLogPorts } from "./log/metadata-log.ts";
+import type { SnapshotSettings } from "./log/snapshot-keeper.ts";
+import type { RaftTransport } from "./transport/transport.ts";
 
 export interface RaftDriverPorts extends MetadataLogPorts {
   readonly random: Random;

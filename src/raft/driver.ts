@@ -1,11 +1,11 @@
 import { must } from "../base/assert.ts";
 import { afterForPeer, type Timer } from "../base/clock.ts";
 import { DiskError } from "../base/disk.ts";
-import { KafkaError } from "../protocol/errors.ts";
+import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import { buildBatch } from "../protocol/records/batch-builder.ts";
-import type { DirectoryLog } from "../storage/directory-health.ts";
-import type { Log } from "../storage/log.ts";
-import { votersIn } from "./control-records.ts";
+import type { DirectoryLog } from "../storage/manager/directory-health.ts";
+import type { Log } from "../storage/log/log.ts";
+import { votersIn } from "./log/control-records.ts";
 import type { Effect, EpochStart, QuorumState, RaftEvent } from "./core/events.ts";
 import { LogView, type RecoveredLog } from "./core/log-view.ts";
 import { RaftNode } from "./core/node.ts";
@@ -14,9 +14,9 @@ import type { ReplicaKey, Voter, VoterChange } from "./core/voters.ts";
 import { Delivery } from "./delivery.ts";
 import { DiskEffects } from "./disk-effects.ts";
 import type { RaftDriverOptions, RaftDriverPorts, RaftPeers } from "./driver-options.ts";
-import { type MetadataLog, openMetadataLog, reachNewestSnapshot } from "./metadata-log.ts";
-import { checkQuorumState, readQuorumState } from "./quorum-state.ts";
-import { appendRefusal, voterChangeError } from "./refusals.ts";
+import { type MetadataLog, openMetadataLog, reachNewestSnapshot } from "./log/metadata-log.ts";
+import { checkQuorumState, readQuorumState } from "./log/quorum-state.ts";
+import { appendRefusal, voterChangeError } from "./rejections.ts";
 import type {
   LeaderAndEpoch,
   QuorumDescription,
@@ -24,10 +24,10 @@ import type {
   RaftClient,
   RaftListener,
 } from "./raft-client.ts";
-import { recoveredLog, recoveredLoneLog } from "./recovered-log.ts";
-import { fetchedDamage } from "./replica-log.ts";
-import { DEFAULT_SNAPSHOT_SETTINGS } from "./snapshot-keeper.ts";
-import type { RaftMessage } from "./transport.ts";
+import { recoveredLog, recoveredLoneLog } from "./log/recovered-log.ts";
+import { fetchedDamage } from "./log/replica-log.ts";
+import { DEFAULT_SNAPSHOT_SETTINGS } from "./log/snapshot-keeper.ts";
+import type { RaftMessage } from "./transport/transport.ts";
 
 interface Start extends MetadataLog {
   readonly self: ReplicaKey;

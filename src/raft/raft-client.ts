@@ -1,14 +1,5 @@
 import type { ReplicaKey, Voter, VoterChange } from "./core/voters.ts";
-
-/** Records that a quorum has agreed on: one append, whole. Offsets are records'. */
-export interface CommittedBatch {
-  readonly baseOffset: number;
-  readonly lastOffset: number;
-  readonly leaderEpoch: number;
-  readonly timestampMs: number;
-  /** Values, one per offset. A control batch of the quorum's own has none. */
-  readonly records: readonly Buffer[];
-}
+import type { CommittedBatch } from "./log/committed-batches.ts";
 
 /** Who leads, as of an epoch; `leaderId` null: nobody is known to. */
 export interface LeaderAndEpoch {

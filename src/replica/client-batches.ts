@@ -1,6 +1,6 @@
 import type { Clock } from "../base/clock.ts";
 import type { CompressionType, Offload } from "../base/offload.ts";
-import { KafkaError } from "../protocol/errors.ts";
+import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import {
   batchBaseTimestamp,
   batchCompression,
@@ -15,8 +15,8 @@ import {
   type RecordRules,
   validateRecords,
 } from "../protocol/records/validate-records.ts";
-import { Limiter } from "../storage/limiter.ts";
-import type { LogConfig } from "../storage/log-config.ts";
+import { Limiter } from "../base/limiter.ts";
+import type { LogConfig } from "../storage/segment/log-config.ts";
 
 /** The most that a batch may grow to when it is opened; compaction and searches have the same bound. */
 const MAX_INFLATED_BYTES = 64 * 1024 * 1024;

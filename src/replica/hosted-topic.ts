@@ -1,10 +1,10 @@
 import type { Uuid } from "../base/ids.ts";
-import { KafkaError } from "../protocol/errors.ts";
-import type { PartitionId } from "../storage/log-manager-options.ts";
-import type { FollowerAssignment, LeaderAssignment, Leadership } from "./assignments.ts";
-import type { FollowedPartition } from "./followed-partition.ts";
-import { Partition } from "./partition.ts";
-import { noTraffic, type Traffic } from "./traffic.ts";
+import { KafkaError } from "../protocol/errors/kafka-error.ts";
+import type { PartitionId } from "../storage/manager/options.ts";
+import type { FollowerAssignment, LeaderAssignment, Leadership } from "./partition/assignments.ts";
+import type { FollowedPartition } from "./partition/followed-partition.ts";
+import { Partition } from "./partition/partition.ts";
+import { noTraffic, type Traffic } from "./partition/traffic.ts";
 
 /** A topic of the cluster, with the partitions of it that are here. Looked up once per topic of a request. */
 export interface HostedTopic {

@@ -1,9 +1,9 @@
 import { assert } from "../base/assert.ts";
 import type { Uuid } from "../base/ids.ts";
 import type { TimeSlice } from "../base/time-slice.ts";
-import type { PartitionId } from "../storage/log-manager-options.ts";
+import type { PartitionId } from "../storage/manager/options.ts";
 import type { HostedPartition, HostedTopic } from "./hosted-topic.ts";
-import { Partition } from "./partition.ts";
+import { Partition } from "./partition/partition.ts";
 
 interface OwnTopic extends HostedTopic {
   readonly partitions: Map<number, HostedPartition>;

@@ -4,11 +4,11 @@ import type { Logger } from "../base/logger.ts";
 import { MemoryBudget } from "../base/memory-budget.ts";
 import { TimeSlice } from "../base/time-slice.ts";
 import { TimerQueue } from "../base/timer-queue.ts";
-import type { ErrorName } from "../protocol/errors.ts";
-import type { PartitionId } from "../storage/log-manager-options.ts";
-import { type AckGroup, Deadlines } from "./delayed.ts";
-import { DelayedFetch, type FetchOptions, type FetchTarget } from "./delayed-fetch.ts";
-import { FollowedPartition } from "./followed-partition.ts";
+import type { ErrorName } from "../protocol/errors/kafka-error.ts";
+import type { PartitionId } from "../storage/manager/options.ts";
+import { type AckGroup, Deadlines } from "./partition/delayed.ts";
+import { DelayedFetch, type FetchOptions, type FetchTarget } from "./fetch/delayed-fetch.ts";
+import { FollowedPartition } from "./partition/followed-partition.ts";
 import type { ClusterTopics, HostedPartition, HostedTopic, Replica } from "./hosted-topic.ts";
 import { elsewhere, offlineFrom, OfflinePartition, onlineOf } from "./hosted-topic.ts";
 import { refuseFormer, replicaOf, trafficOf } from "./hosted-topic.ts";
@@ -18,22 +18,22 @@ import {
   type FollowerAssignment,
   type LeaderAssignment,
   type ReplicaAssignment,
-} from "./assignments.ts";
+} from "./partition/assignments.ts";
 import { HostedTopics } from "./hosted-topics.ts";
-import { IsrChanges } from "./isr-changes.ts";
-import type { LeaderContext } from "./leader-context.ts";
-import { LogStarts } from "./log-starts.ts";
-import { Partition } from "./partition.ts";
+import { IsrChanges } from "./partition/isr-changes.ts";
+import type { LeaderContext } from "./partition/leader-context.ts";
+import { LogStarts } from "./partition/log-starts.ts";
+import { Partition } from "./partition/partition.ts";
 import { PartitionChanges } from "./partition-changes.ts";
-import type { PartitionLog } from "./partition-log.ts";
-import { type AskedLog, type LogEnd, logEndOf } from "./log-ends.ts";
-import type { LogStore } from "./log-store.ts";
+import type { PartitionLog } from "./partition/partition-log.ts";
+import { type AskedLog, type LogEnd, logEndOf } from "./partition/log-ends.ts";
+import type { LogStore } from "./partition/log-store.ts";
 import { RecordDeletions } from "./record-deletions.ts";
-import type { ReadablePartition, ReadScope } from "./readable-partition.ts";
-import { isStorageError } from "./refusal.ts";
+import type { ReadablePartition, ReadScope } from "./partition/readable-partition.ts";
+import { isStorageError } from "./partition/rejection.ts";
 import { ALONE, type Replication } from "./replication.ts";
-import type { LedPartitions } from "./replication-ports.ts";
-import { addTraffic, noTraffic, type Traffic } from "./traffic.ts";
+import type { LedPartitions } from "./stream/replication-ports.ts";
+import { addTraffic, noTraffic, type Traffic } from "./partition/traffic.ts";
 
 /** Produce timeouts are 30 s and more; a fetch's wait is half a second. */
 const PRODUCE_GRANULARITY_MS = 100;

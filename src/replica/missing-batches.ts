@@ -1,11 +1,11 @@
 import { uuidFromBytes, uuidToBytes } from "../base/ids.ts";
-import { KafkaError } from "../protocol/errors.ts";
-import { ProtobufError, ProtobufReader, ProtobufWriter } from "../protocol/peers/protobuf.ts";
-import type { LogReadResult } from "../storage/log-config.ts";
-import type { FetchedBatches, MissingRange } from "../storage/segment-repair.ts";
-import type { AskedLog } from "./log-ends.ts";
-import type { PartitionLog } from "./partition-log.ts";
-import { batchesOf } from "./replicated-batches.ts";
+import { KafkaError } from "../protocol/errors/kafka-error.ts";
+import { ProtobufError, ProtobufReader, ProtobufWriter } from "../rpc/protobuf.ts";
+import type { LogReadResult } from "../storage/segment/log-config.ts";
+import type { FetchedBatches, MissingRange } from "../storage/cleaner/segment-repair.ts";
+import type { AskedLog } from "./partition/log-ends.ts";
+import type { PartitionLog } from "./partition/partition-log.ts";
+import { batchesOf } from "./partition/replicated-batches.ts";
 
 // What a replica with damage in its log asks of another one (R10, decision 0014).
 

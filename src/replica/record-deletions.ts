@@ -1,8 +1,8 @@
 import type { Logger } from "../base/logger.ts";
-import { KafkaError } from "../protocol/errors.ts";
-import { AckGroup, type Deadlines } from "./delayed.ts";
-import type { LogStarts } from "./log-starts.ts";
-import type { Partition } from "./partition.ts";
+import { KafkaError } from "../protocol/errors/kafka-error.ts";
+import { AckGroup, type Deadlines } from "./partition/delayed.ts";
+import type { LogStarts } from "./partition/log-starts.ts";
+import type { Partition } from "./partition/partition.ts";
 
 export interface RecordDeletionsDependencies {
   readonly logStarts: LogStarts;

@@ -1,16 +1,16 @@
 import type { Clock, Timer } from "../base/clock.ts";
 import { type Disk, DiskError } from "../base/disk.ts";
 import type { Logger } from "../base/logger.ts";
-import { KafkaError } from "../protocol/errors.ts";
-import type { Log } from "../storage/log.ts";
-import { isOutrun } from "../storage/log-cleaner.ts";
-import type { LogManager, PartitionId } from "../storage/log-manager.ts";
-import { repairLog } from "../storage/log-repair.ts";
-import type { DamagedStretch } from "../storage/segment-damage.ts";
-import type { FetchedBatches, FetchMissing } from "../storage/segment-repair.ts";
+import { KafkaError } from "../protocol/errors/kafka-error.ts";
+import type { Log } from "../storage/log/log.ts";
+import { isOutrun } from "../storage/cleaner/log-cleaner.ts";
+import type { LogManager, PartitionId } from "../storage/manager/log-manager.ts";
+import { repairLog } from "../storage/cleaner/log-repair.ts";
+import type { DamagedStretch } from "../storage/segment/corruption.ts";
+import type { FetchedBatches, FetchMissing } from "../storage/cleaner/segment-repair.ts";
 import type { ReplicaManager } from "./manager.ts";
 import type { AskedBatches } from "./missing-batches.ts";
-import { Partition } from "./partition.ts";
+import { Partition } from "./partition/partition.ts";
 
 /** The other replicas of partitions, as far as a repair needs them. */
 export interface RepairPeers {

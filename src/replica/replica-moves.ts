@@ -3,15 +3,15 @@ import { DiskError } from "../base/disk.ts";
 import type { Uuid } from "../base/ids.ts";
 import type { Logger } from "../base/logger.ts";
 import { Mailbox } from "../base/mailbox.ts";
-import { type ErrorName, KafkaError } from "../protocol/errors.ts";
-import { CopyAbortedError } from "../storage/log-copy.ts";
-import type { LogManager, PartitionId } from "../storage/log-manager.ts";
-import type { LogMove } from "../storage/log-moves.ts";
-import { fitsFutureName } from "../storage/file-names.ts";
+import { type ErrorName, KafkaError } from "../protocol/errors/kafka-error.ts";
+import { CopyAbortedError } from "../storage/manager/log-copy.ts";
+import type { LogManager, PartitionId } from "../storage/manager/log-manager.ts";
+import type { LogMove } from "../storage/manager/log-moves.ts";
+import { fitsFutureName } from "../storage/format/file-names.ts";
 import type { ReplicaManager } from "./manager.ts";
 import { type Replica, replicaOf } from "./hosted-topic.ts";
-import type { PartitionLog } from "./partition-log.ts";
-import { refusalOf } from "./refusal.ts";
+import type { PartitionLog } from "./partition/partition-log.ts";
+import { refusalOf } from "./partition/rejection.ts";
 
 export interface ReplicaMovesDependencies {
   readonly replicas: ReplicaManager;

@@ -1,7 +1,7 @@
-import { KafkaError } from "../protocol/errors.ts";
-import type { AlterIsr } from "./isr-changes.ts";
-import type { BrokerIncarnations } from "./isr-state.ts";
-import type { LeaderStreams } from "./replication-ports.ts";
+import { KafkaError } from "../protocol/errors/kafka-error.ts";
+import type { AlterIsr } from "./partition/isr-changes.ts";
+import type { BrokerIncarnations } from "./partition/isr-state.ts";
+import type { LeaderStreams } from "./stream/replication-ports.ts";
 
 /** What a node of several has for its partitions. */
 export interface Replication {

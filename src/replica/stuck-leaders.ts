@@ -1,14 +1,14 @@
 import type { Clock, Timer } from "../base/clock.ts";
 import { isShortage } from "../base/disk.ts";
 import type { Logger } from "../base/logger.ts";
-import { KafkaError } from "../protocol/errors.ts";
-import type { Leadership } from "./assignments.ts";
-import { FollowedPartition } from "./followed-partition.ts";
+import { KafkaError } from "../protocol/errors/kafka-error.ts";
+import type { Leadership } from "./partition/assignments.ts";
+import { FollowedPartition } from "./partition/followed-partition.ts";
 import { type HostedPartition, OfflinePartition } from "./hosted-topic.ts";
-import type { IsrChange } from "./isr-changes.ts";
+import type { IsrChange } from "./partition/isr-changes.ts";
 import type { ReplicaManager } from "./manager.ts";
-import { Partition } from "./partition.ts";
-import type { PartitionLog } from "./partition-log.ts";
+import { Partition } from "./partition/partition.ts";
+import type { PartitionLog } from "./partition/partition-log.ts";
 import type { Replication } from "./replication.ts";
 
 export interface StuckLeadersDependencies {

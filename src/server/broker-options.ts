@@ -1,24 +1,24 @@
 import { must } from "../base/assert.ts";
 import { COMPRESSION_TYPES } from "../protocol/records/batch.ts";
-import type { LogManagerOptions } from "../storage/log-manager.ts";
+import type { LogManagerOptions } from "../storage/manager/log-manager.ts";
 import {
   listenerKey,
   type ListenerLimitKey,
   parseIpOverrides,
-} from "./config-connection-limits.ts";
-import type { BrokerConfig } from "./config-keys.ts";
-import { isLoneNode } from "./config-quorum.ts";
-import { peerTlsOf } from "./config-tls.ts";
-import { listenersOf } from "./config.ts";
-import type { GroupCoordinatorOptions } from "./coordinator/group-coordinator.ts";
-import type { ConfigRules } from "./metadata/alter-configs.ts";
-import type { BrokerLifecycleOptions } from "./metadata/broker-lifecycle.ts";
-import type { MetadataManagerOptions } from "./metadata/metadata-manager.ts";
+} from "./config/connection-limits.ts";
+import type { BrokerConfig } from "./config/keys.ts";
+import { isLoneNode } from "./config/quorum.ts";
+import { peerTlsOf } from "./config/tls.ts";
+import { listenersOf } from "./config/config.ts";
+import type { GroupCoordinatorOptions } from "./group/coordinator.ts";
+import type { ConfigRules } from "./controller/alter-configs.ts";
+import type { BrokerLifecycleOptions } from "./lifecycle/broker-lifecycle.ts";
+import type { MetadataManagerOptions } from "./lifecycle/metadata-manager.ts";
 import type { NodeMetadataOptions, QuorumOptions } from "./node-metadata.ts";
-import { type PeerOptions, peerOptionsOf } from "./peer-options.ts";
+import { type PeerOptions, peerOptionsOf } from "./config/peer-options.ts";
 import { TopicConfigs } from "./metadata/topic-configs.ts";
-import type { ConnectionLimits } from "./net/connection-limits.ts";
-import type { ListenersOptions } from "./net/listeners.ts";
+import type { ConnectionLimits } from "./network/connection-limits.ts";
+import type { ListenersOptions } from "./network/listeners.ts";
 
 // The only place that knows both Kafka's keys and what the parts call them. What can change while the
 // broker runs is a getter or a function: `config` is live (config-layers.ts).

@@ -1,8 +1,8 @@
-import type { Partition } from "../replica/partition.ts";
-import type { LogManager } from "../storage/log-manager.ts";
-import type { GroupCoordinator } from "./coordinator/group-coordinator.ts";
+import type { Partition } from "../replica/partition/partition.ts";
+import type { LogManager } from "../storage/manager/log-manager.ts";
+import type { GroupCoordinator } from "./group/coordinator.ts";
 import { partitionCoordinatorLog } from "./coordinator/partition-log.ts";
-import type { PublisherDependencies } from "./metadata/publisher.ts";
+import type { PublisherDependencies } from "./lifecycle/publisher.ts";
 
 // How the parts of a broker look to each other; broker.ts puts them together.
 

@@ -5,10 +5,10 @@ import type { Ports } from "../base/ports.ts";
 import { TimerQueue } from "../base/timer-queue.ts";
 import { ReplicaManager } from "../replica/manager.ts";
 import { ReplicaMoves } from "../replica/replica-moves.ts";
-import { KafkaError } from "../protocol/errors.ts";
+import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import type { RaftClient } from "../raft/raft-client.ts";
-import type { Partition } from "../replica/partition.ts";
-import { LogManager } from "../storage/log-manager.ts";
+import type { Partition } from "../replica/partition/partition.ts";
+import { LogManager } from "../storage/manager/log-manager.ts";
 import {
   groupOptionsOf,
   listenersOptionsOf,
@@ -17,30 +17,30 @@ import {
   topicConfigsOf,
 } from "./broker-options.ts";
 import { greatestProducerId, shardsOf } from "./broker-parts.ts";
-import { brokerListDefault, ConfigAdmin } from "./config-admin.ts";
-import type { BrokerConfig } from "./config-keys.ts";
-import { LiveConfig } from "./config-layers.ts";
-import { overruledNotice } from "./config-notices.ts";
-import { GROUP_METADATA_TOPIC, GroupCoordinator } from "./coordinator/group-coordinator.ts";
-import { Dispatcher } from "./dispatch.ts";
-import { FetchSessions } from "./fetch-sessions.ts";
-import { createHandlers } from "./handlers.ts";
-import { type HealthCheck, healthChecks } from "./health.ts";
-import type { LogLevels } from "./log-levels.ts";
+import { brokerListDefault, ConfigAdmin } from "./admin/config-admin.ts";
+import type { BrokerConfig } from "./config/keys.ts";
+import { LiveConfig } from "./config/layers.ts";
+import { overruledNotice } from "./config/notices.ts";
+import { GROUP_METADATA_TOPIC, GroupCoordinator } from "./group/coordinator.ts";
+import { Dispatcher } from "./api/dispatch.ts";
+import { FetchSessions } from "../replica/fetch/sessions.ts";
+import { createHandlers } from "./api/handlers/registry.ts";
+import { type HealthCheck, healthChecks } from "./http/health.ts";
+import type { LogLevels } from "../base/log-levels.ts";
 import { brokerOverrides, clusterOverrides, type MetadataImage } from "./metadata/image.ts";
 import { PEER_ENDPOINT } from "./metadata/image-queries.ts";
-import type { MetadataManager } from "./metadata/metadata-manager.ts";
+import type { MetadataManager } from "./lifecycle/metadata-manager.ts";
 import { type NodeMetadata, openNodeMetadata } from "./node-metadata.ts";
-import { peerOptionsOf } from "./peer-options.ts";
+import { peerOptionsOf } from "./config/peer-options.ts";
 import { NodeReplication } from "./peers/replication.ts";
-import { Publisher } from "./metadata/publisher.ts";
+import { Publisher } from "./lifecycle/publisher.ts";
 import type { TopicConfigs } from "./metadata/topic-configs.ts";
-import { BrokerMetrics } from "./metrics.ts";
-import { metadataMetrics, type MetadataMetricsParts } from "./metrics-metadata.ts";
-import { MetricsText } from "./metrics-text.ts";
-import { type BoundListener, Listeners } from "./net/listeners.ts";
-import { copyPaceOf, replicationThrottles } from "./replication-throttles.ts";
-import { UncleanElections } from "./unclean-elections.ts";
+import { BrokerMetrics } from "./http/metrics.ts";
+import { metadataMetrics, type MetadataMetricsParts } from "./http/metrics-metadata.ts";
+import { MetricsText } from "./http/metrics-text.ts";
+import { type BoundListener, Listeners } from "./network/listeners.ts";
+import { copyPaceOf, replicationThrottles } from "./peers/replication-throttles.ts";
+import { UncleanElections } from "./http/unclean-elections.ts";
 
 /** One node, from ports and settings. `start` and `close` are called once each. */
 export interface Broker {

@@ -3,19 +3,19 @@ import { type DiskError, isShortage } from "../base/disk.ts";
 import type { Ports } from "../base/ports.ts";
 import type { RpcAddress } from "../base/rpc.ts";
 import type { TimerQueue } from "../base/timer-queue.ts";
-import { KafkaError } from "../protocol/errors.ts";
+import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import type { RaftTiming } from "../raft/core/state.ts";
 import { RaftDriver } from "../raft/driver.ts";
 import type { RaftPeers } from "../raft/driver-options.ts";
-import { formQuorum } from "../raft/form-quorum.ts";
+import { formQuorum } from "../raft/bootstrap/form-quorum.ts";
 import type { RaftClient } from "../raft/raft-client.ts";
-import type { SnapshotSettings } from "../raft/snapshot-keeper.ts";
-import type { LogManager } from "../storage/log-manager.ts";
-import { keepVote } from "./auto-join.ts";
-import { BrokerLifecycle, type BrokerLifecycleOptions } from "./metadata/broker-lifecycle.ts";
+import type { SnapshotSettings } from "../raft/log/snapshot-keeper.ts";
+import type { LogManager } from "../storage/manager/log-manager.ts";
+import { keepVote } from "./lifecycle/auto-join.ts";
+import { BrokerLifecycle, type BrokerLifecycleOptions } from "./lifecycle/broker-lifecycle.ts";
 import { activeBrokers } from "./metadata/image-queries.ts";
-import { MetadataManager, type MetadataManagerOptions } from "./metadata/metadata-manager.ts";
-import { listenError } from "./net/listeners.ts";
+import { MetadataManager, type MetadataManagerOptions } from "./lifecycle/metadata-manager.ts";
+import { listenError } from "./network/listeners.ts";
 import { NodePeers, type NodePeersOptions } from "./peers/node-peers.ts";
 
 /** A node that is not the whole cluster. */

@@ -1,5 +1,5 @@
 # Sourced by run.sh: starts and stops the two brokers, and runs a script of the kit against one of them.
-kit=$root/test/peers/kafka
+kit=$root/test/bench/kafka
 peers=$HOME/.cache/holdfast-peers
 work=$(mktemp -d)
 OUT=${OUT:-$work/bench.jsonl}

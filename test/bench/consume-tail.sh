@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The newest 40 MB of a log, read twenty times by librdkafka: what reading from memory costs. One JSON line.
-. "$(dirname "$0")/../peers/kafka/lib.sh"
+. "$(dirname "$0")/kafka/lib.sh"
 topic=tail-$$-$RANDOM size=1024 count=40000 times=20
 topic_create "$topic" 1 1
 "$CACHE/rdperf" produce "$BOOTSTRAP" "$topic" $count $size acks=all linger.ms=5 >/dev/null

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# One node of three, with the arguments of the one of Kafka's (test/peers/kafka/node.sh): node.sh format|exec ID 3 DATADIR
+# One node of three, with the arguments of the one of Kafka's (test/bench/kafka/node.sh): node.sh format|exec ID 3 DATADIR
 # As config/node-ID.properties has it, but at BROKER_PORT and CONTROLLER_PORT (of node 1; the others count up) and without its
 # flush, which is left to the topics as on the other side.
 set -euo pipefail

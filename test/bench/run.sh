@@ -5,7 +5,7 @@
 #                                   held connections hostile cluster failover; default: all
 #
 # RUNS (3): rounds of each part. NODE (node): what runs Holdfast. Needs `npm run build`, and
-# test/peers/kafka/setup.sh to have run. Appends one JSON line a measurement to $OUT (default: a temporary file)
+# test/bench/kafka/setup.sh to have run. Appends one JSON line a measurement to $OUT (default: a temporary file)
 # and prints the tables of docs/benchmarks.md at the end, with what other processes took of the machine
 # meanwhile. Default settings on both sides, one topic, one partition, if a part does not say otherwise.
 set -euo pipefail
@@ -129,7 +129,7 @@ beside_connections() { # $count of them to $broker, in that $state
 }
 
 # From produce() to the consumer at 1,000 msg/s: alone, and beside ATTACKERS (10000) connections that nobody asked for
-# (test/hostile/attack.mjs). Ours only. A real attacker is on another machine, and this one is disturbed by him and by his sockets
+# (test/e2e/hostile/attack.mjs). Ours only. A real attacker is on another machine, and this one is disturbed by him and by his sockets
 # whomever they lead to: so each attack is also aimed elsewhere, at a process that accepts and does no more.
 part_hostile() {
   local count=${ATTACKERS:-10000} files kind
@@ -156,7 +156,7 @@ part_hostile() {
 }
 
 beside_attack() { # TARGET PORT: the broker's latency while $count connections of $kind go there
-  coproc attack { exec node "$root/test/hostile/attack.mjs" "$2" "$kind" "$count"; }
+  coproc attack { exec node "$root/test/e2e/hostile/attack.mjs" "$2" "$kind" "$count"; }
   local attacker=$attack_PID in=${attack[1]}
   read -r _ <&"${attack[0]}"
   TAG="\"attack\": \"$kind\", \"target\": \"$1\", \"connections\": $count" measure holdfast bench-e2e.sh RATE=1000 SECS=12 ACKS=all

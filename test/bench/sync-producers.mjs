@@ -6,7 +6,7 @@ import { connect } from "node:net";
 import { performance } from "node:perf_hooks";
 import { setTimeout } from "node:timers";
 import { APIS } from "../../dist/protocol/apis.js";
-import { codecFor, joined } from "../../dist/protocol/codec.js";
+import { codecFor, joined } from "../../dist/protocol/codec/codec.js";
 import { FrameDecoder } from "../../dist/protocol/frame.js";
 import { decodeResponseHeader, encodeRequestFrame } from "../../dist/protocol/header.js";
 import { buildBatch } from "../../dist/protocol/records/batch-builder.js";

@@ -1,8 +1,8 @@
 #!/bin/bash
-# Installs what this suite drives beyond test/peers/kafka/setup.sh, in pinned versions. Idempotent.
+# Installs what this suite drives beyond test/bench/kafka/setup.sh, in pinned versions. Idempotent.
 set -e
 cd "$(dirname "$0")"
-. ../peers/kafka/env.sh
+. ../bench/kafka/env.sh
 AIOKAFKA=0.14.0 GO=1.26.6
 
 "$PY" -c "import aiokafka, cramjam, sys; sys.exit(aiokafka.__version__ != '$AIOKAFKA')" 2>/dev/null ||

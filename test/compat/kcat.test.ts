@@ -13,7 +13,7 @@ const CODECS = ["none", "gzip", "snappy", "lz4", "zstd"] as const;
 
 const isInstalled = spawnSync("kcat", ["-V"]).status === 0;
 if (!isInstalled)
-  console.log("kcat is not driven: it is not installed (test/peers/kafka/setup.sh)");
+  console.log("kcat is not driven: it is not installed (test/bench/kafka/setup.sh)");
 
 describe.skipIf(!isInstalled)("kcat", () => {
   const broker = sharedBroker();

@@ -3,10 +3,10 @@ import { expect, test } from "vitest";
 import { SystemClock } from "../../src/base/clock.ts";
 import type { Uuid } from "../../src/base/ids.ts";
 import { SeededRandom } from "../../src/base/random.ts";
-import { snapshotFileName, writeSnapshotFile } from "../../src/raft/snapshot-file.ts";
-import { imageRecords } from "../../src/server/metadata/image-records.ts";
-import { NodeDisk } from "../../src/storage/node-disk.ts";
-import { clusterOf, topic, withTopics } from "../server/metadata/cluster-image.ts";
+import { snapshotFileName, writeSnapshotFile } from "../../src/raft/log/snapshot-file.ts";
+import { imageRecords } from "../../src/server/controller/image-records.ts";
+import { NodeDisk } from "../../src/storage/disk/node-disk.ts";
+import { clusterOf, topic, withTopics } from "../unit/server/controller/cluster-image.ts";
 import { withTemporaryFolder } from "../support/broker-process.ts";
 import { runKafkaTool } from "../support/java.ts";
 

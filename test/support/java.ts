@@ -15,7 +15,7 @@ const QUIET = "-Xlog:disable";
 
 /** Why Kafka's tools cannot be run here; null: they can. */
 export function whyNoKafkaTools(): string | null {
-  if (!existsSync(LIBRARIES)) return "Kafka is not installed (test/peers/kafka/setup.sh)";
+  if (!existsSync(LIBRARIES)) return "Kafka is not installed (test/bench/kafka/setup.sh)";
   return spawnSync("java", ["-version"]).status === 0 ? null : "there is no Java";
 }
 
@@ -36,7 +36,7 @@ export async function archiveKafkaClasses(): Promise<void> {
   rmSync(folder, { recursive: true });
 }
 
-/** Starts one of Kafka's own tools (test/peers/kafka/README.md names the classes). */
+/** Starts one of Kafka's own tools (test/bench/kafka/README.md names the classes). */
 export function spawnKafkaTool(
   className: string,
   args: readonly string[],

@@ -8,8 +8,8 @@ import { freePorts } from "../../src/cluster/ports.ts";
 import { ownProcess } from "./child-processes.ts";
 import { PEERS_FOLDER } from "./python.ts";
 
-const NODE = fileURLToPath(new URL("../peers/kafka/node.sh", import.meta.url));
-const POLL = fileURLToPath(new URL("../peers/kafka/rawpoll.py", import.meta.url));
+const NODE = fileURLToPath(new URL("../bench/kafka/node.sh", import.meta.url));
+const POLL = fileURLToPath(new URL("../bench/kafka/rawpoll.py", import.meta.url));
 const START_ATTEMPTS = 3;
 
 export interface KafkaOptions {

@@ -3,7 +3,7 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { outputOf, spawnClient } from "./programs.ts";
 
-/** Where test/peers/kafka/setup.sh installs the stock clients. */
+/** Where test/bench/kafka/setup.sh installs the stock clients. */
 export const PEERS_FOLDER = process.env["CACHE"] ?? join(homedir(), ".cache/holdfast-peers");
 
 /** With confluent-kafka and aiokafka. */

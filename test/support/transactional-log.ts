@@ -2,9 +2,9 @@ import { SystemClock } from "../../src/base/clock.ts";
 import { SILENT_LOGGER } from "../../src/base/logger.ts";
 import { TimerQueue } from "../../src/base/timer-queue.ts";
 import { buildBatch, type NewBatch } from "../../src/protocol/records/batch-builder.ts";
-import { Log } from "../../src/storage/log.ts";
-import { DEFAULT_LOG_CONFIG } from "../../src/storage/log-config.ts";
-import { NodeDisk } from "../../src/storage/node-disk.ts";
+import { Log } from "../../src/storage/log/log.ts";
+import { DEFAULT_LOG_CONFIG } from "../../src/storage/segment/log-config.ts";
+import { NodeDisk } from "../../src/storage/disk/node-disk.ts";
 
 export interface WrittenTransactions {
   readonly endOffset: number;

@@ -10,7 +10,7 @@ import {
   string,
   struct,
   uuid,
-} from "../schema.ts";
+} from "../codec/schema.ts";
 
 /** Kafka's ProduceRequest. */
 export const produceRequest = request(

@@ -12,7 +12,7 @@ import {
   string,
   struct,
   uuid,
-} from "../schema.ts";
+} from "../codec/schema.ts";
 
 /** Kafka's FetchRequest. */
 export const fetchRequest = request(

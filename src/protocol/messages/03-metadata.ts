@@ -8,7 +8,7 @@ import {
   response,
   string,
   uuid,
-} from "../schema.ts";
+} from "../codec/schema.ts";
 
 /** Kafka's MetadataRequest. */
 export const metadataRequest = request(

@@ -9,7 +9,7 @@ import {
   response,
   string,
   uuid,
-} from "../schema.ts";
+} from "../codec/schema.ts";
 
 /** Kafka's OffsetFetchRequest. */
 export const offsetFetchRequest = request(

@@ -1,4 +1,4 @@
-import { type Infer, int16, int32, request, response, string } from "../schema.ts";
+import { type Infer, int16, int32, request, response, string } from "../codec/schema.ts";
 
 /** Kafka's HeartbeatRequest. */
 export const heartbeatRequest = request(

@@ -1,4 +1,13 @@
-import { array, bytes, type Infer, int16, int32, request, response, string } from "../schema.ts";
+import {
+  array,
+  bytes,
+  type Infer,
+  int16,
+  int32,
+  request,
+  response,
+  string,
+} from "../codec/schema.ts";
 
 /** Kafka's SyncGroupRequest. */
 export const syncGroupRequest = request(

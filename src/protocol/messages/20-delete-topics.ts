@@ -1,4 +1,13 @@
-import { array, type Infer, int16, int32, request, response, string, uuid } from "../schema.ts";
+import {
+  array,
+  type Infer,
+  int16,
+  int32,
+  request,
+  response,
+  string,
+  uuid,
+} from "../codec/schema.ts";
 
 /** Kafka's DeleteTopicsRequest. */
 export const deleteTopicsRequest = request(

@@ -8,7 +8,7 @@ import {
   request,
   response,
   string,
-} from "../schema.ts";
+} from "../codec/schema.ts";
 
 const addPartitionsToTxnTopic = { name: string(), partitions: array(int32()) };
 

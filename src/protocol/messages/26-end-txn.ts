@@ -1,4 +1,13 @@
-import { bool, type Infer, int16, int32, int64, request, response, string } from "../schema.ts";
+import {
+  bool,
+  type Infer,
+  int16,
+  int32,
+  int64,
+  request,
+  response,
+  string,
+} from "../codec/schema.ts";
 
 /** Kafka's EndTxnRequest. */
 export const endTxnRequest = request(

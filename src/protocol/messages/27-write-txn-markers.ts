@@ -9,7 +9,7 @@ import {
   request,
   response,
   string,
-} from "../schema.ts";
+} from "../codec/schema.ts";
 
 /** Kafka's WriteTxnMarkersRequest. */
 export const writeTxnMarkersRequest = request(

@@ -8,7 +8,7 @@ import {
   request,
   response,
   string,
-} from "../schema.ts";
+} from "../codec/schema.ts";
 
 /** Kafka's AlterConfigsRequest. */
 export const alterConfigsRequest = request(

@@ -1,4 +1,12 @@
-import { bytes, exactInt64, type Infer, int16, request, response, string } from "../schema.ts";
+import {
+  bytes,
+  exactInt64,
+  type Infer,
+  int16,
+  request,
+  response,
+  string,
+} from "../codec/schema.ts";
 
 /** Kafka's SaslAuthenticateRequest. */
 export const saslAuthenticateRequest = request(

@@ -1,4 +1,13 @@
-import { array, bool, type Infer, int16, int32, request, response, string } from "../schema.ts";
+import {
+  array,
+  bool,
+  type Infer,
+  int16,
+  int32,
+  request,
+  response,
+  string,
+} from "../codec/schema.ts";
 
 /** Kafka's CreatePartitionsRequest. */
 export const createPartitionsRequest = request(

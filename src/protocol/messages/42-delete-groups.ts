@@ -1,4 +1,4 @@
-import { array, type Infer, int16, int32, request, response, string } from "../schema.ts";
+import { array, type Infer, int16, int32, request, response, string } from "../codec/schema.ts";
 
 /** Kafka's DeleteGroupsRequest. */
 export const deleteGroupsRequest = request(

@@ -9,7 +9,7 @@ import {
   request,
   response,
   string,
-} from "../schema.ts";
+} from "../codec/schema.ts";
 
 /** Kafka's DescribeClientQuotasRequest. */
 export const describeClientQuotasRequest = request(

@@ -9,7 +9,7 @@ import {
   string,
   uint16,
   uuid,
-} from "../schema.ts";
+} from "../codec/schema.ts";
 
 /** Kafka's DescribeQuorumRequest. */
 export const describeQuorumRequest = request(

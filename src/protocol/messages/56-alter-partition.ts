@@ -8,7 +8,7 @@ import {
   request,
   response,
   uuid,
-} from "../schema.ts";
+} from "../codec/schema.ts";
 
 /** Kafka's AlterPartitionRequest. */
 export const alterPartitionRequest = request(

@@ -1,4 +1,4 @@
-import { bytes, type Infer, int16, request, response } from "../schema.ts";
+import { bytes, type Infer, int16, request, response } from "../codec/schema.ts";
 
 /** Kafka's EnvelopeRequest. */
 export const envelopeRequest = request(

@@ -8,7 +8,7 @@ import {
   request,
   response,
   string,
-} from "../schema.ts";
+} from "../codec/schema.ts";
 
 /** Kafka's DescribeClusterRequest. */
 export const describeClusterRequest = request(

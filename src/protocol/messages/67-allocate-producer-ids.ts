@@ -1,4 +1,4 @@
-import { type Infer, int16, int32, int64, request, response } from "../schema.ts";
+import { type Infer, int16, int32, int64, request, response } from "../codec/schema.ts";
 
 /** Kafka's AllocateProducerIdsRequest. */
 export const allocateProducerIdsRequest = request(

@@ -8,7 +8,7 @@ import {
   string,
   struct,
   uuid,
-} from "../schema.ts";
+} from "../codec/schema.ts";
 
 /** Kafka's ConsumerGroupHeartbeatRequest. */
 export const consumerGroupHeartbeatRequest = request(

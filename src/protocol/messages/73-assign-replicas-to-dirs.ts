@@ -1,4 +1,13 @@
-import { array, type Infer, int16, int32, int64, request, response, uuid } from "../schema.ts";
+import {
+  array,
+  type Infer,
+  int16,
+  int32,
+  int64,
+  request,
+  response,
+  uuid,
+} from "../codec/schema.ts";
 
 /** Kafka's AssignReplicasToDirsRequest. */
 export const assignReplicasToDirsRequest = request(

@@ -1,4 +1,13 @@
-import { array, type Infer, int16, int32, int8, request, response, string } from "../schema.ts";
+import {
+  array,
+  type Infer,
+  int16,
+  int32,
+  int8,
+  request,
+  response,
+  string,
+} from "../codec/schema.ts";
 
 /** Kafka's ListConfigResourcesRequest. */
 export const listConfigResourcesRequest = request(

@@ -9,7 +9,7 @@ import {
   string,
   struct,
   uuid,
-} from "../schema.ts";
+} from "../codec/schema.ts";
 
 /** Kafka's DescribeTopicPartitionsRequest. */
 export const describeTopicPartitionsRequest = request(

@@ -1,4 +1,4 @@
-import { type Infer, int16, int32, request, response, string, uuid } from "../schema.ts";
+import { type Infer, int16, int32, request, response, string, uuid } from "../codec/schema.ts";
 
 /** Kafka's RemoveRaftVoterRequest. */
 export const removeRaftVoterRequest = request(

@@ -9,7 +9,7 @@ import {
   struct,
   uint16,
   uuid,
-} from "../schema.ts";
+} from "../codec/schema.ts";
 
 /** Kafka's UpdateRaftVoterRequest. */
 export const updateRaftVoterRequest = request(

@@ -1,7 +1,7 @@
 import { int16At, int32At, int64At, setInt64 } from "../../base/big-endian.ts";
 import type { CompressionType } from "../../base/offload.ts";
 import { crc32c } from "../../base/crc32c.ts";
-import { KafkaError } from "../errors.ts";
+import { KafkaError } from "../errors/kafka-error.ts";
 
 /**
  * Reads the header of a v2 record batch (KIP-98) where it lies, without building an object: all that

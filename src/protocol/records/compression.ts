@@ -1,6 +1,6 @@
 import type { CompressionType } from "../../base/offload.ts";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { KafkaError } from "../errors.ts";
+import { KafkaError } from "../errors/kafka-error.ts";
 import { lz4Deflate, lz4Inflate } from "./compression-lz4.ts";
 import { snappyDeflate, snappyInflate } from "./compression-snappy.ts";
 import { loadZstd, zstdDeflate, zstdInflate } from "./compression-zstd.ts";

@@ -1,5 +1,5 @@
 import type { CompressionType, Offload } from "../../base/offload.ts";
-import { KafkaError } from "../errors.ts";
+import { KafkaError } from "../errors/kafka-error.ts";
 import {
   BATCH_OVERHEAD,
   batchBaseOffset,

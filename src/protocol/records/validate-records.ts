@@ -1,4 +1,4 @@
-import { KafkaError } from "../errors.ts";
+import { KafkaError } from "../errors/kafka-error.ts";
 import { batchBaseTimestamp, batchRecordCount } from "./batch.ts";
 import { RecordCursor } from "./varint.ts";
 

@@ -1,4 +1,4 @@
-import { uvarintBytes, writeUvarint } from "../uvarint.ts";
+import { uvarintBytes, writeUvarint } from "../codec/uvarint.ts";
 
 /**
  * Zigzag varints and varlongs of records. The reader is a cursor over bytes that anybody may have

@@ -1,6 +1,6 @@
 import { assert, must } from "../../base/assert.ts";
-import type { EpochStart } from "../../storage/checkpoint.ts";
-import { LeaderEpochs } from "../../storage/leader-epochs.ts";
+import type { EpochStart } from "../../storage/format/checkpoint.ts";
+import { LeaderEpochs } from "../../storage/format/leader-epochs.ts";
 import type { SnapshotId } from "./messages.ts";
 import type { VoterSet } from "./voters.ts";
 

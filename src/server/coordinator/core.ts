@@ -1,4 +1,4 @@
-import type { KafkaError } from "../../protocol/errors.ts";
+import type { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { Timeline } from "./timeline.ts";
 
 /** The bytes of one record of a coordinator's topic. A null value is a tombstone. */

@@ -2,7 +2,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Offload } from "../../base/offload.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
-import { KafkaError } from "../../protocol/errors.ts";
+import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import {
   batchBaseOffset,
   batchNextOffset,
@@ -12,7 +12,7 @@ import {
   isTransactional,
 } from "../../protocol/records/batch.ts";
 import { readBatchRecords } from "../../protocol/records/record.ts";
-import type { CoordinatorLog } from "./coordinator-log.ts";
+import type { CoordinatorLog } from "./log.ts";
 import type { KeyValue } from "./core.ts";
 
 /** Bytes of one read of the log while loading (Kafka's offsets.load.buffer.size is 5 MiB). */

@@ -1,5 +1,5 @@
-import type { Partition } from "../../replica/partition.ts";
-import type { CoordinatorLog } from "./coordinator-log.ts";
+import type { Partition } from "../../replica/partition/partition.ts";
+import type { CoordinatorLog } from "./log.ts";
 
 /** The partition as its coordinator sees it, for as long as it is led here. */
 export function partitionCoordinatorLog(

@@ -3,8 +3,8 @@ import type { Logger } from "../../base/logger.ts";
 import type { Offload } from "../../base/offload.ts";
 import { TimerQueue } from "../../base/timer-queue.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
-import { KafkaError } from "../../protocol/errors.ts";
-import type { CoordinatorLog } from "./coordinator-log.ts";
+import { KafkaError } from "../../protocol/errors/kafka-error.ts";
+import type { CoordinatorLog } from "./log.ts";
 import type { CoordinatorCore } from "./core.ts";
 import { Shard, type ShardOptions } from "./shard.ts";
 

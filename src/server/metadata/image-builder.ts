@@ -1,6 +1,6 @@
 import { assert, must } from "../../base/assert.ts";
 import type { Uuid } from "../../base/ids.ts";
-import type { CommittedBatch } from "../../raft/raft-client.ts";
+import type { CommittedBatch } from "../../raft/log/committed-batches.ts";
 import { decodeMetadataRecord, type MetadataRecord } from "../../protocol/metadata-records.ts";
 import { CopyOnWrite } from "./copy-on-write.ts";
 import {

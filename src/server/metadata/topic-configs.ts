@@ -1,5 +1,5 @@
-import type { LogConfig } from "../../storage/log-config.ts";
-import { type ConfigType, ConfigValueError, type LongSetting } from "../config-types.ts";
+import type { LogConfig } from "../../storage/segment/log-config.ts";
+import { type ConfigType, ConfigValueError, type LongSetting } from "../config/types.ts";
 import {
   brokerOverrides,
   clusterOverrides,
@@ -12,9 +12,9 @@ import {
   TOPIC_CONFIGS,
   type TopicConfigKey,
   type TopicConfigSpec,
-} from "./topic-config-keys.ts";
+} from "../config/topic-config-keys.ts";
 
-export { isTopicConfigKey, type TopicConfigKey } from "./topic-config-keys.ts";
+export { isTopicConfigKey, type TopicConfigKey } from "../config/topic-config-keys.ts";
 
 type ValueOf<S> = S extends TopicConfigSpec<infer T> ? (T extends LongSetting ? number : T) : never;
 

@@ -2,13 +2,13 @@ import type { RpcAddress, RpcEnd } from "../../base/rpc.ts";
 import { addressText } from "../../base/rpc.ts";
 import type { Timer } from "../../base/clock.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
-import { KafkaError } from "../../protocol/errors.ts";
-import type { Hello } from "../../protocol/peers/hello.ts";
-import { PeerLink, type PeerLinkDependencies } from "../../protocol/peers/peer-link.ts";
-import { ProtobufError } from "../../protocol/peers/protobuf.ts";
+import { KafkaError } from "../../protocol/errors/kafka-error.ts";
+import type { Hello } from "../../rpc/hello.ts";
+import { PeerLink, type PeerLinkDependencies } from "../../rpc/peer-link.ts";
+import { ProtobufError } from "../../rpc/protobuf.ts";
 import type { LeaderAndEpoch } from "../../raft/raft-client.ts";
-import type { ControllerAnswer, ControllerRequest } from "../metadata/controller-apis.ts";
-import type { ControllerChannel } from "../metadata/controller-client.ts";
+import type { ControllerAnswer, ControllerRequest } from "../controller/apis.ts";
+import type { ControllerChannel } from "../lifecycle/controller-client.ts";
 import {
   CONTROL_SERVICE,
   type ControlAnswer,

@@ -1,7 +1,7 @@
-import { type ErrorName, errorNamed } from "../../protocol/errors.ts";
-import { ProtobufReader, ProtobufWriter } from "../../protocol/peers/protobuf.ts";
+import { type ErrorName, errorNamed } from "../../protocol/errors/kafka-error.ts";
+import { ProtobufReader, ProtobufWriter } from "../../rpc/protobuf.ts";
 import type { LeaderAndEpoch } from "../../raft/raft-client.ts";
-import type { ControllerAnswer, ControllerRequest } from "../metadata/controller-apis.ts";
+import type { ControllerAnswer, ControllerRequest } from "../controller/apis.ts";
 
 /** As control.proto names it. */
 export const CONTROL_SERVICE = "holdfast.Control/Exchange";

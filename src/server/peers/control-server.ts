@@ -8,11 +8,11 @@ import type {
   RpcService,
   RpcStream,
 } from "../../base/rpc.ts";
-import { type ErrorName, KafkaError, ProtocolError } from "../../protocol/errors.ts";
-import { encodeHello, type Hello, judgeHello } from "../../protocol/peers/hello.ts";
-import { ProtobufError } from "../../protocol/peers/protobuf.ts";
+import { type ErrorName, KafkaError, ProtocolError } from "../../protocol/errors/kafka-error.ts";
+import { encodeHello, type Hello, judgeHello } from "../../rpc/hello.ts";
+import { ProtobufError } from "../../rpc/protobuf.ts";
 import type { LeaderAndEpoch } from "../../raft/raft-client.ts";
-import type { ControllerAnswer, ControllerRequest } from "../metadata/controller-apis.ts";
+import type { ControllerAnswer, ControllerRequest } from "../controller/apis.ts";
 import {
   type ControlAnswer,
   type ControlRequest,

@@ -8,11 +8,11 @@ import {
   type RpcTls,
 } from "../../base/rpc.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
-import { encodeHello, type Hello } from "../../protocol/peers/hello.ts";
-import { PeerTransport, RAFT_SERVICE } from "../../raft/peer-transport.ts";
+import { encodeHello, type Hello } from "../../rpc/hello.ts";
+import { PeerTransport, RAFT_SERVICE } from "../../raft/transport/peer-transport.ts";
 import type { Voter } from "../../raft/core/voters.ts";
 import type { LeaderAndEpoch } from "../../raft/raft-client.ts";
-import type { ControllerAnswer, ControllerRequest } from "../metadata/controller-apis.ts";
+import type { ControllerAnswer, ControllerRequest } from "../controller/apis.ts";
 import {
   type AskedLog,
   decodeAskedLogs,
@@ -22,7 +22,7 @@ import {
   LOG_ENDS_SERVICE,
   type LogEnd,
   type LogEnds,
-} from "../../replica/log-ends.ts";
+} from "../../replica/partition/log-ends.ts";
 import {
   type AskedBatches,
   decodeAskedBatches,
@@ -31,13 +31,13 @@ import {
   encodeFetchedBatches,
   MISSING_BATCHES_SERVICE,
 } from "../../replica/missing-batches.ts";
-import type { LogReadResult } from "../../storage/log-config.ts";
-import type { FetchedBatches } from "../../storage/segment-repair.ts";
+import type { LogReadResult } from "../../storage/segment/log-config.ts";
+import type { FetchedBatches } from "../../storage/cleaner/segment-repair.ts";
 import type { ActiveBroker } from "../metadata/image-queries.ts";
-import { REPLICATION_SERVICE } from "../../replica/replication-codec.ts";
+import { REPLICATION_SERVICE } from "../../replica/stream/replication-codec.ts";
 import { ControlClient } from "./control-client.ts";
 import { CONTROL_SERVICE } from "./control-codec.ts";
-import { answering } from "./questions.ts";
+import { answering } from "../../rpc/pending-requests.ts";
 import { ControlServer, type ExpectedBroker, type LostSession } from "./control-server.ts";
 
 export interface NodePeersDependencies extends Pick<

@@ -1,14 +1,14 @@
 import type { Clock } from "../../base/clock.ts";
 import { RpcError } from "../../base/rpc.ts";
-import { errorName, KafkaError } from "../../protocol/errors.ts";
-import { ProtobufError } from "../../protocol/peers/protobuf.ts";
+import { errorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
+import { ProtobufError } from "../../rpc/protobuf.ts";
 import type { AskedBatches } from "../../replica/missing-batches.ts";
 import type { RepairPeers } from "../../replica/repairs.ts";
-import type { BrokerLifecycle } from "../metadata/broker-lifecycle.ts";
+import type { BrokerLifecycle } from "../lifecycle/broker-lifecycle.ts";
 import type { PartitionImage } from "../metadata/image.ts";
 import { activeBrokers, findPartition } from "../metadata/image-queries.ts";
-import type { MetadataManager } from "../metadata/metadata-manager.ts";
-import { ALTER_PARTITION } from "../metadata/partition-commands.ts";
+import type { MetadataManager } from "../lifecycle/metadata-manager.ts";
+import { ALTER_PARTITION } from "../controller/partition-commands.ts";
 import type { NodePeers } from "./node-peers.ts";
 
 export interface RepairPeersParts {

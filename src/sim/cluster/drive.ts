@@ -1,6 +1,6 @@
 import { takeInTurns } from "../../base/clock.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
-import { Guard } from "../guard.ts";
+import { Guard } from "../runtime/guard.ts";
 import type { Finding } from "./verdict.ts";
 import type { ClusterWorld } from "./world.ts";
 

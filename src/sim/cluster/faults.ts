@@ -1,7 +1,7 @@
 import { must } from "../../base/assert.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
-import type { NewFaultRule } from "../../storage/fault-rules.ts";
-import type { ClusterNode } from "./cluster-node.ts";
+import type { NewFaultRule } from "../../storage/disk/fault-rules.ts";
+import type { ClusterNode } from "./node.ts";
 import type { ClusterWorld } from "./world.ts";
 
 /** Resolves when it is undone. */

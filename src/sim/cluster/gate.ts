@@ -4,7 +4,7 @@ import type { Connection, ConnectionListener, Net } from "../../base/net.ts";
 import type { Offload } from "../../base/offload.ts";
 import type { Ports } from "../../base/ports.ts";
 import type { Rpc, RpcService, RpcStream, RpcStreamListener } from "../../base/rpc.ts";
-import type { SimClock } from "../sim-clock.ts";
+import type { SimClock } from "../runtime/clock.ts";
 
 /** What reaches a process: while it is shut the process stands still, and all comes late, in its order. */
 export class Gate {

@@ -7,7 +7,7 @@ import {
   type TopicImage,
 } from "../../server/metadata/image.ts";
 import { findPartition } from "../../server/metadata/image-queries.ts";
-import type { ClusterNode } from "./cluster-node.ts";
+import type { ClusterNode } from "./node.ts";
 import type { CommittedRecord } from "./reference-log.ts";
 import type { Verdict } from "./verdict.ts";
 

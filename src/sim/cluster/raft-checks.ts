@@ -1,15 +1,11 @@
 import { decodeMetadataRecord } from "../../protocol/metadata-records.ts";
-import type {
-  CommittedBatch,
-  RaftClient,
-  RaftListener,
-  SnapshotPart,
-} from "../../raft/raft-client.ts";
+import type { RaftClient, RaftListener, SnapshotPart } from "../../raft/raft-client.ts";
+import type { CommittedBatch } from "../../raft/log/committed-batches.ts";
 import { type ReplicaKey, replicaText } from "../../raft/core/voters.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../server/metadata/image.ts";
 import { ImageBuilder } from "../../server/metadata/image-builder.ts";
 import { imageText } from "./image-text.ts";
-import type { NodeProcess, ClusterNode } from "./cluster-node.ts";
+import type { NodeProcess, ClusterNode } from "./node.ts";
 import type { ReferenceLog } from "./reference-log.ts";
 import type { Verdict } from "./verdict.ts";
 import type { WireChecks } from "./wire-checks.ts";

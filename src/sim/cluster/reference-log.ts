@@ -1,9 +1,9 @@
 import { must } from "../../base/assert.ts";
 import { decodeMetadataRecord, type MetadataRecord } from "../../protocol/metadata-records.ts";
-import type { CommittedBatch } from "../../raft/raft-client.ts";
+import type { CommittedBatch } from "../../raft/log/committed-batches.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../server/metadata/image.ts";
 import { ImageBuilder } from "../../server/metadata/image-builder.ts";
-import type { ClusterNode } from "./cluster-node.ts";
+import type { ClusterNode } from "./node.ts";
 
 /** A record that has just been committed, with the states before and after it. */
 export interface CommittedRecord {

@@ -1,12 +1,12 @@
 import { ZERO_UUID } from "../../base/ids.ts";
 import type { Rpc, RpcService, RpcStream, RpcStreamListener } from "../../base/rpc.ts";
-import { type Hello, judgeHello } from "../../protocol/peers/hello.ts";
+import { type Hello, judgeHello } from "../../rpc/hello.ts";
 import type { ReplicaKey } from "../../raft/core/voters.ts";
 import { isSameReplica, replicaText } from "../../raft/core/voters.ts";
-import { RAFT_SERVICE } from "../../raft/peer-transport.ts";
-import { decodeRaftMessage } from "../../raft/raft-codec.ts";
-import type { RaftMessage } from "../../raft/transport.ts";
-import type { NodeProcess, ClusterNode } from "./cluster-node.ts";
+import { RAFT_SERVICE } from "../../raft/transport/peer-transport.ts";
+import { decodeRaftMessage } from "../../raft/transport/raft-codec.ts";
+import type { RaftMessage } from "../../raft/transport/transport.ts";
+import type { NodeProcess, ClusterNode } from "./node.ts";
 import type { Verdict } from "./verdict.ts";
 
 type Vote = Extract<RaftMessage, { kind: "vote" }>;

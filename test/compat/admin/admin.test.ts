@@ -16,7 +16,7 @@ const NOT_REQUESTS = [
   "unregisterMetricFromSubscription",
 ];
 
-/** As test/peers/kafka/node.sh sets up Kafka, so that the sources of settings are the same. */
+/** As test/bench/kafka/node.sh sets up Kafka, so that the sources of settings are the same. */
 const SETTINGS = {
   "num.partitions": 1,
   "num.network.threads": 3,

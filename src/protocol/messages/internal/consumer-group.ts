@@ -10,7 +10,7 @@ import {
   string,
   struct,
   uuid,
-} from "../../schema.ts";
+} from "../../codec/schema.ts";
 
 /** Kafka's ConsumerGroupMetadataKey. */
 export const consumerGroupMetadataKey = message(

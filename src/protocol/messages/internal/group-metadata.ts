@@ -1,4 +1,4 @@
-import { array, bytes, type Infer, int32, int64, message, string } from "../../schema.ts";
+import { array, bytes, type Infer, int32, int64, message, string } from "../../codec/schema.ts";
 
 /** Kafka's GroupMetadataKey. */
 export const groupMetadataKey = message(

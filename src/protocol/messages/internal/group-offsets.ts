@@ -1,4 +1,4 @@
-import { exactInt64, type Infer, int32, int64, message, string, uuid } from "../../schema.ts";
+import { exactInt64, type Infer, int32, int64, message, string, uuid } from "../../codec/schema.ts";
 
 /** Kafka's OffsetCommitKey. */
 export const offsetCommitKey = message(

@@ -1,4 +1,4 @@
-import { type Infer, int16, int32, message, string } from "../../schema.ts";
+import { type Infer, int16, int32, message, string } from "../../codec/schema.ts";
 
 /** Kafka's RequestHeader. */
 export const requestHeader = message(

@@ -1,4 +1,4 @@
-import { bool, type Infer, message, string } from "../../schema.ts";
+import { bool, type Infer, message, string } from "../../codec/schema.ts";
 
 /** Kafka's DefaultPrincipalData. */
 export const defaultPrincipalData = message(

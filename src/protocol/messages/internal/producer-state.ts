@@ -7,7 +7,7 @@ import {
   int64,
   message,
   uint32,
-} from "../../schema.ts";
+} from "../../codec/schema.ts";
 
 /** Kafka's ProducerSnapshot. */
 export const producerSnapshot = message(

@@ -1,4 +1,4 @@
-import { array, type Infer, int32, int64, message, string, uuid } from "../../schema.ts";
+import { array, type Infer, int32, int64, message, string, uuid } from "../../codec/schema.ts";
 
 /** Kafka's QuorumStateData. */
 export const quorumStateData = message(

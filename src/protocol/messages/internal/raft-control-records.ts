@@ -9,7 +9,7 @@ import {
   struct,
   uint16,
   uuid,
-} from "../../schema.ts";
+} from "../../codec/schema.ts";
 
 const voter = { voterId: int32(), voterDirectoryId: uuid({ versions: "1+" }) };
 

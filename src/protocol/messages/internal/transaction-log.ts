@@ -1,4 +1,13 @@
-import { array, type Infer, int16, int32, int64, int8, message, string } from "../../schema.ts";
+import {
+  array,
+  type Infer,
+  int16,
+  int32,
+  int64,
+  int8,
+  message,
+  string,
+} from "../../codec/schema.ts";
 
 /** Kafka's TransactionLogKey. */
 export const transactionLogKey = message(

@@ -10,7 +10,7 @@ import {
   string,
   uint16,
   uuid,
-} from "../../schema.ts";
+} from "../../codec/schema.ts";
 
 /** Kafka's RegisterBrokerRecord. */
 export const registerBrokerRecord = message(

@@ -1,4 +1,4 @@
-import { type Infer, int8, message, string } from "../../schema.ts";
+import { type Infer, int8, message, string } from "../../codec/schema.ts";
 
 /** Kafka's NoOpRecord. */
 export const noOpRecord = message("NoOpRecord", { apiKey: 20, versions: "0", flexible: "0+" }, {});

@@ -8,7 +8,7 @@ import {
   message,
   string,
   uuid,
-} from "../../schema.ts";
+} from "../../codec/schema.ts";
 
 /** Kafka's AccessControlEntryRecord. */
 export const accessControlEntryRecord = message(

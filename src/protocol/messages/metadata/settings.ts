@@ -9,7 +9,7 @@ import {
   int8,
   message,
   string,
-} from "../../schema.ts";
+} from "../../codec/schema.ts";
 
 /** Kafka's ConfigRecord. */
 export const configRecord = message(

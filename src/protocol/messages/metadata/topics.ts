@@ -1,4 +1,4 @@
-import { array, type Infer, int32, int8, message, string, uuid } from "../../schema.ts";
+import { array, type Infer, int32, int8, message, string, uuid } from "../../codec/schema.ts";
 
 /** Kafka's TopicRecord. */
 export const topicRecord = message(

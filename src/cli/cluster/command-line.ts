@@ -1,0 +1,126 @@
+import { existsSync } from "node:fs";
+import { parseArgs } from "node:util";
+import { ConfigError } from "../../server/config/error.ts";
+import { readSettingsFile } from "../../server/config/config.ts";
+import { COMMANDS, isCommand } from "./commands.ts";
+import { nodeCountIn, OWN_SETTINGS } from "../../cluster/node-settings.ts";
+
+export interface ClusterRun {
+  readonly kind: "run";
+  readonly nodeCount: number;
+  readonly data: string;
+  /** 0: any free ports. */
+  readonly basePort: number;
+  readonly overrides: Readonly<Record<string, string>>;
+}
+
+export type ClusterCommandLine =
+  | ClusterRun
+  | { readonly kind: "exit"; readonly code: number; readonly text: string }
+  | { readonly kind: "command"; readonly data: string; readonly words: readonly string[] };
+
+const EXIT_CODES = { clean: 0, usage: 2, badConfiguration: 78 } as const;
+const DEFAULT_NODES = 3;
+/** More than anybody's quorum. */
+const MAX_NODES = 9;
+
+const USAGE = `usage: cluster [FILE.properties] [--nodes N] [--data DIRECTORY] [--base-port PORT] [--override KEY=VALUE]...
+       cluster [--data DIRECTORY] COMMAND
+
+Runs three nodes (or N) on this machine, each a process of its own, until Ctrl-C. In the background:
+"cluster </dev/null &", until "cluster quit". Settings are those of config/node-1.properties, then of FILE, then of
+--override. The first node's clients come to PORT (9092), the next one's to PORT + 100; 0: any free ports. Started again
+on the same DIRECTORY (./data) it goes on with what is there.
+
+Commands, as lines in its own terminal or from another one:
+${COMMANDS}`;
+
+/** What the arguments ask for. Never throws for what a user can get wrong. */
+export function clusterCommandLine(args: readonly string[]): ClusterCommandLine {
+  try {
+    const { values, positionals } = parseArgs({
+      args: [...args],
+      allowPositionals: true,
+      options: {
+        nodes: { type: "string" },
+        data: { type: "string", default: "data" },
+        "base-port": { type: "string", default: "9092" },
+        override: { type: "string", multiple: true, default: [] },
+        help: { type: "boolean", short: "h" },
+      },
+    });
+    const { data } = values;
+    const [first] = positionals;
+    if (values.help === true || first === "help")
+      return { kind: "exit", code: EXIT_CODES.clean, text: USAGE };
+    if (first !== undefined && isCommand(first)) {
+      return { kind: "command", data, words: positionals };
+    }
+    if (positionals.length > 1) return wrongUsage(`one file at most, not ${positionals.join(" ")}`);
+    return {
+      kind: "run",
+      data,
+      nodeCount: nodeCountOf(values.nodes, data),
+      basePort: numberOf("--base-port", values["base-port"], [0, 60_000]),
+      overrides: settingsOf(first, values.override),
+    };
+  } catch (error) {
+    if (error instanceof TypeError) return wrongUsage(error.message.split(". To specify")[0] ?? "");
+    if (!(error instanceof ConfigError)) throw error;
+    return {
+      kind: "exit",
+      code: EXIT_CODES.badConfiguration,
+      text: `cluster: bad configuration: ${error.message}`,
+    };
+  }
+}
+
+/** As many as there are, unless somebody wants more. Throws TypeError. */
+function nodeCountOf(text: string | undefined, data: string): number {
+  const present = nodeCountIn(data);
+  if (text === undefined) return present || DEFAULT_NODES;
+  const asked = numberOf("--nodes", text, [1, MAX_NODES]);
+  if (asked >= present) return asked;
+  throw new TypeError(
+    `--nodes ${asked}: ${data} has a cluster of ${present}; choose another --data`,
+  );
+}
+
+/** For all nodes. Throws TypeError, ConfigError. */
+function settingsOf(
+  file: string | undefined,
+  overrides: readonly string[],
+): ClusterRun["overrides"] {
+  if (file !== undefined && !existsSync(file)) {
+    throw new TypeError(`${file} is no command, and no file of settings`);
+  }
+  const fromFile = file === undefined ? [] : readSettingsFile(file);
+  const settings = [...fromFile, ...overrides.map(overrideOf)];
+  for (const { key, where } of settings) {
+    const way = OWN_SETTINGS[key];
+    if (way === undefined) continue;
+    throw new TypeError(`${key} (${where}): each node gets its own; use ${way}`);
+  }
+  return Object.fromEntries(settings.map(({ key, value }) => [key, value]));
+}
+
+function overrideOf(text: string): { key: string; value: string; where: string } {
+  const equals = text.indexOf("=");
+  if (equals <= 0) throw new TypeError(`--override ${text}: must be KEY=VALUE`);
+  const [key, value] = [text.slice(0, equals).trim(), text.slice(equals + 1).trim()];
+  return { key, value, where: "--override" };
+}
+
+function numberOf(option: string, text: string, [least, most]: readonly [number, number]): number {
+  const value = Number(text);
+  if (/^\d+$/.test(text) && value >= least && value <= most) return value;
+  throw new TypeError(`${option} ${text}: must be a number from ${least} to ${most}`);
+}
+
+function wrongUsage(reason: string): ClusterCommandLine {
+  return {
+    kind: "exit",
+    code: EXIT_CODES.usage,
+    text: `cluster: ${reason}\ntry: cluster --help`,
+  };
+}

@@ -1,0 +1,195 @@
+import type { Cut, LocalNodes } from "../../cluster/local-nodes.ts";
+import { dyingWords, lastWords } from "../../cluster/last-log-message.ts";
+import { NodeEndedError } from "../../cluster/node-process.ts";
+import { statusOf } from "../../cluster/status.ts";
+import { statusText } from "./status-text.ts";
+
+export const COMMANDS = `  status                nodes, active controller, and of each partition leader, ISR, ELR, high watermark, and
+                        how many committed bytes its leader has not synced
+  kill NODE...          kill -9: what was written survives, synced or not (by hand: kill -USR2 PID)
+  power NODE...         power cut: what was not synced is gone
+  pause, resume NODE... SIGSTOP, SIGCONT
+  stop, start, restart NODE...
+  cut NODE [NODE]       they do not hear each other; one node alone: cut off from all others
+  cut NODE to NODE      the second does not hear the first
+  heal                  no cut is left
+  quit                  stops all nodes and ends (as Ctrl-C does)
+NODE is a number, or (but for cut) "all".`;
+
+/** For nodes that are to start. */
+const START_PATIENCE_MS = 20_000;
+
+/** What a user got wrong, in one line. */
+export class CommandError extends Error {
+  override readonly name = "CommandError";
+}
+
+/** What is done to nodes, in which states, and how that is told. */
+interface Deed {
+  readonly isPossible: (isRunning: boolean) => boolean;
+  readonly otherwise: string;
+  readonly run: (nodes: LocalNodes, nodeIds: readonly number[]) => Promise<unknown>;
+  readonly done: string;
+}
+
+const RUNNING = {
+  isPossible: (isRunning: boolean) => isRunning,
+  otherwise: "does not run",
+};
+
+const DEEDS: Readonly<Record<string, Deed>> = {
+  kill: {
+    ...RUNNING,
+    run: (nodes, nodeIds) => nodes.kill(nodeIds),
+    done: "killed (kill -9): what it had written is still there, synced or not",
+  },
+  power: {
+    ...RUNNING,
+    run: (nodes, nodeIds) => nodes.cutPower(nodeIds),
+    done: "without power: what it had not synced is gone",
+  },
+  pause: {
+    ...RUNNING,
+    run: (nodes, nodeIds) => each(nodeIds, (nodeId) => nodes.node(nodeId).pause()),
+    done: "paused",
+  },
+  resume: {
+    ...RUNNING,
+    run: (nodes, nodeIds) => each(nodeIds, (nodeId) => nodes.node(nodeId).resume()),
+    done: "goes on",
+  },
+  stop: {
+    ...RUNNING,
+    run: stop,
+    done: "stopped in order",
+  },
+  start: {
+    isPossible: (isRunning) => !isRunning,
+    otherwise: "runs already",
+    run: start,
+    done: "up",
+  },
+  restart: {
+    isPossible: () => true,
+    otherwise: "",
+    run: async (nodes, nodeIds) => {
+      const running = nodeIds.filter((nodeId) => nodes.runningIds.includes(nodeId));
+      await each(running, (nodeId) => nodes.stop(nodeId));
+      await start(nodes, nodeIds);
+    },
+    done: "up again",
+  },
+};
+
+/** Whether it is a command, rather than a file of settings. */
+export function isCommand(word: string): boolean {
+  return word in DEEDS || ["status", "cut", "heal", "quit", "help"].includes(word);
+}
+
+/** Does what the words say; resolves with what there is to tell. Rejects with CommandError. */
+export async function runCommand(nodes: LocalNodes, words: readonly string[]): Promise<string> {
+  const [command = "", ...rest] = words;
+  const deed = Object.hasOwn(DEEDS, command) ? DEEDS[command] : undefined;
+  if (deed !== undefined) return act(nodes, command, deed, rest);
+  switch (command) {
+    case "status":
+      return statusText(await statusOf(nodes), {
+        addressOf: (nodeId) => `127.0.0.1:${nodes.portOf(nodeId)}`,
+        cuts: nodes.cuts,
+      });
+    case "cut":
+      return cut(nodes, rest);
+    case "heal":
+      nodes.setCuts([]);
+      return "no cut is left";
+    case "help":
+      return COMMANDS;
+    default:
+      throw new CommandError(`${command} is no command; "help" lists them`);
+  }
+}
+
+async function act(
+  nodes: LocalNodes,
+  command: string,
+  { isPossible, otherwise, run, done }: Deed,
+  words: readonly string[],
+): Promise<string> {
+  const isAll = words.length === 1 && words[0] === "all";
+  const asked = isAll ? nodes.ids : words.map((word) => nodeIn(nodes, word));
+  if (asked.length === 0) throw new CommandError(`which node? For example: ${command} 2`);
+  const isRunning = (nodeId: number): boolean => nodes.runningIds.includes(nodeId);
+  const nodeIds = [...new Set(asked)].filter((nodeId) => !isAll || isPossible(isRunning(nodeId)));
+  const wrong = nodeIds.find((nodeId) => !isPossible(isRunning(nodeId)));
+  if (wrong !== undefined) throw new CommandError(`node ${wrong} ${otherwise}`);
+  await run(nodes, nodeIds);
+  return nodeIds.map((nodeId) => `node ${nodeId}: ${done}`).join("\n");
+}
+
+async function stop(nodes: LocalNodes, nodeIds: readonly number[]): Promise<void> {
+  const codes = await Promise.all(nodeIds.map((nodeId) => nodes.stop(nodeId)));
+  for (const [index, nodeId] of nodeIds.entries()) {
+    if (codes[index] === 0) continue;
+    const why = `(${codes[index]}): ${lastWords(nodes.outputOf(nodeId))}`;
+    throw new CommandError(`node ${nodeId} has ended, but not in order ${why}`);
+  }
+}
+
+/** A node that is cut off, or whose controllers are away, does not come up before that has changed. */
+async function start(nodes: LocalNodes, nodeIds: readonly number[]): Promise<void> {
+  const isUp = nodes.start(nodeIds).then(() => true);
+  let patience: NodeJS.Timeout | undefined;
+  const isLate = new Promise<false>((resolve) => {
+    patience = setTimeout(() => resolve(false), START_PATIENCE_MS);
+  });
+  try {
+    if (await Promise.race([isUp, isLate])) {
+      const ended = nodeIds.find((nodeId) => !nodes.runningIds.includes(nodeId));
+      if (ended === undefined) return;
+      throw new CommandError(`node ${ended} has ended before it was up`);
+    }
+  } catch (error) {
+    if (!(error instanceof NodeEndedError)) throw error;
+    throw new CommandError(`a node did not start: ${dyingWords(error.output)}`);
+  } finally {
+    clearTimeout(patience);
+  }
+  // It may end later, and that is told by whoever watches over all.
+  isUp.catch(() => undefined);
+  const missing = nodeIds.filter((nodeId) => nodes.stateOf(nodeId) !== "up");
+  throw new CommandError(
+    `node ${missing.join(", ")} is not up yet, and goes on trying: ` +
+      missing.map((nodeId) => lastWords(nodes.outputOf(nodeId))).join("; "),
+  );
+}
+
+function cut(nodes: LocalNodes, words: readonly string[]): string {
+  const isOneWay = words[1] === "to";
+  const [one, other, ...more] = words
+    .filter((_, index) => !isOneWay || index !== 1)
+    .map((word) => nodeIn(nodes, word));
+  if (one === undefined || more.length > 0 || one === other || (isOneWay && other === undefined)) {
+    throw new CommandError("between whom? For example: cut 1 2, cut 1 to 2, or cut 2 (from all)");
+  }
+  const others = other === undefined ? nodes.ids.filter((nodeId) => nodeId !== one) : [other];
+  const cuts = others.flatMap((nodeId): Cut[] => [
+    { from: one, to: nodeId },
+    ...(isOneWay ? [] : [{ from: nodeId, to: one }]),
+  ]);
+  const isNew = (each: Cut): boolean =>
+    !nodes.cuts.some(({ from, to }) => from === each.from && to === each.to);
+  nodes.setCuts([...nodes.cuts, ...cuts.filter(isNew)]);
+  return isOneWay
+    ? `node ${others.join()} does not hear node ${one} any more`
+    : `node ${one} and node ${others.join(", ")} do not hear each other any more; clients reach them all`;
+}
+
+function nodeIn(nodes: LocalNodes, word: string): number {
+  const nodeId = Number(word);
+  if (nodes.ids.includes(nodeId)) return nodeId;
+  throw new CommandError(`there is no node ${word}; there are ${nodes.ids.join(", ")}`);
+}
+
+async function each(nodeIds: readonly number[], run: (nodeId: number) => unknown): Promise<void> {
+  await Promise.all(nodeIds.map((nodeId) => run(nodeId)));
+}

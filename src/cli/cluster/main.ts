@@ -1,0 +1,188 @@
+import { mkdirSync } from "node:fs";
+import { relative, resolve } from "node:path";
+import { createInterface } from "node:readline";
+import { clusterCommandLine, type ClusterRun } from "./command-line.ts";
+import { CommandError, runCommand } from "./commands.ts";
+import { command, ControlSocket, wordsOf } from "./control.ts";
+import { complaintsIn, dyingWords, lastWords } from "../../cluster/last-log-message.ts";
+import { LocalNodes } from "../../cluster/local-nodes.ts";
+import { NodeEndedError } from "../../cluster/node-process.ts";
+import { nodeOptionsOf, portsFrom } from "../../cluster/node-settings.ts";
+import { firstBusy, freePorts } from "../../cluster/ports.ts";
+
+const EXIT_CODES = { clean: 0, failed: 1 } as const;
+
+/** Whoever waits longer wants to know for whom. */
+const SLOW_START_MS = 15_000;
+/** One Ctrl-C may come twice: from the terminal, and from npm. */
+const SAME_SIGNAL_MS = 500;
+
+/** `bin/cluster`: runs nodes on this machine, or gives a command to those that run. Called once. */
+export async function main(args: readonly string[]): Promise<void> {
+  const asked = clusterCommandLine(args);
+  try {
+    switch (asked.kind) {
+      case "exit":
+        (asked.code === 0 ? process.stdout : process.stderr).write(`${asked.text}\n`);
+        process.exitCode = asked.code;
+        return;
+      case "command":
+        say(await command(resolve(asked.data), asked.words));
+        return;
+      case "run":
+        await new Run(asked).start();
+    }
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    process.stderr.write(`cluster: ${error.message}\n`);
+    // The socket for commands may be open.
+    process.exit(EXIT_CODES.failed);
+  }
+}
+
+/** One cluster, from its start to the end of this process. */
+class Run {
+  readonly #options: ClusterRun;
+  readonly #data: string;
+  #nodes = new LocalNodes([]);
+  #control: ControlSocket | null = null;
+  #stopping: Promise<void> | null = null;
+  #stoppingSinceMs = 0;
+
+  constructor(options: ClusterRun) {
+    this.#options = options;
+    this.#data = resolve(options.data);
+  }
+
+  async start(): Promise<void> {
+    const { nodeCount, basePort, overrides } = this.#options;
+    await inData(() => mkdirSync(this.#data, { recursive: true }));
+    this.#control = await inData(() => ControlSocket.open(this.#data, (words) => this.#run(words)));
+    const ports = basePort === 0 ? await anyPorts(nodeCount) : portsFrom(basePort, nodeCount);
+    await refuseBusy(ports.flat());
+    const options = { nodeCount, ports, overrides, dataDirectory: this.#data };
+    this.#nodes = new LocalNodes(nodeOptionsOf(options));
+    await inData(() => this.#nodes.setCuts([]));
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+      process.on(signal, () => void this.#stop());
+    }
+    for (const [index, [port, , adminPort]] of ports.entries()) {
+      const short = relative(process.cwd(), this.#data) || ".";
+      const place = short.startsWith("..") ? this.#data : short;
+      say(
+        `node ${index + 1}  127.0.0.1:${port}  ${place}/node-${index + 1}  ` +
+          `http://127.0.0.1:${adminPort}/metrics`,
+      );
+    }
+    await this.#startNodes();
+  }
+
+  async #startNodes(): Promise<void> {
+    const startMs = performance.now();
+    const patience = setTimeout(() => this.#sayWhoIsMissing(), SLOW_START_MS);
+    try {
+      await this.#nodes.start();
+    } catch (error) {
+      if (!(error instanceof NodeEndedError)) throw error;
+      if (this.#stopping !== null) return;
+      process.stderr.write(`cluster: a node did not start: ${dyingWords(error.output)}\n`);
+      await this.#stop(typeof error.code === "number" ? error.code : EXIT_CODES.failed);
+      return;
+    } finally {
+      clearTimeout(patience);
+    }
+    if (this.#stopping !== null) return;
+    this.#nodes.onCrash = (nodeId, code, output) => {
+      if (this.#stopping !== null) return;
+      const isKilled = typeof code === "string";
+      const why = isKilled ? `was ended by ${code}` : `has ended by itself: ${dyingWords(output)}`;
+      say(`node ${nodeId} ${why}`);
+    };
+    const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
+    // A setting with a slip in it, say, or one that the cluster keeps otherwise: it is not what is tested.
+    const complaints = this.#nodes.runningIds.flatMap((nodeId) =>
+      complaintsIn(this.#nodes.node(nodeId).output),
+    );
+    for (const complaint of new Set(complaints)) say(`warning: ${complaint}`);
+    const { bootstrap } = this.#nodes;
+    say(`up in ${seconds} s; clients find it at ${bootstrap}`);
+    say(`next, in another terminal: node examples/acks.mjs --bootstrap ${bootstrap}`);
+    say(
+      "and meanwhile here: status, kill 2, power all, start all, help (elsewhere: bin/cluster status)",
+    );
+    const lines = createInterface({ input: process.stdin, terminal: false });
+    lines.on("line", (line) => void this.#onLine(wordsOf(line)));
+  }
+
+  async #onLine(words: readonly string[]): Promise<void> {
+    if (words.length === 0) return;
+    try {
+      say(await this.#run(words));
+    } catch (error) {
+      say(textOf(error));
+    }
+  }
+
+  async #run(words: readonly string[]): Promise<string> {
+    if (words[0] !== "quit") return runCommand(this.#nodes, words);
+    await this.#stop();
+    return "all nodes have ended";
+  }
+
+  #sayWhoIsMissing(): void {
+    for (const nodeId of this.#nodes.runningIds) {
+      if (this.#nodes.stateOf(nodeId) === "up") continue;
+      say(`node ${nodeId} is not up yet: ${lastWords(this.#nodes.outputOf(nodeId))}`);
+    }
+  }
+
+  /** All in order; who asks twice does not want to wait. Resolves when no node is left. */
+  #stop(code: number = EXIT_CODES.clean): Promise<void> {
+    if (this.#stopping === null) {
+      this.#stoppingSinceMs = performance.now();
+      this.#stopping = this.#end(code);
+    } else if (performance.now() - this.#stoppingSinceMs > SAME_SIGNAL_MS) {
+      this.#nodes.hurry();
+    }
+    return this.#stopping;
+  }
+
+  async #end(code: number): Promise<void> {
+    if (code === EXIT_CODES.clean) say("stopping all nodes");
+    await this.#nodes.close();
+    this.#control?.close();
+    // Whoever has asked for it is answered first.
+    setImmediate(() => process.exit(code));
+  }
+}
+
+/** What needs the data's directory. Rejects with CommandError where that is refused. */
+async function inData<T>(run: () => T | Promise<T>): Promise<T> {
+  try {
+    return await run();
+  } catch (error) {
+    if (error instanceof CommandError) throw error;
+    throw new CommandError(`no place for data: ${textOf(error)}; choose another with --data`);
+  }
+}
+
+async function refuseBusy(ports: readonly number[]): Promise<void> {
+  const problem = await firstBusy(ports).then(
+    (port) => port && `port ${port} is in use: stop the process that has it, or`,
+    (error: unknown) => `${textOf(error)}:`,
+  );
+  if (problem !== null) throw new CommandError(`${problem} choose others with --base-port`);
+}
+
+async function anyPorts(nodeCount: number): Promise<[number, number, number][]> {
+  const ports = await freePorts(3 * nodeCount);
+  return Array.from({ length: nodeCount }, () => ports.splice(0, 3) as [number, number, number]);
+}
+
+function say(text: string): void {
+  process.stdout.write(`${text}\n`);
+}
+
+function textOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

@@ -1,0 +1,82 @@
+import type { Cut } from "../../cluster/local-nodes.ts";
+import type { ClusterStatus, NodeStatus, PartitionStatus } from "../../cluster/status.ts";
+
+/** Of a topic with more partitions only a sum is shown. */
+const MAX_ROWS_PER_TOPIC = 12;
+
+const HEADINGS = ["partition", "leader", "ISR", "ELR", "high watermark", "committed, not synced"];
+
+/** The status of a cluster for a terminal. */
+export function statusText(
+  { nodes, partitions }: ClusterStatus,
+  {
+    addressOf,
+    cuts,
+  }: { readonly addressOf: (nodeId: number) => string; readonly cuts: readonly Cut[] },
+): string {
+  const nodeRows = nodes.map((node) => [
+    ...[`node ${node.nodeId}`, addressOf(node.nodeId)],
+    ...[node.pid === null ? "" : `pid ${node.pid}`, nodeText(node)],
+  ]);
+  const rows: string[][] = [];
+  const sums: string[] = [];
+  for (const [topic, those] of byTopic(partitions)) {
+    if (those.length > MAX_ROWS_PER_TOPIC) sums.push(sumText(topic, those));
+    else rows.push(...those.map(rowOf));
+  }
+  return [
+    ...table(nodeRows),
+    ...cuts.map(({ from, to }) => `cut: nothing that node ${from} says reaches node ${to}`),
+    ...(rows.length > 0 ? ["", ...table([HEADINGS, ...rows])] : []),
+    ...(sums.length > 0 ? ["", ...sums] : []),
+  ].join("\n");
+}
+
+function nodeText({ state, isActiveController }: NodeStatus): string {
+  return isActiveController ? `${state}, active controller` : state;
+}
+
+function byTopic(partitions: readonly PartitionStatus[]): Map<string, PartitionStatus[]> {
+  const topics = new Map<string, PartitionStatus[]>();
+  for (const partition of partitions) {
+    const others = topics.get(partition.topic);
+    if (others === undefined) topics.set(partition.topic, [partition]);
+    else others.push(partition);
+  }
+  return topics;
+}
+
+function rowOf(partition: PartitionStatus): string[] {
+  const { topic, partitionIndex, leaderId, isr, elr, highWatermark, exposedBytes } = partition;
+  return [
+    `${topic}-${partitionIndex}`,
+    leaderId === -1 ? "none" : String(leaderId),
+    isr.join(",") || "none",
+    elr.join(",") || "-",
+    String(highWatermark ?? "?"),
+    exposedBytes === null ? "?" : `${exposedBytes} bytes`,
+  ];
+}
+
+function sumText(topic: string, partitions: readonly PartitionStatus[]): string {
+  const leaderless = partitions.filter(({ leaderId }) => leaderId === -1).length;
+  const lagging = partitions.filter(({ isr, replicas }) => isr.length < replicas.length).length;
+  const exposed = partitions.reduce((sum, { exposedBytes }) => sum + (exposedBytes ?? 0), 0);
+  return (
+    `${topic}: ${partitions.length} partitions, ${leaderless} without a leader, ${lagging} with replicas ` +
+    `out of sync, ${exposed} bytes committed and not synced`
+  );
+}
+
+/** Columns as wide as they must be. */
+function table(rows: readonly (readonly string[])[]): string[] {
+  const widths = (rows[0] ?? []).map((_, column) =>
+    Math.max(...rows.map((row) => row[column]?.length ?? 0)),
+  );
+  return rows.map((row) =>
+    row
+      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
+      .join("  ")
+      .trimEnd(),
+  );
+}

@@ -1,0 +1,128 @@
+import { SystemClock } from "../../base/clock.ts";
+import type { Offload } from "../../base/offload.ts";
+import { FAULTS } from "../../lab/matrix/cells.ts";
+import {
+  type Cell,
+  cellName,
+  type CellReport,
+  type CellVerdict,
+  columnsOf,
+  exposureOf,
+  reportOf,
+  storyOf,
+} from "../../sim/workloads/matrix/grid.ts";
+import { type Column, type ColumnRun, runColumn } from "../../sim/workloads/matrix/run.ts";
+import {
+  headOf,
+  legendOf,
+  lineOf,
+  NO_COLOURS,
+  TERMINAL_COLOURS,
+} from "../../sim/workloads/matrix/table.ts";
+
+export interface MatrixOptions {
+  readonly offload: Offload;
+  readonly isJson: boolean;
+  readonly isVerbose: boolean;
+  /** Whether the output is a terminal. */
+  readonly hasColours: boolean;
+}
+
+/** With fewer seeds a loss that is allowed may well not be seen; with so many it must be. */
+const SEEDS_TO_SEE = 20;
+
+/** Runs the cells, each with all seeds. Returns the exit code. */
+export async function runMatrix(
+  cells: readonly Cell[],
+  seeds: readonly number[],
+  options: MatrixOptions,
+): Promise<number> {
+  const clock = new SystemClock();
+  const startMs = clock.nowMs();
+  const print = (line: string): void => {
+    if (!options.isJson) console.log(line);
+  };
+  const colours = options.hasColours ? TERMINAL_COLOURS : NO_COLOURS;
+  const reports: CellReport[] = [];
+  const findings: string[] = [];
+  for (const kind of new Set(cells.map((cell) => cell.kind))) {
+    const asked = cells.filter((cell) => cell.kind === kind);
+    const runs = await runAll(columnsOf(asked), seeds, options.offload);
+    findings.push(...runs.flatMap((run) => run.findings.map((text) => `${nameOf(run)}: ${text}`)));
+    for (const run of options.isVerbose ? runs : []) {
+      print(`\n${nameOf(run)}`);
+      for (const event of storyOf(run, asked)) print(`    ${event}`);
+    }
+    print(headOf(FAULTS[kind], colours));
+    const ofKind = asked.map((cell) => reportOf(cell, runs));
+    for (const report of ofKind) print(lineOf(report, colours));
+    reports.push(...ofKind);
+  }
+  const legend = legendOf(reports);
+  if (legend.length > 0) print(`\n${legend.join("\n")}`);
+  for (const finding of findings) print(`\nFINDING ${finding}`);
+  const count = (verdict: CellVerdict): number =>
+    reports.filter((report) => report.verdict === verdict).length;
+  const summary = {
+    cells: reports.length,
+    seeds: seeds.length,
+    seconds: (clock.nowMs() - startMs) / 1000,
+    violations: count("VIOLATION"),
+    notSeen: count("not seen"),
+    findings: findings.length,
+  };
+  if (options.isJson) {
+    console.log(JSON.stringify({ summary, findings, cells: reports.map(jsonOf) }, null, 1));
+  }
+  const { violations, notSeen, seconds } = summary;
+  print(
+    `\n${reports.length} cells, ${seeds.length} seeds in ${seconds.toFixed(1)} s: ${violations} violations, ` +
+      `${notSeen} cells whose loss was not seen, ${findings.length} other findings`,
+  );
+  const failedCount = violations + findings.length + (seeds.length < SEEDS_TO_SEE ? 0 : notSeen);
+  return failedCount === 0 ? 0 : 1;
+}
+
+async function runAll(
+  columns: readonly Column[],
+  seeds: readonly number[],
+  offload: Offload,
+): Promise<readonly ColumnRun[]> {
+  const runs: ColumnRun[] = [];
+  for (const column of columns) {
+    for (const seed of seeds) runs.push(await runColumn(column, seed, offload));
+  }
+  return runs;
+}
+
+function nameOf({ column, course, seed }: ColumnRun): string {
+  const elr = column.isElrEnabled ? "" : ", no ELR";
+  return `${column.kind} (${course}), ISR ${column.startIsr}${elr}, seed ${seed}`;
+}
+
+/** What docs/reliability.md, section 2.5, asks of a report. */
+function jsonOf(report: CellReport) {
+  const { expected, observed, verdict, witnessSeed, runs } = report;
+  return {
+    cell: cellName(report),
+    expected,
+    observed: Object.fromEntries(observed),
+    verdict,
+    witnessSeed,
+    runs: runs.map(({ column, cell }) => ({
+      seed: column.seed,
+      course: column.course,
+      hash: column.hash,
+      settings: cell.outcome.settings,
+      faultMs: cell.outcome.faultMs,
+      sent: cell.outcome.sentCount,
+      acked: cell.outcome.acked.length,
+      lostCount: cell.lost.length,
+      lost: cell.lost,
+      exposure: exposureOf(cell),
+      writeGapMs: Math.round(cell.outcome.writeGapMs),
+      violations: cell.violations,
+      timeline: column.story,
+    })),
+  };
+}

@@ -1,0 +1,172 @@
+import { SystemClock } from "../../base/clock.ts";
+import type { Offload } from "../../base/offload.ts";
+import { SeedProcesses } from "./seed-processes.ts";
+
+/** What the command line asks of a workload. */
+export interface CommandOptions {
+  /** Each seed is run once, and nobody compares. */
+  readonly isOnce: boolean;
+  readonly isVerbose: boolean;
+  /** Processes that run seeds beside each other. */
+  readonly jobCount: number;
+}
+
+/** What the workloads of several nodes have in common. */
+export interface SeedResult extends Traced {
+  readonly seed: number;
+  readonly virtualMs: number;
+  readonly faultyMs: number;
+  readonly faults: Readonly<Record<string, number>>;
+  readonly story: readonly string[];
+  readonly findings: readonly { readonly rule: string; readonly detail: string }[];
+}
+
+export interface Workload<Result extends SeedResult> {
+  readonly name: string;
+  run(options: {
+    readonly seed: number;
+    readonly offload: Offload;
+    readonly keepsLines: boolean;
+  }): Promise<Result>;
+  /** One line, behind the seed and its hash. */
+  describe(result: Result): string;
+  /** What a seed must have enough of, by its name. */
+  countsOf(result: Result): Readonly<Record<string, number>>;
+}
+
+/** What is told of a seed. */
+export interface SeedOutcome extends Pick<
+  SeedResult,
+  "seed" | "virtualMs" | "faultyMs" | "faults"
+> {
+  readonly hash: string;
+  readonly description: string;
+  readonly counts: Readonly<Record<string, number>>;
+  readonly story: readonly string[];
+  /** Empty when all went well. */
+  readonly problems: readonly string[];
+  /** How long a processor was busy with one run. */
+  readonly cpuSeconds: number;
+}
+
+/** Of a history that is shown. */
+const LAST_EVENTS = 40;
+
+/** Runs a seed, twice if the two are to be compared. */
+export async function judgeSeed<Result extends SeedResult>(
+  workload: Workload<Result>,
+  seed: number,
+  { offload, isOnce }: { readonly offload: Offload; readonly isOnce: boolean },
+): Promise<SeedOutcome> {
+  const run = (keepsLines: boolean) => workload.run({ seed, offload, keepsLines });
+  const started = process.cpuUsage();
+  const first = await run(false);
+  const second = isOnce ? first : await run(false);
+  const { user, system } = process.cpuUsage(started);
+  const { hash, virtualMs, faultyMs, faults, story } = first;
+  return {
+    seed,
+    hash,
+    virtualMs,
+    faultyMs,
+    faults,
+    story,
+    description: workload.describe(first),
+    counts: { faults: faultCountOf(first), ...workload.countsOf(first) },
+    problems: [
+      ...first.findings.map(({ rule, detail }) => `${rule}: ${detail}`),
+      ...(await differencesOf(first, second, () => run(true))),
+    ],
+    cpuSeconds: (user + system) / 1_000_000 / (isOnce ? 1 : 2),
+  };
+}
+
+/** Runs the seeds of a workload of several nodes, and tells of each in their order. Returns the exit code. */
+export async function runSeeds(
+  workloadName: string,
+  seeds: readonly number[],
+  { isOnce, isVerbose, jobCount }: CommandOptions,
+): Promise<number> {
+  const clock = new SystemClock();
+  const startMs = clock.nowMs();
+  const outcomes: SeedOutcome[] = [];
+  const processes = new SeedProcesses(Math.min(jobCount, seeds.length), workloadName, isOnce);
+  try {
+    for (const running of seeds.map((seed) => processes.run(seed))) {
+      const outcome = await running;
+      report(workloadName, outcome, isVerbose);
+      outcomes.push({ ...outcome, story: [] });
+    }
+  } finally {
+    processes.close();
+  }
+  const seconds = (clock.nowMs() - startMs) / 1000;
+  const failedCount = outcomes.filter(({ problems }) => problems.length > 0).length;
+  for (const line of summaryOf(outcomes, seconds * (isOnce ? 1 : 0.5))) console.log(line);
+  const howOften = isOnce ? "" : " twice";
+  console.log(`${seeds.length} seeds${howOften} in ${seconds.toFixed(1)} s, ${failedCount} failed`);
+  return failedCount === 0 ? 0 : 1;
+}
+
+function report(workloadName: string, outcome: SeedOutcome, isVerbose: boolean): void {
+  const { seed, hash, description, story, problems } = outcome;
+  console.log(`seed ${seed} ${hash.slice(0, 16)}: ${description}`);
+  for (const problem of problems) console.log(`  VIOLATION ${problem}`);
+  const shown = isVerbose ? story : problems.length > 0 ? story.slice(-LAST_EVENTS) : [];
+  for (const event of shown) console.log(`    ${event}`);
+  if (problems.length === 0) return;
+  console.log(`  repeat it with: npm run sim -- --workload ${workloadName} --replay ${seed}`);
+}
+
+/** `seconds`: what one run of each took, beside others. */
+function summaryOf(outcomes: readonly SeedOutcome[], seconds: number): readonly string[] {
+  const sum = (of: (outcome: SeedOutcome) => number): number =>
+    outcomes.reduce((total, outcome) => total + of(outcome), 0);
+  const least = (of: (outcome: SeedOutcome) => number | undefined): number =>
+    Math.min(...outcomes.map((outcome) => of(outcome) ?? 0));
+  const names = Object.keys(outcomes[0]?.counts ?? {});
+  const counts = names.map((name) => `${least((outcome) => outcome.counts[name])} ${name}`);
+  const virtualSeconds = sum(({ virtualMs }) => virtualMs) / 1000;
+  const times = (realSeconds: number): string => (virtualSeconds / realSeconds).toFixed(0);
+  return [
+    `faults: ${faultsText(outcomes)}`,
+    `the least of a seed: ${Math.floor(least(({ faultyMs }) => faultyMs) / 1000)} s of faults, ${counts.join(", ")}`,
+    `${times(seconds)} times as fast as real time, ${times(sum(({ cpuSeconds }) => cpuSeconds))} by processor time`,
+  ];
+}
+
+/** How many faults a run had. */
+export function faultCountOf({ faults }: Pick<SeedResult, "faults">): number {
+  return Object.values(faults).reduce((sum, count) => sum + count, 0);
+}
+
+function faultsText(results: readonly Pick<SeedResult, "faults">[]): string {
+  const kinds = new Map<string, number>();
+  for (const { faults } of results) {
+    for (const [name, count] of Object.entries(faults)) {
+      kinds.set(name, (kinds.get(name) ?? 0) + count);
+    }
+  }
+  return [...kinds].map(([name, count]) => `${name} ${count}`).join(", ");
+}
+
+interface Traced {
+  readonly hash: string;
+  readonly lines: readonly string[];
+}
+
+/** Where two runs of one seed part; `run` runs it once more and keeps the lines. */
+export async function differencesOf(
+  first: Traced,
+  second: Traced,
+  run: () => Promise<Traced>,
+): Promise<string[]> {
+  if (first.hash === second.hash) return [];
+  const { lines: one } = await run();
+  const { lines: two } = await run();
+  const at = one.findIndex((line, index) => line !== two[index]);
+  const message = `not deterministic: ${first.hash} and ${second.hash}`;
+  if (at < 0) return [message];
+  const before = one.slice(Math.max(0, at - 5), at).join("\n    ");
+  return [`${message}\n    ${before}\n  - ${one[at] ?? ""}\n  + ${two[at] ?? "the end"}`];
+}

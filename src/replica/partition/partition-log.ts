@@ -1,0 +1,32 @@
+import type { Log } from "../../storage/log/log.ts";
+
+/** What a partition needs of its log. */
+export type PartitionLog = Pick<
+  Log,
+  | "abortedTransactions"
+  | "advanceLogStartOffset"
+  | "append"
+  | "appendReplicated"
+  | "damage"
+  | "directory"
+  | "endOffsetForEpoch"
+  | "failure"
+  | "findByTimestamp"
+  | "findMaxTimestamp"
+  | "firstUnstableOffset"
+  | "flush"
+  | "isCutting"
+  | "latestLeaderEpoch"
+  | "leaderEpochAt"
+  | "logEndOffset"
+  | "logStartOffset"
+  | "producerEntries"
+  | "read"
+  | "safeEndOffset"
+  | "setListener"
+  | "truncateFullyAndStartAt"
+  | "truncateTo"
+  | "unsyncedBytes"
+  | "updateConfig"
+  | "writtenEndOffset"
+>;

@@ -1,0 +1,217 @@
+import { type Uuid, ZERO_UUID } from "../../../base/ids.ts";
+import { APIS } from "../../../protocol/apis.ts";
+import { errorCode, type ErrorName } from "../../../protocol/errors/kafka-error.ts";
+import type { MetadataRequest, MetadataResponse } from "../../../protocol/messages/03-metadata.ts";
+import type { AutoCreation } from "../../lifecycle/auto-creation.ts";
+import {
+  type MetadataImage,
+  NO_LEADER,
+  type PartitionImage,
+  type TopicImage,
+} from "../../metadata/image.ts";
+import {
+  controllerForClients,
+  endPointOf,
+  isReachableBy,
+  offlineReplicas,
+} from "../../metadata/image-queries.ts";
+import type { LatelyFenced } from "../../lifecycle/lately-fenced.ts";
+import {
+  GROUP_METADATA_TOPIC,
+  isInternalTopic,
+  topicNameProblem,
+} from "../../metadata/topic-names.ts";
+import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
+import {
+  ALL_CLUSTER_OPERATIONS,
+  ALL_TOPIC_OPERATIONS,
+  NOT_ASKED,
+} from "../authorized-operations.ts";
+
+// Metadata, versions 0-13: brokers, topics, who leads. 1 added the controller, internal topics, and an
+// empty list for "no topics" (null: all; in 0 an empty one means all), 2 the cluster id, 4 that the
+// client decides about auto-creation, 5 offline replicas, 7 leader epochs, 8-10 authorized operations,
+// 10 topic ids in answers, 12 in requests, 13 an error of the whole answer. 10 and 11 ignore ids.
+
+type Topic = MetadataResponse["topics"][number];
+type Partition = Topic["partitions"][number];
+
+export interface MetadataHandlerDependencies {
+  readonly metadata: { readonly image: MetadataImage };
+  readonly latelyFenced: Pick<LatelyFenced, "has">;
+  /** null: asking for a topic makes none. */
+  readonly autoCreation: Pick<AutoCreation, "create"> | null;
+  readonly clusterId: string;
+  readonly nodeId: number;
+}
+
+/** What one entry of the request comes to. */
+type Wanted =
+  | { readonly kind: "topic"; readonly topic: TopicImage }
+  | { readonly kind: "missing"; readonly name: string }
+  | {
+      readonly kind: "refused";
+      readonly name: string | null;
+      readonly topicId: Uuid;
+      readonly error: ErrorName;
+    };
+
+export function metadataHandler(
+  dependencies: MetadataHandlerDependencies,
+): TypedApiHandler<typeof APIS.metadata.request, typeof APIS.metadata.response> {
+  const { metadata } = dependencies;
+  return handlerFor(APIS.metadata, async (request, { apiVersion, listenerName }) => {
+    const autoCreation = request.allowAutoTopicCreation ? dependencies.autoCreation : null;
+    const first = wantedTopics(metadata.image, request, apiVersion);
+    const missing = first.flatMap((wanted) => (wanted.kind === "missing" ? wanted.name : []));
+    const creatable = missing.filter(isCreatable);
+    const errors =
+      autoCreation === null || creatable.length === 0 ? null : await autoCreation.create(creatable);
+    // After the wait: what was created is led by now, and other things may have changed.
+    const { image } = metadata;
+    const wanted = errors === null ? first : wantedTopics(image, request, apiVersion);
+    const view: View = {
+      image,
+      listenerName,
+      apiVersion,
+      creationErrors: errors ?? new Map<string, ErrorName>(),
+      topicOperations: request.includeTopicAuthorizedOperations ? ALL_TOPIC_OPERATIONS : NOT_ASKED,
+    };
+    return {
+      brokers: reachableBrokers(view, dependencies.latelyFenced),
+      clusterId: dependencies.clusterId,
+      controllerId: controllerForClients(image, dependencies.nodeId, listenerName),
+      topics: wanted.map((entry) => answerFor(view, entry)),
+      clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
+        ? ALL_CLUSTER_OPERATIONS
+        : NOT_ASKED,
+      errorCode: errorCode("NONE"),
+    };
+  });
+}
+
+/** What the answer is made of. */
+interface View {
+  readonly image: MetadataImage;
+  readonly listenerName: string;
+  readonly apiVersion: number;
+  readonly creationErrors: ReadonlyMap<string, ErrorName>;
+  readonly topicOperations: number;
+}
+
+/** The topics asked for, each once, in the request's order; all of them by name. */
+function wantedTopics(
+  image: MetadataImage,
+  { topics }: MetadataRequest,
+  apiVersion: number,
+): readonly Wanted[] {
+  const isAll = topics === null || (apiVersion === 0 && topics.length === 0);
+  if (isAll) {
+    const all = [...image.topicsByName.values()];
+    all.sort((a, b) => (a.name < b.name ? -1 : 1));
+    return all.map((topic) => ({ kind: "topic", topic }));
+  }
+  const wanted = new Map<string, Wanted>();
+  for (const { name, topicId } of topics) {
+    const byId = apiVersion >= 12 && topicId !== ZERO_UUID;
+    const key = byId ? `id ${topicId}` : `name ${String(name)}`;
+    if (!wanted.has(key))
+      wanted.set(key, byId ? wantById(image, topicId) : wantByName(image, name));
+  }
+  return [...wanted.values()];
+}
+
+function wantById(image: MetadataImage, topicId: Uuid): Wanted {
+  const topic = image.topicsById.get(topicId);
+  if (topic !== undefined) return { kind: "topic", topic };
+  return { kind: "refused", name: null, topicId, error: "UNKNOWN_TOPIC_ID" };
+}
+
+function wantByName(image: MetadataImage, name: string | null): Wanted {
+  if (name === null) {
+    return { kind: "refused", name, topicId: ZERO_UUID, error: "INVALID_REQUEST" };
+  }
+  const topic = image.topicsByName.get(name);
+  if (topic !== undefined) return { kind: "topic", topic };
+  if (topicNameProblem(name) === null) return { kind: "missing", name };
+  return { kind: "refused", name, topicId: ZERO_UUID, error: "INVALID_TOPIC_EXCEPTION" };
+}
+
+/** Internal topics that nothing uses yet are not for clients to make. */
+function isCreatable(name: string): boolean {
+  return !isInternalTopic(name) || name === GROUP_METADATA_TOPIC;
+}
+
+function answerFor(view: View, wanted: Wanted): Topic {
+  switch (wanted.kind) {
+    case "topic":
+      return {
+        errorCode: errorCode("NONE"),
+        name: wanted.topic.name,
+        topicId: wanted.topic.topicId,
+        isInternal: isInternalTopic(wanted.topic.name),
+        partitions: wanted.topic.partitions.map((partition) => describe(view, partition)),
+        topicAuthorizedOperations: view.topicOperations,
+      };
+    case "missing": {
+      const error = view.creationErrors.get(wanted.name) ?? "UNKNOWN_TOPIC_OR_PARTITION";
+      return withoutPartitions(view, wanted.name, ZERO_UUID, error);
+    }
+    case "refused":
+      return withoutPartitions(view, wanted.name, wanted.topicId, wanted.error);
+  }
+}
+
+function withoutPartitions(
+  view: View,
+  name: string | null,
+  topicId: Uuid,
+  error: ErrorName,
+): Topic {
+  return {
+    errorCode: errorCode(error),
+    // Nullable only since 12.
+    name: name ?? (view.apiVersion >= 12 ? null : ""),
+    topicId,
+    isInternal: name !== null && isInternalTopic(name),
+    partitions: [],
+    topicAuthorizedOperations: view.topicOperations,
+  };
+}
+
+function describe({ image, listenerName, apiVersion }: View, partition: PartitionImage): Partition {
+  const leader = image.brokers.get(partition.leader);
+  const isReachable = leader !== undefined && isReachableBy(leader, listenerName);
+  const isMisconfigured = leader !== undefined && !leader.isFenced && !isReachable;
+  return {
+    errorCode: errorCode(
+      isReachable
+        ? "NONE"
+        : isMisconfigured && apiVersion >= 6
+          ? "LISTENER_NOT_FOUND"
+          : "LEADER_NOT_AVAILABLE",
+    ),
+    partitionIndex: partition.partitionIndex,
+    leaderId: isReachable ? partition.leader : NO_LEADER,
+    leaderEpoch: partition.leaderEpoch,
+    replicaNodes: [...partition.replicas],
+    isrNodes: [...partition.isr],
+    offlineReplicas: offlineReplicas(image, partition, listenerName),
+  };
+}
+
+/** The brokers that clients of this listener can reach, or could until a moment ago, by id. */
+function reachableBrokers(
+  { image, listenerName }: View,
+  latelyFenced: Pick<LatelyFenced, "has">,
+): MetadataResponse["brokers"] {
+  return [...image.brokers.values()]
+    .sort((a, b) => a.brokerId - b.brokerId)
+    .flatMap((broker) => {
+      const isNamed = !broker.isFenced || latelyFenced.has(broker.brokerId);
+      const endPoint = isNamed ? endPointOf(broker, listenerName) : null;
+      if (endPoint === null) return [];
+      const { host, port } = endPoint;
+      return [{ nodeId: broker.brokerId, host, port, rack: broker.rack }];
+    });
+}

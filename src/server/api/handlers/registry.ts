@@ -1,0 +1,169 @@
+import type { Clock } from "../../../base/clock.ts";
+import type { Disk } from "../../../base/disk.ts";
+import type { Logger } from "../../../base/logger.ts";
+import type { Offload } from "../../../base/offload.ts";
+import { ClientBatches } from "../../../replica/client-batches.ts";
+import type { ReplicaManager } from "../../../replica/manager.ts";
+import type { ReplicaMoves } from "../../../replica/replica-moves.ts";
+import type { LogManager } from "../../../storage/manager/log-manager.ts";
+import { adminHandlers } from "./admin-handlers.ts";
+import type { ApiHandler } from "../api-handler.ts";
+import type { ConfigAdmin } from "../../admin/config-admin.ts";
+import type { BrokerConfig } from "../../config/keys.ts";
+import type { GroupCoordinator } from "../../group/coordinator.ts";
+import type { FetchSessions } from "../../../replica/fetch/sessions.ts";
+import { produceHandler } from "./00-produce.ts";
+import { fetchHandler } from "./01-fetch.ts";
+import { listOffsetsHandler } from "./02-list-offsets.ts";
+import { metadataHandler } from "./03-metadata.ts";
+import { offsetCommitHandler } from "./08-offset-commit.ts";
+import { offsetFetchHandler } from "./09-offset-fetch.ts";
+import { findCoordinatorHandler } from "./10-find-coordinator.ts";
+import { joinGroupHandler } from "./11-join-group.ts";
+import { heartbeatHandler } from "./12-heartbeat.ts";
+import { leaveGroupHandler } from "./13-leave-group.ts";
+import { syncGroupHandler } from "./14-sync-group.ts";
+import { describeGroupsHandler } from "./15-describe-groups.ts";
+import { listGroupsHandler } from "./16-list-groups.ts";
+import { apiVersionsHandler } from "./18-api-versions.ts";
+import { createTopicsHandler } from "./19-create-topics.ts";
+import { deleteTopicsHandler } from "./20-delete-topics.ts";
+import { deleteRecordsHandler } from "./21-delete-records.ts";
+import { initProducerIdHandler } from "./22-init-producer-id.ts";
+import { describeConfigsHandler } from "./32-describe-configs.ts";
+import { alterConfigsHandler } from "./33-alter-configs.ts";
+import { deleteGroupsHandler } from "./42-delete-groups.ts";
+import { incrementalAlterConfigsHandler } from "./44-incremental-alter-configs.ts";
+import { offsetDeleteHandler } from "./47-offset-delete.ts";
+import type { LeaderLookup } from "./leader-hints.ts";
+import { listConfigResourcesHandler } from "./74-list-config-resources.ts";
+import { AutoCreation } from "../../lifecycle/auto-creation.ts";
+import { SUPPORTED_FEATURES } from "../../controller/controller.ts";
+import { currentLeader, leaderEndPoint, topicLookup } from "../../metadata/image-queries.ts";
+import type { BrokerLifecycle } from "../../lifecycle/broker-lifecycle.ts";
+import { LatelyFenced } from "../../lifecycle/lately-fenced.ts";
+import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
+import { ProducerIds } from "../../lifecycle/producer-ids.ts";
+import { finalizedLevels } from "../../controller/update-features.ts";
+import { RACK_AWARE_SELECTOR } from "../../config/keys-node.ts";
+import { type ConsumerPlace, type FollowerChoice, rackAwareChoice } from "../read-replicas.ts";
+
+export interface HandlerDependencies {
+  /** Of all that the logs of this node know, or -1. */
+  readonly greatestProducerId: () => number;
+  readonly replicas: ReplicaManager;
+  readonly moves: ReplicaMoves;
+  readonly fetchSessions: FetchSessions;
+  readonly metadata: MetadataManager;
+  readonly lifecycle: Pick<BrokerLifecycle, "allocateProducerIds">;
+  readonly coordinator: GroupCoordinator;
+  readonly logs: LogManager;
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly offload: Offload;
+  readonly logger: Logger;
+  readonly clusterId: string;
+  readonly configAdmin: ConfigAdmin;
+}
+
+/** Every API that this broker serves. What is here is advertised, and nothing else. */
+export function createHandlers(
+  dependencies: HandlerDependencies,
+  config: BrokerConfig,
+): readonly ApiHandler[] {
+  const handlers = [
+    ...dataHandlers(dependencies, config),
+    ...groupHandlers(dependencies),
+    ...metadataHandlers(dependencies, config),
+    ...adminHandlers(dependencies, config),
+    ...configHandlers(dependencies),
+  ];
+  const { metadata, clusterId } = dependencies;
+  const versions = apiVersionsHandler({
+    handlers,
+    supportedFeatures: SUPPORTED_FEATURES,
+    finalizedFeatures: () => ({
+      epoch: metadata.image.offset,
+      levels: finalizedLevels(metadata.image),
+    }),
+    clusterId,
+    nodeId: config["node.id"],
+  });
+  return [...handlers, versions];
+}
+
+function configHandlers({ configAdmin, metadata }: HandlerDependencies): readonly ApiHandler[] {
+  return [
+    describeConfigsHandler({ configAdmin }),
+    alterConfigsHandler({ configAdmin }),
+    incrementalAlterConfigsHandler({ configAdmin }),
+    listConfigResourcesHandler({ image: () => metadata.image }),
+  ];
+}
+
+function dataHandlers(
+  { replicas, fetchSessions, metadata, clock, offload }: HandlerDependencies,
+  config: BrokerConfig,
+): readonly ApiHandler[] {
+  const leaderOf: LeaderLookup = (partition, listenerName) =>
+    currentLeader(metadata.begunImage, partition, listenerName);
+  const isRackAware = config["replica.selector.class"] === RACK_AWARE_SELECTOR;
+  const followerChoice = (consumer: ConsumerPlace): FollowerChoice | undefined =>
+    isRackAware ? rackAwareChoice(metadata.image, config["node.id"], consumer) : undefined;
+  return [
+    produceHandler({ replicas, clientBatches: new ClientBatches({ clock, offload }), leaderOf }),
+    fetchHandler(
+      { replicas, sessions: fetchSessions, leaderOf, followerChoice },
+      { fetchMaxBytes: config["fetch.max.bytes"] },
+    ),
+    listOffsetsHandler({ replicas, offload }),
+    deleteRecordsHandler({ replicas }),
+  ];
+}
+
+function groupHandlers({ metadata, coordinator }: HandlerDependencies): readonly ApiHandler[] {
+  // A coordinator may begin before `image` moves, and must not take a topic's offsets for those of an earlier one.
+  const topics = topicLookup(() => metadata.begunImage);
+  return [
+    offsetCommitHandler({ coordinator, topics }),
+    offsetFetchHandler({ coordinator, topics }),
+    findCoordinatorHandler({
+      coordinator,
+      ensureInternalTopic: (name) => metadata.ensureInternalTopic(name),
+      leaderEndpoint: (topic, partitionIndex, listenerName) =>
+        leaderEndPoint(metadata.image, { topic, partitionIndex }, listenerName),
+    }),
+    joinGroupHandler({ coordinator }),
+    heartbeatHandler({ coordinator }),
+    leaveGroupHandler({ coordinator }),
+    syncGroupHandler({ coordinator }),
+    describeGroupsHandler({ coordinator }),
+    listGroupsHandler({ coordinator }),
+    deleteGroupsHandler({ coordinator }),
+    offsetDeleteHandler({ coordinator, topics }),
+  ];
+}
+
+function metadataHandlers(
+  { metadata, lifecycle, clock, logger, clusterId, greatestProducerId }: HandlerDependencies,
+  config: BrokerConfig,
+): readonly ApiHandler[] {
+  const producerIds = new ProducerIds(
+    () => lifecycle.allocateProducerIds(greatestProducerId()),
+    () => (greatestProducerId() < metadata.image.nextProducerId ? -1 : greatestProducerId()),
+  );
+  return [
+    metadataHandler({
+      metadata,
+      latelyFenced: new LatelyFenced(metadata, clock),
+      autoCreation: config["auto.create.topics.enable"]
+        ? new AutoCreation({ topics: metadata, clock, logger })
+        : null,
+      clusterId,
+      nodeId: config["node.id"],
+    }),
+    createTopicsHandler({ metadata }),
+    deleteTopicsHandler({ metadata, isDeletionEnabled: config["delete.topic.enable"] }),
+    initProducerIdHandler({ producerIds, logger }),
+  ];
+}

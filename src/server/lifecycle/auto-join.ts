@@ -1,0 +1,57 @@
+import type { Logger } from "../../base/logger.ts";
+import type { TimerQueue } from "../../base/timer-queue.ts";
+import { KafkaError } from "../../protocol/errors/kafka-error.ts";
+import type { Voter } from "../../raft/core/voters.ts";
+import type { RaftClient } from "../../raft/raft-client.ts";
+import type { MetadataManager } from "./metadata-manager.ts";
+import { ADD_RAFT_VOTER, REMOVE_RAFT_VOTER } from "../controller/quorum-commands.ts";
+
+export interface AutoJoinDependencies {
+  readonly raft: Pick<RaftClient, "quorum">;
+  readonly metadata: Pick<MetadataManager, "submit">;
+  readonly timers: TimerQueue;
+  readonly logger: Logger;
+  /** Ends it. */
+  readonly signal: AbortSignal;
+}
+
+/** Between two looks. */
+const INTERVAL_MS = 1_000;
+/** For one answer of the active controller. */
+const TIMEOUT_MS = 10_000;
+
+/**
+ * A controller without a vote asks for one whenever it has none (`controller.quorum.auto.join.enable`, R14). Where its id
+ * votes with another directory, that one is lost: its vote goes first, as a node has one (KIP-853).
+ */
+export async function keepVote(
+  { raft, metadata, timers, logger, signal }: AutoJoinDependencies,
+  { nodeId: voterId, directoryId: voterDirectoryId, endpoints }: Voter,
+): Promise<void> {
+  for (;;) {
+    await new Promise<void>((resolve) => timers.after(INTERVAL_MS, resolve));
+    if (signal.aborted) return;
+    const vote = raft.quorum.voters.find(({ nodeId }) => nodeId === voterId);
+    if (vote?.directoryId === voterDirectoryId) continue;
+    try {
+      if (vote !== undefined) {
+        const lost = { clusterId: null, voterId, voterDirectoryId: vote.directoryId };
+        await metadata.submit(REMOVE_RAFT_VOTER, lost, TIMEOUT_MS);
+      }
+      const joining = {
+        clusterId: null,
+        voterId,
+        voterDirectoryId,
+        listeners: [...endpoints],
+        timeoutMs: TIMEOUT_MS,
+        ackWhenCommitted: true,
+      };
+      await metadata.submit(ADD_RAFT_VOTER, joining, TIMEOUT_MS);
+      logger.info({ voterId, voterDirectoryId }, "this node has a vote in the quorum now");
+    } catch (error) {
+      // Not now: it has not caught up, or another change is on its way. The next look finds how far it came.
+      if (!(error instanceof KafkaError)) throw error;
+      logger.debug({ error: error.errorName }, `no vote in the quorum yet: ${error.message}`);
+    }
+  }
+}

@@ -1,0 +1,99 @@
+import { SystemClock } from "../../base/clock.ts";
+import type { Disk } from "../../base/disk.ts";
+import type { Logger } from "../../base/logger.ts";
+import type { OpenRpc } from "../../base/rpc.ts";
+import type { Ports } from "../../base/ports.ts";
+import { SystemRandom } from "../../base/random.ts";
+import { NodeDisk } from "../../storage/disk/node-disk.ts";
+import { restorePageCache } from "../../storage/disk/page-cache-image.ts";
+import { VolatileDisk } from "../../storage/disk/volatile-disk.ts";
+import type { BrokerConfig } from "../config/keys.ts";
+import { votersOf } from "../config/quorum.ts";
+import { DiskFaults } from "./disk-faults.ts";
+import { PeerFaults } from "./peer-faults.ts";
+import { NodeNet } from "../network/node-net.ts";
+import { NodeOffload } from "./offload.ts";
+
+export interface NodePorts {
+  readonly ports: Ports;
+  /**
+   * The page cache of `holdfast.disk.page.cache=process`, else null. Whoever ends the process in any
+   * way but kill -9 calls its `flushAll`, as a kernel would write back.
+   */
+  readonly volatileDisk: VolatileDisk | null;
+}
+
+/** Faults that follow a file. */
+export interface FileFaults {
+  /** Reads the file again. */
+  reload(): void;
+}
+
+/**
+ * The operating system behind the ports. `onFaults` is given the faults of `holdfast.disk.faults` and
+ * `holdfast.peer.faults` as soon as they are read. Throws FaultRuleError, DirectoryError.
+ */
+export async function nodePorts(
+  config: BrokerConfig,
+  logger: Logger,
+  onFaults: (faults: FileFaults) => void = () => undefined,
+): Promise<NodePorts> {
+  const clock = new SystemClock();
+  const random = new SystemRandom();
+  const diskFaults = maybeDiskFaults(config, { clock, logger });
+  if (diskFaults !== null) onFaults(diskFaults);
+  const peerFaults = maybePeerFaults(config, { clock, logger });
+  if (peerFaults !== null) onFaults(peerFaults);
+  const nodeDisk = new NodeDisk({ clock, random });
+  for (const directory of config["log.dirs"]) {
+    if (await restorePageCache(nodeDisk, directory)) {
+      logger.info({ directory }, "the page cache of the process before was brought to the files");
+    }
+  }
+  const platter = diskFaults?.over(nodeDisk, "platter") ?? nodeDisk;
+  const volatileDisk = maybeVolatile(config, { disk: platter, clock, random });
+  const cached: Disk = volatileDisk ?? nodeDisk;
+  const disk = diskFaults?.over(cached, "call") ?? cached;
+  const net = new NodeNet();
+  const offload = new NodeOffload();
+  const openRpc: OpenRpc = async (options) => {
+    // A lone node pays nothing for it.
+    const { GrpcRpc } = await import("../../rpc/grpc-rpc.ts");
+    const rpc = new GrpcRpc({ clock }, options);
+    const nodes = votersOf(config);
+    return peerFaults?.over(rpc, { nodeId: config["node.id"], nodes }) ?? rpc;
+  };
+  const ports = { clock, disk, net, random, offload, logger, openRpc };
+  return { ports, volatileDisk };
+}
+
+function maybeDiskFaults(
+  config: BrokerConfig,
+  dependencies: { readonly clock: SystemClock; readonly logger: Logger },
+): DiskFaults | null {
+  const path = config["holdfast.disk.faults"];
+  if (path === null) return null;
+  const hasPlatter = config["holdfast.disk.page.cache"] === "process";
+  return DiskFaults.load(dependencies, { path, hasPlatter });
+}
+
+function maybePeerFaults(
+  config: BrokerConfig,
+  dependencies: { readonly clock: SystemClock; readonly logger: Logger },
+): PeerFaults | null {
+  const path = config["holdfast.peer.faults"];
+  if (path === null) return null;
+  return PeerFaults.load(dependencies, path);
+}
+
+function maybeVolatile(
+  config: BrokerConfig,
+  dependencies: ConstructorParameters<typeof VolatileDisk>[0],
+): VolatileDisk | null {
+  if (config["holdfast.disk.page.cache"] === "os") return null;
+  return new VolatileDisk(dependencies, {
+    directories: config["log.dirs"],
+    ageMs: config["holdfast.disk.page.cache.age.ms"].value,
+    capacityBytes: config["holdfast.disk.page.cache.bytes"].value,
+  });
+}

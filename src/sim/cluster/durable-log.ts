@@ -1,0 +1,127 @@
+import {
+  batchBaseOffset,
+  batchLeaderEpoch,
+  batchNextOffset,
+  batchSizeBytes,
+  isBatchCrcValid,
+} from "../../protocol/records/batch.ts";
+import { must } from "../../base/assert.ts";
+import { crc32c } from "../../base/crc32c.ts";
+import {
+  parseQuorumState,
+  QUORUM_STATE_FILE,
+  QuorumStateError,
+  type StoredQuorumState,
+} from "../../raft/log/quorum-state.ts";
+import { snapshotIdOf } from "../../raft/log/snapshot-file.ts";
+import type { MemoryDisk } from "../runtime/memory-disk.ts";
+
+const BATCH_HEADER_BYTES = 61;
+
+export interface PlatterBatch {
+  readonly baseOffset: number;
+  readonly endOffset: number;
+  readonly leaderEpoch: number;
+  /** Of all its bytes. */
+  readonly checksum: number;
+}
+
+/** What a power cut now would leave of the metadata log of a machine, by its directory. */
+export class PlatterLog {
+  readonly #platter: MemoryDisk;
+  readonly #directory: string;
+  /** The sound batches of a file, as of the bytes that it had then. */
+  readonly #known = new Map<string, { bytes: Buffer; batches: PlatterBatch[]; end: number }>();
+
+  #knownState: { readonly bytes: Buffer; readonly state: StoredQuorumState | null } = {
+    bytes: Buffer.alloc(0),
+    state: null,
+  };
+
+  constructor(platter: MemoryDisk, logDirectory: string) {
+    this.#platter = platter;
+    this.#directory = `${logDirectory}/__cluster_metadata-0`;
+  }
+
+  /** null: there is none that is whole. */
+  state(): StoredQuorumState | null {
+    const bytes = this.#platter.contentOf(`${this.#directory}/${QUORUM_STATE_FILE}`);
+    if (bytes === null) return null;
+    // Asked for with each message that a node sends.
+    if (!this.#knownState.bytes.equals(bytes)) {
+      this.#knownState = { bytes: Buffer.from(bytes), state: stateIn(bytes) };
+    }
+    return this.#knownState.state;
+  }
+
+  /** Ascending. */
+  batches(): readonly PlatterBatch[] {
+    return this.#lists().flat();
+  }
+
+  holds({ baseOffset, leaderEpoch }: Pick<PlatterBatch, "baseOffset" | "leaderEpoch">): boolean {
+    return this.#lists().some((batches) => {
+      const batch = batches.findLast((each) => each.baseOffset <= baseOffset);
+      return batch?.baseOffset === baseOffset && batch.leaderEpoch === leaderEpoch;
+    });
+  }
+
+  /** What is promised when a fetch asks for what comes then. */
+  endOffset(): number {
+    const ends = this.#lists().map((batches) => batches.at(-1)?.endOffset ?? 0);
+    return Math.max(this.snapshotEnd(), ...ends);
+  }
+
+  /** Where the newest snapshot ends; 0: there is none. */
+  snapshotEnd(): number {
+    const ends = this.#names().map((name) => snapshotIdOf(name)?.endOffset ?? 0);
+    return Math.max(0, ...ends);
+  }
+
+  #names(): readonly string[] {
+    return this.#platter.namesIn(this.#directory);
+  }
+
+  /** The batches of each segment, in the segments' order. */
+  #lists(): readonly (readonly PlatterBatch[])[] {
+    const names = this.#names().filter((name) => name.endsWith(".log"));
+    return names.sort().map((name) => this.#batchesOf(name));
+  }
+
+  #batchesOf(name: string): readonly PlatterBatch[] {
+    const bytes = must(this.#platter.contentOf(`${this.#directory}/${name}`), "its name is there");
+    const known = this.#known.get(name);
+    // Nearly always the file has grown, and only what is new is looked at.
+    const isSame = known !== undefined && bytes.subarray(0, known.end).equals(known.bytes);
+    const batches = isSame ? known.batches : [];
+    let position = isSame ? known.end : 0;
+    while (position + BATCH_HEADER_BYTES <= bytes.length) {
+      const sizeBytes = batchSizeBytes(bytes, position);
+      if (sizeBytes < BATCH_HEADER_BYTES || position + sizeBytes > bytes.length) break;
+      if (!isBatchCrcValid(bytes, position)) break;
+      batches.push({
+        baseOffset: batchBaseOffset(bytes, position),
+        endOffset: batchNextOffset(bytes, position),
+        leaderEpoch: batchLeaderEpoch(bytes, position),
+        checksum: crc32c(bytes.subarray(position, position + sizeBytes)),
+      });
+      position += sizeBytes;
+    }
+    if (isSame && position === known.end) return batches;
+    this.#known.set(name, {
+      batches,
+      end: position,
+      bytes: Buffer.from(bytes.subarray(0, position)),
+    });
+    return batches;
+  }
+}
+
+function stateIn(bytes: Buffer): StoredQuorumState | null {
+  try {
+    return parseQuorumState(bytes.toString("utf8"), QUORUM_STATE_FILE);
+  } catch (error) {
+    if (error instanceof QuorumStateError) return null;
+    throw error;
+  }
+}

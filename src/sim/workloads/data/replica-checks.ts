@@ -1,0 +1,326 @@
+import type { Uuid } from "../../../base/ids.ts";
+import type { Rpc } from "../../../base/rpc.ts";
+import { batchSizeBytes, isBatchCrcValid } from "../../../protocol/records/batch.ts";
+import { FollowedPartition } from "../../../replica/partition/followed-partition.ts";
+import {
+  type HostedPartition,
+  type HostedTopic,
+  OfflinePartition,
+  type Replica,
+} from "../../../replica/hosted-topic.ts";
+import { Partition } from "../../../replica/partition/partition.ts";
+import type { PartitionLog } from "../../../replica/partition/partition-log.ts";
+import type { MetadataImage, PartitionImage, TopicImage } from "../../../server/metadata/image.ts";
+import { findPartition } from "../../../server/metadata/image-queries.ts";
+import type { ClusterNode, NodeProcess } from "../../cluster/node.ts";
+import type { ClusterWorld } from "../../cluster/world.ts";
+import type { Ack } from "./producer.ts";
+import { LeaseWatch } from "./lease-watch.ts";
+import { PartitionStory } from "./partition-story.ts";
+
+/** broker.session.timeout.ms less two seconds (R15). */
+const LEASE_MS = 7_000;
+/** An ack takes its time, and a loop may stall on the way. */
+const SLACK_MS = 1_000;
+
+/** What a replica was like at the last look. */
+interface Seen {
+  readonly story: PartitionStory;
+  log: PartitionLog;
+  highWatermark: number;
+  leaderEpoch: number;
+}
+
+/** The rules of replication (reliability.md, section 3) on all replicas, after each event of the world. */
+export class ReplicaChecks {
+  readonly #world: ClusterWorld;
+  /** Settings and faults allow that what was committed is lost: then only what holds even so is looked at. */
+  readonly #mayLose: boolean;
+  /** By topic id and partition index. */
+  readonly #stories = new Map<string, PartitionStory>();
+  readonly #seen = new WeakMap<Replica, Seen>();
+  readonly #leases = new LeaseWatch(() => this.#world.clock.nowMs);
+  readonly #watchedLogs = new WeakSet<PartitionLog>();
+
+  constructor(world: ClusterWorld, { mayLose }: { readonly mayLose: boolean }) {
+    this.#world = world;
+    this.#mayLose = mayLose;
+  }
+
+  look(nodes: readonly ClusterNode[]): void {
+    for (const node of nodes) {
+      const { process } = node;
+      if (process === null || process.replicas === null) continue;
+      // Who leads the quorum is its own controller.
+      if (process.raft?.leader.leaderId === node.id) this.#leases.confirm(process);
+      for (const topic of process.replicas.topics) {
+        for (const [partitionIndex, hosted] of topic.partitions) {
+          this.#lookAt(node, topic, partitionIndex, hosted);
+        }
+      }
+    }
+  }
+
+  watchRpc(node: ClusterNode, rpc: Rpc): Rpc {
+    return this.#leases.watch(node, rpc);
+  }
+
+  /** R-17, and R1: what is acked is written, and with acks=all committed; by a leader that a controller still knows. */
+  onAck(ack: Ack): void {
+    const { brokerId, topicId, partitionIndex, endOffset, acks } = ack;
+    const { verdict, nodes } = this.#world;
+    const story = this.#stories.get(`${topicId}/${partitionIndex}`);
+    if (story === undefined) return;
+    const text = (): string =>
+      `${story.name}: node ${brokerId} has acked ${endOffset - 1} with acks ${acks}`;
+    if (acks === -1 && !this.#mayLose) {
+      verdict.that("R-17", story.committedEndOffset >= endOffset, text);
+    }
+    for (const { id, process } of nodes) {
+      if (id === brokerId && process !== null) this.#checkLeader(process, ack, text);
+    }
+  }
+
+  #checkLeader(process: NodeProcess, ack: Ack, text: () => string): void {
+    const { topicId, partitionIndex, endOffset, maxAgeMs } = ack;
+    const hosted = process.replicas?.replica(topicId, partitionIndex);
+    if (!(hosted instanceof Partition) || !hosted.isLeader) return;
+    // Of an older ack: the log may have been cut since, and this broker leads again.
+    const isWritten = maxAgeMs > 0 || hosted.log.writtenEndOffset >= endOffset;
+    this.#world.verdict.that("R1", isWritten, text);
+    // Nobody else could have been elected where there is nobody else.
+    if (hosted.isr.length > 1) this.#checkLease(process, maxAgeMs, text);
+  }
+
+  /** R15. */
+  #checkLease(process: NodeProcess, maxAgeMs: number, text: () => string): void {
+    const { verdict, clock } = this.#world;
+    const silentMs = clock.nowMs - this.#leases.confirmedMs(process);
+    verdict.that(
+      "R-17",
+      silentMs - maxAgeMs < LEASE_MS + SLACK_MS,
+      () => `${text()}, and no controller has known it for ${Math.round(silentMs)} ms`,
+    );
+  }
+
+  /** R-12, R-16 and R-20, when the quorum has agreed on something. */
+  onApplied(before: MetadataImage, after: MetadataImage): void {
+    for (const topic of after.topicsById.values()) {
+      const known = before.topicsById.get(topic.topicId);
+      if (known === undefined || known === topic) continue;
+      for (const partition of topic.partitions) {
+        const old = known.partitions[partition.partitionIndex];
+        if (old !== undefined && old !== partition) this.#onChange(topic, old, partition);
+      }
+    }
+  }
+
+  #lookAt(
+    node: ClusterNode,
+    topic: HostedTopic,
+    partitionIndex: number,
+    hosted: HostedPartition,
+  ): void {
+    if (hosted instanceof OfflinePartition) return;
+    const seen = this.#seen.get(hosted) ?? this.#begin(node, topic, partitionIndex, hosted);
+    if (seen.log !== hosted.log) this.#watchLog(node, seen, hosted);
+    const { highWatermark } = hosted;
+    if (hosted instanceof FollowedPartition) {
+      if (highWatermark !== seen.highWatermark) this.#onFollowerMark(node, seen, highWatermark);
+      seen.highWatermark = highWatermark;
+      return;
+    }
+    if (!hosted.isLeader) return;
+    if (hosted.leaderEpoch !== seen.leaderEpoch) this.#onLeader(node, seen, hosted);
+    if (highWatermark !== seen.highWatermark) this.#onLeaderMark(node, seen, hosted);
+  }
+
+  #begin(
+    node: ClusterNode,
+    { name, topicId }: HostedTopic,
+    partitionIndex: number,
+    hosted: Replica,
+  ): Seen {
+    const key = `${topicId}/${partitionIndex}`;
+    let story = this.#stories.get(key);
+    if (story === undefined) {
+      const { verdict } = this.#world;
+      story = new PartitionStory(verdict, {
+        topicId,
+        partitionIndex,
+        name,
+        mayLose: this.#mayLose,
+      });
+      this.#stories.set(key, story);
+    }
+    const { log, highWatermark, leaderEpoch } = hosted;
+    const seen: Seen = { story, log, highWatermark, leaderEpoch };
+    this.#seen.set(hosted, seen);
+    this.#watchLog(node, seen, hosted);
+    if (hosted instanceof Partition) {
+      this.#onLeader(node, seen, hosted);
+      this.#watchProposals(story, hosted);
+      this.#watchEnd(node, seen, hosted);
+    } else {
+      story.onFollower(node.id, leaderEpoch);
+    }
+    return seen;
+  }
+
+  /** What a leader commits in the event in which it ends, no look after that event sees. */
+  #watchEnd(node: ClusterNode, seen: Seen, partition: Partition): void {
+    const resign = partition.resign.bind(partition);
+    partition.resign = () => {
+      if (partition.highWatermark !== seen.highWatermark) this.#onLeaderMark(node, seen, partition);
+      resign();
+    };
+  }
+
+  #watchProposals(story: PartitionStory, partition: Partition): void {
+    const propose = partition.proposeIsr.bind(partition);
+    partition.proposeIsr = (lagMaxMs, brokers) => {
+      const proposal = propose(lagMaxMs, brokers);
+      for (const { brokerId } of proposal?.members ?? []) {
+        if (!partition.isr.includes(brokerId)) this.#onProposed(story, partition, brokerId);
+      }
+      return proposal;
+    };
+  }
+
+  /** R-12: whoever its leader wants in the ISR has all that is committed, and has it safe (R4). */
+  #onProposed(story: PartitionStory, partition: Partition, nodeId: number): void {
+    const { topicId, partitionIndex, leaderEpoch } = partition;
+    // A controller refuses whoever leads no more.
+    if (this.#mayLose || this.#agreed(partition)?.leaderEpoch !== leaderEpoch) return;
+    const replica = this.#replica(nodeId, topicId, partitionIndex);
+    // One that has died since is refused, or loses the place again (R5).
+    if (replica === undefined) return;
+    const { safeEndOffset } = replica.log;
+    const { committedEndOffset, name } = story;
+    this.#world.verdict.that(
+      "R-12",
+      safeEndOffset >= committedEndOffset,
+      () => `${name}: node ${nodeId} is to join with ${safeEndOffset} of ${committedEndOffset}`,
+    );
+  }
+
+  #replica(nodeId: number, topicId: Uuid, partitionIndex: number): Replica | undefined {
+    const node = this.#world.nodes.find(({ id }) => id === nodeId);
+    return node?.process?.replicas?.replica(topicId, partitionIndex);
+  }
+
+  /** From now on the ghost does what the log does. */
+  #watchLog(node: ClusterNode, seen: Seen, hosted: Replica): void {
+    const { log, topicId, partitionIndex } = hosted;
+    seen.log = log;
+    if (this.#watchedLogs.has(log)) return;
+    this.#watchedLogs.add(log);
+    this.#watchReads(node, seen, log);
+    const { story } = seen;
+    story.onOpen(node.id, log.logEndOffset);
+    const append = log.append.bind(log);
+    log.append = (batch, options) => {
+      const result = append(batch, options);
+      if (result.kind !== "appended") return result;
+      this.#world.verdict.that(
+        "R-9",
+        this.#replica(node.id, topicId, partitionIndex) instanceof Partition,
+        () => `${story.name}: node ${node.id} follows, and appends as leader`,
+      );
+      story.onAppend(node.id, batch);
+      return result;
+    };
+    const appendReplicated = log.appendReplicated.bind(log);
+    log.appendReplicated = (batch) => {
+      appendReplicated(batch);
+      story.onAppend(node.id, batch);
+    };
+    const truncateTo = log.truncateTo.bind(log);
+    log.truncateTo = async (endOffset) => {
+      story.onCut(node.id, endOffset);
+      await truncateTo(endOffset);
+      story.ghost(node.id).cutTo(log.logEndOffset);
+    };
+    const startAt = log.truncateFullyAndStartAt.bind(log);
+    log.truncateFullyAndStartAt = async (offset) => {
+      story.onCut(node.id, offset);
+      await startAt(offset);
+      story.ghost(node.id).beginAt(offset);
+    };
+  }
+
+  /** S2: nobody is given what is damaged, whether it was read for a client or for a follower. */
+  #watchReads(node: ClusterNode, { story }: Seen, log: PartitionLog): void {
+    const read = log.read.bind(log);
+    log.read = async (options) => {
+      const result = await read(options);
+      const { records } = result;
+      for (let at = 0; at < records.length; at += batchSizeBytes(records, at)) {
+        this.#world.verdict.that(
+          "S2",
+          isBatchCrcValid(records, at),
+          () => `${story.name}: node ${node.id} reads a damaged batch at ${options.offset}`,
+        );
+      }
+      return result;
+    };
+  }
+
+  #onLeader(node: ClusterNode, seen: Seen, partition: Partition): void {
+    seen.leaderEpoch = partition.leaderEpoch;
+    seen.story.onLeader(node.id, partition.leaderEpoch);
+  }
+
+  /** R-14. */
+  #onFollowerMark(node: ClusterNode, { story }: Seen, highWatermark: number): void {
+    const { committedEndOffset } = story;
+    if (this.#mayLose) return;
+    this.#world.verdict.that(
+      "R-14",
+      highWatermark <= committedEndOffset,
+      () => `${story.name}: node ${node.id} follows to ${highWatermark} of ${committedEndOffset}`,
+    );
+  }
+
+  #onLeaderMark(node: ClusterNode, seen: Seen, partition: Partition): void {
+    const { verdict } = this.#world;
+    const { story } = seen;
+    const { highWatermark, leaderEpoch, isr, isrSizes } = partition;
+    const text = (): string =>
+      `${story.name}: leader ${node.id} of ${leaderEpoch} with ${isr.join()} goes ` +
+      `from ${seen.highWatermark} to ${highWatermark}`;
+    verdict.that("R-8", highWatermark > seen.highWatermark, text);
+    const needed = Math.min(isrSizes.minInsyncReplicas, partition.replicas.length);
+    verdict.that("R-15", isr.length >= needed, text);
+    seen.highWatermark = highWatermark;
+    const agreed = this.#agreed(partition);
+    story.onCommitted(node.id, { highWatermark, leaderEpoch, isr, agreed, text });
+  }
+
+  #agreed(partition: Partition): PartitionImage | undefined {
+    return findPartition(this.#world.reference.image, partition);
+  }
+
+  #onChange(topic: TopicImage, old: PartitionImage, partition: PartitionImage): void {
+    const story = this.#stories.get(`${topic.topicId}/${partition.partitionIndex}`);
+    if (story === undefined) return;
+    const text = (): string =>
+      `${story.name}: ${JSON.stringify(old)} to ${JSON.stringify(partition)}`;
+    story.onReplicas(partition.replicas);
+    for (const id of partition.isr) {
+      if (!old.isr.includes(id)) story.hasCommitted("R-12", id, text);
+    }
+    for (const id of partition.eligibleLeaderReplicas) story.hasCommitted("R-16", id, text);
+    const gone = old.replicas.filter((id) => !partition.replicas.includes(id));
+    const wasNew = (id: number): boolean => old.addingReplicas.includes(id);
+    // Nobody has, or those who were new, as it was called off.
+    if (gone.every(wasNew)) return;
+    const added = partition.replicas.filter((id) => !old.replicas.includes(id) || wasNew(id));
+    const awaited = added.length < gone.length ? partition.replicas : added;
+    this.#world.verdict.that(
+      "R-20",
+      awaited.every((id) => partition.isr.includes(id)),
+      text,
+    );
+  }
+}

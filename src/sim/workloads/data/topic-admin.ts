@@ -1,0 +1,171 @@
+import { must } from "../../../base/assert.ts";
+import { type Random, randomBelow } from "../../../base/random.ts";
+import { type Uuid, ZERO_UUID } from "../../../base/ids.ts";
+import { APIS } from "../../../protocol/apis.ts";
+import { type ErrorName, errorName } from "../../../protocol/errors/kafka-error.ts";
+import type { ElectLeadersRequest } from "../../../protocol/messages/43-elect-leaders.ts";
+import type { Fault } from "../../cluster/faults.ts";
+import { ConnectionLostError, type SimClient } from "../../clients/client.ts";
+import { type ClientWorld, ClusterClient, RETRY_BACKOFF_MS } from "./cluster-client.ts";
+import type { DataCluster, Place } from "./cluster.ts";
+import type { PlannedTopic } from "./plan.ts";
+
+const ELR_FEATURE = "eligible.leader.replicas.version";
+const SAFE_DOWNGRADE = 2;
+const TIMEOUT_MS = 4_000;
+const PREFERRED = 0;
+
+/** Whoever makes topics, deletes them, and moves their replicas, as Kafka's tools do. */
+export class TopicAdmin {
+  readonly #cluster: DataCluster;
+  readonly #world: ClientWorld;
+
+  constructor(cluster: DataCluster, name: string) {
+    this.#cluster = cluster;
+    this.#world = cluster.clientWorld(name);
+  }
+
+  /** What is asked for beside the faults. */
+  get changes(): Readonly<Record<string, Fault>> {
+    return {
+      "preferred election": () => this.#elect(null),
+      reassignment: () => this.#reassign(),
+    };
+  }
+
+  /** The plan's topics. The first replica of partition 0 of the first topic is the first broker. */
+  async createAll(): Promise<void> {
+    const { isElrEnabled, topics } = this.#cluster.plan;
+    if (!isElrEnabled) await this.#disableElr();
+    for (const [index, topic] of topics.entries()) await this.create(topic, index);
+  }
+
+  /**
+   * The first replica of partition 0 is the broker at that place. Resolves with its id; null: somebody has made it already,
+   * perhaps this request when its answer was lost.
+   */
+  async create(topic: PlannedTopic, first: number): Promise<Uuid | null> {
+    const { name, partitionCount, replicationFactor, config } = topic;
+    const ids = this.#cluster.world.brokers.map(({ id }) => id);
+    const assignments = Array.from({ length: partitionCount }, (_, partitionIndex) => ({
+      partitionIndex,
+      brokerIds: Array.from({ length: replicationFactor }, (__, place) =>
+        must(ids[(first + partitionIndex + place) % ids.length], "as many brokers as replicas"),
+      ),
+    }));
+    const configs = Object.entries(config).map(([key, value]) => ({ name: key, value }));
+    const wanted = { name, numPartitions: -1, replicationFactor: -1, assignments, configs };
+    let topicId: Uuid | null = null;
+    await this.#untilDone(async (client, connection) => {
+      const body = { topics: [wanted], timeoutMs: TIMEOUT_MS };
+      const answer = await client.request(connection, APIS.createTopics, { version: 7, body });
+      const [created] = answer.topics;
+      if (created?.errorCode === 0) ({ topicId } = created);
+      return isOne(created?.errorCode, "NONE", "TOPIC_ALREADY_EXISTS");
+    });
+    return topicId;
+  }
+
+  async delete(name: string): Promise<void> {
+    await this.#untilDone(async (client, connection) => {
+      const body = { topics: [{ name, topicId: ZERO_UUID }], timeoutMs: TIMEOUT_MS };
+      const answer = await client.request(connection, APIS.deleteTopics, { version: 6, body });
+      return isOne(answer.responses[0]?.errorCode, "NONE", "UNKNOWN_TOPIC_OR_PARTITION");
+    });
+  }
+
+  /** Has the partition led by the first of these replicas, if that is in sync. */
+  async lead(place: Place, replicas: readonly number[]): Promise<void> {
+    await this.#move(place, replicas);
+    await this.#elect([{ topic: place.topic, partitions: [place.partitionIndex] }]);
+  }
+
+  /** Has some broker move its replica of a partition to the other of its log directories (KIP-113). */
+  async moveBetweenDisks(): Promise<void> {
+    const { random } = this.#world;
+    const { topic, partitionIndex } = pick(random, this.#cluster.places);
+    const { id, options } = pick(random, this.#cluster.world.brokers);
+    const path = pick(random, [options.logDirectory, ...(options.otherDirectories ?? [])]);
+    this.#cluster.world.verdict.tell(`  ${topic}-${partitionIndex} on ${id} to ${path}`);
+    const body = { dirs: [{ path, topics: [{ name: topic, partitions: [partitionIndex] }] }] };
+    const toBroker = { ...this.#world, bootstrapPorts: [options.clientPort] };
+    await this.#tryOnce(async (client, connection) => {
+      await client.request(connection, APIS.alterReplicaLogDirs, { version: 2, body });
+    }, toBroker);
+  }
+
+  /**
+   * Null: of all partitions. Whoever is refused has been so for the state of the cluster: the next time it may be
+   * another.
+   */
+  async #elect(topicPartitions: ElectLeadersRequest["topicPartitions"]): Promise<void> {
+    await this.#tryOnce(async (client, connection) => {
+      const body = { electionType: PREFERRED, topicPartitions, timeoutMs: TIMEOUT_MS };
+      await client.request(connection, APIS.electLeaders, { version: 2, body });
+    });
+  }
+
+  /** Other replicas for a partition, or the same in another order, or one less. */
+  async #reassign(): Promise<void> {
+    const { random } = this.#world;
+    const place = pick(random, this.#cluster.places);
+    const left = this.#cluster.world.brokers.map(({ id }) => id);
+    const count = randomBelow(random, 4) === 0 ? 2 : 3;
+    const replicas = Array.from({ length: count }, () => {
+      const id = pick(random, left);
+      left.splice(left.indexOf(id), 1);
+      return id;
+    });
+    await this.#move(place, replicas);
+  }
+
+  async #move({ topic, partitionIndex }: Place, replicas: readonly number[]): Promise<void> {
+    this.#cluster.world.verdict.tell(`  ${topic}-${partitionIndex} to ${replicas.join()}`);
+    const topics = [{ name: topic, partitions: [{ partitionIndex, replicas: [...replicas] }] }];
+    await this.#tryOnce(async (client, connection) => {
+      const body = { topics, timeoutMs: TIMEOUT_MS };
+      await client.request(connection, APIS.alterPartitionReassignments, { version: 1, body });
+    });
+  }
+
+  async #disableElr(): Promise<void> {
+    const update = {
+      feature: ELR_FEATURE,
+      maxVersionLevel: 0,
+      allowDowngrade: false,
+      upgradeType: SAFE_DOWNGRADE,
+    };
+    await this.#untilDone(async (client, connection) => {
+      const body = { timeoutMs: TIMEOUT_MS, featureUpdates: [update] };
+      const answer = await client.request(connection, APIS.updateFeatures, { version: 1, body });
+      return answer.errorCode === 0;
+    });
+  }
+
+  async #untilDone(change: Change<boolean>): Promise<void> {
+    while ((await this.#tryOnce(change)) !== true) await this.#world.sleep(RETRY_BACKOFF_MS);
+  }
+
+  /** null: the connection was lost, and nobody knows. */
+  async #tryOnce<T>(change: Change<T>, world = this.#world): Promise<T | null> {
+    const client = new ClusterClient(world, "admin");
+    try {
+      return await change(client, await client.any());
+    } catch (error) {
+      if (!(error instanceof ConnectionLostError)) throw error;
+      return null;
+    } finally {
+      client.close();
+    }
+  }
+}
+
+type Change<T> = (client: ClusterClient, connection: SimClient) => Promise<T>;
+
+function pick<T>(random: Random, items: readonly T[]): T {
+  return must(items[randomBelow(random, items.length)], "there is one");
+}
+
+function isOne(errorCode: number | undefined, ...names: readonly ErrorName[]): boolean {
+  return names.includes(errorName(errorCode ?? 0));
+}

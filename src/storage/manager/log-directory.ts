@@ -1,0 +1,292 @@
+import { must } from "../../base/assert.ts";
+import { type Disk, DiskError, type DiskLock } from "../../base/disk.ts";
+import type { Uuid } from "../../base/ids.ts";
+import type { Logger } from "../../base/logger.ts";
+import { type Random, randomUuid } from "../../base/random.ts";
+import { replaceFile } from "../format/atomic-file.ts";
+import { DamagedFileError } from "../format/checkpoint.ts";
+import { type CleanShutdown, putCleanShutdown, takeCleanShutdown } from "./clean-shutdown.ts";
+import { DirectoryCheckpoints } from "./directory-checkpoints.ts";
+import { asDirectoryError, DirectoryError } from "../format/directory-error.ts";
+import { removeDirectory, sizeOf, syncParents } from "./directory-files.ts";
+import { DirectorySync } from "../format/directory-sync.ts";
+import {
+  isMarkedForDeletion,
+  isSetAside,
+  parseFutureDirectoryName,
+  parsePartitionDirectoryName,
+  PARTITION_METADATA,
+  partitionDirectoryName,
+} from "../format/file-names.ts";
+import type { Limiter } from "../../base/limiter.ts";
+import type { Log } from "../log/log.ts";
+import { listUnlessMissing, readUnlessMissing } from "../format/log-files.ts";
+import {
+  decodeMetaProperties,
+  encodeMetaProperties,
+  META_PROPERTIES,
+  type MetaProperties,
+} from "../format/meta-properties.ts";
+import { decodePartitionMetadata } from "../format/partition-metadata.ts";
+
+/** Logs that one line names. */
+const MAX_NAMED = 20;
+
+/** The metadata log's directory: the raft driver opens it. */
+const METADATA_LOG = "__cluster_metadata";
+
+export interface LogDirectoryDependencies {
+  readonly disk: Disk;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+/** A partition's directory; without an id its partition.metadata is missing or damaged. */
+export interface StoredPartition {
+  readonly topic: string;
+  readonly partitionIndex: number;
+  readonly topicId: Uuid | null;
+}
+
+/** One of log.dirs: its lock, its identity, its checkpoints and the partitions in it. */
+export class LogDirectory {
+  readonly path: string;
+  readonly sync: DirectorySync;
+  readonly checkpoints: DirectoryCheckpoints;
+  /** By directory name. */
+  readonly partitions = new Map<string, StoredPartition>();
+  readonly logs = new Map<string, Log>();
+  /** Logs that were on their way here when the last run ended: they are to begin anew. */
+  readonly futures: StoredPartition[] = [];
+  /** Of partitions whose logs were closed in this run: whether in order. */
+  readonly closedInOrder = new Map<string, boolean>();
+  /** Set for ever when a write or sync in it has failed (R9). */
+  failure: DiskError | null = null;
+  /** Set while there is no room in it. */
+  fullness: DiskError | null = null;
+
+  readonly #dependencies: LogDirectoryDependencies;
+  readonly #lock: DiskLock;
+  #meta: MetaProperties | null;
+  #cleanShutdown: CleanShutdown | null = null;
+  readonly #wasEmpty: boolean;
+  #namesToRemove: readonly string[] = [];
+  #namesSetAside: readonly string[] = [];
+
+  private constructor(
+    dependencies: LogDirectoryDependencies,
+    path: string,
+    lock: DiskLock,
+    meta: MetaProperties | null,
+  ) {
+    this.#dependencies = dependencies;
+    this.path = path;
+    this.sync = new DirectorySync(dependencies.disk, path);
+    this.#lock = lock;
+    this.#meta = meta;
+    this.#wasEmpty = meta === null;
+    this.checkpoints = new DirectoryCheckpoints(dependencies, this);
+  }
+
+  /**
+   * Makes the directory if need be, locks it and reads whose it is. `isFirst`: the metadata log lies in it, and in no
+   * other. Throws DirectoryError.
+   */
+  static async open(
+    dependencies: LogDirectoryDependencies,
+    path: string,
+    isFirst: boolean,
+  ): Promise<LogDirectory> {
+    const { disk } = dependencies;
+    let lock: DiskLock | null = null;
+    try {
+      await disk.mkdir(path);
+      lock = await disk.lock(path);
+      const bytes = await readUnlessMissing(disk, `${path}/${META_PROPERTIES}`);
+      const meta = bytes === null ? null : decodeMetaProperties(bytes);
+      if (meta === null) await refuseUnlessEmpty(disk, path);
+      else if (!isFirst) await refuseMetadataLog(disk, path);
+      return new LogDirectory(dependencies, path, lock, meta);
+    } catch (error) {
+      await lock?.release();
+      if (!(error instanceof DamagedFileError)) throw asDirectoryError(path, error);
+      throw new DirectoryError(
+        "DAMAGED_META",
+        `${path}/${META_PROPERTIES} cannot be read (${error.message}): restore it, or give ` +
+          "log.dirs another directory",
+        { cause: error },
+      );
+    }
+  }
+
+  get directoryId(): Uuid {
+    return must(this.#meta, "the directory is formatted").directoryId;
+  }
+
+  /** null: the directory is new. */
+  get clusterId(): string | null {
+    return this.#meta?.clusterId ?? null;
+  }
+
+  /** Whether nothing in it needs recovery: it was left by an orderly stop, or is new. */
+  get isClean(): boolean {
+    return this.#cleanShutdown !== null || this.#wasEmpty;
+  }
+
+  /** Whether the partition's log, which is closed, needs no recovery. */
+  isInOrder(key: string): boolean {
+    return this.closedInOrder.get(key) ?? this.isClean;
+  }
+
+  get cleanShutdown(): CleanShutdown | null {
+    return this.#cleanShutdown;
+  }
+
+  /** Throws DirectoryError when the directory belongs to somebody else. */
+  checkOwner(nodeId: number, clusterId: string | null): void {
+    if (this.#meta === null) return;
+    if (this.#meta.nodeId !== nodeId) {
+      throw new DirectoryError(
+        "OTHER_NODE",
+        `log directory ${this.path} belongs to node ${this.#meta.nodeId}, but node.id is ` +
+          `${nodeId}: set node.id=${this.#meta.nodeId}, or give log.dirs another directory`,
+      );
+    }
+    if (clusterId !== null && this.#meta.clusterId !== clusterId) {
+      throw new DirectoryError(
+        "OTHER_CLUSTER",
+        `log directory ${this.path} belongs to cluster ${this.#meta.clusterId}, not to ` +
+          `${clusterId}: set that cluster id, or give log.dirs another directory`,
+      );
+    }
+  }
+
+  /** Makes a new directory this node's; `load` makes that durable. Throws DiskError. */
+  async format(nodeId: number, clusterId: string): Promise<void> {
+    if (this.#meta !== null) return;
+    const { disk, random, logger } = this.#dependencies;
+    const meta = { nodeId, clusterId, directoryId: randomUuid(random) };
+    // Whoever made the directory, or one that it lies in, may have died before the name was durable;
+    // once meta.properties is there, nobody looks again.
+    await syncParents(disk, this.path);
+    await replaceFile(disk, `${this.path}/${META_PROPERTIES}`, encodeMetaProperties(meta));
+    this.#meta = meta;
+    logger.info({ directory: this.path, clusterId }, "formatted a new log directory");
+  }
+
+  /** Reads what is there, and takes the clean-shutdown mark away for good (R5). Throws DiskError. */
+  async load(limiter: Limiter): Promise<void> {
+    const { disk } = this.#dependencies;
+    this.#cleanShutdown = await takeCleanShutdown(disk, this.path);
+    // That mark's removal, and the name of meta.properties: who made it may have died before it was
+    // durable, and a power cut must not leave logs without it.
+    await this.sync.sync();
+    const names = await disk.list(this.path);
+    this.#namesSetAside = names.filter(isSetAside);
+    const toRemove = names.filter(isMarkedForDeletion);
+    for (const name of names) {
+      const id = parseFutureDirectoryName(name);
+      if (id === null) continue;
+      this.futures.push({ ...id, topicId: await this.#readTopicId(name) });
+      toRemove.push(name);
+    }
+    this.#namesToRemove = toRemove;
+    await Promise.all(
+      names.map(async (name) => {
+        const id = parsePartitionDirectoryName(name);
+        if (id === null || id.topic === METADATA_LOG) return;
+        const topicId = await limiter.run(() => this.#readTopicId(name));
+        this.partitions.set(name, { ...id, topicId });
+      }),
+    );
+    const gone = await this.checkpoints.load();
+    if (this.#cleanShutdown === null || gone.length === 0) return;
+    // Somebody has taken them away. What is there is in order, but the node has less than its cluster believes (R5).
+    this.#cleanShutdown = { brokerEpoch: null };
+    this.#dependencies.logger.warn(
+      { directory: this.path, count: gone.length, logs: gone.slice(0, MAX_NAMED) },
+      "logs that were here at the last stop are gone: this node is in no ISR until it has caught up",
+    );
+  }
+
+  /** The log is this directory's from now on. */
+  addLog(key: string, log: Log): void {
+    // The directory went offline while the log was on its way (R9).
+    if (this.failure !== null) log.fail(this.failure);
+    this.logs.set(key, log);
+  }
+
+  /** Forgets a partition whose directory was renamed, durably. Throws DiskError. */
+  async forget(key: string): Promise<void> {
+    this.partitions.delete(key);
+    this.logs.delete(key);
+    this.checkpoints.forget(key);
+    await this.sync.sync();
+  }
+
+  /** Removes what an earlier run had marked for deletion, and what is noted of it. Throws DiskError. */
+  async removeLeftovers(isWanted: () => boolean): Promise<void> {
+    const names = this.#namesToRemove;
+    this.#namesToRemove = [];
+    const { disk } = this.#dependencies;
+    for (const name of names) await removeDirectory(disk, `${this.path}/${name}`, isWanted);
+    await this.checkpoints.dropStale();
+  }
+
+  /** Says what room is taken by logs that an earlier run has set aside: nobody else looks at them. */
+  async nameSetAside(): Promise<void> {
+    const count = this.#namesSetAside.length;
+    if (count === 0) return;
+    const { disk, logger } = this.#dependencies;
+    let sizeBytes = 0;
+    for (const name of this.#namesSetAside) sizeBytes += await sizeOf(disk, `${this.path}/${name}`);
+    logger.warn(
+      { directory: this.path, count, sizeBytes },
+      "logs that were set aside (*-stray) take room here until somebody removes them",
+    );
+  }
+
+  /** Says that everything was closed in order. Throws DiskError. */
+  async markClean(brokerEpoch: number | null): Promise<void> {
+    await putCleanShutdown(this.#dependencies.disk, this.path, { brokerEpoch });
+    await this.sync.sync();
+  }
+
+  async unlock(): Promise<void> {
+    await this.checkpoints.close();
+    await this.#lock.release();
+  }
+
+  async #readTopicId(name: string): Promise<Uuid | null> {
+    const { disk } = this.#dependencies;
+    const bytes = await readUnlessMissing(disk, `${this.path}/${name}/${PARTITION_METADATA}`);
+    try {
+      return bytes === null ? null : decodePartitionMetadata(bytes);
+    } catch (error) {
+      if (error instanceof DamagedFileError) return null;
+      throw error;
+    }
+  }
+}
+
+/** Under an empty metadata log in the first directory all topics would be unknown, and be made anew. */
+async function refuseMetadataLog(disk: Disk, path: string): Promise<void> {
+  const metadataPath = `${path}/${partitionDirectoryName(METADATA_LOG, 0)}`;
+  if ((await listUnlessMissing(disk, metadataPath)) === null) return;
+  throw new DirectoryError(
+    "NOT_FIRST",
+    `log directory ${path} holds a metadata log, which is looked for in the first of log.dirs: ` +
+      `name ${path} first, or remove ${metadataPath} if the first has the right one`,
+  );
+}
+
+async function refuseUnlessEmpty(disk: Disk, path: string): Promise<void> {
+  const names = await disk.list(path);
+  const found = names.find((name) => parsePartitionDirectoryName(name) !== null);
+  if (found === undefined) return;
+  throw new DirectoryError(
+    "DAMAGED_META",
+    `log directory ${path} holds logs (${found}) but no ${META_PROPERTIES}: restore that file, or ` +
+      "give log.dirs another directory",
+  );
+}

@@ -1,0 +1,63 @@
+import { describe, expect, inject, test } from "vitest";
+import { expectNothingLost, PLAN, say } from "../kill/cluster-report.ts";
+import { killClusterRounds, type Round } from "../kill/cluster-rounds.ts";
+import { outputOf } from "../../support/programs.ts";
+import { Containers, docker } from "./containers.ts";
+
+const EXAMPLE = ["examples/orders.mjs", "--orders", "20"];
+
+async function expectOrders(output: Promise<string>): Promise<void> {
+  const lines = (await output).trimEnd().split("\n");
+  expect(JSON.parse(lines.at(-1)!)).toEqual({ sent: 20, handled: 20 });
+}
+
+describe.skipIf(inject("dockerProblem") !== "")("docker/compose.yaml", () => {
+  test("the example runs from this machine and from a container of the network", async () => {
+    await Containers.with({}, async (containers) => {
+      await containers.start();
+      const { name, bootstrap } = containers;
+      const inside = ["--bootstrap", "node-1:19092", "--topic", "orders-inside"];
+      await Promise.all([
+        expectOrders(outputOf(process.execPath, [...EXAMPLE, "--bootstrap", bootstrap])),
+        expectOrders(
+          docker(
+            ...["run", "--rm", "--network", name, "--volume", `${process.cwd()}:/holdfast:ro`],
+            ...["--workdir", "/holdfast", "node:20-bookworm-slim", "node", ...EXAMPLE, ...inside],
+          ),
+        ),
+      ]);
+      await containers.close();
+      expect(await containers.exitCodes()).toEqual([0, 0, 0]);
+    });
+  });
+
+  test("leaders are killed, paused and cut off: no acked record is lost or doubled, all replicas are equal", async () => {
+    await Containers.with({}, async (containers) => {
+      const { pause, disconnect } = containers;
+      const rounds: readonly Round[] = [
+        { victim: "leader" },
+        { victim: "leader", fault: pause },
+        { victim: "controller" },
+        { victim: "leader", fault: disconnect },
+        { victim: "follower" },
+      ];
+      const report = await killClusterRounds(containers, { ...PLAN, rounds });
+      say("containers", report);
+      expectNothingLost(report, rounds.length);
+      expect(await containers.exitCodes()).toEqual([0, 0, 0]);
+    });
+  });
+
+  test("a kill is a power cut, every ack waits for the disk: the same (R4, R5)", async () => {
+    const settings = {
+      KAFKA_HOLDFAST_DISK_PAGE_CACHE: "process",
+      KAFKA_LOG_FLUSH_INTERVAL_MESSAGES: 1,
+    };
+    await Containers.with(settings, async (containers) => {
+      const rounds: readonly Round[] = [{ victim: "leader" }, { victim: "all" }];
+      const report = await killClusterRounds(containers, { ...PLAN, rounds });
+      say("containers whose power is cut", report);
+      expectNothingLost(report, rounds.length);
+    });
+  });
+});

@@ -1,0 +1,193 @@
+import { chmod, mkdir, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { APIS } from "../../../src/protocol/apis.ts";
+import { freePorts } from "../../../src/cluster/ports.ts";
+import type { Cluster } from "../quorum/nodes.ts";
+import type { Fault } from "../kill/cluster-rounds.ts";
+import { TcpClient } from "../../unit/server/support/tcp-client.ts";
+import { withTemporaryFolder } from "../../support/broker-process.ts";
+import { outputOf } from "../../support/programs.ts";
+import { until } from "../../support/until.ts";
+
+const NODE_IDS = [1, 2, 3];
+
+export function docker(...args: readonly string[]): Promise<string> {
+  return outputOf("docker", args);
+}
+
+/** Resolves when a broker answers there: the engine's proxy takes connections before that, and drops them. */
+export async function untilServing(port: number): Promise<void> {
+  await until(async () => {
+    const client = await TcpClient.open(port).catch(() => null);
+    try {
+      return client !== null && (await client.ask(APIS.apiVersions, 0, {})).errorCode === 0;
+    } catch {
+      return false;
+    } finally {
+      client?.close();
+    }
+  }, `a broker answers at ${port}`);
+}
+
+/** The three nodes of docker/compose.yaml, on free ports of this machine and with their data in folders of it. */
+export class Containers implements Cluster {
+  /** What compose calls the project; its network has the name, too. */
+  readonly name: string;
+  readonly #folder: string;
+  readonly #ports: readonly number[];
+  readonly #compose: readonly string[];
+  /** Those that were killed or cannot be reached now. */
+  readonly #away = new Set<number>(NODE_IDS);
+
+  private constructor(folder: string, ports: readonly number[]) {
+    this.name = `holdfast-test-${ports[0]!}`;
+    this.#folder = folder;
+    this.#ports = ports;
+    const files = ["-f", "docker/compose.yaml", "-f", join(folder, "override.yaml")];
+    this.#compose = ["compose", "-p", this.name, ...files];
+  }
+
+  /** Settings are environment variables. All that was made is gone when `use` is done. */
+  static async with<T>(
+    settings: Readonly<Record<string, string | number>>,
+    use: (containers: Containers) => Promise<T>,
+  ): Promise<T> {
+    return withTemporaryFolder(async (folder) => {
+      const containers = new Containers(folder, await freePorts(NODE_IDS.length));
+      await containers.#create(settings);
+      try {
+        return await use(containers);
+      } catch (error) {
+        // What the nodes have said goes with their containers.
+        console.error(await docker(...containers.#compose, "logs", "--no-color", "--tail", "40"));
+        throw error;
+      } finally {
+        await docker(...containers.#compose, "down", "--volumes", "--timeout", "1");
+      }
+    });
+  }
+
+  get ids(): readonly number[] {
+    return NODE_IDS;
+  }
+
+  get runningIds(): readonly number[] {
+    return NODE_IDS.filter((nodeId) => !this.#away.has(nodeId));
+  }
+
+  get bootstrap(): string {
+    return NODE_IDS.map((nodeId) => `127.0.0.1:${this.portOf(nodeId)}`).join(",");
+  }
+
+  portOf(nodeId: number): number {
+    return this.#ports[nodeId - 1]!;
+  }
+
+  dataDirectoryOf(nodeId: number): string {
+    return join(this.#folder, `node-${nodeId}`);
+  }
+
+  async start(nodeIds: readonly number[] = NODE_IDS): Promise<void> {
+    await docker("start", ...this.#namesOf(nodeIds));
+    await Promise.all(nodeIds.map((nodeId) => untilServing(this.portOf(nodeId))));
+    this.#areBack(nodeIds);
+  }
+
+  async kill9(nodeIds: readonly number[]): Promise<void> {
+    this.#areAway(nodeIds);
+    await this.#signal("KILL", nodeIds);
+  }
+
+  /** As a user stops them: SIGTERM, and SIGKILL ten seconds later. */
+  async close(): Promise<void> {
+    this.#areAway(NODE_IDS);
+    await docker("stop", ...this.#namesOf(NODE_IDS));
+  }
+
+  /** Of the last stop of each. */
+  async exitCodes(): Promise<readonly number[]> {
+    const text = await docker(
+      ...["inspect", "--format", "{{.State.ExitCode}}"],
+      ...this.#namesOf(NODE_IDS),
+    );
+    return text.trim().split("\n").map(Number);
+  }
+
+  /** Connections stay open, and nobody answers. Not by `docker pause`, which gives up on a busy machine now and then. */
+  readonly pause: Fault = {
+    name: "pause",
+    begin: async (nodeIds) => {
+      this.#areAway(nodeIds);
+      await this.#signal("STOP", nodeIds);
+    },
+    end: async (nodeIds) => {
+      await this.#signal("CONT", nodeIds);
+      this.#areBack(nodeIds);
+    },
+  };
+
+  /** The node goes on, and nobody reaches it; when it is back it may have another address. */
+  readonly disconnect: Fault = {
+    name: "disconnect",
+    begin: async (nodeIds) => {
+      this.#areAway(nodeIds);
+      for (const container of this.#namesOf(nodeIds)) {
+        await docker("network", "disconnect", this.name, container);
+      }
+    },
+    end: async (nodeIds) => {
+      for (const nodeId of nodeIds) {
+        const [container = ""] = this.#namesOf([nodeId]);
+        await docker("network", "connect", "--alias", `node-${nodeId}`, this.name, container);
+      }
+      this.#areBack(nodeIds);
+    },
+  };
+
+  async #create(settings: Readonly<Record<string, string | number>>): Promise<void> {
+    for (const nodeId of NODE_IDS) {
+      await mkdir(this.dataDirectoryOf(nodeId));
+      // The container's user is another one.
+      await chmod(this.dataDirectoryOf(nodeId), 0o777);
+    }
+    await writeFile(join(this.#folder, "override.yaml"), this.#override(settings));
+    await docker(...this.#compose, "create");
+  }
+
+  #override(settings: Readonly<Record<string, string | number>>): string {
+    const services = NODE_IDS.map((nodeId) => {
+      const port = this.portOf(nodeId);
+      const environment = {
+        ...settings,
+        KAFKA_LISTENERS: `OUTSIDE://:${port},INSIDE://:19092,CONTROLLER://:9093`,
+        KAFKA_ADVERTISED_LISTENERS: `OUTSIDE://127.0.0.1:${port},INSIDE://node-${nodeId}:19092`,
+      };
+      return [
+        `  node-${nodeId}:`,
+        // It has been built (engine.ts).
+        `    pull_policy: never`,
+        `    ports: !override ["127.0.0.1:${port}:${port}"]`,
+        `    volumes: ${JSON.stringify([`${this.dataDirectoryOf(nodeId)}:/var/lib/kafka/data`])}`,
+        `    environment: ${JSON.stringify(environment)}`,
+      ];
+    });
+    const network = [`networks:`, `  default:`, `    name: ${this.name}`];
+    return ["services:", ...services.flat(), ...network, ""].join("\n");
+  }
+
+  async #signal(signal: string, nodeIds: readonly number[]): Promise<void> {
+    await docker("kill", "--signal", signal, ...this.#namesOf(nodeIds));
+  }
+
+  #namesOf(nodeIds: readonly number[]): string[] {
+    return nodeIds.map((nodeId) => `${this.name}-node-${nodeId}-1`);
+  }
+
+  #areAway(nodeIds: readonly number[]): void {
+    for (const nodeId of nodeIds) this.#away.add(nodeId);
+  }
+
+  #areBack(nodeIds: readonly number[]): void {
+    for (const nodeId of nodeIds) this.#away.delete(nodeId);
+  }
+}

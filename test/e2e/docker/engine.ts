@@ -1,0 +1,50 @@
+import { existsSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import type { TestProject } from "vitest/node";
+import { outputOf, runProgram } from "../../support/programs.ts";
+import { until } from "../../support/until.ts";
+
+declare module "vitest" {
+  interface ProvidedContext {
+    /** Why there is no Docker here; empty: there is. */
+    readonly dockerProblem: string;
+  }
+}
+
+/** Where dockerd writes down its own. */
+const ENGINE_PID = "/var/run/docker.pid";
+
+/** Sees to an engine and builds the image of these sources; what it has started ends with the tests. */
+export async function setup({ provide }: TestProject): Promise<(() => Promise<void>) | undefined> {
+  const wasRunning = await isRunning();
+  const problem = await problemOf(wasRunning);
+  provide("dockerProblem", problem);
+  if (problem !== "") {
+    console.warn(`skipped, as there is no Docker here: ${problem}`);
+    return undefined;
+  }
+  await outputOf("docker", ["compose", "-f", "docker/compose.yaml", "build", "--quiet", "node-1"]);
+  return wasRunning ? undefined : stopEngine;
+}
+
+async function problemOf(wasRunning: boolean): Promise<string> {
+  if (process.getuid?.() !== 0 || !existsSync("/usr/bin/apt-get")) {
+    return wasRunning ? "" : "no engine answers, and only root on a Debian can install one";
+  }
+  const { exitCode, stderr } = await runProgram("bash", ["docker/docker-up.sh"]);
+  return exitCode === 0 ? "" : `docker/docker-up.sh ended with ${exitCode}: ${stderr.trim()}`;
+}
+
+async function isRunning(): Promise<boolean> {
+  try {
+    return (await runProgram("docker", ["info"])).exitCode === 0;
+  } catch {
+    // It is not installed.
+    return false;
+  }
+}
+
+async function stopEngine(): Promise<void> {
+  process.kill(Number(await readFile(ENGINE_PID, "utf8")), "SIGTERM");
+  await until(() => !existsSync(ENGINE_PID), "the engine has ended");
+}

@@ -1,0 +1,107 @@
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { describe, expect, inject, test } from "vitest";
+import { AckLog } from "../kill/ack-log.ts";
+import { auditPlain, readLog } from "../kill/audit.ts";
+import { freePorts } from "../../../src/cluster/ports.ts";
+import { withTemporaryFolder } from "../../support/broker-process.ts";
+import { kafkaClient, readTopic } from "../../support/kafkajs-log.ts";
+import { spawnPython } from "../../support/python.ts";
+import { until } from "../../support/until.ts";
+import { docker, untilServing } from "./containers.ts";
+
+const TOPIC = "orders";
+const DATA = "/var/lib/kafka/data";
+
+/** One container, reached at a free port of this machine. */
+async function withContainer(
+  options: readonly string[],
+  use: (container: string, bootstrap: string) => Promise<void>,
+): Promise<void> {
+  const [port = 0] = await freePorts(1);
+  const advertised = `KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:${port}`;
+  const published = ["--publish", `127.0.0.1:${port}:${port}`, "--env", advertised];
+  const id = await docker("run", "--detach", ...published, ...options, "holdfast");
+  const container = id.trim();
+  try {
+    await untilServing(port);
+    await use(container, `localhost:${port}`);
+  } finally {
+    await docker("rm", "--force", "--volumes", container);
+  }
+}
+
+function inspect(container: string, format: string): Promise<string> {
+  return docker("inspect", "--format", format, container).then((text) => text.trim());
+}
+
+describe.skipIf(inject("dockerProblem") !== "")("the image", () => {
+  test("needs no settings, is healthy, runs as nobody special, and keeps its data over a kill", async () => {
+    await withContainer([], async (container, bootstrap) => {
+      const kafka = kafkaClient(bootstrap);
+      const producer = kafka.producer();
+      await producer.connect();
+      await producer.send({ topic: TOPIC, messages: [{ value: "kept" }] });
+      await producer.disconnect();
+      await until(
+        async () => (await inspect(container, "{{.State.Health.Status}}")) === "healthy",
+        "it is healthy",
+      );
+      expect(await docker("exec", container, "id", "-u")).toBe("1000\n");
+      await docker("kill", "--signal", "KILL", container);
+      await docker("start", container);
+      await untilServing(Number(bootstrap.split(":")[1]));
+      expect(await readTopic(kafka, TOPIC)).toMatchObject([{ value: "kept" }]);
+      await docker("stop", container);
+      expect(await inspect(container, "{{.State.ExitCode}}")).toBe("0");
+    });
+  });
+
+  test("takes a mounted server.properties, and the environment over it", async () => {
+    await withTemporaryFolder(async (folder) => {
+      const file = join(folder, "server.properties");
+      const settings = ["node.id=7", "offsets.topic.replication.factor=1", "num.partitions=3"];
+      await writeFile(file, [...settings, "log.dirs=/tmp/mine", ""].join("\n"));
+      const mounted = ["--volume", `${file}:/mnt/shared/config/server.properties:ro`];
+      const options = [...mounted, "--env", "KAFKA_NUM_PARTITIONS=5"];
+      await withContainer(options, async (container, bootstrap) => {
+        const admin = kafkaClient(bootstrap).admin();
+        await admin.connect();
+        await admin.createTopics({ topics: [{ topic: TOPIC }] });
+        const [topic] = (await admin.fetchTopicMetadata({ topics: [TOPIC] })).topics;
+        await admin.disconnect();
+        expect(topic!.partitions.map(({ leader }) => leader)).toEqual([7, 7, 7, 7, 7]);
+        expect(await docker("exec", container, "cat", "/tmp/mine/meta.properties")).toContain(
+          "node.id=7",
+        );
+      });
+    });
+  });
+
+  test("a volume that runs full refuses acks, goes on when there is room, and loses nothing", async () => {
+    const small = `type=tmpfs,destination=${DATA},tmpfs-size=33554432,tmpfs-mode=1777`;
+    await withContainer(["--mount", small], async (container, bootstrap) => {
+      const producer = spawnPython("test/e2e/kill/producer.py", bootstrap, TOPIC, "500");
+      const acks = new AckLog(producer);
+      try {
+        await until(() => acks.count > 500, "records are acknowledged");
+        const filler = `${DATA}/filler`;
+        await docker("exec", container, "sh", "-c", `cat /dev/zero > ${filler} || true`);
+        await until(
+          async () => (await docker("logs", container)).includes("full"),
+          "the broker says that the disk is full",
+        );
+        const refusedFrom = acks.count;
+        await docker("exec", container, "rm", filler);
+        await until(() => acks.count > refusedFrom + 500, "records are acknowledged again");
+        producer.stdin.end();
+        expect(await acks.finished).toMatchObject({ failed: 0, isCrashed: false });
+        const report = auditPlain(acks.offsets, await readLog(bootstrap, TOPIC), 0);
+        expect(report).toMatchObject({ lost: [], duplicated: [] });
+        expect(await inspect(container, "{{.State.Running}} {{.RestartCount}}")).toBe("true 0");
+      } finally {
+        producer.kill("SIGKILL");
+      }
+    });
+  });
+});

@@ -1,0 +1,161 @@
+import type { ChildProcessWithoutNullStreams } from "node:child_process";
+import type { Cluster } from "../quorum/nodes.ts";
+import { KafkaTools, type ToolEvent, type VerifiableTool } from "../../support/kafka-tools.ts";
+import { kafkaClient } from "../../support/kafkajs-log.ts";
+import { spawnPython } from "../../support/python.ts";
+import { until } from "../../support/until.ts";
+import { type AckedRun, AckLog, nowMs, type ProducerEnd } from "./ack-log.ts";
+
+/** A stock client that sends 0, 1, 2, … to a topic of its own, idempotent and with acks=all, and gives nothing up. */
+export interface StockProducer {
+  readonly topic: string;
+  /** Values that were acknowledged so far. */
+  readonly count: number;
+  readonly runs: readonly AckedRun[];
+  /** Resolves when all that it has sent is answered. */
+  end(): Promise<Omit<ProducerEnd, "sent">>;
+  /** Does not wait for that. */
+  stop(): void;
+}
+
+export const LIBRDKAFKA = "from-librdkafka";
+const KAFKAJS = "from-kafkajs";
+const JAVA = "from-java";
+export const TOPICS: readonly string[] = [LIBRDKAFKA, KAFKAJS, JAVA];
+
+/** Resolves when each has had another value acknowledged. */
+export async function allGoOn(producers: readonly StockProducer[], when: string): Promise<void> {
+  await Promise.all(
+    producers.map(async (producer) => {
+      const before = producer.count;
+      await until(() => producer.count > before, `records ${producer.topic} are acked ${when}`);
+    }),
+  );
+}
+
+export class LibrdkafkaProducer implements StockProducer {
+  readonly topic = LIBRDKAFKA;
+  readonly acks: AckLog;
+  readonly #child: ChildProcessWithoutNullStreams;
+
+  constructor({ bootstrap }: Cluster, recordsPerSecond: number) {
+    const rate = String(recordsPerSecond);
+    this.#child = spawnPython("test/e2e/kill/producer.py", bootstrap, this.topic, rate);
+    this.acks = new AckLog(this.#child);
+  }
+
+  get count(): number {
+    return this.acks.count;
+  }
+
+  get runs(): readonly AckedRun[] {
+    return this.acks.runs;
+  }
+
+  async end(): Promise<ProducerEnd> {
+    this.#child.stdin.end();
+    return this.acks.finished;
+  }
+
+  stop(): void {
+    this.#child.kill("SIGKILL");
+  }
+}
+
+/** Kafka's own client, in the tool that Kafka's system tests produce with. */
+export class JavaProducer implements StockProducer {
+  readonly topic = JAVA;
+  readonly #tool: VerifiableTool;
+
+  constructor(nodes: Cluster) {
+    this.#tool = new KafkaTools(nodes).start(
+      "kafka-verifiable-producer",
+      [
+        // A batch is always under way, and several when a leader is back.
+        ...["--topic", this.topic, "--throughput", "100"],
+        ...["--command-config", "test/e2e/kill/java-producer.properties"],
+      ],
+      nodes.dataDirectoryOf(nodes.ids[0]!),
+    );
+  }
+
+  get count(): number {
+    return this.#acked.length;
+  }
+
+  /** When it had each ack it says on a clock of its own: by now. */
+  get runs(): readonly AckedRun[] {
+    const endedMs = nowMs();
+    return this.#acked.map(({ value, offset }) => ({
+      ...{ first: Number(value), last: Number(value) },
+      ...{ offset: Number(offset), endedMs },
+    }));
+  }
+
+  async end(): Promise<Omit<ProducerEnd, "sent">> {
+    await this.#tool.stop();
+    // What it is just about to send when it is told to end it refuses itself.
+    const failed = this.#tool
+      .named("producer_send_error")
+      .filter(({ exception }) => exception !== "class java.lang.IllegalStateException");
+    return { failed: failed.length, isCrashed: this.#tool.named("tool_data").length === 0 };
+  }
+
+  stop(): void {
+    void this.#tool.stop();
+  }
+
+  get #acked(): readonly ToolEvent[] {
+    return this.#tool.named("producer_send_success");
+  }
+}
+
+/** One value after another, each waited for. */
+export class KafkaJsProducer implements StockProducer {
+  readonly topic = KAFKAJS;
+  readonly runs: AckedRun[] = [];
+  #failedCount = 0;
+  #isOver = false;
+  readonly #done: Promise<void>;
+
+  constructor({ bootstrap }: Cluster) {
+    this.#done = this.#run(bootstrap.split(","));
+  }
+
+  get count(): number {
+    return this.runs.length;
+  }
+
+  async end(): Promise<Omit<ProducerEnd, "sent">> {
+    this.stop();
+    await this.#done;
+    return { failed: this.#failedCount, isCrashed: false };
+  }
+
+  stop(): void {
+    this.#isOver = true;
+  }
+
+  async #run(bootstrap: readonly string[]): Promise<void> {
+    const producer = kafkaClient(...bootstrap).producer({
+      idempotent: true,
+      maxInFlightRequests: 1,
+      // Some three minutes, as long as `until` waits for it to go on.
+      retry: { retries: 1000 },
+    });
+    await producer.connect();
+    for (let value = 0; !this.#isOver; value += 1) {
+      try {
+        const [sent] = await producer.send({
+          ...{ topic: this.topic, acks: -1 },
+          messages: [{ partition: 0, value: String(value) }],
+        });
+        const offset = Number(sent!.baseOffset);
+        this.runs.push({ first: value, last: value, offset, endedMs: nowMs() });
+      } catch {
+        this.#failedCount += 1;
+      }
+    }
+    await producer.disconnect();
+  }
+}

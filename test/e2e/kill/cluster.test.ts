@@ -1,0 +1,77 @@
+import { mkdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import type { LocalNodes } from "../../../src/cluster/local-nodes.ts";
+import { FLAGSHIP, threeNodes } from "../quorum/nodes.ts";
+import { withTemporaryFolder } from "../../support/broker-process.ts";
+import { expectNothingLost, PLAN, say } from "./cluster-report.ts";
+import { type Fault, killClusterRounds, type Round } from "./cluster-rounds.ts";
+import { buildOf, earlierCommit } from "./earlier-build.ts";
+
+const commit = earlierCommit();
+if (commit === null) console.log("no rolling upgrade: the commit to begin with is not here");
+
+/** A node that ends in order, and comes back in some way when the others have gone on without it. */
+function stop(nodes: LocalNodes, name: string, comeBack: (nodeId: number) => Promise<void>): Fault {
+  return {
+    name,
+    begin: async ([nodeId]) => expect(await nodes.stop(nodeId!)).toBe(0),
+    end: ([nodeId]) => comeBack(nodeId!),
+  };
+}
+
+/** Each fault strikes one node after the other. */
+async function strikeInTurn(nodes: LocalNodes, ...faults: readonly Fault[]): Promise<void> {
+  const rounds = faults.flatMap((fault) => nodes.ids.map((victim): Round => ({ victim, fault })));
+  const report = await killClusterRounds(nodes, { ...PLAN, rounds });
+  say("three processes", report);
+  expectNothingLost(report, rounds.length);
+}
+
+describe("one of three processes after the other, under stock producers and a group that commits", () => {
+  test("is restarted: nothing is lost or doubled, all replicas are equal", async () => {
+    await withTemporaryFolder(async (folder) => {
+      const nodes = await threeNodes(folder, FLAGSHIP);
+      await strikeInTurn(
+        nodes,
+        stop(nodes, "restart", (nodeId) => nodes.start([nodeId])),
+      );
+    });
+  });
+
+  test.skipIf(commit === null)("goes from the previous build to this one, and back", async () => {
+    await withTemporaryFolder(async (folder) => {
+      const sources = join(folder, "earlier");
+      await mkdir(sources);
+      const earlier = await buildOf(commit!, sources);
+      const nodes = await threeNodes(folder, FLAGSHIP);
+      for (const nodeId of nodes.ids) nodes.spawn(nodeId, {}, earlier);
+      await strikeInTurn(
+        nodes,
+        stop(nodes, "upgrade", (nodeId) => nodes.start([nodeId])),
+        stop(nodes, "downgrade", (nodeId) => {
+          nodes.spawn(nodeId, {}, earlier);
+          return nodes.start([nodeId]);
+        }),
+      );
+    });
+  });
+
+  test("loses its disk, and has it all again from the others, byte for byte (R14)", async () => {
+    await withTemporaryFolder(async (folder) => {
+      const nodes = await threeNodes(folder, {
+        ...FLAGSHIP,
+        "controller.quorum.auto.join.enable": "true",
+      });
+      await strikeInTurn(
+        nodes,
+        stop(nodes, "lost disk", async (nodeId) => {
+          await rm(nodes.dataDirectoryOf(nodeId), { recursive: true });
+          await nodes.start([nodeId]);
+          // Two of three have to have one when the next disk is lost.
+          await nodes.node(nodeId).printed("this node has a vote in the quorum now");
+        }),
+      );
+    });
+  });
+});

@@ -1,0 +1,51 @@
+import type { LocalNodes } from "../../../src/cluster/local-nodes.ts";
+import { leadersBy } from "../quorum/views.ts";
+import { type BrokerOptions, BrokerProcess } from "../../support/broker-process.ts";
+import { until } from "../../support/until.ts";
+import { allInSync } from "./cluster-rounds.ts";
+
+/** Who coordinates groups, and is killed again and again. */
+export interface GroupServers {
+  readonly bootstrap: string;
+  /** Whether others take over from who is killed. */
+  readonly hasOthers: boolean;
+  /** Whom the next round kills: the coordinator. */
+  next(): Promise<{ kill9(): Promise<void> }>;
+  /** Brings back who was killed. */
+  restart(): Promise<void>;
+  stop(): Promise<void>;
+}
+
+export async function oneBroker(options: BrokerOptions): Promise<GroupServers> {
+  let broker = await BrokerProcess.start(options);
+  const { bootstrap, port } = broker;
+  return {
+    ...{ bootstrap, hasOthers: false },
+    next: () => Promise.resolve(broker),
+    restart: async () => {
+      broker = await BrokerProcess.start({ ...options, port });
+    },
+    stop: async () => {
+      await broker.stop();
+    },
+  };
+}
+
+/** All groups have one coordinator: `offsets.topic.num.partitions` has to be 1. */
+export async function threeBrokers(nodes: LocalNodes): Promise<GroupServers> {
+  await nodes.start();
+  let target = -1;
+  return {
+    ...{ bootstrap: nodes.bootstrap, hasOthers: true },
+    next: async () => {
+      const coordinator = async () =>
+        (await leadersBy(nodes.portOf(1))).get("__consumer_offsets") ?? -1;
+      await until(async () => (await coordinator()) !== -1, "groups have a coordinator");
+      await allInSync(nodes);
+      target = await coordinator();
+      return { kill9: () => nodes.kill9([target]) };
+    },
+    restart: () => nodes.start([target]),
+    stop: () => nodes.close(),
+  };
+}

@@ -1,0 +1,159 @@
+import { describe, expect, test } from "vitest";
+import { threeNodes } from "../quorum/nodes.ts";
+import { type BrokerOptions, withTemporaryFolder } from "../../support/broker-process.ts";
+import { until } from "../../support/until.ts";
+import { type Attempt, auditGroups, type Look } from "./group-audit.ts";
+import {
+  BUSY_GROUPS,
+  type GroupKillPlan,
+  type GroupKillReport,
+  killGroupRounds,
+  TOPIC,
+} from "./group-rounds.ts";
+import { oneBroker, threeBrokers } from "./group-servers.ts";
+import { KafkaJsMember } from "./kafkajs-member.ts";
+import { roundsOf } from "./share.ts";
+
+const EACH: Omit<GroupKillPlan, "rounds"> = {
+  strategy: "range",
+  ackedPerRound: 60,
+  memberCommitsPerRound: 3,
+};
+const MANY: GroupKillPlan = { rounds: roundsOf(200), ...EACH };
+/** About a second a round; five times that where other work goes on. */
+const MANY_TIMEOUT_MS = 1_800_000;
+const FULL: GroupKillPlan = { rounds: roundsOf(30), ...EACH, strategy: "cooperative-sticky" };
+/** What one power cut takes may be committed anew before anybody looks. */
+const SHORT: GroupKillPlan = { rounds: 6, ...EACH };
+const FAILOVER: GroupKillPlan = { rounds: 5, ...EACH };
+
+/** A broker on its own, with groups that are busy. */
+async function killBroker(options: BrokerOptions, plan: GroupKillPlan): Promise<GroupKillReport> {
+  const overrides = { ...BUSY_GROUPS, ...options.overrides };
+  return killGroupRounds(await oneBroker({ ...options, overrides }), plan);
+}
+
+function say(name: string, report: GroupKillReport): void {
+  const worst = (values: readonly number[]) => Math.max(...values).toFixed(1);
+  console.log(
+    `${name}: ${report.rounds} rounds (and ${report.lateRounds} with a late kill), ` +
+      `${report.acked} commits acked, ${report.memberCommits} of them by ${report.members} members, ` +
+      `${report.refused} refused, ${report.deleted} group deletions; ${report.looks} looks: ` +
+      `${report.lost.length} lost, ${report.revived.length} revived; ` +
+      `ack to kill at most ${worst(report.ackToKillMs)} ms, restart at most ${worst(report.restartMs)} ms`,
+  );
+}
+
+function expectNothingLost(report: GroupKillReport, plan: GroupKillPlan): void {
+  expect(report.lost).toEqual([]);
+  expect(report.revived).toEqual([]);
+  expect(report.rounds).toBe(plan.rounds);
+  expect(report.acked).toBeGreaterThanOrEqual(plan.rounds * plan.ackedPerRound);
+  // Everybody was at work.
+  expect(report.members).toBe(3);
+  expect(report.memberCommits).toBeGreaterThanOrEqual(plan.rounds * plan.memberCommitsPerRound);
+  expect(report.deleted).toBeGreaterThan(1);
+}
+
+describe("the audit sees", () => {
+  const attempt = (id: string, triedNs: bigint, outcome: Attempt["outcome"]): Attempt => ({
+    id,
+    groupId: "group",
+    triedNs,
+    offsets: id.startsWith("delete") ? null : new Map([[0, Number(triedNs)]]),
+    outcome,
+    settledNs: outcome === "unknown" ? null : triedNs + 1n,
+  });
+  const look = (id: string | null, offset: number): Look => ({
+    ...{ when: "then", groupId: "group", partition: 0, id, offset },
+    startNs: 100n,
+    endNs: 110n,
+  });
+  const judge = (attempts: readonly Attempt[], seen: Look) => {
+    const { lost, revived } = auditGroups(attempts, [seen]);
+    return `${lost.length} lost, ${revived.length} revived`;
+  };
+  const acked = [attempt("a", 10n, "acked"), attempt("b", 20n, "acked")];
+  const deleted = [...acked, attempt("delete", 30n, "acked")];
+
+  test.each([
+    ["nothing wrong in the last commit", acked, look("b", 20), "0 lost, 0 revived"],
+    ["an older one", acked, look("a", 10), "1 lost, 0 revived"],
+    ["none", acked, look(null, -1), "1 lost, 0 revived"],
+    ["another offset than was committed", acked, look("b", 10), "0 lost, 1 revived"],
+    ["one that nobody committed", acked, look("c", 10), "0 lost, 1 revived"],
+    ["what was refused", [attempt("r", 5n, "refused")], look("r", 5), "0 lost, 1 revived"],
+    ["what may have come in", [attempt("u", 5n, "unknown")], look("u", 5), "0 lost, 0 revived"],
+    ["one later than the look", [attempt("u", 115n, "acked")], look("u", 115), "0 lost, 1 revived"],
+    ["that a deleted group has nothing", deleted, look(null, -1), "0 lost, 0 revived"],
+    ["that a deleted group is back", deleted, look("b", 20), "0 lost, 1 revived"],
+  ])("%s", (_name, attempts, seen, verdict) => {
+    expect(judge(attempts, seen)).toBe(verdict);
+  });
+});
+
+describe("kill -9 under librdkafka consumers of groups that commit", () => {
+  test(
+    "loses no commit that was acknowledged and revives none, with no fsync at all (G3, G4)",
+    async () => {
+      await withTemporaryFolder(async (dataDirectory) => {
+        const report = await killBroker({ dataDirectory }, MANY);
+        say("kill -9, page cache of the system", report);
+        expectNothingLost(report, MANY);
+      });
+    },
+    MANY_TIMEOUT_MS,
+  );
+
+  test("of the coordinator's broker, one of three: another goes on, also with a kafkajs consumer (G3, G8)", async () => {
+    await withTemporaryFolder(async (folder) => {
+      const nodes = await threeNodes(folder, {
+        ...{ ...BUSY_GROUPS, "default.replication.factor": 3, "min.insync.replicas": 2 },
+        ...{ "offsets.topic.replication.factor": 3, "offsets.topic.num.partitions": 1 },
+      });
+      const servers = await threeBrokers(nodes);
+      let member: KafkaJsMember | null = null;
+      const problems: string[] = [];
+      let ackedCount = 0;
+      // A member that has lost its id comes in again when its session has ended, which each failover begins anew.
+      const look = async () => {
+        const current = (member ??= await KafkaJsMember.start(servers.bootstrap, TOPIC));
+        await until(() => current.ackedCount > ackedCount, "the kafkajs consumer commits again");
+        ackedCount = current.ackedCount;
+        problems.push(...(await current.problems()));
+      };
+      const next = async () => {
+        const target = await servers.next();
+        await look();
+        return target;
+      };
+      const stop = async () => {
+        await look();
+        await member?.stop();
+        await servers.stop();
+      };
+      const report = await killGroupRounds({ ...servers, next, stop }, FAILOVER);
+      say("kill -9 of the coordinator, one of three", report);
+      expectNothingLost(report, FAILOVER);
+      expect(problems).toEqual([]);
+    });
+  });
+
+  test("loses none when it is a power cut and each ack waits for its fsync (E20)", async () => {
+    await withTemporaryFolder(async (dataDirectory) => {
+      const overrides = { "holdfast.disk.page.cache": "process", "log.flush.interval.messages": 1 };
+      const report = await killBroker({ dataDirectory, overrides }, FULL);
+      say("power cut, flush 1", report);
+      expectNothingLost(report, FULL);
+    });
+  });
+
+  test("is seen to lose when it is a power cut and acks do not wait: this suite can fail", async () => {
+    await withTemporaryFolder(async (dataDirectory) => {
+      const overrides = { "holdfast.disk.page.cache": "process" };
+      const report = await killBroker({ dataDirectory, overrides }, SHORT);
+      say("power cut, flush off", report);
+      expect(report.lost.length).toBeGreaterThan(0);
+    });
+  });
+});

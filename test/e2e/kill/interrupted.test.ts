@@ -1,0 +1,40 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { expect, test } from "vitest";
+import { withTemporaryFolder } from "../../support/broker-process.ts";
+import { ownProcess } from "../../support/child-processes.ts";
+
+test("trials that are stopped with Ctrl-C look at the rounds that they have done, and find nothing wrong", async () => {
+  await withTemporaryFolder(async (folder) => {
+    const trials = [
+      "--import",
+      "tsx",
+      "test/e2e/trials/main.ts",
+      "--kill",
+      "20",
+      "--results",
+      folder,
+    ];
+    const child = spawn(process.execPath, trials, {
+      ...{ detached: true, stdio: ["ignore", "pipe", "inherit"] },
+      env: { ...process.env, HOLDFAST_BUILT: "1" },
+    });
+    ownProcess(child, folder);
+    const closed = once(child, "close");
+    const lines: string[] = [];
+    createInterface({ input: child.stdout }).on("line", (line) => {
+      lines.push(line);
+      // As a terminal does it: all that it has started get it, too, but for those with a session of their own.
+      if (line.startsWith("kill 1:")) process.kill(-child.pid!, "SIGINT");
+    });
+    expect(await closed, lines.join("\n")).toEqual([0, null]);
+    const page = await readFile(join(folder, "kill-rounds.json"), "utf8");
+    const { summary } = JSON.parse(page) as { summary: { rounds: number; violations: number } };
+    expect(summary.rounds).toBeGreaterThan(0);
+    expect(summary.rounds).toBeLessThan(20);
+    expect(summary.violations).toBe(0);
+  });
+});

@@ -1,0 +1,96 @@
+import type { Consumer } from "kafkajs";
+import { endConsumer, kafkaClient } from "../../support/kafkajs-log.ts";
+import { untilAnswered } from "../../support/until.ts";
+
+const GROUP = "scribes";
+
+/** Of one partition. */
+interface Progress {
+  /** Next offset of all that was delivered, without a gap. */
+  nextOffset: number;
+  triedOffset: number;
+  ackedOffset: number;
+}
+
+/** A kafkajs consumer that reads a topic as the only member of its group, and commits after each batch. */
+export class KafkaJsMember {
+  readonly #bootstrap: readonly string[];
+  readonly #topic: string;
+  readonly #consumer: Consumer;
+  readonly #partitions = new Map<number, Progress>();
+  readonly #gaps: string[] = [];
+  /** Commits that were acknowledged. */
+  ackedCount = 0;
+
+  private constructor(bootstrap: string, topic: string) {
+    this.#bootstrap = bootstrap.split(",");
+    this.#topic = topic;
+    this.#consumer = kafkaClient(...this.#bootstrap).consumer({
+      ...{ groupId: GROUP, sessionTimeout: 6_000, heartbeatInterval: 500, maxWaitTimeInMs: 50 },
+    });
+  }
+
+  static async start(bootstrap: string, topic: string): Promise<KafkaJsMember> {
+    const member = new KafkaJsMember(bootstrap, topic);
+    await member.#consumer.connect();
+    await member.#consumer.subscribe({ topic, fromBeginning: true });
+    await member.#consumer.run({
+      autoCommit: false,
+      eachBatch: async (turn) => {
+        const { messages, partition } = turn.batch;
+        const lastOffset = turn.batch.lastOffset();
+        for (const { offset } of messages) member.#read(partition, Number(offset));
+        await member.#commit(partition, Number(lastOffset) + 1);
+        turn.resolveOffset(lastOffset);
+      },
+    });
+    return member;
+  }
+
+  /** What is wrong with what it has read, and with what its group has committed now (G3, G4, R-19). */
+  async problems(): Promise<string[]> {
+    const admin = kafkaClient(...this.#bootstrap).admin();
+    await admin.connect();
+    const acked = new Map([...this.#partitions].map(([n, { ackedOffset }]) => [n, ackedOffset]));
+    const query = { groupId: GROUP, topics: [this.#topic] };
+    const [answer] = await untilAnswered(() => admin.fetchOffsets(query));
+    await admin.disconnect();
+    const wrong = answer!.partitions.flatMap(({ partition, offset }) => {
+      const { triedOffset = 0 } = this.#partitions.get(partition) ?? {};
+      const isRight =
+        Number(offset) >= (acked.get(partition) ?? -1) && Number(offset) <= triedOffset;
+      const what = `acked ${acked.get(partition)}, committed ${offset}, tried ${triedOffset}`;
+      return isRight ? [] : [`partition ${partition}: ${what}`];
+    });
+    return [...this.#gaps, ...wrong];
+  }
+
+  stop(): Promise<void> {
+    return endConsumer(this.#consumer);
+  }
+
+  #read(partition: number, offset: number): void {
+    const progress = this.#of(partition);
+    // After a change of coordinators it begins at what was committed, and reads some records twice.
+    if (offset > progress.nextOffset || offset < progress.ackedOffset) {
+      this.#gaps.push(`partition ${partition}: ${offset} after ${progress.nextOffset - 1}`);
+    }
+    progress.nextOffset = Math.max(progress.nextOffset, offset + 1);
+  }
+
+  async #commit(partition: number, offset: number): Promise<void> {
+    const progress = this.#of(partition);
+    progress.triedOffset = Math.max(progress.triedOffset, offset);
+    await this.#consumer.commitOffsets([{ topic: this.#topic, partition, offset: String(offset) }]);
+    progress.ackedOffset = offset;
+    this.ackedCount += 1;
+  }
+
+  #of(partition: number): Progress {
+    const progress = this.#partitions.get(partition) ?? {
+      ...{ nextOffset: 0, triedOffset: 0, ackedOffset: 0 },
+    };
+    this.#partitions.set(partition, progress);
+    return progress;
+  }
+}

@@ -1,0 +1,44 @@
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { must } from "../../../src/base/assert.ts";
+import { until } from "../../support/until.ts";
+import type { Cluster } from "./nodes.ts";
+
+type Members = Pick<Cluster, "ids" | "runningIds" | "dataDirectoryOf">;
+
+interface QuorumStateFile {
+  readonly leaderId: number;
+  readonly leaderEpoch: number;
+}
+
+/** Resolves with the active controller that a majority of all nodes has written down. */
+export async function activeControllerOf(cluster: Members): Promise<number> {
+  const found: number[] = [];
+  await until(async () => {
+    const leaderId = await leaderOfMost(cluster);
+    if (leaderId !== null) found.push(leaderId);
+    return leaderId !== null;
+  }, "most nodes know one active controller that runs");
+  return must(found[0], "there is one");
+}
+
+async function leaderOfMost(cluster: Members): Promise<number | null> {
+  const states = await Promise.all(
+    cluster.ids.map((nodeId) => quorumState(cluster.dataDirectoryOf(nodeId))),
+  );
+  const epoch = Math.max(...states.map((state) => state?.leaderEpoch ?? 0));
+  const newest = states.flatMap((each) => (each?.leaderEpoch === epoch ? [each.leaderId] : []));
+  const leaderId = newest.find((each) => each !== -1);
+  if (leaderId === undefined || !cluster.runningIds.includes(leaderId)) return null;
+  return newest.filter((each) => each === leaderId).length > states.length / 2 ? leaderId : null;
+}
+
+async function quorumState(dataDirectory: string): Promise<QuorumStateFile | null> {
+  const path = join(dataDirectory, "__cluster_metadata-0", "quorum-state");
+  try {
+    return JSON.parse(await readFile(path, "utf8")) as QuorumStateFile;
+  } catch {
+    // No controller, or not yet.
+    return null;
+  }
+}

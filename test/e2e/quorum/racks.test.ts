@@ -1,0 +1,173 @@
+import { existsSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
+import { createInterface } from "node:readline";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { must } from "../../../src/base/assert.ts";
+import type { LocalNodes } from "../../../src/cluster/local-nodes.ts";
+import { GROUP_METADATA_TOPIC } from "../../../src/server/metadata/topic-names.ts";
+import { RACK_AWARE_SELECTOR } from "../../../src/server/config/keys-node.ts";
+import { withTemporaryFolder } from "../../support/broker-process.ts";
+import { ownProcess } from "../../support/child-processes.ts";
+import { whyNoKafkaTools } from "../../support/java.ts";
+import { KafkaTools } from "../../support/kafka-tools.ts";
+import { kafkaClient } from "../../support/kafkajs-log.ts";
+import { readMetrics } from "../../support/metrics.ts";
+import { PYTHON, spawnPython } from "../../support/python.ts";
+import { until, untilAnswered } from "../../support/until.ts";
+import { threeNodes } from "./nodes.ts";
+import { leadersBy } from "./views.ts";
+
+const TOPIC = "near";
+const VALUE = Buffer.alloc(1_000, "x");
+
+/** A consumer in a rack, that has to read every offset once and in order. */
+interface Reader {
+  readonly name: string;
+  /** Resolves when it has read up to there. */
+  until(endOffset: number): Promise<void>;
+  close(): Promise<void>;
+}
+
+interface Place {
+  readonly nodes: LocalNodes;
+  readonly folder: string;
+  readonly rack: string;
+}
+
+async function kafkajsReader({ nodes, rack }: Place): Promise<Reader> {
+  const offsets: number[] = [];
+  const consumer = kafkaClient(...nodes.bootstrap.split(",")).consumer({
+    ...{ groupId: "kafkajs", rackId: rack, maxWaitTimeInMs: 50 },
+    // For so long it stays with a follower that is gone.
+    metadataMaxAge: 1_000,
+  });
+  await consumer.connect();
+  await consumer.subscribe({ topic: TOPIC, fromBeginning: true });
+  await consumer.run({
+    eachMessage: ({ message }) => Promise.resolve(void offsets.push(Number(message.offset))),
+  });
+  return {
+    name: "kafkajs",
+    until: async (endOffset) => {
+      await until(() => offsets.length >= endOffset, `kafkajs has read ${endOffset} records`);
+      expect(offsets).toEqual(offsets.map((_, index) => index));
+    },
+    close: () => consumer.disconnect(),
+  };
+}
+
+function librdkafkaReader({ nodes, rack, folder }: Place): Reader {
+  const child = spawnPython("test/e2e/quorum/read_rack.py", nodes.bootstrap, TOPIC, rack);
+  ownProcess(child, folder);
+  let [position, complaint] = [0, ""];
+  child.stderr.on("data", (text: string) => (complaint += text));
+  createInterface({ input: child.stdout }).on("line", (line) => (position = Number(line)));
+  return {
+    name: "librdkafka",
+    until: async (endOffset) => {
+      child.stdin.write(`${endOffset}\n`);
+      const what = `librdkafka has read ${endOffset} records`;
+      await until(() => position === endOffset || complaint !== "", what);
+      expect(complaint).toBe("");
+    },
+    close: async () => {
+      child.stdin.end();
+      await until(() => child.exitCode !== null, "librdkafka ends");
+    },
+  };
+}
+
+async function javaReader({ nodes, rack, folder }: Place): Promise<Reader> {
+  const settings = join(folder, "java.properties");
+  await writeFile(settings, `client.rack=${rack}\nfetch.max.wait.ms=50\n`);
+  const tools = new KafkaTools(nodes);
+  const consumer = tools.start(
+    "kafka-verifiable-consumer",
+    [
+      ...["--topic", TOPIC, "--group-id", "java", "--reset-policy", "earliest", "--verbose"],
+      ...["--command-config", settings],
+    ],
+    folder,
+  );
+  const offsets = () => consumer.named("record_data").map(({ offset }) => offset);
+  return {
+    name: "Java",
+    until: async (endOffset) => {
+      await consumer.until(() => offsets().length >= endOffset);
+      expect(offsets()).toEqual(offsets().map((_, index) => index));
+    },
+    close: () => consumer.stop(),
+  };
+}
+
+/** The bytes of records that a node has given to consumers of the topic. */
+async function bytesOut(nodes: LocalNodes, nodeId: number): Promise<number> {
+  const { overrides } = nodes.optionsOf(nodeId);
+  const text = await readMetrics(String(overrides["holdfast.admin.address"]));
+  const line = new RegExp(`^\\w*bytesout\\w*\\{topic="${TOPIC}"\\} (\\d+)`, "m").exec(text);
+  return Number(line?.[1] ?? 0);
+}
+
+const REPLICATED = { "default.replication.factor": 3, "min.insync.replicas": 2 };
+
+test("KIP-392: consumers read in their rack, and go on with the leader when that replica is killed", async () => {
+  await withTemporaryFolder(async (folder) => {
+    const nodes = await threeNodes(folder, {
+      ...{ ...REPLICATED, "offsets.topic.replication.factor": 3 },
+      ...{ "replica.selector.class": RACK_AWARE_SELECTOR, "offsets.topic.num.partitions": 1 },
+    });
+    const start = (nodeId: number) =>
+      nodes.spawn(nodeId, { "broker.rack": `rack-${nodeId}` }).listening();
+    await Promise.all(nodes.ids.map(start));
+    const admin = kafkaClient(...nodes.bootstrap.split(",")).admin();
+    const producer = kafkaClient(...nodes.bootstrap.split(",")).producer();
+    await Promise.all([admin.connect(), producer.connect()]);
+    await admin.createTopics({ timeout: 60_000, topics: [{ topic: TOPIC, numPartitions: 1 }] });
+    const send = async (count: number) => {
+      for (let n = 0; n < count; n += 1) {
+        await producer.send({ topic: TOPIC, acks: -1, messages: [{ value: VALUE }] });
+      }
+    };
+    await send(50);
+    // It makes the topic of the groups, whose new leader may not know yet that it is the coordinator.
+    await untilAnswered(() => admin.fetchOffsets({ groupId: "kafkajs" }));
+    let leaders = new Map<string, number>();
+    await until(async () => {
+      leaders = await leadersBy(nodes.portOf(1));
+      return [TOPIC, GROUP_METADATA_TOPIC].every((topic) => leaders.has(topic));
+    }, "the first node has heard of both topics");
+    const leader = must(leaders.get(TOPIC), "it is led");
+    // Without a coordinator groups begin anew where they have committed, and read some records twice.
+    const others = [leader, leaders.get(GROUP_METADATA_TOPIC)];
+    const follower = must(
+      nodes.ids.find((nodeId) => !others.includes(nodeId)),
+      "one is left",
+    );
+    const place = { nodes, folder, rack: `rack-${follower}` };
+    const readers = [
+      await kafkajsReader(place),
+      ...(existsSync(PYTHON) ? [librdkafkaReader(place)] : []),
+      ...(whyNoKafkaTools() === null ? [await javaReader(place)] : []),
+    ];
+    const allRead = (endOffset: number) =>
+      Promise.all(readers.map((each) => each.until(endOffset)));
+    await allRead(50);
+    await send(50);
+    await allRead(100);
+    const all = readers.length * 100 * VALUE.length;
+    expect(await bytesOut(nodes, follower)).toBeGreaterThan(all);
+    expect(await bytesOut(nodes, leader)).toBe(0);
+
+    await nodes.kill9([follower]);
+    await send(50);
+    await allRead(150);
+    expect(await bytesOut(nodes, leader)).toBeGreaterThan(all / 2);
+    await start(follower);
+    await send(50);
+    await allRead(200);
+    console.log(`read in the rack, and on: ${readers.map(({ name }) => name).join(", ")}`);
+    await Promise.all(readers.map((each) => each.close()));
+    await Promise.all([admin.disconnect(), producer.disconnect()]);
+  });
+});

@@ -1,0 +1,287 @@
+import { mkdtemp, open, readdir, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import kafkajs, { type Admin, type Producer } from "kafkajs";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { must } from "../../../src/base/assert.ts";
+import { crc32c } from "../../../src/base/crc32c.ts";
+import type { LocalNodes } from "../../../src/cluster/local-nodes.ts";
+import { endProcessesIn } from "../../support/child-processes.ts";
+import { whyNoKafkaTools } from "../../support/java.ts";
+import { describedTopic, KafkaTools } from "../../support/kafka-tools.ts";
+import { kafkaClient, readTopic } from "../../support/kafkajs-log.ts";
+import { until } from "../../support/until.ts";
+import { threeNodes } from "./nodes.ts";
+
+const whyNot = whyNoKafkaTools();
+if (whyNot !== null) console.log(`Kafka's tools are not pointed at replicas: ${whyNot}`);
+
+const VALUE_BYTES = 250_000;
+const VALUE = Buffer.alloc(VALUE_BYTES, "x");
+const KIND = ["--election-type"] as const;
+
+/** One cluster for all of them: two replicas a partition, each test with topics of its own. */
+describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes", () => {
+  let folder: string;
+  let nodes: LocalNodes;
+  let tools: KafkaTools;
+  let admin: Admin;
+  let producer: Producer;
+
+  beforeAll(async () => {
+    folder = await mkdtemp(join(tmpdir(), "holdfast-"));
+    // Somebody coordinates groups whoever is gone.
+    nodes = await threeNodes(folder, { "offsets.topic.replication.factor": 3 });
+    await nodes.start();
+    tools = new KafkaTools(nodes);
+    const kafka = kafkaClient(...nodes.bootstrap.split(","));
+    [admin, producer] = [kafka.admin(), kafka.producer()];
+    await Promise.all([admin.connect(), producer.connect()]);
+  });
+
+  afterAll(async () => {
+    await Promise.all([admin.disconnect(), producer.disconnect()]);
+    await endProcessesIn(folder);
+    await rm(folder, { recursive: true, force: true });
+  });
+
+  /** A topic whose partitions have these replicas, the first of which leads. */
+  const make = async (topic: string, replicas: number[][], minIsr = 1) => {
+    await admin.createTopics({
+      timeout: 60_000,
+      topics: [
+        {
+          topic,
+          replicaAssignment: replicas.map((each, partition) => ({ partition, replicas: each })),
+          configEntries: [{ name: "min.insync.replicas", value: String(minIsr) }],
+        },
+      ],
+    });
+  };
+
+  const send = async (topic: string, partition: number, count: number, value = VALUE) => {
+    for (let n = 0; n < count; n += 1) {
+      await producer.send({ topic, acks: -1, messages: [{ partition, value }] });
+    }
+  };
+
+  /** What kafka-topics tells of a partition. */
+  const described = async (topic: string, partition = 0) => {
+    const output = await tools.run("kafka-topics", ["--describe", "--topic", topic]);
+    const lines = describedTopic(output);
+    return must(
+      lines.find((line) => line["Partition"] === String(partition)),
+      "it is told",
+    );
+  };
+
+  /** Which partitions of the tests' topics it lists with the option. */
+  const listed = async (option: string) => {
+    const output = await tools.run("kafka-topics", ["--describe", option]);
+    return describedTopic(output).flatMap((line) =>
+      line["Partition"] === undefined || line["Topic"]!.startsWith("__")
+        ? []
+        : [`${line["Topic"]}-${line["Partition"]}`],
+    );
+  };
+
+  const allInSync = () =>
+    until(
+      async () => (await listed("--under-replicated-partitions")).length === 0,
+      "no partition is told to lack replicas",
+    );
+
+  test("kafka-replica-verification finds replicas equal, and one that is not", async () => {
+    await make("verified", [
+      [1, 2, 3],
+      [2, 3, 1],
+    ]);
+    for (const partition of [0, 1]) await send("verified", partition, 20, Buffer.from("a record"));
+    const verify = () =>
+      tools.start(
+        "kafka-replica-verification",
+        [
+          ...["--topics-include", "verified", "--time", "-2"],
+          ...["--report-interval-ms", "200", "--max-wait-ms", "100"],
+        ],
+        folder,
+      );
+    const isReport = (line: string) => /max lag is 0 .* at offset 20 among 2 partitions/.test(line);
+    const isComplaint = (line: string) => /doesn't match|unmatched checksum/.test(line);
+
+    const first = verify();
+    await first.until(({ lines }) => lines.some(isReport));
+    await first.stop();
+    expect(first.lines.filter(isComplaint)).toEqual([]);
+
+    await nodes.stop(3);
+    await changeFirstRecord(join(nodes.optionsOf(3).dataDirectory, "verified-0"));
+    await nodes.start([3]);
+    const second = verify();
+    await second.until(({ lines }) => lines.some(isComplaint));
+    await second.stop();
+    expect(second.lines.find(isComplaint)).toMatch(
+      /partition verified-0 has unmatched checksum at offset 0;/,
+    );
+  });
+
+  test("kafka-reassign-partitions plans, moves with a throttle, tells how it stands, and cancels", async () => {
+    await make("moving", [
+      [1, 2],
+      [1, 2],
+    ]);
+    for (const partition of [0, 1]) await send("moving", partition, 40);
+    const reassign = (...args: string[]) => tools.run("kafka-reassign-partitions", args);
+    const topicsFile = join(folder, "topics.json");
+    await writeFile(topicsFile, JSON.stringify({ version: 1, topics: [{ topic: "moving" }] }));
+    const plan = await reassign(
+      ...["--generate", "--topics-to-move-json-file", topicsFile, "--broker-list", "2,3"],
+    );
+    const [current, proposed] = plan.split("\n").filter((line) => line.startsWith("{"));
+    const replicasIn = (json: string) =>
+      (JSON.parse(json) as { partitions: { replicas: number[] }[] }).partitions.map(
+        ({ replicas }) => replicas,
+      );
+    expect(replicasIn(current!)).toEqual([
+      [1, 2],
+      [1, 2],
+    ]);
+    expect(replicasIn(proposed!).map((each) => each.toSorted())).toEqual([
+      [2, 3],
+      [2, 3],
+    ]);
+
+    const planFile = join(folder, "plan.json");
+    await writeFile(planFile, proposed!);
+    const ofPlan = ["--reassignment-json-file", planFile];
+    // 20 MB for a new replica: more than three minutes.
+    const slow = ["--throttle", "100000"];
+    const started = await reassign("--execute", ...ofPlan, ...slow);
+    expect(started).toContain("The inter-broker throttle limit was set to 100000 B/s");
+    expect(started).toContain("Successfully started partition reassignments for moving-0,moving-1");
+    const throttled = await admin.describeConfigs({
+      includeSynonyms: false,
+      resources: [{ type: kafkajs.ConfigResourceTypes.TOPIC, name: "moving" }],
+    });
+    const valueOf = (key: string) =>
+      throttled.resources[0]!.configEntries.find(({ configName }) => configName === key)!
+        .configValue;
+    expect(valueOf("leader.replication.throttled.replicas").split(",").sort()).toEqual([
+      "0:1",
+      "0:2",
+      "1:1",
+      "1:2",
+    ]);
+    expect(valueOf("follower.replication.throttled.replicas").split(",").sort()).toEqual([
+      "0:3",
+      "1:3",
+    ]);
+    expect(await described("moving")).toMatchObject({ "Adding Replicas": "3" });
+    // R-20: who is in sync takes records as ever, and nobody leaves before the new one is.
+    await send("moving", 0, 3);
+    const underWay = await reassign("--verify", ...ofPlan);
+    expect(underWay).toContain("Reassignment of partition moving-0 is still in progress.");
+    expect((await described("moving"))["Isr"]!.split(",").sort()).toEqual(["1", "2"]);
+
+    const cancelled = await reassign("--cancel", ...ofPlan);
+    expect(cancelled).toContain(
+      "Successfully cancelled partition reassignments for: moving-0,moving-1",
+    );
+    const { Replicas: left, "Adding Replicas": adding } = await described("moving", 1);
+    // In the order in which the plan had them, as in Kafka.
+    expect(left!.split(",").sort()).toEqual(["1", "2"]);
+    expect(adding).toBeUndefined();
+
+    await reassign("--execute", ...ofPlan, ...slow);
+    // With the option, once more: a throttle that is too low can be raised.
+    await reassign("--execute", "--additional", ...ofPlan, "--throttle", "100000000");
+    let verified = "";
+    await until(async () => {
+      verified = await reassign("--verify", ...ofPlan);
+      return !verified.includes("still in progress");
+    }, "the replicas are where they should be");
+    expect(verified).toContain("Reassignment of partition moving-0 is completed.");
+    expect(verified).toContain("Clearing broker-level throttles on brokers 1,2,3");
+    expect(verified).toContain("Clearing topic-level throttles on topic moving");
+    expect((await described("moving"))["Isr"]!.split(",").sort()).toEqual(["2", "3"]);
+    const entries = await readTopic(kafkaClient(nodes.bootstrap.split(",")[0]!), "moving");
+    expect(entries).toHaveLength(83);
+  });
+
+  test("kafka-topics names what is under-replicated, below min ISR and eligible; kafka-leader-election gives leadership back, and elects whoever is left", async () => {
+    await make("kept", [[3, 1]], 2);
+    await make("risked", [[3, 1]]);
+    await send("kept", 0, 2);
+    await send("risked", 0, 2);
+    await allInSync();
+    await nodes.kill9([3]);
+    await until(
+      async () => (await described("kept"))["Isr"] === "1",
+      "the ISR has shrunk to who is left",
+    );
+    expect(await described("kept")).toMatchObject({ Leader: "1", Replicas: "3,1", Elr: "3" });
+    expect(await listed("--under-replicated-partitions")).toEqual(
+      expect.arrayContaining(["kept-0", "risked-0"]),
+    );
+    expect(await listed("--under-min-isr-partitions")).toEqual(["kept-0"]);
+    expect(await listed("--at-min-isr-partitions")).toContain("risked-0");
+
+    // Broker 1 has what 3 lacks, and does not come back.
+    await send("risked", 0, 1);
+    await nodes.kill9([1]);
+    await nodes.start([3]);
+    await until(
+      async () => (await listed("--unavailable-partitions")).includes("risked-0"),
+      "nobody leads",
+    );
+    const elect = (kind: string, topic: string) =>
+      tools.run("kafka-leader-election", [...KIND, kind, "--topic", topic, "--partition", "0"]);
+    expect(await elect("unclean", "risked")).toContain(
+      "Successfully completed leader election (UNCLEAN) for partitions risked-0",
+    );
+    expect(await described("risked")).toMatchObject({ Leader: "3", Isr: "3" });
+    const left = await readTopic(kafkaClient(`127.0.0.1:${nodes.portOf(3)}`), "risked");
+    expect(left).toHaveLength(2);
+
+    await nodes.start([1]);
+    await until(
+      async () => (await described("kept"))["Isr"]!.split(",").length === 2,
+      "both are in sync",
+    );
+    await nodes.stop(3);
+    await nodes.start([3]);
+    await until(
+      async () => (await described("kept"))["Isr"]!.split(",").length === 2,
+      "both are in sync again",
+    );
+    expect(await described("kept")).toMatchObject({ Leader: "1" });
+    expect(await elect("preferred", "kept")).toContain(
+      "Successfully completed leader election (PREFERRED) for partitions kept-0",
+    );
+    expect(await described("kept")).toMatchObject({ Leader: "3" });
+    expect(await elect("preferred", "kept")).toContain("Valid replica already elected");
+    await allInSync();
+  });
+});
+
+/** Changes the last byte of the log's first batch, and its checksum with it: only another replica can tell. */
+async function changeFirstRecord(directory: string): Promise<void> {
+  const segment = must(
+    (await readdir(directory)).sort().find((name) => name.endsWith(".log")),
+    "there is a segment",
+  );
+  const file = await open(join(directory, segment), "r+");
+  try {
+    const head = Buffer.alloc(12);
+    await file.read(head, 0, head.length, 0);
+    const batch = Buffer.alloc(12 + head.readInt32BE(8));
+    await file.read(batch, 0, batch.length, 0);
+    // Behind it there is the count of headers.
+    const last = batch.length - 2;
+    batch.writeUInt8(batch.readUInt8(last) ^ 1, last);
+    batch.writeUInt32BE(crc32c(batch.subarray(21)), 17);
+    await file.write(batch, 0, batch.length, 0);
+  } finally {
+    await file.close();
+  }
+}

@@ -1,0 +1,283 @@
+import { existsSync } from "node:fs";
+import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { must } from "../../../src/base/assert.ts";
+import type { LocalNodes, NodeOptions } from "../../../src/cluster/local-nodes.ts";
+import { freePorts } from "../../../src/cluster/ports.ts";
+import { withTemporaryFolder } from "../../support/broker-process.ts";
+import { kafkaClient, readTopic } from "../../support/kafkajs-log.ts";
+import { until } from "../../support/until.ts";
+import { WireAdmin } from "./admins.ts";
+import { testNodes, threeNodes } from "./nodes.ts";
+import { leadersBy, quorumBy } from "./views.ts";
+
+const BAD_CONFIGURATION = 78;
+
+async function withNodes(
+  open: (folder: string) => Promise<LocalNodes>,
+  use: (nodes: LocalNodes, folder: string) => Promise<void>,
+): Promise<void> {
+  await withTemporaryFolder(async (folder) => {
+    const nodes = await open(folder);
+    await use(nodes, folder);
+    await nodes.close();
+  });
+}
+
+const three = (folder: string) => threeNodes(folder);
+
+async function createTopics(bootstrap: string, topics: readonly string[]): Promise<void> {
+  const admin = kafkaClient(...bootstrap.split(",")).admin();
+  await admin.connect();
+  await admin.createTopics({
+    // Another controller may have to be elected first.
+    timeout: 60_000,
+    // It would wait for the leaders of all other topics as well.
+    waitForLeaders: false,
+    topics: topics.map((topic) => ({ topic, numPartitions: 1, replicationFactor: 1 })),
+  });
+  await admin.disconnect();
+}
+
+/** For the time in which some partitions have no leader: kafkajs asks for those of all topics, and waits. */
+async function createBy(nodes: LocalNodes, nodeId: number, topic: string): Promise<void> {
+  const admin = new WireAdmin(nodes, nodes.ids.indexOf(nodeId));
+  expect(await admin.create(topic, 1)).toMatchObject({ kind: "done" });
+  await admin.close();
+}
+
+describe("nodes that find each other", () => {
+  test("one of three waits, and says for whom, until the others are there (R14)", async () => {
+    await withNodes(three, async (nodes) => {
+      const first = nodes.spawn(1);
+      await first.printed('"waitsFor":[2,3]');
+      expect(first.output).not.toContain("the quorum is formed");
+      await nodes.start([2, 3]);
+      await first.listening();
+    });
+  });
+
+  test("a directory of another cluster ends the process with 78 and one line", async () => {
+    await withNodes(three, async (nodes) => {
+      await nodes.start();
+      await nodes.stop(2);
+      const stranger = nodes.spawn(2, { "holdfast.cluster.id": "b3RoZXItY2x1c3Rlci0wMQ" });
+      expect(await stranger.exited).toBe(BAD_CONFIGURATION);
+      const said = stranger.output.trim().split("\n");
+      expect(said.filter((line) => !line.includes("no cuts between nodes"))).toHaveLength(1);
+      expect(stranger.output).toContain("b3RoZXItY2x1c3Rlci0wMQ");
+      await nodes.start([2]);
+    });
+  });
+
+  test("a second process with a node's id is let in nowhere, and disturbs nobody", async () => {
+    await withNodes(three, async (nodes, folder) => {
+      await nodes.start();
+      const [port, controllerPort] = await freePorts(2);
+      const { overrides } = nodes.optionsOf(3);
+      const voters = String(overrides["controller.quorum.voters"]).replace(
+        /3@127\.0\.0\.1:\d+/,
+        `3@127.0.0.1:${controllerPort!}`,
+      );
+      const second = testNodes([
+        {
+          ...nodes.optionsOf(3),
+          dataDirectory: join(folder, "second"),
+          overrides: {
+            ...overrides,
+            "controller.quorum.voters": voters,
+            listeners: `PLAINTEXT://127.0.0.1:${port!},CONTROLLER://127.0.0.1:${controllerPort!}`,
+          },
+        },
+      ]);
+      const process = second.spawn(3);
+      await process.printed("waitsFor");
+      await createTopics(nodes.bootstrap, ["goes-on"]);
+      const { voters: found } = await quorumBy(nodes.portOf(1));
+      expect(found.map(({ replicaId }) => replicaId)).toEqual([1, 2, 3]);
+      expect(process.output).not.toContain("registered");
+      await second.close();
+    });
+  });
+
+  test("a wiped node comes back as an observer, and says so; the others go on without its vote (R14)", async () => {
+    await withNodes(three, async (nodes) => {
+      await nodes.start();
+      await createTopics(nodes.bootstrap, ["kept-1", "kept-2", "kept-3"]);
+      const { voters } = await quorumBy(nodes.portOf(1));
+      await nodes.stop(3);
+      await rm(nodes.optionsOf(3).dataDirectory, { recursive: true });
+      await nodes.start([3]);
+      await nodes.node(3).printed("is an observer");
+      await until(async () => {
+        const { observers } = await quorumBy(nodes.portOf(1));
+        return observers.some(({ replicaId }) => replicaId === 3);
+      }, "the leader sees it as an observer");
+      const after = await quorumBy(nodes.portOf(1));
+      expect(after.voters).toEqual(voters);
+      // As a broker it serves again, with all that was decided.
+      await createBy(nodes, 3, "made-by-3");
+      expect([...(await leadersBy(nodes.portOf(3))).keys()].sort()).toEqual([
+        ...["kept-1", "kept-2", "kept-3", "made-by-3"],
+      ]);
+    });
+  });
+
+  test("nodes that are wiped one after the other get their votes back where they may ask for them (R14)", async () => {
+    const joining = (folder: string) =>
+      threeNodes(folder, { "controller.quorum.auto.join.enable": "true" });
+    await withNodes(joining, async (nodes) => {
+      await nodes.start();
+      for (const nodeId of [3, 2, 1]) {
+        const other = nodes.portOf((nodeId % 3) + 1);
+        const { voters: before } = await quorumBy(other);
+        await nodes.kill9([nodeId]);
+        await rm(nodes.dataDirectoryOf(nodeId), { recursive: true });
+        await nodes.start([nodeId]);
+        await until(async () => {
+          const { voters } = await quorumBy(other);
+          const isNew = ({ replicaDirectoryId: id }: (typeof voters)[number]) =>
+            !before.some(({ replicaDirectoryId }) => replicaDirectoryId === id);
+          return voters.length === 3 && voters.filter(isNew).length === 1;
+        }, `node ${nodeId} votes with its new directory`);
+      }
+      // Two of these three have to be enough.
+      await nodes.kill9([1]);
+      await createBy(nodes, 2, "goes-on");
+    });
+  });
+});
+
+describe("nodes that stop and come back", () => {
+  test("a start that is given up before others are there does not make the next one unclean (R5)", async () => {
+    await withNodes(three, async (nodes) => {
+      await nodes.start();
+      await Promise.all(nodes.ids.map((nodeId) => nodes.stop(nodeId)));
+      const mark = join(nodes.dataDirectoryOf(1), ".kafka_cleanshutdown");
+      const content = await readFile(mark, "utf8");
+      nodes.spawn(1);
+      await until(() => !existsSync(mark), "it has begun");
+      expect(await nodes.stop(1)).toBe(0);
+      expect(await readFile(mark, "utf8")).toBe(content);
+    });
+  });
+
+  test("SIGTERM to each in turn: it ends with 0, its partitions are offline, and come back with it", async () => {
+    await withNodes(three, async (nodes) => {
+      await nodes.start();
+      const kafka = kafkaClient(...nodes.bootstrap.split(","));
+      const topicOf = (nodeId: number) => `of-${nodeId}`;
+      const admin = kafka.admin();
+      await admin.connect();
+      await admin.createTopics({
+        timeout: 60_000,
+        topics: nodes.ids.map((nodeId) => ({
+          topic: topicOf(nodeId),
+          replicaAssignment: [{ partition: 0, replicas: [nodeId] }],
+        })),
+      });
+      await admin.disconnect();
+      const producer = kafka.producer();
+      await producer.connect();
+      for (const topic of nodes.ids.map(topicOf)) {
+        await producer.send({ topic, messages: [{ value: topic }] });
+      }
+      await producer.disconnect();
+      for (const nodeId of nodes.ids) {
+        const other = must(nodes.ids.find((each) => each !== nodeId) ?? null, "there is one");
+        const leader = async () => (await leadersBy(nodes.portOf(other))).get(topicOf(nodeId));
+        expect(await nodes.stop(nodeId)).toBe(0);
+        await until(async () => (await leader()) === -1, `${topicOf(nodeId)} is offline`);
+        await createBy(nodes, other, `without-${nodeId}`);
+        await nodes.start([nodeId]);
+        await until(async () => (await leader()) === nodeId, `${topicOf(nodeId)} is back`);
+      }
+      expect([...(await leadersBy(nodes.portOf(1))).keys()].sort()).toEqual([
+        ...nodes.ids.map(topicOf),
+        ...nodes.ids.map((nodeId) => `without-${nodeId}`),
+      ]);
+      // Reading makes a topic of its own.
+      for (const topic of nodes.ids.map(topicOf)) {
+        expect((await readTopic(kafka, topic)).map(({ value }) => value)).toEqual([topic]);
+      }
+    });
+  });
+});
+
+test("a node whose metadata log has failed for good ends: it would not hear that others lead (R9)", async () => {
+  await withNodes(three, async (nodes, folder) => {
+    const directories = ["a", "b"].map((name) => join(nodes.dataDirectoryOf(2), name));
+    for (const directory of directories) await mkdir(directory, { recursive: true });
+    const faults = join(folder, "faults.json");
+    await writeFile(faults, "[]");
+    const settings = { "log.dirs": directories.join(","), "holdfast.disk.faults": faults };
+    const node = nodes.spawn(2, settings);
+    await Promise.all([nodes.start([1, 3]), node.listening()]);
+    const fault = { kind: "error", code: "EIO" };
+    const broken = { operation: "datasync", path: `${directories[0]!}/**`, sticky: true, fault };
+    await writeFile(faults, JSON.stringify([broken]));
+    await node.reloadFaults();
+    await node.printed("will fail on purpose");
+    const admin = new WireAdmin(nodes, 0);
+    await admin.create("news", 1);
+    await admin.close();
+    expect(await node.exited).toBe(1);
+    expect(node.output).toContain(
+      "the log directory with the metadata has failed, and this node does not hear",
+    );
+  });
+});
+
+/** Three controllers that are no brokers (1 to 3) and two brokers that are no controllers; 5 is not told who votes. */
+async function apart(folder: string): Promise<LocalNodes> {
+  const ports = await freePorts(5);
+  const controllers = ports.slice(0, 3).map((port) => `127.0.0.1:${port}`);
+  const voters = controllers.map((address, index) => `${index + 1}@${address}`);
+  return testNodes(
+    [1, 2, 3, 4, 5].map((nodeId): NodeOptions => {
+      const isController = nodeId <= 3;
+      const address = `127.0.0.1:${ports[nodeId - 1]!}`;
+      return {
+        nodeId,
+        file: "config/node-1.properties",
+        dataDirectory: join(folder, `node-${nodeId}`),
+        overrides: {
+          "process.roles": isController ? "controller" : "broker",
+          listeners: isController ? `CONTROLLER://${address}` : `PLAINTEXT://${address}`,
+          "controller.quorum.voters": nodeId === 5 ? "" : voters.join(","),
+          "controller.quorum.bootstrap.servers": nodeId === 5 ? controllers.join(",") : "",
+          "default.replication.factor": 1,
+          "min.insync.replicas": 1,
+        },
+      };
+    }),
+  );
+}
+
+test("three controllers and two brokers, each in a process of its own, are one cluster", async () => {
+  await withNodes(apart, async (nodes) => {
+    // They have no port for clients to say that they listen on.
+    for (const nodeId of [1, 2, 3]) nodes.spawn(nodeId);
+    await nodes.start([4, 5]);
+    await createTopics(`127.0.0.1:${nodes.portOf(4)}`, ["one", "two"]);
+    const { leaderId, voters, observers } = await quorumBy(nodes.portOf(5));
+    expect(voters.map(({ replicaId }) => replicaId)).toEqual([1, 2, 3]);
+    expect(observers.map(({ replicaId }) => replicaId).sort()).toEqual([4, 5]);
+    await nodes.kill9([leaderId]);
+    await createTopics(`127.0.0.1:${nodes.portOf(5)}`, ["three"]);
+    for (const broker of [4, 5]) {
+      const leaders = () => leadersBy(nodes.portOf(broker));
+      await until(async () => (await leaders()).size === 3, `${broker} has heard of it`);
+      expect([...(await leaders()).keys()].sort()).toEqual(["one", "three", "two"]);
+      for (const leader of (await leaders()).values()) expect([4, 5]).toContain(leader);
+    }
+    const { leaderId: nextId } = await quorumBy(nodes.portOf(4));
+    expect(nextId).not.toBe(leaderId);
+    nodes.spawn(leaderId);
+    await until(async () => {
+      const { endOffsets } = await quorumBy(nodes.portOf(4));
+      return new Set(endOffsets).size === 1;
+    }, "the controller that was killed has all that was decided without it");
+  });
+});

@@ -1,0 +1,56 @@
+import { parseArgs } from "node:util";
+import { type Cell, selectCells } from "../../../src/sim/workloads/matrix/grid.ts";
+import { KINDS } from "./cell-faults.ts";
+
+export interface Asked {
+  /** Rounds in all, those that the results have already among them. */
+  readonly rounds: { readonly kill: number; readonly power: number };
+  /** null: none. */
+  readonly cells: { readonly names: string; readonly cells: readonly Cell[] } | null;
+  readonly results: string;
+}
+
+/** Those that docs/reliability.md tells most with; the simulator runs all. */
+const ROW_IDS = /^(A([2-9]|10)|B[1-8])$/;
+
+/** What the arguments ask for. Throws TypeError when that is nothing, or not known. */
+export function askedOf(args: readonly string[]): Asked {
+  const { values } = parseArgs({
+    args: [...args],
+    options: {
+      kill: { type: "string", default: "0" },
+      power: { type: "string", default: "0" },
+      cells: { type: "string" },
+      results: { type: "string", default: "docs/results" },
+    },
+  });
+  const rounds = {
+    kill: countOf("--kill", values.kill),
+    power: countOf("--power", values.power),
+  };
+  if (rounds.kill + rounds.power === 0 && values.cells === undefined) {
+    throw new TypeError("what shall run? For example: --kill 500 --power 200 --cells all");
+  }
+  const cells =
+    values.cells === undefined ? null : { names: values.cells, cells: cellsOf(values.cells) };
+  return { rounds, cells, results: values.results };
+}
+
+/** `all`, or cells, rows and faults as the simulator's matrix names them: `A8/power-all,B4,kill-leader`. */
+function cellsOf(names: string): readonly Cell[] {
+  return names.split(",").flatMap((name) => {
+    const cells = selectCells(name === "all" ? undefined : name).filter(
+      ({ row, kind }) => ROW_IDS.test(row.id) && KINDS.some((each) => each === kind),
+    );
+    if (cells.length > 0) return cells;
+    throw new TypeError(
+      `--cells ${name}: there is none on real processes; all, or rows such as A8, faults ` +
+        `(${KINDS.join(", ")}), or both: A8/power-all`,
+    );
+  });
+}
+
+function countOf(option: string, text: string): number {
+  if (/^\d+$/.test(text)) return Number(text);
+  throw new TypeError(`${option} ${text}: must be a number of rounds`);
+}

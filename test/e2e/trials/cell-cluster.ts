@@ -1,0 +1,197 @@
+import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { must } from "../../../src/base/assert.ts";
+import type { Cut, LocalNodes } from "../../../src/cluster/local-nodes.ts";
+import { freePorts } from "../../../src/cluster/ports.ts";
+import { APIS } from "../../../src/protocol/apis.ts";
+import {
+  type DurabilitySettings,
+  type Flush,
+  type Replica,
+  REPLICAS,
+} from "../../../src/lab/matrix/cells.ts";
+import { partitionsBy } from "../kill/cluster-rounds.ts";
+import { testNodes } from "../quorum/nodes.ts";
+import { TcpClient } from "../../unit/server/support/tcp-client.ts";
+import { TEST_SETTINGS } from "../../support/broker-process.ts";
+import { until } from "../../support/until.ts";
+
+/** Short, and still longer than a busy machine keeps a process waiting. */
+export const SESSION_MS = 6_000;
+/** R15. */
+export const LEASE_MS = SESSION_MS - 2_000;
+export const FLUSH_INTERVAL_MS = 1_000;
+
+export const NODE_OF: Readonly<Record<Replica, number>> = { L: 1, F1: 2, F2: 3 };
+export const CONTROLLER = 4;
+const PREFERRED = 0;
+const FOLLOWERS = [NODE_OF.F1, NODE_OF.F2];
+
+type Partition = Awaited<ReturnType<typeof partitionsBy>>[number];
+
+const SETTINGS = {
+  ...TEST_SETTINGS,
+  "broker.session.timeout.ms": SESSION_MS,
+  "broker.heartbeat.interval.ms": 500,
+  "replica.lag.time.max.ms": 2_500,
+  // Longer than all take to come back, where all do (R11).
+  "holdfast.recovery.wait.ms": 10_000,
+  "holdfast.disk.page.cache": "process",
+  "log.flush.interval.messages": 1_000_000_000,
+  "default.replication.factor": 3,
+};
+
+const FLUSH_SETTINGS: Readonly<Record<Flush, Readonly<Record<string, string>>>> = {
+  never: {},
+  interval: { "flush.ms": String(FLUSH_INTERVAL_MS) },
+  every: { "flush.messages": "1" },
+};
+
+/** Three brokers, and a controller by itself: so that a leader can be cut from its followers and still be heard. */
+export class CellCluster {
+  readonly nodes: LocalNodes;
+  readonly #partitions = new Map<string, Partition>();
+  /** Who took over from L first, by topic. */
+  readonly successors = new Map<string, Replica>();
+
+  private constructor(nodes: LocalNodes) {
+    this.nodes = nodes;
+  }
+
+  static async start(folder: string): Promise<CellCluster> {
+    const ports = await freePorts(4);
+    const nodes = testNodes(
+      [...Object.values(NODE_OF), CONTROLLER].map((nodeId) => {
+        const isController = nodeId === CONTROLLER;
+        const address = `127.0.0.1:${must(ports[nodeId - 1], "one for each")}`;
+        return {
+          nodeId,
+          file: "config/node-1.properties",
+          dataDirectory: join(folder, `node-${nodeId}`),
+          logFile: join(folder, `node-${nodeId}.log`),
+          overrides: {
+            ...SETTINGS,
+            "process.roles": isController ? "controller" : "broker",
+            listeners: isController ? `CONTROLLER://${address}` : `PLAINTEXT://${address}`,
+            "controller.quorum.voters": `${CONTROLLER}@127.0.0.1:${must(ports[3], "the last")}`,
+            "holdfast.peer.faults": join(folder, "peer-faults.json"),
+          },
+        };
+      }),
+    );
+    nodes.setCuts([]);
+    const cluster = new CellCluster(nodes);
+    await cluster.start(nodes.ids);
+    return cluster;
+  }
+
+  get bootstrap(): readonly string[] {
+    return Object.values(NODE_OF).map((nodeId) => `127.0.0.1:${this.nodes.portOf(nodeId)}`);
+  }
+
+  /** Resolves when those that are brokers serve: a controller has no port to say that it listens on. */
+  async start(nodeIds: readonly number[]): Promise<void> {
+    if (nodeIds.includes(CONTROLLER)) this.nodes.spawn(CONTROLLER);
+    await this.nodes.start(nodeIds.filter((nodeId) => nodeId !== CONTROLLER));
+  }
+
+  /** Of all topics, as the followers have heard last: L may be wrong about itself. */
+  async partitions(): Promise<readonly Partition[]> {
+    const running = FOLLOWERS.filter((nodeId) => this.nodes.runningIds.includes(nodeId));
+    for (const partition of await partitionsBy(this.nodes, running)) {
+      const { leaderId, leaderEpoch } = partition;
+      const topic = must(partition.topic, "it was asked for by no id");
+      const known = this.#partitions.get(topic);
+      if (known !== undefined && known.leaderEpoch > leaderEpoch) continue;
+      this.#partitions.set(topic, partition);
+      const replica = REPLICAS.find((each) => NODE_OF[each] === leaderId) ?? "L";
+      const leads = replica !== "L" && this.nodes.runningIds.includes(leaderId);
+      if (leads && !this.successors.has(topic)) this.successors.set(topic, replica);
+    }
+    return [...this.#partitions.values()];
+  }
+
+  /** Whether it came true in time. */
+  async within(ms: number, isSo: (partitions: readonly Partition[]) => boolean): Promise<boolean> {
+    const deadlineMs = performance.now() + ms;
+    while (!isSo(await this.partitions())) {
+      if (performance.now() > deadlineMs) return false;
+      await pause(50);
+    }
+    return true;
+  }
+
+  async untilIsr(what: string, isSo: (isr: readonly number[]) => boolean): Promise<void> {
+    await until(
+      async () => (await this.partitions()).every(({ isrNodes }) => isSo(isrNodes)),
+      what,
+    );
+  }
+
+  /** What L says to these is not heard: its answers to their fetches. */
+  holdBack(replicas: readonly Replica[]): void {
+    this.nodes.setCuts(replicas.map((each) => ({ from: NODE_OF.L, to: NODE_OF[each] })));
+  }
+
+  isolateLeader(): void {
+    const others = [...FOLLOWERS, CONTROLLER];
+    this.nodes.setCuts(
+      others.flatMap((other): Cut[] => [
+        { from: NODE_OF.L, to: other },
+        { from: other, to: NODE_OF.L },
+      ]),
+    );
+  }
+
+  async disableElr(): Promise<void> {
+    const feature = "eligible.leader.replicas.version";
+    await this.#ask("ELR is disabled", async (client) => {
+      const { errorCode } = await client.ask(APIS.updateFeatures, 1, {
+        ...{ timeoutMs: 10_000, validateOnly: false },
+        featureUpdates: [{ feature, maxVersionLevel: 0, allowDowngrade: false, upgradeType: 2 }],
+      });
+      return errorCode === 0;
+    });
+  }
+
+  async createTopics(topics: ReadonlyMap<string, DurabilitySettings>): Promise<void> {
+    // Where anybody may lead, the stalest does.
+    const assignments = [{ partitionIndex: 0, brokerIds: [NODE_OF.L, NODE_OF.F2, NODE_OF.F1] }];
+    await this.#ask("the topics are there", async (client) => {
+      await client.ask(APIS.createTopics, 7, {
+        ...{ timeoutMs: 10_000, validateOnly: false },
+        topics: [...topics].map(([name, settings]) => ({
+          ...{ name, numPartitions: -1, replicationFactor: -1, assignments },
+          configs: [
+            { name: "min.insync.replicas", value: String(settings.minInsyncReplicas) },
+            {
+              name: "unclean.leader.election.enable",
+              value: String(settings.isUncleanElectionEnabled),
+            },
+            ...Object.entries(FLUSH_SETTINGS[settings.flush]).map(([key, value]) => ({
+              ...{ name: key, value },
+            })),
+          ],
+        })),
+      });
+      // L should lead; a busy machine may have kept it from being there.
+      await client.ask(APIS.electLeaders, 2, {
+        ...{ electionType: PREFERRED, topicPartitions: null, timeoutMs: 10_000 },
+      });
+      const partitions = await this.partitions();
+      const isLed = partitions.every(({ leaderId }) => leaderId === NODE_OF.L);
+      return partitions.length === topics.size && isLed;
+    });
+  }
+
+  async #ask(what: string, task: (client: TcpClient) => Promise<boolean>): Promise<void> {
+    await until(async () => {
+      const client = await TcpClient.open(this.nodes.portOf(NODE_OF.F1));
+      try {
+        return await task(client);
+      } finally {
+        client.close();
+      }
+    }, what);
+  }
+}

@@ -1,0 +1,151 @@
+import { must } from "../../../src/base/assert.ts";
+import {
+  COURSES,
+  type DurabilitySettings,
+  type Fault,
+  type Row,
+} from "../../../src/lab/matrix/cells.ts";
+import { expect, type Loss } from "../../../src/lab/matrix/expectation.ts";
+import { type Cell, cellName, columnsOf } from "../../../src/sim/workloads/matrix/grid.ts";
+import type { Column } from "../../../src/sim/workloads/matrix/run.ts";
+import { type Kind, KINDS } from "./cell-faults.ts";
+import { type Outcome, runFault } from "./cell-run.ts";
+import { withKeptFolder } from "./kept-folder.ts";
+import type { Results } from "./results.ts";
+
+/** Of each course of a fault, where a loss that is allowed has not been seen yet. */
+const MAX_TURNS = 3;
+/** Rows that one run can show together, under a fault of real processes. */
+type RealColumn = Column & { readonly kind: Kind };
+
+/** One cell under one fault. */
+export interface CellTrial extends Outcome {
+  readonly cell: string;
+  readonly isElrEnabled: boolean;
+  readonly course: string;
+  readonly settings: DurabilitySettings;
+  readonly allowed: readonly Loss[];
+  readonly folder?: string;
+}
+
+export interface CellSummary {
+  readonly cells: number;
+  readonly trials: number;
+  readonly acked: number;
+  readonly violations: number;
+  /** Loss is allowed, and none has been seen yet. */
+  readonly notSeen: readonly string[];
+}
+
+export function summaryOfCells(trials: readonly CellTrial[]): CellSummary {
+  const names = [...new Set(trials.map(({ cell }) => cell))];
+  const some = (name: string, isSo: (trial: CellTrial) => boolean): boolean =>
+    trials.some((trial) => trial.cell === name && isSo(trial));
+  return {
+    cells: names.length,
+    trials: trials.length,
+    acked: trials.reduce((sum, { acked }) => sum + acked, 0),
+    violations: trials.reduce((sum, { violations }) => sum + violations.length, 0),
+    notSeen: names.filter(
+      (name) => some(name, ({ allowed }) => allowed.length > 0) && !some(name, hasLost),
+    ),
+  };
+}
+
+function hasLost({ lost }: CellTrial): boolean {
+  return Object.keys(lost).length > 0;
+}
+
+/** Runs what the results do not have yet. */
+export async function runCells(
+  results: Results<CellTrial, CellSummary>,
+  { cells, stop }: { readonly cells: readonly Cell[]; readonly stop: AbortSignal },
+): Promise<void> {
+  const columns = columnsOf(cells).flatMap(({ kind: name, rows, ...column }): RealColumn[] => {
+    const kind = KINDS.find((each) => each === name);
+    const asked = rows.filter((row) =>
+      cells.some((each) => each.row === row && each.kind === kind),
+    );
+    return kind === undefined ? [] : [{ ...column, kind, rows: asked }];
+  });
+  // One after the other: whoever stops early has seen something of all.
+  for (let turn = 0; turn < 3 * MAX_TURNS; turn += 1) {
+    for (const column of columns) {
+      if (stop.aborted) return;
+      if (!isWanted(column, turn, results)) continue;
+      const trials = await runColumn(column, turn);
+      results.add(...trials);
+      for (const trial of trials) console.log(textOf(trial));
+    }
+  }
+}
+
+function isWanted(
+  { kind, rows, isElrEnabled }: Column,
+  turn: number,
+  { entries, summary }: Results<CellTrial, CellSummary>,
+): boolean {
+  const names = rows.map((row) => cellName({ row, kind }));
+  const done = entries.filter(
+    (entry) => entry.cell === names[0] && entry.isElrEnabled === isElrEnabled,
+  ).length;
+  const courseCount = COURSES[kind].length;
+  if (done > turn) return false;
+  const isUnseen = names.some((name) => summary.notSeen.includes(name));
+  return turn < courseCount || (turn < MAX_TURNS * courseCount && isUnseen);
+}
+
+async function runColumn(column: RealColumn, turn: number): Promise<readonly CellTrial[]> {
+  const { kind, startIsr, isElrEnabled, rows } = column;
+  const courses = COURSES[kind];
+  const fault = { kind, course: must(courses[turn % courses.length], "a fault has a course") };
+  const plans = rows.map((row) => ({ row, settings: settingsFor(column, row, fault, turn) }));
+  const { trials, folder } = await withKeptFolder(async (own) => {
+    const outcomes = await runFault(own, { startIsr, isElrEnabled, fault, plans }).catch(
+      // It belongs to none of them more than to the others.
+      (error: unknown) => plans.map(() => ({ ...NOTHING, violations: [String(error)] })),
+    );
+    const found = plans.map(({ row, settings }, index) => ({
+      ...{ cell: cellName({ row, kind }), isElrEnabled, course: fault.course, settings },
+      allowed: expect(settings, startIsr, fault).allowed,
+      ...must(outcomes[index], "one for each"),
+    }));
+    return { trials: found, violations: found.flatMap(({ violations }) => violations) };
+  });
+  return folder === undefined ? trials : trials.map((trial) => ({ ...trial, folder }));
+}
+
+const NOTHING: Outcome = { acked: 0, lost: {}, gapMs: 0, violations: [] };
+
+/** Of all that a row stands for: settings under which something can be lost, if there are any. */
+function settingsFor(
+  { startIsr, isElrEnabled }: Column,
+  { settings }: Row,
+  fault: Fault,
+  turn: number,
+): DurabilitySettings {
+  const possible = settings.filter((each) => each.isElrEnabled === isElrEnabled);
+  const losing = possible.filter((each) => expect(each, startIsr, fault).allowed.length > 0);
+  const among = losing.length > 0 ? losing : possible;
+  return must(among[turn % among.length], "a row has settings");
+}
+
+function textOf({
+  cell,
+  course,
+  allowed,
+  acked,
+  lost,
+  gapMs,
+  violations,
+  folder,
+}: CellTrial): string {
+  const losses = Object.entries(lost).map(([loss, count]) => `${count} ${loss}`);
+  const may = allowed.length === 0 ? "nothing" : allowed.join("+");
+  const wrong = violations.map((each) => `\n  VIOLATION: ${each}`).join("");
+  const left = folder === undefined ? "" : `\n  what the nodes left: ${folder}`;
+  return (
+    `${cell}, ${course}: ${acked} acked, lost ${losses.join(", ") || "nothing"} (may lose ${may}), ` +
+    `${gapMs} ms without an ack${wrong}${left}`
+  );
+}

@@ -1,0 +1,174 @@
+import { NodeEndedError } from "../../../src/cluster/node-process.ts";
+import type { TopicReport } from "../kill/audit.ts";
+import {
+  type ClusterKillReport,
+  type Gap,
+  killClusterRounds,
+  type Round,
+  type Victim,
+} from "../kill/cluster-rounds.ts";
+import { FLAGSHIP, threeNodes } from "../quorum/nodes.ts";
+import { withKeptFolder } from "./kept-folder.ts";
+import type { Results } from "./results.ts";
+
+/** Of a kill -9 the page cache survives; of a power cut, what was synced. */
+export type Death = "kill" | "power";
+
+/** A cluster lives through so many rounds, and what it has is read back: neither grows without end. */
+const BATCH_ROUNDS = 25;
+const TURN: readonly Victim[] = ["leader", "all", "follower", "two", "controller"];
+const PACE = { ackedPerRound: 1_000, recordsPerSecond: 1_000 };
+
+export interface RoundBatch {
+  readonly rounds: number;
+  readonly acked: number;
+  /** Of those, by topic: each is that of a stock client. Older results do not say it. */
+  readonly ackedByTopic?: Readonly<Record<string, number>>;
+  readonly lost: number;
+  readonly duplicated: number;
+  readonly refusedStarts: number;
+  readonly divergentReplicas: number;
+  readonly commits: number;
+  readonly wrongCommits: number;
+  /** The longest time between an ack and the strike that followed it. */
+  readonly ackAgeMs: number;
+  /** By whom it struck: the longest time without an ack, from each until all was well again. */
+  readonly gapsMs: Readonly<Record<string, readonly number[]>>;
+  /** What must not be, in words; empty: nothing. */
+  readonly violations: readonly string[];
+  /** What the nodes left, where there is something to look at. */
+  readonly folder?: string;
+}
+
+const COUNTS = [
+  ...(["rounds", "acked", "lost", "duplicated", "refusedStarts", "divergentReplicas"] as const),
+  ...(["commits", "wrongCommits"] as const),
+] as const;
+
+export type RoundSummary = Readonly<Record<(typeof COUNTS)[number], number>> & {
+  readonly ackAgeMs: number;
+  readonly violations: number;
+  readonly gapsMs: Readonly<Record<string, { readonly median: number; readonly max: number }>>;
+};
+
+export function summaryOfRounds(batches: readonly RoundBatch[]): RoundSummary {
+  const sums = COUNTS.map((name) => [name, batches.reduce((sum, each) => sum + each[name], 0)]);
+  const victims = [...new Set(batches.flatMap(({ gapsMs }) => Object.keys(gapsMs)))];
+  const gapsMs = victims.map((victim) => {
+    const sorted = batches.flatMap((each) => each.gapsMs[victim] ?? []).sort((a, b) => a - b);
+    return [victim, { median: sorted[sorted.length >> 1], max: sorted.at(-1) }];
+  });
+  return {
+    ...(Object.fromEntries(sums) as Record<(typeof COUNTS)[number], number>),
+    ackAgeMs: Math.max(0, ...batches.map(({ ackAgeMs }) => ackAgeMs)),
+    violations: batches.reduce((sum, { violations }) => sum + violations.length, 0),
+    gapsMs: Object.fromEntries(gapsMs) as RoundSummary["gapsMs"],
+  };
+}
+
+/** Goes on until there are so many, or until it is told to stop: then what was done so far is still looked at. */
+export async function runRounds(
+  results: Results<RoundBatch, RoundSummary>,
+  death: Death,
+  { wanted, stop }: { readonly wanted: number; readonly stop: AbortSignal },
+): Promise<void> {
+  for (;;) {
+    const { rounds } = results.summary;
+    if (rounds >= wanted || stop.aborted) return;
+    const batch = await runBatch(death, rounds, Math.min(BATCH_ROUNDS, wanted - rounds), stop);
+    if (batch.rounds === 0 && batch.violations.length === 0) return;
+    results.add(batch);
+    console.log(textOf(death, batch));
+    // A cluster that cannot even start would not get further for ever.
+    if (batch.rounds === 0) return;
+  }
+}
+
+async function runBatch(
+  death: Death,
+  first: number,
+  count: number,
+  stop: AbortSignal,
+): Promise<RoundBatch> {
+  function* rounds(): Iterable<Round> {
+    for (let done = first; done < first + count && !stop.aborted; done += 1) {
+      yield { victim: TURN[done % TURN.length] ?? "leader" };
+    }
+  }
+  let done = first;
+  const onRound = ({ victim, ms }: Gap): void => {
+    done += 1;
+    console.log(`${death} ${done}: ${victim}, ${Math.round(ms)} ms without an ack`);
+  };
+  return await withKeptFolder(async (folder) => {
+    const nodes = await threeNodes(folder, {
+      ...FLAGSHIP,
+      "holdfast.disk.page.cache": death === "kill" ? "os" : "process",
+    });
+    const crashes: string[] = [];
+    nodes.onCrash = (nodeId, code) => crashes.push(`node ${nodeId} ended by itself: ${code}`);
+    try {
+      const report = await killClusterRounds(nodes, { ...PACE, rounds: rounds(), onRound });
+      return batchOf(report, crashes);
+    } catch (error) {
+      const refusedStarts = error instanceof NodeEndedError ? 1 : 0;
+      const violations = [...crashes, error instanceof Error ? error.message : String(error)];
+      return { ...NOTHING, rounds: done - first, refusedStarts, violations };
+    }
+  });
+}
+
+const NOTHING: RoundBatch = {
+  ...{ rounds: 0, acked: 0, lost: 0, duplicated: 0, refusedStarts: 0, divergentReplicas: 0 },
+  ...{ commits: 0, wrongCommits: 0, ackAgeMs: 0, gapsMs: {}, violations: [] },
+};
+
+function batchOf(report: ClusterKillReport, crashes: readonly string[]): RoundBatch {
+  const topics = [...report.topics.values()];
+  const sum = (countOf: (topic: TopicReport) => number): number =>
+    topics.reduce((total, topic) => total + countOf(topic), 0);
+  const gapsMs: Record<string, number[]> = {};
+  for (const { victim, ms } of report.gapsMs) (gapsMs[victim] ??= []).push(Math.round(ms));
+  return {
+    rounds: report.rounds,
+    acked: sum(({ acked }) => acked),
+    ackedByTopic: Object.fromEntries(
+      [...report.topics].map(([topic, { acked }]) => [topic, acked]),
+    ),
+    lost: sum(({ lost }) => lost.length),
+    duplicated: sum(({ duplicated }) => duplicated.length),
+    refusedStarts: 0,
+    divergentReplicas: report.divergent.length,
+    commits: report.commits.acked,
+    wrongCommits: report.commits.wrong.length,
+    ackAgeMs: Math.round(report.ackAgeMs),
+    gapsMs,
+    violations: [...crashes, ...violationsOf(report)],
+  };
+}
+
+function violationsOf(report: ClusterKillReport): readonly string[] {
+  const { topics, failed, crashedProducers, commits, wrongHistory, divergent } = report;
+  const wrong = [...topics].flatMap(([topic, { lost, duplicated }]) => [
+    ...(lost.length > 0 ? [`${topic}: lost ${some(lost)}`] : []),
+    ...(duplicated.length > 0 ? [`${topic}: duplicated ${some(duplicated)}`] : []),
+  ]);
+  if (failed > 0) wrong.push(`${failed} records were given up by their producer`);
+  if (crashedProducers > 0) wrong.push("a producer broke down");
+  wrong.push(...wrongHistory.slice(0, 10));
+  return [...wrong, ...commits.wrong, ...divergent.map((each) => `replicas differ: ${each}`)];
+}
+
+function some(values: readonly number[]): string {
+  const [first, second, third] = values;
+  return `${values.length} records: ${[first, second, third].filter((each) => each !== undefined).join(", ")} …`;
+}
+
+function textOf(death: Death, { rounds, acked, lost, duplicated, ...batch }: RoundBatch): string {
+  const byTopic = Object.entries(batch.ackedByTopic ?? {});
+  const whose = byTopic.map(([topic, count]) => `, ${count} ${topic}`).join("");
+  const looked = `${acked} acked${whose}, ${lost} lost, ${duplicated} duplicated, ${batch.refusedStarts} refused starts`;
+  const violations = batch.violations.map((each) => `\n  VIOLATION: ${each}`).join("");
+  const folder = batch.folder === undefined ? "" : `\n  what the nodes left: ${batch.folder}`;
+  return `${death}: ${rounds} rounds, ${looked}, ${batch.divergentReplicas} divergent replicas${violations}${folder}`;
+}

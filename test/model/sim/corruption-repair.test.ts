@@ -1,0 +1,123 @@
+import { beforeAll, expect, test } from "vitest";
+import { batchSizeBytes } from "../../../src/protocol/records/batch.ts";
+import { InlineOffload } from "../../../src/server/process/offload.ts";
+import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
+import { until } from "../../../src/sim/cluster/convergence.ts";
+import type { DataCluster } from "../../../src/sim/workloads/data/cluster.ts";
+import { runDataSeed } from "../../../src/sim/workloads/data/run.ts";
+import type { DataScript } from "../../../src/sim/workloads/data/scenario.ts";
+
+let offload: InlineOffload;
+beforeAll(async () => {
+  offload = await InlineOffload.open();
+});
+
+const PLACE = { topic: "orders", partitionIndex: 0 };
+
+/** One bit of the third batch is another on the platter, whoever runs there. */
+function rot(node: ClusterNode, byte = 65): void {
+  const { platter } = node.disk;
+  const directory = `${node.options.logDirectory}/${PLACE.topic}-${PLACE.partitionIndex}`;
+  const path = `${directory}/00000000000000000000.log`;
+  const bytes = Buffer.from(platter.files().get(path)!);
+  let at = byte;
+  for (let batch = 0; batch < 2; batch += 1) at += batchSizeBytes(bytes, at - byte);
+  bytes[at] = bytes[at]! ^ 16;
+  platter.openNow(path).writeNow([bytes.subarray(at, at + 1)], at);
+}
+
+const damageOf = (cluster: DataCluster, node: ClusterNode) =>
+  cluster.replica(node, PLACE)?.log.damage ?? [];
+
+/** Somebody reads all that the replica has. */
+async function readAll(cluster: DataCluster, node: ClusterNode): Promise<string | null> {
+  const log = cluster.replica(node, PLACE)?.log;
+  if (log === undefined) return "NOT_LEADER_OR_FOLLOWER";
+  try {
+    for (let offset = 0; offset < log.writtenEndOffset;) {
+      const options = { offset, endOffset: log.logEndOffset, maxBytes: 1, minOneBatch: true };
+      offset = (await log.read(options)).nextOffset;
+    }
+    return null;
+  } catch (error) {
+    return (error as { readonly errorName: string }).errorName;
+  }
+}
+
+async function run(script: DataScript, seed = 3): Promise<void> {
+  const result = await runDataSeed({
+    ...{ seed, offload, script },
+    // What is read comes from the disk.
+    plan: (drawn) => ({
+      ...drawn,
+      hasSecondDisk: false,
+      settings: { ...drawn.settings, "holdfast.tail.cache.bytes": "0" },
+    }),
+  });
+  // What was acked and is not served would be one.
+  expect(result.findings).toEqual([]);
+  expect(result.ackedOperationCount).toBeGreaterThan(50);
+}
+
+test(
+  "R10: a bit that rots while its broker leads: another leads, the batch is repaired, all is served",
+  { timeout: 120_000 },
+  async () => {
+    const seen: unknown[] = [];
+    await run(async ({ cluster }) => {
+      const { world } = cluster;
+      await world.sleep(12_000);
+      const leader = cluster.leader(PLACE)!;
+      rot(leader);
+      // The reader is told to ask again, and finds another leader.
+      seen.push(await readAll(cluster, leader), damageOf(cluster, leader).length);
+      await until(world, () => damageOf(cluster, leader).length === 0, "the leader's log is whole");
+      seen.push(await readAll(cluster, leader), cluster.leader(PLACE) === leader);
+    });
+    expect(seen).toEqual(["NOT_LEADER_OR_FOLLOWER", 1, null, false]);
+  },
+);
+
+test(
+  "R10: a bit that has rotten in a follower's log while it was down",
+  { timeout: 120_000 },
+  async () => {
+    const seen: unknown[] = [];
+    await run(async ({ cluster }) => {
+      const { world } = cluster;
+      await world.sleep(12_000);
+      const leader = cluster.leader(PLACE);
+      const follower = world.brokers.find((node) => node !== leader)!;
+      follower.cutPower();
+      rot(follower);
+      world.start(follower);
+      await until(world, () => damageOf(cluster, follower).length > 0, "the recovery finds it");
+      await until(world, () => damageOf(cluster, follower).length === 0, "it is repaired");
+      seen.push(await readAll(cluster, follower));
+    });
+    expect(seen).toEqual([null]);
+  },
+);
+
+test(
+  "R10: bits that rot in all replicas, one after the other, while the power of one node goes",
+  { timeout: 240_000 },
+  async () => {
+    const seen = { rotten: 0, repaired: 0 };
+    await run(async ({ cluster, faults }) => {
+      const { world } = cluster;
+      await world.sleep(15_000);
+      for (const [index, node] of world.brokers.entries()) {
+        // In its length, in its checksum, in its records.
+        rot(node, [9, 18, 70][index]);
+        seen.rotten += 1;
+        const rebooted = faults.reboot(faults.any(), (each) => each.cutPower());
+        const isRead = async (): Promise<boolean> => (await readAll(cluster, node)) === null;
+        for (let round = 0; round < 600 && !(await isRead()); round += 1) await world.sleep(100);
+        if (await isRead()) seen.repaired += 1;
+        await rebooted;
+      }
+    }, 6);
+    expect(seen).toEqual({ rotten: 3, repaired: 3 });
+  },
+);

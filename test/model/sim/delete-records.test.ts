@@ -1,0 +1,98 @@
+import { expect, test } from "vitest";
+import { must } from "../../../src/base/assert.ts";
+import { SILENT_LOGGER } from "../../../src/base/logger.ts";
+import { SeededRandom } from "../../../src/base/random.ts";
+import { TimerQueue } from "../../../src/base/timer-queue.ts";
+import { ReplicaManager } from "../../../src/replica/manager.ts";
+import { formCluster, until } from "../../../src/sim/cluster/convergence.ts";
+import { driveWorld } from "../../../src/sim/cluster/drive.ts";
+import { TopicAdmin } from "../../../src/sim/workloads/data/topic-admin.ts";
+import { ProcessClock } from "../../../src/sim/runtime/clock.ts";
+import { LogManager } from "../../../src/storage/manager/log-manager.ts";
+import { assignmentOf, batch, LOG_CONFIG } from "../../unit/replica/support.ts";
+import { PLACE, threeNodes } from "./support/three-nodes.ts";
+import { DIRECTORY, diskWorld } from "./support/world.ts";
+
+// The records are of 1970.
+const CONFIG = { ...LOG_CONFIG, flushMessages: 1, segmentBytes: 500, retentionMs: Infinity };
+
+test.each(Array.from({ length: 20 }, (_, seed) => seed))(
+  "what DeleteRecords has answered for does not come back when the power goes: seed %i",
+  async (seed) => {
+    const { clock, disk, run } = diskWorld(seed, 50);
+    const start = async () => {
+      const processClock = new ProcessClock(clock);
+      const process = disk.process();
+      const timers = new TimerQueue(processClock);
+      const dependencies = { clock: processClock, logger: SILENT_LOGGER };
+      const logs = await run(
+        LogManager.open(
+          { ...dependencies, disk: process, random: new SeededRandom(seed), timers },
+          { logDirs: [DIRECTORY], nodeId: 1, clusterId: null },
+        ),
+      );
+      const replicas = new ReplicaManager({ nodeId: 1, ...dependencies, logs });
+      const partition = await run(replicas.becomeLeader(assignmentOf({ config: CONFIG })));
+      const cut = (): void => {
+        processClock.kill();
+        process.kill();
+        disk.cutPower();
+      };
+      return { replicas, partition, cut };
+    };
+    let answered = 0;
+    for (let life = 0; life < 4; life += 1) {
+      const { replicas, partition, cut } = await start();
+      expect(partition.logStartOffset).toBeGreaterThanOrEqual(answered);
+      for (let i = 0; i < 6; i += 1) {
+        const options = { requiredAcks: -1, origin: "client" } as const;
+        await run(partition.appendAsLeader(batch(3, { valueBytes: 40 }), options).acked);
+      }
+      const offset = partition.logStartOffset + 5 + (seed % 3);
+      const deletion = replicas.deletions.deleteBefore(partition, offset, 1_000);
+      answered = (await run(deletion)).lowWatermark;
+      expect(answered).toBe(offset);
+      // Begun, and not answered for: it may come to pass or not.
+      replicas.deletions.deleteBefore(partition, -1, 1_000).catch(() => undefined);
+      cut();
+    }
+    const { partition } = await start();
+    expect(partition.logStartOffset).toBeGreaterThanOrEqual(answered);
+    expect(partition.logEndOffset).toBe(4 * 18);
+  },
+);
+
+test.each([
+  ["the power of all goes", 1],
+  ["the power of all goes", 2],
+  ["the leader dies", 3],
+  ["the leader dies", 4],
+])(
+  "what DeleteRecords has answered for does not come back when %s and another leads: seed %i",
+  async (fault, seed) => {
+    const cluster = await threeNodes(new SeededRandom(`deletions-${seed}`));
+    const { world } = cluster;
+    let startOffset = -1;
+    await driveWorld(world, new SeededRandom(seed), async () => {
+      await formCluster(world, new SeededRandom(seed));
+      await new TopicAdmin(cluster, "admin").createAll();
+      await until(world, () => cluster.isInSync(), "all replicas are in sync");
+      const leader = must(cluster.leader(PLACE), "somebody leads");
+      const replicas = must(leader.process?.replicas, "it runs");
+      const partition = must(replicas.partition(PLACE.topic, 0), "it knows that it leads");
+      await partition.appendAsLeader(batch(10), { requiredAcks: -1, origin: "client" }).acked;
+      const outcome = await replicas.deletions.deleteBefore(partition, 7, 10_000);
+      expect(outcome).toEqual({ lowWatermark: 7, isTimedOut: false });
+      const others = world.brokers.filter((node) => node !== leader);
+      if (fault === "the leader dies") leader.kill();
+      else for (const node of world.brokers) node.cutPower();
+      for (const node of others) world.start(node);
+      const nextLed = () =>
+        others.flatMap(({ process }) => process?.replicas?.partition(PLACE.topic, 0) ?? []);
+      await until(world, () => nextLed().length > 0, "another leads");
+      startOffset = must(nextLed()[0], "it leads").logStartOffset;
+    });
+    expect(world.verdict.findings).toEqual([]);
+    expect(startOffset).toBe(7);
+  },
+);

@@ -1,0 +1,109 @@
+import { describe, expect, test } from "vitest";
+import { must } from "../../../src/base/assert.ts";
+import { SeededRandom } from "../../../src/base/random.ts";
+import { APIS } from "../../../src/protocol/apis.ts";
+import { errorName, type ErrorName } from "../../../src/protocol/errors/kafka-error.ts";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.ts";
+import { formCluster, until } from "../../../src/sim/cluster/convergence.ts";
+import { driveWorld } from "../../../src/sim/cluster/drive.ts";
+import { ClusterClient } from "../../../src/sim/workloads/data/cluster-client.ts";
+import type { DataCluster } from "../../../src/sim/workloads/data/cluster.ts";
+import { TopicAdmin } from "../../../src/sim/workloads/data/topic-admin.ts";
+import { PLACE, threeNodes } from "./support/three-nodes.ts";
+
+// kafkajs knows no leader epochs, and librdkafka forgets them when it bootstraps again: either may come from the next leader
+// back to one that was cut off, and believes what that says.
+
+const { topic, partitionIndex } = PLACE;
+
+type Ask = (client: ClusterClient, brokerId: number) => Promise<ErrorName>;
+
+const produce =
+  (baseSequence: number): Ask =>
+  async (client, brokerId) => {
+    const records = buildBatch({
+      records: [{ key: null, value: null }],
+      timestampMs: 0,
+      producerId: 7,
+      producerEpoch: 0,
+      baseSequence,
+    });
+    const topicData = [{ name: topic, partitionData: [{ index: partitionIndex, records }] }];
+    const { responses } = await client.request(await client.broker(brokerId), APIS.produce, {
+      version: 9,
+      body: { acks: -1, timeoutMs: 4_000, topicData },
+    });
+    return errorName(responses[0]!.partitionResponses[0]!.errorCode);
+  };
+
+const endOfNextEpoch: Ask = async (client, brokerId) => {
+  const { leaderEpoch } = must(client.leaderOf(topic, partitionIndex), "it is led");
+  const partitions = [{ partition: partitionIndex, currentLeaderEpoch: -1, leaderEpoch }];
+  const { topics } = await client.request(
+    await client.broker(brokerId),
+    APIS.offsetForLeaderEpoch,
+    {
+      version: 4,
+      body: { topics: [{ topic, partitions }] },
+    },
+  );
+  return errorName(topics[0]!.partitions[0]!.errorCode);
+};
+
+const deleteBoth: Ask = async (client, brokerId) => {
+  const partitions = [{ partitionIndex, offset: 2 }];
+  const { topics } = await client.request(await client.broker(brokerId), APIS.deleteRecords, {
+    version: 2,
+    body: { topics: [{ name: topic, partitions }], timeoutMs: 4_000 },
+  });
+  return errorName(topics[0]!.partitions[0]!.errorCode);
+};
+
+/** The leader takes sequence 0 and is cut off from the other nodes; the next one takes sequence 1. Resolves with the first. */
+async function depose({ world }: DataCluster, client: ClusterClient): Promise<number> {
+  const findLeader = async () => {
+    await client.refresh([topic]);
+    return must(client.leaderOf(topic, partitionIndex), "it is led").leaderId;
+  };
+  const firstId = await findLeader();
+  expect(await produce(0)(client, firstId)).toBe("NONE");
+  expect(await produce(2)(client, firstId)).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
+  const { machine } = world.nodes.find(({ id }) => id === firstId)!;
+  const others = world.nodes.map((node) => node.machine).filter((other) => other !== machine);
+  world.rpc.links.partition([[machine], others]);
+  for (;;) {
+    await world.sleep(500);
+    const nextId = await findLeader();
+    if (nextId !== firstId && (await produce(1)(client, nextId)) === "NONE") return firstId;
+  }
+}
+
+describe.each([
+  ["X1: the next sequence", produce(2)],
+  ["R-19: the end of the next leader's epoch", endOfNextEpoch],
+  ["a deletion of what the next leader has", deleteBoth],
+])("a leader that was deposed unawares, asked for %s (R15)", (_what, ask) => {
+  // With the last two its heartbeat reaches a controller before the metadata reach it.
+  test.each([1, 27, 51])(
+    "sends the client on, while it is cut off and while it comes back: seed %i",
+    async (seed) => {
+      const random = new SeededRandom(`deposed leader ${seed}`);
+      const cluster = await threeNodes(random);
+      const { world } = cluster;
+      const answers = new Set<ErrorName>();
+      await driveWorld(world, random, async () => {
+        await formCluster(world, random);
+        await new TopicAdmin(cluster, "admin").createAll();
+        await until(world, () => cluster.isInSync(), "all replicas are in sync");
+        const client = new ClusterClient(cluster.clientWorld("client"), "client");
+        const deposedId = await depose(cluster, client);
+        answers.add(await ask(client, deposedId));
+        world.rpc.links.mendAll();
+        while (!cluster.isInSync()) answers.add(await ask(client, deposedId));
+        client.close();
+      });
+      expect(world.verdict.findings).toEqual([]);
+      expect([...answers]).toEqual(["NOT_LEADER_OR_FOLLOWER"]);
+    },
+  );
+});

@@ -1,0 +1,62 @@
+import { expect, test } from "vitest";
+import { must } from "../../../src/base/assert.ts";
+import { SeededRandom } from "../../../src/base/random.ts";
+import { APIS } from "../../../src/protocol/apis.ts";
+import { errorName } from "../../../src/protocol/errors/kafka-error.ts";
+import { formCluster, until } from "../../../src/sim/cluster/convergence.ts";
+import { driveWorld } from "../../../src/sim/cluster/drive.ts";
+import { ClusterClient } from "../../../src/sim/workloads/data/cluster-client.ts";
+import { TopicAdmin } from "../../../src/sim/workloads/data/topic-admin.ts";
+import { PLACE, threeNodes } from "./support/three-nodes.ts";
+
+const PREFERRED = 0;
+
+test("whoever waits for records while another takes the lead is sent to that one (KIP-951)", async () => {
+  const random = new SeededRandom("leader hints");
+  const cluster = await threeNodes(random);
+  const { world } = cluster;
+  const { topic, partitionIndex } = PLACE;
+  await driveWorld(world, random, async () => {
+    await formCluster(world, random);
+    await new TopicAdmin(cluster, "admin").createAll();
+    await until(world, () => cluster.isInSync(), "all replicas are in sync");
+    const client = new ClusterClient(cluster.clientWorld("consumer"), "consumer");
+    await client.refresh([topic]);
+    const { topicId } = must(client.topic(topic), "it is known");
+    const { leaderId, leaderEpoch } = must(client.leaderOf(topic, partitionIndex), "it is led");
+    const fetched = client.request(await client.broker(leaderId), APIS.fetch, {
+      version: 16,
+      timeoutMs: 30_000,
+      body: {
+        ...{ maxWaitMs: 20_000, minBytes: 1, maxBytes: 1_000_000, isolationLevel: 0 },
+        topics: [
+          {
+            topicId,
+            partitions: [{ partition: partitionIndex, fetchOffset: 0, partitionMaxBytes: 100_000 }],
+          },
+        ],
+        forgottenTopicsData: [],
+      },
+    });
+
+    const [nextId = -1, otherId = -1] = [1, 2, 3].filter((id) => id !== leaderId);
+    const partitions = [{ partitionIndex, replicas: [nextId, leaderId, otherId] }];
+    const admin = await client.broker(nextId);
+    await client.request(admin, APIS.alterPartitionReassignments, {
+      version: 1,
+      body: { topics: [{ name: topic, partitions }], timeoutMs: 4_000 },
+    });
+    await client.request(admin, APIS.electLeaders, {
+      version: 2,
+      body: { electionType: PREFERRED, topicPartitions: null, timeoutMs: 4_000 },
+    });
+
+    const { responses, nodeEndpoints } = await fetched;
+    const answer = responses[0]?.partitions[0];
+    expect(errorName(answer?.errorCode ?? 0)).toBe("NOT_LEADER_OR_FOLLOWER");
+    expect(answer?.currentLeader).toEqual({ leaderId: nextId, leaderEpoch: leaderEpoch + 1 });
+    expect(nodeEndpoints.map(({ nodeId }) => nodeId)).toEqual([nextId]);
+    client.close();
+  });
+  expect(world.verdict.findings).toEqual([]);
+});

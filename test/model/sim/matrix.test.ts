@@ -1,0 +1,70 @@
+import { beforeAll, expect, test } from "vitest";
+import { InlineOffload } from "../../../src/server/process/offload.ts";
+import { columnsOf, selectCells, storyOf } from "../../../src/sim/workloads/matrix/grid.ts";
+import { type ColumnRun, runColumn } from "../../../src/sim/workloads/matrix/run.ts";
+
+const TIMEOUT = { timeout: 120_000 };
+
+let offload: InlineOffload;
+beforeAll(async () => {
+  offload = await InlineOffload.open();
+});
+
+/** All rows that share the cell's start state, in each cluster that they need. */
+async function run(cell: string, seed: number): Promise<readonly ColumnRun[]> {
+  const runs: ColumnRun[] = [];
+  for (const column of columnsOf(selectCells(cell))) {
+    runs.push(await runColumn(column, seed, offload));
+  }
+  expect(runs.flatMap(({ findings }) => findings)).toEqual([]);
+  const violations = runs.flatMap(({ cells }) => cells.flatMap((each) => each.violations));
+  expect(violations).toEqual([]);
+  return runs;
+}
+
+/** Rows that have lost something. */
+function losing(runs: readonly ColumnRun[]): readonly string[] {
+  return runs.flatMap(({ cells }) =>
+    cells.filter(({ lost }) => lost.length > 0).map(({ row }) => row.id),
+  );
+}
+
+test(
+  "A8, A10: all lose power: only a sync before the ack keeps every record",
+  TIMEOUT,
+  async () => {
+    // A seed in which all come back: where the leader stays away, A4 may lose as well.
+    const runs = await run("A10/power-all", 4);
+    const lost = losing(runs);
+    expect(lost).toContain("A8");
+    // Exactly those that may: every row with a sync before each ack is whole.
+    expect(lost.filter((id) => ["A4", "A7", "A10", "A13"].includes(id))).toEqual([]);
+    const [again] = await run("A10/power-all", 4);
+    expect(again?.hash).toBe(runs[0]?.hash);
+    // Of fourteen topics that ran together.
+    const story = storyOf(again!, selectCells("A10/power-all")).join("\n");
+    expect(story).toMatch(/ A10: .* power-all, .* A10: /s);
+    expect(story).not.toContain(" A1: ");
+  },
+);
+
+test(
+  "seed 14: the damaged leader of an ISR that others only pass through gives it up as soon as one can lead",
+  TIMEOUT,
+  async () => {
+    await run("B7/bit-flip", 14);
+  },
+);
+
+test(
+  "B6, B7: the last replica standing loses power: the ELR has its records",
+  TIMEOUT,
+  async () => {
+    const lost = losing([
+      ...(await run("B6/power-leader", 1)),
+      ...(await run("B7/power-leader", 1)),
+    ]);
+    expect(lost).toContain("B7");
+    expect(lost).not.toContain("B6");
+  },
+);

@@ -1,0 +1,95 @@
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import { build } from "esbuild";
+import { assert, must } from "../../../src/base/assert.ts";
+import type * as OffloadModule from "../../../src/server/process/offload.ts";
+import type * as DataModule from "../../../src/sim/workloads/data/run.ts";
+import type * as QuorumModule from "../../../src/sim/workloads/quorum/run.ts";
+import { PLANTED_DATA_BUGS } from "./planted-data-bugs.ts";
+import { PLANTED_BUGS, type PlantedBug } from "./planted-quorum-bugs.ts";
+
+type Run = typeof DataModule.runDataSeed | typeof QuorumModule.runQuorumSeed;
+type Load = (file: string) => Promise<unknown>;
+
+interface Workload {
+  readonly bugs: readonly PlantedBug[];
+  readonly entry: string;
+  readonly run: (load: Load) => Promise<Run>;
+}
+
+const WORKLOADS: Readonly<Record<string, Workload>> = {
+  data: {
+    ...{ bugs: PLANTED_DATA_BUGS, entry: "sim/workloads/data/run.ts" },
+    run: async (load) =>
+      ((await load("sim/workloads/data/run.ts")) as typeof DataModule).runDataSeed,
+  },
+  quorum: {
+    ...{ bugs: PLANTED_BUGS, entry: "sim/workloads/quorum/run.ts" },
+    run: async (load) =>
+      ((await load("sim/workloads/quorum/run.ts")) as typeof QuorumModule).runQuorumSeed,
+  },
+};
+
+/**
+ * `npm run test:model:sim:planted -- data|quorum N [name]`: how many seeds of the workload it takes to find each bug
+ * that is planted in a copy of the product, N at most. Exits 1 when one is not found.
+ */
+async function main([name = "", given = "100", only]: readonly string[]): Promise<number> {
+  process.setSourceMapsEnabled(true);
+  const workload = must(WORKLOADS[name], "the workload is data or quorum");
+  let missedCount = 0;
+  for (const bug of workload.bugs) {
+    if (only !== undefined && bug.name !== only) continue;
+    const found = await find(workload, bug, Number(given));
+    if (found === null) missedCount += 1;
+    console.log(`| ${bug.name} | ${found ?? `not found in ${given} seeds`} |`);
+  }
+  return missedCount === 0 ? 0 : 1;
+}
+
+async function find(
+  workload: Workload,
+  bug: PlantedBug,
+  seedCount: number,
+): Promise<string | null> {
+  const root = mkdtempSync(join(tmpdir(), "planted-"));
+  try {
+    cpSync("src", join(root, "src"), { recursive: true });
+    writeFileSync(join(root, "package.json"), '{ "type": "module" }');
+    symlinkSync(resolve("node_modules"), join(root, "node_modules"));
+    const path = join(root, "src", bug.file);
+    const source = readFileSync(path, "utf8");
+    assert(source.split(bug.from).length === 2, "a bug has one place", () => bug);
+    writeFileSync(
+      path,
+      source.replace(bug.from, () => bug.to),
+    );
+    // In few files, as each bug has to be loaded anew.
+    await build({
+      entryPoints: [join(root, "src", workload.entry), join(root, "src/server/process/offload.ts")],
+      ...{ outbase: join(root, "src"), outdir: join(root, "out"), bundle: true, splitting: true },
+      ...{ format: "esm", platform: "node", packages: "external", logLevel: "warning" },
+      // The guard goes by the names of files.
+      sourcemap: "inline",
+    });
+    const load: Load = (file) =>
+      import(pathToFileURL(join(root, "out", file.replace(".ts", ".js"))).href);
+    const run = await workload.run(load);
+    const { InlineOffload } = (await load("server/process/offload.ts")) as typeof OffloadModule;
+    const offload = await InlineOffload.open();
+    for (let seed = 1; seed <= seedCount; seed += 1) {
+      const { findings } = await run({ seed, offload });
+      const [first] = findings;
+      if (first === undefined) continue;
+      const [line = ""] = first.detail.split("\n");
+      return `${seed} | ${first.rule}: ${line.slice(0, 160)}`;
+    }
+    return null;
+  } finally {
+    rmSync(root, { recursive: true });
+  }
+}
+
+process.exitCode = await main(process.argv.slice(2));

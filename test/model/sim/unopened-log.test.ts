@@ -1,0 +1,51 @@
+import { beforeAll, expect, test } from "vitest";
+import { InlineOffload } from "../../../src/server/process/offload.ts";
+import { until } from "../../../src/sim/cluster/convergence.ts";
+import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
+import { runDataSeed } from "../../../src/sim/workloads/data/run.ts";
+
+let offload: InlineOffload;
+beforeAll(async () => {
+  offload = await InlineOffload.open();
+});
+
+const PLACE = { topic: "orders", partitionIndex: 0 };
+
+/** The file system refuses this one log, and nothing else in its directory. */
+function refuseLog({ process, options }: ClusterNode): void {
+  const path = `${options.logDirectory}/${PLACE.topic}-${PLACE.partitionIndex}/*.log`;
+  process!.faults.setRules([{ path, times: Infinity, fault: { kind: "error", code: "EUCLEAN" } }]);
+}
+
+test(
+  "R13: whoever leads a partition whose log it cannot open gives it up to a member of the ELR",
+  { timeout: 120_000 },
+  async () => {
+    const result = await runDataSeed({
+      ...{ seed: 3, offload },
+      plan: (drawn) => ({
+        ...drawn,
+        ...{ isElrEnabled: true, hasSecondDisk: false },
+        nodes: Array.from({ length: 6 }, (_, index) => {
+          return { nodeId: index + 1, isBroker: index < 3, isController: index >= 3 };
+        }),
+      }),
+      script: async ({ cluster }) => {
+        const { world } = cluster;
+        await world.sleep(5_000);
+        const last = cluster.leader(PLACE)!;
+        const others = world.brokers.filter((node) => node !== last);
+        for (const node of [...others, last]) await node.stop();
+        world.start(last);
+        refuseLog(last);
+        await until(world, () => cluster.leader(PLACE) === last, "the last one leads again");
+        for (const node of others) world.start(node);
+        const isLedByOther = (): boolean => others.includes(cluster.leader(PLACE)!);
+        await until(world, isLedByOther, "another one leads");
+        last.kill();
+        world.start(last);
+      },
+    });
+    expect(result.findings).toEqual([]);
+  },
+);

@@ -1,0 +1,213 @@
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { describe, expect, test } from "vitest";
+
+// Rules about files as a whole, such as which folder may import which. .oxlintrc.json has the rest.
+
+/**
+ * The layers inside each folder, lowest first. A file may import from its own folder and from lower
+ * layers. Folders that share a layer may not import each other. "." stands for the files directly
+ * in the folder.
+ */
+const LAYERS: Readonly<Record<string, string>> = {
+  src: "base < protocol < rpc, storage < raft, replica < server < lab < cluster, sim < cli < .",
+  "src/protocol": "errors < codec < messages < records < .",
+  "src/protocol/messages": ". < internal, metadata",
+  "src/storage": "format < disk, segment < log < cleaner < manager",
+  "src/raft": "core < transport, log < bootstrap, .",
+  "src/replica": "stream < partition < fetch < .",
+  "src/server":
+    "config < metadata < controller, coordinator < group < lifecycle < network < peers, admin < api < http < . < process",
+  "src/server/api": ". < handlers",
+  "src/lab": "checker, matrix",
+  "src/sim": "runtime < clients < cluster < workloads",
+  "src/sim/workloads": "data, matrix, node, quorum",
+  "src/cli": "cluster, sim",
+};
+
+interface SourceFile {
+  readonly path: string;
+  readonly text: string;
+  readonly imports: readonly string[];
+}
+
+const files = readdirSync("src", { recursive: true, encoding: "utf8" })
+  .filter((name) => name.endsWith(".ts"))
+  .map((name): SourceFile => {
+    const path = join("src", name);
+    const text = readFileSync(path, "utf8");
+    return { path, text, imports: importsOf(text) };
+  });
+
+function importsOf(text: string): string[] {
+  const pattern = /(?:\bfrom\s+|\bimport\s*\(\s*|^import\s+|\brequire\(\s*)"([^"]+)"/gm;
+  return [...text.matchAll(pattern)].map((match) => match[1]!);
+}
+
+/** The source files that `file` imports, as paths from the repository root. */
+function dependenciesOf(file: SourceFile): string[] {
+  return file.imports
+    .filter((specifier) => specifier.startsWith("."))
+    .map((specifier) => join(dirname(file.path), specifier));
+}
+
+/** Whether LAYERS lets one file import another. The deepest folder that holds both decides. */
+function mayImport(importer: string, imported: string): boolean {
+  const from = dirname(importer).split("/");
+  const to = dirname(imported).split("/");
+  if (dirname(importer) === dirname(imported)) return true;
+  let depth = 0;
+  while (from[depth] === to[depth]) depth += 1;
+  const layers = LAYERS[from.slice(0, depth).join("/")]?.split(" < ") ?? [];
+  const layerOf = (folder = "."): number =>
+    layers.findIndex((layer) => layer.split(", ").includes(folder));
+  return layerOf(to[depth]) !== -1 && layerOf(to[depth]) < layerOf(from[depth]);
+}
+
+/** Which files may import a Node module that reaches outside the process (design.md, sections 1 and 2). */
+const DOORS: readonly { readonly module: RegExp; readonly files: RegExp }[] = [
+  {
+    module: /^(node:)?fs(\/promises)?$/,
+    files:
+      /^src\/(storage\/disk\/node-disk\.ts|server\/(config\/|process\/|network\/socket-writer)|(cli\/)?cluster\/)/,
+  },
+  {
+    module: /^(node:)?(net|tls)$/,
+    files:
+      /^src\/(rpc\/grpc-|server\/network\/|storage\/disk\/(node-disk|directory-lock)\.ts|(cli\/)?cluster\/)/,
+  },
+  { module: /^(node:)?(timers|timers\/promises)$/, files: /^src\/base\/clock\.ts$/ },
+  {
+    module: /^(node:)?zlib$/,
+    files: /^src\/(protocol\/records\/compression|server\/process\/offload)/,
+  },
+  {
+    module: /^(node:)?child_process$/,
+    files: /^src\/(cluster\/|cli\/)/,
+  },
+  { module: /^(node:)?(worker_threads|cluster|dgram|http|https)$/, files: /^$/ },
+  { module: /^(node:)?http2$/, files: /\/grpc-[a-z-]+\.ts$/ },
+  { module: /^@grpc\//, files: /^$/ },
+];
+
+describe("architecture", () => {
+  test("imports point to lower layers only", () => {
+    const wrong = files.flatMap((file) =>
+      dependenciesOf(file)
+        .filter((imported) => !mayImport(file.path, imported))
+        .map((imported) => `${file.path} imports ${imported}`),
+    );
+    expect(wrong).toEqual([]);
+  });
+
+  test("only the process entry point and the simulator choose a disk implementation", () => {
+    const wrong = files
+      .filter((file) => !/^src\/(storage\/disk|server\/process|sim)\//.test(file.path))
+      .filter((file) => dependenciesOf(file).some((path) => path.startsWith("src/storage/disk/")));
+    expect(wrong.map((file) => file.path)).toEqual([]);
+  });
+
+  test("files, sockets, timers and threads are reached only through their doors", () => {
+    const wrong = files.flatMap((file) =>
+      file.imports.flatMap((specifier) =>
+        DOORS.filter((door) => door.module.test(specifier) && !door.files.test(file.path)).map(
+          () => `${file.path} imports ${specifier}`,
+        ),
+      ),
+    );
+    expect(wrong).toEqual([]);
+  });
+
+  test("raft/core and pure files of replica hold neither async code nor I/O", () => {
+    const pure = files.filter((file) =>
+      /^src\/(raft\/core\/|replica\/partition\/high-watermark\.ts)/.test(file.path),
+    );
+    const wrong = pure.filter((file) => /\basync\b|\bawait\b|\bPromise\b/.test(file.text));
+    expect(pure.length).toBeGreaterThan(0);
+    expect(wrong.map((file) => file.path)).toEqual([]);
+  });
+
+  test.each([
+    ["the time comes from Clock, not from a new Date", /(?<![`"])new Date\(\)/],
+    ["properties are written out, not spread from a literal (conventions.md, Shape)", /\.\.\.\{/],
+  ])("%s", (_rule, breach) => {
+    expect(files.filter((file) => breach.test(file.text)).map((file) => file.path)).toEqual([]);
+  });
+
+  test("relative imports name the .ts file", () => {
+    const wrong = files.flatMap((file) =>
+      file.imports
+        .filter((specifier) => specifier.startsWith(".") && !specifier.endsWith(".ts"))
+        .map((specifier) => `${file.path} imports ${specifier}`),
+    );
+    expect(wrong).toEqual([]);
+  });
+
+  test("every package that is imported is a declared dependency", () => {
+    const manifest = JSON.parse(readFileSync("package.json", "utf8")) as {
+      dependencies: Record<string, string>;
+    };
+    const wrong = files.flatMap((file) =>
+      file.imports
+        .filter((specifier) => !specifier.startsWith(".") && !specifier.startsWith("node:"))
+        .map((specifier) => /^(@[^/]+\/[^/]+|[^/]+)/.exec(specifier)![0])
+        .filter((name) => !(name in manifest.dependencies))
+        .map((name) => `${file.path} imports ${name}`),
+    );
+    expect(wrong).toEqual([]);
+  });
+
+  test("there is no leftover marker of unfinished work without an issue", () => {
+    const wrong = files.filter((file) => /\b(TODO|FIXME|XXX|HACK)\b(?!\(#\d+\))/.test(file.text));
+    expect(wrong.map((file) => file.path)).toEqual([]);
+  });
+
+  test("every folder of the source tree says in at most 40 lines what it is for", () => {
+    const folders = readdirSync("src").filter((name) => !name.endsWith(".ts"));
+    const lengths = folders.map((folder) => ({
+      folder,
+      lines: readFileSync(join("src", folder, "README.md"), "utf8")
+        .trimEnd()
+        .split("\n").length,
+    }));
+    expect(lengths.filter(({ lines }) => lines > 40)).toEqual([]);
+  });
+
+  test("the lock file names no registry and no dependency runs a script on installation", () => {
+    const lock = readFileSync("package-lock.json", "utf8");
+    expect(lock).not.toContain('"resolved"');
+    const packages = (
+      JSON.parse(lock) as {
+        packages: Record<string, { hasInstallScript?: boolean; dev?: boolean; optional?: boolean }>;
+      }
+    ).packages;
+    const scripted = Object.entries(packages)
+      .filter(([, entry]) => entry.hasInstallScript === true && entry.dev !== true)
+      .map(([name]) => name);
+    expect(scripted).toEqual([]);
+  });
+
+  test("every path that the map names exists", () => {
+    const page = readFileSync("docs/architecture.md", "utf8");
+    const paths = [...page.matchAll(/`((?:src|test|docs|config|bin)\/[^`\s]+)`/g)].map(
+      (match) => match[1]!,
+    );
+    expect(paths.length).toBeGreaterThan(20);
+    expect(paths.filter((path) => !existsSync(path))).toEqual([]);
+  });
+
+  test("no page and no script of ours names a place outside the repository", () => {
+    const roots = ["docs", "bin", "config", "examples", ".ci", "README.md", "CONTRIBUTING.md"];
+    const listed = roots.flatMap((root) =>
+      root.includes(".md")
+        ? [root]
+        : readdirSync(root, { recursive: true, withFileTypes: true })
+            .filter((entry) => entry.isFile())
+            .map((entry) => join(entry.parentPath, entry.name)),
+    );
+    const wrong = [...listed, ...files.map((file) => file.path)].filter((path) =>
+      /\.\.\/shared\b|\/work\/main/.test(readFileSync(path, "utf8")),
+    );
+    expect(wrong).toEqual([]);
+  });
+});

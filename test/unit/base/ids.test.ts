@@ -1,0 +1,29 @@
+import { expect, test } from "vitest";
+import { setUuid, type Uuid, uuidAt, uuidFromBytes } from "../../../src/base/ids.ts";
+import { fc } from "../../support/fast-check.ts";
+
+/** Few, that differ in one byte and take each other's place among the recent ones. */
+const similar = fc.tuple(fc.nat(15), fc.nat(2)).map(([position, value]) => {
+  const bytes = Buffer.alloc(16, 0xfb);
+  bytes[position] = 0xf9 + value;
+  return bytes;
+});
+
+test("a uuid is read and written the same, whichever came before it", () => {
+  fc.assert(
+    fc.property(fc.array(fc.tuple(similar, similar)), (pairs) => {
+      // Used again, as the memory of frames is.
+      const wire = Buffer.alloc(20);
+      for (const [read, written] of pairs) {
+        wire.set(read, 3);
+        expect(uuidAt(wire, 3)).toBe(uuidFromBytes(read));
+        expect(setUuid(wire, 3, uuidFromBytes(written))).toBe(true);
+        expect(wire.subarray(3, 19)).toEqual(written);
+      }
+    }),
+  );
+});
+
+test.each(["", "short", "!".repeat(22), "A".repeat(23)])("%j is not written", (text) => {
+  expect(setUuid(Buffer.alloc(16), 0, text as Uuid)).toBe(false);
+});

@@ -1,0 +1,18 @@
+import { once } from "node:events";
+import { createServer, type Socket } from "node:net";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { command } from "../../../../src/cli/cluster/control.ts";
+import { withTemporaryFolder } from "../../../support/broker-process.ts";
+
+test("a cluster that is suspended is named as such, rather than waited for", async () => {
+  await withTemporaryFolder(async (folder) => {
+    // The kernel goes on taking its connections.
+    const suspended = createServer({ pauseOnConnect: true }).listen(join(folder, "cluster.sock"));
+    await once(suspended, "listening");
+    const connected = once(suspended, "connection") as Promise<[Socket]>;
+    await expect(command(folder, ["status"], { patienceMs: 1 })).rejects.toThrow("fg");
+    (await connected)[0].destroy();
+    suspended.close();
+  });
+});

@@ -1,0 +1,87 @@
+import { describe, expect, test } from "vitest";
+import type { Fault } from "../../../../src/lab/matrix/cells.ts";
+import { judge, type PartitionFacts } from "../../../../src/lab/matrix/check-run.ts";
+
+const FAULT_MS = 10_000;
+
+/** Three records, acked by L 30, 20 and 10 ms before the fault, all there in the end; three replicas, min 2, unsynced. */
+function facts(changes: Partial<PartitionFacts> = {}): PartitionFacts {
+  const acked = [0, 1, 2].map((offset) => ({
+    ...{ value: `r${offset}`, offset, ackedMs: FAULT_MS - 30 + 10 * offset },
+    ackedBy: "L" as const,
+  }));
+  return {
+    settings: {
+      ...{ acks: "all", minInsyncReplicas: 2, flush: "never" },
+      ...{ isUncleanElectionEnabled: false, isElrEnabled: true },
+    },
+    startIsr: 3,
+    fault: { kind: "power-all", course: "all return" },
+    faultMs: FAULT_MS,
+    acked,
+    found: new Map(acked.map(({ offset, value }) => [offset, value])),
+    successor: null,
+    syncedEndOffsets: { L: 0, F1: 0, F2: 0 },
+    wentOn: null,
+    ...{ flushIntervalMs: 300, leaseMs: 1_000 },
+    ...changes,
+  };
+}
+
+const LOST_LAST = new Map([
+  [0, "r0"],
+  [1, "r1"],
+]);
+const KILLED: Fault = { kind: "kill-leader", course: "usual" };
+const { settings } = facts();
+
+describe("a run is held against the promise", () => {
+  test("nothing lost: nothing to say", () => {
+    expect(judge(facts())).toMatchObject({ lost: [], violations: [] });
+  });
+
+  test("what was synced nowhere may go with the power of all", () => {
+    const { lost, violations } = judge(facts({ found: LOST_LAST }));
+    expect(lost).toEqual([{ offset: 2, loss: "W", rule: "R4" }]);
+    expect(violations).toEqual([]);
+  });
+
+  test.each<[string, Partial<PartitionFacts>, RegExp]>([
+    ["a copy had synced it", { syncedEndOffsets: { L: 0, F1: 3, F2: 0 } }, /had synced it/],
+    ["every ack waits for a sync", { settings: { ...settings, flush: "every" } }, /nothing may be/],
+    [
+      "it is older than the flush interval",
+      { settings: { ...settings, flush: "interval" }, faultMs: FAULT_MS + 2_000 },
+      /older than the flush interval/,
+    ],
+    ["only L was killed", { fault: KILLED, successor: "F1" }, /nothing may be/],
+    [
+      "the lease was over",
+      {
+        settings: { ...settings, acks: 1 },
+        fault: { kind: "partition-leader", course: "usual" },
+        ...{ successor: "F1", faultMs: FAULT_MS - 5_000 },
+      },
+      /the lease was over/,
+    ],
+  ])("a loss is a violation where %s", (_name, changes, violation) => {
+    const { lost, violations } = judge(facts({ found: LOST_LAST, ...changes }));
+    expect(lost).toHaveLength(1);
+    expect(violations).toEqual([expect.stringMatching(violation)]);
+  });
+
+  test("a record that moved, or is there twice, is a violation whatever the settings are", () => {
+    const moved = new Map([...LOST_LAST, [7, "r2"]]);
+    expect(judge(facts({ found: moved })).violations).toEqual(["r2 was acked at 2, and is at 7"]);
+    const twice = new Map([...facts().found, [7, "r2"]]);
+    expect(judge(facts({ found: twice })).violations).toContain("a record is there twice");
+  });
+
+  test("so are writes that should go on, and stop; or the other way round", () => {
+    const stopped = facts({ fault: KILLED, successor: "F1", wentOn: false });
+    expect(judge(stopped).violations).toEqual(["writes should go on, and stopped"]);
+    const threeAsked = { ...settings, minInsyncReplicas: 3 } as const;
+    const wentOn = { ...stopped, settings: threeAsked, wentOn: true };
+    expect(judge(wentOn).violations).toEqual(["writes went on, and should stop"]);
+  });
+});

@@ -1,0 +1,16 @@
+import { SystemClock } from "../../../src/base/clock.ts";
+import { GrpcRpc } from "../../../src/rpc/grpc-rpc.ts";
+import { CONTRACT_MAX_MESSAGE_BYTES, describeRpcContract } from "../base/rpc-contract.ts";
+import { proxies } from "./proxies.ts";
+import { turnUntil } from "../../support/until.ts";
+
+describeRpcContract("GrpcRpc", () => {
+  const rpc = new GrpcRpc(
+    { clock: new SystemClock() },
+    { tls: null, maxMessageBytes: CONTRACT_MAX_MESSAGE_BYTES },
+  );
+  return Promise.resolve({
+    ...{ listening: rpc, opening: rpc, host: "127.0.0.1", until: turnUntil },
+    ...proxies(),
+  });
+});

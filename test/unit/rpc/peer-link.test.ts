@@ -1,0 +1,41 @@
+import { expect, test } from "vitest";
+import { uuidFromBytes } from "../../../src/base/ids.ts";
+import { SILENT_LOGGER } from "../../../src/base/logger.ts";
+import { encodeHello, type Hello, judgeHello } from "../../../src/rpc/hello.ts";
+import { PeerLink } from "../../../src/rpc/peer-link.ts";
+import { SimNodes } from "../../model/sim/sim-nodes.ts";
+
+const ADDRESS = { host: "there", port: 9093 };
+
+function helloOf(nodeId: number): Hello {
+  const directoryId = uuidFromBytes(Buffer.alloc(16, nodeId));
+  const clusterId = "4L6g3nShT-eMCtK--X86sw";
+  return { clusterId, nodeId, directoryId, brokerEpoch: 7, address: ADDRESS };
+}
+
+test.each([
+  ["a known node is found though its name has led back here for a while", 1, 1],
+  ["an address of a list that is this node's own is not tried again", null, null],
+])("%s", async (_name, nodeId, foundId) => {
+  const nodes = new SimNodes();
+  let there = helloOf(2);
+  const service = (opening: { readonly bytes: Buffer }) => {
+    const verdict = judgeHello(opening.bytes, there);
+    if (verdict.kind === "stranger") return { kind: "rejected", message: verdict.message } as const;
+    const onStream = () => ({ onMessage: () => undefined, onEnd: () => undefined });
+    return { kind: "admitted", answer: encodeHello(there), onStream } as const;
+  };
+  await nodes.process("there").rpc.listen(ADDRESS, new Map([["s", service]]));
+  const { rpc, clock } = nodes.process("here");
+  const link = new PeerLink(
+    { rpc, clock, random: nodes.random, logger: SILENT_LOGGER },
+    { service: "s", address: ADDRESS, nodeId, hello: () => helloOf(2) },
+    { onMessage: () => undefined, onEnd: () => undefined },
+  );
+  link.start();
+  await nodes.runFor(10_000);
+  expect(link.peer).toBeNull();
+  there = helloOf(1);
+  await nodes.runFor(5_000);
+  expect(link.peer?.nodeId ?? null).toBe(foundId);
+});

@@ -1,0 +1,175 @@
+import { beforeEach, describe, expect, test } from "vitest";
+import { SILENT_LOGGER } from "../../../../../src/base/logger.ts";
+import { errorName } from "../../../../../src/protocol/errors/kafka-error.ts";
+import { stampBatch } from "../../../../../src/protocol/records/batch.ts";
+import { ReplicaManager } from "../../../../../src/replica/manager.ts";
+import { ALONE } from "../../../../../src/replica/replication.ts";
+import type { FollowedLog } from "../../../../../src/replica/stream/replication-ports.ts";
+import { fetchHandler } from "../../../../../src/server/api/handlers/01-fetch.ts";
+import { listOffsetsHandler } from "../../../../../src/server/api/handlers/02-list-offsets.ts";
+import {
+  assignmentOf,
+  batch,
+  FakeLogStore,
+  ManualClock,
+  settle,
+  stateOf,
+  TOPIC_ID,
+} from "../../../replica/support.ts";
+import { newFetchSessions } from "../../support/fetch-sessions.ts";
+import { call, FakeContext, NO_OFFLOAD } from "./support.ts";
+
+const EPOCH = 5;
+
+/** A node that follows t-0, and its leader's words. */
+class Following {
+  readonly clock = new ManualClock();
+  readonly logs = new FakeLogStore();
+  readonly followed: FollowedLog[] = [];
+  readonly replicas = new ReplicaManager({
+    ...{ clock: this.clock, logger: SILENT_LOGGER, logs: this.logs, nodeId: 1 },
+    replication: {
+      ...ALONE,
+      streams: { follow: (_leader, log) => this.followed.push(log), unfollow: () => undefined },
+    },
+  });
+
+  async follow(options: { isInSync?: boolean; leaderEpoch?: number } = {}): Promise<void> {
+    const { isInSync = true, leaderEpoch = EPOCH } = options;
+    await this.replicas.becomeFollower({ ...assignmentOf({ leaderEpoch }), leaderId: 2, isInSync });
+  }
+
+  /** The leader sends so many records, and says how many are committed. */
+  take(count: number, highWatermark: number): void {
+    const log = this.followed.at(-1)!;
+    const records = Array.from({ length: count }, (_, index) => {
+      const bytes = batch();
+      stampBatch(bytes, 0, log.position.fetchOffset + index, EPOCH);
+      return bytes;
+    });
+    const marks = { slot: 0, session: 1, leaderEpoch: EPOCH, highWatermark, logStartOffset: 0 };
+    expect(log.takeIn({ ...marks, records: Buffer.concat(records) })).toBe("taken");
+  }
+
+  async fetch(offset: number, options: Partial<Asked> = {}) {
+    const { version = 12, replicaId = -1, epoch = -1, isolationLevel = 0 } = options;
+    const handler = fetchHandler(
+      {
+        ...{ replicas: this.replicas, sessions: newFetchSessions() },
+        ...{ leaderOf: () => null, followerChoice: () => undefined },
+      },
+      { fetchMaxBytes: 57_671_680 },
+    );
+    const response = await call(handler, new FakeContext(version), {
+      ...{ replicaId, maxWaitMs: 500, minBytes: 1, maxBytes: 1_000_000, isolationLevel },
+      ...{ sessionId: 0, sessionEpoch: -1, forgottenTopicsData: [] },
+      topics: [
+        {
+          ...{ topic: "t", topicId: TOPIC_ID },
+          partitions: [
+            {
+              ...{ partition: 0, currentLeaderEpoch: epoch, fetchOffset: offset },
+              ...{
+                partitionMaxBytes: 1_000_000,
+                ...(version < 12 ? {} : { lastFetchedEpoch: -1 }),
+              },
+            },
+          ],
+        },
+      ],
+    });
+    if (typeof response === "symbol") throw new Error("there is no response");
+    const answer = response.responses[0]!.partitions[0]!;
+    const recordCount = answer.records!.length / batch().length;
+    const { highWatermark, lastStableOffset, abortedTransactions } = answer;
+    const error = errorName(answer.errorCode);
+    return { error, recordCount, highWatermark, lastStableOffset, abortedTransactions };
+  }
+}
+
+interface Asked {
+  readonly version: number;
+  readonly replicaId: number;
+  readonly epoch: number;
+  readonly isolationLevel: number;
+}
+
+describe("a replica that follows, as clients read it (KIP-392)", () => {
+  let node: Following;
+
+  beforeEach(async () => {
+    node = new Following();
+    await node.follow();
+    node.take(5, 3);
+  });
+
+  test("S18, R-14: serves what its leader has told to be committed, and no more", async () => {
+    expect(await node.fetch(1)).toMatchObject({ error: "NONE", recordCount: 2, highWatermark: 3 });
+  });
+
+  test("a consumer waits, and is woken by the news of the very record", async () => {
+    const fetched = node.fetch(3);
+    expect(await stateOf(fetched)).toBe("pending");
+    node.take(0, 4);
+    expect(await fetched).toMatchObject({ error: "NONE", recordCount: 1, highWatermark: 4 });
+  });
+
+  test("read_committed: up to the last stable offset, with the aborted transactions of its own log", async () => {
+    const log = node.logs.log("t", 0);
+    log.unstableOffset = 2;
+    log.aborted = [{ producerId: 7, firstOffset: 0, lastOffset: 1, lastStableOffset: 2 }];
+    expect(await node.fetch(0, { isolationLevel: 1 })).toMatchObject({
+      ...{ recordCount: 2, lastStableOffset: 2 },
+      abortedTransactions: [{ producerId: 7, firstOffset: 0 }],
+    });
+  });
+
+  test.each([
+    ["the leader may have what lies above its end", 6, {}, "OFFSET_NOT_AVAILABLE"],
+    ["an older epoch", 0, { epoch: EPOCH - 1 }, "FENCED_LEADER_EPOCH"],
+    ["an epoch that it has not heard of", 0, { epoch: EPOCH + 1 }, "UNKNOWN_LEADER_EPOCH"],
+    ["a client that knows of leaders only", 0, { version: 10 }, "NOT_LEADER_OR_FOLLOWER"],
+  ])("%s: it says so", async (_name, offset, asked, error) => {
+    expect(await node.fetch(offset, asked)).toMatchObject({ error, recordCount: 0 });
+  });
+
+  test("below the log's start: out of range", async () => {
+    await node.logs.log("t", 0).advanceLogStartOffset(2);
+    expect((await node.fetch(1)).error).toBe("OFFSET_OUT_OF_RANGE");
+  });
+
+  test("out of sync it sends consumers back to the leader, and tells a debugger what it has", async () => {
+    await node.follow({ isInSync: false });
+    expect((await node.fetch(0)).error).toBe("OFFSET_NOT_AVAILABLE");
+    expect(await node.fetch(0, { replicaId: -2 })).toMatchObject({ error: "NONE", recordCount: 3 });
+    await node.follow({ isInSync: true });
+    expect((await node.fetch(0)).error).toBe("NONE");
+  });
+
+  test("whoever waits is told at once that another leads, or that the log has failed", async () => {
+    const first = node.fetch(3);
+    await settle();
+    await node.follow({ leaderEpoch: EPOCH + 1 });
+    expect(["NONE", "NOT_LEADER_OR_FOLLOWER"]).toContain((await first).error);
+    const second = node.fetch(3);
+    await settle();
+    node.logs.log("t", 0).fail();
+    expect((await second).error).toBe("KAFKA_STORAGE_ERROR");
+  });
+
+  test("ListOffsets: leaders answer consumers; a debugger learns where this very log ends", async () => {
+    const handler = listOffsetsHandler({ replicas: node.replicas, offload: NO_OFFLOAD });
+    const latest = async (replicaId: number) => {
+      const partition = { partitionIndex: 0, currentLeaderEpoch: -1, timestamp: -1n };
+      const topics = [{ name: "t", partitions: [partition] }];
+      const response = await call(handler, new FakeContext(9), {
+        ...{ replicaId, isolationLevel: 0, topics },
+      });
+      if (typeof response === "symbol") throw new Error("there is no response");
+      const { errorCode, offset } = response.topics[0]!.partitions[0]!;
+      return { error: errorName(errorCode), offset };
+    };
+    expect(await latest(-1)).toEqual({ error: "NOT_LEADER_OR_FOLLOWER", offset: -1 });
+    expect(await latest(-2)).toEqual({ error: "NONE", offset: 5 });
+  });
+});

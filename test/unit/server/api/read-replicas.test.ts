@@ -1,0 +1,40 @@
+import { describe, expect, test } from "vitest";
+import type { BrokerImage, MetadataImage } from "../../../../src/server/metadata/image.ts";
+import { rackAwareChoice } from "../../../../src/server/api/read-replicas.ts";
+
+const RACKS = { 1: "a", 2: "b", 3: "b", 4: "b", 5: "b" };
+
+/** Broker 4 is fenced, and 5 cannot be reached by clients of PLAINTEXT. */
+const image = {
+  brokers: new Map(
+    Object.entries(RACKS).map(([id, rack]) => {
+      const name = id === "5" ? "INSIDE" : "PLAINTEXT";
+      const broker = { brokerId: Number(id), rack, isFenced: id === "4", endPoints: [{ name }] };
+      return [Number(id), broker as unknown as BrokerImage];
+    }),
+  ),
+} as unknown as MetadataImage;
+
+const at = (brokerId: number, receivedOffset = 10) => ({ brokerId, receivedOffset });
+
+function chosenFor(rackId: string, followers: readonly { brokerId: number }[], leaderId = 1) {
+  const choice = rackAwareChoice(image, leaderId, { rackId, listenerName: "PLAINTEXT" });
+  return choice?.(followers.map((each) => ({ receivedOffset: 10, ...each }))) ?? null;
+}
+
+describe("the choice of a follower by rack (KIP-392)", () => {
+  test.each([
+    ["the one in the consumer's rack", "b", [at(2)], 2],
+    ["the furthest of several", "b", [at(2, 12), at(3, 11)], 2],
+    ["the later id of two that are as far", "b", [at(2), at(3)], 3],
+    ["nobody, where the consumer has said no rack", "", [at(2)], null],
+    ["nobody in another rack", "c", [at(2), at(3)], null],
+    ["nobody who is fenced, or whom the consumer cannot reach", "b", [at(4), at(5)], null],
+  ])("%s", (_name, rackId, followers, chosen) => {
+    expect(chosenFor(rackId, followers)).toBe(chosen);
+  });
+
+  test("the leader serves its own rack", () => {
+    expect(chosenFor("b", [at(2)], 3)).toBeNull();
+  });
+});

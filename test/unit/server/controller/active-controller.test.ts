@@ -1,0 +1,139 @@
+import { expect, test } from "vitest";
+import { loopTurn } from "../../../../src/base/clock.ts";
+import type { VoterChange } from "../../../../src/raft/core/voters.ts";
+import { errorName, KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
+import type { RaftClient } from "../../../../src/raft/raft-client.ts";
+import { ActiveController } from "../../../../src/server/controller/active-controller.ts";
+import { BROKER_HEARTBEAT } from "../../../../src/server/controller/broker-commands.ts";
+import type { DecisionContext } from "../../../../src/server/controller/commands.ts";
+import {
+  MAX_RECORDS_PER_REQUEST,
+  metadataRecord,
+} from "../../../../src/server/controller/controller.ts";
+import { createTopics } from "../../../../src/server/controller/create-topics.ts";
+import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
+import { clusterOf, DEFAULTS, topic, uuid } from "./cluster-image.ts";
+import { CONTEXT } from "./deciding.ts";
+
+const REMOVAL = { kind: "remove", voter: { nodeId: 3, directoryId: uuid() } } as const;
+
+interface Outcomes {
+  /** Why no change of the voters is taken. */
+  readonly refusal?: KafkaError;
+  /** What becomes of an append. */
+  readonly commit?: () => Promise<void>;
+}
+
+/** A log that takes everything, unless it is told otherwise. */
+function world(image: MetadataImage, { refusal, commit = () => Promise.resolve() }: Outcomes = {}) {
+  const changes: VoterChange[] = [];
+  let nextOffset = image.offset + 1;
+  const place = (count: number) => {
+    const baseOffset = nextOffset;
+    nextOffset += count;
+    return { baseOffset, lastOffset: nextOffset - 1, committed: commit() };
+  };
+  const raft = {
+    get nextOffset() {
+      return nextOffset;
+    },
+    append: (_leaderEpoch: number, values: readonly Buffer[]) => place(values.length),
+    changeVoters: (change: VoterChange) => {
+      if (refusal !== undefined) throw refusal;
+      changes.push(change);
+      return place(1);
+    },
+  } as unknown as RaftClient;
+  const controller = new ActiveController(raft);
+  controller.activate(4, image);
+  return { controller, changes };
+}
+
+const voters = () => ({ records: [], voterChange: REMOVAL, answer: "done" });
+
+function creation(name: string) {
+  const request = { topics: [topic(name)], topicIds: [uuid()], validateOnly: false };
+  return (image: MetadataImage) => createTopics(image, request, DEFAULTS);
+}
+
+/** Of broker 1, which has applied all. */
+function heartbeat(image: MetadataImage, over: Partial<DecisionContext> = {}) {
+  const { brokerEpoch } = image.brokers.get(1)!;
+  const beat = {
+    ...{ brokerId: 1, brokerEpoch, currentMetadataOffset: image.offset },
+    ...{ wantFence: false, wantShutDown: false, offlineLogDirs: [], cordonedLogDirs: null },
+  };
+  return BROKER_HEARTBEAT.decide(beat, { ...CONTEXT, ...over });
+}
+
+test("a change of the voters has its place in the log, and decisions go on behind it", () => {
+  const image = clusterOf(1);
+  const { controller, changes } = world(image);
+  const first = controller.run(voters);
+  expect(first).toMatchObject({ answer: "done", lastOffset: image.offset + 1 });
+  expect(changes).toEqual([REMOVAL]);
+  const second = controller.run(creation("x"));
+  expect(second.lastOffset).toBe(image.offset + 3);
+  expect(controller.image?.offset).toBe(image.offset + 3);
+  expect(controller.image?.topicsByName.has("x")).toBe(true);
+});
+
+test("what the quorum refuses changes nothing", () => {
+  const image = clusterOf(1);
+  const { controller } = world(image, { refusal: new KafkaError("VOTER_NOT_FOUND") });
+  expect(() => controller.run(voters)).toThrow(new KafkaError("VOTER_NOT_FOUND"));
+  expect(controller.image).toBe(image);
+  expect(controller.run(creation("x")).lastOffset).toBe(image.offset + 2);
+});
+
+test("what changes nothing is certain when the change that it rests on is", async () => {
+  const image = clusterOf(1);
+  const lost = new KafkaError("NOT_CONTROLLER");
+  const { controller } = world(image, { commit: () => Promise.reject(lost) });
+  const first = controller.run(creation("x"));
+  const again = controller.run(creation("x"));
+  expect(again.answer.map(({ errorCode }) => errorName(errorCode))).toEqual([
+    "TOPIC_ALREADY_EXISTS",
+  ]);
+  expect(again.lastOffset).toBe(first.lastOffset);
+  await expect(again.committed).rejects.toBe(lost);
+  // Those of the next leader's time rest on what is committed.
+  controller.activate(5, image);
+  await controller.run(() => ({ records: [], answer: null })).committed;
+});
+
+test("R13: a heartbeat that changes nothing does not wait for the disk", async () => {
+  const image = clusterOf(1);
+  const { controller } = world(image, { commit: () => new Promise(() => undefined) });
+  controller.run(creation("x"));
+  const { answer, committed } = controller.run(heartbeat(image));
+  expect(answer).toMatchObject({ errorCode: 0, isFenced: false });
+  await committed;
+});
+
+test("R15: a controller that stood still confirms no broker, its own above all", () => {
+  const image = clusterOf(1);
+  const { controller } = world(image);
+  const quorum = () => ({ ...CONTEXT.quorum(), leadsUntilMs: 3_000 });
+  const beatAt = (nowMs: number) => () =>
+    controller.run(heartbeat(image, { quorum, nowMs: () => nowMs })).answer;
+  expect(beatAt(2_999)()).toMatchObject({ errorCode: 0, isFenced: false });
+  expect(beatAt(60_000)).toThrow(new KafkaError("NOT_CONTROLLER"));
+});
+
+test("a decision of several batches that are all lost is refused, and nothing else happens", async () => {
+  const image = clusterOf(1);
+  const commit = () => Promise.reject(new KafkaError("NOT_CONTROLLER"));
+  const { controller } = world(image, { commit });
+  const unhandled: unknown[] = [];
+  const note = (reason: unknown) => unhandled.push(reason);
+  process.on("unhandledRejection", note);
+  const records = Array.from({ length: MAX_RECORDS_PER_REQUEST + 1 }, (_, index) =>
+    metadataRecord("producerIds", { brokerId: 1, brokerEpoch: 1, nextProducerId: index + 1 }),
+  );
+  const { committed } = controller.run(() => ({ records, answer: null }));
+  await expect(committed).rejects.toThrow(new KafkaError("NOT_CONTROLLER"));
+  await loopTurn();
+  process.off("unhandledRejection", note);
+  expect(unhandled).toEqual([]);
+});

@@ -1,0 +1,85 @@
+import { beforeEach, describe, expect, test } from "vitest";
+import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
+import type { ActiveController } from "../../../../src/server/controller/active-controller.ts";
+import { BrokerSessions } from "../../../../src/server/controller/broker-sessions.ts";
+import type { ControllerResult } from "../../../../src/server/controller/controller.ts";
+import { ControllerDuties } from "../../../../src/server/controller/duties.ts";
+import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
+import { ManualClock } from "../../replica/support.ts";
+import { apply, clusterOf, DEFAULTS, topic, withTopics } from "./cluster-image.ts";
+
+const LOOK_MS = 500;
+const SESSION_MS = 9_000;
+const NODE_ID = 4;
+
+const IMAGE = withTopics(
+  clusterOf(1, 2, 3, NODE_ID),
+  topic("x", { assignments: [{ partitionIndex: 0, brokerIds: [1, 2, 3] }] }),
+);
+
+describe("R11: what the active controller makes of brokers that are found dead", () => {
+  let image: MetadataImage;
+  let clock: ManualClock;
+  let sessions: BrokerSessions;
+  let duties: ControllerDuties;
+
+  beforeEach(() => {
+    image = IMAGE;
+    clock = new ManualClock();
+    sessions = new BrokerSessions({ sessionTimeoutMs: SESSION_MS });
+    const controller: Pick<ActiveController, "image" | "run"> = {
+      get image() {
+        return image;
+      },
+      run: <A>(decide: (image: MetadataImage, nextOffset: number) => ControllerResult<A>) => {
+        const { records, answer } = decide(image, image.offset + 1);
+        image = apply(image, records);
+        return { answer, lastOffset: null, committed: Promise.resolve() };
+      },
+    };
+    duties = new ControllerDuties(
+      {
+        controller: controller as ActiveController,
+        ...{ sessions, clock, logger: SILENT_LOGGER, askLogEnds: null },
+        topicConfigs: DEFAULTS.topicConfigs,
+        settings: () => ({
+          ...{ isBalanced: false, balanceIntervalMs: Infinity },
+          ...{ electionIntervalMs: Infinity, recoveryWaitMs: Infinity },
+        }),
+      },
+      { nodeId: NODE_ID },
+    );
+    duties.begin();
+  });
+
+  const partition = () => image.topicsByName.get("x")!.partitions[0]!;
+  const incarnation = (brokerId: number) => {
+    const { brokerEpoch } = image.brokers.get(brokerId)!;
+    return { brokerId, brokerEpoch };
+  };
+  const hear = (...brokerIds: number[]) => {
+    for (const brokerId of brokerIds) {
+      const beat = { ...incarnation(brokerId), metadataOffset: image.offset };
+      sessions.touch(beat, image, clock.nowMs());
+    }
+  };
+
+  test("they stay known until all others were heard of since", () => {
+    hear(1, 2, 3, NODE_ID);
+    duties.brokerGone(incarnation(1));
+    expect(partition()).toMatchObject({ leader: 2, isr: [2, 3], lastKnownElr: [1] });
+    hear(2, NODE_ID);
+    clock.advance(LOOK_MS);
+    expect(partition().lastKnownElr).toEqual([1]);
+    hear(3);
+    clock.advance(LOOK_MS);
+    expect(partition()).toMatchObject({ leader: 2, isr: [2, 3], lastKnownElr: [] });
+  });
+
+  test("none is forgotten whose session ends with that of all others", () => {
+    clock.advance(SESSION_MS + LOOK_MS);
+    const { leader, isr, eligibleLeaderReplicas, lastKnownElr } = partition();
+    expect([leader, isr]).toEqual([-1, []]);
+    expect([...eligibleLeaderReplicas, ...lastKnownElr].sort()).toEqual([1, 2, 3]);
+  });
+});

@@ -1,0 +1,99 @@
+import { expect, test } from "vitest";
+import { loopTurn } from "../../../../src/base/clock.ts";
+import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
+import { partitionCoordinatorLog } from "../../../../src/server/coordinator/partition-log.ts";
+import { HeldDisk, start } from "../../replica/real-replicas.ts";
+import { assignmentOf } from "../../replica/support.ts";
+import { GroupWorld } from "./support/group-world.ts";
+
+type PartitionPart = Parameters<typeof partitionCoordinatorLog>[0];
+
+/** A partition that notes what it is asked. */
+function openPartition() {
+  const asked: unknown[] = [];
+  const state = { logStartOffset: 1, highWatermark: 4, logEndOffset: 9 };
+  const partition = {
+    get logStartOffset() {
+      return state.logStartOffset;
+    },
+    get highWatermark() {
+      return state.highWatermark;
+    },
+    get logEndOffset() {
+      return state.logEndOffset;
+    },
+    mayAck: false,
+    appendAsLeader: (_batch: Buffer, options: unknown) => {
+      asked.push(options);
+      return { result: { baseOffset: 9 }, acked: Promise.resolve() };
+    },
+    whenCommitted: (endOffset: number) => {
+      asked.push(endOffset);
+      return Promise.resolve();
+    },
+    log: {
+      read: (options: unknown) => {
+        asked.push(options);
+        return Promise.resolve({ records: Buffer.alloc(0), nextOffset: 9 });
+      },
+    },
+  };
+  return { partition: partition as unknown as PartitionPart, state, asked };
+}
+
+test("a coordinator's records ask for all replicas, and reads reach to the end of the log", async () => {
+  const { partition, state, asked } = openPartition();
+  const log = partitionCoordinatorLog(partition);
+  expect(log).toMatchObject({ startOffset: 1, highWatermark: 4, endOffset: 9, mayAck: false });
+  expect(log.append(Buffer.alloc(1)).baseOffset).toBe(9);
+  await log.read(4, 100);
+  await log.whenCommitted(7);
+  expect(asked).toEqual([
+    { requiredAcks: -1, origin: "coordinator" },
+    { offset: 4, endOffset: 9, maxBytes: 100, minOneBatch: true },
+    7,
+  ]);
+  state.highWatermark = 8;
+  expect(log.highWatermark).toBe(8);
+});
+
+test("who leads without a break is one writer; who leads again is another (G8)", async () => {
+  const running = await start(new HeldDisk());
+  const lead = async (leaderEpoch: number) => {
+    const partition = await running.replicas.becomeLeader(assignmentOf({ leaderEpoch }));
+    return { partition, log: partitionCoordinatorLog(partition) };
+  };
+  const { partition, log } = await lead(4);
+  expect((await lead(6)).log.writer === log.writer).toBe(true);
+  partition.resign();
+  expect(() => log.append(Buffer.alloc(1))).toThrow(new KafkaError("NOT_LEADER_OR_FOLLOWER"));
+  expect((await lead(7)).log.writer === log.writer).toBe(false);
+  await running.close();
+});
+
+test("a coordinator that loads while a commit is being written has it when it has loaded (G3)", async () => {
+  const disk = new HeldDisk();
+  const running = await start(disk);
+  const log = partitionCoordinatorLog(running.replicas.partition("t", 0)!);
+  const world = new GroupWorld();
+  const fetched = async (): Promise<number | string> => {
+    for (;;) {
+      const found = await world.fetch().catch(String);
+      if (found !== "Error: COORDINATOR_LOAD_IN_PROGRESS") return found;
+      await loopTurn();
+    }
+  };
+  world.coordinator.onLeadership(0, 3, log);
+  expect(await fetched()).toBe(-1);
+  disk.hold("writev");
+  world.startCommit(5);
+  await world.clock.settle();
+  expect(log.endOffset).toBe(1);
+  world.coordinator.onResignation(0);
+  world.coordinator.onLeadership(0, 4, log);
+  await world.clock.settle();
+  disk.release("writev");
+  expect(await fetched()).toBe(5);
+  await world.coordinator.close();
+  await running.close();
+});

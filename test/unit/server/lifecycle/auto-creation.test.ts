@@ -1,0 +1,68 @@
+import { describe, expect, test } from "vitest";
+import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
+import type { ErrorName } from "../../../../src/protocol/errors/kafka-error.ts";
+import { AutoCreation } from "../../../../src/server/lifecycle/auto-creation.ts";
+import { type ItemError, itemError } from "../../../../src/server/controller/controller.ts";
+import { drained, ManualClock } from "../../base/manual-clock.ts";
+import { RecordingLogger } from "../support/recording-logger.ts";
+
+test.each<[ErrorName, ErrorName, boolean]>([
+  ["INVALID_REPLICATION_FACTOR", "UNKNOWN_TOPIC_OR_PARTITION", true],
+  ["NOT_CONTROLLER", "UNKNOWN_TOPIC_OR_PARTITION", true],
+  ["KAFKA_STORAGE_ERROR", "UNKNOWN_TOPIC_OR_PARTITION", true],
+  ["REQUEST_TIMED_OUT", "LEADER_NOT_AVAILABLE", false],
+  ["TOPIC_ALREADY_EXISTS", "LEADER_NOT_AVAILABLE", false],
+  ["INVALID_TOPIC_EXCEPTION", "INVALID_TOPIC_EXCEPTION", false],
+])("a topic that could not be made (%s) is answered with %s", async (error, told, isLogged) => {
+  const logger = new RecordingLogger();
+  const creation = new AutoCreation({
+    topics: { ensureTopics: () => Promise.resolve(new Map([["x", itemError(error)]])) },
+    clock: new ManualClock(),
+    logger,
+  });
+  expect([...(await creation.create(["x"]))]).toEqual([["x", told]]);
+  expect(logger.lines.map(({ facts }) => facts)).toEqual(isLogged ? [{ topic: "x", error }] : []);
+});
+
+describe("a topic that takes long to make", () => {
+  /** One that is made when the test says so, and what the controller was asked for. */
+  function slowCreation() {
+    const clock = new ManualClock();
+    const asked: (readonly string[])[] = [];
+    const finishers: (() => void)[] = [];
+    const ensureTopics = (names: readonly string[]) => {
+      asked.push(names);
+      return new Promise<ReadonlyMap<string, ItemError>>((resolve) => {
+        finishers.push(() => resolve(new Map()));
+      });
+    };
+    const creation = new AutoCreation({ topics: { ensureTopics }, clock, logger: SILENT_LOGGER });
+    return { clock, asked, finishers, creation };
+  }
+
+  test("holds its clients up for a second in all, and is made once", async () => {
+    const { clock, asked, finishers, creation } = slowCreation();
+    const first = creation.create(["x"]);
+    await clock.advance(1_000);
+    expect([...(await first)]).toEqual([["x", "LEADER_NOT_AVAILABLE"]]);
+    expect([...(await creation.create(["x"]))]).toEqual([["x", "LEADER_NOT_AVAILABLE"]]);
+    expect(asked).toEqual([["x"]]);
+    finishers[0]!();
+    await drained();
+    // It was deleted since.
+    const again = creation.create(["x"]);
+    finishers[1]!();
+    expect([...(await again)]).toEqual([]);
+    expect(clock.pendingCount).toBe(0);
+  });
+
+  test("is one of a thousand at most; others are not begun", async () => {
+    const { clock, asked, creation } = slowCreation();
+    const names = Array.from({ length: 1_001 }, (_, index) => `t${index}`);
+    const first = creation.create(names);
+    await clock.advance(1_000);
+    expect((await first).size).toBe(1_000);
+    expect([...(await creation.create(["t1000"]))]).toEqual([]);
+    expect(asked).toEqual([names.slice(0, 1_000)]);
+  });
+});

@@ -1,0 +1,86 @@
+import { expect, test } from "vitest";
+import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
+import { SeededRandom } from "../../../../src/base/random.ts";
+import { TimerQueue } from "../../../../src/base/timer-queue.ts";
+import { BrokerLifecycle } from "../../../../src/server/lifecycle/broker-lifecycle.ts";
+import { startControlledShutdown } from "../../../../src/server/controller/broker-fencing.ts";
+import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
+import type { MetadataManager } from "../../../../src/server/lifecycle/metadata-manager.ts";
+import { drained, ManualClock } from "../../base/manual-clock.ts";
+import { clusterOf, decide, DEFAULTS } from "../controller/cluster-image.ts";
+
+const HEARTBEAT_MS = 2_000;
+
+/** Broker 1 of several, which a controller answers whatever its own metadata log does. */
+async function registered() {
+  const clock = new ManualClock();
+  const image = clusterOf(1, 2, 3);
+  const { brokerEpoch } = image.brokers.get(1)!;
+  const listeners: ((image: MetadataImage) => void)[] = [];
+  /** Offsets that the heartbeats have told, and the registration. */
+  const told: (number | undefined)[] = [];
+  const metadata = {
+    ...{ image, hasFailed: false },
+    submit: (_command: object, request: { readonly currentMetadataOffset?: number }) => {
+      told.push(request.currentMetadataOffset);
+      return Promise.resolve({ errorCode: 0, isFenced: false, brokerEpoch });
+    },
+    whenCommitted: () => Promise.resolve(),
+    publish: () => Promise.resolve(),
+    subscribe: (listener: (image: MetadataImage) => void) => {
+      listeners.push(listener);
+      queueMicrotask(() => listener(image));
+      return () => undefined;
+    },
+  };
+  const lifecycle = new BrokerLifecycle(
+    {
+      metadata: metadata as unknown as MetadataManager,
+      ...{ clock, timers: new TimerQueue(clock), logger: SILENT_LOGGER },
+      random: new SeededRandom("lifecycle"),
+    },
+    { nodeId: 1, clusterId: "", heartbeatIntervalMs: HEARTBEAT_MS, sessionTimeoutMs: 9_000 },
+  );
+  await lifecycle.start({
+    broker: { endPoints: [], rack: null, logDirs: [], previousBrokerEpoch: null },
+    publisher: { apply: () => Promise.resolve(), finish: () => Promise.resolve() },
+    directoryOf: () => null,
+    storedPartitions: {
+      partitionsOnDisk: () => [],
+      deleteLog: () => Promise.resolve(),
+      setAside: () => Promise.resolve(),
+    },
+  });
+  await drained();
+  const serve = (next: MetadataImage): Promise<void> => {
+    metadata.image = next;
+    for (const listener of listeners) listener(next);
+    return drained();
+  };
+  return { clock, metadata, lifecycle, told, serve };
+}
+
+test("heartbeats renew no lease while there is no room for what the controllers decide (R15)", async () => {
+  const { clock, metadata, lifecycle } = await registered();
+  await clock.advance(HEARTBEAT_MS);
+  expect(lifecycle.confirmedMs).toBe(HEARTBEAT_MS);
+  metadata.hasFailed = true;
+  await clock.advance(3 * HEARTBEAT_MS);
+  expect(lifecycle.confirmedMs).toBe(HEARTBEAT_MS);
+  metadata.hasFailed = false;
+  await clock.advance(HEARTBEAT_MS);
+  expect(lifecycle.confirmedMs).toBe(5 * HEARTBEAT_MS);
+});
+
+test("a broker that stops need not wait for the next heartbeats of those that know", async () => {
+  const { clock, metadata, told, serve } = await registered();
+  const before = told.length;
+  const left = decide(metadata.image, (image) =>
+    startControlledShutdown(image, 2, DEFAULTS.topicConfigs),
+  );
+  await serve(left);
+  expect(told.slice(before)).toEqual([left.offset]);
+  // The others come in their time, as ever.
+  await clock.advance(2 * HEARTBEAT_MS);
+  expect(told.slice(before)).toHaveLength(3);
+});

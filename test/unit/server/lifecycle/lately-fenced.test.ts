@@ -1,0 +1,40 @@
+import { expect, test } from "vitest";
+import { metadataRecord } from "../../../../src/server/controller/controller.ts";
+import { EMPTY_IMAGE, type MetadataImage } from "../../../../src/server/metadata/image.ts";
+import type { MetadataDelta } from "../../../../src/server/metadata/image-builder.ts";
+import { LatelyFenced } from "../../../../src/server/lifecycle/lately-fenced.ts";
+import { apply, clusterOf } from "../controller/cluster-image.ts";
+
+test("a broker is lately fenced for five seconds, and not when it was fenced before anybody looked", () => {
+  let nowMs = 1_000;
+  let previous = EMPTY_IMAGE;
+  let listener: (image: MetadataImage, delta: MetadataDelta) => void = () => undefined;
+  const subscribe = (given: typeof listener) => {
+    listener = given;
+    return () => undefined;
+  };
+  const latelyFenced = new LatelyFenced({ subscribe }, { nowMs: () => nowMs });
+  const tell = (image: MetadataImage): void => {
+    listener(image, { previous } as MetadataDelta);
+    previous = image;
+  };
+  const all = clusterOf(1, 2, 3);
+  const change = (type: "fenceBroker" | "unfenceBroker", image: MetadataImage, id: number) =>
+    apply(image, [metadataRecord(type, { id, epoch: image.brokers.get(id)!.brokerEpoch })]);
+  const without2 = change("fenceBroker", all, 2);
+  const without2And3 = change("fenceBroker", without2, 3);
+
+  tell(without2);
+  expect(latelyFenced.has(2)).toBe(false);
+  tell(without2And3);
+  expect([1, 2, 3].filter((id) => latelyFenced.has(id))).toEqual([3]);
+  nowMs += 4_999;
+  tell(without2And3);
+  expect(latelyFenced.has(3)).toBe(true);
+  nowMs += 1;
+  expect(latelyFenced.has(3)).toBe(false);
+
+  tell(change("unfenceBroker", without2And3, 3));
+  tell(without2And3);
+  expect(latelyFenced.has(3)).toBe(true);
+});

@@ -1,0 +1,202 @@
+import type { Disk } from "../../../../src/base/disk.ts";
+import type { Uuid } from "../../../../src/base/ids.ts";
+import { RaftDriver } from "../../../../src/raft/driver.ts";
+import type { RaftClient } from "../../../../src/raft/raft-client.ts";
+import type { AskLogEnds } from "../../../../src/server/controller/best-log-elections.ts";
+import {
+  BrokerLifecycle,
+  type BrokerRegistration,
+} from "../../../../src/server/lifecycle/broker-lifecycle.ts";
+import { MetadataManager } from "../../../../src/server/lifecycle/metadata-manager.ts";
+import {
+  Publisher,
+  type PublishedFollower,
+  type PublishedLeadership,
+  type PublishedSettings,
+} from "../../../../src/server/lifecycle/publisher.ts";
+import { LOG_DIRECTORY, type SimWorld } from "../../raft/sim-world.ts";
+import type { TopicConfigs } from "../../../../src/server/metadata/topic-configs.ts";
+import { DEFAULTS } from "../controller/cluster-image.ts";
+import { CONFIG_RULES } from "../controller/deciding.ts";
+
+const DIRECTORY_ID = "rVOkE_ZvVwdXAkHJFrWK8g" as Uuid;
+
+/** Replicas and coordinator that only write down what they are told, each after a while. */
+export class RecordingHost {
+  readonly events: string[] = [];
+  readonly led = new Map<string, PublishedLeadership>();
+  /** By topic: what was changed last. */
+  readonly settings = new Map<string, PublishedSettings>();
+  /** By topic id and partition. */
+  readonly offline = new Set<string>();
+  /** Logs that are to be led cannot be opened. */
+  refusal: Error | null = null;
+  readonly #wait: () => Promise<void>;
+
+  constructor(wait: () => Promise<void> = () => Promise.resolve()) {
+    this.#wait = wait;
+  }
+
+  async becomeLeader(leadership: PublishedLeadership): Promise<PublishedLeadership> {
+    await this.#wait();
+    const { topicId, partitionIndex } = leadership;
+    if (this.refusal !== null) {
+      this.offline.add(`${topicId}-${partitionIndex}`);
+      throw this.refusal;
+    }
+    this.offline.delete(`${topicId}-${partitionIndex}`);
+    const key = `${leadership.topic}-${partitionIndex}`;
+    this.led.set(key, leadership);
+    this.events.push(`lead ${key} ${leadership.leaderEpoch}`);
+    return leadership;
+  }
+
+  /** Those that wait for `makeDeferred`; null: it defers none. */
+  deferred: PublishedLeadership[] | null = null;
+
+  maybeLeadDeferred(leadership: PublishedLeadership): boolean {
+    this.deferred?.push(leadership);
+    return this.deferred !== null;
+  }
+
+  async makeDeferred(): Promise<void> {
+    for (const each of this.deferred?.splice(0) ?? []) await this.becomeLeader(each);
+  }
+
+  follow(): void {
+    // It is not asked about partitions.
+  }
+
+  isOffline(topicId: Uuid, partitionIndex: number): boolean {
+    return this.offline.has(`${topicId}-${partitionIndex}`);
+  }
+
+  replica(topicId: Uuid, partitionIndex: number): object | undefined {
+    return [...this.led.values()].find(
+      (each) => each.topicId === topicId && each.partitionIndex === partitionIndex,
+    );
+  }
+
+  async becomeFollower(follower: PublishedFollower): Promise<void> {
+    const { topic, topicId, partitionIndex, leaderId } = follower;
+    await this.#wait();
+    this.offline.delete(`${topicId}-${partitionIndex}`);
+    this.led.delete(`${topic}-${partitionIndex}`);
+    this.events.push(`follow ${topic}-${partitionIndex} ${leaderId}`);
+  }
+
+  async remove(topic: string, partitionIndex: number): Promise<void> {
+    // Out of sight from the call on.
+    this.led.delete(`${topic}-${partitionIndex}`);
+    this.events.push(`remove ${topic}-${partitionIndex}`);
+    await this.#wait();
+  }
+
+  updateConfig(topic: string, settings: PublishedSettings): void {
+    this.settings.set(topic, settings);
+    this.events.push(`configure ${topic}`);
+  }
+
+  onLeadership(partitionIndex: number, leaderEpoch: number): void {
+    this.events.push(`coordinate ${partitionIndex} ${leaderEpoch}`);
+  }
+
+  onResignation(partitionIndex: number): void {
+    this.events.push(`resign ${partitionIndex}`);
+  }
+}
+
+interface Settings {
+  readonly topicConfigs?: TopicConfigs;
+  readonly brokerText?: (key: string) => string | null;
+  /** Left out: the node is the whole cluster. */
+  readonly askLogEnds?: AskLogEnds;
+}
+
+/** The metadata of node 1, over that log. */
+export function openManager(
+  process: Omit<ReturnType<SimWorld["startProcess"]>, "disk">,
+  raft: RaftClient,
+  {
+    topicConfigs = DEFAULTS.topicConfigs,
+    brokerText = CONFIG_RULES.brokerText,
+    askLogEnds,
+  }: Settings = {},
+): Promise<MetadataManager> {
+  return MetadataManager.open(
+    { raft, channel: null, askLogEnds: askLogEnds ?? null, ...process },
+    {
+      nodeId: 1,
+      defaults: { ...DEFAULTS, topicConfigs },
+      configRules: { ...CONFIG_RULES, topicConfigs, brokerText },
+      sessionTimeoutMs: 9000,
+      balance: () => ({
+        isBalanced: true,
+        balanceIntervalMs: 300_000,
+        electionIntervalMs: 300_000,
+        recoveryWaitMs: 30_000,
+      }),
+      internalTopics: {
+        offsetsPartitions: 3,
+        offsetsReplicationFactor: 1,
+        offsetsSegmentBytes: 104_857_600,
+      },
+    },
+  );
+}
+
+/** A node's metadata on a simulated machine, registered; without replicas. */
+export async function startNode(
+  world: SimWorld,
+  over: Partial<BrokerRegistration> &
+    Settings & {
+      readonly previousBrokerEpoch?: number | null;
+      readonly logDirs?: readonly Uuid[];
+      readonly bend?: (disk: Disk) => Disk;
+    } = {},
+) {
+  const { topicConfigs = DEFAULTS.topicConfigs } = over;
+  const whole = world.startProcess();
+  const process = { ...whole, disk: over.bend?.(whole.disk) ?? whole.disk };
+  const raft = await world.run(
+    RaftDriver.open(process, {
+      logDirectory: LOG_DIRECTORY,
+      nodeId: 1,
+      directoryId: DIRECTORY_ID,
+    }),
+  );
+  const manager = await world.run(openManager(process, raft, over));
+  // Opening a log takes a while, so that whatever does not wait for it shows.
+  const host = new RecordingHost(() => new Promise((resolve) => process.clock.after(5, resolve)));
+  const publisher = new Publisher(
+    {
+      replicas: host,
+      coordinator: host,
+      topicConfigs,
+      clock: process.clock,
+      logger: process.logger,
+    },
+    { nodeId: 1 },
+  );
+  const lifecycle = new BrokerLifecycle(
+    { ...process, metadata: manager },
+    { nodeId: 1, clusterId: "", heartbeatIntervalMs: 2000, sessionTimeoutMs: 9000 },
+  );
+  const registering = lifecycle.start({
+    broker: {
+      endPoints: [{ name: "PLAINTEXT", host: "localhost", port: 9092, securityProtocol: 0 }],
+      rack: null,
+      logDirs: over.logDirs ?? [DIRECTORY_ID],
+      previousBrokerEpoch: over.previousBrokerEpoch ?? null,
+    },
+    publisher: over.publisher ?? publisher,
+    directoryOf: over.directoryOf ?? (() => null),
+    storedPartitions: over.storedPartitions ?? {
+      partitionsOnDisk: () => [],
+      deleteLog: () => Promise.resolve(),
+      setAside: () => Promise.resolve(),
+    },
+  });
+  const brokerEpoch = await world.run(registering);
+  return { manager, lifecycle, raft, host, brokerEpoch, process };
+}

@@ -1,0 +1,93 @@
+import { expect, test } from "vitest";
+import {
+  type Offender,
+  Tarpit,
+  TARPIT_BURST,
+  TARPIT_CAPACITY,
+  TARPIT_PACE_MS,
+} from "../../../../src/server/network/tarpit.ts";
+import { ManualClock } from "../../base/manual-clock.ts";
+
+function setUp() {
+  const clock = new ManualClock();
+  const tarpit = new Tarpit<Offender>(clock);
+  const gone: string[] = [];
+  const listenedTo = new Set<string>();
+  const add = (clientHost: string, name = ""): Offender => {
+    const offender = {
+      clientHost,
+      listenForEnd: () => listenedTo.add(clientHost + name),
+      drain: () => gone.push(clientHost + name),
+    };
+    tarpit.add(offender);
+    return offender;
+  };
+  const flood = (): void => {
+    for (let count = 0; count < TARPIT_BURST; count += 1) add("flood");
+    expect(gone.splice(0)).toHaveLength(TARPIT_BURST);
+  };
+  return { clock, tarpit, gone, listenedTo, add, flood };
+}
+
+test("beyond a burst they are let go at the pace, the oldest first", async () => {
+  const { clock, gone, add, flood } = setUp();
+  flood();
+  for (const name of ["1", "2", "3"]) add("a", name);
+  expect(gone).toEqual([]);
+  await clock.advance(2 * TARPIT_PACE_MS);
+  expect(gone).toEqual(["a1", "a2"]);
+  await clock.advance(TARPIT_PACE_MS);
+  expect(gone).toEqual(["a1", "a2", "a3"]);
+  expect(clock.pendingCount).toBe(0);
+});
+
+test("an address that floods does not keep another waiting", async () => {
+  const { clock, gone, add, flood } = setUp();
+  flood();
+  for (let count = 0; count < 1_000; count += 1) add("flood");
+  add("mistaken");
+  await clock.advance(3 * TARPIT_PACE_MS);
+  expect(gone).toEqual(["flood", "mistaken", "flood"]);
+});
+
+test("who has left by himself takes no turn, and leaves no timer", async () => {
+  const { clock, tarpit, gone, add, flood } = setUp();
+  flood();
+  const [first, second, third] = [add("a", "1"), add("a", "2"), add("b")];
+  tarpit.delete(first);
+  expect(tarpit.oldestOf("a")).toBe(second);
+  await clock.advance(TARPIT_PACE_MS);
+  expect(gone).toEqual(["a2"]);
+  tarpit.delete(third);
+  expect(clock.pendingCount).toBe(0);
+});
+
+test("only who is next is listened to: those who have gone are found one by one, without a wait", () => {
+  const { tarpit, gone, listenedTo, add, flood } = setUp();
+  flood();
+  const [first] = [add("a", "1"), add("a", "2"), add("a", "3")];
+  expect([...listenedTo]).toEqual(["a1"]);
+  tarpit.delete(first);
+  expect([[...listenedTo], gone]).toEqual([["a1", "a2"], []]);
+});
+
+test("when it is full, who comes is let go at once", async () => {
+  const { clock, tarpit, gone, add, flood } = setUp();
+  flood();
+  const kept = Array.from({ length: TARPIT_CAPACITY }, () => add("flood"));
+  add("a");
+  expect(gone).toEqual(["a"]);
+  tarpit.delete(kept[7]!);
+  await clock.advance(TARPIT_PACE_MS);
+  for (const host of ["b", "c", "d"]) add(host);
+  expect(gone).toEqual(["a", "flood", "d"]);
+});
+
+test("a quiet time, however long, earns one burst", async () => {
+  const { clock, gone, add, flood } = setUp();
+  flood();
+  await clock.advance(3_600_000);
+  flood();
+  add("a");
+  expect(gone).toEqual([]);
+});

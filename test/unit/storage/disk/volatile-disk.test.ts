@@ -1,0 +1,339 @@
+import { fc } from "../../../support/fast-check.ts";
+import { describe, expect, test } from "vitest";
+import { type Disk, DiskError, isOutOfSpace } from "../../../../src/base/disk.ts";
+import { SeededRandom } from "../../../../src/base/random.ts";
+import { ManualClock } from "../../base/manual-clock.ts";
+import { MemoryDisk } from "../../../../src/sim/runtime/memory-disk.ts";
+import type { NewFaultRule } from "../../../../src/storage/disk/fault-rules.ts";
+import { FaultyDisk } from "../../../../src/storage/disk/faulty-disk.ts";
+import {
+  VolatileDisk,
+  type VolatileDiskOptions,
+} from "../../../../src/storage/disk/volatile-disk.ts";
+import {
+  directory,
+  type Rules,
+  runStep,
+  step,
+  textOf,
+  tree,
+  view,
+  write,
+} from "../support/disk-rules.ts";
+
+const OFF = { ageMs: Infinity, capacityBytes: Infinity };
+
+async function mounted(
+  inner: Disk = new MemoryDisk(),
+  options: Omit<VolatileDiskOptions, "directories"> = OFF,
+) {
+  await inner.mkdir("/data/logs");
+  const clock = new ManualClock();
+  const volatile = (): VolatileDisk =>
+    new VolatileDisk(
+      { disk: inner, clock, random: new SeededRandom(1) },
+      { directories: ["/data/logs/"], ...options },
+    );
+  return { inner, clock, volatile };
+}
+
+describe("VolatileDisk", () => {
+  test("unsynced bytes are read back, and are gone with the process", async () => {
+    const { volatile } = await mounted();
+    const disk = volatile();
+    const file = await disk.open("/data/logs/a", { create: true });
+    await disk.syncDir("/data/logs");
+    await write(file, "durable");
+    await file.datasync();
+    await write(file, " not", 7);
+    expect(await textOf(disk, "/data/logs/a")).toBe("durable not");
+    expect(await textOf(volatile(), "/data/logs/a")).toBe("durable");
+  });
+
+  test("a write for which the disk has no room is refused at once, and not by its sync (R9)", async () => {
+    const inner = new MemoryDisk();
+    const MIB = 1024 * 1024;
+    let usableBytes = 6 * MIB;
+    inner.statfs = () => Promise.resolve({ totalBytes: 100 * MIB, usableBytes });
+    const { volatile, clock } = await mounted(inner);
+    const disk = volatile();
+    const file = await disk.open("/data/logs/a", { create: true });
+    await file.writev([Buffer.alloc(MIB)], 0);
+    const second = () => file.writev([Buffer.alloc(MIB)], MIB);
+    await expect(second()).rejects.toMatchObject({ code: "ENOSPC", operation: "write" });
+    expect(await disk.statfs("/data/logs")).toMatchObject({ usableBytes: 0 });
+    await file.datasync();
+    await second();
+    await file.datasync();
+    // What was there a while ago has gone to others: the first write after that has it looked at.
+    usableBytes = 0;
+    await clock.advance(2_000);
+    await write(file, "x");
+    await expect(write(file, "y")).rejects.toMatchObject({ code: "ENOSPC" });
+  });
+
+  describe("when others have taken the room that there was at the write", () => {
+    const fault = { kind: "error", code: "ENOSPC" } as const;
+    const operations = ["writev", "create", "mkdir"] as const;
+    const full: NewFaultRule[] = [{ operations, times: Infinity, fault }];
+    const platter = () => new FaultyDisk({ disk: new MemoryDisk(), clock: new ManualClock() });
+
+    test("a sync is refused as a write is, and the next one keeps all of it", async () => {
+      const inner = platter();
+      const { volatile } = await mounted(inner);
+      const disk = volatile();
+      const file = await disk.open("/data/logs/a", { create: true });
+      await write(file, "durable");
+      await file.datasync();
+      await disk.syncDir("/data/logs");
+      await file.truncate(3);
+      await write(file, "ation", 3);
+      await disk.mkdir("/data/logs/t-0");
+      inner.setRules(full);
+      for (const sync of [() => file.datasync(), () => disk.syncDir("/data/logs")]) {
+        const error: unknown = await sync().catch((each: unknown) => each);
+        expect(error instanceof DiskError && isOutOfSpace(error)).toBe(true);
+      }
+      expect(await textOf(disk, "/data/logs/a")).toBe("duration");
+      inner.setRules([]);
+      await file.datasync();
+      await disk.syncDir("/data/logs");
+      expect(await tree(volatile(), "/data/logs")).toEqual({ a: "duration", "t-0": {} });
+    });
+
+    test("writers that wait for writeback go on, and learn of it from their syncs", async () => {
+      const inner = platter();
+      const { volatile, clock } = await mounted(inner, { ...OFF, capacityBytes: 8 });
+      const disk = volatile();
+      const file = await disk.open("/data/logs/a", { create: true });
+      // Unlike a full disk it is none that a write is told of.
+      const code = "EMFILE";
+      inner.setRules([{ operations: ["create"], times: Infinity, fault: { kind: "error", code } }]);
+      await write(file, "too much");
+      const waiting = write(file, "more", 8);
+      await clock.advance(1_000);
+      await waiting;
+      await expect(file.datasync()).rejects.toMatchObject({ code });
+      await expect(disk.flushAll()).rejects.toMatchObject({ code });
+      await clock.advance(2_000);
+      expect(clock.pendingCount).toBe(0);
+    });
+
+    test("writeback tries again every second", async () => {
+      const inner = platter();
+      const { volatile, clock } = await mounted(inner, { ...OFF, ageMs: 30_000 });
+      const disk = volatile();
+      const file = await disk.open("/data/logs/a", { create: true });
+      await write(file, "kept");
+      inner.setRules(full);
+      let callCount = 0;
+      inner.setFaultListener(() => (callCount += 1));
+      await clock.advance(40_000);
+      expect(callCount).toBe(11);
+      inner.setRules([]);
+      await clock.advance(1_000);
+      expect(await textOf(volatile(), "/data/logs/a")).toBe("kept");
+      expect(clock.pendingCount).toBe(0);
+    });
+  });
+
+  test("a file system that does not tell its size takes writes", async () => {
+    const inner = new MemoryDisk();
+    inner.statfs = () => Promise.resolve({ totalBytes: 0, usableBytes: 0 });
+    const { volatile } = await mounted(inner);
+    const disk = volatile();
+    const file = await disk.open("/data/logs/a", { create: true });
+    await write(file, "x");
+    await write(file, "y");
+    expect(await textOf(disk, "/data/logs/a")).toBe("y");
+  });
+
+  test("other spellings of a path do not slip past the cache", async () => {
+    const { volatile, inner } = await mounted();
+    const disk = volatile();
+    const file = await disk.open("/data//logs/./x/../a", { create: true });
+    await write(file, "cached");
+    expect(await textOf(disk, "/data/logs/a")).toBe("cached");
+    expect(await inner.list("/data/logs")).toEqual([]);
+  });
+
+  test("a synced file without a synced name is gone; with it, it is there", async () => {
+    const { volatile, inner } = await mounted();
+    const disk = volatile();
+    const file = await disk.open("/data/logs/a", { create: true });
+    await write(file, "x");
+    await file.datasync();
+    const afterKill = volatile();
+    expect(await afterKill.list("/data/logs")).toEqual([]);
+    // Nothing is left on the inner disk either once the next process has looked.
+    expect(await inner.list("/data/logs")).toEqual([]);
+    const again = volatile();
+    const second = await again.open("/data/logs/a", { create: true });
+    await write(second, "y");
+    await second.datasync();
+    await again.syncDir("/data/logs");
+    expect(await tree(volatile(), "/data/logs")).toEqual({ a: "y" });
+  });
+
+  test("an unsynced rename over a synced file leaves the old content", async () => {
+    const { volatile } = await mounted();
+    const disk = volatile();
+    for (const [name, text] of [
+      ["checkpoint", "old"],
+      ["checkpoint.tmp", "new"],
+    ] as const) {
+      const file = await disk.open(`/data/logs/${name}`, { create: true });
+      await write(file, text);
+      await file.datasync();
+      await disk.syncDir("/data/logs");
+    }
+    await disk.rename("/data/logs/checkpoint.tmp", "/data/logs/checkpoint");
+    expect(await tree(disk, "/data/logs")).toEqual({ checkpoint: "new" });
+    expect(await tree(volatile(), "/data/logs")).toEqual({
+      checkpoint: "old",
+      "checkpoint.tmp": "new",
+    });
+  });
+
+  test("a rename that is synced before the bytes are leaves an empty file", async () => {
+    const { volatile } = await mounted();
+    const disk = volatile();
+    const file = await disk.open("/data/logs/tmp", { create: true });
+    await write(file, "never synced");
+    await disk.rename("/data/logs/tmp", "/data/logs/checkpoint");
+    await disk.syncDir("/data/logs");
+    expect(await tree(volatile(), "/data/logs")).toEqual({ checkpoint: "" });
+  });
+
+  test("an unsynced truncation is undone, a removal too", async () => {
+    const { volatile } = await mounted();
+    const disk = volatile();
+    const file = await disk.open("/data/logs/a", { create: true });
+    await write(file, "0123456789");
+    await file.datasync();
+    await disk.syncDir("/data/logs");
+    await file.truncate(3);
+    await write(file, "xyz", 5);
+    expect(await textOf(disk, "/data/logs/a")).toBe("012\0\0xyz");
+    expect(await textOf(volatile(), "/data/logs/a")).toBe("0123456789");
+    await file.datasync();
+    expect(await textOf(volatile(), "/data/logs/a")).toBe("012\0\0xyz");
+    await disk.remove("/data/logs/a");
+    expect(await disk.list("/data/logs")).toEqual([]);
+    expect(await textOf(volatile(), "/data/logs/a")).toBe("012\0\0xyz");
+    await disk.syncDir("/data/logs");
+    expect(await volatile().list("/data/logs")).toEqual([]);
+  });
+
+  test("a sync covers what was written before it was called, and no more", async () => {
+    const { volatile } = await mounted();
+    const disk = volatile();
+    const file = await disk.open("/data/logs/a", { create: true });
+    await disk.syncDir("/data/logs");
+    await write(file, "one");
+    const sync = file.datasync();
+    await write(file, "two", 3);
+    await sync;
+    expect(await textOf(disk, "/data/logs/a")).toBe("onetwo");
+    expect(await textOf(volatile(), "/data/logs/a")).toBe("one");
+  });
+
+  test("flushAll leaves nothing to lose", async () => {
+    const { volatile, clock } = await mounted(new MemoryDisk(), { ...OFF, ageMs: 1000 });
+    const disk = volatile();
+    await disk.mkdir("/data/logs/t-0");
+    const file = await disk.open("/data/logs/t-0/a", { create: true });
+    await write(file, "kept");
+    await disk.flushAll();
+    expect(disk.dirtyBytes).toBe(0);
+    expect(clock.pendingCount).toBe(0);
+    expect(await tree(volatile(), "/data/logs")).toEqual({ "t-0": { a: "kept" } });
+  });
+
+  test("writeback brings old bytes and names to the disk without a sync", async () => {
+    const { volatile, clock } = await mounted(new MemoryDisk(), { ...OFF, ageMs: 30_000 });
+    const disk = volatile();
+    const file = await disk.open("/data/logs/a", { create: true });
+    await write(file, "x".repeat(20_000));
+    await clock.advance(29_999);
+    expect(await volatile().list("/data/logs")).toEqual([]);
+    await clock.advance(1);
+    expect((await textOf(volatile(), "/data/logs/a"))?.length).toBe(20_000);
+    expect(disk.dirtyBytes).toBe(0);
+    expect(clock.pendingCount).toBe(0);
+  });
+
+  test("writers wait while too much is dirty, and none is lost", async () => {
+    const { volatile } = await mounted(new MemoryDisk(), { ...OFF, capacityBytes: 10_000 });
+    const disk = volatile();
+    const file = await disk.open("/data/logs/a", { create: true });
+    let mostBytes = 0;
+    await Promise.all(
+      Array.from({ length: 50 }, async (_, index) => {
+        await file.writev([Buffer.alloc(1000, index)], index * 1000);
+        mostBytes = Math.max(mostBytes, disk.dirtyBytes);
+      }),
+    );
+    expect(mostBytes).toBeLessThanOrEqual(11_000);
+    await disk.flushAll();
+    const text = await textOf(volatile(), "/data/logs/a");
+    expect(text).toBe(
+      Array.from({ length: 50 }, (_, i) => String.fromCharCode(i).repeat(1000)).join(""),
+    );
+  });
+
+  test("a failed sync is final for its file (R9)", async () => {
+    const memory = new MemoryDisk();
+    let fails = true;
+    const failing: Disk = Object.assign(Object.create(memory) as Disk, {
+      open: async (path: string, options?: object) => {
+        const file = await memory.open(path, options);
+        file.datasync = () =>
+          fails ? Promise.reject(new DiskError("EIO", path, "datasync")) : Promise.resolve();
+        return file;
+      },
+      rename: (from: string, to: string) => memory.rename(from, to),
+      remove: (path: string) => memory.remove(path),
+      mkdir: (path: string) => memory.mkdir(path),
+      list: (path: string) => memory.list(path),
+      syncDir: (path: string) => memory.syncDir(path),
+    });
+    const { volatile } = await mounted(failing);
+    const file = await volatile().open("/data/logs/a", { create: true });
+    await write(file, "x");
+    await expect(file.datasync()).rejects.toThrow("EIO");
+    fails = false;
+    await expect(file.datasync()).rejects.toThrow("EIO");
+  });
+});
+
+describe("VolatileDisk against the rules of Disk", () => {
+  test("whatever was done, the process sees all of it, and a kill leaves what was synced", async () => {
+    await fc.assert(
+      fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
+        const { volatile } = await mounted();
+        const disk = volatile();
+        const rules: Rules = { root: directory() };
+        for (const one of steps) await runStep(disk, rules, one);
+        expect(await tree(disk, "/data/logs")).toEqual(view(rules.root, false));
+        expect(await tree(volatile(), "/data/logs")).toEqual(view(rules.root, true));
+      }),
+      { numRuns: 400 },
+    );
+  });
+
+  test("after flushAll a kill leaves everything", async () => {
+    await fc.assert(
+      fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+        const { volatile } = await mounted();
+        const disk = volatile();
+        const rules: Rules = { root: directory() };
+        for (const one of steps) await runStep(disk, rules, one);
+        await disk.flushAll();
+        expect(disk.dirtyBytes).toBe(0);
+        expect(await tree(volatile(), "/data/logs")).toEqual(view(rules.root, false));
+      }),
+      { numRuns: 150 },
+    );
+  });
+});
