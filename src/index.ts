@@ -5,31 +5,35 @@ import { nodePorts } from "./server/process/node-ports.ts";
 
 export { KafkaError } from "./protocol/errors/kafka-error.ts";
 
-/** A broker inside another program, a test for instance. */
+/** Options for embedding a broker in another program, such as a test. */
 export interface BrokerOptions {
   /**
-   * Kafka's own settings, on top of one node at 127.0.0.1:9092 with its data under ./data/lone. Listen on port
-   * 0 for a free one.
+   * Broker configs by their Kafka names. They override the built-in defaults: a single-node cluster
+   * on 127.0.0.1:9092 with its data in ./data/lone. Use port 0 in `listeners` to get a free port.
    */
   readonly settings?: Readonly<Record<string, string | number | boolean>>;
-  /** Default: silence. */
+  /** Receives the broker's log messages. By default they are discarded. */
   readonly logger?: Logger;
 }
 
+/** A broker running inside this process. */
 export interface EmbeddedBroker {
-  /** Where clients reach it. */
+  /** The advertised address of each client listener. */
   readonly listeners: readonly {
     readonly name: string;
     readonly host: string;
     readonly port: number;
   }[];
-  /** Finishes requests in work, flushes, and frees the port and the directories. Idempotent. */
+  /**
+   * Finishes in-flight requests, flushes the logs, and releases the ports and log directories.
+   * Idempotent.
+   */
   close(): Promise<void>;
 }
 
 /**
- * Starts a broker in this process; resolves when it serves. Rejects with a message that names the
- * setting, the port or the directory that is at fault.
+ * Starts a broker in this process and resolves once it is serving clients. Rejects with an error
+ * that names the config, port or directory at fault.
  */
 export async function createBroker(options: BrokerOptions = {}): Promise<EmbeddedBroker> {
   const logger = options.logger ?? SILENT_LOGGER;

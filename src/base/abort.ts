@@ -1,4 +1,4 @@
-/** Rejects with the signal's reason when that comes first. */
+/** Settles like `promise`, but rejects with the signal's reason if the signal aborts first. */
 export function untilAborted<T>(signal: AbortSignal, promise: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => reject(signal.reason as Error);

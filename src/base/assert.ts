@@ -1,4 +1,7 @@
-/** An invariant of ours does not hold: a bug. Never caught; the process exits (conventions.md, Errors). */
+/**
+ * A violated internal invariant, which means a bug. It is never caught: the process exits (see
+ * "Errors" in docs/internals/conventions.md).
+ */
 export class InvariantError extends Error {
   override readonly name = "InvariantError";
   readonly details: unknown;
@@ -10,8 +13,8 @@ export class InvariantError extends Error {
 }
 
 /**
- * Throws InvariantError unless `condition` holds. Stays on in production, so the message is constant
- * and the details are built only on failure.
+ * Throws InvariantError unless `condition` holds. Assertions stay enabled in production, so pass a
+ * constant message; `details` is evaluated only on failure.
  */
 export function assert(
   condition: boolean,
@@ -21,13 +24,13 @@ export function assert(
   if (!condition) throw new InvariantError(message, details?.());
 }
 
-/** Unwraps a value that the surrounding code guarantees to be there. */
+/** Returns `value`, or throws InvariantError if it is null or undefined. */
 export function must<T>(value: T | undefined | null, message: string): T {
   if (value === undefined || value === null) throw new InvariantError(message);
   return value;
 }
 
-/** The end of an exhaustive `switch`. */
+/** Marks the default branch of an exhaustive `switch`. Throws InvariantError if it is reached. */
 export function unreachable(value: never): never {
   throw new InvariantError("unreachable case", value);
 }

@@ -1,10 +1,13 @@
 import { assert, must } from "./assert.ts";
 
-/** Below this a buffer of its own is as cheap. */
+/** Buffers smaller than this are not pooled, because allocating them is just as cheap. */
 export const MIN_POOLED_BYTES = 8 * 1024;
 const SMALLEST_CLASS_BYTES = 16 * 1024;
 const CLASS_COUNT = 8;
-/** A power of two of records and what goes around it shall fit in the class of that power. */
+/**
+ * Extra bytes per size class, so that a power-of-two payload plus its headers still fits that
+ * class.
+ */
 const HEADROOM_BYTES = 4 * 1024;
 
 interface Pooled {
@@ -13,21 +16,27 @@ interface Pooled {
 }
 
 /**
- * Buffers that are used again. Memory outside the heap that comes and goes with every request makes the
- * garbage collector run for it alone ("external memory pressure": a quarter of the time of a broker
- * that is sent large batches). What is never released is collected as any other buffer is.
+ * A pool of reusable buffers in power-of-two size classes.
+ *
+ * Allocating off-heap memory for every request triggers garbage collections by itself ("external
+ * memory pressure"), which took a quarter of the CPU time of a broker receiving large batches. A
+ * buffer that is never released is garbage collected as usual.
  */
 export class BufferPool {
   readonly #maxFreeBytes: number;
   readonly #free: Pooled[][] = Array.from({ length: CLASS_COUNT }, () => []);
   #freeBytes = 0;
-  /** When, counted in takes, a buffer of each class was last asked for. */
+  /**
+   * For each size class, the value of `#takeCount` when it was last requested. Drives LRU eviction.
+   */
   readonly #lastTaken: number[] = Array.from({ length: CLASS_COUNT }, () => 0);
   #takeCount = 0;
-  /** By their memory, so that nothing comes back twice, and nothing that was not ours. */
+  /**
+   * Every pooled buffer, keyed by its backing memory. Detects double releases and foreign buffers.
+   */
   readonly #all = new WeakMap<ArrayBufferLike, Pooled>();
 
-  /** `maxFreeBytes`: of the buffers that wait to be used again. */
+  /** `maxFreeBytes` caps the total size of the idle buffers that the pool retains. */
   constructor(options: { readonly maxFreeBytes: number }) {
     this.#maxFreeBytes = options.maxFreeBytes;
   }
@@ -36,7 +45,10 @@ export class BufferPool {
     return this.#freeBytes;
   }
 
-  /** So many bytes, with anything in them. Those of tiny and of huge buffers are not used again. */
+  /**
+   * Returns an uninitialized buffer of `byteCount` bytes. Very small and very large ones are not
+   * pooled.
+   */
   take(byteCount: number): Buffer {
     const index = classFor(byteCount);
     if (byteCount < MIN_POOLED_BYTES || index >= CLASS_COUNT) return Buffer.allocUnsafe(byteCount);
@@ -53,12 +65,16 @@ export class BufferPool {
     return pooled.whole.subarray(0, byteCount);
   }
 
-  /** What `take` gave, or any slice of it: nothing reads or writes it from now on. */
+  /**
+   * Returns a buffer from `take`, or any slice of it, to the pool. The caller must not use it
+   * afterwards.
+   */
   release(buffer: Buffer): void {
     const memory = buffer.buffer;
     const { byteLength } = memory;
     const index = classFor(byteLength);
-    // Of its own size, or a slice of the slab that Node makes small buffers from, whose size is Node's affair.
+    // Not pooled: either an exact-size allocation, or a slice of Node's shared slab for small
+    // buffers.
     if (index >= CLASS_COUNT || byteLength !== classBytes(index)) return;
     const pooled = this.#all.get(memory);
     assert(pooled?.isLent === true, "a buffer comes back once, to the pool it is from");
@@ -68,7 +84,10 @@ export class BufferPool {
     while (this.#freeBytes > this.#maxFreeBytes) this.#forgetOne();
   }
 
-  /** Of the class that was not asked for the longest: what clients send now may be of another size. */
+  /**
+   * Evicts one idle buffer of the least recently used size class, since request sizes change over
+   * time.
+   */
   #forgetOne(): void {
     let oldest = -1;
     for (const [index, { length }] of this.#free.entries()) {

@@ -1,27 +1,45 @@
-/** A pending callback of a Clock. Cancelling twice, or after it ran, does nothing. */
+/** A handle to a scheduled callback. Cancelling twice, or after the callback ran, has no effect. */
 export interface Timer {
   cancel(): void;
 }
 
-/** The only source of time (design.md, section 2). */
+/**
+ * The only source of time, injected so that the simulator can control it
+ * (docs/internals/architecture.md).
+ */
 export interface Clock {
-  /** Monotonic milliseconds since an arbitrary start; fractions allowed. For every decision. */
+  /**
+   * Monotonic time in milliseconds from an arbitrary origin, possibly fractional. Use it for all
+   * timeouts.
+   */
   nowMs(): number;
-  /** Whole milliseconds since the Unix epoch; may jump. For record timestamps and logs only. */
+  /**
+   * Wall-clock time in whole milliseconds since the Unix epoch. It may jump, so use it only for
+   * record timestamps and logging.
+   */
   wallMs(): number;
-  /** Runs `callback` once, `delayMs` or more from now. */
+  /** Runs `callback` once, at least `delayMs` from now. */
   after(delayMs: number, callback: () => void): Timer;
-  /** Runs `callback` after what has already arrived from disk and network was handed over. */
+  /**
+   * Runs `callback` after the event loop has delivered pending disk and network events, like
+   * `setImmediate`.
+   */
   afterPoll(callback: () => void): void;
 }
 
-/** A timer that fires later than this has been through a stall. */
+/**
+ * A timer that fires more than this many milliseconds late indicates that the event loop stalled.
+ */
 const STALL_MS = 100;
 
 /**
- * `clock.after` for a decision about a *peer* (session, election, lag). After a stall Node runs due
- * timers before it reads what has arrived meanwhile, so a late timer first lets the loop read once:
- * the callback must look at its state anew, and may find that there is nothing to do.
+ * A variant of `clock.after` for timeouts that declare a peer dead or slow (sessions, elections,
+ * replica lag).
+ *
+ * After a stall, Node runs expired timers before it reads the messages that arrived in the
+ * meantime, so a healthy peer would appear silent. A late timer therefore lets the event loop poll
+ * for I/O first. The callback must re-check its state, and may find that the timeout no longer
+ * applies.
  */
 export function afterForPeer(clock: Clock, delayMs: number, callback: () => void): Timer {
   const dueMs = clock.nowMs() + delayMs;
@@ -43,29 +61,31 @@ export function afterForPeer(clock: Clock, delayMs: number, callback: () => void
   };
 }
 
-/** Resolves after `delayMs`. */
+/** Returns a promise that resolves after `delayMs` on the given clock. */
 export function delay(clock: Clock, delayMs: number): Promise<void> {
   return new Promise((resolve) => clock.after(delayMs, resolve));
 }
 
-/** Taken when the module is loaded: the simulator's guard replaces the global one. */
+/** Captured at module load, because the simulator's guard replaces the global `setImmediate`. */
 const systemSetImmediate = setImmediate;
 
 /**
- * Resolves after one real turn of the event loop, when all promises that follow from what has
- * happened are settled. For whoever runs a simulation, never for what runs inside it.
+ * Resolves after one real event loop tick, by which time all pending promise callbacks have run.
+ * Only for code that drives a simulation or a test, never for code that runs inside a simulation.
  */
 export function loopTurn(): Promise<void> {
   return new Promise((resolve) => systemSetImmediate(resolve));
 }
 
-/** So many turns are asked for at once: between two of them nobody looks for input that never comes. */
+/**
+ * Number of ticks scheduled together, so that Node does not poll for I/O between every two steps.
+ */
 const TURNS_AT_ONCE = 200;
 
 /**
- * Takes the first step at once and each other one in a real turn of the event loop, for whoever runs a simulation: between two
- * of them all promises settle that follow from what has happened, and a rejection that nobody handles is told of. Resolves with
- * what the steps return.
+ * Runs an iterator to completion for a simulation driver: the first step immediately, and each
+ * later step in its own real event loop tick. Between steps, all pending promise callbacks run and
+ * unhandled rejections are reported. Resolves with the iterator's return value.
  */
 export function takeInTurns<T>(steps: Iterator<void, T>): Promise<T> {
   return new Promise((resolve, reject) => {
@@ -94,10 +114,13 @@ export function takeInTurns<T>(steps: Iterator<void, T>): Promise<T> {
   });
 }
 
-/** Longest delay that Node's timers take; a longer one would fire at once. */
+/** Max delay that Node's timers accept. A longer one would fire immediately. */
 const MAX_DELAY_MS = 2 ** 31 - 1;
 
-/** The operating system's clocks. Pending timers keep the process alive: whoever starts one stops it. */
+/**
+ * The production Clock, backed by the operating system. Pending timers keep the process alive, so
+ * their owners must cancel them at shutdown.
+ */
 export class SystemClock implements Clock {
   nowMs(): number {
     return performance.now();

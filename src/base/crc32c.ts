@@ -3,8 +3,8 @@ import { createRequire } from "node:module";
 type Checksum = (bytes: Uint8Array) => number;
 
 /**
- * Below this the crossing into native code costs more than it saves (measured: 0.2 µs against 0.45 µs
- * at 64 bytes, equal at about 384).
+ * Inputs shorter than this are faster in JavaScript than with a native call (measured: 0.2 µs
+ * against 0.45 µs at 64 bytes, break-even at about 384).
  */
 const NATIVE_MIN_BYTES = 384;
 
@@ -18,7 +18,10 @@ export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length): number
   return range.length < NATIVE_MIN_BYTES ? pureChecksum(range) : nativeChecksum(range);
 }
 
-/** The same in plain JavaScript: what a platform without a prebuilt binary gets, and the tests' oracle. */
+/**
+ * CRC-32C in plain JavaScript. It is the fallback on platforms without a prebuilt binary, and the
+ * reference in tests.
+ */
 export function pureCrc32c(bytes: Uint8Array): number {
   return pureChecksum(bytes);
 }
@@ -30,11 +33,12 @@ function loadPure(): Checksum {
 
 function loadNative(): Checksum | null {
   try {
-    // Its own loader tries the platform's binary only now, and throws where none was published. Pinned to
-    // 1.10.6: the binaries of 1.10.8 do not inline the processor's instruction (4.8 GB/s on x86-64).
+    // The package loads its platform binary here, and throws if none was published. It is pinned to
+    // 1.10.6 because the 1.10.8 binaries do not inline the CPU's CRC instruction (4.8 GB/s on
+    // x86-64).
     return (require("@node-rs/crc32") as { crc32c: Checksum }).crc32c;
   } catch {
-    // Handled: the pure form computes the same, only slower (1.4 against 20 GB/s).
+    // Fall back to JavaScript: same result, but slower (1.4 against 20 GB/s).
     return null;
   }
 }

@@ -1,12 +1,12 @@
 /**
- * What the operating system answers when it refuses: `code` is its name for the reason (ENOENT,
- * EIO, ENOSPC, …), `path` the file. Every Disk throws this and nothing else.
+ * A failed file system call. `code` is the errno name (ENOENT, EIO, ENOSPC, …) and `path` is the
+ * affected file. It is the only error type that a Disk throws.
  */
 export class DiskError extends Error {
   override readonly name = "DiskError";
   readonly code: string;
   readonly path: string;
-  /** The call of Disk or DiskFile that was refused. */
+  /** The name of the Disk or DiskFile operation that failed. */
   readonly operation: string;
 
   constructor(code: string, path: string, operation: string, options?: ErrorOptions) {
@@ -20,28 +20,32 @@ export class DiskError extends Error {
 const NO_SPACE: readonly string[] = ["ENOSPC", "EDQUOT", "EFBIG"];
 
 /**
- * Whether `error` says that there is no room, and said so before anything was promised: it goes away
- * when room comes. A sync that fails has lost what it was to keep, whatever its reason (R9).
+ * Whether `error` is an out-of-space error that clears once space is freed. A failed fsync never
+ * qualifies, whatever its code, because the data may already be lost (rule
+ * `fsync-failure-is-final`).
  */
 export function isOutOfSpace(error: DiskError): boolean {
   return isShortage(error) && NO_SPACE.includes(error.code);
 }
 
-/** The same, or that too many files are open for another one. */
+/**
+ * Whether the error is a temporary lack of disk space or file descriptors. A failed fsync never
+ * qualifies.
+ */
 export function isShortage({ operation, code }: DiskError): boolean {
   const isSync = operation === "datasync" || operation === "syncDir";
   return !isSync && [...NO_SPACE, "EMFILE", "ENFILE"].includes(code);
 }
 
-/** Whether `error` says that the file or directory does not exist. */
+/** Whether `error` is a DiskError for a missing file or directory. */
 export function isNotFound(error: unknown): boolean {
   return error instanceof DiskError && error.code === "ENOENT";
 }
 
 export interface OpenOptions {
-  /** Create the file when it is missing. Its name is durable only after `syncDir` of its directory. */
+  /** Create the file if it is missing. The new directory entry is durable only after `syncDir`. */
   readonly create?: boolean;
-  /** Cut an existing file to zero bytes. */
+  /** Truncate an existing file to zero bytes. */
   readonly truncate?: boolean;
 }
 
@@ -50,45 +54,61 @@ export interface DiskSpace {
   readonly usableBytes: number;
 }
 
-/** A held lock on a directory. It frees itself when the process dies, however it dies. */
+/**
+ * An exclusive lock on a directory. It is released automatically when the process exits or is
+ * killed.
+ */
 export interface DiskLock {
   release(): Promise<void>;
 }
 
 /**
- * The seam that the product lives by (design.md, section 2). Paths are absolute or relative to the
- * process, with `/`. Nothing is durable before the sync that says so: bytes and length by
- * `DiskFile.datasync`, names by `syncDir`. Throws DiskError.
+ * The file system interface, injected so that tests and the simulator can emulate crashes and
+ * faults (docs/internals/architecture.md).
+ *
+ * Paths use `/` and are absolute or relative to the working directory. Nothing is durable until it
+ * is fsynced: file contents and length by `DiskFile.datasync`, directory entries by `syncDir`. All
+ * methods throw DiskError.
  */
 export interface Disk {
-  /** Opens for reading and writing. ENOENT without `create`. */
+  /**
+   * Opens a file for reading and writing. A missing file fails with ENOENT unless `create` is set.
+   */
   open(path: string, options?: OpenOptions): Promise<DiskFile>;
-  /** Atomically gives the file or directory a new name, replacing a file of that name. */
+  /** Atomically renames a file or directory, replacing any file at the destination. */
   rename(from: string, to: string): Promise<void>;
-  /** Removes a file, or a directory with all that is in it. ENOENT when missing. */
+  /** Removes a file, or a directory recursively. Fails with ENOENT if it is missing. */
   remove(path: string): Promise<void>;
-  /** Creates the directory and missing parents; an existing one is no error. */
+  /** Creates the directory and any missing parents. Succeeds if it already exists. */
   mkdir(path: string): Promise<void>;
-  /** Names in the directory, sorted. */
+  /** Returns the sorted names of the directory's entries. */
   list(path: string): Promise<readonly string[]>;
-  /** Makes creations, renames and removals in the directory durable. */
+  /** Fsyncs the directory, making earlier creations, renames and removals in it durable. */
   syncDir(path: string): Promise<void>;
   statfs(path: string): Promise<DiskSpace>;
   /**
-   * Takes the directory's lock, or throws DiskError EBUSY while another live process holds it, and
-   * EDEADLK when this process does, perhaps under another name.
+   * Locks the directory. Fails with EBUSY if another live process holds the lock, and with EDEADLK
+   * if this process does, possibly through another path.
    */
   lock(directory: string): Promise<DiskLock>;
 }
 
-/** An open file. Operations on ranges that overlap are the caller's to order. */
+/** An open file. The caller must serialize operations on overlapping byte ranges. */
 export interface DiskFile {
   readonly path: string;
-  /** Fills `target` from `position`; returns how many bytes there were (fewer only at the end). */
+  /**
+   * Reads into `target` from `position`. Returns the number of bytes read, which is short only at
+   * end of file.
+   */
   read(target: Uint8Array, position: number): Promise<number>;
-  /** Writes all buffers one after the other at `position`. All of it is in the page cache when it resolves. */
+  /**
+   * Writes the buffers consecutively at `position`. Resolves once all bytes are in the page cache.
+   */
   writev(buffers: readonly Uint8Array[], position: number): Promise<void>;
-  /** Resolves when all writes and truncations that had resolved before the call survive a power cut. */
+  /**
+   * Fsyncs the file. Once it resolves, all writes and truncations that completed before the call
+   * survive a power loss.
+   */
   datasync(): Promise<void>;
   truncate(length: number): Promise<void>;
   size(): Promise<number>;

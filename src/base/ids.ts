@@ -1,32 +1,33 @@
 declare const uuidBrand: unique symbol;
 
 /**
- * A Kafka uuid as its text form: base64url of the 16 bytes, without padding, 22 characters.
- * A string, so that it is a key of a `Map` as it stands. Quantities that are computed with
- * (offsets, epochs, producer ids) are plain range-checked numbers: docs/decisions/0001.
+ * A Kafka UUID in text form: the 16 bytes as 22 characters of unpadded base64url. It is a string so
+ * that it can be used directly as a `Map` key. Offsets, epochs and producer ids are plain
+ * range-checked numbers instead (decision 0001).
  */
 export type Uuid = string & { readonly [uuidBrand]: true };
 
 export const UUID_BYTES = 16;
 
-/** Sixteen zero bytes: "no id" on the wire. */
+/** The all-zero UUID, which means "no id" on the wire. */
 export const ZERO_UUID = "AAAAAAAAAAAAAAAAAAAAAA" as Uuid;
 
-/** Sixteen bytes as a Uuid. Only decoders and generators call it. */
+/** Converts 16 bytes to a Uuid without validation. Only for decoders and generators. */
 export function uuidFromBytes(bytes: Buffer): Uuid {
   return bytes.toString("base64url") as Uuid;
 }
 
 /**
- * The uuids that were last on the wire, by the six bits that their first character stands for. The same few come with each
- * request and each partition, and converting one takes two calls into the runtime.
+ * Cache of recently decoded UUIDs, indexed by their first six bits (the first base64url character).
+ * The same few topic ids appear in every request, and each conversion costs two calls into the
+ * runtime.
  */
 const recent: ({ readonly uuid: Uuid; readonly bytes: Buffer } | undefined)[] = Array.from({
   length: 64,
 });
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
-/** The uuid whose sixteen bytes stand at the position. */
+/** Decodes the 16-byte UUID at `position`. */
 export function uuidAt(bytes: Buffer, position: number): Uuid {
   const index = (bytes[position] ?? 0) >> 2;
   const known = recent[index];
@@ -38,7 +39,10 @@ export function uuidAt(bytes: Buffer, position: number): Uuid {
   return uuid;
 }
 
-/** Writes the sixteen bytes where there is room for them. False: the text is no uuid. */
+/**
+ * Encodes the UUID at `position`, where 16 bytes must be available. Returns false if the text is
+ * not a UUID.
+ */
 export function setUuid(bytes: Buffer, position: number, uuid: Uuid): boolean {
   const known = recent[ALPHABET.indexOf(uuid.charAt(0))];
   if (known?.uuid === uuid) {
@@ -49,12 +53,12 @@ export function setUuid(bytes: Buffer, position: number, uuid: Uuid): boolean {
   return bytes.write(uuid, position, UUID_BYTES, "base64url") === UUID_BYTES;
 }
 
-/** The sixteen bytes of a uuid. */
+/** Returns the 16 bytes of a UUID. */
 export function uuidToBytes(uuid: Uuid): Buffer {
   return Buffer.from(uuid, "base64url");
 }
 
-/** Whether the text is the canonical form of a uuid. */
+/** Whether the text is a UUID in canonical form. */
 export function isUuid(text: string): text is Uuid {
   return (
     /^[A-Za-z0-9_-]{22}$/.test(text) &&

@@ -1,8 +1,14 @@
-/** Tasks of one key run one at a time, in the order of the calls; those of different keys side by side. */
+/**
+ * A mutex per key. Tasks with the same key run one at a time in call order; tasks with different
+ * keys run concurrently.
+ */
 export class Turns {
   readonly #pending = new Map<string, Promise<unknown>>();
 
-  /** Resolves or rejects as the task does. A failing task does not stop those behind it. */
+  /**
+   * Runs `task` after earlier tasks for the key and returns its result. A failed task does not
+   * block later ones.
+   */
   run<T>(key: string, task: () => Promise<T>): Promise<T> {
     const before = this.#pending.get(key) ?? Promise.resolve();
     const result = before.then(task, task);
@@ -14,12 +20,12 @@ export class Turns {
     return result;
   }
 
-  /** Whether a task of the key is under way. */
+  /** Whether a task for the key is running or queued. */
   has(key: string): boolean {
     return this.#pending.has(key);
   }
 
-  /** Resolves when the tasks that are under way now have ended, one way or the other. */
+  /** Resolves once all currently running and queued tasks have settled. */
   async settled(): Promise<void> {
     await Promise.allSettled(this.#pending.values());
   }

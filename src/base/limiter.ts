@@ -1,4 +1,4 @@
-/** Runs at most so many tasks at a time; the others wait in order of arrival. */
+/** A semaphore that runs at most `limit` tasks concurrently. Further tasks wait in FIFO order. */
 export class Limiter {
   readonly #limit: number;
   readonly #waiting: (() => void)[] = [];
@@ -8,7 +8,7 @@ export class Limiter {
     this.#limit = limit;
   }
 
-  /** Resolves or rejects as the task does. */
+  /** Runs `task` once a slot is free and returns its result. */
   async run<T>(task: () => Promise<T>): Promise<T> {
     if (this.#runningCount >= this.#limit) {
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
@@ -19,7 +19,7 @@ export class Limiter {
       return await task();
     } finally {
       const next = this.#waiting.shift();
-      // The place is handed on, so that nobody who comes now gets in between.
+      // Hand the slot directly to the next waiter, so that a new caller cannot jump the queue.
       if (next === undefined) this.#runningCount -= 1;
       else next();
     }

@@ -1,4 +1,4 @@
-/** What the broker says, as pino takes it: facts first, then one sentence. */
+/** A structured logger with pino's calling convention: log fields first, then the message. */
 export interface Logger {
   debug(facts: object, message: string): void;
   info(facts: object, message: string): void;
@@ -8,7 +8,7 @@ export interface Logger {
   child(facts: object): Logger;
 }
 
-/** Says nothing. */
+/** A logger that discards everything. */
 export const SILENT_LOGGER: Logger = {
   debug: ignore,
   info: ignore,
@@ -19,5 +19,5 @@ export const SILENT_LOGGER: Logger = {
 };
 
 function ignore(): void {
-  // Silent on purpose.
+  // Intentionally empty.
 }

@@ -1,23 +1,24 @@
-/** Thrown to tasks that were sent to a mailbox after it was closed. */
+/** The rejection for a task that is submitted to a closed Mailbox. */
 export class MailboxClosedError extends Error {
   override readonly name = "MailboxClosedError";
 }
 
 /**
- * Runs tasks one at a time, in order of arrival: the one writer of a partition or coordinator shard
- * (conventions.md, Async). A task that is sent while nothing runs starts before `run` returns.
+ * A serial executor: runs tasks one at a time in FIFO order. It is the single writer of a partition
+ * or coordinator shard (see "Async" in docs/internals/conventions.md). A task submitted to an idle
+ * mailbox starts before `run` returns.
  */
 export class Mailbox {
   #tail: Promise<unknown> | null = null;
   #depth = 0;
   #isClosed = false;
 
-  /** Tasks sent and not finished. */
+  /** Number of tasks that are queued or running. */
   get depth(): number {
     return this.#depth;
   }
 
-  /** Resolves or rejects as the task does. A failing task does not stop those behind it. */
+  /** Queues `task` and returns its result. A failed task does not block later ones. */
   run<T>(task: () => T | Promise<T>): Promise<T> {
     if (this.#isClosed) return Promise.reject(new MailboxClosedError("mailbox is closed"));
     this.#depth += 1;
@@ -31,7 +32,7 @@ export class Mailbox {
     return result;
   }
 
-  /** Takes no more tasks and resolves when those sent before have finished. */
+  /** Stops accepting tasks, and resolves once the queued ones have finished. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#tail;
@@ -45,5 +46,5 @@ function startNow<T>(task: () => T | Promise<T>): Promise<T> {
 }
 
 function noop(): void {
-  // The outcome belongs to the caller of `run`.
+  // The caller of `run` handles the result or error.
 }

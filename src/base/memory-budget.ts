@@ -1,24 +1,32 @@
-/** Of what is left one reader takes so much at most, so that many can have some of it. */
+/**
+ * Fraction of the available memory that one response may use, so that many clients can be served at
+ * once.
+ */
 const SHARE_OF_ROOM = 1 / 8;
-/** But so much of the whole is worth a read, as long as it is there. */
+/**
+ * Min share per response, as a fraction of the whole budget. A smaller read would not be
+ * worthwhile.
+ */
 const SMALLEST_SHARE = 1 / 256;
 
 /**
- * The bytes that clients make this node hold: requests that are read and in work, answers that are read
- * for them and not taken yet. It refuses nobody; it says when there is no room, and calls back when
- * there is: whoever could do without more memory waits for that.
+ * Tracks the memory that this node holds for clients: requests being read or processed, and
+ * responses not yet sent.
+ *
+ * It is the basis for backpressure, but never rejects an allocation itself. Callers that can wait
+ * check `hasCapacity` and register with `whenAvailable`.
  */
 export class MemoryBudget {
   readonly #limitBytes: number;
   #usedBytes = 0;
-  /** In the order in which they came. */
+  /** Callbacks waiting for memory, in FIFO order. */
   readonly #waiters = new Set<() => boolean>();
-  /** They are being called: what is released meanwhile is seen then. */
+  /** True while `#wakeSome` runs. It picks up memory that is released in the meantime. */
   #isWaking = false;
   #releaseCount = 0;
   #onPressure: () => void = () => undefined;
 
-  /** Not above 0: no limit. */
+  /** A `limitBytes` of 0 or less means unlimited. */
   constructor(limitBytes: number) {
     this.#limitBytes = limitBytes > 0 ? limitBytes : Infinity;
   }
@@ -31,24 +39,27 @@ export class MemoryBudget {
     return this.#usedBytes < this.#limitBytes;
   }
 
-  /** What is left; 0 when more than the limit is in use. */
+  /** Bytes left in the budget, or 0 if usage exceeds the limit. */
   get roomBytes(): number {
     return Math.max(0, this.#limitBytes - this.#usedBytes);
   }
 
-  /** What one answer may take now; 0 when there is no room. */
+  /** Max bytes that one response may use right now, or 0 if the budget is exhausted. */
   get shareBytes(): number {
     const { roomBytes } = this;
     const share = Math.max(roomBytes * SHARE_OF_ROOM, this.#limitBytes * SMALLEST_SHARE);
     return Math.min(roomBytes, Math.ceil(share));
   }
 
-  /** More than half is in use: who holds some without need should not. */
+  /**
+   * Whether more than half of the budget is in use. Callers should then free memory that they do
+   * not need.
+   */
   get isTight(): boolean {
     return this.#usedBytes > this.#limitBytes / 2;
   }
 
-  /** Whether somebody waits for room. */
+  /** Whether any caller is waiting for memory. */
   get isShort(): boolean {
     return this.#waiters.size > 0;
   }
@@ -66,26 +77,30 @@ export class MemoryBudget {
   }
 
   /**
-   * Calls back once, when there is room again. Whoever is called looks whether there still is, and answers
-   * whether he will take some, and so release some.
+   * Registers a one-shot callback for when memory is available again. The callback must re-check
+   * `hasCapacity`. It returns true if it will take memory, because its later release then wakes the
+   * next waiters.
    */
   whenRoom(callback: () => boolean): void {
     this.#waiters.add(callback);
   }
 
-  /** The callback waits no more. */
+  /** Cancels a callback registered with `whenAvailable`. */
   forget(callback: () => boolean): void {
     this.#waiters.delete(callback);
   }
 
-  /** Called each time that it becomes tight. One; a new one replaces it. */
+  /**
+   * Sets the callback to run whenever usage rises above half of the budget, replacing any previous
+   * one.
+   */
   setPressureListener(onPressure: () => void): void {
     this.#onPressure = onPressure;
   }
 
   /**
-   * As many takers as can have a share of the room; a thousand that wait shall not all look at each byte
-   * that comes back. What these release wakes the next ones.
+   * Wakes only as many waiters as can each get a share of the available memory, which avoids a
+   * thundering herd on every release. Their own releases wake the next ones.
    */
   #wakeSome(): void {
     this.#isWaking = true;
@@ -98,7 +113,8 @@ export class MemoryBudget {
           if (!this.hasRoom || takerCount * this.shareBytes >= this.roomBytes) return;
           if (this.#waiters.delete(wake) && wake()) takerCount += 1;
         }
-        // Who found no room and waits again may have come before those who released some.
+        // A waiter may have re-registered before a later callback released memory, so go round
+        // again.
       } while (this.#releaseCount > seenCount && this.#waiters.size > 0);
     } finally {
       this.#isWaking = false;

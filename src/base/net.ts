@@ -1,60 +1,73 @@
-/** Told that bytes have left; or, with an error, that they never will. */
+/** Write completion callback. It receives an error if the bytes will never be sent. */
 export type OnSent = (error?: Error | null) => void;
 
-/** One accepted or opened TCP connection. Exactly one of its owner's listeners may be set, once. */
+/** A TCP connection, accepted or outgoing. Its owner sets exactly one listener, once. */
 export interface Connection {
   readonly remoteAddress: string;
   readonly remotePort: number;
-  /** Address and port that the peer reached. */
+  /** The local address that the peer connected to. */
   readonly localAddress: string;
   readonly localPort: number;
-  /** Bytes that were written and wait in our queue: the peer's system has not taken them yet. */
+  /**
+   * Bytes that were written but are still queued in this process, because the peer is not reading
+   * fast enough.
+   */
   readonly queuedBytes: number;
-  /** Sets who is told what happens here; called synchronously when the connection is handed over. */
+  /** Sets the event listener. Must be called synchronously when the connection is handed over. */
   listen(listener: ConnectionListener): void;
   /**
-   * Queues the buffers in order, without copying. False: above the high-water mark, wait for `onDrain`.
-   * `onSent` is called once, when they are not looked at any more: they have left, or, with an error, the
-   * connection closes. Until then they must not change.
+   * Queues the buffers in order, without copying. Returns false if the queue is above its
+   * high-water mark; the caller should then wait for `onDrain`.
+   *
+   * The buffers must not be modified until `onSent` is called. It is called once: after they are
+   * sent, or with an error if the connection closes first.
    */
   write(buffers: readonly Uint8Array[], onSent?: OnSent): boolean;
-  /** Stops reading: `onData` is not called until `resume` (a chunk already read may still come). */
+  /** Stops reading until `resume`. One chunk that was already read may still reach `onData`. */
   pause(): void;
   resume(): void;
-  /** Sends what is queued, then closes. */
+  /** Sends the queued bytes, then closes the connection. */
   end(): void;
-  /** Closes at once; what is queued is lost. `onClose` follows. */
+  /** Closes the connection immediately and discards queued bytes. `onClose` is still called. */
   destroy(): void;
 }
 
 export interface ConnectionListener {
   /**
-   * Where the next bytes shall be put, at least one; asked before each read. Left out, they come in
-   * memory of the network's own.
+   * Returns the non-empty buffer that the next read should fill. Called before each read. If
+   * omitted, the connection uses its own buffer.
    */
   readTarget?(): Buffer;
-  /** `chunk` is the beginning of the last target, if there was one; valid during the call only. */
+  /**
+   * Receives bytes. `chunk` is a prefix of the last `readTarget`, if any, and is valid only during
+   * the call.
+   */
   onData(chunk: Buffer): void;
-  /** The queue of `write` has emptied after `write` returned false. */
+  /** Called when the write queue has emptied after `write` returned false. */
   onDrain(): void;
-  /** The peer will send no more. */
+  /** Called when the peer has closed its sending side. */
   onEnd(): void;
-  /** Last call, always exactly one. */
+  /** Called exactly once, as the last event of the connection. */
   onClose(error: Error | null): void;
 }
 
-/** A bound port. */
+/** A listening socket. */
 export interface Listener {
   readonly host: string;
-  /** The port really bound, when 0 was asked for. */
+  /** The bound port. If port 0 was requested, this is the one that the system assigned. */
   readonly port: number;
-  /** Accepts no more; connections that exist stay. Resolves when the port is free. */
+  /** Stops accepting connections and leaves existing ones open. Resolves once the port is free. */
   close(): Promise<void>;
 }
 
-/** The only way bytes of clients come in (design.md, section 2). */
+/**
+ * The network interface for client connections, injected so that the simulator can replace it
+ * (docs/internals/architecture.md).
+ */
 export interface Net {
-  /** Rejects with an Error whose `code` is EADDRINUSE, EACCES, EADDRNOTAVAIL, … */
+  /**
+   * Binds the address. Rejects with an Error whose `code` is EADDRINUSE, EACCES, EADDRNOTAVAIL, …
+   */
   listen(
     address: { readonly host: string; readonly port: number },
     onConnection: (connection: Connection) => void,

@@ -6,7 +6,10 @@ import type { Offload } from "./offload.ts";
 import type { Random } from "./random.ts";
 import type { OpenRpc } from "./rpc.ts";
 
-/** Everything outside the process, and the log. Production and simulator differ nowhere else. */
+/**
+ * The injected interfaces to everything outside the process, plus the logger. They are the only
+ * difference between production and the simulator.
+ */
 export interface Ports {
   readonly clock: Clock;
   readonly disk: Disk;
@@ -14,6 +17,6 @@ export interface Ports {
   readonly random: Random;
   readonly offload: Offload;
   readonly logger: Logger;
-  /** The way to other nodes, asked for only where there are any. */
+  /** Creates the transport between nodes. Called only if there are other nodes. */
   readonly openRpc: OpenRpc;
 }

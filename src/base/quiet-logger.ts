@@ -1,12 +1,12 @@
 import type { Logger } from "./logger.ts";
 
-/** Lines that clients can cause, a second: enough to see what is going on. */
+/** Max number of client-triggered warnings logged per second. */
 const MAX_LINES = 10;
 const WINDOW_MS = 1_000;
 
 /**
- * Warnings that anybody who reaches a port can cause: some are logged each second, of the others their
- * number, so that a flood of bad requests is not a flood of log lines.
+ * A logger for warnings that any client can trigger. It logs a few per second and only counts the
+ * rest, so that a flood of bad requests cannot flood the log.
  */
 export class QuietLogger {
   readonly #clock: { nowMs(): number };

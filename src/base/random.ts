@@ -1,21 +1,30 @@
 import { randomBytes } from "node:crypto";
 import { uuidFromBytes, uuidToBytes, type Uuid, ZERO_UUID } from "./ids.ts";
 
-/** The only source of chance (design.md, section 2). */
+/**
+ * The only source of randomness, injected so that the simulator can seed it
+ * (docs/internals/architecture.md).
+ */
 export interface Random {
-  /** A whole number in [0, 2^32). */
+  /** Returns a random integer in [0, 2^32). */
   uint32(): number;
   bytes(length: number): Buffer;
-  /** An independent source named after its user, so that one user's draws do not shift another's. */
+  /**
+   * Returns an independent generator for the named component, so that its draws do not shift those
+   * of others.
+   */
   fork(name: string): Random;
 }
 
-/** A whole number in [0, bound), for 1 <= bound <= 2^32. */
+/** Returns a random integer in [0, bound), where 1 <= bound <= 2^32. */
 export function randomBelow(random: Random, bound: number): number {
   return Math.floor((random.uint32() / 2 ** 32) * bound);
 }
 
-/** A random (version 4) uuid, never zero and never one whose text starts with "-", as in Kafka. */
+/**
+ * Returns a random version 4 UUID. As in Kafka, it is never zero and its text never starts with
+ * "-".
+ */
 export function randomUuid(random: Random): Uuid {
   for (;;) {
     const bytes = random.bytes(16);
@@ -26,13 +35,15 @@ export function randomUuid(random: Random): Uuid {
   }
 }
 
-/** A member id's tail: a random uuid in the form 8-4-4-4-12, as Kafka appends it. */
+/**
+ * Returns a random UUID in 8-4-4-4-12 hex form, which Kafka uses as the suffix of group member ids.
+ */
 export function randomHyphenatedUuid(random: Random): string {
   const hex = uuidToBytes(randomUuid(random)).toString("hex");
   return hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, "$1-$2-$3-$4-$5");
 }
 
-/** The operating system's random numbers. */
+/** The production Random, backed by the operating system's generator. */
 export class SystemRandom implements Random {
   uint32(): number {
     return randomBytes(4).readUInt32LE();
@@ -47,7 +58,10 @@ export class SystemRandom implements Random {
   }
 }
 
-/** sfc32, seeded by a number and the path of fork names. The same seed gives the same draws. */
+/**
+ * A deterministic Random (sfc32), seeded by a number and the path of fork names. The same seed
+ * gives the same sequence.
+ */
 export class SeededRandom implements Random {
   readonly #seed: string;
   readonly #state: Uint32Array;
@@ -55,7 +69,7 @@ export class SeededRandom implements Random {
   constructor(seed: number | string) {
     this.#seed = String(seed);
     this.#state = new Uint32Array(4);
-    // FNV-1a spreads the seed's text over the state; sfc32 needs some rounds to forget it.
+    // Hash the seed into the state with FNV-1a, then discard some outputs so that sfc32 mixes it.
     for (let word = 0; word < 4; word += 1) {
       let hash = 0x811c9dc5 ^ word;
       for (let i = 0; i < this.#seed.length; i += 1) {

@@ -1,20 +1,26 @@
 import type { Clock } from "./clock.ts";
 
-/** Spreads bytes over time: whoever has taken some is told how long it is until they are paid for. */
+/**
+ * A byte rate limiter. `take` records bytes as a debt that drains at the configured rate, and
+ * `waitMs` is the time until that debt is paid.
+ */
 export class RateLimit {
   readonly #clock: Pick<Clock, "nowMs">;
   readonly #bytesPerSecond: () => number;
   #owedBytes = 0;
   #atMs: number;
 
-  /** `bytesPerSecond`, a finite number, is read at each use: what is owed is paid at the rate of the day. */
+  /**
+   * `bytesPerSecond` must return a finite number. It is read on every use, so a rate change also
+   * applies to the existing debt.
+   */
   constructor(clock: Pick<Clock, "nowMs">, bytesPerSecond: () => number) {
     this.#clock = clock;
     this.#bytesPerSecond = bytesPerSecond;
     this.#atMs = clock.nowMs();
   }
 
-  /** How long nobody should take any more; 0: not at all. */
+  /** Milliseconds that callers should wait before taking more bytes, or 0 if they need not wait. */
   get waitMs(): number {
     this.#pay();
     if (this.#owedBytes === 0) return 0;

@@ -1,29 +1,33 @@
 import type { Listener } from "./net.ts";
 
-/** Where another node listens. */
+/** The host and port on which another node listens. */
 export interface RpcAddress {
   readonly host: string;
   readonly port: number;
 }
 
 /**
- * How a stream came to its end.
- * - `ended`: the other side has closed it. If it was by `end`, all that it had sent has been delivered.
- * - `refused`: nobody listens at the address (R16).
- * - `rejected`: somebody does, and will have none of it; `message` says why.
- * - `lost`: the connection broke, or could not be made for another reason; what was sent may or may not
- *   have arrived.
- * - `timedOut`: no answer came to the opening.
+ * The reason why a stream ended.
+ * - `ended`: the peer closed it. If the peer called `end`, all its messages were delivered.
+ * - `refused`: the connection was refused, so the peer process is down (rule
+ *   `fast-failure-detection`).
+ * - `rejected`: the peer rejected the handshake; `message` gives the reason.
+ * - `lost`: the connection broke, or failed for another reason. Sent messages may or may not have
+ *   arrived.
+ * - `timedOut`: the peer did not respond to the handshake in time.
  */
 export interface RpcEnd {
   readonly kind: "ended" | "refused" | "rejected" | "lost" | "timedOut";
-  /** For people. */
+  /** Human-readable detail for logs. */
   readonly message: string;
 }
 
-/** Without an answer to the opening for so long, there will be none. */
+/** How long to wait for the handshake response when opening a stream. */
 export const OPEN_TIMEOUT_MS = 3_000;
-/** The other side is asked so often whether it is there, and has so long to answer: a silent break is noticed after once to twice that. */
+/**
+ * Keepalive ping interval, and also the ping timeout. A dead connection is detected after one to
+ * two intervals.
+ */
 export const PING_MS = 2_000;
 
 export const ENDED: RpcEnd = { kind: "ended", message: "ended" };
@@ -33,68 +37,87 @@ export const UNANSWERED: RpcEnd = {
   message: `no answer in ${OPEN_TIMEOUT_MS} ms`,
 };
 
-/** Told what happens to a stream; never called from inside a call of ours. */
+/**
+ * Receives the events of a stream. It is never called synchronously from a method of the stream.
+ */
 export interface RpcStreamListener {
-  /** The other side has admitted us; first call. Whoever is opened to is not told. */
+  /**
+   * Called first, with the handshake response, once the peer has accepted the stream. Not called on
+   * the accepting side.
+   */
   onOpen?(answer: Buffer): void;
   onMessage(message: Buffer): void;
-  /** What was sent has left: `queuedBytes` has come down to 0. */
+  /** Called when `queuedBytes` has dropped to 0. */
   onDrain?(): void;
-  /** Last call, always exactly one, unless this side has closed the stream itself. */
+  /** Called exactly once as the last event, unless this side closed the stream. */
   onEnd(end: RpcEnd): void;
 }
 
 /**
- * Messages in order, both ways, on a connection of its own, so that no stream queues behind another.
- * Whoever opens one may send at once; that is delivered when it has been admitted.
+ * An ordered, bidirectional message stream between two nodes. Each stream has its own connection,
+ * which avoids head-of-line blocking. The opener may send immediately; the messages are delivered
+ * once the peer accepts the stream.
  */
 export interface RpcStream {
-  /** Of the other side, for people. */
+  /** The peer's address, for logs. */
   readonly remote: string;
-  /** Bytes of messages that wait here: the network has not taken them. The sender bounds them. */
+  /**
+   * Bytes of messages still queued in this process. The sender is responsible for bounding them.
+   */
   readonly queuedBytes: number;
-  /** The buffer must not change any more. Dropped when the stream has come to its end. */
+  /**
+   * Queues a message, which must not be modified afterwards. It is dropped if the stream has ended.
+   */
   send(message: Buffer): void;
-  /** The other side is told `ended` after all that was sent. Nothing is called any more. Idempotent. */
+  /**
+   * Closes the stream gracefully: the peer gets all sent messages, then `ended`. The local listener
+   * gets no more calls. Idempotent.
+   */
   end(): void;
-  /** Drops what waits; the other side is told `ended` or `lost`. Nothing is called any more. Idempotent. */
+  /**
+   * Aborts the stream and drops queued messages; the peer gets `ended` or `lost`. The local
+   * listener gets no more calls. Idempotent.
+   */
   destroy(): void;
 }
 
-/** Who opens a stream, before a byte of its messages is looked at. */
+/**
+ * The handshake of an incoming stream. It is checked before any of the stream's messages are read.
+ */
 export interface RpcOpening {
-  /** What the opener says of itself. */
+  /** The handshake payload, in which the opener identifies itself. */
   readonly bytes: Buffer;
   readonly remote: string;
 }
 
+/** A service's decision on an incoming stream. */
 export type RpcAdmission =
   | {
       readonly kind: "admitted";
-      /** What the opener is told. */
+      /** The handshake response to send to the opener. */
       readonly answer: Buffer;
-      /** Called at once with the stream; gives back who is told of it. */
+      /** Called synchronously with the accepted stream. Returns the listener for it. */
       readonly onStream: (stream: RpcStream) => RpcStreamListener;
     }
-  /** The opener is told the message, and nothing is kept of it. */
+  /** Rejects the stream with the given message, keeping no state for it. */
   | { readonly kind: "rejected"; readonly message: string }
-  /** The opener is told nothing, as if it had not been heard. */
+  /** Sends no response, as if the handshake had been lost. */
   | { readonly kind: "silent" };
 
-/** What is served under one name. */
+/** The handler of one named service, which decides whether to accept each incoming stream. */
 export type RpcService = (opening: RpcOpening) => RpcAdmission;
 
 /**
- * The way between nodes: streams of messages that are opaque here (design.md, section 2). A message of more
- * than `maxMessageBytes` ends its stream.
+ * The transport between nodes: streams of opaque messages (docs/internals/architecture.md). A
+ * message larger than `maxMessageBytes` ends its stream.
  */
 export interface Rpc {
   /**
-   * Services go by `package.Service/Method`. Whoever closes the listener breaks the streams that it has
-   * accepted. Rejects with an Error whose `code` is EADDRINUSE, EACCES, ….
+   * Serves the given services, keyed by `package.Service/Method`. Closing the listener aborts the
+   * streams that it accepted. Rejects with an Error whose `code` is EADDRINUSE, EACCES, ….
    */
   listen(address: RpcAddress, services: ReadonlyMap<string, RpcService>): Promise<Listener>;
-  /** Connects and opens; what comes of it is told to the listener. */
+  /** Connects and sends the `opening` handshake. The outcome is reported to `listener`. */
   open(
     address: RpcAddress,
     service: string,
@@ -103,17 +126,20 @@ export interface Rpc {
   ): RpcStream;
 }
 
-/** Texts in PEM. Who has no certificate of the authority gets no stream. */
+/**
+ * Mutual TLS credentials in PEM format. A peer needs a certificate signed by one of the
+ * `authorities`.
+ */
 export interface RpcTls {
   readonly authorities: string;
   readonly certificateChain: string;
   readonly privateKey: string;
 }
 
-/** `tls` null: plaintext. */
+/** Creates the transport between nodes. A null `tls` selects plaintext. */
 export type OpenRpc = (options: { readonly tls: RpcTls | null }) => Promise<Rpc>;
 
-/** A call that has no answer. */
+/** The error for a call that ended without a response. */
 export class RpcError extends Error {
   override readonly name = "RpcError";
   readonly kind: RpcEnd["kind"];
@@ -125,8 +151,9 @@ export class RpcError extends Error {
 }
 
 /**
- * One message there, the first that comes back. Rejects with RpcError; `ended`: none came, `timedOut`: the
- * signal said that it is not waited for any more.
+ * Makes a unary call: opens a stream, sends one message and resolves with the first response.
+ * Rejects with RpcError, whose kind is `ended` if the peer closed without responding and `timedOut`
+ * if the signal aborted.
  */
 export function callOnce(
   rpc: Pick<Rpc, "open">,
@@ -161,7 +188,7 @@ export function callOnce(
   });
 }
 
-/** `host:port`, with brackets around an IPv6 address. */
+/** Formats an address as `host:port`, with brackets around an IPv6 host. */
 export function addressText({ host, port }: RpcAddress): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }

@@ -1,11 +1,14 @@
 import type { Clock } from "./clock.ts";
 
-/** Longest that long work holds the event loop (design.md, section 2). */
+/** Max time that long-running work may block the event loop before it yields. */
 export const SLICE_MS = 5;
 
 type SliceClock = Pick<Clock, "nowMs" | "afterPoll">;
 
-/** The time that long work has at once: `if (slice.isOver) await slice.next()` lets others have their turn. */
+/**
+ * Cooperative time slicing for one long task: `if (slice.isOver) await slice.next()` yields to the
+ * event loop.
+ */
 export class TimeSlice {
   readonly #clock: SliceClock;
   #startMs: number;
@@ -25,10 +28,13 @@ export class TimeSlice {
   }
 }
 
-/** The time that many short tasks have together in a turn of the event loop, from when the first of them asks. */
+/**
+ * A time budget that many short tasks share within one event loop tick. It starts at the first
+ * `isOver` check in the tick.
+ */
 export class TurnTime {
   readonly #clock: SliceClock;
-  /** null: nobody has asked in this turn. */
+  /** When the budget was first checked in this tick, or null if it has not been. */
   #startMs: number | null = null;
 
   constructor(clock: SliceClock) {

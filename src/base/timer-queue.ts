@@ -5,18 +5,19 @@ interface Entry {
   readonly dueMs: number;
   readonly order: number;
   readonly callback: () => void;
-  /** It has run, or was cancelled. */
+  /** Whether the entry has already run or was cancelled. */
   isOver: boolean;
 }
 
 /**
- * Many deadlines on one timer of the clock: sessions, parked requests, flush intervals. Entries run
- * in order of (due time, arrival). Adding and cancelling cost O(log n) and, on average, O(1).
+ * Multiplexes many deadlines (sessions, delayed requests, flush intervals) onto one clock timer.
+ * Entries run in order of due time, then insertion. Adding costs O(log n), and cancelling O(1) on
+ * average.
  */
 export class TimerQueue {
   readonly #clock: Clock;
   readonly #heap: Entry[] = [];
-  /** Of those in the heap. */
+  /** Number of cancelled entries still in the heap. */
   #cancelledCount = 0;
   #armed: { readonly dueMs: number; readonly timer: Timer } | null = null;
   #nextOrder = 0;
@@ -26,12 +27,15 @@ export class TimerQueue {
     this.#clock = clock;
   }
 
-  /** What is kept in memory: no more than twice as many as are pending. */
+  /**
+   * Number of entries in memory, including cancelled ones. At most twice the number of pending
+   * entries.
+   */
   get entryCount(): number {
     return this.#heap.length;
   }
 
-  /** Runs `callback` once, `delayMs` or more from now. */
+  /** Runs `callback` once, at least `delayMs` from now. */
   after(delayMs: number, callback: () => void): Timer {
     const entry: Entry = {
       dueMs: this.#clock.nowMs() + Math.max(0, delayMs),
@@ -51,7 +55,7 @@ export class TimerQueue {
     };
   }
 
-  /** Drops all that is pending; nothing runs any more. */
+  /** Drops all pending entries. No callback runs afterwards. */
   close(): void {
     this.#isClosed = true;
     this.#heap.length = 0;
@@ -62,7 +66,8 @@ export class TimerQueue {
 
   #dropCancelled(): void {
     while (this.#heap[0]?.isOver === true) this.#pop();
-    // A session is put off with every sign of life, and each deadline before would stay until it is due.
+    // Compact the heap. Every heartbeat reschedules a session timeout, and the cancelled entries
+    // would otherwise stay until they are due.
     if (2 * this.#cancelledCount > this.#heap.length) {
       for (const entry of this.#heap.splice(0)) if (!entry.isOver) push(this.#heap, entry);
       this.#cancelledCount = 0;
@@ -104,7 +109,7 @@ export class TimerQueue {
         }
       }
     } finally {
-      // Also when a callback throws: the deadlines of others must not be lost with it.
+      // Re-arm even if a callback throws, or the remaining deadlines would be lost.
       this.#arm();
     }
   }

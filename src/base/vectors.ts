@@ -1,4 +1,7 @@
-/** What is left of a vectored write of which so many bytes were taken. */
+/**
+ * Returns the buffers without their first `byteCount` bytes: the remainder after a short vectored
+ * write.
+ */
 export function withoutFirst(buffers: readonly Uint8Array[], byteCount: number): Uint8Array[] {
   const left: Uint8Array[] = [];
   let takenBytes = byteCount;

@@ -1,4 +1,7 @@
-/** The last thing that a node has said, for a person. */
+/**
+ * Returns the last message in a node's output as plain text, followed by the error's message if one
+ * was logged.
+ */
 export function lastWords(output: string): string {
   const line = output.trimEnd().split("\n").at(-1) ?? "";
   if (!line.startsWith("{")) return line === "" ? "it has said nothing" : line;
@@ -9,13 +12,16 @@ export function lastWords(output: string): string {
   return error?.message === undefined ? (msg ?? line) : `${msg ?? ""}: ${error.message}`;
 }
 
-/** Why a process has ended, for a person: what it called fatal, whatever came after that. */
+/**
+ * Returns the reason that a node exited: its last fatal message or, if it logged none, its last
+ * message.
+ */
 export function dyingWords(output: string): string {
   const fatal = output.split("\n").findLast((line) => line.startsWith('{"level":"fatal"'));
   return lastWords(fatal ?? output);
 }
 
-/** What a node has complained of since its process began, for a person. */
+/** Returns the warnings and errors in a node's output as plain text. */
 export function complaintsIn(output: string): readonly string[] {
   return output
     .split("\n")

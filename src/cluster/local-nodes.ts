@@ -2,45 +2,58 @@ import { writeFileSync } from "node:fs";
 import { assert, must } from "../base/assert.ts";
 import { NodeProcess } from "./node-process.ts";
 
+/** Config values by key, passed to a node as `--override key=value`. */
 export type Overrides = Readonly<Record<string, string | number>>;
 
-/** One process, as its file and these settings have it. */
+/**
+ * How to start one node: its properties file, its data directory and the config overrides applied
+ * on top of the file.
+ */
 export interface NodeOptions {
   readonly nodeId: number;
   readonly file: string;
   readonly dataDirectory: string;
   readonly overrides: Overrides;
-  /** What it prints is appended here. */
+  /** File to which the node's stdout and stderr are appended. */
   readonly logFile?: string;
 }
 
-/** How a node has come to its end. */
+/**
+ * The reason that a node's process is no longer running. "crashed" means that it exited without
+ * being asked to.
+ */
 export type NodeEnd = "killed" | "without power" | "stopped" | "crashed";
 
 export type NodeState = "up" | "starting" | "paused" | NodeEnd | "not started";
 
-/** Nothing that one says reaches the other, as in `holdfast.peer.faults`. */
+/**
+ * One blocked direction of a network partition: traffic from node `from` does not reach node `to`.
+ * Same format as the entries of the `holdfast.peer.faults` file.
+ */
 export interface Cut {
   readonly from: number;
   readonly to: number;
 }
 
 /**
- * Several processes of one cluster on this machine, and all that can be done to them: killed, without power, paused, cut off
- * from each other. For `bin/cluster`, and for whoever tests with a real cluster.
+ * Runs the nodes of one cluster as child processes on this machine and injects faults into them:
+ * process crashes, power losses, pauses and network partitions. Used by `bin/cluster` and by the
+ * end-to-end tests.
  */
 export class LocalNodes {
   readonly #options: ReadonlyMap<number, NodeOptions>;
   readonly #running = new Map<number, NodeProcess>();
   readonly #serving = new Set<NodeProcess>();
-  /** They were told to end, and have not yet. */
+  /** Processes that have been signaled to exit and have not exited yet, by node id. */
   readonly #ending = new Map<number, NodeProcess>();
   readonly #ends = new Map<number, NodeEnd>();
-  /** All that ended processes had printed. */
+  /** The accumulated output of each node's earlier processes. */
   readonly #past = new Map<number, string>();
   #cuts: readonly Cut[] = [];
   onSpawn: (process: NodeProcess, dataDirectory: string) => void = () => undefined;
-  /** Told of a process that has ended without having been told to. */
+  /**
+   * Called when a node's process exits without having been stopped or killed through this class.
+   */
   onCrash: (nodeId: number, code: number | string, output: string) => void = () => undefined;
 
   constructor(options: readonly NodeOptions[]) {
@@ -51,7 +64,7 @@ export class LocalNodes {
     return [...this.#options.keys()];
   }
 
-  /** Those whose process runs. */
+  /** Ids of the nodes that have a running process, including paused and starting nodes. */
   get runningIds(): readonly number[] {
     return [...this.#running.keys()];
   }
@@ -79,7 +92,7 @@ export class LocalNodes {
     return this.#serving.has(process) ? "up" : "starting";
   }
 
-  /** Of the clients' listener, whether the process runs or not. */
+  /** Returns the port of the node's client listener, whether or not the node is running. */
   portOf(nodeId: number): number {
     const listeners = String(this.optionsOf(nodeId).overrides["listeners"]);
     return Number(must(/^\w+:\/\/127\.0\.0\.1:(\d+)/.exec(listeners)?.[1], "it has a port"));
@@ -89,12 +102,15 @@ export class LocalNodes {
     return this.ids.map((nodeId) => `127.0.0.1:${this.portOf(nodeId)}`).join(",");
   }
 
-  /** All that the node has printed, in all its processes. */
+  /** Returns everything that the node has logged, across restarts. */
   outputOf(nodeId: number): string {
     return (this.#past.get(nodeId) ?? "") + (this.#running.get(nodeId)?.output ?? "");
   }
 
-  /** Starts a process, of another build's `bin/broker` where that is given; it need not be able to serve yet. */
+  /**
+   * Spawns the node's process without waiting for it to listen. `program` selects the `bin/broker`
+   * of another build, for upgrade tests.
+   */
   spawn(nodeId: number, overrides: Overrides = {}, program?: string): NodeProcess {
     assert(!this.#running.has(nodeId), "a node has one process");
     const { file, logFile, dataDirectory, overrides: own } = this.optionsOf(nodeId);
@@ -114,13 +130,13 @@ export class LocalNodes {
   }
 
   /**
-   * Starts these at once; resolves when each of them serves, or has been told to end meanwhile. Rejects with
-   * NodeEndedError when one ends by itself.
+   * Starts the nodes concurrently. Resolves when each one is listening or has been stopped or
+   * killed in the meantime. Rejects with NodeExitedError if a node exits on its own.
    */
   async start(nodeIds: readonly number[] = this.ids): Promise<void> {
     await Promise.all(
       nodeIds.map(async (nodeId) => {
-        // Until then the directory is its.
+        // The previous process holds the data directory lock until it has exited.
         const before = this.#ending.get(nodeId);
         if (before !== undefined) await before.exited;
         const process = this.#running.get(nodeId) ?? this.spawn(nodeId);
@@ -134,14 +150,17 @@ export class LocalNodes {
     );
   }
 
-  /** SIGKILL, to all of them at the same moment: what that means is up to their page cache. */
+  /**
+   * Sends SIGKILL to all given nodes at once. This is a power loss for a node that emulates its
+   * page cache, and a process crash otherwise.
+   */
   async kill9(nodeIds: readonly number[]): Promise<void> {
     await this.#end(nodeIds, "killed", (process) => process.kill9());
   }
 
   /**
-   * Kill -9 on a machine that goes on: what was written stays, synced or not (R1). Rejects when a node could not leave
-   * its page cache.
+   * Simulates a process crash: everything that the nodes have written survives, fsynced or not
+   * (rule `write-before-ack`). Rejects if a node failed to save its emulated page cache.
    */
   async kill(nodeIds: readonly number[]): Promise<void> {
     const failed: number[] = [];
@@ -156,8 +175,8 @@ export class LocalNodes {
   }
 
   /**
-   * A power cut of these machines at the same moment: what was not synced is gone. Rejects where the page cache is the
-   * system's.
+   * Simulates a simultaneous power loss on the given nodes: writes that were not fsynced are lost.
+   * Rejects unless all of them run with `holdfast.disk.page.cache=process`.
    */
   async cutPower(nodeIds: readonly number[]): Promise<void> {
     if (!nodeIds.every((nodeId) => this.#hasOwnPageCache(nodeId))) {
@@ -168,31 +187,37 @@ export class LocalNodes {
     await this.#end(nodeIds, "without power", (process) => process.kill9());
   }
 
-  /** SIGTERM; resolves with the exit code. */
+  /** Shuts the node down cleanly with SIGTERM. Resolves with the exit code or signal name. */
   async stop(nodeId: number): Promise<number | string> {
     const process = this.node(nodeId);
     await this.#end([nodeId], "stopped", () => process.stop());
     return process.exited;
   }
 
-  /** Ends what runs, in order; resolves when no process is left. */
+  /** Shuts all running nodes down cleanly. Resolves when every process has exited. */
   async close(): Promise<void> {
     const ending = [...this.#ending.values()].map(({ exited }) => exited);
     await Promise.all([...ending, ...this.runningIds.map((nodeId) => this.stop(nodeId))]);
   }
 
-  /** Whoever is being stopped ends at once, with what it has written: the next start recovers. */
+  /**
+   * Sends a second SIGTERM to the nodes that are shutting down, so that they exit immediately.
+   * Written data is kept, and the next start runs log recovery.
+   */
   hurry(): void {
     for (const process of this.#ending.values()) void process.stop();
   }
 
-  /** What these nodes say to each other is heard no more, in these directions and no others. */
+  /**
+   * Replaces the current network partitions: blocks traffic between nodes in exactly these
+   * directions.
+   */
   setCuts(cuts: readonly Cut[]): void {
     this.#cuts = cuts;
     const files = new Set(this.ids.map((nodeId) => this.#peerFaultsOf(nodeId)));
     for (const file of files) writeFileSync(file, JSON.stringify(cuts));
     for (const process of this.#running.values()) {
-      // Who has ended reads the file at its next start.
+      // A node that has exited reads the file when it next starts.
       process.reloadFaults().catch(() => undefined);
     }
   }

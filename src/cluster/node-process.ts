@@ -7,27 +7,27 @@ import { must } from "../base/assert.ts";
 import type { BrokerMessage } from "../server/process/parent.ts";
 
 export interface NodeProcessOptions {
-  /** A properties file; the overrides go over it. */
+  /** Path of a properties file. `overrides` take precedence over it. */
   readonly file?: string;
   readonly overrides: Readonly<Record<string, string | number>>;
-  /** What the node prints is appended here as well. */
+  /** File to which the node's stdout and stderr are also appended. */
   readonly logFile?: string;
-  /** The `bin/broker` of another build; by default this one's. */
+  /** Path of the `bin/broker` to run. Defaults to the one in this build. */
   readonly program?: string | undefined;
 }
 
-/** Kept of what a node has printed. */
+/** Max number of characters of a node's output that are kept in memory. */
 const MAX_OUTPUT_LENGTH = 4 * 1024 * 1024;
 
 const BROKER = fileURLToPath(new URL("../../bin/broker", import.meta.url));
 
 /**
- * `bin/broker` as its users run it: a process of its own. It stops by itself when this one is gone, however
- * that came about, as it notices the end of the channel between the two.
+ * One `bin/broker` child process. The broker watches its IPC channel and shuts down when the
+ * channel closes, so it never outlives this process, even if this process is killed.
  */
 export class NodeProcess {
   readonly child: ChildProcess;
-  /** Resolves with the exit code, or the signal's name. */
+  /** Resolves with the exit code, or the name of the signal that killed the process. */
   readonly exited: Promise<number | string>;
   readonly #logFile: string | null;
   #log: WriteStream | null = null;
@@ -36,13 +36,13 @@ export class NodeProcess {
   #followsFaults = false;
   #waker: ChildProcess | null = null;
 
-  /** A process that may wait for others before it listens. */
+  /** Spawns the process. It may need other nodes to start before it listens; see `listening()`. */
   constructor({ file, overrides, logFile, program = BROKER }: NodeProcessOptions) {
     const settings = Object.entries(overrides).flatMap(([key, value]) => [
       "--override",
       `${key}=${value}`,
     ]);
-    // A session of its own: Ctrl-C is for whoever has started it.
+    // Detach into a new session, so that Ctrl-C in the terminal reaches only the parent.
     this.child = spawn(
       process.execPath,
       [program, ...(file === undefined ? [] : [file]), ...settings],
@@ -59,7 +59,8 @@ export class NodeProcess {
       createInterface({ input: stream }).on("line", (line) => this.#onLine(line));
     }
     this.child.once("close", () => this.#log?.end());
-    // What it had printed before is read in the same turn, and so is there first.
+    // Defer the message, so that log lines that the node wrote before sending it are recorded
+    // first.
     this.child.on("message", (message) => {
       setImmediate(() => this.#onMessage(message as BrokerMessage));
     });
@@ -69,7 +70,7 @@ export class NodeProcess {
     return must(this.child.pid, "it was started");
   }
 
-  /** Of its first listener. */
+  /** Port of the node's first listener. Available once `listening()` has resolved. */
   get port(): number {
     return must(this.#port, "it listens");
   }
@@ -78,7 +79,7 @@ export class NodeProcess {
     return `127.0.0.1:${this.port}`;
   }
 
-  /** What it has printed so far; of very much, the end. */
+  /** The node's stdout and stderr so far, limited to the last MAX_OUTPUT_LENGTH characters. */
   get output(): string {
     return this.#output;
   }
@@ -87,43 +88,59 @@ export class NodeProcess {
     return this.#waker !== null;
   }
 
-  /** Resolves when it listens; rejects with all it printed when it ends instead. */
+  /** Resolves when the node is listening. Rejects with NodeExitedError if it exits first. */
   async listening(): Promise<void> {
     await this.#said(() => this.#port !== null, "it listened");
   }
 
-  /** Resolves when it has printed the text; rejects when it ends without. */
+  /**
+   * Resolves when the node's output contains `text`. Rejects with NodeExitedError if it exits
+   * first.
+   */
   async printed(text: string): Promise<void> {
     await this.#said(() => this.output.includes(text), `"${text}"`);
   }
 
-  /** SIGKILL; resolves when the process is gone. */
+  /** Sends SIGKILL and resolves when the process has exited. */
   async kill9(): Promise<void> {
     this.child.kill("SIGKILL");
     await this.exited;
   }
 
-  /** A kill that leaves the page cache (decision 0013). Resolves with false when it was a power cut after all. */
+  /**
+   * Simulates a process crash with SIGUSR2: the node saves its emulated page cache, then kills
+   * itself (decision 0013). Resolves with false if saving failed, in which case unsynced writes are
+   * lost.
+   */
   async killLeavingPageCache(): Promise<boolean> {
     this.child.kill("SIGUSR2");
     this.resume();
     return (await this.exited) === "SIGKILL";
   }
 
-  /** SIGTERM; resolves with the exit code (or the signal's name). Does nothing to one that has ended. */
+  /**
+   * Sends SIGTERM and resolves with the exit code or signal name. Has no effect on a process that
+   * has already exited.
+   */
   async stop(): Promise<number | string> {
     this.child.kill("SIGTERM");
     this.resume();
     return this.exited;
   }
 
-  /** SIGHUP, as soon as that does not end it: it reads its files of faults again. Rejects when it ends before. */
+  /**
+   * Makes the node reload its fault files by sending SIGHUP. Waits until the node has installed its
+   * handler, because an earlier SIGHUP would terminate it. Rejects if the node exits first.
+   */
   async reloadFaults(): Promise<void> {
     await this.#said(() => this.#followsFaults, "it followed files of faults");
     this.child.kill("SIGHUP");
   }
 
-  /** SIGSTOP. Who is stopped cannot notice that this process is gone: somebody is left to wake it then. */
+  /**
+   * Freezes the node with SIGSTOP. A frozen node cannot notice that this process has exited, so a
+   * small watchdog shell sends it SIGCONT when that happens.
+   */
   pause(): void {
     if (this.isPaused) return;
     const script = `trap "" INT TERM HUP; read line; kill -CONT ${this.pid}`;
@@ -134,7 +151,7 @@ export class NodeProcess {
     this.child.kill("SIGSTOP");
   }
 
-  /** SIGCONT. */
+  /** Resumes a paused node with SIGCONT. */
   resume(): void {
     this.#waker?.kill("SIGKILL");
     this.#waker = null;
@@ -144,7 +161,7 @@ export class NodeProcess {
   #openLog(): void {
     if (this.#logFile === null) return;
     this.#log = createWriteStream(this.#logFile, { flags: "a" });
-    // A full disk, for one: there may be room for the next line.
+    // After a write error (a full disk, for example), reopen the file for the next line.
     this.#log.on("error", () => (this.#log = null));
   }
 
@@ -170,7 +187,10 @@ export class NodeProcess {
   }
 }
 
-/** A node that did not come so far. */
+/**
+ * A node exited before it reached the state that the caller was waiting for. Carries its exit code
+ * and output.
+ */
 export class NodeEndedError extends Error {
   override readonly name = "NodeEndedError";
   readonly code: number | string;

@@ -3,23 +3,30 @@ import { fileURLToPath } from "node:url";
 import { join } from "node:path";
 import type { NodeOptions, Overrides } from "./local-nodes.ts";
 
+/** The size, location and shared config of a local cluster. */
 export interface ClusterOptions {
   readonly nodeCount: number;
-  /** Has, or will have, a directory for each node. */
+  /** Parent directory of the nodes' data directories and log files. */
   readonly dataDirectory: string;
-  /** The ports of each node: for clients, for other nodes, for health and metrics. */
+  /**
+   * For each node: the client port, the controller port, and the HTTP port for health checks and
+   * metrics.
+   */
   readonly ports: readonly (readonly [number, number, number])[];
-  /** For all nodes, over what their file says. */
+  /** Config overrides for all nodes. They take precedence over the base properties file. */
   readonly overrides: Overrides;
 }
 
-/** Between the ports of one node and those of the next. */
+/** Distance between the client ports of consecutive nodes. */
 const PORTS_PER_NODE = 100;
 
-/** What a node of several begins with; what differs from node to node goes over it. */
+/** The base properties file of every node. Per-node values override it. */
 const FILE = fileURLToPath(new URL("../../config/node-1.properties", import.meta.url));
 
-/** Settings that each node gets here, and the way to choose them. */
+/**
+ * Config keys that are set per node and cannot be overridden, each with the `bin/cluster` option or
+ * command that controls it.
+ */
 export const OWN_SETTINGS: Readonly<Record<string, string>> = {
   "node.id": "--nodes",
   "process.roles": "--nodes",
@@ -32,7 +39,10 @@ export const OWN_SETTINGS: Readonly<Record<string, string>> = {
   "holdfast.peer.faults": "the command `cut`",
 };
 
-/** `config/node-{1,2,3}.properties` has the same for 9092. */
+/**
+ * Assigns ports to the nodes, starting at `basePort`. For 9092 they match
+ * `config/node-{1,2,3}.properties`.
+ */
 export function portsFrom(basePort: number, nodeCount: number): ClusterOptions["ports"] {
   return Array.from({ length: nodeCount }, (_, index) => {
     const port = basePort + index * PORTS_PER_NODE;
@@ -40,7 +50,10 @@ export function portsFrom(basePort: number, nodeCount: number): ClusterOptions["
   });
 }
 
-/** Nodes that make one cluster on this machine, with ids from 1, which can be killed, be without power and be cut off. */
+/**
+ * Builds the options for each node of a local cluster, with node ids starting at 1. The nodes are
+ * configured to support simulated power losses and network partitions.
+ */
 export function nodeOptionsOf(options: ClusterOptions): readonly NodeOptions[] {
   const { nodeCount, dataDirectory, ports, overrides } = options;
   const voters = ports.map(([, peerPort], index) => `${index + 1}@127.0.0.1:${peerPort}`);
@@ -66,7 +79,10 @@ export function nodeOptionsOf(options: ClusterOptions): readonly NodeOptions[] {
   });
 }
 
-/** Of how many nodes `bin/cluster` has run a cluster there, whatever has become of their directories since. */
+/**
+ * Returns the size of the cluster that last ran in `dataDirectory`, or 0. Counts log files instead
+ * of node directories, which a user may have deleted to simulate a lost disk.
+ */
 export function nodeCountIn(dataDirectory: string): number {
   try {
     return readdirSync(dataDirectory).filter((name) => /^node-\d+\.log$/.test(name)).length;

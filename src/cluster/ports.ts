@@ -3,14 +3,14 @@ import { once } from "node:events";
 import { createServer, type Server } from "node:net";
 
 /**
- * Where free ports are looked for: below those that systems give to outgoing connections, one of which could have the
- * port by the time that somebody listens.
+ * The range searched for free ports. It lies below the ephemeral range, so that an outgoing
+ * connection cannot take a port between the search and the node's bind.
  */
 const [FIRST_PORT, END_PORT] = [20_000, 32_000];
 
-/** Ports that nobody listened on a moment ago. */
+/** Returns `count` distinct ports that were free at the time of the call. */
 export async function freePorts(count: number): Promise<number[]> {
-  // Held until all are found, so that they differ.
+  // Keep each port bound until all are found, so that none is returned twice.
   const held = new Map<number, Server>();
   while (held.size < count) {
     const port = randomInt(FIRST_PORT, END_PORT);
@@ -21,7 +21,10 @@ export async function freePorts(count: number): Promise<number[]> {
   return [...held.keys()];
 }
 
-/** The first of these that somebody listens on; null: all are free. Rejects where one may not be listened on. */
+/**
+ * Returns the first of `ports` that is in use, or null if all are free. Rejects on any other bind
+ * error, such as EACCES.
+ */
 export async function firstBusy(ports: readonly number[]): Promise<number | null> {
   for (const port of ports) {
     const server = await listen(port);
@@ -31,7 +34,7 @@ export async function firstBusy(ports: readonly number[]): Promise<number | null
   return null;
 }
 
-/** null: somebody else listens there. */
+/** Listens on `port`. Returns null if the port is in use. */
 async function listen(port: number): Promise<Server | null> {
   const server = createServer().listen(port, "127.0.0.1");
   try {

@@ -9,23 +9,25 @@ import { TcpClient } from "./tcp-client.ts";
 export interface NodeStatus {
   readonly nodeId: number;
   readonly state: NodeState;
-  /** null: it does not run. */
+  /** Process id, or null if the node is not running. */
   readonly pid: number | null;
   readonly isActiveController: boolean;
 }
 
-/** A partition, as the newest metadata that any node knows have it. */
+/** The state of a partition according to the most recent metadata that any node reported. */
 export interface PartitionStatus {
   readonly topic: string;
   readonly partitionIndex: number;
-  /** -1: none. */
+  /** Node id of the leader, or -1 if the partition has none. */
   readonly leaderId: number;
   readonly isr: readonly number[];
   readonly elr: readonly number[];
   readonly replicas: readonly number[];
-  /** As its leader tells; null: it does not. */
+  /** The high watermark from the leader's metrics, or null if unavailable. */
   readonly highWatermark: number | null;
-  /** Bytes that were committed and that no sync of the leader has covered; null: it does not tell. */
+  /**
+   * Committed bytes that the leader has not fsynced yet, or null if its metrics are unavailable.
+   */
   readonly exposedBytes: number | null;
 }
 
@@ -34,12 +36,15 @@ export interface ClusterStatus {
   readonly partitions: readonly PartitionStatus[];
 }
 
-/** Whoever does not answer by then is cut off, or busy. */
+/** Time to wait for a node's response. A node that takes longer is left out of the status. */
 const TIMEOUT_MS = 2_000;
-/** Of one answer; a broker gives no more at once. */
+/** Max partitions per DescribeTopicPartitions response, which is also the broker's limit. */
 const MAX_PARTITIONS = 2_000;
 
-/** Asks all nodes that run: by Kafka's protocol, and for their metrics. */
+/**
+ * Collects the cluster's status from all nodes that are up, using Kafka requests and their metrics
+ * endpoints.
+ */
 export async function statusOf(nodes: LocalNodes): Promise<ClusterStatus> {
   const up = nodes.ids.filter((nodeId) => nodes.stateOf(nodeId) === "up");
   const metrics = new Map<number, Metrics>();
@@ -75,6 +80,7 @@ export async function statusOf(nodes: LocalNodes): Promise<ClusterStatus> {
   };
 }
 
+/** The quorum state and partition metadata reported by one node. */
 interface View {
   readonly controllerId: number;
   readonly epoch: number;
@@ -129,7 +135,7 @@ async function partitionsBy(client: TcpClient): Promise<View["partitions"]> {
   return found;
 }
 
-/** By name, topic and partition. */
+/** Partition metric values, keyed by "name topic partition". */
 type Metrics = ReadonlyMap<string, number>;
 
 const SAMPLE = /^(\w+)\{topic="([^"]*)",partition="(\d+)"\} (\S+)$/gm;
@@ -147,7 +153,10 @@ async function metricsOf(address: string): Promise<Metrics> {
   );
 }
 
-/** Who is killed meanwhile, or hears nobody, says nothing. */
+/**
+ * Resolves with null instead of rejecting. A node may be killed or partitioned while it is being
+ * queried.
+ */
 async function orNull<T>(answer: Promise<T>): Promise<T | null> {
   try {
     return await answer;

@@ -9,7 +9,10 @@ import type { Encodable, Infer, Message } from "../protocol/codec/schema.ts";
 const CLOSED = "the broker closed the connection";
 const MAX_FRAME_BYTES = 256 * 1024 * 1024;
 
-/** One connection to a broker, one request at a time. */
+/**
+ * A minimal Kafka protocol client: one connection to a broker on this machine, with one request in
+ * flight at a time.
+ */
 export class TcpClient {
   readonly #socket: Socket;
   readonly #decoder = new FrameDecoder(MAX_FRAME_BYTES);
@@ -21,7 +24,7 @@ export class TcpClient {
     socket.on("data", (chunk) => {
       for (const frame of this.#decoder.push(chunk)) this.#waiting?.resolve(frame);
     });
-    // A reset is a way of closing; "close" follows.
+    // Socket errors such as ECONNRESET are followed by "close", which rejects the pending request.
     socket.on("error", () => undefined);
     socket.on("close", () => {
       this.#waiting?.reject(new Error(CLOSED));

@@ -156,19 +156,25 @@ import {
 import { must } from "../base/assert.ts";
 import { includesVersion, type Message, parseVersions } from "./codec/schema.ts";
 
-/** One request and its response, under a key of the protocol. */
+/** A Kafka API: its key, its request and response schemas, and its version range. */
 export interface Api<Req extends Message = Message, Res extends Message = Message> {
   readonly key: number;
   readonly name: string;
   readonly request: Req;
   readonly response: Res;
-  /** Lowest version that may be served. */
+  /** The lowest version that may be served. */
   readonly minVersion: number;
-  /** Highest version that may be served; the schemas may know one more, that is still unstable. */
+  /**
+   * The highest version that may be served. The schemas may define a later version that is still
+   * unstable.
+   */
   readonly maxVersion: number;
 }
 
-/** Every API that Holdfast knows, served or not (docs/protocol.md: P0, P0-EOS and P1). */
+/**
+ * Every client-facing API that Holdfast has a schema for, whether or not it is served (see
+ * docs/reference/protocol.md).
+ */
 export const APIS = {
   produce: api(produceRequest, produceResponse),
   fetch: api(fetchRequest, fetchResponse),
@@ -241,7 +247,10 @@ export const APIS = {
   removeRaftVoter: api(removeRaftVoterRequest, removeRaftVoterResponse),
 } as const;
 
-/** What only nodes ask of the active controller: never served to clients, so `apiByKey` has none of it. */
+/**
+ * The APIs that nodes call on the active controller. They are never served to clients, so
+ * `apiByKey` does not return them.
+ */
 export const CONTROLLER_APIS = {
   alterPartition: api(alterPartitionRequest, alterPartitionResponse),
   envelope: api(envelopeRequest, envelopeResponse),
@@ -255,19 +264,23 @@ export const CONTROLLER_APIS = {
 
 const byKey = new Map<number, Api>(Object.values(APIS).map((known) => [known.key, known]));
 
-/** The API of the key; undefined when Holdfast does not know it. */
+/** Returns the client-facing API with this key, or undefined if Holdfast has no schema for it. */
 export function apiByKey(key: number): Api | undefined {
   return byKey.get(key);
 }
 
-/** Request header version 2 carries tags; from the API's first flexible version on. */
+/**
+ * Returns the request header version: 2, which has tagged fields, for flexible API versions, and 1
+ * otherwise.
+ */
 export function requestHeaderVersion(api: Api, version: number): 1 | 2 {
   return isFlexible(api.request, version) ? 2 : 1;
 }
 
 /**
- * Response header version 1 carries tags. ApiVersions' answer always has header 0, since a client
- * that sent a version unknown to the broker must be able to read it (KIP-511).
+ * Returns the response header version: 1, which has tagged fields, for flexible API versions, and 0
+ * otherwise. ApiVersions always uses 0, so that a client can parse the response to a version the
+ * broker does not know (KIP-511).
  */
 export function responseHeaderVersion(api: Api, version: number): 0 | 1 {
   return api.key !== APIS.apiVersions.key && isFlexible(api.response, version) ? 1 : 0;

@@ -2,45 +2,55 @@ import { byteAt } from "../base/big-endian.ts";
 import { BufferPool } from "../base/buffer-pool.ts";
 import { ProtocolError } from "./errors/kafka-error.ts";
 
-/** Bytes of the int32 that stands before every frame. */
+/** Size of the int32 length prefix before every frame. */
 export const FRAME_SIZE_BYTES = 4;
 
-/** Where bytes go whose frame is not known yet. To copy so much costs less than a second read. */
+/**
+ * Size of the buffer that sockets read into between frames. Copying this much out of it is cheaper
+ * than a second read.
+ */
 const SCRATCH_BYTES = 128 * 1024;
-/** One for all streams: what is read into it is taken out before anybody reads again. */
+/** The read buffer shared by all connections. Its content is copied out before the next read. */
 const sharedScratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES);
 const noPool = new BufferPool({ maxFreeBytes: 0 });
 
-/** A frame above this must be admitted: before that nobody can make us hold more. */
+/**
+ * Max size of a frame that is accepted without an admission check. It bounds the memory that an
+ * unverified client can make the broker hold.
+ */
 export const SMALL_FRAME_BYTES = 32 * 1024;
-/** The API key and its version, which every request begins with. */
+/** Size of the API key and version that start every request. */
 const HEAD_BYTES = 4;
 
-/** A frame gets its place at once if it is not larger than so many times what has come of it. */
+/** Max ratio of a partial frame's buffer size to the bytes received for it so far. */
 const MAX_AHEAD_FACTOR = 16;
 const MIN_PLACE_BYTES = 1024;
 
 /**
- * Cuts a byte stream into frames. The stream's owner reads into `target` and says with `received` how
- * much came: small frames are copied out of memory that all streams share, a large one is read into
- * its own place. A place grows with what has come of its frame: a size alone costs nothing.
+ * Splits a byte stream into size-prefixed frames. The caller reads from the socket into `target`,
+ * then calls `received` with the byte count.
+ *
+ * Small frames are copied out of a buffer shared by all connections. The rest of a large frame is
+ * read directly into its own buffer. That buffer grows as data arrives, so announcing a huge size
+ * allocates almost nothing.
  */
 export class FrameDecoder {
   readonly #maxFrameBytes: number;
   readonly #pool: BufferPool;
   readonly #admitsLarge: (head: Buffer) => boolean;
-  /** The int32 that the bytes of a size prefix are shifted into. */
+  /** Accumulates the bytes of a partially received size prefix. */
   #prefix = 0;
   #prefixBytes = 0;
-  /** Size of the frame that is not complete yet, its prefix left out; null: there is none. */
+  /** Size of the partially received frame, excluding its prefix, or null if there is none. */
   #frameBytes: number | null = null;
-  /** Where that frame comes together; may be shorter than it is. */
+  /** The buffer for the partially received frame. It may still be shorter than the frame. */
   #place: Buffer | null = null;
   #placedBytes = 0;
 
   /**
-   * Frames are from the pool: whoever is done with one may release it. `admitsLarge` is asked by its
-   * first bytes whether a frame may have more than SMALL_FRAME_BYTES; default: any may.
+   * Creates a decoder whose frames are allocated from `pool`; the caller may release them when
+   * done. `admitsLarge` gets the first bytes of any frame larger than SMALL_FRAME_BYTES and decides
+   * whether to accept it. By default all are accepted.
    */
   constructor(
     maxFrameBytes: number,
@@ -52,25 +62,30 @@ export class FrameDecoder {
     this.#admitsLarge = admitsLarge;
   }
 
-  /** Bytes held of a frame that is not complete yet. */
+  /** Bytes received so far of the incomplete frame, including its size prefix. */
   get pendingBytes(): number {
     return this.#frameBytes === null ? this.#prefixBytes : FRAME_SIZE_BYTES + this.#placedBytes;
   }
 
-  /** Memory that those are held in. */
+  /** Size of the buffer allocated for the incomplete frame. */
   get placeBytes(): number {
     return this.#place?.length ?? 0;
   }
 
-  /** Where the next bytes of the stream belong; not empty. It may change with every `received`. */
+  /**
+   * The buffer to read the next bytes into. It is never empty, and may change after each call to
+   * `received`.
+   */
   get target(): Buffer {
     return this.#place === null ? sharedScratch : this.#place.subarray(this.#placedBytes);
   }
 
   /**
-   * So many bytes were read into `target`. Returns the frames that they complete, without their size
-   * prefix. Throws ProtocolError when a size is negative or above the limit, before anything of the
-   * frame is kept, and when a large frame is not admitted; the stream is lost then.
+   * Processes `byteCount` bytes that were read into `target`. Returns the frames they complete,
+   * without size prefixes.
+   *
+   * Throws ProtocolError if a size is negative or exceeds the limit (before any of the frame is
+   * buffered), or if a large frame is not admitted. The connection must then be closed.
    */
   received(byteCount: number): Buffer[] {
     const frames: Buffer[] = [];
@@ -83,7 +98,7 @@ export class FrameDecoder {
     return frames;
   }
 
-  /** The same for bytes that were read elsewhere; they are copied. */
+  /** Like `received`, but copies the bytes from a chunk that was read elsewhere. */
   push(chunk: Buffer): Buffer[] {
     const frames: Buffer[] = [];
     let rest = chunk;
@@ -100,7 +115,7 @@ export class FrameDecoder {
     return frames;
   }
 
-  /** The frame that is not complete never will be. */
+  /** Discards the incomplete frame and releases its buffer. */
   close(): void {
     if (this.#place !== null) this.#pool.release(this.#place);
     this.#place = null;
@@ -108,7 +123,10 @@ export class FrameDecoder {
     this.#prefixBytes = 0;
   }
 
-  /** Takes frames, and the beginning of one, out of bytes that are another's; none is pending. */
+  /**
+   * Copies the complete frames out of a borrowed buffer and keeps any trailing partial frame. No
+   * frame body may be pending.
+   */
   #cut(bytes: Buffer, byteCount: number, frames: Buffer[]): void {
     let position = this.#completePrefix(bytes, 0, byteCount);
     while (this.#frameBytes !== null) {
@@ -127,7 +145,7 @@ export class FrameDecoder {
     }
   }
 
-  /** Takes what the size prefix lacks, as far as it is there; returns the position behind that. */
+  /** Reads as much of the size prefix as is available, and returns the position after it. */
   #completePrefix(bytes: Buffer, start: number, end: number): number {
     let position = start;
     for (; position < end && this.#prefixBytes < FRAME_SIZE_BYTES; position += 1) {

@@ -6,19 +6,26 @@ import { Reader } from "./codec/reader.ts";
 import { type Encodable, includesVersion, type Message } from "./codec/schema.ts";
 import { Writer } from "./codec/writer.ts";
 
+/** The header of a Kafka request, and the position where its body starts. */
 export interface DecodedRequestHeader {
   readonly apiKey: number;
   readonly apiVersion: number;
   readonly correlationId: number;
-  /** Null also when the key or the version is unknown: then it is not read. */
+  /**
+   * The client id. Also null if the API key or version is unknown, in which case it is not parsed.
+   */
   readonly clientId: string | null;
-  /** Where the body begins; when the key or the version is unknown, where what is unread begins. */
+  /**
+   * Position of the request body in the frame. For an unknown API key or version, the position
+   * after the correlation id.
+   */
   readonly bodyOffset: number;
 }
 
 /**
- * Reads the header of a request frame (without size prefix). A key or a version that Holdfast does
- * not know still gives key, version and correlation id, which an error needs. Throws ProtocolError.
+ * Decodes the header of a request frame that has no size prefix. For an unknown API key or version,
+ * it still returns the key, version and correlation id, which an error response needs. Throws
+ * ProtocolError.
  */
 export function decodeRequestHeader(frame: Buffer): DecodedRequestHeader {
   const reader = new Reader(frame, "request header");
@@ -29,13 +36,14 @@ export function decodeRequestHeader(frame: Buffer): DecodedRequestHeader {
   if (api === undefined || !includesVersion(api.request.versions, apiVersion)) {
     return { apiKey, apiVersion, correlationId, clientId: null, bodyOffset: reader.position };
   }
-  // The client id keeps its int16 length in header 2, where the tags follow it (KIP-482).
+  // The client id keeps its int16 length even in header version 2, where tagged fields follow it
+  // (KIP-482).
   const clientId = reader.nullableString();
   if (requestHeaderVersion(api, apiVersion) === 2) skipTags(reader);
   return { apiKey, apiVersion, correlationId, clientId, bodyOffset: reader.position };
 }
 
-/** Writes the header of a request, as a client does. */
+/** Encodes a request header, for use by clients. */
 export function encodeRequestHeader(
   writer: Writer,
   api: Api,
@@ -49,7 +57,7 @@ export function encodeRequestHeader(
   });
 }
 
-/** Reads the header of a response frame (without size prefix), as a client does. */
+/** Decodes the header of a response frame that has no size prefix, for use by clients. */
 export function decodeResponseHeader(
   frame: Buffer,
   api: Api,
@@ -61,7 +69,7 @@ export function decodeResponseHeader(
   return { correlationId, bodyOffset: reader.position };
 }
 
-/** Writes the header of a response. */
+/** Encodes a response header in the header version that the API version requires. */
 export function encodeResponseHeader(
   writer: Writer,
   api: Api,
@@ -73,7 +81,7 @@ export function encodeResponseHeader(
   });
 }
 
-/** A whole request frame with its size prefix, ready for the socket. */
+/** Encodes a complete request frame, including its size prefix, as chunks to write to a socket. */
 export function encodeRequestFrame<Req extends Message>(
   api: Api<Req>,
   apiVersion: number,
@@ -86,7 +94,10 @@ export function encodeRequestFrame<Req extends Message>(
   });
 }
 
-/** A whole response frame with its size prefix, ready for the socket; records go by reference. */
+/**
+ * Encodes a complete response frame, including its size prefix, as chunks to write to a socket.
+ * Large record batches are not copied.
+ */
 export function encodeResponseFrame<Res extends Message>(
   api: Api<Message, Res>,
   apiVersion: number,

@@ -41,7 +41,7 @@ import { Reader } from "./codec/reader.ts";
 import type { Encodable, Infer, Message } from "./codec/schema.ts";
 import { Writer } from "./codec/writer.ts";
 
-/** Every record of the metadata log, by its name without "Record". */
+/** The schema of every metadata log record, keyed by its name without the "Record" suffix. */
 export const METADATA_RECORDS = {
   registerBroker: registerBrokerRecord,
   unregisterBroker: unregisterBrokerRecord,
@@ -73,15 +73,18 @@ export const METADATA_RECORDS = {
 
 type Records = typeof METADATA_RECORDS;
 
-/** The name of a metadata record's kind. */
+/** The name of a metadata record type, such as "topic" or "partitionChange". */
 export type MetadataRecordKind = keyof Records;
 
-/** A metadata record with its kind: `switch` on `kind` gives `record` its type. */
+/** A decoded metadata record, as a union discriminated by `kind`. */
 export type MetadataRecord = {
   readonly [K in MetadataRecordKind]: { readonly kind: K; readonly record: Infer<Records[K]> };
 }[MetadataRecordKind];
 
-/** Kafka's frame around a metadata record: this version, then the key, then the record's version. */
+/**
+ * Version of Kafka's framing for metadata records. Each record starts with this, then its type,
+ * then its own version.
+ */
 const FRAME_VERSION = 1;
 
 const kindByKey = new Map<number, MetadataRecordKind>(
@@ -91,7 +94,7 @@ const kindByKey = new Map<number, MetadataRecordKind>(
   ]),
 );
 
-/** The value of a record of the metadata log, in the given version of its kind. */
+/** Encodes a metadata record in the given version, framed as the value of a metadata log record. */
 export function encodeMetadataRecord<K extends MetadataRecordKind>(
   kind: K,
   version: number,
@@ -106,7 +109,10 @@ export function encodeMetadataRecord<K extends MetadataRecordKind>(
   return joined(writer.finish());
 }
 
-/** Reads the value of a record of the metadata log. Throws ProtocolError, also on an unknown key. */
+/**
+ * Decodes the value of a metadata log record. Throws ProtocolError if it is malformed or its type
+ * is unknown.
+ */
 export function decodeMetadataRecord(bytes: Buffer): MetadataRecord {
   const reader = new Reader(bytes, "metadata record");
   const frameVersion = reader.uvarint();

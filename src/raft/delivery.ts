@@ -15,44 +15,57 @@ import type { CommittedBatch } from "./log/committed-batches.ts";
 export interface DeliveryDependencies {
   readonly clock: Clock;
   readonly read: (options: LogReadOptions) => Promise<LogReadResult>;
-  /** Gives all values of the snapshot to `visit`. Throws SnapshotError, DiskError. */
+  /**
+   * Reads a snapshot and passes its record values to `visit`. Throws SnapshotError or DiskError.
+   */
   readonly readSnapshot: (
     id: SnapshotId,
     visit: (head: SnapshotHead, values: Buffer[]) => void,
   ) => Promise<SnapshotHead>;
-  /** All that is committed was delivered: so many bytes since the last time. */
+  /**
+   * Called when delivery has caught up with the high watermark, with the bytes delivered since the
+   * last call.
+   */
   readonly onDelivered: (sizeBytes: number) => void;
-  /** What is committed cannot be read: the node must not go on as if it had been (K17). */
+  /**
+   * Called when committed records cannot be read. The node must not skip them (invariant
+   * `applied-is-prefix`).
+   */
   readonly onUnreadable: (error: Error) => void;
 }
 
-/** A batch of this node's own that is not committed yet. */
+/** A batch that this node appended as the leader and that is waiting to be committed. */
 interface Uncommitted {
   readonly batch: CommittedBatch;
   readonly resolve: () => void;
   readonly reject: (error: KafkaError) => void;
 }
 
-/** What one slice of the replay reads: some hundred records, about a millisecond. */
+/** Max bytes per read during replay: a few hundred records, or about a millisecond of work. */
 const READ_BYTES = 64 * 1024;
 
 /**
- * Gives the listener what is committed, each batch once and in the log's order (K5, K17), and tells it of
- * a leader when all that was committed before has been given. A leader's own batches come from memory
- * and at once, all others from the log.
+ * Delivers committed batches to the RaftListener, exactly once and in log order (invariants
+ * `state-machine-safety` and `applied-is-prefix`). A leader change is reported only after
+ * everything committed before it.
+ *
+ * A leader's own batches are delivered synchronously from memory. All others are read from the log
+ * or a snapshot.
  */
 export class Delivery {
   readonly #dependencies: DeliveryDependencies;
-  /** In order of their offsets; the first begins at or above `#deliveredOffset`. */
+  /**
+   * This node's pending appends in offset order. The first starts at or after `#deliveredOffset`.
+   */
   readonly #uncommitted: Uncommitted[] = [];
   #listener: RaftListener | null = null;
   #deliveredOffset = 0;
   #highWatermark = 0;
-  /** Holds what comes next, in place of the log. */
+  /** The snapshot to deliver next, if the log no longer contains `#deliveredOffset`. */
   #snapshotId: SnapshotId | null = null;
-  /** Delivered since `onDelivered` was told. */
+  /** Bytes delivered since the last `onDelivered` call. */
   #newBytes = 0;
-  /** Not told yet: the newest only. */
+  /** The latest leader change that has not been reported to the listener yet. */
   #leader: { readonly leader: LeaderAndEpoch; afterOffset: number } | null = null;
   #failure: Error | null = null;
   #isFailureTold = false;
@@ -67,12 +80,15 @@ export class Delivery {
     return this.#highWatermark;
   }
 
-  /** How many of this node's own batches wait to be committed. */
+  /** Number of this node's own batches that are waiting to be committed. */
   get uncommittedCount(): number {
     return this.#uncommitted.length;
   }
 
-  /** A batch of this node's own is being appended. */
+  /**
+   * Registers a batch that this node is appending as the leader. The result's promise resolves when
+   * it commits.
+   */
   expect(batch: CommittedBatch): RaftAppend {
     const committed = new Promise<void>((resolve, reject) => {
       this.#uncommitted.push({ batch, resolve, reject });
@@ -81,32 +97,44 @@ export class Delivery {
     return { baseOffset, lastOffset, committed };
   }
 
-  /** All below is committed. Below what is known already nothing changes (K9). */
+  /** Advances the high watermark. A lower value than the current one is ignored. */
   commit(highWatermark: number): void {
     this.#highWatermark = Math.max(this.#highWatermark, highWatermark);
   }
 
-  /** The log begins at the end of the snapshot from now on, and what is in it is committed. */
+  /**
+   * Notes that the log now starts at the snapshot's end. The snapshot is delivered first if the
+   * listener is behind it.
+   */
   beginAt(id: SnapshotId): void {
     if (id.endOffset > this.#deliveredOffset) this.#snapshotId = id;
   }
 
-  /** Told when all below `afterOffset` has been delivered; one that was not told yet is forgotten. */
+  /**
+   * Schedules a leader change to be reported once everything below `afterOffset` is delivered. It
+   * replaces any unreported one.
+   */
   leaderChange(leader: LeaderAndEpoch, afterOffset: number): void {
     this.#leader = { leader, afterOffset };
   }
 
-  /** This node leads no longer: who waits for what it has appended will not learn here what became of it. */
+  /**
+   * Fails this node's uncommitted appends with NOT_CONTROLLER after it loses leadership. The next
+   * leader may still commit them.
+   */
   leadershipLost(): void {
     const error = new KafkaError(
       "NOT_CONTROLLER",
       "this node leads the metadata log no longer; the change may survive",
     );
-    // What is committed already is only waiting for its turn.
+    // Keep the batches that are already committed and only waiting for delivery.
     for (const { reject } of this.#uncommitted.splice(this.#committedCount)) reject(error);
   }
 
-  /** The log has failed: nothing is delivered before `resume`, and then from the log. */
+  /**
+   * Fails all pending appends and halts delivery after a log failure. After `resume`, delivery
+   * continues from the log.
+   */
   fail(error: Error): void {
     this.#failure = error;
     this.#rejectAll(logFailed(error));
@@ -117,7 +145,10 @@ export class Delivery {
     this.#failure = null;
   }
 
-  /** Delivers what is committed now, and then all that `run` finds. Throws as the reads do. */
+  /**
+   * Attaches the listener and delivers everything committed so far. Later commits are delivered by
+   * `run`. Rejects if a read fails.
+   */
   async start(listener: RaftListener): Promise<void> {
     assert(this.#listener === null, "the log is delivered once");
     this.#listener = listener;
@@ -131,15 +162,18 @@ export class Delivery {
     this.run();
   }
 
-  /** To be called when something has changed, and never from inside a step of the core. */
+  /**
+   * Delivers whatever has become ready. Call it after every state change, but never during a step
+   * of the core.
+   */
   run(): void {
     const listener = this.#listener;
     if (listener === null) {
-      // Whoever starts to listen is given it from the log.
+      // There is no listener yet. It will read these batches from the log when it starts.
       this.#takeCommitted();
       return;
     }
-    // The listener appends from inside its calls.
+    // Guard against re-entry: the listener may append from inside its callbacks.
     if (this.#isRunning || this.#isHalted) return;
     this.#isRunning = true;
     this.#deliverOwn(listener);
@@ -165,9 +199,9 @@ export class Delivery {
     return this.#snapshotId !== null && this.#highWatermark >= this.#snapshotId.endOffset;
   }
 
-  /** Up to where only the log has what is to be delivered. */
+  /** The end of the committed range that must be read from the log, because it is not in memory. */
   get #storedEndOffset(): number {
-    // What a snapshot holds is in the log no longer.
+    // A snapshot must be delivered first, and the log no longer has its records.
     if (this.#snapshotId !== null) return this.#deliveredOffset;
     const ownOffset = this.#uncommitted[0]?.batch.baseOffset ?? Infinity;
     return Math.min(this.#highWatermark, ownOffset);
@@ -184,7 +218,10 @@ export class Delivery {
     }
   }
 
-  /** Takes this node's own batches that are committed from the list; who waits for one goes on later. */
+  /**
+   * Removes this node's committed batches from the pending list, resolves their promises and
+   * returns them.
+   */
   #takeCommitted(): CommittedBatch[] {
     const done = this.#uncommitted.splice(0, this.#committedCount);
     for (const { resolve } of done) resolve();
@@ -214,7 +251,8 @@ export class Delivery {
     } finally {
       this.#isRunning = false;
     }
-    // What is not written yet is read when it is.
+    // If nothing was read, the records are not written yet. The driver calls `run` again once they
+    // are.
     if (this.#deliveredOffset > fromOffset || this.#isSnapshotNext) this.run();
   }
 
@@ -240,7 +278,7 @@ export class Delivery {
     if (this.#snapshotId === id) this.#snapshotId = null;
   }
 
-  /** In slices, so that nothing else waits for long. */
+  /** Delivers committed batches from the log, yielding to the event loop between time slices. */
   async #deliverStored(listener: RaftListener): Promise<void> {
     const { clock } = this.#dependencies;
     const timeSlice = new TimeSlice(clock);
@@ -261,7 +299,7 @@ export class Delivery {
       const { read } = this.#dependencies;
       return await read({ offset, endOffset, maxBytes: READ_BYTES, minOneBatch: true });
     } catch (error) {
-      // The log was emptied meanwhile, to begin at a snapshot that holds what was to be read.
+      // The log was reset in the meantime, to start at a snapshot that covers this offset.
       const isEmptied = error instanceof KafkaError && error.errorName === "OFFSET_OUT_OF_RANGE";
       if (!isEmptied || this.#snapshotId === null) throw error;
       return { records: Buffer.alloc(0), nextOffset: offset };
@@ -284,7 +322,10 @@ export class Delivery {
     return true;
   }
 
-  /** Once for each time that the log fails: after one that has healed it may fail again. */
+  /**
+   * Reports the failure to the listener once. A log that has recovered can fail, and be reported,
+   * again.
+   */
   #tellFailure(): void {
     if (this.#listener === null || this.#failure === null || this.#isFailureTold) return;
     this.#isFailureTold = true;
@@ -292,7 +333,7 @@ export class Delivery {
   }
 }
 
-/** About what a batch of these takes in the log. */
+/** Estimates the size in the log of a batch with these records. */
 function sizeOf(records: readonly Buffer[]): number {
   return records.reduce((sum, { length }) => sum + length, BATCH_OVERHEAD);
 }

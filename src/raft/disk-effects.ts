@@ -14,7 +14,7 @@ import { writeQuorumState } from "./log/quorum-state.ts";
 import { ReplicaLog } from "./log/replica-log.ts";
 import { SnapshotKeeper, type SnapshotSettings } from "./log/snapshot-keeper.ts";
 
-/** Effects that need the disk. */
+/** The effects of the Raft core that need disk I/O. */
 export type DiskEffect = Exclude<Effect, { kind: "send" | "commit" | "leaderChange" }>;
 
 export interface DiskEffectsOptions {
@@ -23,30 +23,36 @@ export interface DiskEffectsOptions {
   readonly snapshots: SnapshotSettings;
 }
 
-/** Who is told what has become of them. */
+/** The callbacks through which DiskEffects reports results to the driver. */
 export interface DiskEffectsListener {
-  /** null: the core is halted. */
+  /** Returns the Raft core, or null if it is halted. */
   readonly node: () => RaftNode | null;
   readonly step: (event: RaftEvent) => void;
   readonly onEpochStart: (epochStart: EpochStart, timestampMs: number) => void;
-  /** The log will begin at the end of the snapshot. */
+  /** Called when the log is about to be reset to start at the end of this snapshot. */
   readonly onLogBegin: (id: SnapshotId) => void;
-  /** The log's marks have moved. */
+  /** Called when the log's end offset or fsynced offset may have changed. */
   readonly onLogAdvance: () => void;
   readonly onUnreadable: (error: Error) => void;
 }
 
-/** Does what the core wants of the disk, in its order. */
+/** Executes the Raft core's disk effects in the order in which it emitted them. */
 export class DiskEffects {
   readonly snapshots: SnapshotKeeper;
-  /** null: nobody asks. */
+  /** Serves fetches from other replicas. Null in a single-node cluster. */
   readonly answers: Answers | null;
-  /** The last write of quorum-state, and what follows from it. Rejects as that does. */
+  /**
+   * Resolves once the latest quorum-state write is durable and the core has processed it. Rejects
+   * if the write fails.
+   */
   persisted: Promise<void> = Promise.resolve();
   readonly #found: MetadataLog & MetadataLogPorts;
   readonly #self: ReplicaKey;
   readonly #listener: DiskEffectsListener;
-  /** Those who write small files beside the log, and cuts of the log, whose recovery removes such. */
+  /**
+   * Serializes writes of small files in the log's directory with log truncations, whose recovery
+   * step deletes temporary files.
+   */
   readonly #turns = new Mailbox();
   readonly #replicaLog: ReplicaLog;
 
@@ -70,7 +76,10 @@ export class DiskEffects {
     this.answers = this.#answersOf(options.peers);
   }
 
-  /** Otherwise the log's marks are not yet what the core takes them for. */
+  /**
+   * Whether no truncation is in progress. During one, the log's offsets differ from the core's
+   * view.
+   */
   get isLogSettled(): boolean {
     return this.#replicaLog.isSettled;
   }
@@ -106,7 +115,9 @@ export class DiskEffects {
     }
   }
 
-  /** No write of quorum-state is under way then. Whoever waits for it is told how it went. */
+  /**
+   * Waits for any quorum-state write in flight. Never rejects: errors surface through `persisted`.
+   */
   async settle(): Promise<void> {
     await this.persisted.catch(ignore);
   }
@@ -164,5 +175,5 @@ export class DiskEffects {
 }
 
 function ignore(): void {
-  // Whoever waits for it is told.
+  // Callers that await `persisted` see the error.
 }

@@ -12,27 +12,34 @@ export interface RaftDriverPorts extends MetadataLogPorts {
 }
 
 export interface RaftDriverOptions {
-  /** The first of the log directories; it holds `__cluster_metadata-0`. */
+  /** The first of the node's log directories, which holds `__cluster_metadata-0`. */
   readonly logDirectory: string;
   readonly nodeId: number;
   readonly directoryId: Uuid;
-  /** A call on the metadata log's disk has failed: told before anybody else (R9). */
+  /**
+   * Called first when a disk operation on the metadata log fails, before any other listener (rule
+   * `fsync-failure-is-final`).
+   */
   readonly onDiskFailure?: (error: DiskError) => void;
-  /** The rest of the quorum; without it this node is all of it. */
+  /** The connection to the rest of the quorum. Omitted in a single-node cluster. */
   readonly peers?: RaftPeers;
-  /** When snapshots are due; default: Kafka's. */
+  /** The thresholds for taking snapshots. Defaults to Kafka's. */
   readonly snapshots?: SnapshotSettings;
 }
 
+/** The configuration that the driver needs when the cluster has other nodes. */
 export interface RaftPeers {
-  /** The driver's from now on: it closes it. */
+  /** The transport to the other replicas. The driver takes ownership and closes it. */
   readonly transport: RaftTransport;
   readonly clusterId: string;
-  /** Who votes as far as the log does not say (formation.ts). This node may be none of them. */
+  /** The initial voter set, used until the log has a Voters record. This node need not be in it. */
   readonly voters: readonly Voter[];
-  /** Whether it is this node that has founded the cluster (R14). Default: no. */
+  /** Whether this node bootstrapped the cluster (rule `quorum-bootstrap`). Defaults to false. */
   readonly isFounder?: boolean;
   readonly timing: RaftTiming;
-  /** controller.quorum.fetch.max.bytes: one batch at least, whatever its size. */
+  /**
+   * Max bytes per fetch response (controller.quorum.fetch.max.bytes). The first batch is sent even
+   * if it is larger.
+   */
   readonly fetchMaxBytes: number;
 }

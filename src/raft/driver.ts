@@ -36,12 +36,15 @@ interface Start extends MetadataLog {
 }
 
 /**
- * Drives the core (core/node.ts) over a log, a transport and a clock: it does what the core says, in
- * order, and tells it what has become of it. What is committed goes to the listener by `Delivery`.
- * Without peers the core elects this node at once: a lone voter has no timers and nobody to talk to.
+ * Connects the pure Raft core (core/node.ts) to the metadata log, the transport and the clock. It
+ * performs the core's effects in order, and feeds their results back as events. `Delivery` passes
+ * committed records to the listener.
+ *
+ * Without peers, the node is the only voter: it elects itself immediately and needs no timers or
+ * transport.
  */
 export class RaftDriver implements RaftClient {
-  /** For whoever watches over the directory: it fails the log, and heals it. */
+  /** The handle through which the log directory's monitor fails and recovers the metadata log. */
   readonly log: DirectoryLog & { readonly directory: string };
   readonly #log: Log;
   readonly #found: MetadataLog;
@@ -51,18 +54,18 @@ export class RaftDriver implements RaftClient {
   readonly #self: ReplicaKey;
   readonly #peers: RaftPeers | null;
   #node: RaftNode;
-  /** What has happened since the step that goes on. */
+  /** Events queued while a step is running. */
   readonly #events: RaftEvent[] = [];
   #isStepping = false;
   #tick: { readonly deadlineMs: number; readonly timer: Timer } | null = null;
-  /** The first record of the epoch that is led in. */
+  /** The append of the first batch of the epoch that this node leads. */
   #epochStart: RaftAppend | null = null;
-  /** The epoch in which the listener's appends are taken; null: none are. */
+  /** The epoch in which appends are accepted, or null if this node is not the leader. */
   #ledEpoch: number | null = null;
   #failure: Error | null = null;
-  /** Nothing is taken from the listener any more. */
+  /** Set when `close` starts. Appends are rejected from then on. */
   #isClosed = false;
-  /** Nothing is done at all any more. */
+  /** Set during `close`, once the core must not process any more events. */
   #isStopped = false;
 
   private constructor(ports: RaftDriverPorts, options: RaftDriverOptions, start: Start) {
@@ -116,9 +119,11 @@ export class RaftDriver implements RaftClient {
   }
 
   /**
-   * Opens (or makes) the log. A lone voter leads it in a new epoch: when it resolves then, all that the
-   * log held and the new epoch's first record are committed. Otherwise this node takes part in the
-   * quorum from now on. Throws QuorumStateError, DirectoryError, DiskError.
+   * Opens or creates the metadata log and joins the quorum.
+   *
+   * A single-node cluster elects itself in a new epoch, and the promise resolves once the existing
+   * log and the new epoch's first record are committed. Throws QuorumStateError, DirectoryError or
+   * DiskError.
    */
   static async open(ports: RaftDriverPorts, options: RaftDriverOptions): Promise<RaftDriver> {
     const { nodeId, directoryId, logDirectory, onDiskFailure = ignore, peers } = options;
@@ -135,7 +140,7 @@ export class RaftDriver implements RaftClient {
       if (isLone) await driver.#leading();
       return driver;
     } catch (error) {
-      // Nothing of this attempt may reach the disk when the next one has begun.
+      // Stop all writes, so that none from this attempt lands after a retry has begun.
       await found.durablePoint.stop();
       await found.log.close();
       throw error;
@@ -220,8 +225,8 @@ export class RaftDriver implements RaftClient {
   }
 
   /**
-   * A leader among others resigns; a lone one waits for what was appended. Then nothing is taken any
-   * more. Idempotent.
+   * Shuts down the driver. A leader with other voters resigns first, and the only voter waits for
+   * its pending appends. Idempotent.
    */
   async close(): Promise<void> {
     if (this.#isClosed) return;
@@ -242,7 +247,7 @@ export class RaftDriver implements RaftClient {
     await this.#peers?.transport.close();
   }
 
-  /** The core goes no further. */
+  /** Stops the core and cancels its timer. */
   #stop(): void {
     this.#isStopped = true;
     this.#armTick();
@@ -252,7 +257,10 @@ export class RaftDriver implements RaftClient {
     return !this.#node.voters.isOnly(this.#self);
   }
 
-  /** The core takes an append for done: whatever refuses it must do so before. */
+  /**
+   * Throws unless this node can append in `leaderEpoch`. The core assumes that a proposed append
+   * succeeds, so every check must come before the proposal.
+   */
   #refuseUnlessLeading(leaderEpoch: number | null): void {
     const isLeading = !this.#isClosed && leaderEpoch !== null && leaderEpoch === this.#ledEpoch;
     const { uncommittedCount } = this.#delivery;
@@ -261,7 +269,10 @@ export class RaftDriver implements RaftClient {
     this.#log.refuseUnlessUsable();
   }
 
-  /** As after a start of the process, which a log that was recovered in place is for its quorum. */
+  /**
+   * Creates the Raft core from the state on disk. This also follows an in-place log recovery, which
+   * the quorum sees as a restart.
+   */
   #newNode({ view, quorumState }: Pick<Start, "view" | "quorumState">): RaftNode {
     this.#delivery.beginAt(view.newestSnapshot);
     this.#delivery.commit(view.newestSnapshot.endOffset);
@@ -276,7 +287,10 @@ export class RaftDriver implements RaftClient {
     });
   }
 
-  /** Of a lone voter. What lies below its first record is committed with it (K8). */
+  /**
+   * Waits until the only voter has committed its epoch's first record, which also commits all
+   * earlier records (invariant `commit-own-epoch`).
+   */
   async #leading(): Promise<void> {
     await this.#effects.persisted;
     await must(this.#epochStart, "a lone voter leads when its epoch is durable").committed;
@@ -290,7 +304,7 @@ export class RaftDriver implements RaftClient {
         break;
       case "promised":
       case "formed":
-        // Late answers: this node is past its formation.
+        // Late formation responses: this node has already joined.
         break;
       case "fetchAnswer": {
         const damage = fetchedDamage(message);
@@ -303,13 +317,19 @@ export class RaftDriver implements RaftClient {
     }
   }
 
-  /** This node's cluster is formed: whoever asks has to join it (R14). */
+  /**
+   * Responds to a formation request with the current voters, so that the sender joins this cluster
+   * (rule `quorum-bootstrap`).
+   */
   #tellFormed(to: ReplicaKey): void {
     const { transport, clusterId } = must(this.#peers, "only peers send messages");
     transport.send(to.nodeId, { kind: "formed", clusterId, voters: this.#node.voters.all });
   }
 
-  /** The events are taken one after the other; what the listener does follows when all is done. */
+  /**
+   * Feeds an event to the core. Re-entrant events are queued, and the listener runs only after the
+   * queue has drained.
+   */
   #step(event: RaftEvent): void {
     this.#events.push(event);
     if (this.#isStepping) return;
@@ -324,7 +344,10 @@ export class RaftDriver implements RaftClient {
     this.#delivery.run();
   }
 
-  /** Nothing that the core says can be made durable any more, so it must not go on. */
+  /**
+   * Whether the core must not run, because the log has failed or is closed and nothing can be made
+   * durable.
+   */
   get #isHalted(): boolean {
     return this.#failure !== null || this.#isStopped;
   }
@@ -343,24 +366,28 @@ export class RaftDriver implements RaftClient {
         this.#onLeaderChange(effect);
         break;
       default:
-        // A disk that has failed in the middle of a step takes nothing any more.
+        // If the disk failed earlier in this step, skip the remaining disk effects.
         if (this.#failure === null) this.#effects.do(effect);
     }
   }
 
-  /** The first record of an epoch that this node leads is being appended. */
+  /**
+   * Tracks the first batch of an epoch that this node leads, and schedules the leader change
+   * notification.
+   */
   #onEpochStart({ baseOffset, leaderEpoch, recordCount }: EpochStart, timestampMs: number): void {
     const lastOffset = baseOffset + recordCount - 1;
     const batch = { baseOffset, lastOffset, leaderEpoch, timestampMs, records: [] };
     this.#epochStart = this.#delivery.expect(batch);
     this.#epochStart.committed.catch(ignore);
-    // It decides on nothing before it has been given all that may have been committed before (K5).
+    // The controller must not act as the leader until it has applied all earlier records (invariant
+    // `state-machine-safety`).
     const { nodeId: leaderId } = this.#self;
     this.#delivery.leaderChange({ leaderId, leaderEpoch }, lastOffset + 1);
   }
 
   #onLeaderChange({ leaderId, leaderEpoch }: LeaderAndEpoch): void {
-    // Of its own leadership it hears when the epoch has begun.
+    // This node's own leadership is reported by `#onEpochStart`.
     if (leaderId === this.#self.nodeId) return;
     this.#delivery.leaderChange({ leaderId, leaderEpoch }, this.highWatermark);
   }
@@ -372,15 +399,18 @@ export class RaftDriver implements RaftClient {
     this.#ledEpoch = leadingEpoch;
   }
 
-  /** Another replica may have it whole: with this one's log nobody is to be led (R10). */
+  /**
+   * Fails the log when its contents cannot be read. This node must not lead with it, and another
+   * replica may have an intact copy (rule `repair-from-replica`).
+   */
   #onUnreadable(cause: Error): void {
     const error = new DiskError("EIO", this.#log.directory, "read", { cause });
     this.#log.fail(cause instanceof DiskError ? cause : error);
   }
 
-  /** More of the log is written or synced. */
+  /** Handles progress of the log's writes or fsyncs. */
   #onLogAdvance(): void {
-    // In the middle of a cut its marks are not yet those of what is left.
+    // During a truncation, the log's offsets may still refer to records that are being removed.
     if (!this.#effects.isLogSettled || this.#log.failure !== null) return;
     const { flushedEndOffset: endOffset } = this.#log;
     this.#found.durablePoint.advance(endOffset);
@@ -404,16 +434,19 @@ export class RaftDriver implements RaftClient {
   }
 
   async #heal(): Promise<void> {
-    // The log's recovery removes what is half written, so nobody may be writing.
+    // Log recovery deletes temporary files, so wait for the writes that use them.
     await this.#found.durablePoint.stop();
     await this.#effects.settle();
     await this.#log.heal();
   }
 
   /**
-   * There is room again. What was refused may be in the log all the same, or be lost although somebody
-   * has read it: so this node begins anew, as after a start, and a lone one leads in a new epoch. What is
-   * committed then is delivered like anything else (K5), before this node decides anything on top of it.
+   * Restarts the core after the log has recovered from a full disk.
+   *
+   * A rejected append may still be in the log, and a record that was already read may be lost. So
+   * the node behaves as after a process restart, and the only voter elects itself in a new epoch.
+   * Whatever then commits is delivered as usual before the node acts on top of it (invariant
+   * `state-machine-safety`).
    */
   async #goOn(): Promise<void> {
     try {
@@ -429,7 +462,7 @@ export class RaftDriver implements RaftClient {
       this.#step({ kind: "start" });
     } catch (error) {
       if (error instanceof DiskError) this.#log.fail(error);
-      // It has failed again: its listener was told.
+      // A KafkaError means that the log has failed again, which its listener has already handled.
       else if (!(error instanceof KafkaError)) throw error;
     }
   }
@@ -443,12 +476,13 @@ export class RaftDriver implements RaftClient {
       { error },
       "the metadata log has failed: nothing is decided until it heals",
     );
-    // Others need not wait until its silence is noticed (R13).
+    // Resign now, so that the other voters need not wait for a timeout (rule
+    // `resign-on-disk-failure`).
     if (this.#hasOthers) this.#step({ kind: "resign" });
   }
 }
 
-/** What the core is told of the log as it lies there now. */
+/** Builds the core's view of the log from what is currently on disk. */
 async function viewOf(
   found: MetadataLog,
   { clock }: RaftDriverPorts,
@@ -460,5 +494,5 @@ async function viewOf(
 }
 
 function ignore(): void {
-  // See above.
+  // The result is not needed, or the error is reported elsewhere.
 }

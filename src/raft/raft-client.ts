@@ -1,19 +1,19 @@
 import type { ReplicaKey, Voter, VoterChange } from "./core/voters.ts";
 import type { CommittedBatch } from "./log/committed-batches.ts";
 
-/** Who leads, as of an epoch; `leaderId` null: nobody is known to. */
+/** An epoch and its leader. `leaderId` is null if no leader is known. */
 export interface LeaderAndEpoch {
   readonly leaderId: number | null;
   readonly leaderEpoch: number;
 }
 
 /**
- * A piece of a snapshot, which takes the place of all records below `endOffset`. The first one means that
- * the state machine begins anew, the last one that its state is whole.
+ * A part of a snapshot, which replaces all records below `endOffset`. The state machine resets its
+ * state at the first part, and the state is complete after the last.
  */
 export interface SnapshotPart {
   readonly endOffset: number;
-  /** Of the last record that the snapshot holds. */
+  /** The epoch of the last record that the snapshot includes. */
   readonly leaderEpoch: number;
   readonly timestampMs: number;
   readonly records: readonly Buffer[];
@@ -21,86 +21,105 @@ export interface SnapshotPart {
   readonly isLast: boolean;
 }
 
-/** What the leader knows of another replica. Offsets are those that it has synced up to. */
+/**
+ * The leader's view of another replica. `endOffset` is the offset that the replica has fsynced up
+ * to.
+ */
 export interface ReplicaProgress extends ReplicaKey {
   readonly endOffset: number;
-  /** Of the node's monotonic clock. */
+  /** Time of the replica's last fetch, on the leader's monotonic clock. */
   readonly fetchedAtMs: number;
   readonly caughtUpAtMs: number;
 }
 
+/** This node's current view of the quorum, as reported by DescribeQuorum and the metrics. */
 export interface QuorumDescription extends LeaderAndEpoch {
   readonly voters: readonly Voter[];
   readonly highWatermark: number;
-  /** This node's own. */
+  /** This node's log end offset. */
   readonly endOffset: number;
   readonly flushedEndOffset: number;
   /**
-   * By this node's monotonic clock: until then it may lead without hearing more from a majority (K15). Past it a
-   * process that stood still does not know yet that others have gone on. -Infinity: it does not lead.
+   * The time, on this node's monotonic clock, until which it may act as the leader without further
+   * fetches from a majority (invariant `pre-vote-and-check-quorum`). A process that was paused past
+   * this time may have been replaced without knowing it. -Infinity if this node is not the leader.
    */
   readonly leadsUntilMs: number;
-  /** Voters and observers but this node; empty unless it leads. */
+  /** The progress of all other voters and observers. Empty unless this node is the leader. */
   readonly replicas: readonly ReplicaProgress[];
 }
 
-/** The state machine behind the log. All calls are synchronous and come in the log's order. */
+/**
+ * The state machine that the metadata log drives. All callbacks are synchronous and follow log
+ * order.
+ */
 export interface RaftListener {
-  /** Each batch once, in order, from the start of the log on (K5). It keeps no reference to buffers. */
+  /**
+   * Receives each committed batch exactly once, in order (invariant `state-machine-safety`). It
+   * must not keep references to the buffers.
+   */
   onCommitted(batches: readonly CommittedBatch[]): void;
   /**
-   * The state as of `endOffset`, in parts that follow on each other; the next batch begins there. At the
-   * start, and whenever this node has been too far behind the leader. Needed once there are snapshots.
+   * Receives a snapshot in consecutive parts, after which batches continue at its `endOffset`.
+   * Called at startup, and whenever this node has fallen behind the leader's log start. Required if
+   * the log can have snapshots.
    */
   onSnapshot?(part: SnapshotPart): void;
-  /** A snapshot of what has been delivered is due: `createSnapshot` takes it. */
+  /** Asks the state machine to snapshot its current state by calling `createSnapshot`. */
   onSnapshotDue?(): void;
   /**
-   * Leadership moved. To the new leader itself it is told only after every batch that was committed
-   * before its epoch has been delivered, so that it never decides on an old state.
+   * Reports a leader change. The new leader itself is notified only after all batches of earlier
+   * epochs have been delivered, so that it never acts on stale state.
    */
   onLeaderChange(leader: LeaderAndEpoch): void;
-  /** The log can take nothing any more (R9, R12). If it heals, `onLeaderChange` says so. */
+  /**
+   * Reports that the log has failed and accepts no appends (rules `fsync-failure-is-final` and
+   * `metadata-always-fsynced`). If it recovers, `onLeaderChange` is called again.
+   */
   onFailure(error: Error): void;
 }
 
-/** An append that has its place in the log, and perhaps not yet its durability. */
+/** An append that has been assigned offsets, but may not be committed yet. */
 export interface RaftAppend {
   readonly baseOffset: number;
   readonly lastOffset: number;
   /**
-   * Resolves when the append is committed, after the listener has been given it. Rejects with
-   * KafkaError when that will not be known here any more; it may survive all the same.
+   * Resolves once the batch is committed and delivered to the listener. Rejects with KafkaError if
+   * this node can no longer learn the outcome; the batch may still be committed.
    */
   readonly committed: Promise<void>;
 }
 
 /**
- * The replicated log of the metadata as its leader uses it. RaftDriver is the only implementation; how
- * many voters stand behind it does not show here.
+ * The controller's interface to the replicated metadata log, like Kafka's RaftClient. It is the
+ * same for any number of voters. RaftDriver is the only implementation.
  */
 export interface RaftClient {
   readonly leader: LeaderAndEpoch;
-  /** Where the next append begins. */
+  /** The offset that the next append will get. */
   readonly nextOffset: number;
-  /** Exclusive end of what is committed; never falls (K9). */
+  /** The committed offset, exclusive. Never decreases (invariant `majority-fsynced`). */
   readonly highWatermark: number;
-  /** Delivers the committed log, in slices, then what is committed from now on. Called once. */
+  /**
+   * Replays the committed log to the listener in time slices, and then keeps delivering new
+   * commits. Call it once.
+   */
   start(listener: RaftListener): Promise<void>;
   /**
-   * Appends the values as one batch, synchronously: all of them survive a crash, or none. Throws
-   * KafkaError NOT_CONTROLLER when this node does not lead in `leaderEpoch`.
+   * Synchronously appends the values as one atomic batch. Throws KafkaError NOT_CONTROLLER if this
+   * node is not the leader in `leaderEpoch`.
    */
   append(leaderEpoch: number, values: readonly Buffer[]): RaftAppend;
   /**
-   * Adds or removes a voter (KIP-853). Throws KafkaError NOT_CONTROLLER, REQUEST_TIMED_OUT (not now: a
-   * change is on its way, or the new voter is behind), DUPLICATE_VOTER, VOTER_NOT_FOUND, INVALID_REQUEST
-   * (the last voter).
+   * Adds or removes a voter (KIP-853). Throws KafkaError NOT_CONTROLLER, REQUEST_TIMED_OUT (another
+   * change is uncommitted, or the new voter is not caught up), DUPLICATE_VOTER, VOTER_NOT_FOUND or
+   * INVALID_REQUEST (removing the last voter).
    */
   changeVoters(change: VoterChange): RaftAppend;
   /**
-   * Makes the state durable as a snapshot, in slices. `endOffset` is where the last batch ends that is in
-   * it, `timestampMs` that batch's. false: it was not taken, as there is a newer one, or the disk failed.
+   * Durably writes the records as a snapshot, in time slices. `endOffset` and `timestampMs` come
+   * from the last batch that it includes. Resolves to false if a newer snapshot exists or the write
+   * failed.
    */
   createSnapshot(
     endOffset: number,

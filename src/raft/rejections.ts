@@ -2,10 +2,13 @@ import { KafkaError, type ErrorName } from "../protocol/errors/kafka-error.ts";
 import type { VoterChangeRefusal } from "./core/voters.ts";
 import { logFailed } from "./delivery.ts";
 
-/** More than any broker has in work at a time; beyond it clients are told to come back. */
+/**
+ * Max number of uncommitted appends, far above normal load. Beyond it, clients get a retriable
+ * error.
+ */
 const MAX_UNCOMMITTED = 10_000;
 
-/** Why nothing can be appended now; null: it can. */
+/** Returns the error with which an append must be rejected right now, or null if it can proceed. */
 export function appendRefusal(state: {
   readonly failure: Error | null;
   readonly isLeading: boolean;
@@ -20,7 +23,10 @@ export function appendRefusal(state: {
   );
 }
 
-/** As Kafka's controllers answer AddRaftVoter and RemoveRaftVoter. */
+/**
+ * The error for each rejected voter change, matching Kafka's responses to AddRaftVoter and
+ * RemoveRaftVoter.
+ */
 const VOTER_CHANGE_ERRORS: { readonly [kind in VoterChangeRefusal]: [ErrorName, string] } = {
   notLeader: ["NOT_CONTROLLER", "this node does not lead the metadata log"],
   epochNotCommitted: [

@@ -9,19 +9,25 @@ export interface AnswersDependencies {
   readonly transport: RaftTransport;
   readonly replicaLog: ReplicaLog;
   readonly snapshots: Snapshots;
-  /** Whether this node still leads in the epoch. */
+  /** Whether this node is still the leader in `epoch`. */
   readonly isLeading: (epoch: number) => boolean;
-  /** Where the next append begins, as the core sees it. */
+  /** Returns the log end offset in the core's view, which may be ahead of what is written. */
   readonly endOffset: () => number;
-  /** What this node has cannot be read: nobody is to be led with it (R10). */
+  /**
+   * Called when the local log or a snapshot cannot be read. The node must then stop leading (rule
+   * `repair-from-replica`).
+   */
   readonly onUnreadable: (error: KafkaError | DiskError) => void;
 }
 
-/** A leader's answers whose content is read from its disk. */
+/**
+ * Builds and sends the leader's responses that need a disk read: fetched records and snapshot
+ * chunks.
+ */
 export class Answers {
   readonly #dependencies: AnswersDependencies;
   readonly #maxBytes: number;
-  /** Fetches whose records are not written yet, by who has sent them. */
+  /** Fetches waiting for their records to be written, by the sender's node id. */
   readonly #unwritten = new Map<number, RecordsPosition>();
 
   constructor(dependencies: AnswersDependencies, options: { readonly maxBytes: number }) {
@@ -34,7 +40,10 @@ export class Answers {
     else void this.#sendSnapshotChunk(effect.to, effect.position);
   }
 
-  /** With what is written by now: a leader's answers do not wait for its own sync. */
+  /**
+   * Sends the records written so far. It does not wait for the leader's own fsync, so replication
+   * overlaps with it.
+   */
   async #sendRecords(to: number, position: RecordsPosition): Promise<void> {
     const { transport, replicaLog, isLeading, endOffset } = this.#dependencies;
     const { epoch, fetchOffset } = position;
@@ -48,7 +57,7 @@ export class Answers {
     transport.send(to, { kind: "fetchAnswer", ...position, outcome });
   }
 
-  /** More is written. */
+  /** Retries the fetches that were waiting for records. Called when the log has advanced. */
   retry(): void {
     const unwritten = [...this.#unwritten];
     this.#unwritten.clear();
@@ -67,14 +76,17 @@ export class Answers {
     else transport.send(to, { kind: "snapshotChunk", ...position, ...read });
   }
 
-  /** null: there is nothing to answer with; who has asked will ask again. */
+  /**
+   * Runs a read, and returns null if it fails. No response is sent then, and the replica retries.
+   */
   async #reading<T>(read: () => Promise<T>): Promise<T | null> {
     try {
       return await read();
     } catch (error) {
       if (error instanceof DiskError) this.#dependencies.onUnreadable(error);
       else if (!(error instanceof KafkaError)) throw error;
-      // A log that begins later by now is told by the next answer, and a failed one by its listener.
+      // Other errors need no action: the next fetch handles an advanced log start, and a failed log
+      // notifies its listener.
       else if (error.errorName === "CORRUPT_MESSAGE") this.#dependencies.onUnreadable(error);
       return null;
     }

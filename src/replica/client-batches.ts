@@ -18,16 +18,22 @@ import {
 import { Limiter } from "../base/limiter.ts";
 import type { LogConfig } from "../storage/segment/log-config.ts";
 
-/** The most that a batch may grow to when it is opened; compaction and searches have the same bound. */
+/**
+ * Max decompressed size of a batch, in bytes. Compaction and timestamp lookups use the same limit.
+ */
 const MAX_INFLATED_BYTES = 64 * 1024 * 1024;
-/** Opened at a time: as many threads as there are for it, and a bound on their memory. */
+/**
+ * Max number of batches decompressed at once. Matches the available threads and bounds memory use.
+ */
 const MAX_CONCURRENT_OPENINGS = 4;
 
 /**
- * Makes clients' batches what their topic wants (Kafka's LogValidator; docs/decisions/0005). Records that
- * lie open are read at once. Packed ones are opened only where a setting cannot be obeyed otherwise
- * (another codec, keys that must be there, times that may not be too old), or where the header does not
- * say how new they are.
+ * Validates produced batches against their topic's config and recompresses them if needed, like
+ * Kafka's LogValidator (decision 0005).
+ *
+ * The records of an uncompressed batch are always validated. A compressed batch is decompressed
+ * only if the config requires it (a different codec, mandatory keys, a limit on timestamp age) or
+ * if its header has no max timestamp.
  */
 export class ClientBatches {
   readonly #clock: Clock;
@@ -40,10 +46,12 @@ export class ClientBatches {
   }
 
   /**
-   * The batch as it is to be appended: the same bytes, with the greatest timestamp made right, or new
-   * ones in the topic's codec. It has been through validateClientBatch, and stays as it is until this has
-   * settled. Throws (or rejects with) KafkaError INVALID_RECORD, INVALID_TIMESTAMP, both also as
-   * RecordsRefusedError, and MESSAGE_TOO_LARGE when it has become so in the other codec.
+   * Returns the batch to append: the same buffer with its max timestamp corrected, or a new buffer
+   * in the topic's codec. The batch must have passed validateClientBatch and must not be modified
+   * until the result settles.
+   *
+   * Throws (or rejects with) KafkaError INVALID_RECORD or INVALID_TIMESTAMP, either of which may be
+   * a RecordValidationError, or MESSAGE_TOO_LARGE if recompression made the batch too large.
    */
   prepare(batch: Buffer, config: LogConfig): Buffer | Promise<Buffer> {
     const from = batchCompression(batch);
@@ -60,7 +68,7 @@ export class ClientBatches {
   }
 
   async #open(batch: Buffer, config: LogConfig, to: CompressionType): Promise<Buffer> {
-    // One after the other comes here without the event loop in between, and each may take milliseconds.
+    // Yield to the event loop: queued batches run back to back, and each may take milliseconds.
     await new Promise<void>((resolve) => this.#clock.afterPoll(resolve));
     const { type: from, body: packed } = batchBody(batch, 0);
     const body = from === "none" ? packed : await this.#inflate(from, packed);
@@ -77,7 +85,11 @@ export class ClientBatches {
     return result;
   }
 
-  /** The checksum was right: what cannot be inflated was sent so, and would come again (C22). */
+  /**
+   * Decompresses a batch body. The CRC has already passed, so the client sent undecodable data and
+   * a retry would fail too. The error is therefore the non-retriable INVALID_RECORD (invariant
+   * `rejected-never-stored`).
+   */
   async #inflate(type: CompressionType, packed: Buffer): Promise<Buffer> {
     try {
       return await this.#offload.inflate(type, packed, MAX_INFLATED_BYTES);
@@ -89,12 +101,15 @@ export class ClientBatches {
 
   #validate(batch: Buffer, body: Buffer, config: LogConfig): Buffer {
     const maxTimestamp = validateRecords(batch, body, this.#rulesOf(config));
-    // With LogAppendTime the log writes its own.
+    // With LogAppendTime, the log sets the timestamp itself.
     if (config.timestampType === "CreateTime") stampMaxTimestamp(batch, 0, maxTimestamp);
     return batch;
   }
 
-  /** Of a batch that stays packed: by its format its greatest time is in the header, and its first. */
+  /**
+   * Validates the timestamps of a batch that stays compressed, using the base and max timestamps in
+   * its header.
+   */
   #checkHeader(batch: Buffer, config: LogConfig): void {
     const { timestamps } = this.#rulesOf(config);
     if (timestamps === null) return;
@@ -127,7 +142,8 @@ function targetOf({ compressionType }: LogConfig, from: CompressionType): Compre
 function mustBeRead(batch: Buffer, config: LogConfig): boolean {
   if (config.cleanupPolicy.compacts) return true;
   if (config.timestampType !== "CreateTime") return false;
-  // Older Sarama leaves the greatest time out (-1): retention would take the records for older ones.
+  // Older Sarama versions leave the max timestamp at -1, which would make retention delete the
+  // records too early.
   const hasGreatest = batchMaxTimestamp(batch) >= batchBaseTimestamp(batch);
   return !hasGreatest || config.timestampBeforeMaxMs < Infinity;
 }

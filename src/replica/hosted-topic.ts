@@ -6,22 +6,30 @@ import type { FollowedPartition } from "./partition/followed-partition.ts";
 import { Partition } from "./partition/partition.ts";
 import { noTraffic, type Traffic } from "./partition/traffic.ts";
 
-/** A topic of the cluster, with the partitions of it that are here. Looked up once per topic of a request. */
+/**
+ * A topic and those of its partitions that have a replica on this broker. Handlers look it up once
+ * per topic in a request.
+ */
 export interface HostedTopic {
   readonly name: string;
   readonly topicId: Uuid;
   readonly partitions: ReadonlyMap<number, HostedPartition>;
 }
 
-/** Led here, or followed. */
+/** A local replica with an open log, either the leader or a follower. */
 export type Replica = Partition | FollowedPartition;
 
-/** Its log could not be opened; the disk is to be looked at, the broker lives on. */
+/**
+ * A local replica whose log could not be opened. The broker keeps running, but the disk needs an
+ * operator's attention.
+ */
 export class OfflinePartition {
   readonly topic: string;
   readonly topicId: Uuid;
   readonly partitionIndex: number;
-  /** As the controller has decided; null: it is not to lead. */
+  /**
+   * The partition state from the controller if this replica is the assigned leader, otherwise null.
+   */
   leadership: Leadership | null;
   readonly log = null;
   readonly hasLostRecords = false;
@@ -34,14 +42,20 @@ export class OfflinePartition {
   }
 }
 
+/** A partition assigned to this broker, in any state. */
 export type HostedPartition = Replica | OfflinePartition;
 
-/** The replica that is here, whoever leads. */
+/**
+ * Returns the partition as a leader or follower replica, or undefined if it is offline or absent.
+ */
 export function replicaOf(hosted: HostedPartition | undefined): Replica | undefined {
   return hosted instanceof OfflinePartition ? undefined : hosted;
 }
 
-/** What is here once the log could not be opened; the same for as long as it cannot. */
+/**
+ * Returns the OfflinePartition for a replica whose log failed to open. Repeated failures reuse the
+ * same object.
+ */
 export function offlineFrom(
   hosted: HostedPartition | undefined,
   assignment: LeaderAssignment | FollowerAssignment,
@@ -52,40 +66,42 @@ export function offlineFrom(
   return hosted;
 }
 
-/** What clients have read and written of it here, whoever leads. */
+/** Returns the client traffic counters of a local replica, leader or follower. */
 export function trafficOf(partition: HostedPartition): Traffic {
   if (partition instanceof OfflinePartition) return noTraffic();
   return partition instanceof Partition ? partition.traffic : partition.reads.traffic;
 }
 
-/** The partition, if it is led here. */
+/** Returns the partition if this broker is its leader and its log is open. */
 export function onlineOf(hosted: HostedPartition | undefined): Partition | undefined {
   return hosted instanceof Partition ? hosted : undefined;
 }
 
-/** What a cluster has, here and elsewhere. */
+/** All topics in the cluster metadata, whether or not this broker hosts them. */
 export interface ClusterTopics {
   readonly topicsByName: ReadonlyMap<string, ClusterTopic>;
   readonly topicsById: ReadonlyMap<Uuid, ClusterTopic>;
 }
 
+/** A topic in the cluster metadata. */
 export interface ClusterTopic {
   readonly name: string;
   readonly topicId: Uuid;
-  /** By partition index. */
+  /** The topic's partitions, by index. Only their number matters here. */
   readonly partitions: readonly unknown[];
 }
 
 const NO_PARTITIONS: ReadonlyMap<number, HostedPartition> = new Map();
 
-/** A topic of which nothing is here. */
+/** Returns a HostedTopic without partitions, for a topic that has no replica on this broker. */
 export function elsewhere(topic: ClusterTopic | undefined): HostedTopic | undefined {
   return topic && { name: topic.name, topicId: topic.topicId, partitions: NO_PARTITIONS };
 }
 
 /**
- * Throws KafkaError UNKNOWN_TOPIC_ID for a topic that was deleted, and whose name another one has: while logs are opened the
- * cluster goes on, and what comes late must not take the newer one's place (E16).
+ * Throws KafkaError UNKNOWN_TOPIC_ID if the topic was deleted and its name now belongs to a newer
+ * topic. Metadata keeps changing while logs are being opened, and a late replica must not replace
+ * the newer topic's (invariant `deleted-topic-stays-deleted`).
  */
 export function refuseFormer(
   { topicsByName }: ClusterTopics,

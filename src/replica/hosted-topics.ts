@@ -10,15 +10,17 @@ interface OwnTopic extends HostedTopic {
 }
 
 /**
- * The partitions of this node, by topic. Some may be deferred: they are made when somebody asks for one by `get`, or by
- * `makeDeferred`; a topic's `partitions` has them only then (docs/decisions/0016).
+ * This broker's partitions, indexed by topic name and id.
+ *
+ * A partition can be deferred: it is then created on the first `get`, or by `createDeferred`, and
+ * appears in its topic's `partitions` only from then on (decision 0016).
  */
 export class HostedTopics {
   readonly #byName = new Map<string, OwnTopic>();
   readonly #byId = new Map<Uuid, OwnTopic>();
   readonly #deferred = new Map<Uuid, Map<number, () => void>>();
 
-  /** Those with partitions here. */
+  /** The topics that have at least one partition on this broker. */
   get all(): IterableIterator<HostedTopic> {
     return this.#byName.values();
   }
@@ -61,7 +63,7 @@ export class HostedTopics {
     topic.partitions.set(partitionIndex, partition);
   }
 
-  /** Returns what was here. */
+  /** Removes a partition and returns it, or undefined if it was not hosted. */
   delete(name: string, partitionIndex: number): HostedPartition | undefined {
     const topic = this.#byName.get(name);
     const partition = topic?.partitions.get(partitionIndex);
@@ -73,7 +75,10 @@ export class HostedTopics {
     return partition;
   }
 
-  /** `make` is called at most once, and `set`s the partition. */
+  /**
+   * Registers a partition for lazy creation. `create` is called at most once and must `set` the
+   * partition.
+   */
   defer({ topicId, partitionIndex }: PartitionId, make: () => void): void {
     const deferred = this.#deferred.get(topicId) ?? new Map<number, () => void>();
     this.#deferred.set(topicId, deferred.set(partitionIndex, make));
@@ -83,10 +88,10 @@ export class HostedTopics {
     return this.#deferred.get(topicId)?.has(partitionIndex) === true;
   }
 
-  /** Resolves when none is deferred any more. */
+  /** Creates all deferred partitions, yielding to the event loop between time slices. */
   async makeDeferred(slice: TimeSlice): Promise<void> {
     for (const [topicId, deferred] of this.#deferred) {
-      // Whoever waits to hear of the topic comes first.
+      // Yield first, so that requests waiting for the new topic get their responses.
       await slice.next();
       for (const partitionIndex of deferred.keys()) {
         this.get(topicId, partitionIndex);
@@ -96,7 +101,7 @@ export class HostedTopics {
     }
   }
 
-  /** Those that are deferred will never be made. */
+  /** Discards all deferred partitions without creating them. */
   dropDeferred(): void {
     for (const deferred of this.#deferred.values()) deferred.clear();
   }

@@ -35,14 +35,18 @@ import { ALONE, type Replication } from "./replication.ts";
 import type { LedPartitions } from "./stream/replication-ports.ts";
 import { addTraffic, noTraffic, type Traffic } from "./partition/traffic.ts";
 
-/** Produce timeouts are 30 s and more; a fetch's wait is half a second. */
+/**
+ * Timer granularity for produce deadlines. Produce timeouts are typically 30 s or more, whereas a
+ * fetch waits about 500 ms.
+ */
 const PRODUCE_GRANULARITY_MS = 100;
 const FETCH_GRANULARITY_MS = 10;
 const NO_LEADER = -1;
 
 /**
- * All partitions of this node: who asks for one by name or id finds it here, and the controller's
- * decisions arrive here. Changes of one partition run one at a time, in the order of the calls.
+ * Owns all replicas on this broker, like Kafka's ReplicaManager. Request handlers look up
+ * partitions here, and the controller's leadership changes are applied here. Changes to one
+ * partition run one at a time, in call order.
  */
 export class ReplicaManager implements LedPartitions {
   readonly deletions: RecordDeletions;
@@ -60,9 +64,12 @@ export class ReplicaManager implements LedPartitions {
   readonly #replication: Replication;
   readonly #isrChanges: IsrChanges;
   readonly #leaderContext: LeaderContext;
-  /** Have acks that are due, and must not be given before there is a lease again (R15). */
+  /**
+   * Partitions with acks that are due but withheld until the leader lease is renewed (rule
+   * `leader-lease`).
+   */
   readonly #heldBack = new Set<Partition>();
-  /** Of partitions that are here no more. */
+  /** Accumulated traffic of replicas that have been removed or replaced. */
   readonly #pastTraffic = noTraffic();
   #isClosed = false;
 
@@ -70,10 +77,10 @@ export class ReplicaManager implements LedPartitions {
     readonly clock: Clock;
     readonly logger: Logger;
     readonly logs: LogStore;
-    /** What fetches may read at a time; default: without a limit. */
+    /** Limits the memory that fetches hold at once. Unlimited by default. */
     readonly memory?: MemoryBudget;
     readonly nodeId: number;
-    /** Default: this node is the whole cluster. */
+    /** Access to the other brokers and the controller. Defaults to a single-node cluster. */
     readonly replication?: Replication;
   }) {
     this.#clock = dependencies.clock;
@@ -81,7 +88,7 @@ export class ReplicaManager implements LedPartitions {
     this.#logs = dependencies.logs;
     this.#logStarts = new LogStarts(dependencies.logs);
     this.#memory = dependencies.memory ?? new MemoryBudget(0);
-    // A log that is open and not led yet keeps the mark that it was found with.
+    // An open log that has no replica yet keeps its checkpointed high watermark.
     this.#logs.setHighWatermarkSource(
       (topic, partitionIndex) =>
         replicaOf(this.#topics.byName(topic)?.partitions.get(partitionIndex))?.highWatermark ??
@@ -110,27 +117,33 @@ export class ReplicaManager implements LedPartitions {
     return this.#leaderContext.nodeId;
   }
 
-  /** From now on these are the topics of the cluster, whoever leads their partitions. */
+  /** Replaces the known set of topics in the cluster, including those not hosted here. */
   follow(cluster: ClusterTopics): void {
     this.#cluster = cluster;
   }
 
-  /** The topic of that name with the partitions that are here; undefined: the cluster has none. */
+  /**
+   * Returns the named topic with its local partitions, or undefined if the cluster has no such
+   * topic.
+   */
   topicByName(name: string): HostedTopic | undefined {
     return this.#topics.byName(name) ?? elsewhere(this.#cluster.topicsByName.get(name));
   }
 
-  /** The topic of that id with the partitions that are here; undefined: the cluster has none. */
+  /**
+   * Returns the topic with this id and its local partitions, or undefined if the cluster has no
+   * such topic.
+   */
   topicById(topicId: Uuid): HostedTopic | undefined {
     return this.#topics.byId(topicId) ?? elsewhere(this.#cluster.topicsById.get(topicId));
   }
 
-  /** All topics with partitions here. */
+  /** The topics that have at least one partition on this broker. */
   get topics(): IterableIterator<HostedTopic> {
     return this.#topics.all;
   }
 
-  /** Of all partitions that are, or were, here. */
+  /** Returns the traffic summed over all current and former replicas on this broker. */
   totalTraffic(): Traffic {
     const total = noTraffic();
     addTraffic(total, this.#pastTraffic);
@@ -151,36 +164,39 @@ export class ReplicaManager implements LedPartitions {
     return this.topicById(topicId)?.name;
   }
 
-  /** The partition if it is led here and its log is readable. */
+  /** Returns the partition if this broker is its leader and its log is open. */
   partition(topic: string, partitionIndex: number): Partition | undefined {
     const topicId = this.topicByName(topic)?.topicId;
     return topicId && this.partitionById(topicId, partitionIndex);
   }
 
-  /** The replica that is here, whoever leads, if its log could be opened. */
+  /** Returns the local replica, leader or follower, if its log is open. */
   replica(topicId: Uuid, partitionIndex: number): Replica | undefined {
     return replicaOf(this.#topics.get(topicId, partitionIndex));
   }
 
-  /** Whether the replica is to be here, and its log could not be opened. */
+  /** Whether the replica is assigned to this broker but its log could not be opened. */
   isOffline(topicId: Uuid, partitionIndex: number): boolean {
     return this.#topics.byId(topicId)?.partitions.get(partitionIndex) instanceof OfflinePartition;
   }
 
-  /** Whether a client would be served. As `isOffline` it may be asked of all partitions: it makes none. */
+  /**
+   * Whether this broker would serve clients as the partition's leader. Like `isOffline`, it does
+   * not create a deferred partition, so it is cheap to call for all partitions.
+   */
   isServed(topicId: Uuid, partitionIndex: number): boolean {
     if (this.#topics.isDeferred(topicId, partitionIndex)) return true;
     return this.partitionById(topicId, partitionIndex)?.refusal(-1) === null;
   }
 
-  /** As `partition`, by the topic's id. */
+  /** Returns the partition with this topic id if this broker is its leader and its log is open. */
   partitionById(topicId: Uuid, partitionIndex: number): Partition | undefined {
     return onlineOf(this.#topics.get(topicId, partitionIndex));
   }
 
   /**
-   * Finds the partition of a request's topic, or why it is not served here: NOT_LEADER_OR_FOLLOWER says that
-   * it is led elsewhere.
+   * Returns the partition if this broker is its leader, or else the error for the client.
+   * NOT_LEADER_OR_FOLLOWER means that the partition exists but is not led here.
    */
   find(
     topic: HostedTopic | undefined,
@@ -199,7 +215,9 @@ export class ReplicaManager implements LedPartitions {
       : "UNKNOWN_TOPIC_OR_PARTITION";
   }
 
-  /** As `find`, for who may read from a replica that follows, too. */
+  /**
+   * Like `find`, but also returns a follower replica if `scope` allows reading from one (KIP-392).
+   */
   findReadable(
     topic: HostedTopic | undefined,
     { partitionIndex, isById }: { readonly partitionIndex: number; readonly isById: boolean },
@@ -210,12 +228,15 @@ export class ReplicaManager implements LedPartitions {
     return this.find(topic, partitionIndex, isById);
   }
 
-  /** Resolves when all acks of the group are settled, by `timeoutMs` at the latest. */
+  /** Resolves when every ack in the group has succeeded, failed, or timed out after `timeoutMs`. */
   waitForAcks(acks: AckGroup, timeoutMs: number): Promise<void> {
     return acks.wait(this.#produceDeadlines, timeoutMs);
   }
 
-  /** A fetch of these partitions, which are named by id or by name. It does nothing before its `run`. */
+  /**
+   * Creates a fetch for the targets, which name their topics by id if `isById`. The fetch starts
+   * when its `run` is called.
+   */
   fetch(
     targets: readonly FetchTarget[],
     isById: boolean,
@@ -233,12 +254,17 @@ export class ReplicaManager implements LedPartitions {
     return new DelayedFetch(dependencies, targets, options);
   }
 
-  /** See LedPartitions. */
+  /**
+   * Returns the leader partition for a replication stream, or the error to send to the follower.
+   */
   ledPartition(topicId: Uuid, partitionIndex: number): Partition | ErrorName {
     return this.find(this.topicById(topicId), partitionIndex, true);
   }
 
-  /** How far the logs go that are open here (R11). */
+  /**
+   * Returns the log end of each requested partition whose log is open here (rule
+   * `best-log-election`).
+   */
   logEnds(asked: readonly AskedLog[]): LogEnd[] {
     return asked.flatMap((log) => {
       const replica = this.replica(log.topicId, log.partitionIndex);
@@ -246,7 +272,10 @@ export class ReplicaManager implements LedPartitions {
     });
   }
 
-  /** A controller has confirmed this node again: acks that were held back are given, and ISRs asked for. */
+  /**
+   * Called when the leader lease is renewed. Releases the withheld acks and sends the waiting ISR
+   * changes.
+   */
   onLease(): void {
     const heldBack = [...this.#heldBack];
     this.#heldBack.clear();
@@ -254,7 +283,10 @@ export class ReplicaManager implements LedPartitions {
     this.#isrChanges.onLease();
   }
 
-  /** Other brokers have come, gone, or may lead again: whoever was kept out of an ISR may be let in. */
+  /**
+   * Called when other brokers register, unregister, or are fenced or unfenced. Rechecks waiting
+   * acks, and ISRs that may now be able to expand.
+   */
   onBrokers(): void {
     for (const partition of this.#topics.led()) {
       partition.releaseAcks();
@@ -263,10 +295,13 @@ export class ReplicaManager implements LedPartitions {
   }
 
   /**
-   * Opens (or recovers, or creates) the partition's log and leads it; for a partition that is led here
-   * already, takes the newer epochs over. An older topic of the same name is removed first; where the
-   * cluster has a newer one, it rejects with KafkaError UNKNOWN_TOPIC_ID. A log that cannot be opened leaves
-   * the partition offline (KAFKA_STORAGE_ERROR) and rejects with the log's error.
+   * Opens, recovers or creates the partition's log and becomes its leader. If this broker is
+   * already the leader, applies the new epochs and config. An older topic with the same name is
+   * removed first.
+   *
+   * Rejects with KafkaError UNKNOWN_TOPIC_ID if the cluster has a newer topic with this name. If
+   * the log cannot be opened, the partition goes offline (KAFKA_STORAGE_ERROR) and the promise
+   * rejects with the log's error.
    */
   becomeLeader(assignment: LeaderAssignment): Promise<Partition> {
     return this.#changes.run(assignment.topic, assignment.partitionIndex, async () => {
@@ -287,9 +322,12 @@ export class ReplicaManager implements LedPartitions {
   }
 
   /**
-   * `becomeLeader` of a partition of which nothing is here, not on the disk either; false for any other, and nothing is done.
-   * Whoever asks for it finds it from now on, but it is made only then, or by `makeDeferred`. Until that has resolved the
-   * caller changes neither it nor its topic.
+   * A lazy `becomeLeader` for a brand-new partition. Returns false and does nothing if the
+   * partition already exists in memory or on disk.
+   *
+   * The partition is visible at once, but is created only on its first lookup or by
+   * `createDeferred`. The caller must not change the partition or its topic until `createDeferred`
+   * has resolved.
    */
   maybeLeadDeferred(assignment: LeaderAssignment): boolean {
     const { topic, topicId, partitionIndex, config } = assignment;
@@ -302,19 +340,22 @@ export class ReplicaManager implements LedPartitions {
     return true;
   }
 
-  /** Makes the partitions that nobody has asked for yet, and leaves the event loop to others in between. */
+  /**
+   * Creates the deferred partitions that have not been looked up yet, yielding to the event loop in
+   * between.
+   */
   makeDeferred(): Promise<void> {
     return this.#topics.makeDeferred(new TimeSlice(this.#clock));
   }
 
   /**
-   * Follows the leader from now on, by the partition's own log, which is opened or made. What was led here until now
-   * ends at the call. Rejects as `becomeLeader` does.
+   * Opens or creates the partition's log and starts replicating from the leader. If this broker was
+   * the leader, it resigns synchronously. Rejects like `becomeLeader`.
    */
   becomeFollower(assignment: FollowerAssignment): Promise<void> {
     const { topic, partitionIndex, leaderId, leaderEpoch } = assignment;
     this.partition(topic, partitionIndex)?.resign();
-    // Others take over what a node led that stops.
+    // During shutdown, leadership moves to other brokers and there is no need to follow them.
     if (this.#isClosed) return Promise.resolve();
     return this.#changes.run(topic, partitionIndex, async () => {
       await this.#makeWay(assignment);
@@ -332,21 +373,22 @@ export class ReplicaManager implements LedPartitions {
   }
 
   /**
-   * Ends the partition here and deletes its log: its topic was deleted, or this node is none of its
-   * replicas any more. From the call on it is not found here, and all who wait for it are told.
+   * Stops the replica and deletes its log, because the topic was deleted or the partition was
+   * reassigned. The partition disappears synchronously, and requests waiting on it fail.
    */
   remove(topic: string, partitionIndex: number): Promise<void> {
     this.#forget(topic, partitionIndex);
     return this.#changes.run(topic, partitionIndex, async () => {
-      // Once more: it may have been opened between the call and this turn.
+      // Remove it again: an earlier queued change may have opened it since the call.
       this.#forget(topic, partitionIndex);
       await this.#logs.deleteLog(topic, partitionIndex);
     });
   }
 
   /**
-   * Gives the partition the log that `open` makes of the one before, when no other change of it is under
-   * way. When that fails, it is offline. Does nothing when there is no replica here any more.
+   * Replaces a replica's log with the one that `open` returns, serialized with other changes to the
+   * partition. If `open` fails, the partition goes offline. Does nothing if the replica no longer
+   * exists.
    */
   replaceLog(
     { topic, topicId, partitionIndex }: PartitionId,
@@ -369,7 +411,7 @@ export class ReplicaManager implements LedPartitions {
     });
   }
 
-  /** New settings of the topic, for all its partitions here. */
+  /** Applies a changed topic config to all local replicas of the topic. */
   updateConfig(topic: string, settings: AssignedSettings): void {
     const partitions = this.#topics.byName(topic)?.partitions.values() ?? [];
     for (const partition of partitions) {
@@ -379,9 +421,9 @@ export class ReplicaManager implements LedPartitions {
   }
 
   /**
-   * Ends all partitions: what waits and what still comes is answered NOT_LEADER_OR_FOLLOWER. The logs
-   * stay open, they are the log manager's, which may yet ask for high watermarks. Resolves when no
-   * change of a partition is under way. Idempotent.
+   * Stops all replicas. Waiting and future requests fail with NOT_LEADER_OR_FOLLOWER. The logs stay
+   * open, because they belong to the log manager, which may still ask for high watermarks to
+   * checkpoint. Resolves when no partition change is in progress. Idempotent.
    */
   async close(): Promise<void> {
     this.#isClosed = true;
@@ -400,7 +442,7 @@ export class ReplicaManager implements LedPartitions {
     this.#timers.close();
   }
 
-  /** An older topic of the name ends. */
+  /** Removes an older topic that has the same name but a different id. */
   async #makeWay({ topic, topicId, partitionIndex }: ReplicaAssignment): Promise<void> {
     refuseFormer(this.#cluster, { topic, topicId });
     const present = this.#topics.byName(topic);
@@ -417,7 +459,8 @@ export class ReplicaManager implements LedPartitions {
   #leadWith(log: PartitionLog, assignment: LeaderAssignment, highWatermark: number): Partition {
     const start = { highWatermark, ...configOf(assignment) };
     const partition = new Partition(log, assignment, assignment, start, this.#leaderContext);
-    // Closed while the log was opening: it must not acknowledge any more.
+    // The manager was closed while the log was opening, so the partition must not acknowledge
+    // anything.
     if (this.#isClosed) partition.resign();
     this.#topics.set(assignment, partition);
     return partition;
@@ -436,7 +479,8 @@ export class ReplicaManager implements LedPartitions {
     followed.update(assignment);
     this.#topics.set(assignment, followed);
     if (this.#isClosed) await followed.close();
-    // A log that has no room says when it has: until then it would be taken for one that keeps up.
+    // A log on a full disk starts following once it recovers. Following now would make it look in
+    // sync.
     else if (followed.leaderId !== NO_LEADER && log.failure === null)
       this.#replication.streams.follow(followed.leaderId, followed);
   }
@@ -447,7 +491,10 @@ export class ReplicaManager implements LedPartitions {
     await followed.close();
   }
 
-  /** Read when the log is open: what an older topic of the name had left is gone then. */
+  /**
+   * Returns the checkpointed high watermark. Call it after opening the log, which discards the
+   * checkpoint of an older topic with the same name.
+   */
   #checkpointed({ topic, partitionIndex }: ReplicaAssignment): number {
     return this.#logs.checkpointedHighWatermark(topic, partitionIndex) ?? 0;
   }
@@ -467,7 +514,7 @@ export class ReplicaManager implements LedPartitions {
     }
   }
 
-  /** Looks twice in the time that a follower may be behind. */
+  /** Checks for lagging followers every replica.lag.time.max.ms / 2. */
   #watchLag(): void {
     const lagMaxMs = this.#replication.lagMaxMs();
     if (lagMaxMs === Infinity) return;
@@ -496,7 +543,10 @@ export class ReplicaManager implements LedPartitions {
     if (online !== undefined) this.#endLed(online);
   }
 
-  /** Last, so that whoever it wakes finds the partition gone. */
+  /**
+   * Resigns a leader partition. Call it after removing the partition, so that the requests it wakes
+   * find it gone.
+   */
   #endLed(partition: Partition): void {
     addTraffic(this.#pastTraffic, partition.traffic);
     this.#heldBack.delete(partition);

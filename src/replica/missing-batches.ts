@@ -7,21 +7,26 @@ import type { AskedLog } from "./partition/log-ends.ts";
 import type { PartitionLog } from "./partition/partition-log.ts";
 import { batchesOf } from "./partition/replicated-batches.ts";
 
-// What a replica with damage in its log asks of another one (R10, decision 0014).
+// The MissingBatches RPC, with which a replica fetches good copies of corrupt batches from another
+// replica (rule `repair-from-replica`, decision 0014).
 
-/** As replication.proto names it. */
+/** The gRPC method name, as declared in replication.proto. */
 export const MISSING_BATCHES_SERVICE = "holdfast.Replication/MissingBatches";
 
+/** A request for the batches in a corrupt range of the requester's log. */
 export interface AskedBatches extends AskedLog {
   readonly range: MissingRange;
-  /** From where on in the range. */
+  /** The offset within `range` to start reading at. */
   readonly offset: number;
 }
 
-/** In one answer; a batch may be larger. */
+/** Soft limit on the record bytes in one response. A single batch may exceed it. */
 const ANSWER_BYTES = 1024 * 1024;
 
-/** The answer of the replica whose log this is. null: its log is another one, or is damaged there, too. */
+/**
+ * Serves a MissingBatches request from the local log. Returns null if this log does not match the
+ * requester's at the anchor offset, or cannot read the range either.
+ */
 export async function readMissing(
   log: PartitionLog,
   { range, offset }: AskedBatches,
@@ -48,7 +53,7 @@ export function encodeAskedBatches({ range, offset, ...log }: AskedBatches): Buf
   return writer.finish();
 }
 
-/** Throws ProtobufError. */
+/** Decodes a MissingBatches request. Throws ProtobufError. */
 export function decodeAskedBatches(bytes: Buffer): AskedBatches {
   const reader = new ProtobufReader(bytes);
   const topicId = reader.bytes(1);
@@ -70,7 +75,10 @@ export function encodeFetchedBatches(found: FetchedBatches | null): Buffer {
   return writer.finish();
 }
 
-/** null: that replica does not have them, or what came is not what it has sent. Throws ProtobufError. */
+/**
+ * Decodes a MissingBatches response. Returns null if the other replica does not have the batches or
+ * they fail validation. Throws ProtobufError.
+ */
 export function decodeFetchedBatches(bytes: Buffer, offset: number): FetchedBatches | null {
   const reader = new ProtobufReader(bytes);
   const records = reader.bytes(2);

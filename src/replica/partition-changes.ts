@@ -1,12 +1,15 @@
 import { Mailbox, MailboxClosedError } from "../base/mailbox.ts";
 
-/** What changes partitions, one thing at a time for each of them, in the order of the calls. */
+/** Serializes state changes per partition, in call order. */
 export class PartitionChanges {
-  /** One per partition that is changing. */
+  /** One queue per partition that has a change queued or running. */
   readonly #changes = new Map<string, { readonly mailbox: Mailbox; pendingCount: number }>();
   #isClosed = false;
 
-  /** Resolves or rejects as the task does; rejects with MailboxClosedError after `close`. */
+  /**
+   * Runs the task after earlier changes to the partition. Rejects with MailboxClosedError after
+   * `close`.
+   */
   async run<T>(topic: string, partitionIndex: number, task: () => Promise<T>): Promise<T> {
     if (this.#isClosed) throw new MailboxClosedError("the replica manager is closed");
     const key = `${topic}-${partitionIndex}`;
@@ -24,12 +27,12 @@ export class PartitionChanges {
     }
   }
 
-  /** Whether a change of the partition is under way. */
+  /** Whether a change to the partition is queued or running. */
   has(topic: string, partitionIndex: number): boolean {
     return this.#changes.has(`${topic}-${partitionIndex}`);
   }
 
-  /** Takes no more; resolves when nothing is under way. */
+  /** Stops accepting changes, and resolves when the pending ones have finished. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all([...this.#changes.values()].map(({ mailbox }) => mailbox.close()));

@@ -10,14 +10,15 @@ export interface RecordDeletionsDependencies {
   readonly logger: Logger;
 }
 
+/** The result of deleting records from one partition. */
 export interface DeletionOutcome {
-  /** Where the first record is that some replica that is up still has. */
+  /** The lowest log start offset among the live replicas. */
   readonly lowWatermark: number;
-  /** Some of them have not said in time that theirs are gone. */
+  /** Whether some live replica did not confirm the deletion before the timeout. */
   readonly isTimedOut: boolean;
 }
 
-/** Deletions of records that clients ask for (KIP-107). */
+/** Executes DeleteRecords requests (KIP-107). */
 export class RecordDeletions {
   readonly #dependencies: RecordDeletionsDependencies;
 
@@ -26,9 +27,12 @@ export class RecordDeletions {
   }
 
   /**
-   * Deletes the records of the partition below the offset, -1: below its high watermark. They are out of sight here at once.
-   * When it resolves in time, no crash brings them back on any replica that is up. Rejects with KafkaError: those of
-   * `Partition.refusal`, POLICY_VIOLATION, OFFSET_OUT_OF_RANGE.
+   * Deletes the partition's records below `offset`, where -1 means the high watermark. They become
+   * unreadable on the leader at once. Unless the result is a timeout, the deletion is durable on
+   * every live replica.
+   *
+   * Rejects with KafkaError: POLICY_VIOLATION, OFFSET_OUT_OF_RANGE, or an error from
+   * `Partition.rejection`.
    */
   async deleteBefore(
     partition: Partition,
@@ -51,7 +55,7 @@ export class RecordDeletions {
   }
 }
 
-/** Throws KafkaError. */
+/** Validates a DeleteRecords offset and returns the new log start offset. Throws KafkaError. */
 function startAfter(partition: Partition, offset: number): number {
   const refusal = partition.refusal(-1);
   if (refusal !== null) throw new KafkaError(refusal);
@@ -59,7 +63,7 @@ function startAfter(partition: Partition, offset: number): number {
     throw new KafkaError("POLICY_VIOLATION", "the topic's cleanup.policy has no delete");
   }
   const { highWatermark } = partition;
-  // Records above it are nobody's yet (S13).
+  // Uncommitted records must not be deleted (invariant `delete-only-committed`).
   if (offset < -1 || offset > highWatermark) {
     const range = `0 to ${highWatermark}`;
     throw new KafkaError(partition.beyondEnd, `offset ${offset} is not within ${range}`);

@@ -12,16 +12,26 @@ import type { ReplicaManager } from "./manager.ts";
 import type { AskedBatches } from "./missing-batches.ts";
 import { Partition } from "./partition/partition.ts";
 
-/** The other replicas of partitions, as far as a repair needs them. */
+/** The operations on other brokers that a log repair needs. */
 export interface RepairPeers {
-  /** The brokers that have one and can be asked now; null: this node has not heard of the partition yet. */
+  /**
+   * Returns the other brokers that host the partition and are currently available, or null if the
+   * partition is not in this broker's metadata yet.
+   */
   othersOf(id: PartitionId): readonly number[] | null;
-  /** null: it does not have them, or does not answer. */
+  /**
+   * Fetches batches from another replica. Resolves with null if it does not have them or does not
+   * respond.
+   */
   fetch(brokerId: number, asked: AskedBatches): Promise<FetchedBatches | null>;
-  /** Has another replica lead that has all that is committed; false: none can, or nobody knows. */
+  /**
+   * Asks the controller to move leadership to another replica that has all committed records.
+   * Resolves with false if there is none or the outcome is unknown.
+   */
   resign(id: PartitionId): Promise<boolean>;
 }
 
+/** The broker services that Repairs uses. */
 export interface RepairsDependencies {
   readonly replicas: Pick<ReplicaManager, "replica">;
   readonly logs: Pick<LogManager, "log" | "setDamageListener">;
@@ -36,21 +46,25 @@ interface DamagedLog {
   timer: Timer | null;
   backoffMs: number;
   hasResigned: boolean;
-  /** What was damaged when it was looked at last, and in which log. */
+  /** The log and its corrupt ranges as of the last repair attempt. */
   known: { readonly log: Log; readonly damage: readonly DamagedStretch[] } | null;
 }
 
-/** Until the partition is served, and more of the damage is found. */
+/**
+ * Delay before the first repair attempt. It gives the partition time to come online and readers
+ * time to find more corruption.
+ */
 const FIRST_MS = 100;
 const MAX_BACKOFF_MS = 30_000;
 
 /**
- * R10, decision 0014: where something is damaged in a log of this node, another replica leads, if one can, and
- * what is damaged is fetched from whichever has it sound. It is tried for as long as there is damage.
+ * Repairs corrupt logs from other replicas (rule `repair-from-replica`, decision 0014). When
+ * corruption is found, this broker hands over leadership if it can, then fetches the affected
+ * batches from any replica with a good copy. It retries with backoff until no corruption remains.
  */
 export class Repairs {
   readonly #dependencies: RepairsDependencies;
-  /** By topic id and partition. */
+  /** The corrupt logs, keyed by topic id and partition index. */
   readonly #damaged = new Map<string, DamagedLog>();
   readonly #rounds = new Set<Promise<void>>();
   #isClosed = false;
@@ -60,16 +74,19 @@ export class Repairs {
     dependencies.logs.setDamageListener((id) => this.#onDamage(id));
   }
 
-  /** Others may have what is damaged by now, or be able to lead: of all logs, or of those that are meant. */
+  /**
+   * Retries repairs early, because another replica may now be able to supply the batches or take
+   * over leadership. `filter` selects the partitions; the default is all.
+   */
   retry(isMeant: (id: PartitionId) => boolean = () => true): void {
     for (const damaged of this.#damaged.values()) {
-      // What is looked at soon anyway must not be put off each time.
+      // Do not postpone an attempt that is already due soon.
       const isLate = damaged.timer !== null && damaged.backoffMs > FIRST_MS;
       if (isLate && isMeant(damaged.id)) this.#lookAfter(damaged, FIRST_MS);
     }
   }
 
-  /** Resolves when nothing is repaired any more. Idempotent. */
+  /** Stops repairing, and resolves when the running attempts have finished. Idempotent. */
   async close(): Promise<void> {
     this.#isClosed = true;
     for (const { timer } of this.#damaged.values()) timer?.cancel();
@@ -79,7 +96,8 @@ export class Repairs {
 
   #onDamage(id: PartitionId): void {
     const log = this.#dependencies.logs.log(id.topic, id.partitionIndex);
-    // While it is being opened; its damage is told of again when it is.
+    // The log is undefined while it is being opened. Its corruption is reported again once it is
+    // open.
     if (this.#isClosed || log === undefined) return;
     log.awaitsRepair = true;
     const key = `${id.topicId}-${id.partitionIndex}`;
@@ -120,30 +138,38 @@ export class Repairs {
     const damage = log.damage.length;
     await this.#maybeResign(damaged);
     await this.#repair(id, log, others);
-    // All have been asked: whoever reads the rest is told that it is damaged.
+    // Every replica has been tried, so readers of the remaining corrupt ranges now get a corruption
+    // error.
     log.awaitsRepair = false;
     const hasHelped = log.damage.length < damage;
     this.#lookAfter(damaged, hasHelped ? FIRST_MS : Math.min(2 * backoffMs, MAX_BACKOFF_MS));
   }
 
-  /** null: it is whole, or is not here (any more); who opens it again finds the damage again. */
+  /**
+   * Returns the log if it still needs repair. Returns null if it is intact, has failed, or is no
+   * longer hosted here; reopening it would find the corruption again.
+   */
   async #damagedLog(damaged: DamagedLog): Promise<Log | null> {
     const { logs, replicas } = this.#dependencies;
     const { id, known } = damaged;
     const log = logs.log(id.topic, id.partitionIndex);
     const replica = replicas.replica(id.topicId, id.partitionIndex);
     if (log === undefined || replica === undefined) return null;
-    // It has moved to another directory, with its damage.
+    // The log has moved to another directory, and the corruption was copied with it.
     if (known !== null && known.log !== log) await readAgain(log, known.damage);
     const { damage, failure } = log;
     damaged.known = { log, damage };
     if (failure === null && damage.length > 0) return log;
-    // Nobody goes on with it, and a log that is full heals.
+    // No repair is pending any more. A log that failed on a full disk may recover, and must not
+    // keep readers waiting.
     log.awaitsRepair = false;
     return null;
   }
 
-  /** Once for all that is found until the log is whole: another replica may be damaged, too, and give it back. */
+  /**
+   * Hands over leadership, at most once until the log is repaired. The new leader may have
+   * corruption too and hand it back.
+   */
   async #maybeResign(damaged: DamagedLog): Promise<void> {
     const { replicas, peers, logger } = this.#dependencies;
     const { topic, topicId, partitionIndex } = damaged.id;
@@ -178,7 +204,10 @@ export class Repairs {
     }
   }
 
-  /** It is tried again; a log that has failed is not looked at any more. */
+  /**
+   * Logs a failed repair attempt, which will be retried unless the log itself has failed. Rethrows
+   * unexpected errors.
+   */
   #refused(log: Log, error: unknown): void {
     const isExpected = isOutrun(error) || error instanceof KafkaError || error instanceof DiskError;
     if (!isExpected) throw error;
@@ -187,7 +216,7 @@ export class Repairs {
   }
 }
 
-/** Who reads finds the damage. */
+/** Reads each known corrupt range, so that a newly opened log detects the corruption itself. */
 async function readAgain(log: Log, damage: readonly DamagedStretch[]): Promise<void> {
   for (const { offset } of damage) {
     const options = { offset, endOffset: log.logEndOffset, maxBytes: 1, minOneBatch: true };

@@ -13,13 +13,17 @@ import { type Replica, replicaOf } from "./hosted-topic.ts";
 import type { PartitionLog } from "./partition/partition-log.ts";
 import { refusalOf } from "./partition/rejection.ts";
 
+/** The broker services that ReplicaMoves uses. */
 export interface ReplicaMovesDependencies {
   readonly replicas: ReplicaManager;
   readonly logs: Pick<
     LogManager,
     "beginMove" | "directories" | "interruptedMoves" | "openLog" | "pathOf" | "preferPath"
   >;
-  /** Makes the cluster know where this node's replica lies, or gives up soon: nobody is served meanwhile. Throws KafkaError. */
+  /**
+   * Tells the controller which log directory holds this broker's replica. It times out quickly,
+   * because the partition may be unavailable during the call. Throws KafkaError.
+   */
   readonly assignDirectory: (
     partition: { readonly topicId: Uuid; readonly partitionIndex: number },
     directoryId: Uuid,
@@ -28,7 +32,7 @@ export interface ReplicaMovesDependencies {
   readonly logger: Logger;
 }
 
-/** Until a controller is looked for again. */
+/** Delay before retrying when the controller is unreachable. */
 const RETRY_MS = 1_000;
 
 interface RunningMove {
@@ -38,13 +42,13 @@ interface RunningMove {
 }
 
 /**
- * Moves replicas between the log directories of this node (KIP-113): in the background, while they are
- * led or follow, whatever changes about that. Only at the end a partition takes no appends for as long as it takes
- * to copy the rest; clients are told NOT_LEADER_OR_FOLLOWER then, on which they ask again.
+ * Moves replicas between this broker's log directories (KIP-113). The copy runs in the background
+ * and survives leadership changes. The partition stops accepting appends only while the final part
+ * is copied; clients then get NOT_LEADER_OR_FOLLOWER and retry.
  */
 export class ReplicaMoves {
   readonly #dependencies: ReplicaMovesDependencies;
-  /** By partition. */
+  /** The moves in progress, keyed by topic and partition index. */
   readonly #running = new Map<string, RunningMove>();
   readonly #requests = new Mailbox();
   #isClosed = false;
@@ -54,18 +58,23 @@ export class ReplicaMoves {
   }
 
   /**
-   * Begins to move the replica to the directory of that path, unless it is there or on its way; one that
-   * is on its way elsewhere turns round. null: done so, or why not, in Kafka's words.
+   * Starts moving a replica to the log directory at `path`, unless it is already there or moving
+   * there. A move to a different directory is cancelled first. Resolves with null, or with the
+   * AlterReplicaLogDirs error.
    */
   alter(topic: string, partitionIndex: number, path: string): Promise<ErrorName | null> {
     return this.#requests.run(async () => {
       const error = await this.#alter(topic, partitionIndex, path);
-      // Of a replica that is not open yet: kafka-reassign-partitions asks again on this one alone.
+      // The replica is not open yet. kafka-reassign-partitions retries only on
+      // REPLICA_NOT_AVAILABLE.
       return error === "NOT_LEADER_OR_FOLLOWER" ? "REPLICA_NOT_AVAILABLE" : error;
     });
   }
 
-  /** Begins anew what the last run did not complete. Called once, when all partitions are open. */
+  /**
+   * Restarts the moves that a shutdown or crash interrupted. Call it once, after all partitions are
+   * open.
+   */
   async resume(): Promise<void> {
     const { logs, replicas, logger } = this.#dependencies;
     for (const { topic, partitionIndex, topicId, path } of logs.interruptedMoves) {
@@ -76,7 +85,7 @@ export class ReplicaMoves {
     }
   }
 
-  /** Ends what runs; it is begun anew after the next start. Idempotent. */
+  /** Stops the running moves, which `resume` restarts after the next startup. Idempotent. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#requests.close();
@@ -95,12 +104,13 @@ export class ReplicaMoves {
     await running?.done;
     const replica = this.#find(topic, partitionIndex);
     if (typeof replica === "string") {
-      // One that is not there yet will be made where it is wanted, as in Kafka.
+      // As in Kafka, a replica that does not exist yet will be created in the requested directory.
       if (replica !== "KAFKA_STORAGE_ERROR") logs.preferPath(topic, partitionIndex, path);
       return replica;
     }
     if (logs.pathOf(topic, partitionIndex) === path) return null;
-    // A copy may lie in the one that is offline, and come back with it.
+    // An offline directory may hold a copy of the replica, which would reappear when the directory
+    // returns.
     if (logs.directories.some(({ isOnline }) => !isOnline)) return "KAFKA_STORAGE_ERROR";
     try {
       const move = await logs.beginMove(replica, path);
@@ -132,7 +142,7 @@ export class ReplicaMoves {
     try {
       await move.copy();
       await this.#whenControlled(id, move);
-      // What has come since.
+      // Copy the records appended in the meantime.
       await move.copy();
       await replicas.replaceLog(id, (replica) => this.#complete(replica, move));
     } catch (error) {
@@ -140,14 +150,15 @@ export class ReplicaMoves {
       const isMeant = this.#isClosed || reason instanceof CopyAbortedError;
       if (!isMeant) logger.error({ topic, partitionIndex, error: reason }, "a move was given up");
     }
-    // Also when the topic was deleted meanwhile; of one that has arrived nothing is left here. What a stop
-    // leaves says that the move is to begin anew.
+    // Clean up the copy, if any is left; the topic may also have been deleted. On shutdown, keep it
+    // so that the move restarts.
     if (!this.#isClosed) await move.giveUp();
   }
 
   /**
-   * A controller has to agree to the new place while the log is closed. So it is closed only when one has just
-   * answered: it was told the old place again.
+   * Waits until the controller is reachable, probing it by reassigning the replica to its current
+   * directory. The controller must approve the new directory while the log is closed, so the log is
+   * closed only right after a successful probe.
    */
   async #whenControlled(id: PartitionId, move: LogMove): Promise<void> {
     const { assignDirectory, clock } = this.#dependencies;
@@ -163,7 +174,10 @@ export class ReplicaMoves {
     throw new CopyAbortedError("the log is not to move any more");
   }
 
-  /** The log in its new place, or else in its old one. */
+  /**
+   * Completes a move and returns the log in its new directory. If that fails, reopens the log in
+   * its old directory.
+   */
   async #complete(replica: Replica, move: LogMove): Promise<PartitionLog> {
     const { logs, assignDirectory, logger } = this.#dependencies;
     const { topic, partitionIndex, topicId } = replica;
@@ -184,7 +198,10 @@ export class ReplicaMoves {
   }
 }
 
-/** Anything else is a bug, and is thrown on. */
+/**
+ * Returns the error if it is an expected reason for a move to fail. Anything else is a bug and is
+ * rethrown.
+ */
 function reasonOf(error: unknown): Error {
   const isExpected =
     error instanceof KafkaError || error instanceof DiskError || error instanceof CopyAbortedError;

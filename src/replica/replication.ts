@@ -3,18 +3,24 @@ import type { AlterIsr } from "./partition/isr-changes.ts";
 import type { BrokerIncarnations } from "./partition/isr-state.ts";
 import type { LeaderStreams } from "./stream/replication-ports.ts";
 
-/** What a node of several has for its partitions. */
+/**
+ * The cluster-facing services that replicas use: replication streams, ISR changes, broker
+ * registrations and the leader lease.
+ */
 export interface Replication {
   readonly streams: Pick<LeaderStreams, "follow" | "unfollow">;
   readonly alterIsr: AlterIsr;
   readonly brokers: BrokerIncarnations;
-  /** Read before every ack where another replica could lead (R15). */
+  /**
+   * Whether this broker's leader lease is valid. Checked before every ack if another replica could
+   * be elected (rule `leader-lease`).
+   */
   readonly holdsLease: () => boolean;
-  /** replica.lag.time.max.ms. */
+  /** Returns the current value of replica.lag.time.max.ms. */
   readonly lagMaxMs: () => number;
 }
 
-/** Of a node that is the whole cluster: there is nobody else. */
+/** The Replication of a single-node cluster, which has no followers and needs no lease. */
 export const ALONE: Replication = {
   streams: { follow: () => undefined, unfollow: () => undefined },
   alterIsr: () => Promise.reject(new KafkaError("NOT_CONTROLLER")),

@@ -11,46 +11,70 @@ import { Partition } from "./partition/partition.ts";
 import type { PartitionLog } from "./partition/partition-log.ts";
 import type { Replication } from "./replication.ts";
 
+/** The broker services that StuckLeaders uses. */
 export interface StuckLeadersDependencies {
   readonly replicas: Pick<ReplicaManager, "topics">;
   readonly replication: Pick<Replication, "alterIsr" | "brokers">;
-  /** Whether this node does not hear who leads, as there is no room for the metadata. */
+  /**
+   * Whether the metadata log cannot be written for lack of disk space, so that this broker no
+   * longer learns of leadership changes.
+   */
   readonly isDeaf: () => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** Led here, as the controller has decided. */
+/**
+ * A partition that the controller has assigned this broker to lead, whether its log is open or
+ * offline.
+ */
 type Led = Partition | (OfflinePartition & { readonly leadership: Leadership });
 
-/** A log in which something waits for its disk, or that cannot be opened. */
+/** Tracks a log that is waiting for its disk or cannot be opened. */
 interface Wait {
   readonly safeEndOffset: number;
-  /** How often it was found so. Looks are counted, not time: a process that was stopped has not waited for its disk. */
+  /**
+   * Number of consecutive checks that found no progress. Checks are counted instead of time, so
+   * that a paused process is not mistaken for a stalled disk.
+   */
   lookCount: number;
   resignedMs: number;
 }
 
 const LOOK_MS = 500;
-/** Three seconds, after which the quorum's leader gives up, too. */
+/**
+ * Number of checks without progress after which the disk counts as stalled. That is three seconds,
+ * the same as for the Raft leader.
+ */
 const MAX_LOOKS = 6;
-/** Where it is given back meanwhile, nobody else fares better. */
+/**
+ * Min time between resignations of one partition. If leadership returns sooner, the other replicas
+ * are no better off.
+ */
 const AGAIN_MS = 30_000;
-/** In one request; more wait for the next. */
+/** Max partitions per AlterPartition request. The rest wait for the next request. */
 const MAX_CHANGES = 1_000;
 
 /**
- * R13: whoever leads a partition and cannot write, as its disk has no room or stands still, or the log cannot be opened, asks
- * for an ISR without itself. Another member leads then, and this one is in sync again when it has caught up, which it cannot
- * before its disk writes.
- * Whoever has no room for the metadata asks for all that it leads: it could not stay a leader for longer than its lease (R15).
- * Whoever has lost records that it had handed on asks as well, until a new leader epoch begins (Partition.hasLostRecords).
+ * Hands over leadership of partitions that this broker cannot serve, by proposing an ISR without
+ * itself (rule `resign-on-disk-failure`). Another ISR member becomes leader, and this replica
+ * rejoins once it can write and has caught up.
+ *
+ * A leader resigns when:
+ * - Its disk is full or stalled, or its log cannot be opened.
+ * - The metadata log has no disk space. The lease would expire anyway (rule `leader-lease`), so all
+ *   partitions resign.
+ * - It has lost records already sent to followers. It keeps asking until a new leader epoch begins
+ *   (see `Partition.hasLostRecords`).
  */
 export class StuckLeaders {
   readonly #dependencies: StuckLeadersDependencies;
   readonly #nodeId: number;
   readonly #waits = new WeakMap<PartitionLog | OfflinePartition, Wait>();
-  /** How many were asked for, where there are more than go into one request: each has its turn. */
+  /**
+   * Total resignations requested. Used to rotate through the partitions when they do not all fit in
+   * one request.
+   */
   #askedCount = 0;
   #timer: Timer;
   #isClosed = false;
@@ -61,7 +85,7 @@ export class StuckLeaders {
     this.#timer = this.#lookLater();
   }
 
-  /** Idempotent. */
+  /** Stops the periodic checks. Idempotent. */
   close(): void {
     this.#isClosed = true;
     this.#timer.cancel();
@@ -71,7 +95,10 @@ export class StuckLeaders {
     return this.#dependencies.clock.after(LOOK_MS, () => void this.#look());
   }
 
-  /** One look, and one request, at a time. */
+  /**
+   * Finds the stuck partitions and asks the controller to move their leadership. The next check is
+   * scheduled only after the request completes.
+   */
   async #look(): Promise<void> {
     const stuck: Led[] = [];
     for (const { partitions } of this.#dependencies.replicas.topics) {
@@ -99,7 +126,8 @@ export class StuckLeaders {
     const wait = this.#waitOf(log, safeEndOffset);
     wait.lookCount += 1;
     if (!this.#mayResign(wait)) return false;
-    // Of a disk that has failed the controller hears by the heartbeats, and takes what was not synced for lost (R9).
+    // Other disk failures are reported in broker heartbeats instead, so that the controller treats
+    // unsynced data as lost (rule `fsync-failure-is-final`).
     return failure === null ? isDeaf || wait.lookCount > MAX_LOOKS : isShortage(failure);
   }
 
@@ -122,7 +150,8 @@ export class StuckLeaders {
       const asked = partitions.map((led) => ({ led, change: this.#withoutThis(led) }));
       const outcomes = await replication.alterIsr(asked.map(({ change }) => change));
       for (const [index, { led, change }] of asked.entries()) {
-        // Otherwise nobody else can lead now, or the ISR has just changed.
+        // Any other result means that no other replica can take over now, or that the ISR has just
+        // changed.
         if (outcomes[index] !== "NEW_LEADER_ELECTED") continue;
         const { topic, partitionIndex, log } = led;
         const { leaderEpoch } = change.proposal;

@@ -20,8 +20,8 @@ import { TopicConfigs } from "./metadata/topic-configs.ts";
 import type { ConnectionLimits } from "./network/connection-limits.ts";
 import type { ListenersOptions } from "./network/listeners.ts";
 
-// The only place that knows both Kafka's keys and what the parts call them. What can change while the
-// broker runs is a getter or a function: `config` is live (config-layers.ts).
+// Translates Kafka config keys into the options of each component. Options that can change at run
+// time are getters or functions, because `config` is a live view (see config/layers.ts).
 
 const MINUTE_MS = 60 * 1000;
 
@@ -90,10 +90,12 @@ export function listenersOptionsOf(
   };
 }
 
-/** Connections may take half of the files that the process may open: logs need theirs. */
+/**
+ * The share of the open-file limit that client connections may use. The rest is reserved for logs.
+ */
 const CONNECTIONS_SHARE = 1 / 2;
 
-/** Reads the settings at each use, as they can change. */
+/** Returns the connection limits as getters, so that dynamic config changes take effect. */
 function connectionLimitsOf(config: BrokerConfig, maxOpenFiles: number): ConnectionLimits {
   const ownLimit = (listenerName: string, key: ListenerLimitKey): number =>
     Number(config.given.get(listenerKey(listenerName, key)) ?? Infinity);
@@ -117,7 +119,7 @@ function connectionLimitsOf(config: BrokerConfig, maxOpenFiles: number): Connect
   };
 }
 
-/** What topics inherit from the broker's settings as they were read at the start. */
+/** Returns the topic config defaults that follow from the broker's static config. */
 export function topicConfigsOf({ given, ...config }: BrokerConfig): TopicConfigs {
   return new TopicConfigs((key) => given.get(key) ?? null, config["node.id"]);
 }
@@ -194,7 +196,7 @@ function metadataOptionsOf(config: BrokerConfig, configRules: ConfigRules): Meta
   };
 }
 
-/** -1: for ever. */
+/** Converts a configured timeout in which -1 means no limit. */
 function waitOf(ms: number): number {
   return ms === -1 ? Infinity : ms;
 }

@@ -4,9 +4,12 @@ import type { GroupCoordinator } from "./group/coordinator.ts";
 import { partitionCoordinatorLog } from "./coordinator/partition-log.ts";
 import type { PublisherDependencies } from "./lifecycle/publisher.ts";
 
-// How the parts of a broker look to each other; broker.ts puts them together.
+// Adapters between the components that broker.ts wires together.
 
-/** The group coordinator, for whoever learns which partitions of its topic are led here. */
+/**
+ * Adapts the group coordinator to the metadata publisher, which reports leadership changes of
+ * `__consumer_offsets` partitions.
+ */
 export function shardsOf(
   coordinator: GroupCoordinator,
 ): PublisherDependencies<Partition>["coordinator"] {
@@ -16,7 +19,7 @@ export function shardsOf(
         const log = partitionCoordinatorLog(partition);
         coordinator.onLeadership(partitionIndex, leaderEpoch, log);
       };
-      // A shard ends with its log, and what it knew has to be read again.
+      // A shard stops when its log fails. Once the disk has recovered, reload it from the log.
       partition.setHealListener(() => {
         coordinator.onResignation(partitionIndex);
         load();
@@ -27,7 +30,7 @@ export function shardsOf(
   };
 }
 
-/** Of all that a log here knows, or -1. */
+/** Returns the highest producer id in any online log, or -1 if there is none. */
 export function greatestProducerId(logs: LogManager): number {
   let greatest = -1;
   for (const log of logs.logsOnline()) greatest = Math.max(greatest, log.greatestProducerId);

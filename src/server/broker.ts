@@ -42,50 +42,57 @@ import { type BoundListener, Listeners } from "./network/listeners.ts";
 import { copyPaceOf, replicationThrottles } from "./peers/replication-throttles.ts";
 import { UncleanElections } from "./http/unclean-elections.ts";
 
-/** One node, from ports and settings. `start` and `close` are called once each. */
+/** One Holdfast node: a broker, a controller, or both. */
 export interface Broker {
-  /** Recovers logs and metadata, then opens the ports. Rejects when it cannot, and is closed then. */
+  /**
+   * Recovers the logs and metadata, then opens the listeners. Call it once. On failure it closes
+   * the node and rejects.
+   */
   start(): Promise<void>;
-  /** Where clients reach it. */
+  /** The advertised address of each client listener. */
   readonly listeners: readonly BoundListener[];
-  /** Known once it has started. */
+  /** The cluster id. Available only after `start`. */
   readonly clusterId: string;
-  /** The settings that hold at each look. */
+  /** A live view of the config that reflects dynamic changes. */
   readonly config: BrokerConfig;
-  /** Whether clients should be sent here, checked by name. */
+  /** Runs the readiness checks behind `/readyz`. */
   health(): readonly HealthCheck[];
-  /** In the text form of Prometheus. */
+  /** Returns all metrics in the Prometheus text format. */
   metrics(): Promise<string>;
-  /** Answers what is in work, flushes, and marks the shutdown as clean. Idempotent. */
+  /** Finishes in-flight requests, flushes the logs and records a clean shutdown. Idempotent. */
   close(): Promise<void>;
 }
 
-/** What the process allows. */
+/** Limits, callbacks and hooks that the host process supplies to a broker. */
 export interface BrokerLimits {
-  /** How many files it may open; default: enough. */
+  /** The process's limit on open files. Unlimited by default. */
   readonly maxOpenFiles?: number;
   /**
-   * Told where there are other nodes and the metadata log has failed for good: this one would go on with what it knew, and lead
-   * what others lead by now (R9). Its process has to end, as if killed.
+   * Called when the metadata log of a node in a multi-node cluster has failed permanently. The
+   * process must exit without a clean shutdown: with stale metadata it would keep acting as leader
+   * of partitions that have moved (rule `fsync-failure-is-final`).
    */
   readonly onMetadataLost?: (error: DiskError) => void;
-  /** What it logs, if clients may change that. */
+  /** The process's log levels, if clients may change them (KIP-412). */
   readonly logLevels?: LogLevels;
-  /** For checkers: stands between the metadata and its log. */
+  /** Test hook: wraps the Raft client that the metadata manager uses. */
   readonly watchRaft?: (raft: RaftClient) => RaftClient;
-  /** For checkers: is shown the partitions that will be here. */
+  /** Test hook: receives the replica manager when it is created. */
   readonly watchReplicas?: (replicas: ReplicaManager) => void;
 }
 
-/** How long a stop waits for answers before it refuses what is parked, and for clients to take them. */
+/** How long shutdown waits for in-flight requests before it fails those that are still delayed. */
 const DRAIN_TIMEOUT_MS = 1_000;
 const CLOSE_TIMEOUT_MS = 2_000;
-/** How long it waits for others to take over what it leads. */
+/** How long controlled shutdown waits for leadership to move to other brokers. */
 const CONTROLLED_SHUTDOWN_MS = 5_000;
-/** For a replica's new place, while it serves nobody: another controller can be elected in that time. */
+/**
+ * How long a replica move waits for the controller to record the new log directory. The replica is
+ * unavailable meanwhile. The timeout leaves time for one controller failover.
+ */
 const MOVE_TIMEOUT_MS = 3_000;
 
-/** What the metadata means for a node that is no broker. */
+/** No-op metadata targets for a controller-only node, which hosts no replicas. */
 const NOTHING_HERE = {
   publisher: { apply: () => Promise.resolve(), finish: () => Promise.resolve() },
   directoryOf: () => null,
@@ -97,7 +104,7 @@ const NOTHING_HERE = {
   },
 };
 
-/** The composition root. Production and simulator differ in `ports` only. */
+/** Wires up a node without starting it. Production and the simulator differ only in `ports`. */
 export function createBroker(
   ports: Ports,
   config: BrokerConfig,
@@ -109,12 +116,12 @@ export function createBroker(
 class NodeBroker implements Broker {
   readonly #ports: Ports;
   readonly #live: LiveConfig;
-  /** What holds now, at each look. */
+  /** A live view of the config that reflects dynamic changes. */
   readonly #config: BrokerConfig;
   readonly #topicConfigs: TopicConfigs;
   readonly #limits: BrokerLimits;
   readonly #listeners: Listeners;
-  /** What `close` has to undo, in the order in which it came to be. */
+  /** Cleanup actions in startup order. `close` runs them in reverse. */
   readonly #closers: (() => Promise<void>)[] = [];
   readonly #uncleanElections = new UncleanElections();
   readonly #stop = new AbortController();
@@ -122,7 +129,7 @@ class NodeBroker implements Broker {
   #logs: LogManager | null = null;
   #metadata: MetadataManager | null = null;
   #isServing = false;
-  /** Once it serves clients. */
+  /** The metrics source; null until the node is serving. */
   #metrics: { text: () => string | Promise<string> } | null = null;
   #starting: Promise<void> = Promise.resolve();
   #closing: Promise<void> | null = null;
@@ -177,7 +184,8 @@ class NodeBroker implements Broker {
   }
 
   close(): Promise<void> {
-    // Whoever waits for other nodes waits no longer; the start of a lone node comes to its end.
+    // Abort any wait for other nodes. A single-node cluster never waits, so its startup is left to
+    // finish.
     if (peerOptionsOf(this.#config) !== null) {
       this.#stop.abort(new KafkaError("NOT_CONTROLLER", "the node is shutting down"));
     }
@@ -208,8 +216,9 @@ class NodeBroker implements Broker {
       return;
     }
 
-    // A stop, from below: no new requests; groups answer what they have parked; appends get their
-    // acknowledgements; only then do partitions refuse, and whoever is left is cut off.
+    // Closers run in reverse order: stop accepting requests, let the coordinator complete its
+    // delayed requests, wait for pending acknowledgements, close the partitions, and finally drop
+    // the remaining connections.
     this.#onClose(() => this.#listeners.close(CLOSE_TIMEOUT_MS));
     const replicas = this.#openReplicas(logs, node);
     this.#limits.watchReplicas?.(replicas);
@@ -250,7 +259,7 @@ class NodeBroker implements Broker {
     this.#isServing = true;
   }
 
-  /** Opens the ports: from now on clients are answered. */
+  /** Creates the API handlers and starts serving clients. */
   async #serve(parts: Parts, moves: ReplicaMoves): Promise<void> {
     const { logs, replicas, metadata } = parts;
     const { clock, disk, logger, offload, random } = this.#ports;
@@ -325,7 +334,8 @@ class NodeBroker implements Broker {
   }
 
   async #openMetadata(logs: LogManager, timers: TimerQueue): Promise<NodeMetadata> {
-    // Whoever ends before it has registered leaves what it has found: nothing was appended.
+    // A broker that stops before it registers has appended nothing, so it keeps the previous broker
+    // epoch.
     let brokerEpoch = (): number | null => logs.previousBrokerEpoch;
     this.#onClose(() => logs.close(brokerEpoch()));
     const rules = {
@@ -380,7 +390,9 @@ class NodeBroker implements Broker {
     return replicas;
   }
 
-  /** Tells the cluster of this process, and opens all that it leads. */
+  /**
+   * Registers with the controller, and waits until the partitions assigned to this broker are open.
+   */
   async #register(parts: Parts): Promise<void> {
     const { logs, metadata, lifecycle, replicas, coordinator, peers } = parts;
     const clientEndPoints = this.#listeners.bound;
@@ -428,11 +440,11 @@ class NodeBroker implements Broker {
   }
 
   async #close(): Promise<void> {
-    // A start that fails closes by itself; one that is under way is let finish first.
+    // Let a startup in progress finish first. `start` reports its error.
     await this.#starting.catch(() => undefined);
     const failures: unknown[] = [];
     for (const close of this.#closers.splice(0).reverse()) {
-      // The next start recovers what one part leaves; the rest is closed all the same.
+      // Keep closing the other components. The next startup recovers whatever this one left behind.
       await close().catch((error: unknown) => failures.push(error));
     }
     if (failures.length > 0)

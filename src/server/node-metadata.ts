@@ -18,12 +18,12 @@ import { MetadataManager, type MetadataManagerOptions } from "./lifecycle/metada
 import { listenError } from "./network/listeners.ts";
 import { NodePeers, type NodePeersOptions } from "./peers/node-peers.ts";
 
-/** A node that is not the whole cluster. */
+/** The quorum options of a node in a multi-node cluster. */
 export interface QuorumOptions extends NodePeersOptions {
-  /** As voters tell of themselves (KIP-853). */
+  /** The listener name under which voters publish their endpoints (KIP-853). */
   readonly controllerListenerName: string;
   readonly isController: boolean;
-  /** Whether it asks for a vote when it has none. */
+  /** Whether this controller asks to join the voter set when it is not a voter. */
   readonly autoJoin: boolean;
   readonly timing: RaftTiming;
   readonly fetchMaxBytes: number;
@@ -31,7 +31,7 @@ export interface QuorumOptions extends NodePeersOptions {
 
 export interface NodeMetadataOptions {
   readonly nodeId: number;
-  /** null: this node is the whole cluster. */
+  /** The quorum options, or null for a single-node cluster. */
   readonly quorum: QuorumOptions | null;
   readonly snapshots: SnapshotSettings;
   readonly metadata: MetadataManagerOptions;
@@ -42,29 +42,31 @@ export interface NodeMetadataDependencies {
   readonly ports: Ports;
   readonly logs: LogManager;
   readonly timers: TimerQueue;
-  /** Told what to undo, as each part comes to be. */
+  /** Registers a cleanup action for each component as it is opened. */
   readonly onClose: (close: () => Promise<void> | void) => void;
-  /** Ends the wait for other nodes. */
+  /** Aborts the wait for other nodes. */
   readonly signal: AbortSignal;
-  /** See BrokerLimits. */
+  /** Test hook: wraps the Raft client that the metadata manager uses. */
   readonly watchRaft: (raft: RaftClient) => RaftClient;
   readonly onMetadataLost: (error: DiskError) => void;
 }
 
-/** What a node knows of its cluster, and says to it. */
+/** The components through which a node reads the cluster metadata and talks to the controller. */
 export interface NodeMetadata {
   readonly metadata: MetadataManager;
   readonly lifecycle: BrokerLifecycle;
-  /** null: this node is the whole cluster. */
+  /** The connections to other nodes, or null in a single-node cluster. */
   readonly peers: NodePeers | null;
-  /** Whether enough voters are there for an active controller, as far as this node can tell. */
+  /** Whether a majority of the voters may still be alive, as far as this node can tell. */
   readonly hasQuorum: () => boolean;
 }
 
 /**
- * Opens the metadata log in the first directory, finds the other nodes where there are any, and replays what
- * is committed. Waits for a cluster that is not formed yet (R14). Throws QuorumStateError, DiskError,
- * ListenError, and the signal's reason.
+ * Opens the metadata log in the first log directory, connects to the other nodes if there are any,
+ * and replays the committed metadata. In a new cluster it waits until the quorum has formed (rule
+ * `quorum-bootstrap`).
+ *
+ * Rejects with QuorumStateError, DiskError, ListenError, or the abort signal's reason.
  */
 export async function openNodeMetadata(
   dependencies: NodeMetadataDependencies,
@@ -119,7 +121,10 @@ export async function openNodeMetadata(
   return { metadata, lifecycle, peers, hasQuorum };
 }
 
-/** What comes to be after the streams that ask for it. */
+/**
+ * Components that are created after the peer connections, which refer to them. Each is null until
+ * it is open.
+ */
 interface Parts {
   raft: RaftDriver | null;
   metadata: MetadataManager | null;
@@ -148,7 +153,8 @@ async function openPeers(
         voterAddress: (nodeId) => voterAddress(node.raft, nodeId),
       }),
       service: {
-        // Whoever has known this node as the leader may be back before its own start has come so far.
+        // A broker that knew this node as the active controller may reconnect before startup has
+        // finished.
         serve: (request) =>
           node.metadata?.serve(request) ??
           Promise.reject(new KafkaError("NOT_CONTROLLER", "this node is starting")),
@@ -217,7 +223,7 @@ function metadataDirectory(logs: LogManager) {
   return { path, directoryId: must(directoryId, "the first directory is usable") };
 }
 
-/** As the voters' record says. */
+/** Returns a voter's address from the current voter set, or null if it is unknown. */
 function voterAddress(raft: RaftDriver | null, nodeId: number): RpcAddress | null {
   const voter = raft?.quorum.voters.find((each) => each.nodeId === nodeId);
   const [endpoint] = voter?.endpoints ?? [];

@@ -5,15 +5,20 @@ import { readSettingsFile } from "../../server/config/config.ts";
 import { COMMANDS, isCommand } from "./commands.ts";
 import { nodeCountIn, OWN_SETTINGS } from "../../cluster/node-settings.ts";
 
+/** The options for starting a cluster. */
 export interface ClusterRun {
   readonly kind: "run";
   readonly nodeCount: number;
   readonly data: string;
-  /** 0: any free ports. */
+  /** Client port of the first node, or 0 to pick free ports. */
   readonly basePort: number;
   readonly overrides: Readonly<Record<string, string>>;
 }
 
+/**
+ * The parsed arguments of `bin/cluster`: start a cluster, print a text and exit, or send a command
+ * to a running cluster.
+ */
 export type ClusterCommandLine =
   | ClusterRun
   | { readonly kind: "exit"; readonly code: number; readonly text: string }
@@ -21,7 +26,7 @@ export type ClusterCommandLine =
 
 const EXIT_CODES = { clean: 0, usage: 2, badConfiguration: 78 } as const;
 const DEFAULT_NODES = 3;
-/** More than anybody's quorum. */
+/** Upper limit of `--nodes`. Every node is a quorum voter, and larger quorums are impractical. */
 const MAX_NODES = 9;
 
 const USAGE = `usage: cluster [FILE.properties] [--nodes N] [--data DIRECTORY] [--base-port PORT] [--override KEY=VALUE]...
@@ -35,7 +40,10 @@ on the same DIRECTORY (./data) it goes on with what is there.
 Commands, as lines in its own terminal or from another one:
 ${COMMANDS}`;
 
-/** What the arguments ask for. Never throws for what a user can get wrong. */
+/**
+ * Parses the arguments of `bin/cluster`. Invalid input does not throw; it yields an "exit" result
+ * with the error message.
+ */
 export function clusterCommandLine(args: readonly string[]): ClusterCommandLine {
   try {
     const { values, positionals } = parseArgs({
@@ -75,7 +83,10 @@ export function clusterCommandLine(args: readonly string[]): ClusterCommandLine 
   }
 }
 
-/** As many as there are, unless somebody wants more. Throws TypeError. */
+/**
+ * Returns the number of nodes to run. Defaults to the size of the cluster in the data directory.
+ * Throws TypeError if `--nodes` is invalid or would shrink that cluster.
+ */
 function nodeCountOf(text: string | undefined, data: string): number {
   const present = nodeCountIn(data);
   if (text === undefined) return present || DEFAULT_NODES;
@@ -86,7 +97,10 @@ function nodeCountOf(text: string | undefined, data: string): number {
   );
 }
 
-/** For all nodes. Throws TypeError, ConfigError. */
+/**
+ * Merges the properties file and the `--override` options into the config for all nodes. Throws
+ * TypeError or ConfigError.
+ */
 function settingsOf(
   file: string | undefined,
   overrides: readonly string[],

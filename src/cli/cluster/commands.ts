@@ -16,15 +16,20 @@ export const COMMANDS = `  status                nodes, active controller, and o
   quit                  stops all nodes and ends (as Ctrl-C does)
 NODE is a number, or (but for cut) "all".`;
 
-/** For nodes that are to start. */
+/**
+ * Time that `start` and `restart` wait for nodes to come up before reporting that they have not.
+ */
 const START_PATIENCE_MS = 20_000;
 
-/** What a user got wrong, in one line. */
+/** A failure that is reported to the user as a one-line message, without a stack trace. */
 export class CommandError extends Error {
   override readonly name = "CommandError";
 }
 
-/** What is done to nodes, in which states, and how that is told. */
+/**
+ * A command that acts on nodes: its precondition, its action, and the messages for a failed
+ * precondition and for success.
+ */
 interface Deed {
   readonly isPossible: (isRunning: boolean) => boolean;
   readonly otherwise: string;
@@ -81,12 +86,14 @@ const DEEDS: Readonly<Record<string, Deed>> = {
   },
 };
 
-/** Whether it is a command, rather than a file of settings. */
+/**
+ * Whether a command-line argument is a command name, as opposed to the path of a properties file.
+ */
 export function isCommand(word: string): boolean {
   return word in DEEDS || ["status", "cut", "heal", "quit", "help"].includes(word);
 }
 
-/** Does what the words say; resolves with what there is to tell. Rejects with CommandError. */
+/** Runs one command and resolves with the text to print. Rejects with CommandError. */
 export async function runCommand(nodes: LocalNodes, words: readonly string[]): Promise<string> {
   const [command = "", ...rest] = words;
   const deed = Object.hasOwn(DEEDS, command) ? DEEDS[command] : undefined;
@@ -135,7 +142,10 @@ async function stop(nodes: LocalNodes, nodeIds: readonly number[]): Promise<void
   }
 }
 
-/** A node that is cut off, or whose controllers are away, does not come up before that has changed. */
+/**
+ * Starts the nodes and waits a limited time for them. A node that cannot reach the controller
+ * quorum does not come up, but keeps trying in the background.
+ */
 async function start(nodes: LocalNodes, nodeIds: readonly number[]): Promise<void> {
   const isUp = nodes.start(nodeIds).then(() => true);
   let patience: NodeJS.Timeout | undefined;
@@ -154,7 +164,7 @@ async function start(nodes: LocalNodes, nodeIds: readonly number[]): Promise<voi
   } finally {
     clearTimeout(patience);
   }
-  // It may end later, and that is told by whoever watches over all.
+  // If the node exits later, the `onCrash` handler reports it.
   isUp.catch(() => undefined);
   const missing = nodeIds.filter((nodeId) => nodes.stateOf(nodeId) !== "up");
   throw new CommandError(

@@ -4,12 +4,18 @@ import { connect, createServer, type Server } from "node:net";
 import { join, relative } from "node:path";
 import { CommandError } from "./commands.ts";
 
-/** macOS allows no longer path of a socket, and libuv cuts it without a word. */
+/** Max length of a Unix socket path on macOS. libuv silently truncates longer paths. */
 const MAX_PATH_BYTES = 103;
 const MAX_COMMAND_LENGTH = 4_096;
-/** Whoever has not even greeted by then is suspended. */
+/**
+ * Time to wait for the greeting. A cluster process that has not sent it by then is probably
+ * suspended (Ctrl-Z).
+ */
 const GREETING_PATIENCE_MS = 5_000;
-/** At once, however long the command takes; white space before the answer. */
+/**
+ * Sent as soon as a client connects, to show that the cluster process is alive even if the command
+ * is slow. It is whitespace, so the JSON response that follows still parses.
+ */
 const GREETING = "\n";
 
 interface Answer {
@@ -17,7 +23,10 @@ interface Answer {
   readonly text: string;
 }
 
-/** Commands from other terminals, on a socket beside the data: whoever may write there may give them. */
+/**
+ * A Unix socket in the data directory on which a running cluster accepts commands from other
+ * terminals. Access is governed by file permissions.
+ */
 export class ControlSocket {
   readonly #server: Server;
 
@@ -25,7 +34,10 @@ export class ControlSocket {
     this.#server = server;
   }
 
-  /** Rejects with CommandError when a cluster runs on that data. */
+  /**
+   * Starts listening. Rejects with CommandError if another cluster is already running in
+   * `dataDirectory`.
+   */
   static async open(
     dataDirectory: string,
     run: (words: readonly string[]) => Promise<string>,
@@ -74,7 +86,10 @@ export function wordsOf(line: string): readonly string[] {
   return line.split(/\s+/).filter((word) => word !== "");
 }
 
-/** Gives a command to the cluster that runs on that data. Rejects with CommandError. */
+/**
+ * Sends a command to the cluster running in `dataDirectory` and resolves with its output. Rejects
+ * with CommandError.
+ */
 export async function command(
   dataDirectory: string,
   words: readonly string[],

@@ -12,12 +12,17 @@ import { firstBusy, freePorts } from "../../cluster/ports.ts";
 
 const EXIT_CODES = { clean: 0, failed: 1 } as const;
 
-/** Whoever waits longer wants to know for whom. */
+/** Startup time after which the nodes that are not up yet are listed. */
 const SLOW_START_MS = 15_000;
-/** One Ctrl-C may come twice: from the terminal, and from npm. */
+/**
+ * Signals within this interval count as one. A single Ctrl-C can arrive twice: from the terminal
+ * and forwarded by npm.
+ */
 const SAME_SIGNAL_MS = 500;
 
-/** `bin/cluster`: runs nodes on this machine, or gives a command to those that run. Called once. */
+/**
+ * Entry point of `bin/cluster`: starts a local cluster, or sends a command to one that is running.
+ */
 export async function main(args: readonly string[]): Promise<void> {
   const asked = clusterCommandLine(args);
   try {
@@ -35,12 +40,15 @@ export async function main(args: readonly string[]): Promise<void> {
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
     process.stderr.write(`cluster: ${error.message}\n`);
-    // The socket for commands may be open.
+    // Exit explicitly, because an open control socket would keep the process alive.
     process.exit(EXIT_CODES.failed);
   }
 }
 
-/** One cluster, from its start to the end of this process. */
+/**
+ * Starts a cluster, serves commands from stdin and the control socket, and exits the process when
+ * the cluster stops.
+ */
 class Run {
   readonly #options: ClusterRun;
   readonly #data: string;
@@ -99,7 +107,8 @@ class Run {
       say(`node ${nodeId} ${why}`);
     };
     const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
-    // A setting with a slip in it, say, or one that the cluster keeps otherwise: it is not what is tested.
+    // Show startup warnings: a misspelled or ignored config key means that the user is not testing
+    // the intended configuration.
     const complaints = this.#nodes.runningIds.flatMap((nodeId) =>
       complaintsIn(this.#nodes.node(nodeId).output),
     );
@@ -136,7 +145,10 @@ class Run {
     }
   }
 
-  /** All in order; who asks twice does not want to wait. Resolves when no node is left. */
+  /**
+   * Shuts all nodes down cleanly and resolves when they have exited. A second request forces them
+   * to exit immediately.
+   */
   #stop(code: number = EXIT_CODES.clean): Promise<void> {
     if (this.#stopping === null) {
       this.#stoppingSinceMs = performance.now();
@@ -151,12 +163,12 @@ class Run {
     if (code === EXIT_CODES.clean) say("stopping all nodes");
     await this.#nodes.close();
     this.#control?.close();
-    // Whoever has asked for it is answered first.
+    // Let the response to a `quit` command go out first.
     setImmediate(() => process.exit(code));
   }
 }
 
-/** What needs the data's directory. Rejects with CommandError where that is refused. */
+/** Runs an operation on the data directory, converting any failure to a CommandError. */
 async function inData<T>(run: () => T | Promise<T>): Promise<T> {
   try {
     return await run();

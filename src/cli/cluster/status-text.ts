@@ -1,12 +1,15 @@
 import type { Cut } from "../../cluster/local-nodes.ts";
 import type { ClusterStatus, NodeStatus, PartitionStatus } from "../../cluster/status.ts";
 
-/** Of a topic with more partitions only a sum is shown. */
+/** A topic with more partitions than this is shown as one summary line. */
 const MAX_ROWS_PER_TOPIC = 12;
 
 const HEADINGS = ["partition", "leader", "ISR", "ELR", "high watermark", "committed, not synced"];
 
-/** The status of a cluster for a terminal. */
+/**
+ * Formats the output of the `status` command: a table of nodes, the network partitions, and a table
+ * of topic partitions.
+ */
 export function statusText(
   { nodes, partitions }: ClusterStatus,
   {
@@ -68,7 +71,7 @@ function sumText(topic: string, partitions: readonly PartitionStatus[]): string 
   );
 }
 
-/** Columns as wide as they must be. */
+/** Aligns the cells of `rows` in columns and returns one line per row. */
 function table(rows: readonly (readonly string[])[]): string[] {
   const widths = (rows[0] ?? []).map((_, column) =>
     Math.max(...rows.map((row) => row[column]?.length ?? 0)),

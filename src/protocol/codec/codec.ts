@@ -6,22 +6,27 @@ import type { Encodable, Infer, Message } from "./schema.ts";
 import { asStruct, type StructValue } from "./values.ts";
 import { Writer } from "./writer.ts";
 
-/** Reads and writes one message in one version. */
+/** Encodes and decodes one version of one message. */
 export interface Codec<M extends Message> {
   /**
-   * The message that stands in `bytes` from `offset` to the end; bytes too many are an error, too.
-   * Byte fields are slices of `bytes`. Throws ProtocolError and nothing else, whatever the bytes
-   * are, and allocates within a budget that the length of the bytes sets.
+   * Decodes the message that spans `bytes` from `offset` to the end. Trailing bytes are an error.
+   * Byte fields in the result are slices of `bytes`.
+   *
+   * Safe for untrusted input: it throws only ProtocolError, and its allocations are bounded by the
+   * input size.
    */
   decode(bytes: Buffer, offset?: number): Infer<M>;
   /**
-   * The same, but bytes behind the message are ignored, as Kafka does with requests: librdkafka leaves
-   * some behind the Metadata request that asks for all topics.
+   * Like `decode`, but ignores trailing bytes, as Kafka does for requests. librdkafka sends some
+   * after a Metadata request for all topics.
    */
   decodePrefix(bytes: Buffer, offset?: number): Infer<M>;
-  /** Throws ProtocolError not-encodable when a value is missing, bad, or not for this version. */
+  /**
+   * Encodes a message. Throws ProtocolError "not-encodable" if a field is missing, invalid, or
+   * unsupported in this version.
+   */
   encode(value: Encodable<M>): Buffer;
-  /** The same, after what the writer has already; large byte fields go by reference. */
+  /** Like `encode`, but appends to a writer. Large byte fields are referenced instead of copied. */
   encodeTo(writer: Writer, value: Encodable<M>): void;
 }
 
@@ -31,8 +36,8 @@ export type EncodeStruct = (writer: Writer, value: StructValue) => void;
 const cache = new WeakMap<Message, Map<number, unknown>>();
 
 /**
- * The codec of the message in the version, made at the first call and kept. Code is generated when
- * it first decodes and first encodes. Throws ProtocolError unsupported-version.
+ * Returns the cached codec for a message version. Its code is generated on the first decode and the
+ * first encode. Throws ProtocolError "unsupported-version".
  */
 export function codecFor<M extends Message>(message: M, version: number): Codec<M> {
   let versions = cache.get(message);
@@ -48,14 +53,14 @@ export function codecFor<M extends Message>(message: M, version: number): Codec<
   return codec;
 }
 
-/** How a codec is made when it is not the default one: for tests that compare the kinds. */
+/** Options for building a non-default codec, used by tests that compare the implementations. */
 export interface CodecOptions {
   readonly int64?: Int64Mode;
-  /** Walks the schema instead of generating code. */
+  /** Whether to interpret the schema instead of generating code. */
   readonly interpreted?: boolean;
 }
 
-/** A codec of its own, not kept. */
+/** Builds a new codec, bypassing the cache. */
 export function makeCodec<M extends Message>(
   message: M,
   version: number,
@@ -91,7 +96,7 @@ export function makeCodec<M extends Message>(
   };
 }
 
-/** The chunks as one buffer; no copy when there is only one. */
+/** Concatenates chunks into one buffer, without copying if there is only one. */
 export function joined(chunks: readonly Buffer[]): Buffer {
   const [first, second] = chunks;
   return first !== undefined && second === undefined ? first : Buffer.concat(chunks);

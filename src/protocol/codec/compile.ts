@@ -15,11 +15,12 @@ import {
 import type { Writer } from "./writer.ts";
 
 /**
- * Turns plans into functions with `new Function`. The text is made from our own schemas only, never
- * from anything that came over a socket or out of a file. The one place where code is generated.
+ * Compiles plans into functions with `new Function`. This is the only place that evaluates
+ * generated code. The source text derives solely from our own schemas, never from network or file
+ * input.
  */
 
-/** The decoder of the plan; null where the process does not allow code generation. */
+/** Compiles a decoder for the plan. Returns null if the process forbids code generation. */
 export function compileDecoder(
   plan: StructPlan,
   subject: string,
@@ -28,7 +29,7 @@ export function compileDecoder(
   return evaluate(text, DECODER_SCOPE) as ReturnType<typeof compileDecoder>;
 }
 
-/** The encoder of the plan; null where the process does not allow code generation. */
+/** Compiles an encoder for the plan. Returns null if the process forbids code generation. */
 export function compileEncoder(
   plan: StructPlan,
   subject: string,
@@ -51,7 +52,10 @@ const ENCODER_SCOPE = {
   writeUnknownTags,
 };
 
-/** The value of the expression, or null. */
+/**
+ * Evaluates an expression with the given variables in scope. Returns null if the process forbids
+ * code generation.
+ */
 function evaluate(expression: string, scope: Readonly<Record<string, unknown>>): unknown {
   try {
     // oxlint-disable-next-line typescript/no-implied-eval -- see the top of this file.
@@ -60,7 +64,8 @@ function evaluate(expression: string, scope: Readonly<Record<string, unknown>>):
     ) => unknown;
     return make(...Object.values(scope));
   } catch (error) {
-    // --disallow-code-generation-from-strings: the interpreter takes over.
+    // Node runs with --disallow-code-generation-from-strings, so the caller falls back to the
+    // interpreter.
     if (error instanceof EvalError) return null;
     throw error;
   }

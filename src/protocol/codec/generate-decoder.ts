@@ -10,9 +10,9 @@ import {
 import { blobMethod, defaultText, fixedRun, functionName, isFixed } from "./generate.ts";
 
 /**
- * The text of a function expression `(r: Reader) => value`, for compile.ts. Fields of fixed size that
- * follow each other share one bounds check; each struct is a function of its own, which V8 inlines.
- * In scope besides: `EMPTY_BYTES`, `UNKNOWN_TAGS`, `uuidAt`.
+ * Generates the JavaScript source of a decoder, `(r: Reader) => value`, for compile.ts. Adjacent
+ * fixed-size fields share one bounds check. Each struct gets its own function, which V8 inlines.
+ * The source expects `EMPTY_BYTES`, `UNKNOWN_TAGS` and `uuidAt` in scope.
  */
 export function generateDecoder(plan: StructPlan, subject: string): string {
   const functions: string[] = [];
@@ -20,7 +20,10 @@ export function generateDecoder(plan: StructPlan, subject: string): string {
   return `(() => {\n${functions.join("\n")}\nreturn ${root};\n})()`;
 }
 
-/** Adds the function that reads the struct, those of its inner structs first; returns its name. */
+/**
+ * Appends to `functions` the source that decodes a struct, preceded by that of its nested structs.
+ * Returns the function's name.
+ */
 function structFunction(plan: StructPlan, path: string, functions: string[]): string {
   const variables = new Map<FieldPlan, string>();
   for (const [index, field] of plan.fields.entries()) variables.set(field, `v${index}`);
@@ -73,7 +76,7 @@ function runText(run: readonly FieldPlan[], nameOf: (field: FieldPlan) => string
   ].join("\n");
 }
 
-/** Reads the primitive at `p + offset`, of which the bounds are checked. */
+/** Generates code that reads a primitive at `p + offset`. Bounds must already have been checked. */
 function primitiveText(kind: PrimitivePlan["kind"], into: string, offset: number): string {
   const byte = (index: number): string => `b[p + ${offset + index}]`;
   const word = (index: number): string =>
@@ -105,7 +108,7 @@ function primitiveText(kind: PrimitivePlan["kind"], into: string, offset: number
   }
 }
 
-/** Reads one value at the reader's position. */
+/** Generates code that reads one field at the reader's position into the variable `into`. */
 function valueText(field: FieldPlan, into: string, isTagged: boolean, functions: string[]): string {
   const { type, isNullable, path } = field;
   if (type.kind === "array") return arrayText(type, field, into, functions);
@@ -131,7 +134,10 @@ function arrayText(type: ArrayPlan, field: FieldPlan, into: string, functions: s
   ].join("\n");
 }
 
-/** Fills `a`, of length `n`. The array's length was checked against what is left. */
+/**
+ * Generates code that reads `n` elements into the array `a`. The length has already been checked
+ * against the remaining bytes.
+ */
 function elementsText(element: TypePlan, path: string, functions: string[]): string {
   if (element.kind === "struct") {
     return `for (let i = 0; i < n; i++) a[i] = ${structFunction(element, path, functions)}(r);`;
@@ -159,7 +165,7 @@ function tagsText(
   );
   return [
     "let u;",
-    // Nearly every tag section is empty: one byte.
+    // Fast path: nearly every tag section is empty, which is a single zero byte.
     "p = r.position;",
     "if (p < r.end && b[p] === 0) r.position = p + 1;",
     "else for (let c = r.tagCount(); c > 0; c--) {",

@@ -16,22 +16,22 @@ import {
   tagOf,
 } from "./generate.ts";
 
-/** The generated text, and the field plans that it refers to as `F[index]`. */
+/** The generated source of an encoder, and the field plans that it references as `F[index]`. */
 export interface EncoderText {
   readonly text: string;
   readonly fields: readonly FieldPlan[];
 }
 
-/** Functions and field plans that the text needs, as they come up. */
+/** Accumulates the functions and field plans of an encoder while it is being generated. */
 interface Unit {
   readonly functions: string[];
   readonly fields: FieldPlan[];
 }
 
 /**
- * The text of a function expression `(w: Writer, o: value) => void`, for compile.ts. Every value is
- * checked before it is written. Fields of fixed size that follow each other share one growth check.
- * In scope besides: `F`, `UNKNOWN_TAGS` and the functions of values.ts.
+ * Generates the JavaScript source of an encoder, `(w: Writer, o: value) => void`, for compile.ts.
+ * The encoder validates each value before writing it. Adjacent fixed-size fields share one capacity
+ * check. The source expects `F`, `UNKNOWN_TAGS` and the helpers from values.ts in scope.
  */
 export function generateEncoder(plan: StructPlan, subject: string): EncoderText {
   const unit: Unit = { functions: [], fields: [] };
@@ -42,7 +42,10 @@ export function generateEncoder(plan: StructPlan, subject: string): EncoderText 
   };
 }
 
-/** Adds the function that writes the struct, those of its inner structs first; returns its name. */
+/**
+ * Appends to `unit` the source that encodes a struct, preceded by that of its nested structs.
+ * Returns the function's name.
+ */
 function structFunction(plan: StructPlan, path: string, unit: Unit): string {
   const lines: string[] = [
     `if (typeof o !== "object" || o === null) badValue(${JSON.stringify(path)}, o, "a struct");`,
@@ -80,7 +83,10 @@ function runText(run: readonly FieldPlan[]): string {
   return [roomText(String(offset)), ...writes].join("\n");
 }
 
-/** Makes room and moves on; what is written then stands at `p` in `b`. */
+/**
+ * Generates code that reserves `size` bytes in the writer. The reserved bytes start at index `p` of
+ * buffer `b`.
+ */
 function roomText(size: string): string {
   return `w.need(${size}); b = w.buffer; p = w.position; w.position = p + ${size};`;
 }
@@ -89,7 +95,9 @@ function orDefault(field: FieldPlan): string {
   return field.isRequired ? "" : `if (v === undefined) v = ${defaultText(field)};`;
 }
 
-/** Checks `v` and writes it at `p + offset`, where there is room. */
+/**
+ * Generates code that validates `v` and writes it at `p + offset`, which must already be reserved.
+ */
 function primitiveText(kind: PrimitivePlan["kind"], path: string, offset: number): string {
   const at = (index: number): string => `b[p + ${offset + index}]`;
   const word = (from: string, index: number): string =>
@@ -131,7 +139,10 @@ const IS_BAD: Readonly<Record<PrimitivePlan["kind"], string>> = {
   uuid: `typeof v !== "string"`,
 };
 
-/** Checks and writes `v`, a value of the field that is not undefined unless that is an error. */
+/**
+ * Generates code that validates and writes the field value `v`. Any default must already have been
+ * applied.
+ */
 function valueText(field: FieldPlan, isTagged: boolean, unit: Unit): string {
   const present = presentText(field, unit);
   if (!field.isNullable) {
@@ -140,7 +151,10 @@ function valueText(field: FieldPlan, isTagged: boolean, unit: Unit): string {
   return `if (v === null) ${nullText(field.type, isTagged)}\nelse {\n${present}\n}`;
 }
 
-/** A present struct's marker is 1 in both places; an absent one's is not. */
+/**
+ * Generates code that writes null. A null struct is marked by 0 in a tagged field, and by -1
+ * elsewhere.
+ */
 function nullText(type: TypePlan, isTagged: boolean): string {
   if (type.kind === "struct") return `w.int8(${isTagged ? 0 : -1});`;
   if (type.kind === "string" && !type.isCompact) return "w.int16(-1);";
@@ -221,7 +235,7 @@ function tagsText(plan: StructPlan, unit: Unit): string {
   ].join("\n");
 }
 
-/** Whether the value, which is not undefined, differs from the default. */
+/** Generates an expression that tests whether a defined value differs from the field's default. */
 function isSetText(field: FieldPlan, value: string, unit: Unit): string {
   if (field.defaultValue !== undefined) return `${value} !== ${literal(field.defaultValue)}`;
   return `!isDefault(F[${unit.fields.push(field) - 1}], ${value})`;

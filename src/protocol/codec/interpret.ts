@@ -23,11 +23,11 @@ import {
 import type { Writer } from "./writer.ts";
 
 /**
- * The codec that walks the plan: the oracle for the compiled one, and what runs where code
- * generation is not allowed.
+ * A codec that interprets the plan directly. Tests use it as the reference for the compiled codec,
+ * and it is the fallback when code generation is forbidden.
  */
 
-/** Reads one struct. */
+/** Decodes one struct at the reader's position. */
 export function decodeStruct(reader: Reader, plan: StructPlan): StructValue {
   const read = new Map<string, unknown>();
   for (const field of plan.ordinary) {
@@ -42,7 +42,7 @@ export function decodeStruct(reader: Reader, plan: StructPlan): StructValue {
   return value;
 }
 
-/** Writes one struct. */
+/** Validates and encodes one struct. */
 export function encodeStruct(writer: Writer, plan: StructPlan, value: StructValue): void {
   for (const field of plan.ordinary) encodeField(writer, field, value[field.name], false);
   for (const field of plan.absent) checkAbsent(field, value[field.name]);
@@ -105,7 +105,7 @@ function encodeField(writer: Writer, field: FieldPlan, given: unknown, isTagged:
   encodeValue(writer, field.path, field.type, value);
 }
 
-/** A present struct's marker is 1 in both places; an absent one's is not. */
+/** Writes null. A null struct is marked by 0 in a tagged field, and by -1 elsewhere. */
 function encodeNull(writer: Writer, type: TypePlan, isTagged: boolean): void {
   if (type.kind === "struct") writer.int8(isTagged ? 0 : -1);
   else if (type.kind === "string" && !type.isCompact) writer.int16(-1);
@@ -173,7 +173,7 @@ function encodeTags(writer: Writer, plan: StructPlan, value: StructValue): void 
   writeUnknownTags(writer, unknown, next, Infinity);
 }
 
-/** The reader's and writer's method for a string or bytes. */
+/** Returns the name of the Reader and Writer method for a string or bytes type. */
 function blobMethod(type: BlobPlan, isNullable: boolean) {
   const [plain, nullable] = BLOB_METHODS[type.kind][type.isCompact ? "compact" : "classic"];
   return isNullable ? nullable : plain;

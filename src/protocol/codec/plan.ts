@@ -9,10 +9,16 @@ import {
   type Message,
 } from "./schema.ts";
 
-/** `shipped` codecs refuse an unsafe int64; `exact` ones make every int64 a bigint (golden tests). */
+/**
+ * Selects how int64 fields decode. `shipped`, used in production, yields numbers and rejects unsafe
+ * integers. `exact`, used by the golden tests, yields bigints.
+ */
 export type Int64Mode = "shipped" | "exact";
 
-/** One type as a given version has it. Both codecs are made from this and from nothing else. */
+/**
+ * A schema type resolved for one message version. It is the only input to both the compiled and the
+ * interpreted codec.
+ */
 export type TypePlan = PrimitivePlan | BlobPlan | ArrayPlan | StructPlan;
 
 export interface PrimitivePlan {
@@ -21,7 +27,7 @@ export interface PrimitivePlan {
 
 export interface BlobPlan {
   readonly kind: "string" | "bytes";
-  /** Length is an unsigned varint, one more than it is, with 0 for null. */
+  /** Whether the length is an unsigned varint that holds length + 1, with 0 for null. */
   readonly isCompact: boolean;
 }
 
@@ -29,18 +35,20 @@ export interface ArrayPlan {
   readonly kind: "array";
   readonly isCompact: boolean;
   readonly element: TypePlan;
-  /** What one element takes on the wire at least, and in memory at least once decoded. */
+  /**
+   * Min size of one element on the wire. `elementHeapBytes` is its min size in memory once decoded.
+   */
   readonly elementWireBytes: number;
   readonly elementHeapBytes: number;
 }
 
 export interface StructPlan {
   readonly kind: "struct";
-  /** All fields, in schema order, which is the order of the decoded object's keys. */
+  /** All fields in schema order, which is also the key order of the decoded object. */
   readonly fields: readonly FieldPlan[];
-  /** Those on the wire outside the tag section, in wire order. */
+  /** The untagged fields present in this version, in wire order. */
   readonly ordinary: readonly FieldPlan[];
-  /** Those in the tag section, by ascending tag. */
+  /** The tagged fields present in this version, by ascending tag. */
   readonly tagged: readonly FieldPlan[];
   readonly absent: readonly FieldPlan[];
   readonly isFlexible: boolean;
@@ -48,21 +56,27 @@ export interface StructPlan {
 
 export interface FieldPlan {
   readonly name: string;
-  /** From the message's name on, with dots: for error messages. */
+  /** The field's dotted path, starting with the message name. Used in error messages. */
   readonly path: string;
   readonly type: TypePlan;
   readonly isNullable: boolean;
   readonly isIgnorable: boolean;
-  /** Encoding refuses undefined. */
+  /** Whether encoding rejects an undefined value. */
   readonly isRequired: boolean;
   readonly tag: number | null;
-  /** Null, or a primitive. Empty, or all at default, for the other types when undefined. */
+  /**
+   * The default, if it is null or a primitive. Undefined means an empty array, empty bytes, or a
+   * struct of defaults.
+   */
   readonly defaultValue: DefaultValue | undefined;
 }
 
 export type DefaultValue = null | boolean | number | bigint | string;
 
-/** Throws ProtocolError unsupported-version when the message has no such version. */
+/**
+ * Resolves a message schema for one version. Throws ProtocolError "unsupported-version" if the
+ * message has no such version.
+ */
 export function planMessage(message: Message, version: number, mode: Int64Mode): StructPlan {
   if (!includesVersion(message.versions, version)) {
     throw new ProtocolError("unsupported-version", `${message.name} has no version ${version}`);
@@ -71,7 +85,7 @@ export function planMessage(message: Message, version: number, mode: Int64Mode):
   return planStruct(message.fields, { version, isFlexible, mode, path: message.name });
 }
 
-/** A fresh default of the field, as decoding gives it. */
+/** Returns a new default value for the field, in decoded form. */
 export function defaultOf(field: FieldPlan): unknown {
   if (field.defaultValue !== undefined) return field.defaultValue;
   const { type } = field;
@@ -81,7 +95,9 @@ export function defaultOf(field: FieldPlan): unknown {
   return Object.fromEntries(type.fields.map((inner) => [inner.name, defaultOf(inner)]));
 }
 
-/** Shared by all empty byte fields: it has no bytes that somebody could change. */
+/**
+ * The buffer shared by all empty byte fields. Sharing is safe because it has no content to modify.
+ */
 export const EMPTY_BYTES: Buffer = Buffer.alloc(0);
 
 interface Scope {
@@ -175,7 +191,7 @@ const ZERO_BY_KIND: Readonly<Record<PrimitivePlan["kind"] | "string", DefaultVal
   string: "",
 };
 
-/** Sizes of the types whose size is always the same. */
+/** The wire size of each fixed-size type, in bytes. */
 export const FIXED_BYTES: Readonly<Record<PrimitivePlan["kind"], number>> = {
   bool: 1,
   int8: 1,
@@ -189,7 +205,7 @@ export const FIXED_BYTES: Readonly<Record<PrimitivePlan["kind"], number>> = {
   uuid: 16,
 };
 
-/** The least that a value takes on the wire. */
+/** Returns the min size of a value on the wire, in bytes. */
 function wireBytes(type: TypePlan): number {
   switch (type.kind) {
     case "string":
@@ -200,7 +216,7 @@ function wireBytes(type: TypePlan): number {
     case "struct":
       return type.ordinary.reduce(
         (sum, { type: inner, isNullable }) =>
-          // A nullable struct is one byte when it is null.
+          // A null struct takes one byte.
           sum + (isNullable && inner.kind === "struct" ? 1 : wireBytes(inner)),
         type.isFlexible ? 1 : 0,
       );
@@ -211,7 +227,7 @@ function wireBytes(type: TypePlan): number {
 
 const POINTER_BYTES = 8;
 
-/** The least that a decoded value takes in memory, as V8 lays it out; for the decoder's budget. */
+/** Estimates the min V8 heap size of a decoded value, for the decoder's allocation budget. */
 function heapBytes(type: TypePlan): number {
   switch (type.kind) {
     case "string":

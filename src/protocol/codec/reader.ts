@@ -4,22 +4,22 @@ import { ProtocolError, type ProtocolErrorKind } from "../errors/kafka-error.ts"
 import { EMPTY_BYTES } from "./plan.ts";
 import { textAt } from "./text.ts";
 
-/** A tagged field that the schema does not know, as it came. */
+/** A tagged field that is not in the schema, with its raw bytes. */
 export interface UnknownTag {
   readonly tag: number;
   readonly bytes: Buffer;
 }
 
 /**
- * Key under which a decoded struct keeps the tagged fields that its schema does not know, so that
- * encoding it again loses nothing. Absent when there are none.
+ * The property under which a decoded struct keeps its unknown tagged fields, so that re-encoding
+ * preserves them. Absent if there are none.
  */
 export const UNKNOWN_TAGS: unique symbol = Symbol("unknown tagged fields");
 
-/** More unknown tagged fields than this in one struct are skipped, not kept. */
+/** Max unknown tagged fields kept per struct. Any further ones are skipped. */
 export const MAX_UNKNOWN_TAGS = 64;
 
-/** What one kept unknown tag takes in memory besides its bytes. */
+/** Heap overhead of one kept unknown tag, excluding its content. */
 const UNKNOWN_TAG_HEAP_BYTES = 160;
 
 const BASE_BUDGET_BYTES = 1024 * 1024;
@@ -27,23 +27,24 @@ const BUDGET_FACTOR = 16;
 const MAX_BUDGET_BYTES = 64 * 1024 * 1024;
 
 /**
- * What decoding `wireBytes` bytes may allocate in memory, apart from the bytes themselves, which
- * stay slices. Real messages need about 4 times their wire size; a bomb of empty structs up to 50.
+ * Returns the max heap memory that decoding a message of `wireBytes` bytes may allocate. Byte
+ * fields are slices and do not count. Real messages need about 4 times their wire size; a malicious
+ * array of empty structs needs up to 50 times.
  */
 export function decodeBudgetBytes(wireBytes: number): number {
   return Math.min(BASE_BUDGET_BYTES + BUDGET_FACTOR * wireBytes, MAX_BUDGET_BYTES);
 }
 
 /**
- * Reads the primitives of the protocol from `buffer`, between `position` and `end`. Every method
- * checks its bounds first; whatever is wrong ends in a ProtocolError that names the subject.
+ * Reads Kafka protocol primitives from `buffer`, between `position` and `end`. Every method checks
+ * bounds first. Invalid input throws a ProtocolError whose message starts with `subject`.
  */
 export class Reader {
   readonly buffer: Buffer;
   readonly subject: string;
-  /** Next byte to read. Compiled codecs move it themselves after `need`. */
+  /** Index of the next byte to read. Compiled codecs advance it directly after checking bounds. */
   position: number;
-  /** First byte that does not belong to the message, or to the tagged field being read. */
+  /** Exclusive end of the message, or of the tagged field being read. */
   end: number;
   #budgetBytes: number;
 
@@ -60,14 +61,14 @@ export class Reader {
     throw new ProtocolError(kind, `${this.subject}: ${text}, at byte ${this.position}`);
   }
 
-  /** Checks that `bytes` more are there. */
+  /** Throws unless at least `bytes` bytes remain. */
   need(bytes: number): void {
     if (bytes > this.end - this.position) {
       this.fail("truncated", `${bytes} bytes needed, ${this.end - this.position} left`);
     }
   }
 
-  /** Checks that all has been read. */
+  /** Throws if any bytes remain unread. */
   finish(): void {
     if (this.position !== this.end) {
       this.fail("malformed", `${this.end - this.position} bytes too many`);
@@ -101,7 +102,7 @@ export class Reader {
     return this.buffer.readUInt32BE(this.#take(4));
   }
 
-  /** An int64 that must be a safe integer. */
+  /** Reads an int64 as a number. Throws if it is not a safe integer. */
   int64(): number {
     const value = int64At(this.buffer, this.#take(8));
     if (!Number.isSafeInteger(value)) this.failUnsafe();
@@ -120,7 +121,7 @@ export class Reader {
     return uuidAt(this.buffer, this.#take(UUID_BYTES));
   }
 
-  /** An unsigned varint of at most 32 bits. */
+  /** Reads an unsigned varint of at most 32 bits. */
   uvarint(): number {
     let value = 0;
     for (let shift = 0; shift < 28; shift += 7) {
@@ -133,13 +134,13 @@ export class Reader {
     return (value | (last << 28)) >>> 0;
   }
 
-  /** A zigzag varint of at most 32 bits. */
+  /** Reads a zigzag varint of at most 32 bits. */
   varint(): number {
     const value = this.uvarint();
     return (value >>> 1) ^ -(value & 1);
   }
 
-  /** A zigzag varint of at most 64 bits. */
+  /** Reads a zigzag varint of at most 64 bits. */
   varlong(): bigint {
     let value = 0n;
     for (let shift = 0n; shift < 63n; shift += 7n) {
@@ -169,7 +170,7 @@ export class Reader {
     return this.#text(this.uvarint() - 1);
   }
 
-  /** A slice of the buffer, never a copy. */
+  /** Reads a bytes field with an int32 length. Returns a slice of the buffer, not a copy. */
   bytes(): Buffer {
     return this.#slice(this.int32()) ?? this.failNull();
   }
@@ -187,8 +188,8 @@ export class Reader {
   }
 
   /**
-   * An array's length; -1 for null. Refused when the rest could not hold that many elements, or
-   * when they would not fit the budget, before anything is allocated.
+   * Reads an array length, or -1 for null. Throws, before anything is allocated, if that many
+   * elements cannot fit in the remaining bytes or in the allocation budget.
    */
   arrayLength(elementWireBytes: number, elementHeapBytes: number): number {
     return this.#checkedLength(this.int32(), elementWireBytes, elementHeapBytes);
@@ -198,21 +199,27 @@ export class Reader {
     return this.#checkedLength(this.uvarint() - 1, elementWireBytes, elementHeapBytes);
   }
 
-  /** The byte before a nullable struct: whether it is there. */
+  /** Reads the marker byte before a nullable struct, and returns whether the struct is present. */
   structPresence(): boolean {
     const marker = this.int8();
     if (marker !== 1 && marker !== -1) this.fail("malformed", `${marker} before a struct`);
     return marker === 1;
   }
 
-  /** The same within a tagged field. */
+  /**
+   * Reads the marker before a nullable struct in a tagged field, and returns whether the struct is
+   * present.
+   */
   taggedStructPresence(): boolean {
     const marker = this.uvarint();
     if (marker !== 1 && marker !== 0) this.fail("malformed", `${marker} before a struct`);
     return marker === 1;
   }
 
-  /** How many tagged fields follow. Each takes two bytes or more. */
+  /**
+   * Reads the number of tagged fields. Throws if they cannot fit in the remaining bytes, at two
+   * bytes each.
+   */
   tagCount(): number {
     const count = this.uvarint();
     if (count * 2 > this.end - this.position) {
@@ -221,7 +228,10 @@ export class Reader {
     return count;
   }
 
-  /** Reads a tagged field's size and narrows `end` to it. Returns the end to restore. */
+  /**
+   * Reads a tagged field's size and narrows `end` to that field. Returns the previous `end`, to
+   * pass to `leaveTag`.
+   */
   enterTag(): number {
     const size = this.uvarint();
     this.need(size);
@@ -230,13 +240,16 @@ export class Reader {
     return outerEnd;
   }
 
-  /** Checks that the tagged field was read to its end. */
+  /** Checks that the tagged field was fully read, and restores `end`. */
   leaveTag(outerEnd: number): void {
     this.finish();
     this.end = outerEnd;
   }
 
-  /** Takes the tagged field that was entered; adds it to those kept, unless there are too many. */
+  /**
+   * Consumes the current tagged field and adds it to `kept`, unless MAX_UNKNOWN_TAGS is reached.
+   * Returns the updated list.
+   */
   keepUnknownTag(kept: UnknownTag[] | undefined, tag: number): UnknownTag[] | undefined {
     const start = this.position;
     this.position = this.end;

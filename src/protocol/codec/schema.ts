@@ -1,6 +1,6 @@
 import type { Uuid } from "../../base/ids.ts";
 
-/** Versions as Kafka's own schemas write them: `"3+"`, `"0-12"`, `"7"`. */
+/** A version range in the notation of Kafka's JSON schemas: `"3+"`, `"0-12"` or `"7"`. */
 export type VersionText = `${number}+` | `${number}-${number}` | `${number}`;
 
 export type PrimitiveKind =
@@ -19,25 +19,36 @@ export type PrimitiveKind =
 
 export type FieldKind = PrimitiveKind | "array" | "struct";
 
-/** What Kafka's schema says about a field besides its type. */
+/** The attributes of a field in Kafka's JSON schemas, other than its type. */
 export interface FieldOptions<T> {
-  /** Versions that carry the field; all when left out. */
+  /** The versions that include the field. Defaults to all. */
   readonly versions?: VersionText;
-  /** Versions in which it may be null (`true`: all that carry it). */
+  /** The versions in which the field may be null. `true` means all versions that include it. */
   readonly nullable?: VersionText | true;
-  /** Value in versions that do not carry it; otherwise zero, empty or false. */
+  /**
+   * The value used when the field is omitted or not in the version. Without it, the default is
+   * zero, empty or false.
+   */
   readonly default?: T | null;
-  /** A value that the version cannot carry is dropped without an error. */
+  /**
+   * If set, a non-default value is silently dropped when encoding a version that lacks the field.
+   */
   readonly ignorable?: true;
-  /** Number in the tag section: the field is written there, and only when not at its default. */
+  /**
+   * The tag number of a tagged field (KIP-482). It is written only when it differs from its
+   * default.
+   */
   readonly tag?: number;
-  /** Keeps its old (int16 or int32) length also in flexible versions. */
+  /**
+   * If set, the field keeps its non-compact (int16 or int32) length prefix even in flexible
+   * versions.
+   */
   readonly isClassic?: true;
 }
 
 /**
- * One field of a message. `decoded`, `encodable` and `mayBeLeftOut` exist for the type checker only.
- * Immutable, and may be shared between structs.
+ * One field of a message schema. It is immutable and may be shared between structs. `decoded`,
+ * `encodable` and `isOptional` exist only for type inference.
  */
 export class Field<Decoded = unknown, Encodable = unknown, MayBeLeftOut extends boolean = boolean> {
   declare readonly decoded: Decoded;
@@ -45,9 +56,9 @@ export class Field<Decoded = unknown, Encodable = unknown, MayBeLeftOut extends 
   declare readonly mayBeLeftOut: MayBeLeftOut;
   readonly kind: FieldKind;
   readonly options: FieldOptions<unknown>;
-  /** Of a struct. */
+  /** The members of a struct field. Null for other kinds. */
   readonly fields: Fields | null;
-  /** Of an array. */
+  /** The element type of an array field. Null for other kinds. */
   readonly element: Field | null;
 
   constructor(
@@ -63,27 +74,33 @@ export class Field<Decoded = unknown, Encodable = unknown, MayBeLeftOut extends 
   }
 }
 
-/** Fields in wire order. */
+/** The fields of a struct by name, in wire order. */
 export type Fields = Readonly<Record<string, Field>>;
 
-/** A message or record of the protocol, in all its versions. */
+/** The schema of a protocol message or stored record, covering all its versions. */
 export interface Message<F extends Fields = Fields> {
   readonly name: string;
-  /** API key of a request or response, record type of a record; null where there is none. */
+  /** The API key of a request or response, or the type of a record. Null if it has neither. */
   readonly apiKey: number | null;
   readonly versions: VersionText;
-  /** Versions with compact lengths and tag sections; null: none. */
+  /**
+   * The flexible versions, which use compact lengths and tagged fields (KIP-482). Null if there are
+   * none.
+   */
   readonly flexible: VersionText | null;
   readonly fields: F;
 }
 
-/** What decoding gives: every field, at its default where the version does not carry it. */
+/**
+ * The type of a decoded message. Every field is present; those not in the decoded version hold
+ * their defaults.
+ */
 export type Infer<M extends Message> = DecodedFields<M["fields"]>;
 
 /**
- * What encoding takes: as Infer, but at every depth fields with a default of their own, ignorable and
- * tagged ones may be left out (undefined = default), and so may those that newer versions no longer
- * carry (versions that do carry them refuse undefined).
+ * The type accepted when encoding a message. It is like Infer, but at any depth a field may be
+ * omitted if it has an explicit default, is ignorable or tagged, or was removed in a later version.
+ * Omitting a removed field is still an error when encoding a version that includes it.
  */
 export type Encodable<M extends Message> = EncodableFields<M["fields"]>;
 
@@ -126,19 +143,19 @@ export const int16 = primitive<number>("int16");
 export const uint16 = primitive<number>("uint16");
 export const int32 = primitive<number>("int32");
 export const uint32 = primitive<number>("uint32");
-/** A quantity that we compute with. Beyond ±(2^53 - 1) the codec refuses it with a ProtocolError. */
+/** An int64 field decoded as a number. Values beyond ±(2^53 - 1) cause a ProtocolError. */
 export const int64 = primitive<number>("int64");
-/** A quantity that a client may choose freely, all 64 bits of it. */
+/** An int64 field decoded as a bigint, for values where a client may use all 64 bits. */
 export const exactInt64 = primitive<bigint>("exactInt64");
 export const float64 = primitive<number>("float64");
 export const string = primitive<string>("string");
-/** Decodes to a slice of the frame, never a copy. */
+/** A bytes field. It decodes to a slice of the frame, not a copy. */
 export const bytes = primitive<Buffer>("bytes");
-/** Record batches: bytes that the codec does not look into. */
+/** A field of record batches, which the codec treats as opaque bytes. */
 export const records = primitive<Buffer>("bytes");
 export const uuid = primitive<Uuid>("uuid");
 
-/** An array of a primitive, or of structs with the given fields. */
+/** Declares an array field whose elements are primitives, or structs with the given fields. */
 export function array<T, E, const O extends FieldOptions<never> = None>(
   element: Field<T, E>,
   options?: O,
@@ -152,7 +169,7 @@ export function array(of: Field | Fields, options: FieldOptions<unknown> = NO_OP
   return new Field("array", options, null, element);
 }
 
-/** A struct in place. A nullable one is preceded by a byte that says whether it is there. */
+/** Declares a nested struct field. A nullable struct is preceded on the wire by a presence byte. */
 export function struct<F extends Fields, const O extends FieldOptions<never> = None>(
   fields: F,
   options?: O,
@@ -160,13 +177,13 @@ export function struct<F extends Fields, const O extends FieldOptions<never> = N
   return new Field("struct", options ?? NO_OPTIONS, fields);
 }
 
-/** Versions of a message; `flexible` left out: none. */
+/** The versions of a message. If `flexible` is omitted, no version is flexible. */
 export interface Versions {
   readonly versions: VersionText;
   readonly flexible?: VersionText;
 }
 
-/** The body of a request of the API. */
+/** Declares the schema of an API's request body. */
 export function request<F extends Fields>(
   api: string,
   apiKey: number,
@@ -176,7 +193,7 @@ export function request<F extends Fields>(
   return message(`${api}Request`, { apiKey, ...versions }, fields);
 }
 
-/** The body of a response of the API. */
+/** Declares the schema of an API's response body. */
 export function response<F extends Fields>(
   api: string,
   apiKey: number,
@@ -186,7 +203,7 @@ export function response<F extends Fields>(
   return message(`${api}Response`, { apiKey, ...versions }, fields);
 }
 
-/** Any other message; a record's `apiKey` is its type. */
+/** Declares the schema of any message. For a stored record, `apiKey` is the record type. */
 export function message<F extends Fields>(
   name: string,
   options: Versions & { readonly apiKey?: number },
@@ -201,16 +218,19 @@ export function message<F extends Fields>(
   };
 }
 
-/** First and last version. */
+/** An inclusive range of versions. */
 export interface VersionRange {
   readonly first: number;
   readonly last: number;
 }
 
-/** Few texts, asked for with every request: its header's version is one of these questions. */
+/**
+ * Cache of parsed ranges. There are few distinct ones, and every request needs one to find its
+ * header version.
+ */
 const parsedVersions = new Map<VersionText, VersionRange>();
 
-/** First and last version that the text names; `"3+"` has no last one. */
+/** Parses a version range. For an open range such as `"3+"`, `last` is Infinity. */
 export function parseVersions(text: VersionText): VersionRange {
   let range = parsedVersions.get(text);
   if (range === undefined) {
@@ -221,7 +241,7 @@ export function parseVersions(text: VersionText): VersionRange {
   return range;
 }
 
-/** Whether the version is among those that the text names. */
+/** Whether the range includes the version. */
 export function includesVersion(text: VersionText, version: number): boolean {
   const { first, last } = parseVersions(text);
   return version >= first && version <= last;

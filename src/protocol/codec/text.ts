@@ -1,13 +1,13 @@
-/** Longer texts are not remembered. */
+/** Max length of a cached string, in bytes. */
 const MAX_RECENT_BYTES = 64;
 
 /**
- * The texts that were last on the wire, by their length. The same client id and topic come with each request, and decoding
- * one is a call into the runtime, and a new string whose hash nobody knows.
+ * The most recently decoded string of each byte length. The same client id and topic names arrive
+ * in every request. Reusing them avoids a call into the runtime and rehashing a new string.
  */
 const recent = Array.from({ length: MAX_RECENT_BYTES + 1 }, () => "");
 
-/** The text whose `length` bytes of UTF-8 stand at the position. */
+/** Decodes `length` bytes of UTF-8 at `position`, reusing a cached string if it matches. */
 export function textAt(bytes: Buffer, position: number, length: number): string {
   const isShort = length <= MAX_RECENT_BYTES;
   const known = isShort ? recent[length] : undefined;
@@ -17,7 +17,10 @@ export function textAt(bytes: Buffer, position: number, length: number): string 
   return text;
 }
 
-/** For a text with as many characters as it had bytes: each is ASCII, or U+FFFD, which no byte equals. */
+/**
+ * Whether the bytes at `position` equal `text`. The string must have as many characters as it had
+ * bytes, so that each is ASCII or U+FFFD, which matches no byte.
+ */
 function standsAt(text: string, bytes: Buffer, position: number): boolean {
   for (let index = 0; index < text.length; index += 1) {
     if (bytes[position + index] !== text.charCodeAt(index)) return false;

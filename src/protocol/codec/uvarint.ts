@@ -1,13 +1,16 @@
-// Unsigned varints, as Kafka's protocol and Protocol Buffers both have them: whole numbers from 0 to 2^53.
+// Unsigned varints, as used by the Kafka protocol and Protocol Buffers, for integers from 0 to
+// 2^53.
 
-/** How many bytes it takes. */
+/** Returns the encoded size of an unsigned varint, in bytes. */
 export function uvarintBytes(value: number): number {
   let count = 1;
   for (let limit = 128; value >= limit; limit *= 128) count += 1;
   return count;
 }
 
-/** Writes it where there is room; returns the position behind it. */
+/**
+ * Writes an unsigned varint and returns the position after it. The buffer must have enough space.
+ */
 export function writeUvarint(bytes: Buffer, position: number, value: number): number {
   let at = position;
   let rest = value;

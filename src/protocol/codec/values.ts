@@ -3,36 +3,44 @@ import type { FieldPlan, PrimitivePlan, StructPlan } from "./plan.ts";
 import { UNKNOWN_TAGS, type UnknownTag } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 
-/** What both codecs know about values that are to be encoded. */
+/**
+ * Value validation and unknown tag handling, shared by the compiled and the interpreted encoder.
+ */
 
-/** A struct on its way in or out. Only the codecs look at it so; the world sees inferred types. */
+/**
+ * An untyped struct, as the codecs handle it internally. Callers see the types inferred from the
+ * schema.
+ */
 export type StructValue = Record<string, unknown> & { [UNKNOWN_TAGS]?: UnknownTag[] };
 
+/** Throws ProtocolError "not-encodable" for the field at `path`. */
 export function notEncodable(path: string, text: string): never {
   throw new ProtocolError("not-encodable", `${path}: ${text}`);
 }
 
-/** Refuses a value that is not of the type. */
+/** Throws ProtocolError "not-encodable" for a value that is missing or not of the expected type. */
 export function badValue(path: string, value: unknown, expected: string): never {
   const shown = value === undefined ? "it is missing" : `${describe(value)} is none`;
   return notEncodable(path, `${expected} expected, ${shown}`);
 }
 
-/** Refuses null where the version has none. */
+/**
+ * Throws ProtocolError "not-encodable" for null in a field that is not nullable in this version.
+ */
 export function badNull(path: string): never {
   return notEncodable(path, "null where the version has none");
 }
 
 /**
- * Accepts only what a version without the field can carry: nothing, the default, or anything when
- * the field is ignorable.
+ * Checks the value of a field that this version does not include. Throws ProtocolError unless the
+ * value is undefined or the default, or the field is ignorable.
  */
 export function checkAbsent(field: FieldPlan, value: unknown): void {
   if (value === undefined || field.isIgnorable || isDefault(field, value)) return;
   notEncodable(field.path, `the version cannot carry ${describe(value)}`);
 }
 
-/** Whether the value is the field's default, at every depth. */
+/** Whether the value deeply equals the field's default. */
 export function isDefault(field: FieldPlan, value: unknown): boolean {
   if (value === undefined) return true;
   if (field.defaultValue !== undefined) return value === field.defaultValue;
@@ -47,19 +55,19 @@ export function isDefault(field: FieldPlan, value: unknown): boolean {
   );
 }
 
-/** The value as a struct, or an error. */
+/** Returns the value as a struct. Throws ProtocolError if it is not an object. */
 export function asStruct(path: string, value: unknown): StructValue {
   if (typeof value !== "object" || value === null) return badValue(path, value, "a struct");
   return value as StructValue;
 }
 
-/** The value as an array, or an error. */
+/** Returns the value as an array. Throws ProtocolError if it is not one. */
 export function asArray(path: string, value: unknown): readonly unknown[] {
   if (!Array.isArray(value)) return badValue(path, value, "an array");
   return value as readonly unknown[];
 }
 
-/** Checks that the value is of the kind and in its range. */
+/** Throws ProtocolError unless the value has the right type and range for `kind`. */
 export function checkPrimitive(
   path: string,
   kind: PrimitivePlan["kind"] | "string" | "bytes",
@@ -86,8 +94,8 @@ const IS_OF_KIND: Readonly<
 };
 
 /**
- * Writes the kept unknown tags from `index` on whose number is below `limit`, so that all tags go
- * out in ascending order. Returns the index of the next one.
+ * Writes the unknown tags from `index` onward whose number is below `limit`, so that known and
+ * unknown tags interleave in ascending order. Returns the index of the first tag not written.
  */
 export function writeUnknownTags(
   writer: Writer,
@@ -105,7 +113,7 @@ export function writeUnknownTags(
   return next;
 }
 
-/** The unknown tags of a struct by ascending number. */
+/** Returns a struct's unknown tagged fields, sorted by tag number. */
 export function unknownTagsOf(value: StructValue): readonly UnknownTag[] {
   const unknown = value[UNKNOWN_TAGS];
   return unknown === undefined ? NO_TAGS : unknown.toSorted((a, b) => a.tag - b.tag);

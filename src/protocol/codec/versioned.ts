@@ -5,18 +5,18 @@ import type { Encodable, Infer, Message } from "./schema.ts";
 import { Writer } from "./writer.ts";
 
 /**
- * Messages that travel with an int16 in front: their version (values of the internal topics, the
- * consumer protocol's subscriptions and assignments) or their record type (keys of the topics).
+ * Size of the int16 that precedes some messages. It holds the version (in internal topic values,
+ * and consumer protocol subscriptions and assignments) or the record type (in internal topic keys).
  */
 
 const PREFIX_BYTES = 2;
 
-/** The int16 in front. Throws ProtocolError truncated. */
+/** Reads the int16 version or record type prefix. Throws ProtocolError "truncated". */
 export function prefixOf(bytes: Buffer): number {
   return new Reader(bytes, "versioned message").int16();
 }
 
-/** The message with its version in front. */
+/** Encodes a message preceded by its int16 version. */
 export function encodeVersioned<M extends Message>(
   message: M,
   version: number,
@@ -25,17 +25,26 @@ export function encodeVersioned<M extends Message>(
   return encodePrefixed(version, message, version, value);
 }
 
-/** Reads a message that has its version in front. Throws ProtocolError, also on other versions. */
+/**
+ * Decodes a message preceded by its int16 version. Throws ProtocolError if it is malformed or the
+ * version is unsupported.
+ */
 export function decodeVersioned<M extends Message>(message: M, bytes: Buffer): Infer<M> {
   return codecFor(message, prefixOf(bytes)).decode(bytes, PREFIX_BYTES);
 }
 
-/** The key of a record of an internal topic, with its record type (the schema's key) in front. */
+/**
+ * Encodes the key of an internal topic record, preceded by its int16 record type (the schema's
+ * `apiKey`).
+ */
 export function encodeRecordKey<M extends Message>(message: M, value: Encodable<M>): Buffer {
   return encodePrefixed(recordTypeOf(message), message, KEY_VERSION, value);
 }
 
-/** Reads a key whose type, by `prefixOf`, is the message's. Throws ProtocolError. */
+/**
+ * Decodes the key of an internal topic record. Throws ProtocolError if it is malformed or its
+ * record type is not that of `message`.
+ */
 export function decodeRecordKey<M extends Message>(message: M, bytes: Buffer): Infer<M> {
   const recordType = prefixOf(bytes);
   if (recordType !== recordTypeOf(message)) {
@@ -44,7 +53,10 @@ export function decodeRecordKey<M extends Message>(message: M, bytes: Buffer): I
   return codecFor(message, KEY_VERSION).decode(bytes, PREFIX_BYTES);
 }
 
-/** Keys have only this version: the int16 before them is taken by the record type. */
+/**
+ * Record keys are always version 0, because their prefix holds the record type instead of a
+ * version.
+ */
 const KEY_VERSION = 0;
 
 function recordTypeOf(message: Message): number {

@@ -2,33 +2,41 @@ import { setUuid, type Uuid, UUID_BYTES } from "../../base/ids.ts";
 import { ProtocolError } from "../errors/kafka-error.ts";
 import { uvarintBytes, writeUvarint } from "./uvarint.ts";
 
-/** Byte fields of this size or more go out by reference. Below, copying is cheaper than a chunk. */
+/**
+ * Byte fields of at least this size are referenced instead of copied. For smaller ones, a copy is
+ * cheaper than an extra chunk.
+ */
 export const REFERENCE_BYTES = 4096;
 
-/** Size of the buffer that writers lend from each other. */
+/** Size of the scratch buffer that is reused from one writer to the next. */
 const SCRATCH_BYTES = 64 * 1024;
 
-/** A result above this keeps the writer's buffer instead of a copy cut to size. */
+/**
+ * Max output size that is copied out of the writer's buffer. A larger output keeps the buffer
+ * itself.
+ */
 const MAX_COPIED_BYTES = 32 * 1024;
 
 const MAX_INT16 = 0x7fff;
 const MAX_INT32 = 0x7fffffff;
 
-/** At most one buffer waits for the next writer; a second writer at the same time makes its own. */
+/**
+ * The scratch buffer, while no writer is using it. A concurrent second writer allocates its own.
+ */
 let idleScratch: Buffer | null = null;
 
 interface Reference {
-  /** Where in the writer's own bytes it stands. */
+  /** The position in the writer's own buffer at which the referenced bytes belong. */
   readonly position: number;
   readonly bytes: Buffer;
 }
 
 /**
- * Collects one message, or a frame. Small values are written into a buffer that is lent from the
- * last writer; large byte fields are kept by reference. Use it once, synchronously, then `finish`.
+ * Serializes one message or frame. Small values are written to a reused scratch buffer, and large
+ * byte fields are kept by reference. Use a writer once, synchronously, and then call `finish`.
  */
 export class Writer {
-  /** Compiled codecs write here themselves, after `need`. */
+  /** The output buffer. Compiled codecs write to it directly after calling `need`. */
   buffer: Buffer;
   position = 0;
   #references: Reference[] | null = null;
@@ -40,12 +48,15 @@ export class Writer {
     idleScratch = null;
   }
 
-  /** Bytes written so far, referenced ones included. */
+  /** Total bytes written so far, including referenced ones. */
   get length(): number {
     return this.position + this.#referencedBytes;
   }
 
-  /** Everything written, in order, large byte fields by reference. The writer is used up. */
+  /**
+   * Returns the output as a list of chunks, with large byte fields by reference. The writer cannot
+   * be used afterwards.
+   */
   finish(): Buffer[] {
     const own = this.#takeOwn();
     if (this.#references === null) return [own];
@@ -60,7 +71,7 @@ export class Writer {
     return chunks;
   }
 
-  /** Makes room for `bytes` more at `position`. */
+  /** Ensures that the buffer has capacity for `bytes` more bytes at `position`. */
   need(bytes: number): void {
     if (bytes > this.buffer.length - this.position) this.#grow(bytes);
   }
@@ -86,7 +97,10 @@ export class Writer {
     this.position += 4;
   }
 
-  /** Overwrites four bytes that were written before any reference. */
+  /**
+   * Writes an int32 at a position in the writer's own buffer. That equals the output position only
+   * before the first referenced field.
+   */
   int32At(position: number, value: number): void {
     this.buffer[position] = value >>> 24;
     this.buffer[position + 1] = value >>> 16;
@@ -116,24 +130,24 @@ export class Writer {
     this.position += UUID_BYTES;
   }
 
-  /** Writes the sixteen bytes at a position where there is room. */
+  /** Writes a 16-byte UUID at `position`, which must already be reserved. */
   uuidAt(position: number, value: Uuid): void {
     if (setUuid(this.buffer, position, value)) return;
     throw new ProtocolError("not-encodable", `"${value}" is no uuid`);
   }
 
-  /** An unsigned varint of at most 32 bits. */
+  /** Writes an unsigned varint of at most 32 bits. */
   uvarint(value: number): void {
     this.need(5);
     this.position = writeUvarint(this.buffer, this.position, value);
   }
 
-  /** A zigzag varint of at most 32 bits. */
+  /** Writes a zigzag varint of at most 32 bits. */
   varint(value: number): void {
     this.uvarint(((value << 1) ^ (value >> 31)) >>> 0);
   }
 
-  /** A zigzag varint of at most 64 bits. */
+  /** Writes a zigzag varint of at most 64 bits. */
   varlong(value: bigint): void {
     this.need(10);
     let rest = BigInt.asUintN(64, (value << 1n) ^ (value >> 63n));
@@ -146,7 +160,8 @@ export class Writer {
 
   string(value: string): void {
     const { length } = value;
-    // Most strings are short ASCII; for them a loop is cheaper than two calls into the runtime.
+    // Most strings are short and ASCII, for which a loop is cheaper than two calls into the
+    // runtime.
     this.need(2 + length);
     if (length > SHORT_STRING_LENGTH || !this.#ascii(value, this.position + 2)) {
       this.#longString(value);
@@ -199,7 +214,10 @@ export class Writer {
     else this.compactBytes(value);
   }
 
-  /** The bytes without a length; by reference when they are many. They must not change any more. */
+  /**
+   * Writes bytes without a length prefix. Large buffers are kept by reference, so the caller must
+   * not modify them afterwards.
+   */
   raw(value: Buffer): void {
     if (value.length >= REFERENCE_BYTES && this.#tagDepth === 0) {
       (this.#references ??= []).push({ position: this.position, bytes: value });
@@ -221,7 +239,10 @@ export class Writer {
     this.uvarint(count + 1);
   }
 
-  /** Begins a tagged field: its number, and room for a size of one byte. Returns where that is. */
+  /**
+   * Starts a tagged field by writing its tag and reserving one byte for its size. Returns that
+   * byte's position, to pass to `endTag`.
+   */
   beginTag(tag: number): number {
     this.uvarint(tag);
     this.need(1);
@@ -229,7 +250,10 @@ export class Writer {
     return this.position++;
   }
 
-  /** Ends it: writes the size, moving the content when the size takes more than one byte. */
+  /**
+   * Finishes a tagged field by writing its size. The content is shifted if the size needs more than
+   * one byte.
+   */
   endTag(sizePosition: number): void {
     this.#tagDepth -= 1;
     const start = sizePosition + 1;
@@ -264,7 +288,7 @@ export class Writer {
     this.buffer = larger;
   }
 
-  /** Writes the string at `position` unless it holds something else than ASCII. */
+  /** Writes the string at `position` if it is pure ASCII. Returns false otherwise. */
   #ascii(value: string, position: number): boolean {
     const { buffer } = this;
     for (let index = 0; index < value.length; index += 1) {
@@ -290,7 +314,10 @@ export class Writer {
   }
 }
 
-/** Up to this many characters the compact length is one byte, too. */
+/**
+ * Max string length for the ASCII fast path. Up to this length, the compact length prefix is one
+ * byte.
+ */
 const SHORT_STRING_LENGTH = 64;
 
 const USED_UP: Buffer = Buffer.alloc(0);

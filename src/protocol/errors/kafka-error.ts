@@ -1,45 +1,48 @@
 import { ERRORS } from "./table.ts";
 
-/** An error of the protocol by its name, NONE included. */
+/** The name of a Kafka error code, including NONE. */
 export type ErrorName = keyof typeof ERRORS;
 
 const nameByCode = new Map<number, ErrorName>(
   Object.entries(ERRORS).map(([name, [code]]) => [code, name as ErrorName]),
 );
 
-/** The int16 that stands for the error on the wire. */
+/** Returns the int16 wire code of an error. */
 export function errorCode(name: ErrorName): number {
   return ERRORS[name][0];
 }
 
-/** The error that the int16 stands for; UNKNOWN_SERVER_ERROR when the table does not know it. */
+/** Returns the name of an error code, or UNKNOWN_SERVER_ERROR if the code is unknown. */
 export function errorName(code: number): ErrorName {
   return nameByCode.get(code) ?? "UNKNOWN_SERVER_ERROR";
 }
 
-/** The error of that name; UNKNOWN_SERVER_ERROR when the table does not know it. */
+/** Parses an error name. Returns UNKNOWN_SERVER_ERROR if the name is unknown. */
 export function errorNamed(text: string): ErrorName {
   return Object.hasOwn(ERRORS, text) ? (text as ErrorName) : "UNKNOWN_SERVER_ERROR";
 }
 
-/** The table's text for people. */
+/** Returns Kafka's default message for an error. */
 export function errorMessage(name: ErrorName): string {
   return ERRORS[name][2];
 }
 
-/** All names, in the table's order. */
+/** Returns all error names, in table order. */
 export function errorNames(): readonly ErrorName[] {
   return [...nameByCode.values()];
 }
 
-/** A refusal that the client sees: its name picks code and retriability. */
+/**
+ * An error that is returned to the client as a Kafka error code. The name determines the code and
+ * whether it is retriable.
+ */
 export class KafkaError extends Error {
   override readonly name = "KafkaError";
   readonly errorName: ErrorName;
   readonly code: number;
   readonly retriable: boolean;
 
-  /** `message` is for people and defaults to the table's text. */
+  /** Creates the error. `message` defaults to Kafka's standard text for it. */
   constructor(name: ErrorName, message?: string, options?: ErrorOptions) {
     super(message ?? errorMessage(name), options);
     this.errorName = name;
@@ -48,22 +51,24 @@ export class KafkaError extends Error {
   }
 }
 
-/** What is wrong with the bytes, or with the value that should become bytes. */
+/** The reason that bytes could not be decoded or a value could not be encoded. */
 export type ProtocolErrorKind =
-  /** The bytes end before the message does. */
+  /** The input ends before the message does. */
   | "truncated"
-  /** The bytes do not follow the schema: a bad length, boolean, varint, null or trailing bytes. */
+  /**
+   * The input violates the schema: an invalid length, boolean, varint or null, or trailing bytes.
+   */
   | "malformed"
-  /** Well-formed so far, but it would cost more than the limits allow. */
+  /** The input exceeds a size or memory limit. */
   | "too-large"
-  /** An int64 that we compute with lies beyond ±(2^53 - 1). */
+  /** An int64 that is decoded as a number lies beyond ±(2^53 - 1). */
   | "unsafe-int64"
-  /** The message has no such version. */
+  /** The message does not have the requested version. */
   | "unsupported-version"
-  /** The value lacks a required field, or holds what the type or the version cannot carry. */
+  /** The value lacks a required field, or has one that its type or the version cannot represent. */
   | "not-encodable";
 
-/** Bytes that are not a message, or a value that cannot become one. The codec throws nothing else. */
+/** A failure to decode or encode a message. It is the only error that the codec throws. */
 export class ProtocolError extends Error {
   override readonly name = "ProtocolError";
   readonly kind: ProtocolErrorKind;

@@ -1,4 +1,4 @@
-/** Kafka's error table: code, whether a client may retry, and the message for people. */
+/** Kafka's errors by name, each with its code, whether it is retriable, and its default message. */
 export const ERRORS = {
   UNKNOWN_SERVER_ERROR: [
     -1,

@@ -5,31 +5,33 @@ import { BATCH_OVERHEAD, compressionBits, LOG_OVERHEAD, MAGIC_V2 } from "./batch
 import { deflateSync } from "./compression.ts";
 import { varintBytes, varlongBytes, writeVarint, writeVarlong } from "./varint.ts";
 
+/** A record to pass to `buildBatch`. */
 export interface NewRecord {
   readonly key: Buffer | null;
   readonly value: Buffer | null;
   readonly headers?: readonly { readonly key: string; readonly value: Buffer | null }[];
-  /** Default: the batch's `timestampMs`. */
+  /** The record's timestamp. Defaults to the batch's `timestampMs`. */
   readonly timestamp?: number;
 }
 
+/** The input to `buildBatch`. */
 export interface NewBatch {
-  /** One at least: the log knows no batch without records, compaction aside. */
+  /** The records, at least one. Only compaction produces empty batches. */
   readonly records: readonly NewRecord[];
   readonly baseOffset?: number;
   readonly leaderEpoch?: number;
   readonly timestampMs: number;
-  /** An idempotent producer gives all three. */
+  /** An idempotent producer sets this together with `producerEpoch` and `baseSequence`. */
   readonly producerId?: number;
   readonly producerEpoch?: number;
   readonly baseSequence?: number;
   readonly isTransactional?: boolean;
   readonly isControl?: boolean;
-  /** zstd only after `loadCodec("zstd")`. */
+  /** The compression codec. zstd requires `loadCodec("zstd")` first. */
   readonly compression?: CompressionType;
 }
 
-/** Every field of a batch that the bytes of its records do not decide. */
+/** The header fields of a record batch, except those derived from its bytes (length and CRC). */
 export interface BatchHeader {
   readonly baseOffset: number | bigint;
   readonly leaderEpoch: number;
@@ -43,7 +45,7 @@ export interface BatchHeader {
   readonly recordCount: number;
 }
 
-/** What `encodeRecords` writes of one record. */
+/** One record as `encodeRecords` takes it, with its offset and timestamp relative to the batch. */
 export interface EncodableRecord {
   readonly offsetDelta: number;
   readonly timestampDelta: number;
@@ -56,8 +58,9 @@ const TRANSACTIONAL_FLAG = 0x10;
 const CONTROL_FLAG = 0x20;
 
 /**
- * A whole v2 batch of CreateTime, checksum included, byte for byte as Kafka's Java producer makes it
- * (compressed bodies aside). For coordinators, the metadata log and tests; the data path builds none.
+ * Builds a complete v2 record batch with CreateTime timestamps and a valid CRC. Apart from
+ * compressed bodies, the bytes match those of Kafka's Java producer. Used by coordinators, the
+ * metadata log and tests, not on the produce path.
  */
 export function buildBatch(batch: NewBatch): Buffer {
   assert(batch.records.length > 0, "a batch has records");
@@ -89,7 +92,10 @@ export function buildBatch(batch: NewBatch): Buffer {
   return encodeBatch(header, deflateSync(compression, encodeRecords(records)));
 }
 
-/** Header and body put together; `body` is already packed as `attributes` say. */
+/**
+ * Assembles a batch from a header and a body, and computes its CRC. `body` must already be
+ * compressed as `attributes` specifies.
+ */
 export function encodeBatch(header: BatchHeader, body: Buffer): Buffer {
   const bytes = Buffer.allocUnsafe(BATCH_OVERHEAD + body.length);
   bytes.writeBigInt64BE(BigInt(header.baseOffset), 0);
@@ -109,7 +115,7 @@ export function encodeBatch(header: BatchHeader, body: Buffer): Buffer {
   return bytes;
 }
 
-/** The body of an uncompressed batch. */
+/** Encodes records as the body of an uncompressed batch. */
 export function encodeRecords(records: readonly EncodableRecord[]): Buffer {
   const sizes = records.map(recordBodyBytes);
   const totalBytes = sizes.reduce((total, size) => total + varintBytes(size) + size, 0);

@@ -4,18 +4,18 @@ import { crc32c } from "../../base/crc32c.ts";
 import { KafkaError } from "../errors/kafka-error.ts";
 
 /**
- * Reads the header of a v2 record batch (KIP-98) where it lies, without building an object: all that
- * the data path needs. Unless said otherwise, a function may be called only where `BATCH_OVERHEAD`
- * bytes follow `position`; `completeBatchesBytes` and `validateClientBatch` establish that.
+ * Accessors that read the header of a v2 record batch (KIP-98) in place, without allocating.
  *
- * int64 fields come back as numbers; beyond ±(2^53 - 1) they are clamped to it.
+ * Unless stated otherwise, each function requires `BATCH_OVERHEAD` bytes at `position`.
+ * `completeBatchesBytes` and `validateClientBatch` establish that. int64 fields are returned as
+ * numbers, clamped to ±(2^53 - 1).
  */
 
-/** Bytes of a batch before its records. */
+/** Size of the batch header, which precedes the records. */
 export const BATCH_OVERHEAD = 61;
-/** Bytes before and including the length field: what is needed to know the size of a batch. */
+/** Size of the base offset and length fields: the bytes needed to determine a batch's size. */
 export const LOG_OVERHEAD = 12;
-/** The only format that is kept; 0 and 1 are refused, as in Kafka 4. */
+/** The only supported message format. Versions 0 and 1 are rejected, as in Kafka 4. */
 export const MAGIC_V2 = 2;
 
 const LENGTH_OFFSET = 8;
@@ -38,10 +38,13 @@ const CONTROL_FLAG = 0x20;
 export const DELETE_HORIZON_FLAG = 0x40;
 
 const INT32_MAX = 0x7fffffff;
-/** Length, attributes, two deltas, two lengths and the header count: a byte each at least. */
+/**
+ * Min size of a record: one byte each for length, attributes, two deltas, key and value lengths,
+ * and header count.
+ */
 const MIN_RECORD_BYTES = 7;
 
-/** By Kafka's number for each. */
+/** The compression codecs, indexed by their id in the batch attributes. */
 export const COMPRESSION_TYPES: readonly CompressionType[] = [
   "none",
   "gzip",
@@ -56,7 +59,10 @@ export function batchBaseOffset(bytes: Buffer, position = 0): number {
   return int64(bytes, position);
 }
 
-/** Size of the whole batch, from its first 12 bytes; less than `BATCH_OVERHEAD` means damage. */
+/**
+ * Returns the total size of the batch, reading only its first 12 bytes. A result below
+ * `BATCH_OVERHEAD` indicates corruption.
+ */
 export function batchSizeBytes(bytes: Buffer, position = 0): number {
   return LOG_OVERHEAD + int32At(bytes, position + LENGTH_OFFSET);
 }
@@ -85,12 +91,15 @@ export function batchLastOffset(bytes: Buffer, position = 0): number {
   return batchBaseOffset(bytes, position) + batchLastOffsetDelta(bytes, position);
 }
 
-/** The offset after the batch. */
+/** Returns the offset that follows the batch's last offset. */
 export function batchNextOffset(bytes: Buffer, position = 0): number {
   return batchLastOffset(bytes, position) + 1;
 }
 
-/** With a delete horizon (KIP-534) this field holds that instead; see `batchDeleteHorizonMs`. */
+/**
+ * Returns the base timestamp. If the batch has a delete horizon (KIP-534), the field holds that
+ * instead; see `batchDeleteHorizonMs`.
+ */
 export function batchBaseTimestamp(bytes: Buffer, position = 0): number {
   return int64(bytes, position + BASE_TIMESTAMP_OFFSET);
 }
@@ -99,13 +108,16 @@ export function batchMaxTimestamp(bytes: Buffer, position = 0): number {
   return int64(bytes, position + MAX_TIMESTAMP_OFFSET);
 }
 
-/** When compaction may drop the batch's tombstones (KIP-534), or null when no horizon is set. */
+/**
+ * Returns the time after which compaction may drop the batch's tombstones (KIP-534), or null if
+ * none is set.
+ */
 export function batchDeleteHorizonMs(bytes: Buffer, position = 0): number | null {
   const hasHorizon = (batchAttributes(bytes, position) & DELETE_HORIZON_FLAG) !== 0;
   return hasHorizon ? batchBaseTimestamp(bytes, position) : null;
 }
 
-/** -1: no producer id. */
+/** Returns the producer id, or -1 if the batch has none. */
 export function batchProducerId(bytes: Buffer, position = 0): number {
   return int64(bytes, position + PRODUCER_ID_OFFSET);
 }
@@ -114,19 +126,22 @@ export function batchProducerEpoch(bytes: Buffer, position = 0): number {
   return int16At(bytes, position + PRODUCER_EPOCH_OFFSET);
 }
 
-/** -1: no sequence. */
+/** Returns the sequence number of the first record, or -1 if the batch has none. */
 export function batchBaseSequence(bytes: Buffer, position = 0): number {
   return int32At(bytes, position + BASE_SEQUENCE_OFFSET);
 }
 
-/** Sequences go on at 0 after 2^31 - 1. -1: no sequence. */
+/**
+ * Returns the sequence number of the last record, or -1 if the batch has none. Sequences wrap to 0
+ * after 2^31 - 1.
+ */
 export function batchLastSequence(bytes: Buffer, position = 0): number {
   const baseSequence = batchBaseSequence(bytes, position);
   if (baseSequence < 0) return baseSequence;
   return incrementSequence(baseSequence, batchLastOffsetDelta(bytes, position));
 }
 
-/** The sequence `increment` after `sequence`, as Kafka wraps it: 0 follows 2^31 - 1. */
+/** Adds `increment` to a sequence number, wrapping to 0 after 2^31 - 1 as Kafka does. */
 export function incrementSequence(sequence: number, increment: number): number {
   return (sequence + increment) % (INT32_MAX + 1);
 }
@@ -148,7 +163,9 @@ export function batchTimestampType(bytes: Buffer, position = 0): TimestampType {
   return isLogAppendTime ? "LogAppendTime" : "CreateTime";
 }
 
-/** Throws KafkaError CORRUPT_MESSAGE for a codec that does not exist. */
+/**
+ * Returns the batch's compression codec. Throws KafkaError CORRUPT_MESSAGE for an unknown codec id.
+ */
 export function batchCompression(bytes: Buffer, position = 0): CompressionType {
   const type = COMPRESSION_TYPES[batchAttributes(bytes, position) & COMPRESSION_MASK];
   if (type === undefined) {
@@ -157,12 +174,14 @@ export function batchCompression(bytes: Buffer, position = 0): CompressionType {
   return type;
 }
 
-/** The attribute bits of a codec. */
+/** Returns a codec's id, as stored in the batch attributes. */
 export function compressionBits(type: CompressionType): number {
   return COMPRESSION_TYPES.indexOf(type);
 }
 
-/** Writes what the leader decides; both fields lie before the range of the CRC, which stays right. */
+/**
+ * Sets the base offset and leader epoch in place. The CRC covers neither field, so it stays valid.
+ */
 export function stampBatch(
   bytes: Buffer,
   position: number,
@@ -173,7 +192,7 @@ export function stampBatch(
   bytes.writeInt32BE(leaderEpoch, position + LEADER_EPOCH_OFFSET);
 }
 
-/** Makes the batch one of LogAppendTime with that time, and its CRC right again. */
+/** Marks the batch as LogAppendTime with the given timestamp, and recomputes its CRC. */
 export function stampLogAppendTime(bytes: Buffer, position: number, timestampMs: number): void {
   bytes.writeInt16BE(
     batchAttributes(bytes, position) | LOG_APPEND_TIME_FLAG,
@@ -183,14 +202,20 @@ export function stampLogAppendTime(bytes: Buffer, position: number, timestampMs:
   bytes.writeUInt32BE(computeCrc(bytes, position), position + CRC_OFFSET);
 }
 
-/** Corrects the greatest timestamp, and the CRC with it; nothing is done when it is right. */
+/**
+ * Sets the batch's max timestamp and recomputes its CRC. Does nothing if the value is already
+ * correct.
+ */
 export function stampMaxTimestamp(bytes: Buffer, position: number, timestampMs: number): void {
   if (batchMaxTimestamp(bytes, position) === timestampMs) return;
   setInt64(bytes, position + MAX_TIMESTAMP_OFFSET, timestampMs);
   bytes.writeUInt32BE(computeCrc(bytes, position), position + CRC_OFFSET);
 }
 
-/** The same batch in new bytes, with its records packed otherwise; `body` is packed as `type` says. */
+/**
+ * Returns a copy of the batch with a different codec and body, and an updated length and CRC.
+ * `body` must already be compressed with `type`.
+ */
 export function withBody(batch: Buffer, type: CompressionType, body: Buffer): Buffer {
   const header = Buffer.from(batch.subarray(0, BATCH_OVERHEAD));
   const attributes = (batchAttributes(batch) & ~COMPRESSION_MASK) | compressionBits(type);
@@ -201,7 +226,10 @@ export function withBody(batch: Buffer, type: CompressionType, body: Buffer): Bu
   return bytes;
 }
 
-/** Whether a whole v2 batch lies at `position` and its checksum is right (S2). Any bytes will do. */
+/**
+ * Whether a complete v2 batch with a valid CRC starts at `position` (invariant
+ * `batch-checksum-valid`). Safe for arbitrary bytes.
+ */
 export function isBatchCrcValid(bytes: Buffer, position = 0): boolean {
   if (bytes.length - position < BATCH_OVERHEAD) return false;
   const sizeBytes = batchSizeBytes(bytes, position);
@@ -212,7 +240,10 @@ export function isBatchCrcValid(bytes: Buffer, position = 0): boolean {
   );
 }
 
-/** How many leading bytes are whole batches, by their lengths alone. Any bytes will do. */
+/**
+ * Returns the total size of the complete batches at the start of `bytes`, going by their length
+ * fields only. Safe for arbitrary bytes.
+ */
 export function completeBatchesBytes(bytes: Buffer): number {
   let position = 0;
   while (bytes.length - position >= BATCH_OVERHEAD) {
@@ -224,11 +255,13 @@ export function completeBatchesBytes(bytes: Buffer): number {
 }
 
 /**
- * Checks what a client sent for one partition, in Kafka's order (ProduceRequest.validateRecords,
- * UnifiedLog.analyzeAndValidateRecords, LogValidator.validateBatch); only the header is read, no record.
- * Throws KafkaError INVALID_RECORD, CORRUPT_MESSAGE, MESSAGE_TOO_LARGE or INVALID_TIMESTAMP.
- * Stricter than Kafka: bytes after the batch are refused (Kafka drops an incomplete second batch), so
- * that what was sent is exactly what is stored.
+ * Validates the batch that a client produced to one partition. It checks the header and CRC but
+ * parses no records. The checks run in Kafka's order (ProduceRequest.validateRecords,
+ * UnifiedLog.analyzeAndValidateRecords, LogValidator.validateBatch).
+ *
+ * Throws KafkaError INVALID_RECORD, CORRUPT_MESSAGE, MESSAGE_TOO_LARGE or INVALID_TIMESTAMP. Unlike
+ * Kafka, which drops an incomplete second batch, it rejects trailing bytes, so that what is stored
+ * is exactly what was sent.
  */
 export function validateClientBatch(
   records: Buffer | null,
@@ -256,7 +289,7 @@ export function validateClientBatch(
   }
 }
 
-/** Afterwards `records` is one whole batch of magic 2. */
+/** Throws unless `records` is exactly one complete batch with magic 2. */
 function checkFraming(records: Buffer): void {
   const sizeBytes = batchSizeBytes(records);
   if (sizeBytes < MAGIC_OFFSET + 1 || sizeBytes > INT32_MAX) {
@@ -283,7 +316,8 @@ function checkOffsets(records: Buffer): void {
   if (lastOffsetDelta !== recordCount - 1) {
     refuse(`the batch says ${recordCount} records, but its last offset is ${lastOffsetDelta}`);
   }
-  // Kafka learns this by reading the records; here it keeps a lie from using up the offsets.
+  // Kafka detects this while parsing the records. Checking here stops a false count from using up
+  // offsets.
   const isCompressed = (batchAttributes(records) & COMPRESSION_MASK) !== 0;
   if (!isCompressed && recordCount > (records.length - BATCH_OVERHEAD) / MIN_RECORD_BYTES) {
     refuse(`the batch says ${recordCount} records, more than it has room for`);

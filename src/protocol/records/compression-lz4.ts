@@ -1,8 +1,9 @@
 import { copyLiterals, copyMatch, forEachMatch } from "./compression-matches.ts";
 
 /**
- * The LZ4 frame format, as Kafka uses it since message format 1. Written here because the packages
- * inflate without a bound. Damage throws plain Errors; `compression.ts` gives them their name.
+ * The LZ4 frame format, as Kafka has used it since message format v1. It is implemented here
+ * because the npm packages do not bound their output. Corrupt input throws a plain Error, which
+ * compression.ts converts to a KafkaError.
  */
 
 const MAGIC = 0x184d2204;
@@ -13,13 +14,16 @@ const BLOCK_CHECKSUM_FLAG = 0x10;
 const CONTENT_SIZE_FLAG = 0x08;
 const CONTENT_CHECKSUM_FLAG = 0x04;
 const DICTIONARY_FLAG = 0x01;
-/** Of a block's size: the block is stored as it is. */
+/** The bit in a block's size field that marks the block as uncompressed. */
 const STORED_FLAG = 0x80000000;
-/** Block size code 4, the one that Kafka's producers write. */
+/** Block size code 4 (64 KiB), which Kafka's producers use. */
 const BLOCK_DESCRIPTOR = 0x40;
 const BLOCK_BYTES = 65_536;
 const MIN_MATCH_BYTES = 4;
-/** The format ends every block in five literals, and starts no match in its last twelve bytes. */
+/**
+ * The format requires a block to end with five literals, and no match to start in its last twelve
+ * bytes.
+ */
 const LAST_LITERALS_BYTES = 5;
 const MATCH_FREE_TAIL_BYTES = 12;
 const FRAME_HEADER_MIN_BYTES = 7;
@@ -32,8 +36,8 @@ interface Block {
 }
 
 /**
- * Inflates all frames of `input` to at most `maxBytes`. Walks the tokens before it allocates, so that
- * a bomb costs reading its own bytes and no memory.
+ * Decompresses all LZ4 frames in `input`. Throws if the output would exceed `maxBytes`. The output
+ * size is computed before allocating, so a decompression bomb uses no memory.
  */
 export function lz4Inflate(input: Buffer, maxBytes: number): Buffer {
   const blocks: Block[] = [];
@@ -57,7 +61,10 @@ export function lz4Inflate(input: Buffer, maxBytes: number): Buffer {
   return copyBlocks(input, blocks, outputBytes);
 }
 
-/** One frame of independent 64 KiB blocks, without checksums: what Kafka's Java producer writes. */
+/**
+ * Compresses `input` into one LZ4 frame of independent 64 KiB blocks without checksums, as Kafka's
+ * Java producer does.
+ */
 export function lz4Deflate(input: Buffer): Buffer {
   const header = Buffer.alloc(FRAME_HEADER_MIN_BYTES);
   header.writeUInt32LE(MAGIC, 0);
@@ -107,7 +114,7 @@ function readFrameHeader(input: Buffer, start: number): FrameHeader {
   };
 }
 
-/** The block at `position`, or null for the end mark. */
+/** Validates and measures the block at `position`. Returns null at the frame's EndMark. */
 function readBlock(
   input: Buffer,
   position: number,
@@ -130,7 +137,9 @@ function readBlock(
   return { start, end, isStored, outputBytes };
 }
 
-/** How many bytes a packed block makes; afterwards every length and distance in it is known to be right. */
+/**
+ * Returns the decompressed size of a block, and validates every length and match distance in it.
+ */
 function measureBlock(input: Buffer, start: number, end: number, windowBytes: number): number {
   let position = start;
   let length = 0;
@@ -163,7 +172,10 @@ function measureBlock(input: Buffer, start: number, end: number, windowBytes: nu
   }
 }
 
-/** The bytes that go on a length of 15: their sum. They are that divided by 255, and one. */
+/**
+ * Returns the sum of the extension bytes that follow a length nibble of 15. They occupy floor(sum /
+ * 255) + 1 bytes.
+ */
 function readMoreLength(input: Buffer, start: number, end: number): number {
   let position = start;
   while (position < end && input[position] === 255) position += 1;
@@ -182,7 +194,7 @@ function copyBlocks(input: Buffer, blocks: readonly Block[], outputBytes: number
   return output;
 }
 
-/** Only for a block that `measureBlock` has passed: nothing is checked again. */
+/** Decompresses a block without any checks. The block must have passed `measureBlock`. */
 function copyBlock(input: Buffer, start: number, end: number, output: Buffer, at: number): void {
   let position = start;
   let written = at;
@@ -249,7 +261,7 @@ const PRIME_3 = 0xc2b2ae3d;
 const PRIME_4 = 0x27d4eb2f;
 const PRIME_5 = 0x165667b1;
 
-/** XXH32 with seed 0 over `[start, end)`. */
+/** Computes XXH32 with seed 0 over `[start, end)`. */
 export function xxHash32(bytes: Buffer, start: number, end: number): number {
   let position = start;
   let hash = PRIME_5;
@@ -288,7 +300,7 @@ function readUInt32(bytes: Buffer, position: number): number {
   return bytes.readUInt32LE(position);
 }
 
-/** 0 beyond the end; used where the range was checked. */
+/** Returns the byte at `position`, or 0 beyond the end of the buffer. */
 function byteAt(bytes: Buffer, position: number): number {
   return bytes[position] ?? 0;
 }

@@ -1,4 +1,7 @@
-/** Where a match may lie: it starts at or before `lastStart` and ends at or before `end`. */
+/**
+ * The bounds of a match search. A match starts at or before `lastStart` and ends at or before
+ * `end`.
+ */
 export interface MatchRange {
   readonly start: number;
   readonly lastStart: number;
@@ -7,19 +10,20 @@ export interface MatchRange {
 
 const HASH_BITS = 13;
 const MIN_MATCH_BYTES = 4;
-/** Up to here a loop is faster than a call. */
+/** Max length for which a byte loop is faster than a native copy. */
 const LOOP_MAX_BYTES = 32;
 
 /**
- * Greedy search for repeats of four bytes or more, at most 65,535 back and not before `range.start`:
- * what the packers of lz4 and snappy have in common. Matches come in order and do not overlap.
+ * The greedy match finder shared by the lz4 and snappy compressors. It reports repeats of at least
+ * four bytes, at most 65,535 bytes back and not before `range.start`. Matches are reported in order
+ * and do not overlap.
  */
 export function forEachMatch(
   input: Buffer,
   range: MatchRange,
   onMatch: (at: number, distance: number, length: number) => void,
 ): void {
-  // Position + 1 of the last place with that hash; 0 is none.
+  // Maps a hash to 1 + the position where it last occurred, or 0 if it has not.
   const table = new Uint32Array(1 << HASH_BITS);
   let position = range.start;
   let misses = 0;
@@ -30,7 +34,7 @@ export function forEachMatch(
     table[slot] = position + 1;
     const distance = position - candidate;
     if (candidate < range.start || distance > 0xffff || input.readInt32LE(candidate) !== word) {
-      // Data that does not repeat is passed over in growing steps.
+      // Skip through incompressible data in growing steps.
       misses += 1;
       position += 1 + (misses >> 6);
       continue;
@@ -48,7 +52,7 @@ export function forEachMatch(
   }
 }
 
-/** Copies `count` bytes from one buffer into another. */
+/** Copies `count` bytes from `input` at `position` to `output` at `at`. */
 export function copyLiterals(
   input: Buffer,
   position: number,
@@ -63,7 +67,10 @@ export function copyLiterals(
   }
 }
 
-/** Repeats `count` bytes from `distance` back; the ranges may overlap, which repeats a pattern. */
+/**
+ * Copies `count` bytes from `distance` bytes earlier in the output. The ranges may overlap, which
+ * repeats a pattern.
+ */
 export function copyMatch(output: Buffer, at: number, distance: number, count: number): void {
   if (distance >= count && count > LOOP_MAX_BYTES) {
     output.copyWithin(at, at - distance, at - distance + count);
@@ -74,7 +81,7 @@ export function copyMatch(output: Buffer, at: number, distance: number, count: n
   }
 }
 
-/** 0 beyond the end; used where the range was checked. */
+/** Returns the byte at `position`, or 0 beyond the end of the buffer. */
 function byteAt(bytes: Buffer, position: number): number {
   return bytes[position] ?? 0;
 }

@@ -1,19 +1,23 @@
 import { copyLiterals, copyMatch, forEachMatch } from "./compression-matches.ts";
 
 /**
- * Snappy in both forms that producers send: xerial's framing (Java, kafkajs, librdkafka) and one raw
- * block (sarama, franz-go). Damage throws plain Errors; `compression.ts` gives them their name.
+ * Snappy in both forms that producers send: xerial framing (Java, kafkajs, librdkafka) and a single
+ * raw block (sarama, franz-go). Corrupt input throws a plain Error, which compression.ts converts
+ * to a KafkaError.
  */
 
-/** 0x82 "SNAPPY" 0x00. No raw block that begins so makes sense: it would say 10,498 bytes and then fail. */
+/** The xerial header magic: 0x82 "SNAPPY" 0x00. No valid raw block starts with these bytes. */
 const XERIAL_MAGIC = Buffer.from("82534e4150505900", "hex");
-/** Magic, version and lowest compatible version. */
+/** Size of the xerial header: magic, version and min compatible version. */
 const XERIAL_HEADER_BYTES = 16;
 const XERIAL_BLOCK_BYTES = 32_768;
-/** A copy element repeats at most so many bytes. */
+/** Max bytes that one copy element can produce. */
 const MAX_COPY_BYTES = 64;
 
-/** Inflates to at most `maxBytes`; nothing is allocated for a block that says more. */
+/**
+ * Decompresses xerial-framed or raw snappy data. Throws, before allocating, on a block that would
+ * take the output beyond `maxBytes`.
+ */
 export function snappyInflate(input: Buffer, maxBytes: number): Buffer {
   if (!startsWithMagic(input, 0)) return inflateBlock(input, maxBytes);
   const chunks: Buffer[] = [];
@@ -21,7 +25,7 @@ export function snappyInflate(input: Buffer, maxBytes: number): Buffer {
   let position = 0;
   while (position < input.length) {
     if (startsWithMagic(input, position)) {
-      // Concatenated streams repeat the header.
+      // Concatenated streams each have their own header.
       position += XERIAL_HEADER_BYTES;
       if (position > input.length) throw new Error("the snappy header is cut off");
       continue;
@@ -38,7 +42,7 @@ export function snappyInflate(input: Buffer, maxBytes: number): Buffer {
   return Buffer.concat(chunks);
 }
 
-/** Packs with xerial's framing, in blocks of 32 KiB as Kafka's Java producer does. */
+/** Compresses with xerial framing in 32 KiB blocks, as Kafka's Java producer does. */
 export function snappyDeflate(input: Buffer): Buffer {
   const header = Buffer.alloc(XERIAL_HEADER_BYTES);
   XERIAL_MAGIC.copy(header);
@@ -54,7 +58,7 @@ export function snappyDeflate(input: Buffer): Buffer {
   return Buffer.concat(chunks);
 }
 
-/** One raw block of at most 64 KiB of data. */
+/** Compresses at most 64 KiB of input into one raw snappy block. */
 export function deflateBlock(input: Buffer): Buffer {
   const output = Buffer.allocUnsafe(32 + input.length + Math.floor(input.length / 6));
   let written = 0;
@@ -97,7 +101,8 @@ function startsWithMagic(input: Buffer, position: number): boolean {
 function inflateBlock(input: Buffer, maxBytes: number): Buffer {
   const { value: outputBytes, next } = readLength(input);
   if (outputBytes > maxBytes) throw new Error("snappy data grows beyond the bound");
-  // The longest element makes 64 bytes from 3: what says more is a lie, and costs no allocation.
+  // At best, 3 input bytes produce 64. A larger declared size is false, so reject it before
+  // allocating.
   if (outputBytes > (input.length - next) * 22) throw new Error("a snappy block says too much");
   const output = Buffer.allocUnsafe(outputBytes);
   let position = next;

@@ -1,10 +1,11 @@
 import { must } from "../../base/assert.ts";
 
 /**
- * Zstandard through the reference decoder, compiled to WebAssembly (the plain JavaScript decoders
- * loop for seconds on a block of ten hostile bytes). It writes into a buffer of a size given before, so
- * the frames are walked first: what they can make is known without inflating them.
- * Damage throws plain Errors; `compression.ts` gives them their name.
+ * Zstandard, using the reference implementation compiled to WebAssembly. The pure JavaScript
+ * decoders can loop for seconds on ten malicious bytes.
+ *
+ * The decoder needs its output size in advance, so the frame and block headers are parsed first to
+ * bound it. Corrupt input throws a plain Error, which compression.ts converts to a KafkaError.
  */
 
 type Zstd = typeof import("@bokuweb/zstd-wasm");
@@ -12,22 +13,25 @@ type Zstd = typeof import("@bokuweb/zstd-wasm");
 const MAGIC = 0xfd2fb528;
 const SKIPPABLE_MAGIC = 0x184d2a50;
 const BLOCK_MAX_BYTES = 131_072;
-/** The module's memory grows and never shrinks: this is the most that one frame may ask of it. */
+/** Max decompressed size of one frame. It is limited because WebAssembly memory never shrinks. */
 const FRAME_MAX_BYTES = 256 * 1024 * 1024;
 const DEFAULT_LEVEL = 3;
 
 interface Frame {
   readonly start: number;
   readonly end: number;
-  /** Announced by the frame, or null. */
+  /** The decompressed size declared in the frame header, or null if there is none. */
   readonly contentBytes: number | null;
-  /** The most that its blocks can make. */
+  /** Upper bound on the decompressed size, derived from the block headers. */
   readonly boundBytes: number;
 }
 
 let loaded: Zstd | null = null;
 
-/** Must have resolved before the other functions are called. Costs about 10 ms, once. */
+/**
+ * Loads the WebAssembly module, which takes about 10 ms the first time. It must resolve before zstd
+ * is used.
+ */
 export async function loadZstd(): Promise<void> {
   if (loaded !== null) return;
   const zstd = await import("@bokuweb/zstd-wasm");
@@ -35,7 +39,7 @@ export async function loadZstd(): Promise<void> {
   loaded = zstd;
 }
 
-/** Inflates all frames to at most `maxBytes`. */
+/** Decompresses all zstd frames in `input`. Throws if the output would exceed `maxBytes`. */
 export function zstdInflate(input: Buffer, maxBytes: number): Buffer {
   const zstd = must(loaded, "loadZstd has resolved");
   const chunks: Uint8Array[] = [];
@@ -58,7 +62,7 @@ export function zstdInflate(input: Buffer, maxBytes: number): Buffer {
   return Buffer.concat(chunks);
 }
 
-/** One frame; `level` null: the reference library's default. */
+/** Compresses `input` into one zstd frame. A null `level` selects the library's default. */
 export function zstdDeflate(input: Buffer, level: number | null): Buffer {
   const packed = must(loaded, "loadZstd has resolved").compress(input, level ?? DEFAULT_LEVEL);
   return Buffer.from(packed.buffer, packed.byteOffset, packed.length);

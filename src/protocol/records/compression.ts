@@ -6,17 +6,17 @@ import { snappyDeflate, snappyInflate } from "./compression-snappy.ts";
 import { loadZstd, zstdDeflate, zstdInflate } from "./compression-zstd.ts";
 
 /**
- * Makes the codec usable by the functions below; only zstd has anything to load. Resolves at once when
- * that was done before.
+ * Prepares a codec for `compressSync` and `decompressSync`. Only zstd needs loading, and only once.
  */
 export async function loadCodec(type: CompressionType): Promise<void> {
   if (type === "zstd") await loadZstd();
 }
 
 /**
- * Inflates the records of a batch to at most `maxBytes`; memory stays in proportion to the bound, and
- * a lie about the size is found out before anything is allocated for it.
- * `loadCodec` must have resolved. Throws KafkaError CORRUPT_MESSAGE for damage and for bombs.
+ * Decompresses a batch's records to at most `maxBytes`. Memory use is proportional to that limit,
+ * and a false declared size is detected before allocating. `loadCodec` must have resolved.
+ *
+ * Throws KafkaError CORRUPT_MESSAGE if the data is corrupt or exceeds the limit.
  */
 export function inflateSync(type: CompressionType, bytes: Buffer, maxBytes: number): Buffer {
   try {
@@ -27,8 +27,8 @@ export function inflateSync(type: CompressionType, bytes: Buffer, maxBytes: numb
 }
 
 /**
- * Packs the records of a batch. `level` is for gzip and zstd; null: the codec's own default. `loadCodec`
- * must have resolved.
+ * Compresses a batch's records. `level` applies to gzip and zstd; null selects the codec's default.
+ * `loadCodec` must have resolved.
  */
 export function deflateSync(
   type: CompressionType,
@@ -49,11 +49,12 @@ export function deflateSync(
   }
 }
 
+/** Returns the zlib options for a compression level, where null selects the default. */
 export function gzipOptions(level: number | null): { readonly level?: number } {
   return level === null ? {} : { level };
 }
 
-/** What damaged data is called, wherever it was inflated. */
+/** Wraps a decompression failure in a KafkaError CORRUPT_MESSAGE. */
 export function asCorrupt(type: CompressionType, cause: unknown): KafkaError {
   const reason = cause instanceof Error ? cause.message : String(cause);
   return new KafkaError("CORRUPT_MESSAGE", `cannot inflate ${type} records: ${reason}`, { cause });

@@ -18,7 +18,10 @@ export interface RecordHeader {
   readonly value: Buffer | null;
 }
 
-/** A record as it lies in a batch. Key, value and header values are slices of the batch. */
+/**
+ * A record as stored in a batch, with relative offset and timestamp. The key, value and header
+ * values are slices of the batch.
+ */
 export interface Record {
   readonly offsetDelta: number;
   readonly timestampDelta: number;
@@ -27,10 +30,16 @@ export interface Record {
   readonly headers: readonly RecordHeader[];
 }
 
-/** A record with its place in the log. Who keeps one copies key and value: they pin the whole batch. */
+/**
+ * A record with its absolute offset and timestamp. Copy the key and value before keeping them,
+ * because they hold the whole batch in memory.
+ */
 export interface LogRecord {
   readonly offset: number;
-  /** The batch's time where the topic has LogAppendTime. -1: none. */
+  /**
+   * The record's timestamp, or -1 if it has none. With LogAppendTime, this is the batch's
+   * timestamp.
+   */
   readonly timestamp: number;
   readonly key: Buffer | null;
   readonly value: Buffer | null;
@@ -40,10 +49,11 @@ export interface LogRecord {
 const NO_HEADERS: readonly RecordHeader[] = [];
 
 /**
- * The records of an uncompressed (or inflated) body, one at a time; any bytes will do. Stops after
- * `count`, and throws KafkaError CORRUPT_MESSAGE at the first one that is damaged, or when bytes are
- * left over. Stricter than Kafka's Java reader in three things that no producer writes: lengths below
- * -1, offset deltas that do not rise, and bytes after a count of 0.
+ * Iterates over the `count` records in an uncompressed batch body. Safe for arbitrary bytes. Throws
+ * KafkaError CORRUPT_MESSAGE at the first malformed record, or if bytes are left over.
+ *
+ * It is stricter than Kafka's Java reader on three things that no producer writes: lengths below
+ * -1, offset deltas that do not increase, and trailing bytes when `count` is 0.
  */
 export function* iterateRecords(recordsBytes: Buffer, count: number): Generator<Record> {
   if (count < 0) throw corrupt(`the record count is ${count}`);
@@ -58,7 +68,10 @@ export function* iterateRecords(recordsBytes: Buffer, count: number): Generator<
   if (cursor.position !== recordsBytes.length) throw corrupt("bytes follow the last record");
 }
 
-/** The same for the whole batch at `position`, given its inflated body, with offsets and timestamps. */
+/**
+ * Iterates over the records of the batch at `position`, with absolute offsets and timestamps.
+ * `recordsBytes` is the batch's decompressed body.
+ */
 export function* iterateBatchRecords(
   bytes: Buffer,
   position: number,
@@ -81,7 +94,10 @@ export function* iterateBatchRecords(
   }
 }
 
-/** The body of the whole batch at `position`, uncompressed: sliced, or inflated to at most `maxBytes`. */
+/**
+ * Returns the uncompressed body of the batch at `position`: a slice if it is not compressed,
+ * otherwise decompressed to at most `maxBytes`.
+ */
 export async function inflateBatch(
   bytes: Buffer,
   position: number,
@@ -93,8 +109,9 @@ export async function inflateBatch(
 }
 
 /**
- * All records of the whole batch at `position`, control records included, inflating to at most
- * `maxBytes`. Throws KafkaError CORRUPT_MESSAGE for any damage; the checksum is not looked at.
+ * Returns all records of the batch at `position`, including control records, decompressing to at
+ * most `maxBytes`. Throws KafkaError CORRUPT_MESSAGE if the batch is malformed. The CRC is not
+ * checked.
  */
 export async function readBatchRecords(
   bytes: Buffer,
@@ -106,7 +123,10 @@ export async function readBatchRecords(
   return [...iterateBatchRecords(bytes, position, recordsBytes)];
 }
 
-/** Codec and bytes of the records, as they lie. Throws KafkaError CORRUPT_MESSAGE unless all are there. */
+/**
+ * Returns a batch's codec and its body as stored. Throws KafkaError CORRUPT_MESSAGE if the batch is
+ * incomplete.
+ */
 export function batchBody(
   bytes: Buffer,
   position: number,
@@ -129,7 +149,7 @@ function readRecord(cursor: RecordCursor, bodyEnd: number): Record {
       throw new Error("a record goes beyond its batch");
     }
     cursor.end = cursor.position + sizeBytes;
-    cursor.uint8(); // Attributes of a record: none are defined.
+    cursor.uint8(); // Record attributes are unused.
     const record = {
       timestampDelta: cursor.varlong(),
       offsetDelta: cursor.varint(),
@@ -153,7 +173,7 @@ function readNullable(cursor: RecordCursor): Buffer | null {
 
 function readHeaders(cursor: RecordCursor): readonly RecordHeader[] {
   const count = cursor.varint();
-  // A header takes two bytes at least.
+  // A header takes at least two bytes.
   if (count < 0 || count > cursor.remaining / 2) throw new Error("a header count is impossible");
   if (count === 0) return NO_HEADERS;
   const headers: RecordHeader[] = [];

@@ -2,28 +2,31 @@ import { KafkaError } from "../errors/kafka-error.ts";
 import { batchBaseTimestamp, batchRecordCount } from "./batch.ts";
 import { RecordCursor } from "./varint.ts";
 
-/** What a topic asks of each record. */
+/** The constraints that a topic's config places on each produced record. */
 export interface RecordRules {
-  /** Compacted topics take no record without a key. */
+  /** Whether every record must have a key, as on a compacted topic. */
   readonly needsKey: boolean;
-  /** Where timestamps may lie; null: the broker's own time replaces them. */
+  /** The allowed timestamp range, or null if the broker overwrites timestamps (LogAppendTime). */
   readonly timestamps: TimestampWindow | null;
 }
 
+/** The range of record timestamps that a topic accepts, relative to the broker's clock. */
 export interface TimestampWindow {
   readonly nowMs: number;
-  /** Infinity: any. */
+  /** Max age of a timestamp (message.timestamp.before.max.ms). Infinity means no limit. */
   readonly beforeMaxMs: number;
   readonly afterMaxMs: number;
 }
 
-/** One record that may not be, by its place in the batch. */
+/** An invalid record, identified by its index in the batch. */
 export interface RecordError {
   readonly batchIndex: number;
   readonly message: string;
 }
 
-/** The batch was refused because of some of its records; Produce names them (KIP-467). */
+/**
+ * The rejection of a batch because of specific records, which the Produce response lists (KIP-467).
+ */
 export class RecordsRefusedError extends KafkaError {
   readonly recordErrors: readonly RecordError[];
 
@@ -34,20 +37,22 @@ export class RecordsRefusedError extends KafkaError {
   }
 }
 
-/** A record that carries no time: no window is asked of it. */
+/** The timestamp of a record that has none. It is exempt from timestamp validation. */
 export const NO_TIMESTAMP = -1;
 /**
- * So many records of a refused batch are named. The answer to a batch of empty records would be twelve
- * times its size otherwise.
+ * Max invalid records reported per batch. Without a limit, the response to a batch of empty records
+ * would be twelve times its size.
  */
 const MAX_RECORD_ERRORS = 100;
 
 /**
- * Reads every record of a client's batch, given its inflated body, as Kafka's LogValidator does: each must
- * be whole, hold what its fields say and nothing else, take the offset after the one before, and obey the
- * rules. The one per-record work of the data path (docs/decisions/0005), hence no object for a record.
- * Returns the greatest timestamp (-1: none). Throws RecordsRefusedError for records against the rules,
- * KafkaError INVALID_RECORD where the body is not as many records as the header says.
+ * Validates every record in a produced batch, given its decompressed body, like Kafka's
+ * LogValidator. Each record must be well formed, have the next consecutive offset and satisfy
+ * `rules`. This is the only per-record work on the produce path (decision 0005), so it allocates
+ * nothing per record.
+ *
+ * Returns the max timestamp, or -1 if there is none. Throws RecordValidationError if records
+ * violate the rules, or KafkaError INVALID_RECORD if the body is malformed.
  */
 export function validateRecords(batch: Buffer, body: Buffer, rules: RecordRules): number {
   const baseTimestamp = batchBaseTimestamp(batch);
@@ -60,7 +65,7 @@ export function validateRecords(batch: Buffer, body: Buffer, rules: RecordRules)
     const sizeBytes = cursor.next("varint");
     const end = cursor.at + sizeBytes;
     if (sizeBytes < 0 || end > bodyBytes) damaged(index, "goes beyond its batch");
-    // Attributes of a record: none are defined.
+    // Skip the record attributes, which are unused.
     cursor.at += 1;
     const timestamp = baseTimestamp + cursor.next("varlong");
     const offsetDelta = cursor.next("varint");
@@ -69,7 +74,7 @@ export function validateRecords(batch: Buffer, body: Buffer, rules: RecordRules)
     cursor.skipNullable();
     const headerCount = cursor.next("varint");
     if (headerCount !== 0) skipHeaders(cursor, headerCount, end);
-    // Lengths only lead on, so that whatever a lie about one has skipped is found here.
+    // The cursor only moves forward, so any false field length shows up as a mismatch here.
     if (cursor.at !== end) damaged(index, "is not as long as what it holds");
     refused.check(index, keyBytes >= 0, timestamp, rules);
     if (timestamp > maxTimestamp) maxTimestamp = timestamp;
@@ -79,21 +84,21 @@ export function validateRecords(batch: Buffer, body: Buffer, rules: RecordRules)
   return maxTimestamp;
 }
 
-/** Whether a record of that time may be. */
+/** Whether a record timestamp is within the allowed window. NO_TIMESTAMP always is. */
 export function isWithin(timestamp: number, window: TimestampWindow): boolean {
   if (timestamp === NO_TIMESTAMP) return true;
   const ageMs = window.nowMs - timestamp;
   return ageMs <= window.beforeMaxMs && -ageMs <= window.afterMaxMs;
 }
 
-/** For people: why `isWithin` says no. */
+/** Returns the error message for a timestamp outside the allowed window. */
 export function outsideOf(timestamp: number, window: TimestampWindow): string {
   const from = window.nowMs - window.beforeMaxMs;
   const to = window.nowMs + window.afterMaxMs;
   return `timestamp ${timestamp} is out of range, it must lie within [${from}, ${to}]`;
 }
 
-/** Those against the rules, if any. */
+/** Collects the records of a batch that violate the topic's rules. */
 class RefusedRecords {
   #errors: RecordError[] | null = null;
   #hasTimestamp = false;
@@ -121,8 +126,9 @@ class RefusedRecords {
 }
 
 /**
- * A RecordCursor for bytes that are right, as nearly all are: a varint of one byte is read in place, and
- * nothing is checked that the end of the record shows. Behind the last byte the other cursor finds out.
+ * A faster RecordCursor, optimized for valid input. It decodes one- and two-byte varints inline and
+ * skips the bounds checks that the record length check makes redundant. Longer varints and reads
+ * past the end fall back to RecordCursor.
  */
 class SwiftCursor {
   readonly #bytes: Buffer;
@@ -146,7 +152,7 @@ class SwiftCursor {
     return (raw >>> 1) ^ -(raw & 1);
   }
 
-  /** Skips a length, -1 for null, and so many bytes. Returns the length. */
+  /** Skips a length-prefixed field and returns its length, or -1 if it is null. */
   skipNullable(): number {
     const sizeBytes = this.next("varint");
     if (sizeBytes < -1) refuse("a length in a record is negative");
@@ -167,7 +173,7 @@ class SwiftCursor {
 }
 
 function skipHeaders(cursor: SwiftCursor, count: number, end: number): void {
-  // A header takes two bytes at least.
+  // A header takes at least two bytes.
   if (count < 0 || count > (end - cursor.at) / 2)
     refuse("the header count of a record is impossible");
   for (let i = 0; i < count; i += 1) {

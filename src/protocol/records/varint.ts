@@ -1,13 +1,13 @@
 import { uvarintBytes, writeUvarint } from "../codec/uvarint.ts";
 
 /**
- * Zigzag varints and varlongs of records. The reader is a cursor over bytes that anybody may have
- * sent: it throws a plain Error where they end too early; `record.ts` gives that its name.
+ * A cursor that reads the zigzag varints and byte fields of records from untrusted bytes. Malformed
+ * input throws a plain Error, which callers convert to a KafkaError.
  */
 export class RecordCursor {
   readonly bytes: Buffer;
   position: number;
-  /** Reads stop here. */
+  /** Exclusive end of the readable bytes. */
   end: number;
 
   constructor(bytes: Buffer, position = 0, end = bytes.length) {
@@ -25,7 +25,10 @@ export class RecordCursor {
     return this.bytes[this.position++] ?? 0;
   }
 
-  /** int32, at most five bytes; bits above 32 in the fifth are dropped, as Kafka's Java reader does. */
+  /**
+   * Reads a zigzag int32 of at most five bytes. Bits beyond 32 are dropped, as in Kafka's Java
+   * reader.
+   */
   varint(): number {
     let value = 0;
     for (let shift = 0; shift < 35; shift += 7) {
@@ -36,7 +39,7 @@ export class RecordCursor {
     throw new Error("a varint has more than five bytes");
   }
 
-  /** int64, at most ten bytes; beyond ±(2^53 - 1) it is clamped to that. */
+  /** Reads a zigzag int64 of at most ten bytes, clamped to ±(2^53 - 1). */
   varlong(): number {
     const start = this.position;
     let value = 0;
@@ -51,7 +54,7 @@ export class RecordCursor {
     return this.#longVarlong();
   }
 
-  /** `length` bytes, sliced. */
+  /** Returns the next `length` bytes as a slice, without copying. */
   slice(length: number): Buffer {
     if (length > this.remaining) throw new Error("a length goes beyond its record");
     this.position += length;
@@ -72,12 +75,12 @@ export class RecordCursor {
   }
 }
 
-/** Bytes of the zigzag varint of an int32. */
+/** Returns the encoded size of an int32 as a zigzag varint. */
 export function varintBytes(value: number): number {
   return uvarintBytes(zigzag32(value));
 }
 
-/** Writes an int32; returns the position after it. */
+/** Writes an int32 as a zigzag varint, and returns the position after it. */
 export function writeVarint(target: Buffer, position: number, value: number): number {
   return writeUvarint(target, position, zigzag32(value));
 }
@@ -86,7 +89,7 @@ function zigzag32(value: number): number {
   return ((value << 1) ^ (value >> 31)) >>> 0;
 }
 
-/** Bytes of the zigzag varlong of a safe integer. */
+/** Returns the encoded size of a safe integer as a zigzag varlong. */
 export function varlongBytes(value: number): number {
   let raw = zigzag(value);
   let sizeBytes = 1;
@@ -94,7 +97,7 @@ export function varlongBytes(value: number): number {
   return sizeBytes;
 }
 
-/** Writes a safe integer; returns the position after it. */
+/** Writes a safe integer as a zigzag varlong, and returns the position after it. */
 export function writeVarlong(target: Buffer, position: number, value: number): number {
   if (value > 0x3fffffff_ffff || value < -0x3fffffff_ffff) return writeBig(target, position, value);
   let at = position;
@@ -104,7 +107,10 @@ export function writeVarlong(target: Buffer, position: number, value: number): n
   return at;
 }
 
-/** Exact up to 2^52; above it is off by one at most, which does not change how many bytes it takes. */
+/**
+ * Zigzag-encodes a number. The result is exact up to 2^52. Above that it may be off by one, which
+ * does not affect its encoded size.
+ */
 function zigzag(value: number): number {
   return value < 0 ? -2 * value - 1 : 2 * value;
 }

@@ -20,35 +20,41 @@ export interface FormQuorumPorts {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Its listener is this one's until the promise settles. */
+  /** `formQuorum` takes over the transport's listener until its promise settles. */
   readonly transport: RaftTransport;
 }
 
 export interface FormQuorumOptions {
-  /** The first of the log directories. */
+  /** The first of the node's log directories, which holds the metadata log. */
   readonly logDirectory: string;
   readonly self: ReplicaKey;
   readonly clusterId: string;
-  /** controller.quorum.voters; this node may be none of them. */
+  /** The node ids in controller.quorum.voters. This node need not be one of them. */
   readonly voterIds: readonly number[];
-  /** Whether it is a controller: it votes, or may be made a voter at any time. */
+  /** Whether this node has the controller role, and so is a voter or may become one at any time. */
   readonly isController: boolean;
 }
 
-/** What was lost on the way is said again after so long. */
+/** Interval at which formation messages are resent. */
 const INTERVAL_MS = 500;
-/** How often the log says whom it waits for. */
+/** Number of intervals between warnings about the nodes that are still missing. */
 const INTERVALS_PER_LINE = 60;
-/** Others that are started beside this one are there by then; whoever waits longer is to know for whom. */
+/**
+ * Number of intervals before the first warning. Nodes that were started together are normally up by
+ * then.
+ */
 const INTERVALS_BEFORE_FIRST = 6;
 
-/** Nobody has been in a quorum before; the state that is then of one who has promised nothing in it. */
+/** The initial quorum-state of a node that has never voted or seen an epoch. */
 const NEW_VOTER = { leaderEpoch: 0, leaderId: null, voted: null, hasOthers: true } as const;
 
 /**
- * Resolves with the voters that the cluster began with, when this node belongs to one (R14): at once if it
- * did before. Otherwise it waits for the others as long as it takes, or for the signal. `RaftDriver.open`
- * comes next. Throws QuorumStateError, DiskError, and the signal's reason.
+ * Waits until this node belongs to a cluster, and resolves with that cluster's initial voters (rule
+ * `quorum-bootstrap`). Call it before `RaftDriver.open`.
+ *
+ * It resolves immediately if the node has joined before. Otherwise it waits for the other nodes
+ * indefinitely, or until the signal aborts. Throws QuorumStateError, DiskError or the signal's
+ * reason.
  */
 export async function formQuorum(
   ports: FormQuorumPorts,
@@ -63,7 +69,7 @@ export async function formQuorum(
     if (isController) await checkVote(disk, metadataDirectory);
     return state.voters;
   }
-  // A lone node that others have been added to: its log says who votes.
+  // A former single-node cluster that has been extended: its log defines the voters.
   if (await hasLog(disk, metadataDirectory)) return [self];
   const formation = new Formation({ ...options, state });
   logger.info({ voterIds, isFounder: formation.isFounder }, "the quorum is not formed yet");
@@ -80,7 +86,10 @@ export async function formQuorum(
   return voters;
 }
 
-/** Who votes in a quorum, or did later than it was formed, must know for whom. Throws QuorumStateError (K18). */
+/**
+ * Throws QuorumStateError if a controller of a formed quorum has lost its quorum-state file,
+ * because it could then vote twice in one epoch (invariant `no-vote-without-state`).
+ */
 async function checkVote(disk: Disk, directory: string): Promise<void> {
   if ((await readQuorumState(disk, directory)) !== null) return;
   throw new QuorumStateError(
@@ -104,7 +113,7 @@ async function hasLog(disk: Disk, directory: string): Promise<boolean> {
   }
 }
 
-/** Does what the formation says. */
+/** Runs the pure Formation state machine against the disk, transport and clock. */
 class Forming {
   readonly #ports: FormQuorumPorts;
   readonly #options: FormQuorumOptions;
@@ -145,7 +154,7 @@ class Forming {
       this.#timer?.cancel();
       this.#ports.transport.setListener(null);
       signal.removeEventListener("abort", abort);
-      // Nothing of this may reach the disk when the next has begun.
+      // Wait for a pending write, so that it cannot land after the next startup phase has begun.
       await this.#writing;
     }
   }
@@ -184,7 +193,7 @@ class Forming {
         this.#step({ kind: "message", from, message });
         break;
       default:
-        // Of a quorum that this node does not belong to yet.
+        // Ignore Raft messages, since this node is not part of the quorum yet.
         break;
     }
   }
@@ -222,7 +231,10 @@ class Forming {
     this.#step({ kind: "persisted" });
   }
 
-  /** Before the node is formed: from then on a missing quorum-state is a lost vote (K18). */
+  /**
+   * Writes the initial quorum-state before the "formed" state is persisted. From then on, a missing
+   * quorum-state means a lost vote (invariant `no-vote-without-state`).
+   */
   async #prepareVote(): Promise<void> {
     const { disk } = this.#ports;
     const { logDirectory } = this.#options;
@@ -235,5 +247,5 @@ class Forming {
 }
 
 function unset(): void {
-  // The constructor sets it.
+  // Placeholder that the constructor replaces.
 }

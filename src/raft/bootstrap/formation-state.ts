@@ -7,12 +7,16 @@ import type { FormationState } from "./formation.ts";
 import { QuorumStateError } from "../log/quorum-state.ts";
 
 /**
- * Beside meta.properties and not in the metadata log's own directory: were that one lost alone, the node
- * must not take itself for a new one, whose vote was never given (K18).
+ * Name of the file that stores the FormationState. It lives next to meta.properties, not in the
+ * metadata log's directory. If only that directory is lost, the node must not mistake itself for a
+ * new node that has never voted (invariant `no-vote-without-state`).
  */
 export const FORMATION_FILE = "quorum-formation";
 
-/** Throws QuorumStateError when the file is damaged, DiskError. */
+/**
+ * Reads the formation state; a missing file means "empty". Throws QuorumStateError if the file is
+ * corrupt, or DiskError.
+ */
 export async function readFormationState(disk: Disk, directory: string): Promise<FormationState> {
   const path = `${directory}/${FORMATION_FILE}`;
   try {
@@ -23,7 +27,7 @@ export async function readFormationState(disk: Disk, directory: string): Promise
   }
 }
 
-/** Durable when this resolves; a crash on the way leaves the old state whole. Throws DiskError. */
+/** Atomically and durably replaces the formation state file. Throws DiskError. */
 export async function writeFormationState(
   disk: Disk,
   directory: string,
@@ -42,7 +46,7 @@ export function formatFormationState(state: FormationState): string {
   return `${JSON.stringify({ state, crc32c: crc32c(Buffer.from(text, "utf8")) })}\n`;
 }
 
-/** Throws QuorumStateError. */
+/** Parses the contents of the formation state file. Throws QuorumStateError if they are corrupt. */
 export function parseFormationState(text: string, path: string): FormationState {
   const state = soundState(text);
   if (state !== null) return state;
@@ -76,7 +80,7 @@ function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    // Handled: what is not JSON is damage, which the caller reports.
+    // The caller reports invalid JSON as corruption.
     return null;
   }
 }

@@ -2,51 +2,56 @@ import { assert } from "../../base/assert.ts";
 import { isSameReplica, type ReplicaKey } from "../core/voters.ts";
 import type { FormationMessage } from "../transport/formation-messages.ts";
 
-/** What a node has made durable about the cluster that it belongs to (R14). */
+/** A node's durable record of which cluster it belongs to (rule `quorum-bootstrap`). */
 export type FormationState =
-  /** It has promised nothing. */
+  /** The node has not committed to any cluster. */
   | { readonly kind: "empty" }
-  /** It will join the cluster that this replica founds, and no other's. */
+  /** The node has promised to join only the cluster that `founder` creates. */
   | { readonly kind: "promised"; readonly founder: ReplicaKey }
-  /** It belongs to a cluster that had these voters at first. It may be none of them. */
+  /** The node belongs to a cluster with these initial voters. It need not be one of them. */
   | { readonly kind: "formed"; readonly voters: readonly ReplicaKey[] };
 
 export interface FormationOptions {
   readonly self: ReplicaKey;
   readonly clusterId: string;
-  /** controller.quorum.voters; the node may be none of them. */
+  /** The node ids in controller.quorum.voters. This node need not be one of them. */
   readonly voterIds: readonly number[];
-  /** As it was read from the disk. */
+  /** The state that was read from disk at startup. */
   readonly state: FormationState;
 }
 
+/** An input to the Formation state machine. */
 export type FormationEvent =
-  /** At the start, and whenever `intervalMs` has passed: what was lost is said again. */
+  /** Fired at startup and then periodically, to resend messages that may have been lost. */
   | { readonly kind: "tick" }
   | { readonly kind: "message"; readonly from: ReplicaKey; readonly message: FormationMessage }
-  /** The state of the `persist` effect survives a power cut now. */
+  /** The state from the last `persist` effect is now durable. */
   | { readonly kind: "persisted" };
 
+/** An action that the Formation state machine asks its driver to perform. */
 export type FormationEffect =
-  /** Make it durable, then `persisted`. One at a time. */
+  /** Write the state durably, then report `persisted`. At most one write is in flight. */
   | { readonly kind: "persist"; readonly state: FormationState }
   | { readonly kind: "send"; readonly to: number; readonly message: FormationMessage }
-  /** The node belongs to a cluster from now on, and this is over. */
+  /** Formation is complete: the node now belongs to a cluster with these initial voters. */
   | { readonly kind: "formed"; readonly voters: readonly ReplicaKey[] };
 
 /**
- * How configured nodes become one cluster, as a pure function (R14). Only the lowest configured voter may
- * found, and only when every other one has promised to join it and nobody else, durably; a promise is
- * never taken back. So there is one founder: whoever else would be one, a wiped disk of the same node
- * above all, lacks the promise of those who have given it away. All others learn the voters from whoever
- * has them; a directory that is not among them has no vote.
+ * The pure state machine that bootstraps a new quorum from the configured voters (rule
+ * `quorum-bootstrap`).
+ *
+ * Only the voter with the lowest id, the founder, may create the cluster, and only after every
+ * other voter has durably promised to join it. A promise names the founder's directory id and is
+ * never revoked. So there is at most one cluster: a founder that returns with a wiped disk cannot
+ * collect the promises again. Other nodes learn the voter set from any node that has it, and a node
+ * whose directory id is not in that set is an observer.
  */
 export class Formation {
   readonly #options: FormationOptions;
   readonly #voterIds: readonly number[];
   #state: FormationState;
   #persisting: FormationState | null = null;
-  /** For a founder: who has promised it to join, by node id. */
+  /** On the founder, the voters that have promised to join, by node id. */
   readonly #promises = new Map<number, ReplicaKey>();
   #effects: FormationEffect[] = [];
   #isOver = false;
@@ -59,12 +64,15 @@ export class Formation {
     this.#state = state;
   }
 
-  /** Those whom a founder still waits for, for the log. */
+  /** Ids of the voters whose promise the founder is still waiting for. Used for logging. */
   get missingIds(): readonly number[] {
     return this.#otherIds.filter((id) => !this.#promises.has(id));
   }
 
-  /** Only the lowest id: two that found at once would be two clusters. */
+  /**
+   * Whether this node is the configured voter with the lowest id. Only that node may create the
+   * cluster, since two founders could create two clusters.
+   */
   get isFounder(): boolean {
     return this.#voterIds[0] === this.#options.self.nodeId;
   }
@@ -99,7 +107,7 @@ export class Formation {
   #ask(): void {
     const { clusterId } = this.#options;
     for (const to of this.#otherIds) {
-      // One that has a cluster answers either with it.
+      // A node that already belongs to a cluster responds to either request with `formed`.
       this.#send(
         to,
         this.isFounder
@@ -107,7 +115,7 @@ export class Formation {
           : { kind: "askFormed", clusterId },
       );
     }
-    // The only voter waits for nobody's promise.
+    // A founder that is the only voter needs no promises.
     if (this.isFounder) this.#foundIfPromised();
   }
 
@@ -123,7 +131,7 @@ export class Formation {
         this.#persist({ kind: "formed", voters: message.voters.map(keyOf) });
         break;
       case "askFormed":
-        // There is none yet.
+        // This node has no cluster to report yet.
         break;
     }
   }
@@ -140,7 +148,7 @@ export class Formation {
   }
 
   #onPromised(from: ReplicaKey, founder: ReplicaKey): void {
-    // Promised to a disk that this node has lost, perhaps: that one may have founded.
+    // The promise may name a previous disk of this node, which may already have founded a cluster.
     if (!isSameReplica(founder, this.#options.self) || !this.isFounder) return;
     if (!this.#otherIds.includes(from.nodeId)) return;
     this.#promises.set(from.nodeId, from);
@@ -155,14 +163,17 @@ export class Formation {
     this.#persist({ kind: "formed", voters });
   }
 
-  /** The first that is asked for stands: a founder's own cluster, or the first that it hears of. */
+  /** Requests a durable state change, unless one is already in flight: the first decision wins. */
   #persist(state: FormationState): void {
     if (this.#persisting !== null) return;
     this.#persisting = state;
     this.#effects.push({ kind: "persist", state });
   }
 
-  /** Nothing is said before it is durable: a crash in between must not let it be said twice. */
+  /**
+   * Announces the new state only now that it is durable. Otherwise a crash could lead to two
+   * conflicting promises.
+   */
   #onPersisted(): void {
     assert(this.#persisting !== null, "something was being written");
     this.#state = this.#persisting;

@@ -6,21 +6,33 @@ import type { Candidate, Prospective } from "./roles.ts";
 import type { RaftState } from "./state.ts";
 import { isSameReplica, type ReplicaKey, replicaText } from "./voters.ts";
 
-/** Part of the election backoff: some ten times what a vote and its sync take. */
+/**
+ * Divisor of the max election backoff that gives the jitter after the leader's process dies. The
+ * result is about ten times the duration of a vote and its fsync.
+ */
 const LEADER_GONE_SPREAD = 5;
 
-/** The founder's ballot before the first epoch ends so soon, and another one begins. */
+/**
+ * Election timeout of the founder before the first epoch. It is short so that a new cluster starts
+ * quickly.
+ */
 const FIRST_BALLOT_MS = 50;
 
-/** How often an observer asks somebody for the leader, in the time after which one question is lost. */
+/** How many times per request timeout an observer without a leader polls a voter. */
 const ASKS_PER_REQUEST_TIMEOUT = 20;
 
-/** Waits for a leader; when none shows up, a voter stands for election, and an observer asks around. */
+/**
+ * Transitions to Unattached. If no leader appears within `waitMs`, a voter starts an election and
+ * an observer polls a voter.
+ */
 export function becomeUnattached(state: RaftState, waitMs = leaderWaitMs(state)): void {
   state.role = { kind: "unattached", electionAtMs: state.nowMs + waitMs };
 }
 
-/** The first step of an election: would a majority elect this node? Its epoch stays (K15, KIP-996). */
+/**
+ * Starts a pre-vote, which checks whether a majority would elect this node without bumping its
+ * epoch (KIP-996, invariant `pre-vote-and-check-quorum`).
+ */
 export function becomeProspective(state: RaftState, fallbackLeaderId: number | null): void {
   assert(state.isElectable, "observers do not stand for election (K14)");
   if (state.voters.isOnly(state.self)) {
@@ -31,11 +43,14 @@ export function becomeProspective(state: RaftState, fallbackLeaderId: number | n
   askForVotes(state, true);
 }
 
-/** A new epoch, with this node's vote for itself, which is durable before anybody is asked (K6). */
+/**
+ * Starts an election in a new epoch. The node's vote for itself is durable before any request is
+ * sent (invariant `vote-persisted`).
+ */
 function becomeCandidate(state: RaftState): void {
   state.enterEpoch(state.epoch + 1);
   if (state.voters.isOnly(state.self)) {
-    // It needs nobody's vote: that it leads is all there is to be remembered.
+    // The only voter needs no votes, so it only has to persist that it is the leader.
     becomeLeader(state, [state.self]);
     return;
   }
@@ -44,7 +59,10 @@ function becomeCandidate(state: RaftState): void {
   askForVotes(state, false);
 }
 
-/** Time for the next try: what came of the last one? */
+/**
+ * Handles an election timeout. A prospective node returns to its previous leader if it has one;
+ * otherwise a new pre-vote starts.
+ */
 export function onElectionTick(state: RaftState, role: Prospective | Candidate): void {
   if (state.nowMs < role.untilMs) return;
   if (role.kind === "prospective" && role.fallbackLeaderId !== null) {
@@ -54,8 +72,10 @@ export function onElectionTick(state: RaftState, role: Prospective | Candidate):
   becomeProspective(state, null);
 }
 
+/** Handles a vote or pre-vote request. A granted vote is persisted before the response is sent. */
 export function onVoteRequest(state: RaftState, from: ReplicaKey, request: VoteRequest): void {
-  // Meant for the disk that this node has lost, perhaps: that one's promises are not known here (R14).
+  // The request may be for a previous disk of this node, whose votes are unknown here (rule
+  // `quorum-bootstrap`).
   if (!isSameReplica(request.voter, state.self)) return;
   const { isPreVote } = request;
   const isGranted = request.epoch === state.epoch && isGrantable(state, from, request);
@@ -74,7 +94,8 @@ function isGrantable(state: RaftState, candidate: ReplicaKey, request: VoteReque
     (request.lastEpoch === log.lastEpoch && request.endOffset >= log.endOffset);
   if (!isUpToDate) return false;
   if (request.isPreVote) {
-    // Whoever hears its leader need not be asked for another one.
+    // Reject pre-votes while in contact with a leader, so that one isolated node cannot disrupt the
+    // quorum.
     return role.kind !== "leader" && !(role.kind === "follower" && role.hasHeard);
   }
   return state.leaderId === null && (voted === null || isSameReplica(voted, candidate));
@@ -98,7 +119,10 @@ export function onVoteAnswer(state: RaftState, from: ReplicaKey, answer: VoteAns
   }
 }
 
-/** Nobody is there to answer: for this ballot that is a refusal (R16). */
+/**
+ * Counts a voter that refused the connection as having rejected the vote (rule
+ * `fast-failure-detection`).
+ */
 export function onVoterGone(state: RaftState, role: Prospective | Candidate, nodeId: number): void {
   const voter = state.voters.all.find((each) => each.nodeId === nodeId);
   if (voter === undefined || role.refused.has(replicaText(voter))) return;
@@ -107,8 +131,9 @@ export function onVoterGone(state: RaftState, role: Prospective | Candidate, nod
 }
 
 /**
- * The leader's process is gone (R16). All who follow it learn that in the same moment: each waits a little,
- * at random, or they would split the vote; whoever asks first is elected by those who still wait.
+ * Handles a refused connection to the leader, which means that its process is down (rule
+ * `fast-failure-detection`). All followers notice at the same moment, so each waits a short random
+ * time to avoid a split vote.
  */
 export function onLeaderGone(state: RaftState): void {
   const spreadMs = Math.floor(state.timing.electionBackoffMaxMs / LEADER_GONE_SPREAD);
@@ -120,7 +145,10 @@ function giveUpIfLost(state: RaftState, role: Prospective | Candidate): void {
   if (voters.all.length - role.refused.size < voters.majority) onLost(state, role);
 }
 
-/** It will not be elected: others may, before it tries again. */
+/**
+ * Handles a lost election: returns to the previous leader if there is one, or else backs off so
+ * that another voter can win.
+ */
 function onLost(state: RaftState, role: Prospective | Candidate): void {
   if (role.kind === "prospective" && role.fallbackLeaderId !== null) {
     becomeFollower(state, role.fallbackLeaderId);
@@ -130,7 +158,10 @@ function onLost(state: RaftState, role: Prospective | Candidate): void {
   role.untilMs = Math.min(role.untilMs, state.nowMs + waitMs);
 }
 
-/** The leader has resigned: nobody needs to wait until its silence is noticed. */
+/**
+ * Handles the leader's resignation by starting an election early, without waiting for the fetch
+ * timeout.
+ */
 export function onLeaderResigned(
   state: RaftState,
   from: ReplicaKey,
@@ -150,7 +181,7 @@ export function onLeaderResigned(
     becomeProspective(state, null);
     return;
   }
-  // Those whom it prefers go first.
+  // Back off by rank, so that the leader's preferred successors go first.
   const stepMs = Math.floor(timing.electionBackoffMaxMs / state.voters.all.length);
   becomeUnattached(state, stepMs * Math.max(1, rank) + state.randomBelow(stepMs));
 }
@@ -158,10 +189,10 @@ export function onLeaderResigned(
 function ballot(state: RaftState) {
   const { self } = state;
   return {
-    // Whose own removal is not committed yet needs the others' votes only.
+    // A node whose own removal is uncommitted can be elected, but its own vote does not count.
     granted: new Map(state.isVoter ? [[replicaText(self), self]] : []),
     refused: new Set<string>(),
-    // The others of a new cluster may not be there yet when they are first asked.
+    // In a new cluster, the other voters may not be ready for the first request, so retry soon.
     untilMs: state.nowMs + (state.isFirstElection ? FIRST_BALLOT_MS : electionTimeoutMs(state)),
   };
 }
@@ -179,13 +210,16 @@ function askForVotes(state: RaftState, isPreVote: boolean): void {
   }));
 }
 
-/** Who is asked may be gone, or not have heard of the new leader: an observer soon asks another one (R16). */
+/**
+ * Returns how long an unattached node waits for a leader. An observer retries quickly, because the
+ * voter that it polled may be down or may not know the new leader (rule `fast-failure-detection`).
+ */
 function leaderWaitMs(state: RaftState): number {
   if (state.isElectable) return electionTimeoutMs(state);
   return Math.ceil(state.timing.requestTimeoutMs / ASKS_PER_REQUEST_TIMEOUT);
 }
 
-/** Never the same for all, or they would split the vote again and again. */
+/** Returns a randomized election timeout, which prevents repeated split votes. */
 function electionTimeoutMs(state: RaftState): number {
   const { electionTimeoutMs: timeoutMs } = state.timing;
   return timeoutMs + state.randomBelow(timeoutMs);

@@ -1,91 +1,114 @@
 import type { Batch, Message, SnapshotId } from "./messages.ts";
 import type { ReplicaKey, Voter, VoterChange } from "./voters.ts";
 
-/** What a voter must never forget about elections (K6, K7): Kafka's quorum-state file. */
+/**
+ * The election state that a voter must persist, as in Kafka's quorum-state file (invariants
+ * `vote-persisted` and `epoch-monotonic`).
+ */
 export interface QuorumState {
   readonly leaderEpoch: number;
-  /** The leader of that epoch, if known: only a hint for the next start. */
+  /** The leader of that epoch, if known. It is only a hint for the next startup. */
   readonly leaderId: number | null;
-  /** Who got this node's vote in that epoch. */
+  /** The candidate that this node voted for in that epoch, if any. */
   readonly voted: ReplicaKey | null;
 }
 
-/** What happens to a node. */
+/** An input to the Raft state machine, `RaftNode.step`. */
 export type RaftEvent =
-  /** The process has started: the first event. */
+  /** The process has started. This is always the first event. */
   | { readonly kind: "start" }
-  /** `deadlineMs` has come. Too early or too late does no harm. */
+  /** The node's `deadlineMs` has passed. An early or late tick is harmless. */
   | { readonly kind: "tick" }
   | { readonly kind: "message"; readonly from: ReplicaKey; readonly message: Message }
-  /** The state of the `persist` effect survives a power cut now. */
+  /** The state from the last `persist` effect is now durable. */
   | { readonly kind: "persisted" }
-  /** All of the log below the offset survives a power cut now. */
+  /** The log is now fsynced up to `endOffset`, exclusive. */
   | { readonly kind: "flushed"; readonly endOffset: number }
-  /** The state machine's batch; only while `leadingEpoch` is not null. */
+  /** Proposes a batch of metadata records. Allowed only while `leadingEpoch` is not null. */
   | { readonly kind: "propose"; readonly recordCount: number; readonly bytes: Buffer }
-  /** An operator's, or auto-join's; only what `voterChangeRefusal` has nothing against (K13). */
+  /**
+   * Proposes adding or removing a voter. Allowed only if `validateVoterChange` returns null
+   * (invariant `single-voter-change`).
+   */
   | { readonly kind: "proposeVoters"; readonly change: VoterChange }
-  /** The node is to lead no longer: it shuts down, or its disk has failed. */
+  /** The node must step down as leader, because it is shutting down or its disk has failed. */
   | { readonly kind: "resign" }
-  /** A connection to the node was refused: nobody listens there (R16). */
+  /**
+   * A connection to the given node was refused, so its process is down (rule
+   * `fast-failure-detection`).
+   */
   | { readonly kind: "unreachable"; readonly nodeId: number }
   | SnapshotEvent;
 
 export type SnapshotEvent =
-  /** A snapshot of this node's own state, named by `snapshotIdAt`, is whole and synced. */
+  /** A local snapshot, with an id from `snapshotIdAt`, is complete and fsynced. */
   | { readonly kind: "snapshotTaken"; readonly id: SnapshotId }
-  /** The log's prefix up to one of this node's snapshots is about to be dropped. */
+  /** The log prefix covered by this local snapshot is about to be deleted. */
   | { readonly kind: "logStart"; readonly id: SnapshotId }
   | FetchedSnapshotEvent;
 
-/** What became of a `writeSnapshot`. Not told when another one at position 0 has come since. */
+/**
+ * The result of a `writeSnapshot` effect. It is not reported if a new transfer has started at
+ * position 0 since.
+ */
 export type FetchedSnapshotEvent =
-  /** It was not the last, and need not be synced. */
+  /** A chunk other than the last was written. It need not be fsynced. */
   | { readonly kind: "snapshotWritten"; readonly id: SnapshotId; readonly endPosition: number }
   /**
-   * It was the last: the snapshot is whole, sound and synced, under a name that the next start takes no
-   * notice of.
+   * The last chunk was written, and the snapshot is complete, valid and fsynced. It still has a
+   * temporary name, which a restart ignores.
    */
   | {
       readonly kind: "snapshotLoaded";
       readonly id: SnapshotId;
       readonly voters: readonly Voter[];
     }
-  /** It was the last, and what was fetched is not sound. */
+  /** The last chunk was written, but the snapshot failed validation. */
   | { readonly kind: "snapshotRejected"; readonly id: SnapshotId };
 
 /**
- * What the driver must do, in the order given. `persist` and the log's effects are durability promises:
- * the core says nothing that follows from them before `persisted` or `flushed` has told it that they
- * are kept, so the driver has no message to hold back.
+ * An action that the Raft core asks the driver to perform. Effects must be applied in order.
+ *
+ * The core itself holds back every message that depends on a write until `persisted` or `flushed`
+ * confirms that the write is durable, so the driver can send messages immediately.
  */
 export type Effect =
-  /** Make it durable, then `persisted`. One at a time. */
+  /** Write the quorum state durably, then report `persisted`. At most one write is in flight. */
   | { readonly kind: "persist"; readonly state: QuorumState }
-  /** A leader's own batch: base offset and epoch are to be stamped. Then `flushed`, in time. */
+  /**
+   * Append the leader's own batch, stamping its base offset and epoch. Report `flushed` once it is
+   * fsynced.
+   */
   | { readonly kind: "append"; readonly batch: Batch }
-  /** A leader's first batch in its epoch (K8): `recordCount` control records, of its own making. */
+  /**
+   * Append the control batch of `recordCount` records that starts the leader's epoch (invariant
+   * `commit-own-epoch`).
+   */
   | { readonly kind: "appendEpochStart"; readonly epochStart: EpochStart }
-  /** A leader's control batch of one record: who the voters are from there on (K13). Then `flushed`. */
+  /**
+   * Append a control batch with one Voters record, which sets the new voter set (invariant
+   * `single-voter-change`). Report `flushed` once it is fsynced.
+   */
   | { readonly kind: "appendVoters"; readonly append: VotersAppend }
-  /** Batches as the leader has them. Then `flushed`, in time. */
+  /** Append batches fetched from the leader, unchanged. Report `flushed` once they are fsynced. */
   | { readonly kind: "appendFetched"; readonly batches: readonly Batch[] }
-  /** Cut the log there; appends that follow wait for it. */
+  /** Truncate the log to `endOffset`. Later appends must wait for the truncation. */
   | { readonly kind: "truncate"; readonly endOffset: number }
   | { readonly kind: "send"; readonly to: number; readonly message: Message }
   /**
-   * Answer the fetch with what the log holds, if the node still leads in the epoch when it is read, and the
-   * log still begins at or below the offset: then the next fetch is answered with a snapshot.
+   * Respond to a fetch with records read from the log. Send nothing if, by the time they are read,
+   * the node no longer leads this epoch or the log starts above the fetch offset. In the latter
+   * case, the next fetch is redirected to a snapshot.
    */
   | { readonly kind: "sendRecords"; readonly to: number; readonly position: RecordsPosition }
   /**
-   * Answer with a `snapshotChunk`, or with `snapshotGone` if there is no such file any more; only if the
-   * node still leads in the epoch when it is read.
+   * Respond with a `snapshotChunk`, or with `snapshotGone` if the file no longer exists. Send
+   * nothing if the node no longer leads this epoch by the time the chunk is read.
    */
   | { readonly kind: "sendSnapshotChunk"; readonly to: number; readonly position: SnapshotPosition }
   /**
-   * Bytes of a snapshot that is fetched; position 0 begins a new one, whatever was there. Then
-   * `snapshotWritten` or, after the last, `snapshotLoaded` or `snapshotRejected`.
+   * Write a chunk of a fetched snapshot. Position 0 starts a new transfer and abandons any previous
+   * one. Report `snapshotWritten`, or after the last chunk `snapshotLoaded` or `snapshotRejected`.
    */
   | {
       readonly kind: "writeSnapshot";
@@ -95,12 +118,16 @@ export type Effect =
       readonly isLast: boolean;
     }
   /**
-   * The snapshot that was loaded takes the place of the log: it gets its name, durably; then the log is
-   * emptied and begins at its end. Then `flushed` with that offset. A start that finds a snapshot whose
-   * last record is not in the log does the same.
+   * Replace the log with the fetched snapshot: durably rename the snapshot to its final name, empty
+   * the log so that it starts at the snapshot's end offset, then report `flushed` with that offset.
+   * After a crash in between, startup finds a snapshot whose last record is not in the log and
+   * finishes the job.
    */
   | { readonly kind: "resetLog"; readonly id: SnapshotId }
-  /** All below is committed. After a `resetLog` that begins with the snapshot's state. */
+  /**
+   * Everything below `highWatermark` is committed. After a `resetLog`, delivery starts with the
+   * snapshot.
+   */
   | { readonly kind: "commit"; readonly highWatermark: number }
   | {
       readonly kind: "leaderChange";
@@ -108,30 +135,32 @@ export type Effect =
       readonly leaderEpoch: number;
     };
 
+/** The contents of the control batch that a new leader appends at the start of its epoch. */
 export interface EpochStart {
   readonly baseOffset: number;
   readonly leaderEpoch: number;
   readonly recordCount: number;
-  /** The first batch of all also says who the voters are. */
+  /** Whether this is the first batch of the log, which also records the initial voter set. */
   readonly isFirst: boolean;
   readonly voters: readonly Voter[];
   readonly grantingVoters: readonly ReplicaKey[];
 }
 
+/** The contents of the control batch that changes the voter set. */
 export interface VotersAppend {
   readonly baseOffset: number;
   readonly leaderEpoch: number;
   readonly voters: readonly Voter[];
 }
 
-/** Where in a snapshot a `snapshotChunk` begins. */
+/** The fields of a `snapshotChunk` response that the core decides. The driver adds the bytes. */
 export interface SnapshotPosition {
   readonly epoch: number;
   readonly id: SnapshotId;
   readonly position: number;
 }
 
-/** All but the records of a `fetchAnswer`. */
+/** The fields of a fetch response that the core decides. The driver adds the records. */
 export interface RecordsPosition {
   readonly epoch: number;
   readonly fetchOffset: number;

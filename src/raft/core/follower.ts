@@ -19,7 +19,10 @@ export function becomeFollower(state: RaftState, leaderId: number): void {
   maybeFetch(state, state.role);
 }
 
-/** Whether the leader has been silent for too long. While this node's own disk is waited for, it is not. */
+/**
+ * Whether the fetch timeout has expired without a response from the leader. Time spent waiting for
+ * the local disk does not count.
+ */
 export function isLeaderLost(state: RaftState, role: Follower): boolean {
   return state.nowMs >= leaderLostAtMs(state, role);
 }
@@ -34,7 +37,7 @@ function leaderLostAtMs({ timing }: RaftState, role: Follower): number {
   return role.fetch === null ? Infinity : role.heardAtMs + timing.fetchTimeoutMs;
 }
 
-/** A fetch that was not answered is taken for lost. */
+/** Resends the outstanding request if it has had no response within the request timeout. */
 export function onFollowerTick(state: RaftState, role: Follower): void {
   if (role.fetch === null || state.nowMs < role.fetch.sentAtMs + state.timing.requestTimeoutMs) {
     return;
@@ -42,20 +45,30 @@ export function onFollowerTick(state: RaftState, role: Follower): void {
   request(state, role);
 }
 
-/** More of the log is synced here. */
+/**
+ * Handles progress of the local fsync, which may advance the high watermark and allow the next
+ * fetch.
+ */
 export function onFollowerFlushed(state: RaftState, role: Follower): void {
   advanceHighWatermark(state, role);
   maybeFetch(state, role);
 }
 
-/** One fetch at a time, and only of what follows a synced log: its position is a promise (K9). */
+/**
+ * Sends the next fetch, unless one is in flight or the log has unsynced records. The leader takes
+ * the fetch offset as proof that everything below it is fsynced here (invariant
+ * `majority-fsynced`).
+ */
 export function maybeFetch(state: RaftState, role: Follower): void {
   if (role.fetch !== null || role.snapshot !== null || !state.log.isFlushed) return;
   role.heardAtMs = state.nowMs;
   request(state, role);
 }
 
-/** Asks the leader for what comes next. */
+/**
+ * Sends the leader a request for the next records, or for the next chunk if a snapshot is being
+ * fetched.
+ */
 export function request(state: RaftState, role: Follower): void {
   const { leaderId, snapshot } = role;
   role.fetch = { sentAtMs: state.nowMs };
@@ -77,7 +90,10 @@ export function sendFetch(state: RaftState, to: number): void {
   });
 }
 
-/** From the leader of this epoch. Of an answer to what was asked long ago nothing is taken. */
+/**
+ * Handles a fetch response from the current leader. A stale response, which does not match the end
+ * of the local log, is ignored.
+ */
 export function onFetchAnswer(state: RaftState, role: Follower, answer: FetchAnswer): void {
   const { log } = state;
   const isCurrent =
@@ -116,7 +132,10 @@ function appendFetched(state: RaftState, batches: readonly Batch[]): void {
   state.do({ kind: "appendFetched", batches });
 }
 
-/** Cuts what the leader does not have: down to where the last epoch that both may share ends (KIP-595). */
+/**
+ * Truncates the divergent suffix of the log, back to the end of the last epoch that it may share
+ * with the leader (KIP-595).
+ */
 function truncate(state: RaftState, epoch: number, endOffset: number): void {
   const { log } = state;
   const own = log.endOffsetFor(epoch);
@@ -127,14 +146,18 @@ function truncate(state: RaftState, epoch: number, endOffset: number): void {
   state.do({ kind: "truncate", endOffset: cutOffset });
 }
 
-/** What the leader has committed and this node has synced. */
+/** Advances the high watermark to the leader's, capped at the locally fsynced offset. */
 function advanceHighWatermark(state: RaftState, role: Follower): void {
   state.commit(Math.min(role.leaderHighWatermark, state.log.flushedEndOffset));
 }
 
-/** The leader's log begins above what this node has of it (KIP-630). */
+/**
+ * Starts fetching a snapshot, because the leader's log no longer has the records that this node
+ * needs (KIP-630).
+ */
 function beginSnapshot(state: RaftState, role: Follower, id: SnapshotId): void {
-  // Whoever has all that it holds has a common prefix with the leader's log, and is sent records.
+  // A follower that already has all of the snapshot's records shares a prefix with the leader's
+  // log, and gets records instead.
   assert(id.endOffset > state.highWatermark, "a snapshot brings what was not known (K10)");
   role.snapshot = { id, position: 0, isWhole: false };
   request(state, role);

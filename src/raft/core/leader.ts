@@ -11,15 +11,23 @@ import {
   type VoterSet,
 } from "./voters.ts";
 
-/** More replicas than any cluster has: beyond it, observers are not remembered. */
+/** Max number of replicas that the leader tracks. Further observers are served but not tracked. */
 const MAX_REPLICAS = 1_000;
-/** An observer that has not fetched for so long is forgotten; Kafka's time. */
+/**
+ * The leader stops tracking an observer that has not fetched for this long. Same value as in Kafka.
+ */
 const OBSERVER_SESSION_MS = 300_000;
 
-/** A leader without a majority's fetches for so long resigns (K15); Kafka's factor. */
+/**
+ * A leader resigns if a majority has not fetched within this multiple of the fetch timeout, as in
+ * Kafka (invariant `pre-vote-and-check-quorum`).
+ */
 const CHECK_QUORUM_FACTOR = 1.5;
 
-/** LeaderChange; and, in the first batch of all, KRaftVersion and Voters. */
+/**
+ * An epoch starts with one LeaderChange record. The first batch of the log adds KRaftVersion and
+ * Voters records.
+ */
 const EPOCH_START_RECORDS = 1;
 const FIRST_EPOCH_START_RECORDS = 3;
 const VOTERS_RECORDS = 1;
@@ -44,7 +52,10 @@ export function becomeLeader(state: RaftState, grantingVoters: readonly ReplicaK
   maybeBeginEpoch(state, role);
 }
 
-/** Nothing is appended in an epoch that a power cut could bring back to be led in again (K7). */
+/**
+ * Appends the epoch's first batch once the epoch is durable. If it were appended earlier, a power
+ * loss could let this node lead the same epoch twice (invariant `epoch-monotonic`).
+ */
 export function maybeBeginEpoch(state: RaftState, role: Leader): void {
   if (role.epochStartOffset !== null || !state.isDurable) return;
   const { epoch, log, voters } = state;
@@ -82,7 +93,10 @@ export function onPropose(
   answerParked(state, role);
 }
 
-/** Why the change is not to be proposed now (K13); null: it may be. */
+/**
+ * Returns the reason why the voter change cannot be proposed now, or null if it can (invariant
+ * `single-voter-change`).
+ */
 export function voterChangeRefusal(
   state: RaftState,
   role: Leader,
@@ -102,7 +116,10 @@ export function voterChangeRefusal(
   return nowMs - caughtUpAtMs > state.timing.fetchTimeoutMs ? "notCaughtUp" : null;
 }
 
-/** In force as soon as it is appended, here and wherever it is fetched; a cut takes it back (KIP-853). */
+/**
+ * Appends a voter change. It takes effect on each replica as soon as it is in the log, even if
+ * uncommitted, and a truncation reverts it (KIP-853).
+ */
 export function onProposeVoters(state: RaftState, role: Leader, change: VoterChange): void {
   const refusal = voterChangeRefusal(state, role, change, state.nowMs);
   assert(refusal === null, "one change of the voters at a time (K13)", () => refusal);
@@ -125,13 +142,19 @@ function append(
   role.unflushedSinceMs ??= state.nowMs;
 }
 
-/** Its own disk has synced more: only now does it count itself (K9). */
+/**
+ * Handles progress of the leader's own fsync. The leader counts towards the majority only for
+ * records that it has fsynced (invariant `majority-fsynced`).
+ */
 export function onLeaderFlushed(state: RaftState, role: Leader): void {
   role.unflushedSinceMs = state.log.isFlushed ? null : state.nowMs;
   maybeAdvanceHighWatermark(state, role);
 }
 
-/** A follower's position, which it has synced up to; and what it is to get. */
+/**
+ * Handles a fetch: records the offset up to which the replica has fsynced, and responds with a
+ * snapshot id, a diverging epoch or records. If there is nothing new, the fetch is parked.
+ */
 export function onFetch(
   state: RaftState,
   role: Leader,
@@ -155,7 +178,7 @@ export function onFetch(
   if (progress !== null && fetchOffset > progress.endOffset) {
     progress.endOffset = fetchOffset;
     maybeAdvanceHighWatermark(state, role);
-    // Its own removal is committed, and everybody was told.
+    // The leader's own removal has just committed, and it has resigned.
     if (state.role !== role) return;
   }
   const hasNews = fetchOffset < state.log.endOffset || request.highWatermark < state.highWatermark;
@@ -163,7 +186,11 @@ export function onFetch(
   else progress.parked = { request, untilMs: state.nowMs + state.timing.fetchMaxWaitMs };
 }
 
-/** Observers are remembered too, but count for nothing (K14). */
+/**
+ * Returns the replica's progress, creating it on first contact, or null if too many replicas are
+ * tracked. Observers are tracked but never count towards a majority (invariant
+ * `observers-never-vote`).
+ */
 function progressOf(state: RaftState, role: Leader, key: ReplicaKey): Progress | null {
   const known = role.replicas.get(replicaText(key));
   if (known !== undefined) return known;
@@ -178,7 +205,10 @@ function newProgress({ nowMs }: RaftState, key: ReplicaKey): Progress {
   return { key, endOffset: 0, fetchedAtMs: nowMs, ...never, parked: null };
 }
 
-/** Caught up is who has now all that there was when it fetched before, as for an ISR. */
+/**
+ * Records a fetch. As for the ISR, a replica counts as caught up at its previous fetch if it has
+ * now reached the leader's log end offset from that time.
+ */
 function noteFetch({ nowMs, log }: RaftState, progress: Progress, fetchOffset: number): void {
   if (fetchOffset >= log.endOffset) progress.caughtUpAtMs = nowMs;
   else if (fetchOffset >= progress.leaderEndOffset) progress.caughtUpAtMs = progress.fetchedAtMs;
@@ -187,14 +217,20 @@ function noteFetch({ nowMs, log }: RaftState, progress: Progress, fetchOffset: n
   progress.parked = null;
 }
 
-/** What a common prefix would have to be found in is in the log no longer (KIP-630). */
+/**
+ * Whether the fetch position is before the start of the leader's log, so that the replica needs a
+ * snapshot (KIP-630).
+ */
 function isBeforeStart({ log }: RaftState, { fetchOffset, lastFetchedEpoch }: FetchRequest) {
   const { endOffset, epoch } = log.start;
   if (fetchOffset < endOffset || lastFetchedEpoch < epoch) return true;
   return fetchOffset === endOffset && lastFetchedEpoch !== epoch;
 }
 
-/** It loads a snapshot, and is alive. */
+/**
+ * Handles a request for a snapshot chunk. Like a fetch, it counts as proof that the replica is
+ * alive.
+ */
 export function onFetchSnapshot(
   state: RaftState,
   role: Leader,
@@ -208,14 +244,17 @@ export function onFetchSnapshot(
   }
   const { epoch, log } = state;
   if (id.endOffset > log.newestSnapshot.endOffset) {
-    // Another leader's, newer than all of this node's.
+    // The id came from another leader and is newer than any local snapshot.
     state.send(from.nodeId, { kind: "snapshotGone", epoch, id });
   } else {
     state.do({ kind: "sendSnapshotChunk", to: from.nodeId, position: { epoch, id, position } });
   }
 }
 
-/** Up to where a majority of voters has synced, once that is a record of this epoch (K8, K9). */
+/**
+ * Advances the high watermark to the offset that a majority of voters has fsynced, provided that
+ * this covers a record of the current epoch (invariants `commit-own-epoch` and `majority-fsynced`).
+ */
 function maybeAdvanceHighWatermark(state: RaftState, role: Leader): void {
   const { self, log, voters } = state;
   const endOffset = voters.reachedByMajority((voter) =>
@@ -226,7 +265,7 @@ function maybeAdvanceHighWatermark(state: RaftState, role: Leader): void {
   if (role.epochStartOffset === null || endOffset <= role.epochStartOffset) return;
   if (endOffset <= state.highWatermark) return;
   state.commit(endOffset);
-  // It led on to have its own removal committed, without counting itself.
+  // A removed leader stays in office, without counting itself, only until its removal is committed.
   if (!state.isVoter && endOffset >= log.votersEndOffset) resign(state, role);
   else answerParked(state, role);
 }
@@ -250,7 +289,9 @@ function positionOf({ epoch, highWatermark }: RaftState, request: FetchRequest) 
   return { epoch, fetchOffset, lastFetchedEpoch, highWatermark };
 }
 
-/** Says who leads to voters that do not fetch: they may not know it. */
+/**
+ * Sends BeginQuorumEpoch to the voters that are not fetching, since they may not know the leader.
+ */
 function announce(state: RaftState, role: Leader): void {
   const { requestTimeoutMs } = state.timing;
   role.announceAtMs = state.voters.isOnly(state.self) ? Infinity : state.nowMs + requestTimeoutMs;
@@ -268,7 +309,10 @@ function forgetObservers(state: RaftState, role: Leader): void {
   }
 }
 
-/** When the majority's silence, or its own disk's, will have lasted too long. */
+/**
+ * Returns the time at which the leader must resign unless it makes progress: when check-quorum
+ * expires or its own fsync has stalled for too long, whichever is first.
+ */
 export function leadsUntilMs(state: RaftState, role: Leader): number {
   const { self, timing, voters } = state;
   if (voters.isOnly(self)) return Infinity;
@@ -306,7 +350,10 @@ export function onLeaderTick(state: RaftState, role: Leader): void {
   }
 }
 
-/** Leads no longer, and says so: those with the longest log are to stand for election first. */
+/**
+ * Steps down and sends EndQuorumEpoch, listing the voters with the longest logs as preferred
+ * successors.
+ */
 export function resign(state: RaftState, role: Leader): void {
   const { electionTimeoutMs } = state.timing;
   const voters = [...role.replicas.values()].filter(({ key }) => state.voters.has(key));
@@ -320,7 +367,10 @@ export function resign(state: RaftState, role: Leader): void {
   state.role = { kind: "resigned", untilMs };
 }
 
-/** Whoever waits for news of a leader that is none any more need not wait on. */
+/**
+ * Rejects all parked fetches when the node stops being the leader, so that the replicas do not keep
+ * waiting.
+ */
 export function refuseParked(state: RaftState, role: Leader): void {
   const { epoch } = state;
   for (const { key, parked } of role.replicas.values()) {

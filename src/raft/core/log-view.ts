@@ -4,37 +4,43 @@ import { LeaderEpochs } from "../../storage/format/leader-epochs.ts";
 import type { SnapshotId } from "./messages.ts";
 import type { VoterSet } from "./voters.ts";
 
-/** A place in a log: the epoch, and where it ends. */
+/** A leader epoch and the offset at which it ends in a log, exclusive. */
 export interface EpochEnd {
   readonly epoch: number;
   readonly endOffset: number;
 }
 
-/** Who the voters are once the log reaches `endOffset`: the Voters record is the one before it. */
+/**
+ * A voter set and the log end offset from which it applies. Its Voters record is at `endOffset -
+ * 1`.
+ */
 export interface VotersAt {
   readonly endOffset: number;
   readonly voters: VoterSet;
 }
 
-/** Before the first record: no snapshot is needed for what is not there. */
+/** The id of the empty snapshot at offset 0, used for a log that is complete from the beginning. */
 export const LOG_BEGINNING: SnapshotId = { endOffset: 0, epoch: 0 };
 
-/** What is in a log when the process starts. */
+/** The state of the metadata log at startup, from which the core builds its LogView. */
 export interface RecoveredLog {
-  /** The snapshot at whose end the log begins. */
+  /** The id of the snapshot at whose end offset the log starts. */
   readonly start: SnapshotId;
-  /** The newest one there is, at or above the start. Its last record is in the log, if it is not the start. */
+  /**
+   * The newest snapshot, at or after `start`. Unless it is `start`, its last record is in the log.
+   */
   readonly newestSnapshot: SnapshotId;
   readonly endOffset: number;
   readonly flushedEndOffset: number;
   readonly epochs: readonly EpochStart[];
-  /** Ascending; the first holds at the log's start. */
+  /** The voter sets in ascending offset order. The first one applies at the start of the log. */
   readonly voterHistory: readonly VotersAt[];
 }
 
 /**
- * What the core knows of the log: its start and end, how far it is synced, which epoch wrote what, and who
- * the voters were when. Appends and truncations count here at once; the driver does them in the same order.
+ * The Raft core's in-memory model of the log: its start, end and fsynced offsets, its leader epochs
+ * and its voter history. Appends and truncations apply here immediately, and the driver repeats
+ * them on disk in the same order.
  */
 export class LogView {
   #epochs: LeaderEpochs;
@@ -44,10 +50,16 @@ export class LogView {
   #endOffset: number;
   /** Invariant: flushedEndOffset <= endOffset. */
   #flushedEndOffset: number;
-  /** Ascending; the first is as of the log's start. Never empty. */
+  /**
+   * The voter sets in ascending offset order. Never empty: the first one applies at the start of
+   * the log.
+   */
   #voterHistory: readonly VotersAt[];
 
-  /** A log as it was recovered: whatever is in it then is synced, or is synced before it counts. */
+  /**
+   * Builds the view of a recovered log. Records beyond its `flushedEndOffset` count only once they
+   * are fsynced.
+   */
   constructor(recovered: RecoveredLog) {
     const { start, newestSnapshot, endOffset, voterHistory } = recovered;
     assert(start.endOffset <= newestSnapshot.endOffset, "a log begins at a snapshot (K11)");
@@ -64,7 +76,7 @@ export class LogView {
     this.#voterHistory = voterHistory;
   }
 
-  /** Where the log begins, and the epoch of the record before that. */
+  /** The log start offset, with the epoch of the record before it. */
   get start(): SnapshotId {
     return this.#start;
   }
@@ -85,34 +97,42 @@ export class LogView {
     return this.#flushedEndOffset === this.#endOffset;
   }
 
-  /** The epoch of the last record; 0 when there is none. */
+  /** The epoch of the last record, or 0 if there is none. */
   get lastEpoch(): number {
     return Math.max(0, this.#epochs.latestEpoch);
   }
 
-  /** Those of the last Voters record, whether it is committed or not (KIP-853). */
+  /** The voter set of the last Voters record, committed or not (KIP-853). */
   get voters(): VoterSet {
     return this.#lastVoters.voters;
   }
 
-  /** What must be committed before the voters may change again (K13). */
+  /**
+   * The offset after the last Voters record. It must be committed before the next voter change
+   * (invariant `single-voter-change`).
+   */
   get votersEndOffset(): number {
     return this.#lastVoters.endOffset;
   }
 
-  /** Those of the record before it; null: it lies below the log's start, and is committed. */
+  /**
+   * The voter set before the last Voters record, or null if that record is before the log start and
+   * so is committed.
+   */
   get previousVoters(): VoterSet | null {
     return this.#voterHistory.at(-2)?.voters ?? null;
   }
 
-  /** Who the voters are as of all below the offset: they are part of a snapshot that ends there. */
+  /** Returns the voter set in effect at `endOffset`, which a snapshot ending there must include. */
   votersAt(endOffset: number): VoterSet {
     assert(endOffset >= this.#start.endOffset, "what lies below the log's start is forgotten");
     const found = this.#voterHistory.findLast((entry) => entry.endOffset <= endOffset);
     return must(found, "the log's start has voters").voters;
   }
 
-  /** `voters`: the batch says who they are from its end on. */
+  /**
+   * Records an appended batch. `voters` is the new voter set if the batch contains a Voters record.
+   */
   append(leaderEpoch: number, endOffset: number, voters: VoterSet | null = null): void {
     assert(endOffset > this.#endOffset, "an append moves the end of the log");
     this.#epochs.assign(leaderEpoch, this.#endOffset);
@@ -125,7 +145,10 @@ export class LogView {
     this.#flushedEndOffset = Math.max(this.#flushedEndOffset, endOffset);
   }
 
-  /** No sync is under way then: it could not be told from one of what takes the place of the rest. */
+  /**
+   * Truncates the log. It must be fully fsynced, because the completion of an fsync in flight could
+   * be mistaken for one that covers the replacement records.
+   */
   truncateTo(endOffset: number): void {
     assert(endOffset < this.#endOffset && this.isFlushed, "a synced log is truncated");
     assert(endOffset >= this.#newestSnapshot.endOffset, "what is in a snapshot is not cut (K10)");
@@ -140,7 +163,7 @@ export class LogView {
     this.#newestSnapshot = id;
   }
 
-  /** The prefix up to one of this node's own snapshots is dropped. */
+  /** Advances the log start to the end of a local snapshot. */
   startAt(id: SnapshotId): void {
     assert(id.endOffset <= this.#newestSnapshot.endOffset, "a log begins at a snapshot (K11)");
     const voters = this.votersAt(id.endOffset);
@@ -150,10 +173,14 @@ export class LogView {
     this.#start = id;
   }
 
-  /** The log is emptied and begins at the end of another's snapshot, once that is synced. */
+  /**
+   * Empties the log and restarts it at the end of a snapshot fetched from the leader. The new
+   * offset counts as fsynced only after `flushed`.
+   */
   resetTo(id: SnapshotId, voters: VoterSet): void {
     assert(this.isFlushed, "a synced log is emptied");
-    // All that is certain to survive until then lies below the start.
+    // Until the reset completes, only the records before the old log start are certain to be
+    // durable.
     this.#flushedEndOffset = this.#start.endOffset;
     this.#epochs = epochsFrom(id, []);
     this.#voterHistory = [{ endOffset: id.endOffset, voters }];
@@ -162,13 +189,13 @@ export class LogView {
     this.#endOffset = id.endOffset;
   }
 
-  /** The epoch of the record before the offset, which is not below the log's start. */
+  /** Returns the epoch of the record before `endOffset`, which must not be below the log start. */
   epochBefore(endOffset: number): number {
     assert(endOffset >= this.#start.endOffset, "what lies below the log's start is forgotten");
     return Math.max(0, this.#epochs.epochAt(endOffset - 1));
   }
 
-  /** The greatest epoch at or below `epoch`, and where it ends here (KIP-101). */
+  /** Returns the largest epoch at or below `epoch`, and its end offset in this log (KIP-101). */
   endOffsetFor(epoch: number): EpochEnd {
     if (epoch >= this.lastEpoch) return { epoch: this.lastEpoch, endOffset: this.#endOffset };
     const { leaderEpoch, endOffset } = this.#epochs.endOffsetFor(epoch, this.#endOffset);
@@ -180,7 +207,10 @@ export class LogView {
   }
 }
 
-/** The epoch of the snapshot at the log's start wrote the record before it, whatever else it wrote. */
+/**
+ * Builds the epoch cache for a log that starts at a snapshot. The record before the log start is
+ * assigned the snapshot's epoch.
+ */
 function epochsFrom(start: SnapshotId, epochs: readonly EpochStart[]): LeaderEpochs {
   if (start.endOffset === 0) return new LeaderEpochs(epochs);
   const first = { epoch: start.epoch, startOffset: start.endOffset - 1 };

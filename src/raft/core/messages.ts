@@ -1,9 +1,11 @@
 import type { ReplicaKey } from "./voters.ts";
 
 /**
- * What replicas tell each other. Each message carries the sender's epoch, and none leaves before that
- * epoch is durable (K7). Any may be lost, late, doubled or out of order. `leaderId` is who leads in that
- * epoch as far as the sender knows.
+ * A Raft message between replicas. Messages may be lost, delayed, duplicated or reordered.
+ *
+ * Each one carries the sender's epoch, and is sent only once that epoch is durable (invariant
+ * `epoch-monotonic`). Where present, `leaderId` is the leader of that epoch as far as the sender
+ * knows.
  */
 export type Message =
   | VoteRequest
@@ -17,12 +19,18 @@ export type Message =
   | SnapshotGone
   | Refusal;
 
-/** Asks for a vote in the epoch or, as a pre-vote, whether there would be one in the next (KIP-996). */
+/**
+ * Requests a vote in `epoch`. A pre-vote asks whether the voter would grant one in the next epoch
+ * (KIP-996).
+ */
 export interface VoteRequest {
   readonly kind: "vote";
   readonly epoch: number;
   readonly isPreVote: boolean;
-  /** Whom it is meant for: a node that has lost its disk is another replica (KIP-853). */
+  /**
+   * The intended recipient. A node that has lost its disk has a new directory id, and so is a
+   * different replica (KIP-853).
+   */
   readonly voter: ReplicaKey;
   readonly lastEpoch: number;
   readonly endOffset: number;
@@ -36,32 +44,38 @@ export interface VoteAnswer {
   readonly isGranted: boolean;
 }
 
-/** The sender leads. */
+/** Announces that the sender is the leader of `epoch`. */
 export interface BeginQuorumEpoch {
   readonly kind: "beginQuorumEpoch";
   readonly epoch: number;
 }
 
-/** The sender leads no longer; who is likeliest to be elected comes first. */
+/**
+ * Announces that the sender has resigned. `preferredSuccessors` lists the most up-to-date voters
+ * first.
+ */
 export interface EndQuorumEpoch {
   readonly kind: "endQuorumEpoch";
   readonly epoch: number;
   readonly preferredSuccessors: readonly ReplicaKey[];
 }
 
-/** Asks for what follows, and promises that all before `fetchOffset` is synced at the sender (K9). */
+/**
+ * Requests records from `fetchOffset` on. It also confirms that the sender has fsynced everything
+ * below that offset (invariant `majority-fsynced`).
+ */
 export interface FetchRequest {
   readonly kind: "fetch";
   readonly epoch: number;
   readonly fetchOffset: number;
-  /** The epoch of the record before `fetchOffset`; 0 when there is none. */
+  /** The epoch of the record before `fetchOffset`, or 0 if there is none. */
   readonly lastFetchedEpoch: number;
   readonly highWatermark: number;
 }
 
 /**
- * The leader's answer. It says what it answers, so that one that is late or doubled is known by that:
- * it is taken only while the follower's log still ends there.
+ * The leader's response to a fetch. It echoes the request's offset and epoch, so that the follower
+ * can ignore a late or duplicate response that no longer matches the end of its log.
  */
 export interface FetchAnswer {
   readonly kind: "fetchAnswer";
@@ -74,18 +88,27 @@ export interface FetchAnswer {
 
 export type FetchOutcome =
   | { readonly kind: "records"; readonly batches: readonly Batch[] }
-  /** The logs part here: where the greatest epoch that both may have ends at the leader (KIP-595). */
+  /**
+   * The logs diverge. Gives the largest epoch that both may share, and its end offset on the leader
+   * (KIP-595).
+   */
   | { readonly kind: "diverging"; readonly epoch: number; readonly endOffset: number }
-  /** What the follower lacks is in the leader's log no longer, but in this snapshot (KIP-630). */
+  /**
+   * The requested records are no longer in the leader's log, so the follower must fetch this
+   * snapshot (KIP-630).
+   */
   | { readonly kind: "snapshot"; readonly id: SnapshotId };
 
-/** A snapshot is the state after all that is committed below `endOffset`, whose last record is of `epoch`. */
+/**
+ * Identifies a snapshot of the committed state below `endOffset`. `epoch` is that of the last
+ * record included.
+ */
 export interface SnapshotId {
   readonly endOffset: number;
   readonly epoch: number;
 }
 
-/** Asks for the snapshot's bytes from `position` on; as good a sign of life as a fetch. */
+/** Requests a snapshot's bytes from `position` on. It counts as a fetch for check-quorum. */
 export interface SnapshotRequest {
   readonly kind: "fetchSnapshot";
   readonly epoch: number;
@@ -93,25 +116,31 @@ export interface SnapshotRequest {
   readonly position: number;
 }
 
-/** The leader's answer: some of the bytes, at least one. It is taken only while it is what is asked for. */
+/**
+ * The leader's response to a snapshot request, with at least one byte. The follower ignores it
+ * unless it matches the outstanding request.
+ */
 export interface SnapshotChunk {
   readonly kind: "snapshotChunk";
   readonly epoch: number;
   readonly id: SnapshotId;
   readonly position: number;
-  /** Of the whole snapshot. */
+  /** Total size of the snapshot file. */
   readonly sizeBytes: number;
   readonly bytes: Buffer;
 }
 
-/** The leader has that snapshot no longer: a fetch will tell of a newer one. */
+/**
+ * The response when the leader no longer has the requested snapshot. The follower's next fetch
+ * returns a newer id.
+ */
 export interface SnapshotGone {
   readonly kind: "snapshotGone";
   readonly epoch: number;
   readonly id: SnapshotId;
 }
 
-/** A whole batch; its offsets are [baseOffset, endOffset). */
+/** A complete record batch that covers the offsets [baseOffset, endOffset). */
 export interface Batch {
   readonly baseOffset: number;
   readonly endOffset: number;
@@ -119,7 +148,10 @@ export interface Batch {
   readonly bytes: Buffer;
 }
 
-/** To a fetch or an announcement that is not for this node, or of an epoch gone by. */
+/**
+ * The response to a request with a stale epoch, or to a fetch sent to a node that is not the
+ * leader.
+ */
 export interface Refusal {
   readonly kind: "refusal";
   readonly epoch: number;

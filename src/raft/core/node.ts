@@ -55,8 +55,8 @@ import { type RaftNodeOptions, RaftState } from "./state.ts";
 import type { ReplicaKey, VoterChange, VoterChangeRefusal, VoterSet } from "./voters.ts";
 
 /**
- * One replica of the quorum, as a pure function of what happens to it: no I/O, no timers, no promises.
- * `step` says what is to be done, and the driver does it (docs/decisions/0008).
+ * One Raft replica as a deterministic state machine, with no I/O, timers or promises. `step` takes
+ * an event and returns the effects that the driver must perform (decision 0008).
  */
 export class RaftNode {
   readonly #state: RaftState;
@@ -93,50 +93,62 @@ export class RaftNode {
     return this.#state.log.flushedEndOffset;
   }
 
-  /** The epoch that this node leads and may propose in; null: it may not. */
+  /** The epoch in which this node is the leader and can accept proposals, or null if it cannot. */
   get leadingEpoch(): number | null {
     const { role, epoch } = this.#state;
     return role.kind === "leader" && role.epochStartOffset !== null ? epoch : null;
   }
 
-  /** Those of the last Voters record in the log, committed or not (KIP-853). */
+  /** The voter set of the last Voters record in the log, committed or not (KIP-853). */
   get voters(): VoterSet {
     return this.#state.voters;
   }
 
-  /** The voters as of all below the offset, which is not below the log's start: part of a snapshot there. */
+  /**
+   * Returns the voter set that a snapshot ending at `endOffset` must include. The offset must not
+   * be below the log start.
+   */
   votersAt(endOffset: number): VoterSet {
     return this.#state.log.votersAt(endOffset);
   }
 
   /**
-   * How a snapshot of all below the offset is named; null: it may not be taken, as it would hold what is
-   * not committed, or is older than the newest.
+   * Returns the id for a snapshot ending at `endOffset`, or null if it would include uncommitted
+   * records or is not newer than the latest snapshot.
    */
   snapshotIdAt(endOffset: number): SnapshotId | null {
     return snapshotIdAt(this.#state, endOffset);
   }
 
-  /** Why a change of the voters may not be proposed now (K13); null: it may. */
+  /**
+   * Returns the reason why the voter change cannot be proposed now, or null if it can (invariant
+   * `single-voter-change`).
+   */
   voterChangeRefusal(change: VoterChange, nowMs: number): VoterChangeRefusal | null {
     const { role } = this.#state;
     if (role.kind !== "leader") return "notLeader";
     return voterChangeRefusal(this.#state, role, change, nowMs);
   }
 
-  /** What a leader knows of the other replicas; nothing when this node does not lead. */
+  /** The replication progress of the other replicas. Empty unless this node is the leader. */
   get replicas(): readonly Readonly<Progress>[] {
     const { role } = this.#state;
     return role.kind === "leader" ? [...role.replicas.values()] : [];
   }
 
-  /** When it resigns unless it hears more from a majority (K15); -Infinity: it does not lead. */
+  /**
+   * The time at which the leader resigns unless a majority fetches again and its own fsync keeps up
+   * (invariant `pre-vote-and-check-quorum`). -Infinity if this node is not the leader.
+   */
   get leadsUntilMs(): number {
     const { role } = this.#state;
     return role.kind === "leader" ? leadsUntilMs(this.#state, role) : -Infinity;
   }
 
-  /** When a `tick` is due; Infinity: not at all. To be asked anew after each step. */
+  /**
+   * The time at which the next `tick` is due, or Infinity if none is. Read it again after every
+   * step.
+   */
   get deadlineMs(): number {
     const state = this.#state;
     const { role } = state;
@@ -210,12 +222,16 @@ export class RaftNode {
         onLogStart(state, event.id);
         break;
       default:
-        // A leader never loads one (K12), whatever it began before it was elected.
+        // A leader never installs a snapshot, even if the fetch began before its election
+        // (invariant `leader-loads-no-snapshot`).
         if (state.role.kind === "follower") onSnapshotFetched(state, state.role, event);
     }
   }
 
-  /** In an epoch that it led in before, a node is anything but its leader (K7). */
+  /**
+   * Chooses the initial role. A restarted node never resumes as the leader of an epoch that it led
+   * before (invariant `epoch-monotonic`).
+   */
   #start(): void {
     const state = this.#state;
     const { leaderId } = state;
@@ -250,7 +266,10 @@ export class RaftNode {
     }
   }
 
-  /** A voter stands for election, an observer asks around. */
+  /**
+   * Looks for a leader: a voter starts an election, and an observer sends a fetch to a random
+   * voter.
+   */
   #lookForLeader(): void {
     const state = this.#state;
     if (state.isElectable) {
@@ -259,7 +278,7 @@ export class RaftNode {
     }
     const { all } = state.voters;
     const voter = all[state.randomBelow(all.length)];
-    // A fetch is a promise, an observer's too.
+    // A fetch offset must be fsynced, even on an observer.
     if (voter !== undefined && state.log.isFlushed) sendFetch(state, voter.nodeId);
     becomeUnattached(state);
   }
@@ -274,7 +293,8 @@ export class RaftNode {
     const { role } = state;
     const { log } = state;
     log.flushed(endOffset);
-    // A snapshot that was loaded is the log's start now, and holds nothing else than what is committed.
+    // Once an installed snapshot is the durable log start, everything in it is known to be
+    // committed.
     if (log.flushedEndOffset >= log.start.endOffset) state.commit(log.start.endOffset);
     if (role.kind === "leader") onLeaderFlushed(state, role);
     if (role.kind === "follower") onFollowerFlushed(state, role);
@@ -308,7 +328,7 @@ export class RaftNode {
         }
         break;
       case "refusal":
-        // From the leader itself: it is none any more.
+        // If this comes from our leader, it has stepped down.
         if (message.epoch === state.epoch && message.leaderId === null) {
           onLeaderResigned(state, from, []);
         }
@@ -330,11 +350,12 @@ export class RaftNode {
     if (role.kind === "leader") refuseParked(state, role);
   }
 
-  /** Any message may say who leads in this node's epoch. */
+  /** Follows the leader of the current epoch if the message reveals it. */
   #learnLeader(from: ReplicaKey, message: Message): void {
     const state = this.#state;
     if (message.epoch !== state.epoch) return;
-    // A voter that has left its leader goes on to an election; an observer may come back to it.
+    // A voter that has given up on its leader proceeds to an election, but an observer may return
+    // to the same leader.
     const isLooking = !state.isElectable && state.role.kind === "unattached";
     if (state.leaderId !== null && !isLooking) return;
     const leaderId = leaderNamedIn(from, message);

@@ -2,86 +2,106 @@ import type { FetchRequest, SnapshotId } from "./messages.ts";
 import type { ReplicaKey } from "./voters.ts";
 
 /**
- * What a node is in its epoch. "Voted" is unattached with a vote: the vote itself is part of the
- * quorum state, whatever the role is.
+ * A node's role in its current epoch, as in KRaft. There is no Voted role: the vote is part of the
+ * quorum state, and a node that has voted stays Unattached.
  */
 export type Role = Unattached | Prospective | Candidate | Follower | Leader | Resigned;
 
-/** Knows no leader it could follow. A voter stands for election when nobody else has in time. */
+/** The role of a node that knows no leader. A voter starts an election if none appears in time. */
 export interface Unattached {
   readonly kind: "unattached";
-  /** An observer asks for the leader then. */
+  /** When a voter starts an election, or an observer next polls for the leader. */
   readonly electionAtMs: number;
 }
 
 interface Ballot {
   readonly granted: Map<string, ReplicaKey>;
   readonly refused: Set<string>;
-  /** When the next thing is tried. */
+  /** When this round of voting times out. */
   untilMs: number;
 }
 
-/** Asks whether it would be elected (KIP-996): its epoch stays as it is (K15). */
+/**
+ * The role of a node that is running a pre-vote (KIP-996). Its epoch is unchanged (invariant
+ * `pre-vote-and-check-quorum`).
+ */
 export interface Prospective extends Ballot {
   readonly kind: "prospective";
-  /** Whom it goes back to when it would not. */
+  /** The leader to follow again if the pre-vote fails. */
   readonly fallbackLeaderId: number | null;
 }
 
+/** The role of a node that has bumped its epoch, voted for itself and is requesting votes. */
 export interface Candidate extends Ballot {
   readonly kind: "candidate";
 }
 
+/** The role of a voter or observer that fetches from a known leader. */
 export interface Follower {
   readonly kind: "follower";
   readonly leaderId: number;
-  /** Whether this leader has answered since the node began to follow it. */
+  /** Whether the leader has responded since this node started following it. */
   hasHeard: boolean;
-  /** When a fetch was answered last or, after a wait for this node's own disk, sent. */
+  /**
+   * The start of the fetch timeout: the last response, or the first request after a wait for the
+   * local disk.
+   */
   heardAtMs: number;
-  /** The request that waits for its answer; null: the node waits for its own disk. */
+  /** The request in flight, or null while the node waits for its own disk. */
   fetch: { sentAtMs: number } | null;
-  /** What is fetched instead of records, and from where on. */
+  /** The snapshot transfer in progress, or null when fetching records. */
   snapshot: SnapshotProgress | null;
-  /** The leader's, which may be beyond what is synced here. */
+  /** The leader's high watermark, which may exceed the locally fsynced offset. */
   leaderHighWatermark: number;
 }
 
 export interface SnapshotProgress {
   readonly id: SnapshotId;
-  /** All before is written, or is being written. */
+  /** The next byte to request. Earlier bytes are written or being written. */
   position: number;
-  /** Nothing is left to be asked for. */
+  /** Whether all chunks have been received. */
   isWhole: boolean;
 }
 
+/** The role of the node that won the current epoch's election. */
 export interface Leader {
   readonly kind: "leader";
   readonly grantingVoters: readonly ReplicaKey[];
-  /** Where its first record lies; null until the epoch is durable (K7). */
+  /**
+   * Offset of the epoch's first record, or null until the epoch is durable (invariant
+   * `epoch-monotonic`).
+   */
   epochStartOffset: number | null;
   readonly sinceMs: number;
   readonly replicas: Map<string, Progress>;
   announceAtMs: number;
-  /** Since when something of its log is not synced; null: all is. */
+  /** Start of the current wait for the local fsync, or null if the log is fully fsynced. */
   unflushedSinceMs: number | null;
 }
 
-/** What a leader knows of another replica. */
+/** The leader's view of another replica's replication progress. */
 export interface Progress {
   readonly key: ReplicaKey;
-  /** All below is synced there, and the same as here. Never falls. */
+  /**
+   * The offset below which the replica's log is fsynced and matches the leader's. Never decreases.
+   */
   endOffset: number;
   fetchedAtMs: number;
-  /** Where the leader's log ended when it fetched last. */
+  /** The leader's log end offset at the replica's last fetch. */
   leaderEndOffset: number;
-  /** When it had, as it showed later, all that there was; -Infinity: never so far. */
+  /**
+   * The last time at which the replica is known to have been caught up, or -Infinity if it never
+   * was.
+   */
   caughtUpAtMs: number;
-  /** A fetch at the end of the log waits for news. */
+  /**
+   * The replica's fetch, if it is waiting at the end of the log for new records or a new high
+   * watermark.
+   */
   parked: { readonly request: FetchRequest; readonly untilMs: number } | null;
 }
 
-/** Led in this epoch and does so no longer. */
+/** The role of a node that has stepped down as the leader of the current epoch. */
 export interface Resigned {
   readonly kind: "resigned";
   readonly untilMs: number;

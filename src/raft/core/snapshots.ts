@@ -6,14 +6,17 @@ import type { Follower } from "./roles.ts";
 import type { RaftState } from "./state.ts";
 import { VoterSet } from "./voters.ts";
 
-/** Of what is committed and not in a snapshot yet; null: it is not to be taken (K11). */
+/**
+ * Returns the id for a snapshot ending at `endOffset`, or null if that offset is uncommitted or
+ * already covered by a snapshot (invariant `snapshot-matches-log`).
+ */
 export function snapshotIdAt(state: RaftState, endOffset: number): SnapshotId | null {
   const { highWatermark, log } = state;
   if (endOffset <= log.newestSnapshot.endOffset || endOffset > highWatermark) return null;
   return { endOffset, epoch: log.epochBefore(endOffset) };
 }
 
-/** One that has been overtaken by another's, or whose log is no longer there, is of no use. */
+/** Records a completed local snapshot, unless a newer one has been installed in the meantime. */
 export function onSnapshotTaken({ highWatermark, log }: RaftState, id: SnapshotId): void {
   if (id.endOffset <= log.newestSnapshot.endOffset) return;
   assert(id.endOffset <= highWatermark, "a snapshot holds what is committed (K11)");
@@ -27,7 +30,10 @@ export function onLogStart({ log }: RaftState, id: SnapshotId): void {
   log.startAt(id);
 }
 
-/** From the leader of this epoch; taken only if it is what was asked for. */
+/**
+ * Handles a snapshot chunk from the current leader. It is ignored unless it matches the outstanding
+ * request.
+ */
 export function onSnapshotChunk(state: RaftState, role: Follower, chunk: SnapshotChunk): void {
   const { id, position, sizeBytes, bytes } = chunk;
   const { fetch, snapshot } = role;
@@ -42,7 +48,10 @@ export function onSnapshotChunk(state: RaftState, role: Follower, chunk: Snapsho
   state.do({ kind: "writeSnapshot", id, position, bytes, isLast: snapshot.isWhole });
 }
 
-/** What became of the bytes. An election may have been held meanwhile, or another one be fetched. */
+/**
+ * Handles the result of writing a snapshot chunk. It is ignored if an election or another transfer
+ * has superseded this one.
+ */
 export function onSnapshotFetched(
   state: RaftState,
   role: Follower,
@@ -60,7 +69,8 @@ export function onSnapshotFetched(
     case "snapshotLoaded":
       if (!snapshot.isWhole) return;
       role.snapshot = null;
-      // All that is committed in the log is in it, and nothing else may be in a log that lacks its end.
+      // The log can be discarded: the snapshot has all its committed records, and a log that lacks
+      // the snapshot's last record has none beyond it.
       state.log.resetTo(id, new VoterSet(event.voters));
       state.do({ kind: "resetLog", id });
       break;
@@ -70,7 +80,9 @@ export function onSnapshotFetched(
   }
 }
 
-/** It cannot be had: a fetch tells how to go on. */
+/**
+ * Abandons a snapshot transfer that cannot complete, and fetches again to learn what to do next.
+ */
 export function onSnapshotLost(state: RaftState, role: Follower, id: SnapshotId): void {
   if (role.snapshot === null || !isSameSnapshot(role.snapshot.id, id)) return;
   role.snapshot = null;

@@ -6,16 +6,18 @@ import type { Message } from "./messages.ts";
 import type { Role } from "./roles.ts";
 import { isSameReplica, type ReplicaKey, type Voter, type VoterSet } from "./voters.ts";
 
-/** Kafka's controller.quorum.* and what follows from them. */
+/** The Raft timeouts: Kafka's controller.quorum.* configs, and values derived from them. */
 export interface RaftTiming {
   readonly electionTimeoutMs: number;
   readonly electionBackoffMaxMs: number;
   readonly fetchTimeoutMs: number;
-  /** How long a fetch at the end of the log waits for news. */
+  /** Max time that the leader parks a fetch at the end of the log. */
   readonly fetchMaxWaitMs: number;
-  /** After that a fetch, or an announcement, is taken for lost and sent again. */
+  /** Time after which a fetch or BeginQuorumEpoch is considered lost and is resent. */
   readonly requestTimeoutMs: number;
-  /** A leader whose disk has not synced for so long gives up (R13). */
+  /**
+   * A leader resigns if its fsync makes no progress for this long (rule `resign-on-disk-failure`).
+   */
   readonly diskStallTimeoutMs: number;
 }
 
@@ -33,17 +35,17 @@ export interface RaftNodeOptions {
   readonly timing: RaftTiming;
   readonly random: Random;
   readonly log: LogView;
-  /** The voters that a batch's Voters record names; null: it has none. Pure. */
+  /** Returns the voters in a batch's Voters record, or null if it has none. Must be pure. */
   readonly votersIn: (batch: Buffer) => readonly Voter[] | null;
-  /** As it was read from the disk; null: this node never heard of an epoch. */
+  /** The quorum state read from disk, or null if this node has never seen an epoch. */
   readonly quorumState: QuorumState | null;
-  /** Whether it is this node that has founded the cluster (R14). Default: no. */
+  /** Whether this node bootstrapped the cluster (rule `quorum-bootstrap`). Defaults to false. */
   readonly isFounder?: boolean;
 }
 
 const NEVER_HEARD: QuorumState = { leaderEpoch: 0, leaderId: null, voted: null };
 
-/** What the roles share: epoch, vote, log and what is to be done. */
+/** The state that all roles share: the epoch, the vote, the log view and the pending effects. */
 export class RaftState {
   readonly self: ReplicaKey;
   readonly timing: RaftTiming;
@@ -56,13 +58,14 @@ export class RaftState {
   #epoch: number;
   #leaderId: number | null;
   #voted: ReplicaKey | null;
-  /** Never falls (K9). */
+  /** The committed offset, exclusive. Never decreases (invariant `majority-fsynced`). */
   #highWatermark: number;
   #durable: QuorumState;
   #persisting: QuorumState | null = null;
   /**
-   * What must not be said before the epoch and the vote are durable (K6, K7): the last of each kind to
-   * each node, so that nothing piles up while the disk stalls.
+   * Messages held back until the epoch and vote are durable (invariants `vote-persisted` and
+   * `epoch-monotonic`). Only the latest of each kind per recipient is kept, which bounds memory
+   * while the disk is stalled.
    */
   readonly #held = new Map<string, Effect>();
   #effects: Effect[] = [];
@@ -76,10 +79,11 @@ export class RaftState {
     this.#random = random;
     this.log = log;
     this.votersIn = votersIn;
-    // A snapshot holds nothing else than what is committed.
+    // A snapshot contains only committed records.
     this.#highWatermark = log.newestSnapshot.endOffset;
     this.#durable = quorumState ?? NEVER_HEARD;
-    // A log without its quorum state: its epochs were led in.
+    // The quorum state may be missing or stale. Every epoch in the log has had a leader, so never
+    // start below the last one.
     const isBehindLog = log.lastEpoch > this.#durable.leaderEpoch;
     this.#epoch = Math.max(this.#durable.leaderEpoch, log.lastEpoch);
     this.#leaderId = isBehindLog ? null : this.#durable.leaderId;
@@ -90,7 +94,10 @@ export class RaftState {
     return this.#epoch;
   }
 
-  /** Who leads, or has led, in the epoch, if known; never changes within it (K1). */
+  /**
+   * The elected leader of the current epoch, if known, even if it has resigned. It never changes
+   * within an epoch (invariant `election-safety`).
+   */
   get leaderId(): number | null {
     return this.#leaderId;
   }
@@ -103,7 +110,7 @@ export class RaftState {
     return this.#highWatermark;
   }
 
-  /** Those of the last Voters record in the log, committed or not (KIP-853). */
+  /** The voter set of the last Voters record in the log, committed or not (KIP-853). */
   get voters(): VoterSet {
     return this.log.voters;
   }
@@ -113,8 +120,9 @@ export class RaftState {
   }
 
   /**
-   * Whether it stands for election: a voter, or one whose removal is in its log and not committed as far as
-   * it knows. That one may have the longest log, so that nobody else could be elected (Raft, 4.2.2).
+   * Whether this node may start an election. That includes a removed voter whose removal is not
+   * known to be committed: it may have the longest log, in which case no other node could win (Raft
+   * dissertation, 4.2.2).
    */
   get isElectable(): boolean {
     const { log, self } = this;
@@ -122,12 +130,18 @@ export class RaftState {
     return log.votersEndOffset > this.#highWatermark && log.previousVoters?.has(self) === true;
   }
 
-  /** Nobody has ever led, so the founder has nobody to wait for, and asks for votes until somebody hears it (R14). */
+  /**
+   * Whether this node is the founder of a cluster that has never had a leader. It then requests
+   * votes immediately and retries quickly (rule `quorum-bootstrap`).
+   */
   get isFirstElection(): boolean {
     return this.#isFounder && this.#epoch === 0 && this.isElectable;
   }
 
-  /** Whom this node follows, or itself if it leads; not one that has resigned. */
+  /**
+   * The leader that this node currently recognizes, which may be itself. Null if there is none or
+   * it has resigned.
+   */
   get currentLeaderId(): number | null {
     const { role } = this;
     switch (role.kind) {
@@ -142,7 +156,7 @@ export class RaftState {
     }
   }
 
-  /** Whether what this node says in its epoch survives a power cut. */
+  /** Whether the current epoch and vote have been persisted. */
   get isDurable(): boolean {
     const { leaderEpoch, voted } = this.#durable;
     if (leaderEpoch !== this.#epoch) return false;
@@ -189,12 +203,16 @@ export class RaftState {
     for (const voter of this.voters.others(this.self)) this.send(voter.nodeId, messageTo(voter));
   }
 
-  /** The write that was asked for is durable. */
+  /**
+   * Handles the completion of a quorum state write, and releases the held messages if the state is
+   * now durable.
+   */
   persisted(): void {
     assert(this.#persisting !== null, "something was being written");
     this.#durable = this.#persisting;
     this.#persisting = null;
-    // What was promised in an epoch that has gone by meanwhile stays promised: no vote is given twice.
+    // The epoch or vote changed during the write, so keep holding messages until the next write
+    // completes.
     if (!this.isDurable) return;
     for (const effect of this.#held.values()) this.do(effect);
     this.#held.clear();
@@ -204,7 +222,10 @@ export class RaftState {
     return randomBelow(this.#random, Math.max(1, boundMs));
   }
 
-  /** What is to be done after the step. */
+  /**
+   * Returns and clears the effects of the current step, adding `persist` and `leaderChange` where
+   * needed.
+   */
   takeEffects(): readonly Effect[] {
     this.#persistChange();
     this.#tellChange();

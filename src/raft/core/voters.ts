@@ -1,38 +1,53 @@
 import { assert, must } from "../../base/assert.ts";
 import type { Uuid } from "../../base/ids.ts";
 
-/** A member of the quorum, or an observer: an id alone could be a node that has lost its disk (R14, KIP-853). */
+/**
+ * The identity of a voter or observer. It includes the directory id, so that a node that has lost
+ * its disk is a different replica (KIP-853, rule `quorum-bootstrap`).
+ */
 export interface ReplicaKey {
   readonly nodeId: number;
   readonly directoryId: Uuid;
 }
 
-/** Where a voter listens for the others, by the listener's name. */
+/** A named listener on which a voter accepts connections from other replicas. */
 export interface VoterEndpoint {
   readonly name: string;
   readonly host: string;
   readonly port: number;
 }
 
-/** As the Voters record has it. The core looks at the key only, and keeps the rest with it. */
+/**
+ * A voter as stored in the Voters record. The core uses only its key, and carries the endpoints
+ * along.
+ */
 export interface Voter extends ReplicaKey {
   readonly endpoints: readonly VoterEndpoint[];
 }
 
-/** One at a time, so that majorities before and after it overlap (K13). */
+/**
+ * The addition or removal of one voter. Changing one at a time makes the old and new majorities
+ * overlap (invariant `single-voter-change`).
+ */
 export type VoterChange =
   | { readonly kind: "add"; readonly voter: Voter }
   | { readonly kind: "remove"; readonly voter: ReplicaKey };
 
-/** Why a change of the voters is not to be proposed now. The first four may be gone later. */
+/** The reason why a voter change cannot be proposed. The first four are temporary. */
 export type VoterChangeRefusal =
   | "notLeader"
-  /** No record of the leader's epoch is committed yet: it may not know of the last change (K13). */
+  /**
+   * The leader has not committed a record in its epoch yet, so an earlier change may still be
+   * undecided (invariant `single-voter-change`).
+   */
   | "epochNotCommitted"
   | "changeNotCommitted"
-  /** The new voter has not fetched lately, or is far behind: nothing could be committed for a while. */
+  /** The new voter has not caught up recently, so adding it could stall commits. */
   | "notCaughtUp"
-  /** The node id votes already, perhaps with another directory: that one is to be removed first. */
+  /**
+   * The node id is already a voter, possibly with another directory id, which must be removed
+   * first.
+   */
   | "duplicateVoter"
   | "voterNotFound"
   | "lastVoter";
@@ -41,12 +56,12 @@ export function isSameReplica(a: ReplicaKey, b: ReplicaKey): boolean {
   return a.nodeId === b.nodeId && a.directoryId === b.directoryId;
 }
 
-/** The key of a `Map` by replica. */
+/** Returns a string that identifies the replica, for use as a `Map` key. */
 export function replicaText({ nodeId, directoryId }: ReplicaKey): string {
   return `${nodeId}:${directoryId}`;
 }
 
-/** Who elects and who counts. Never changed in place. */
+/** An immutable set of voters, whose majority elects leaders and commits records. */
 export class VoterSet {
   readonly all: readonly Voter[];
 
@@ -65,7 +80,7 @@ export class VoterSet {
     return this.all.some((voter) => isSameReplica(voter, replica));
   }
 
-  /** Nobody but it. */
+  /** Whether `replica` is the only voter. */
   isOnly(replica: ReplicaKey): boolean {
     return this.all.length === 1 && this.has(replica);
   }
@@ -79,7 +94,7 @@ export class VoterSet {
     return new VoterSet(kind === "add" ? [...this.all, change.voter] : this.others(voter));
   }
 
-  /** The greatest value that a majority has reached, given each voter's. */
+  /** Returns the largest value that a majority of the voters has reached. */
   reachedByMajority(valueOf: (voter: ReplicaKey) => number): number {
     const values = this.all.map(valueOf).sort((a, b) => b - a);
     return must(values[this.majority - 1], "a majority is no larger than the quorum");

@@ -10,17 +10,19 @@ import {
 } from "../../protocol/records/batch.ts";
 import { batchBody, iterateRecords } from "../../protocol/records/record.ts";
 
-/** Records that a quorum has agreed on: one append, whole. Offsets are records'. */
+/**
+ * A batch of metadata records that the quorum has committed. It corresponds to exactly one append.
+ */
 export interface CommittedBatch {
   readonly baseOffset: number;
   readonly lastOffset: number;
   readonly leaderEpoch: number;
   readonly timestampMs: number;
-  /** Values, one per offset. A control batch of the quorum's own has none. */
+  /** The record values, one per offset. Empty for a Raft control batch. */
   readonly records: readonly Buffer[];
 }
 
-/** Whole batches as the log gave them. Throws KafkaError CORRUPT_MESSAGE. */
+/** Decodes the complete batches returned by a log read. Throws KafkaError CORRUPT_MESSAGE. */
 export function readCommittedBatches(records: Buffer): CommittedBatch[] {
   const batches: CommittedBatch[] = [];
   let position = 0;
@@ -37,7 +39,7 @@ export function readCommittedBatches(records: Buffer): CommittedBatch[] {
   return batches;
 }
 
-/** The metadata log is never compressed: its records are as small as its batches. */
+/** Returns the record values of the batch at `position`. The metadata log is never compressed. */
 export function valuesOf(records: Buffer, position: number): Buffer[] {
   const { body } = batchBody(records, position);
   const values: Buffer[] = [];

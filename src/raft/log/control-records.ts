@@ -14,21 +14,24 @@ import { batchBody, iterateRecords } from "../../protocol/records/record.ts";
 import type { EpochStart, VotersAppend } from "../core/events.ts";
 import type { ReplicaKey, Voter } from "../core/voters.ts";
 
-/** Kafka's ControlRecordType. */
+/** Values of Kafka's ControlRecordType. */
 const LEADER_CHANGE = 2;
 const SNAPSHOT_HEADER = 3;
 const SNAPSHOT_FOOTER = 4;
 const KRAFT_VERSION = 5;
 const KRAFT_VOTERS = 6;
 
-/** The format of the quorum itself: 1 names voters by id and directory (KIP-853). */
+/**
+ * The kraft.version feature level. Level 1 identifies voters by node id and directory id (KIP-853).
+ */
 const KRAFT_FEATURE_LEVEL = 1;
-/** 1 adds directory ids, but Kafka's own kafka-dump-log (4.3) reads every version as 0. */
+/** Version 1 adds directory ids, but kafka-dump-log (4.3) decodes every version as 0. */
 const LEADER_CHANGE_VERSION = 0;
 
 /**
- * The control batch that opens an epoch, as Kafka's leader writes it. What is committed in an epoch is
- * counted from here (K8). The very first one also says who the voters are.
+ * Builds the LeaderChange control batch that starts an epoch, in Kafka's format. The leader commits
+ * nothing until this batch is on a majority (invariant `commit-own-epoch`). The first batch of the
+ * log also records the voter set.
  */
 export function epochStartBatch(
   leaderId: number,
@@ -40,12 +43,15 @@ export function epochStartBatch(
   return buildBatch({ records, isControl: true, leaderEpoch, timestampMs });
 }
 
-/** A change of the voters, as Kafka's leader appends it (KIP-853). */
+/** Builds the control batch for a voter change, in Kafka's format (KIP-853). */
 export function votersBatch({ voters, leaderEpoch }: VotersAppend, timestampMs: number): Buffer {
   return buildBatch({ records: [kraftVoters(voters)], isControl: true, leaderEpoch, timestampMs });
 }
 
-/** The voters that the batch names; null: it is about something else. Throws KafkaError CORRUPT_MESSAGE. */
+/**
+ * Returns the voters in the batch's Voters record, or null if it has none. Throws KafkaError
+ * CORRUPT_MESSAGE.
+ */
 export function votersIn(batch: Buffer): readonly Voter[] | null {
   const value = controlRecords(batch).get(KRAFT_VOTERS);
   if (value === undefined) return null;
@@ -57,9 +63,12 @@ export function votersIn(batch: Buffer): readonly Voter[] | null {
   }));
 }
 
-/** The first batch of a snapshot: up to when the log goes that it holds, and who votes there. */
+/**
+ * The contents of a snapshot's first batch: the timestamp and the voter set as of the snapshot's
+ * end offset.
+ */
 export interface SnapshotHead {
-  /** Of the last record that the snapshot takes the place of. */
+  /** Timestamp of the last log record that the snapshot includes. */
   readonly timestampMs: number;
   readonly voters: readonly Voter[];
 }
@@ -77,7 +86,10 @@ export function snapshotHeadBatch(
   return buildBatch({ records, isControl: true, leaderEpoch, timestampMs });
 }
 
-/** null: the batch is none. Throws KafkaError CORRUPT_MESSAGE. */
+/**
+ * Decodes a snapshot's header batch, or returns null for any other batch. Throws KafkaError
+ * CORRUPT_MESSAGE.
+ */
 export function snapshotHeadIn(batch: Buffer): SnapshotHead | null {
   const header = controlRecords(batch).get(SNAPSHOT_HEADER);
   const voters = votersIn(batch);
@@ -86,7 +98,7 @@ export function snapshotHeadIn(batch: Buffer): SnapshotHead | null {
   return { timestampMs: lastContainedLogTimestamp, voters };
 }
 
-/** The last batch of a snapshot: without it something is missing. */
+/** Builds the footer batch, which marks a snapshot as complete. */
 export function snapshotFootBatch(
   baseOffset: number,
   leaderEpoch: number,
@@ -101,7 +113,10 @@ export function isSnapshotFoot(batch: Buffer): boolean {
   return controlRecords(batch).has(SNAPSHOT_FOOTER);
 }
 
-/** The values of a control batch's records by their types; none of any other batch's. */
+/**
+ * Returns the values of a control batch's records by control type. The map is empty for a data
+ * batch.
+ */
 function controlRecords(batch: Buffer): ReadonlyMap<number, Buffer> {
   const values = new Map<number, Buffer>();
   if (!isControl(batch)) return values;
@@ -153,7 +168,7 @@ function kraftVoters(voters: readonly Voter[]): NewRecord {
   return { key: controlKey(KRAFT_VOTERS), value };
 }
 
-/** Kafka's key of a control record: version 0 and the type. */
+/** Encodes the key of a control record: version 0, then the type. */
 function controlKey(type: number): Buffer {
   const key = Buffer.alloc(4);
   key.writeInt16BE(type, 2);

@@ -10,36 +10,54 @@ import {
 } from "../../storage/format/checkpoint.ts";
 import { readUnlessMissing } from "../../storage/format/log-files.ts";
 
-/** Kafka's name and format of such a file; Kafka keeps none for this log, and looks at none here. */
+/**
+ * The checkpoint uses Kafka's file name and format. Kafka keeps none for the metadata log, and
+ * ignores this one.
+ */
 const FILE = "recovery-point-offset-checkpoint";
 const PARTITION = { topic: "__cluster_metadata", partitionIndex: 0 } as const;
 
-/** How far the file may lag behind the syncs: it costs three syncs itself. */
+/**
+ * Max time that the checkpoint may lag behind the log's fsyncs. Writing it costs three fsyncs
+ * itself.
+ */
 const LAG_MS = 1_000;
 
 export interface DurablePointDependencies {
   readonly disk: Disk;
   readonly timers: TimerQueue;
   readonly logger: Logger;
-  /** A call has failed: what that means for the directory is for who owns it to say (R9). */
+  /**
+   * Reports a failed disk operation. The owner of the log directory decides whether it goes offline
+   * (rule `fsync-failure-is-final`).
+   */
   readonly onDiskFailure: (error: DiskError) => void;
 }
 
 /**
- * Up to where the metadata log is durable, in a file of its own beside it. Everything in that log was
- * promised to somebody, so what is damaged below this point is no torn tail, and the node must not go on
- * without it (R10, R12). Only what was appended in the last second before a crash cannot be told apart.
+ * The recovery point of the metadata log: the offset below which it is known to be fsynced,
+ * checkpointed in the log's directory.
+ *
+ * Fsynced records may have counted towards a commit. So corruption below this offset is not a torn
+ * tail that can be truncated, and the node must not start with it (rules `repair-from-replica` and
+ * `metadata-always-fsynced`). Only in the last second of appends before a crash are the two
+ * indistinguishable.
  */
 export class DurablePoint {
   readonly #dependencies: DurablePointDependencies;
   readonly #directory: string;
-  /** null: a write was refused, and may be there all the same. */
+  /**
+   * The offset in the file, or null if it is unknown because a write is in progress or has failed.
+   */
   #writtenOffset: number | null;
   #offset: number;
   #timer: Timer | null = null;
-  /** Settles when all is written that was asked for. */
+  /** Resolves once all requested writes have finished. */
   #writing = Promise.resolve();
-  /** A sync that has failed is not tried again (R9). */
+  /**
+   * Set after a disk failure, because a failed fsync is never retried (rule
+   * `fsync-failure-is-final`).
+   */
   #hasFailed = false;
 
   private constructor(dependencies: DurablePointDependencies, directory: string, offset: number) {
@@ -49,7 +67,7 @@ export class DurablePoint {
     this.#writtenOffset = offset;
   }
 
-  /** Reads the file; without one, or with a damaged one, nothing is known to be durable. */
+  /** Loads the checkpoint. If the file is missing or corrupt, the offset starts at 0. */
   static async open(
     dependencies: DurablePointDependencies,
     directory: string,
@@ -73,7 +91,7 @@ export class DurablePoint {
     return this.#offset;
   }
 
-  /** All below the offset is synced. It is noted a little later. */
+  /** Records that the log is fsynced up to `offset`. The file is updated within `LAG_MS`. */
   advance(offset: number): void {
     if (offset <= this.#offset) return;
     this.#offset = offset;
@@ -84,17 +102,20 @@ export class DurablePoint {
     });
   }
 
-  /** Writes what is known now. */
+  /** Writes the current offset to the file now. */
   write(): Promise<void> {
-    // One after the other, on the slowest disk too: two at once would take each other's new file away.
+    // Serialize the writes, however slow the disk is: concurrent ones would share one temporary
+    // file.
     this.#writing = this.#writing.then(() => this.#note());
     return this.#writing;
   }
 
   /**
-   * The log is about to be cut there: when this resolves, no crash leaves a file that says more, by
-   * which the cut would look like damage; and nothing is written before the next `advance`, as the
-   * recovery that ends the cut removes what is half written. Throws DiskError.
+   * Durably lowers the checkpoint before the log is truncated to `offset`. Otherwise, after a
+   * crash, the truncation would look like data loss.
+   *
+   * Nothing more is written until the next `advance`, because the recovery that follows a
+   * truncation deletes temporary files. Throws DiskError.
    */
   async retreat(offset: number): Promise<void> {
     await this.stop();
@@ -103,7 +124,9 @@ export class DurablePoint {
       await this.#replace(this.#offset);
   }
 
-  /** Nothing is written any more, unless by `write`. */
+  /**
+   * Cancels the scheduled write and waits for any write in flight. An explicit `write` still works.
+   */
   async stop(): Promise<void> {
     this.#timer?.cancel();
     this.#timer = null;

@@ -20,32 +20,42 @@ export interface MetadataLogPorts {
   readonly timers: TimerQueue;
 }
 
-/** Kafka's name of the partition; its directory lies beside those of the topics. */
+/**
+ * Directory name of the metadata partition, as in Kafka. It sits next to the topic partitions'
+ * directories.
+ */
 export const METADATA_PARTITION = "__cluster_metadata-0";
 
-/** Kafka's fixed id of the topic `__cluster_metadata`. */
+/** Kafka's fixed topic id for `__cluster_metadata`. */
 const METADATA_TOPIC_ID = "AAAAAAAAAAAAAAAAAAAAAQ" as Uuid;
 
-/** Kafka's metadata.log.* defaults; one message makes a sync due (R12), whatever the topics' policy is. */
+/**
+ * Kafka's metadata.log.* defaults. Every append is fsynced, whatever the topics' flush policy is
+ * (rule `metadata-always-fsynced`).
+ */
 const METADATA_LOG_CONFIG: LogConfig = {
   ...DEFAULT_LOG_CONFIG,
   flushMessages: 1,
   maxMessageBytes: 2 ** 31 - 1,
   timestampAfterMaxMs: Infinity,
-  // Only a snapshot of the metadata may take the place of its records.
+  // No retention or compaction: records are deleted only once a snapshot covers them.
   cleanupPolicy: { compacts: false, deletes: false },
 };
 
 export interface MetadataLogOptions {
   readonly logDirectory: string;
-  /** Whether this node is the only one that has, or had, a part in the quorum. */
+  /** Whether this node is, and always has been, the only member of the quorum. */
   readonly isLone: boolean;
   readonly onDiskFailure: (error: DiskError) => void;
 }
 
-/** For followers, which are at the end of the log nearly always, and for what they have just fetched. */
+/**
+ * Size of the cache of recent appends. It serves followers, which almost always fetch at the log
+ * end, and the delivery of newly fetched records.
+ */
 const TAIL_CACHE_BYTES = 4 * 1024 * 1024;
 
+/** The open metadata log, with its recovery point and snapshots. */
 export interface MetadataLog {
   readonly log: Log;
   readonly directory: string;
@@ -54,10 +64,12 @@ export interface MetadataLog {
 }
 
 /**
- * Opens the metadata log in the directory, or makes it. It is checked whole, as after a crash. What is
- * not whole at its end was not synced, so nobody was told of it, and is cut. What is damaged or missing
- * below the durable point was promised: the node must not go on without it (R10, R12). Throws
- * DirectoryError then, DiskError.
+ * Opens or creates the metadata log, and validates all of it as after a crash.
+ *
+ * A torn tail was never fsynced or acknowledged, so it is truncated. Records that are corrupt or
+ * missing below the recovery point may have counted towards a commit, so the node must not start
+ * without them (rules `repair-from-replica` and `metadata-always-fsynced`). Throws DirectoryError
+ * in that case, or DiskError.
  */
 export async function openMetadataLog(
   ports: MetadataLogPorts,
@@ -66,10 +78,11 @@ export async function openMetadataLog(
   const directory = `${logDirectory}/${METADATA_PARTITION}`;
   await ports.disk.mkdir(directory);
   try {
-    // What is kept in it beside the log is promised before anything is appended (K6).
+    // Make the directory itself durable now, because a vote may be stored in it before any append
+    // (invariant `vote-persisted`).
     await ports.disk.syncDir(logDirectory);
   } catch (error) {
-    // Nobody may sync it again (R9).
+    // Report the failure, so that the fsync is never retried (rule `fsync-failure-is-final`).
     if (error instanceof DiskError) onDiskFailure(error);
     throw error;
   }
@@ -102,8 +115,9 @@ export async function openMetadataLog(
 }
 
 /**
- * A crash or a full disk may have come after a leader's snapshot had got its name, and before the log began
- * at it. Throws KafkaError KAFKA_STORAGE_ERROR.
+ * Resets the log to the end of the newest snapshot if it lacks that snapshot's last record. This
+ * completes a snapshot installation that a crash or a full disk interrupted. Throws KafkaError
+ * KAFKA_STORAGE_ERROR.
  */
 export async function reachNewestSnapshot({
   log,
@@ -120,7 +134,10 @@ function holds(log: Log, { endOffset, epoch }: SnapshotId): boolean {
 
 const WAY_OUT_ALONE =
   "and no other node has a copy: restore it from a backup; without it the cluster's topics are unknown";
-/** What this node had promised to keep may be what a majority rests on: it must not go on with less. */
+/**
+ * The remedy for a replica with peers. A majority may depend on its lost records, so it must rejoin
+ * as a new replica.
+ */
 const WAY_OUT_WITH_OTHERS = `and what it has promised is not known any more: ${START_ANEW}`;
 
 function damageOf(log: Log, newestSnapshot: SnapshotId): string | null {

@@ -6,38 +6,52 @@ import { readSmallFile, replaceFile } from "../../storage/format/atomic-file.ts"
 import type { QuorumState } from "../core/events.ts";
 import type { ReplicaKey } from "../core/voters.ts";
 
-/** The state file is damaged or another node's. The message names the file and the way out. */
+/**
+ * The quorum-state or formation file is missing, corrupt or from another node. The message names
+ * the file and the remedy.
+ */
 export class QuorumStateError extends Error {
   override readonly name = "QuorumStateError";
 }
 
 export const QUORUM_STATE_FILE = "quorum-state";
 
-/** What an operator can do about a vote, or a promise, that is lost. */
+/** The remedy, for error messages, when a node has lost its vote or acknowledged records. */
 export const START_ANEW =
   "give this node an empty log directory; as a controller it asks for a new vote with " +
   "controller.quorum.auto.join.enable=true, or has to be removed from the quorum and added again " +
   "(kafka-metadata-quorum)";
 
-/** Kafka's QuorumStateData: 0 names the voters by id, 1 leaves them to the log's VotersRecord. */
+/**
+ * Version of Kafka's QuorumStateData. Version 0 lists the voters, and version 1 leaves them to the
+ * log's VotersRecord.
+ */
 const DATA_VERSION = 1;
 const CHECKSUM = "crc32c";
 const NOBODY = -1;
 
-/** Kafka's of both versions, and ours: another name is one of these, damaged. */
+/**
+ * All valid field names: Kafka's in both versions, and ours. Any other name indicates corruption.
+ */
 const FIELDS: ReadonlySet<string> = new Set([
   ...["leaderId", "leaderEpoch", "votedId", "votedDirectoryId", "data_version"],
   ...["clusterId", "appliedOffset", "currentVoters"],
   ...["hasOthers", CHECKSUM],
 ]);
 
-/** As the file has it. */
+/** The contents of the quorum-state file. */
 export interface StoredQuorumState extends QuorumState {
-  /** Whether there were other voters: a node that is told of none must not go on alone. */
+  /**
+   * Whether the quorum had other voters. If so, the node must not be restarted as a single-node
+   * cluster.
+   */
   readonly hasOthers: boolean;
 }
 
-/** The state of the directory; null when there is no file. Throws QuorumStateError (K18). */
+/**
+ * Reads the directory's quorum-state file, or returns null if there is none. Throws
+ * QuorumStateError if it is corrupt (invariant `no-vote-without-state`).
+ */
 export async function readQuorumState(
   disk: Disk,
   directory: string,
@@ -54,8 +68,8 @@ export async function readQuorumState(
 }
 
 /**
- * Writes the state so that it survives a power cut when this resolves, and so that a crash on the way
- * leaves the old one whole: temporary file, datasync, rename, sync of the directory (K6).
+ * Atomically and durably replaces the quorum-state file: writes a temporary file, fsyncs it,
+ * renames it and fsyncs the directory (invariant `vote-persisted`).
  */
 export async function writeQuorumState(
   disk: Disk,
@@ -67,20 +81,22 @@ export async function writeQuorumState(
   await disk.syncDir(directory);
 }
 
-/** What `checkQuorumState` needs to know of the node. */
+/** The information about the local node that `checkQuorumState` needs. */
 export interface QuorumStateOwner {
   readonly directory: string;
-  /** Whether there is no log, and there never was one as far as is known. */
+  /** Whether the metadata log has never held a record, as far as the node can tell. */
   readonly isEmpty: boolean;
   readonly self: ReplicaKey;
-  /** Whether there is, and was, no other voter. */
+  /** Whether the node is configured as a single-node cluster. */
   readonly isLone: boolean;
   readonly logger: Logger;
 }
 
 /**
- * Whether the node may go on with this state. A lone voter has nobody to vote for, so the epoch of its
- * log is enough; with others a lost vote could be given twice (K18). Throws QuorumStateError.
+ * Throws QuorumStateError unless it is safe to start with this quorum state.
+ *
+ * A single-node cluster can do without the file and take the epoch from its log. With other voters,
+ * a node that has lost the file could vote twice in one epoch (invariant `no-vote-without-state`).
  */
 export function checkQuorumState(state: StoredQuorumState | null, owner: QuorumStateOwner): void {
   const { directory, isEmpty, isLone, self, logger } = owner;
@@ -102,7 +118,7 @@ export function checkQuorumState(state: StoredQuorumState | null, owner: QuorumS
         "set controller.quorum.voters, or use an empty directory",
     );
   }
-  // Another node's files would make this one lead in epochs that are not its own.
+  // With another node's files, this node would lead in epochs that belong to that node.
   const otherId = state.leaderId ?? state.voted?.nodeId ?? self.nodeId;
   if (otherId !== self.nodeId) {
     throw new QuorumStateError(
@@ -112,7 +128,10 @@ export function checkQuorumState(state: StoredQuorumState | null, owner: QuorumS
   }
 }
 
-/** As Kafka 4 writes it, one line of JSON, with a checksum of the other fields, which Kafka skips. */
+/**
+ * Serializes the state as Kafka 4 does, in one line of JSON, and adds a checksum field that Kafka
+ * ignores.
+ */
 export function formatQuorumState(state: StoredQuorumState): string {
   const { leaderEpoch, leaderId, voted, hasOthers } = state;
   const fields = {
@@ -130,7 +149,10 @@ function checksumOf(fields: object): number {
   return crc32c(Buffer.from(JSON.stringify(fields), "utf8"));
 }
 
-/** Kafka's files, and those of the first release, have no checksum. */
+/**
+ * Whether the file has an unknown field or a wrong checksum. Files written by Kafka or by our first
+ * release have no checksum.
+ */
 function isDamaged(fields: Readonly<Record<string, unknown>>): boolean {
   if (!Object.keys(fields).every((name) => FIELDS.has(name))) return true;
   if (!(CHECKSUM in fields)) return false;
@@ -138,7 +160,7 @@ function isDamaged(fields: Readonly<Record<string, unknown>>): boolean {
   return checksum !== checksumOf(others);
 }
 
-/** Reads both versions that Kafka has. Throws QuorumStateError. */
+/** Parses a quorum-state file in either of Kafka's two versions. Throws QuorumStateError. */
 export function parseQuorumState(text: string, path: string): StoredQuorumState {
   const fields = parseObject(text);
   const { data_version: version, leaderEpoch, leaderId, votedId } = fields ?? {};
@@ -164,7 +186,7 @@ export function parseQuorumState(text: string, path: string): StoredQuorumState 
   };
 }
 
-/** Version 0 has no directory ids. */
+/** Returns the voted directory id, or the zero UUID for a version 0 file, which has none. */
 function directoryIdOf(fields: Readonly<Record<string, unknown>>): Uuid {
   const directoryId = fields["votedDirectoryId"];
   return typeof directoryId === "string" && isUuid(directoryId) ? directoryId : ZERO_UUID;
@@ -175,7 +197,7 @@ function parseObject(text: string): Readonly<Record<string, unknown>> | null {
     const value: unknown = JSON.parse(text);
     return typeof value === "object" && value !== null ? { ...value } : null;
   } catch {
-    // Handled: what is not JSON is damage, which the caller reports.
+    // The caller reports invalid JSON as corruption.
     return null;
   }
 }

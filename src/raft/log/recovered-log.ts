@@ -15,8 +15,8 @@ export interface FoundLog {
 }
 
 /**
- * What the core has to know of a log that was opened. `voters` are those of a log that names none yet.
- * Throws KafkaError as `Log.read` does.
+ * Builds the core's view of an opened log, scanning it for Voters records. `voters` applies until
+ * the first such record. Throws KafkaError as `Log.read` does.
  */
 export async function recoveredLog(
   { log, snapshots }: FoundLog,
@@ -44,7 +44,10 @@ export async function recoveredLog(
   return { ...view, voterHistory };
 }
 
-/** The same of a node that has nobody beside it: who votes is known without a look at the log. */
+/**
+ * Builds the core's view of an opened log without scanning it, which suffices for a single-node
+ * cluster because its voter set never changes.
+ */
 export function recoveredLoneLog(
   { log, snapshots }: FoundLog,
   voters: readonly Voter[],
@@ -78,12 +81,12 @@ function votersOf(records: Buffer): VotersAt[] {
   return found;
 }
 
-/** Which epoch wrote what, newest last. */
+/** Returns the start offset of each leader epoch in the log, oldest first. */
 function epochsOf(log: Log): { epoch: number; startOffset: number }[] {
   const epochs: { epoch: number; startOffset: number }[] = [];
   let epoch = log.latestLeaderEpoch;
   while (epoch > 0) {
-    // Where the one before it ends.
+    // An epoch starts where the previous one ends.
     const { leaderEpoch, endOffset: startOffset } = log.endOffsetForEpoch(epoch - 1);
     if (startOffset < 0) break;
     epochs.unshift({ epoch, startOffset });

@@ -22,21 +22,21 @@ export interface BatchPosition {
 }
 
 /**
- * The log as the core changes it: appends and cuts happen in the order in which the core has said them.
- * A cut takes its time, and what follows waits for it.
+ * Applies the Raft core's appends and truncations to the log, in order. A truncation is
+ * asynchronous, so later changes are queued behind it.
  */
 export class ReplicaLog {
   readonly #log: Log;
   readonly #turns: Mailbox;
   readonly #onSettled: () => void;
-  /** What the core has said since the cut that goes on. */
+  /** Changes queued behind the truncation in progress. */
   #waiting: (() => void)[] = [];
   #isCutting = false;
 
   /**
-   * `onSettled` is called when the log is as the core sees it, after a cut and what waited for it. A cut
-   * ends with a recovery, which removes what is half written beside the log: so it takes its turn with
-   * whoever writes there.
+   * `onSettled` is called when the log matches the core's view again, after a truncation and the
+   * changes queued behind it. Truncations run through `directoryWrites`, because they end with a
+   * recovery that deletes temporary files in the log's directory.
    */
   constructor(log: Log, turns: Mailbox, onSettled: () => void) {
     this.#log = log;
@@ -44,7 +44,10 @@ export class ReplicaLog {
     this.#onSettled = onSettled;
   }
 
-  /** Otherwise the log's marks are not yet what the core takes them for. */
+  /**
+   * Whether no truncation is in progress. During one, the log's offsets differ from the core's
+   * view.
+   */
   get isSettled(): boolean {
     return !this.#isCutting;
   }
@@ -63,7 +66,7 @@ export class ReplicaLog {
     });
   }
 
-  /** Empties the log, which goes on at the offset, when `prepare` is done. */
+  /** Runs `prepare`, and then empties the log and restarts it at `offset`. */
   startAt(offset: number, prepare: () => Promise<void>): void {
     this.#cut(async () => {
       await prepare();
@@ -72,8 +75,8 @@ export class ReplicaLog {
   }
 
   /**
-   * What another replica is to get: whole batches from the offset on, at most `maxBytes` of them, but one
-   * at least; none when none is written yet. Throws KafkaError as `Log.read` does.
+   * Reads complete batches from `offset` for a fetch response, up to `maxBytes` but at least one.
+   * Returns none if the offset is not written yet. Throws KafkaError as `Log.read` does.
    */
   async read(offset: number, maxBytes: number): Promise<readonly Batch[]> {
     const endOffset = this.#log.logEndOffset;
@@ -103,7 +106,7 @@ export class ReplicaLog {
       void this.#turns.run(cut).then(
         () => this.#goOn(this.#waiting),
         (error: unknown) => {
-          // The log has failed, and its listener was told. Nothing is added to it.
+          // The log has failed and notifies its listener. Drop the queued changes.
           if (error instanceof DiskError) this.#log.fail(error);
           else if (!(error instanceof KafkaError)) throw error;
           this.#goOn([]);
@@ -121,8 +124,9 @@ export class ReplicaLog {
 }
 
 /**
- * What is wrong with the batches of an answer, or null. What comes from the network is never trusted:
- * the core must not take for a part of the log what the log would not (S2).
+ * Validates the batches in a fetch response. Returns a description of the first problem, or null if
+ * there is none. The core must never count a batch as appended that the log would reject (invariant
+ * `batch-checksum-valid`).
  */
 export function fetchedDamage({ epoch, fetchOffset, outcome }: FetchAnswer): string | null {
   if (outcome.kind !== "records") return null;
@@ -149,7 +153,7 @@ function batchDamage({ baseOffset, endOffset, leaderEpoch, bytes }: Batch): stri
     batchBaseOffset(bytes) === baseOffset &&
     batchNextOffset(bytes) === endOffset &&
     batchLeaderEpoch(bytes) === leaderEpoch &&
-    // Nothing compacts this log: each offset has its record.
+    // The metadata log is never compacted, so every offset has a record.
     batchRecordCount(bytes) === endOffset - baseOffset &&
     endOffset > baseOffset;
   return isAsSaid ? null : "a batch is not what is said of it";

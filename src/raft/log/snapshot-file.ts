@@ -21,7 +21,7 @@ import {
 } from "./control-records.ts";
 import type { SnapshotId } from "../core/messages.ts";
 
-/** The file is not a whole and sound snapshot of that name. */
+/** A snapshot file is incomplete, is corrupt or does not match the id in its name. */
 export class SnapshotError extends Error {
   override readonly name = "SnapshotError";
 }
@@ -31,18 +31,18 @@ export interface SnapshotPorts {
   readonly clock: Clock;
 }
 
-/** What one batch of a snapshot holds at least, if there is as much. */
+/** Target size of a snapshot's batches. Only the last one can be smaller. */
 const BATCH_BYTES = 64 * 1024;
 
 const NAME = /^(\d{20})-(\d{10})\.checkpoint$/;
 export const SNAPSHOT_SUFFIX = ".checkpoint";
 
-/** Kafka's name of it. */
+/** Returns Kafka's file name for the snapshot: `<end offset>-<epoch>.checkpoint`. */
 export function snapshotFileName({ endOffset, epoch }: SnapshotId): string {
   return `${String(endOffset).padStart(20, "0")}-${String(epoch).padStart(10, "0")}${SNAPSHOT_SUFFIX}`;
 }
 
-/** null: the file is something else. */
+/** Parses the id from a snapshot's file name. Returns null for any other file. */
 export function snapshotIdOf(fileName: string): SnapshotId | null {
   const [, endOffset, epoch] = NAME.exec(fileName) ?? [];
   if (endOffset === undefined || epoch === undefined) return null;
@@ -50,8 +50,8 @@ export function snapshotIdOf(fileName: string): SnapshotId | null {
 }
 
 /**
- * Writes the state as a file of Kafka's form (KIP-630), in slices, and syncs it; its name is durable only
- * after a `syncDir`. Throws DiskError.
+ * Writes and fsyncs a snapshot file in Kafka's format (KIP-630), yielding to the event loop between
+ * time slices. The caller must fsync the directory. Throws DiskError.
  */
 export async function writeSnapshotFile(
   { disk, clock }: SnapshotPorts,
@@ -100,9 +100,9 @@ function* batched(records: Iterable<Buffer>): Generator<Buffer[]> {
 }
 
 /**
- * Goes through the file from its header to its footer and gives the values of each batch to `visit`.
- * Throws SnapshotError when it is not whole, or not sound (the last values may have been given by then),
- * and DiskError.
+ * Reads a snapshot file from header to footer, passing each batch's record values to `visit`.
+ * Throws SnapshotError if the file is incomplete or corrupt, possibly after some values were
+ * visited, or DiskError.
  */
 export async function readSnapshotFile(
   { disk, clock }: SnapshotPorts,

@@ -10,13 +10,19 @@ import type { MetadataLogPorts } from "./metadata-log.ts";
 import type { Snapshots, StoredSnapshot } from "./snapshots.ts";
 
 export interface SnapshotSettings {
-  /** metadata.log.max.record.bytes.between.snapshots */
+  /**
+   * A snapshot is due after this many bytes of records
+   * (metadata.log.max.record.bytes.between.snapshots).
+   */
   readonly maxBytes: number;
-  /** metadata.log.max.snapshot.interval.ms; 0: time alone makes none due. */
+  /**
+   * A snapshot is due after this long, if there are new records
+   * (metadata.log.max.snapshot.interval.ms). 0 disables the timer.
+   */
   readonly maxIntervalMs: number;
 }
 
-/** Kafka's. */
+/** Kafka's default snapshot thresholds. */
 export const DEFAULT_SNAPSHOT_SETTINGS: SnapshotSettings = {
   maxBytes: 20 * 1024 * 1024,
   maxIntervalMs: 3_600_000,
@@ -25,17 +31,17 @@ export const DEFAULT_SNAPSHOT_SETTINGS: SnapshotSettings = {
 export interface SnapshotKeeperDependencies extends MetadataLogPorts {
   readonly log: Log;
   readonly snapshots: Snapshots;
-  /** With whoever else writes beside the log. */
+  /** Serializes this class's file operations with other writes in the log's directory. */
   readonly turns: Mailbox;
-  /** null: the core is halted. */
+  /** Returns the Raft core, or null if it is halted. */
   readonly node: () => RaftNode | null;
   readonly step: (event: RaftEvent) => void;
   readonly onDiskFailure: (error: DiskError) => void;
 }
 
 /**
- * Snapshots between the core and the disk: when one is due, taking it, dropping the log before it, and
- * what is fetched of a leader's.
+ * Manages the snapshot lifecycle for the Raft core: decides when one is due, writes it, deletes the
+ * log prefix that it covers, and installs snapshots fetched from the leader.
  */
 export class SnapshotKeeper {
   readonly #dependencies: SnapshotKeeperDependencies;
@@ -44,7 +50,7 @@ export class SnapshotKeeper {
   #timer: Timer | null = null;
   #newBytes = 0;
   #isTaking = false;
-  /** Whole and sound, and not yet in the log's place. */
+  /** A fetched snapshot that has been validated but not yet installed. */
   #loaded: StoredSnapshot | null = null;
 
   constructor(dependencies: SnapshotKeeperDependencies, settings: SnapshotSettings) {
@@ -52,7 +58,7 @@ export class SnapshotKeeper {
     this.#settings = settings;
   }
 
-  /** From now on it is told when one is due. */
+  /** Starts calling `onDue` whenever a snapshot is due. */
   start(onDue: () => void): void {
     this.#onDue = onDue;
     this.#arm();
@@ -63,13 +69,16 @@ export class SnapshotKeeper {
     this.#timer?.cancel();
   }
 
-  /** So much more has been delivered to the listener. */
+  /** Counts bytes delivered to the listener towards the size threshold. */
   onDelivered(sizeBytes: number): void {
     this.#newBytes += sizeBytes;
     if (this.#newBytes >= this.#settings.maxBytes) this.#tellDue();
   }
 
-  /** Returns whether it was taken. */
+  /**
+   * Writes a snapshot of the state below `endOffset`. Returns false if it was skipped, superseded
+   * or failed.
+   */
   async take(endOffset: number, timestampMs: number, records: Iterable<Buffer>): Promise<boolean> {
     const { snapshots, turns } = this.#dependencies;
     const node = this.#dependencies.node();
@@ -79,7 +88,7 @@ export class SnapshotKeeper {
     this.#isTaking = true;
     try {
       await snapshots.write(snapshot, records);
-      // Another's may have taken the place of the log meanwhile.
+      // A snapshot fetched from the leader may have replaced the log in the meantime.
       const isKept = await turns.run(async () => {
         const isWanted = this.#dependencies.node()?.snapshotIdAt(endOffset)?.epoch === id.epoch;
         await (isWanted ? snapshots.keep(snapshot) : snapshots.discard(snapshot));
@@ -96,7 +105,10 @@ export class SnapshotKeeper {
     }
   }
 
-  /** One that does not fit says nothing of the log, which may go on without; the next that is due may fit. */
+  /**
+   * Handles a failed snapshot write. Running out of space does not fail the log: the partial file
+   * is removed, and the next snapshot may fit.
+   */
   async #onRefused(snapshot: StoredSnapshot, error: DiskError): Promise<void> {
     const { snapshots, logger, onDiskFailure } = this.#dependencies;
     if (!isOutOfSpace(error)) {
@@ -112,7 +124,7 @@ export class SnapshotKeeper {
     }
   }
 
-  /** The effect `writeSnapshot`. */
+  /** Performs the `writeSnapshot` effect, and reports the result to the core. */
   async receive(id: SnapshotId, position: number, bytes: Buffer, isLast: boolean): Promise<void> {
     const { snapshots, step } = this.#dependencies;
     try {
@@ -130,7 +142,10 @@ export class SnapshotKeeper {
     }
   }
 
-  /** The effect `resetLog`, before the log is emptied. What it takes the place of goes afterwards. */
+  /**
+   * Gives the fetched snapshot its final name. This is the first half of the `resetLog` effect,
+   * before the log is emptied.
+   */
   async install(id: SnapshotId): Promise<void> {
     const loaded = this.#loaded;
     if (loaded?.id.endOffset !== id.endOffset) return;
@@ -138,12 +153,14 @@ export class SnapshotKeeper {
     await this.#dependencies.snapshots.keep(loaded);
   }
 
-  /** The log begins at the snapshot before the newest, and older ones are of no use. */
+  /**
+   * After a new snapshot, advances the log start to the previous snapshot and deletes older ones.
+   */
   async #dropPrefix(id: SnapshotId): Promise<void> {
     const { log, snapshots, step } = this.#dependencies;
     this.#newBytes = 0;
     step({ kind: "snapshotTaken", id });
-    // So that the next but one can drop what is in it whole.
+    // Roll now, so that a later snapshot can delete this prefix as whole segments.
     log.rollSegment();
     const { previousId } = snapshots;
     if (previousId === null) return;

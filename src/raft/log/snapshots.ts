@@ -17,33 +17,35 @@ export interface SnapshotsPorts extends SnapshotPorts {
   readonly logger: Logger;
 }
 
-/** One that was read through and found sound. */
+/** A snapshot on disk that is known to be complete and valid. */
 export interface StoredSnapshot {
   readonly id: SnapshotId;
   readonly head: SnapshotHead;
 }
 
-/** What became of the bytes of a snapshot that is fetched. */
+/** The result of writing one chunk of a fetched snapshot. */
 export type Received =
   | { readonly kind: "snapshotWritten"; readonly id: SnapshotId; readonly endPosition: number }
   | { readonly kind: "snapshotLoaded"; readonly id: SnapshotId; readonly head: SnapshotHead }
   | { readonly kind: "snapshotRejected"; readonly id: SnapshotId };
 
-/** Kafka's suffix of a snapshot that is not whole yet: a start removes it. */
+/** Kafka's suffix for an incomplete snapshot. Such files are deleted at startup. */
 const PART_SUFFIX = ".part";
 
 /**
- * The snapshots of the metadata that lie beside its log. Each is whole and synced before it gets its
- * name. The newest and the one before it are kept: were the newest found damaged, the log goes back to
- * the other, and a follower that is loading that one can go on.
+ * The snapshot files in the metadata log's directory. A snapshot gets its final name only once it
+ * is complete and fsynced.
+ *
+ * The two newest are kept. If the newest turns out to be corrupt, the node falls back to the
+ * previous one, and a follower that is still fetching the previous one can finish.
  */
 export class Snapshots {
   readonly #ports: SnapshotsPorts;
   readonly #directory: string;
-  /** Ascending; the last is sound. */
+  /** The snapshot ids in ascending order. The last one has been validated. */
   #all: SnapshotId[];
   #newest: StoredSnapshot | null;
-  /** One is fetched at a time, and a new one takes its place. */
+  /** Serializes chunk writes. There is one transfer at a time, and a new one supersedes the old. */
   readonly #transfers = new Mailbox();
   #transferCount = 0;
 
@@ -58,7 +60,10 @@ export class Snapshots {
     this.#newest = found.newest;
   }
 
-  /** Finds the newest sound one; a damaged one is left for whoever wants to see it. Throws DiskError. */
+  /**
+   * Lists the directory and finds the newest valid snapshot. A corrupt one is skipped and left on
+   * disk for inspection. Throws DiskError.
+   */
   static async open(ports: SnapshotsPorts, directory: string): Promise<Snapshots> {
     const { disk, logger } = ports;
     const names = await disk.list(directory);
@@ -87,40 +92,50 @@ export class Snapshots {
     return this.#newest;
   }
 
-  /** The one before the newest. */
+  /** The id of the second newest snapshot, or null if there is none. */
   get previousId(): SnapshotId | null {
     return this.#all.at(-2) ?? null;
   }
 
-  /** Writes one of this node's own state, up to giving it its name. Throws DiskError. */
+  /**
+   * Writes and fsyncs a local snapshot under a temporary name. `keep` then publishes it. Throws
+   * DiskError.
+   */
   async write(snapshot: StoredSnapshot, records: Iterable<Buffer>): Promise<void> {
     await writeSnapshotFile(this.#ports, this.#partOf(snapshot.id), snapshot, records);
   }
 
-  /** Gives the whole and synced snapshot its name, durably. Throws DiskError. */
+  /** Durably renames a complete, fsynced snapshot to its final name. Throws DiskError. */
   async keep(snapshot: StoredSnapshot): Promise<void> {
     const { disk } = this.#ports;
     const { id } = snapshot;
-    // What a power cut must not bring back as a name without its bytes was synced before.
+    // The contents are already fsynced, so a power loss cannot leave the final name on a partial
+    // file.
     await disk.rename(this.#partOf(id), this.#pathOf(id));
     await disk.syncDir(this.#directory);
     this.#all = [...this.#all.filter(({ endOffset }) => endOffset < id.endOffset), id];
     this.#newest = snapshot;
   }
 
-  /** Removes what is written of it and has no name yet. Throws DiskError. */
+  /** Deletes the snapshot's temporary file. Throws DiskError. */
   async discard({ id }: StoredSnapshot): Promise<void> {
     await removeUnlessMissing(this.#ports.disk, this.#partOf(id));
   }
 
-  /** Removes those below the offset. A crash may bring them back: nobody asks for them. Throws DiskError. */
+  /**
+   * Deletes the snapshots that end below `endOffset`. The deletion is not fsynced, since a stale
+   * snapshot is harmless. Throws DiskError.
+   */
   async removeBelow(endOffset: number): Promise<void> {
     const gone = this.#all.filter((id) => id.endOffset < endOffset);
     this.#all = this.#all.filter((id) => id.endOffset >= endOffset);
     for (const id of gone) await removeUnlessMissing(this.#ports.disk, this.#pathOf(id));
   }
 
-  /** Gives the values of each batch to `visit`. Throws SnapshotError, DiskError. */
+  /**
+   * Reads a snapshot, passing each batch's record values to `visit`. Throws SnapshotError or
+   * DiskError.
+   */
   read(
     id: SnapshotId,
     visit: (head: SnapshotHead, values: Buffer[]) => void,
@@ -128,7 +143,10 @@ export class Snapshots {
     return readSnapshotFile(this.#ports, this.#pathOf(id), id, visit);
   }
 
-  /** Some of its bytes, and how many there are; null: it is gone. Throws DiskError. */
+  /**
+   * Reads a chunk of a snapshot, along with the file's total size. Returns null if the snapshot no
+   * longer exists. Throws DiskError.
+   */
   async readChunk(
     id: SnapshotId,
     position: number,
@@ -148,7 +166,8 @@ export class Snapshots {
   }
 
   /**
-   * Bytes of one that is fetched, in order; position 0 begins anew. null: another one was begun since.
+   * Writes the next chunk of a fetched snapshot, and validates the file after the last one.
+   * Position 0 starts a new transfer. Resolves to null if a newer transfer has started since.
    * Throws DiskError.
    */
   receive(
@@ -215,5 +234,5 @@ async function removeUnlessMissing(disk: Disk, path: string): Promise<void> {
 }
 
 function ignore(): void {
-  // Reading it through is what was wanted.
+  // The snapshot is read only to validate it.
 }

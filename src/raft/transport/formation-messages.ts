@@ -1,34 +1,41 @@
 import type { ReplicaKey } from "../core/voters.ts";
 
 /**
- * What nodes tell each other before there is a quorum (R14), and what a node of a quorum answers to one
- * that asks. Any may be lost, late, doubled or out of order.
+ * A message of the protocol that bootstraps a new quorum (rule `quorum-bootstrap`). Members of an
+ * existing quorum respond to its requests too. Messages may be lost, delayed, duplicated or
+ * reordered.
  */
 export type FormationMessage = AskPromise | Promised | AskFormed | Formed;
 
-/** The founder to each other configured voter: "have you no cluster yet, and will you take mine?" */
+/**
+ * The founder's request to another configured voter to promise that it will join the founder's new
+ * cluster.
+ */
 export interface AskPromise {
   readonly kind: "askPromise";
   readonly clusterId: string;
-  /** All configured voters, ascending: both must mean the same ones. */
+  /** The configured voter ids in ascending order. The recipient's configuration must match. */
   readonly voterIds: readonly number[];
 }
 
-/** The sender has no cluster and has made durable that it will join no other founder's. */
+/**
+ * The response to AskPromise: the sender has no cluster, and has durably promised to join only that
+ * of `founder`.
+ */
 export interface Promised {
   readonly kind: "promised";
   readonly clusterId: string;
-  /** Whom it has promised it: perhaps a disk that the asker has lost. */
+  /** The replica that holds the promise. It may be a previous disk of the requesting node. */
   readonly founder: ReplicaKey;
 }
 
-/** From a node that has no cluster: "is there one?" */
+/** A query from a node without a cluster, asking whether one has been formed. */
 export interface AskFormed {
   readonly kind: "askFormed";
   readonly clusterId: string;
 }
 
-/** There is one, and these are its voters as far as the sender knows. */
+/** Announces that the cluster exists, with its voters as far as the sender knows. */
 export interface Formed {
   readonly kind: "formed";
   readonly clusterId: string;

@@ -12,18 +12,20 @@ import { ProtobufError } from "../../rpc/protobuf.ts";
 import { decodeRaftMessage, encodeRaftMessage } from "./raft-codec.ts";
 import type { RaftMessage, RaftTransport, RaftTransportListener } from "./transport.ts";
 
-/** As raft.proto names it. */
+/** The gRPC method for Raft messages, as declared in raft.proto. */
 export const RAFT_SERVICE = "holdfast.Raft/Exchange";
 
-/** What waits for one node; more is dropped, and sent again by whoever needs it. */
+/** Max bytes queued for one peer. Further messages are dropped, and the Raft core retries them. */
 const MAX_QUEUED_BYTES = 8 * 1024 * 1024;
 
 export interface PeerTransportOptions {
-  /** What this node says of itself, at each opening. */
+  /** Returns this node's handshake, which is sent whenever a stream opens. */
   readonly hello: () => Hello;
-  /** Where the voters are, by id; without this node. */
+  /** The addresses of the other voters, by node id. */
   readonly addresses: ReadonlyMap<number, RpcAddress>;
-  /** Where there are nodes of which the id is not known (controller.quorum.bootstrap.servers). */
+  /**
+   * Addresses of nodes whose ids are not known in advance (controller.quorum.bootstrap.servers).
+   */
   readonly bootstrap: readonly RpcAddress[];
 }
 
@@ -33,27 +35,32 @@ interface Visitor {
 }
 
 /**
- * The messages of the quorum on streams between nodes: one to each node whose address is known, opened by
- * this one and kept; others, such as observers, are answered on the stream that they have opened.
+ * The RaftTransport over RPC streams. It keeps one outgoing stream to each node with a known
+ * address. Other nodes, such as observers, get their responses on the stream that they opened.
  */
 export class PeerTransport implements RaftTransport {
-  /** For the port on which this node listens, under RAFT_SERVICE. */
+  /**
+   * The handler for incoming streams. Register it under RAFT_SERVICE on the controller listener.
+   */
   readonly service: RpcService = (opening) => this.#admit(opening);
   readonly #dependencies: PeerLinkDependencies;
   readonly #options: PeerTransportOptions;
-  /** By id. */
+  /** Outgoing links by node id. */
   readonly #links = new Map<number, PeerLink>();
-  /** To addresses whose node is not known before it answers; with the id that it had last. */
+  /**
+   * Outgoing links to bootstrap addresses, each with the node id from its last handshake, or null
+   * before the first.
+   */
   readonly #bootstrapLinks = new Map<PeerLink, number | null>();
-  /** Who has opened a stream to this node, by id: the newest of each. */
+  /** The newest incoming stream from each node, by node id. */
   readonly #visitors = new Map<number, Visitor>();
-  /** Where nobody listened when last asked (R16). */
+  /** Nodes whose last connection attempt was refused (rule `fast-failure-detection`). */
   readonly #goneIds = new Set<number>();
   #listener: RaftTransportListener | null = null;
   #complaint = "";
   #isClosed = false;
 
-  /** It connects at once. */
+  /** Starts connecting to all addresses immediately. */
   constructor(dependencies: PeerLinkDependencies, options: PeerTransportOptions) {
     this.#dependencies = dependencies;
     this.#options = options;
@@ -61,7 +68,7 @@ export class PeerTransport implements RaftTransport {
     for (const address of options.bootstrap) this.#openBootstrap(address);
   }
 
-  /** The node is to be reached there from now on, as the voters' record says. */
+  /** Sets a voter's address, for example from a Voters record, and reconnects if it has changed. */
   setAddress(nodeId: number, address: RpcAddress): void {
     const before = this.#links.get(nodeId);
     if (this.#isClosed || nodeId === this.#options.hello().nodeId) return;
@@ -83,7 +90,10 @@ export class PeerTransport implements RaftTransport {
     return [...this.#bootstrapLinks.values()].filter((nodeId) => nodeId !== null);
   }
 
-  /** Whether nobody listened there when this node last asked. */
+  /**
+   * Whether the last connection attempt to the node was refused, which means that its process is
+   * down.
+   */
   isGone(nodeId: number): boolean {
     return this.#goneIds.has(nodeId);
   }
@@ -110,7 +120,7 @@ export class PeerTransport implements RaftTransport {
     if (open !== undefined) return open;
     const visitor = this.#visitors.get(nodeId);
     if (visitor !== undefined) return visitor.stream;
-    // Nothing is known against it yet.
+    // Queue on a link that is still connecting, since it has not failed yet.
     return link?.isConnecting === true ? link : null;
   }
 
@@ -120,7 +130,10 @@ export class PeerTransport implements RaftTransport {
     link.start();
   }
 
-  /** One stream a node is enough: a second one would take the first one's place at the other side. */
+  /**
+   * Records the node behind a bootstrap link, and drops duplicate links to it. The peer keeps only
+   * one incoming stream per node, so duplicates would keep replacing each other.
+   */
   #onBootstrapFound(link: PeerLink, nodeId: number): void {
     const isKnown = this.#links.has(nodeId);
     this.#dropBootstrap((id, other) => (other === link ? isKnown : id === nodeId));
@@ -173,7 +186,10 @@ export class PeerTransport implements RaftTransport {
     };
   }
 
-  /** Whoever is turned away comes again, so that is said once. */
+  /**
+   * Logs a rejected stream. Rejected peers keep retrying, so consecutive identical messages are
+   * logged only once.
+   */
   #complain(remote: string, message: string): void {
     if (message === this.#complaint || message === REACHED_ITSELF) return;
     this.#complaint = message;
@@ -182,7 +198,8 @@ export class PeerTransport implements RaftTransport {
 
   #welcome(visitor: Visitor) {
     const { hello, stream } = visitor;
-    // It has started anew, or lost the other one without this node having noticed yet.
+    // Replace any previous stream: the peer has restarted, or lost that stream before this node
+    // noticed.
     this.#visitors.get(hello.nodeId)?.stream.destroy();
     this.#visitors.set(hello.nodeId, visitor);
     const forget = (): void => {

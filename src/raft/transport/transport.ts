@@ -2,27 +2,33 @@ import type { Message } from "../core/messages.ts";
 import type { ReplicaKey } from "../core/voters.ts";
 import type { FormationMessage } from "./formation-messages.ts";
 
-/** All that replicas of the metadata log say to each other. */
+/** Any message between replicas of the metadata log: Raft itself, or quorum formation. */
 export type RaftMessage = Message | FormationMessage;
 
 export interface RaftTransportListener {
-  /** `from` is whom the sender's hello named: its id and its directory's. */
+  /** Receives a message. `from` holds the node id and directory id from the sender's handshake. */
   onMessage(from: ReplicaKey, message: RaftMessage): void;
-  /** A connection to the node was refused: nobody listens there (R16). */
+  /**
+   * Reports that a connection to the node was refused, so its process is down (rule
+   * `fast-failure-detection`).
+   */
   onUnreachable(nodeId: number): void;
 }
 
 /**
- * The way to the other replicas. Best effort: a message may be lost, late, doubled or out of order, and
- * whoever sends one sends it again when it matters. Nothing is called back from inside `send`.
+ * Best-effort messaging between replicas. Messages may be lost, delayed, duplicated or reordered,
+ * and senders retry when needed. `send` never calls the listener synchronously.
  */
 export interface RaftTransport {
-  /** Nodes that were met without their ids being known before (controller.quorum.bootstrap.servers). */
+  /** Ids of the nodes discovered through controller.quorum.bootstrap.servers. */
   readonly metIds: readonly number[];
-  /** Never throws and never waits; drops what cannot be sent, as when too much waits for that node. */
+  /**
+   * Sends a message without blocking or throwing. It is dropped if the node is not connected or its
+   * queue is full.
+   */
   send(to: number, message: RaftMessage): void;
-  /** One listener; a new one takes its place. What arrives while there is none is dropped. */
+  /** Replaces the listener. Messages that arrive while there is none are dropped. */
   setListener(listener: RaftTransportListener | null): void;
-  /** Nothing is sent or delivered any more. Idempotent. */
+  /** Stops sending and delivering messages. Idempotent. */
   close(): Promise<void>;
 }

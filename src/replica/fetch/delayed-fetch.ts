@@ -12,9 +12,11 @@ import type {
 import { readRecords } from "./read-records.ts";
 import { refusalOf } from "../partition/rejection.ts";
 
-/** One partition that a fetch asks for. Never changed: sessions keep it from one fetch to the next. */
+/**
+ * One partition requested by a Fetch. Immutable, because fetch sessions reuse it across requests.
+ */
 export interface FetchTarget {
-  /** By name or by id, whichever the request's version has. */
+  /** The topic name. Depending on its version, a request sets either this or `topicId`. */
   readonly topic: string;
   readonly topicId: Uuid;
   readonly partition: number;
@@ -26,7 +28,10 @@ export interface FetchTarget {
 
 type ResponsePartition = FetchResponse["responses"][number]["partitions"][number];
 
-/** One partition's answer; in the fields that stay away, Kafka's defaults. */
+/**
+ * One partition's entry in a Fetch response. Fields that are left undefined are encoded with
+ * Kafka's defaults.
+ */
 export interface PartitionAnswer {
   readonly partitionIndex: number;
   errorCode: number;
@@ -34,15 +39,21 @@ export interface PartitionAnswer {
   lastStableOffset: number;
   logStartOffset: number;
   divergingEpoch: { readonly epoch: number; readonly endOffset: number } | undefined;
-  /** Where the client is to read instead (KIP-392); -1: here. */
+  /** The broker that the client should read from instead (KIP-392), or -1 to keep reading here. */
   preferredReadReplica: number;
-  /** Who leads instead; filled in by whoever knows. */
+  /**
+   * The current leader, as a hint to a client that asked the wrong broker. The API handler fills it
+   * in.
+   */
   currentLeader: { readonly leaderId: number; readonly leaderEpoch: number } | undefined;
   abortedTransactions: ResponsePartition["abortedTransactions"];
   records: Buffer;
 }
 
-/** A partition that has something between the fetch offset and what the reader may see. */
+/**
+ * A partition that has records between the fetch offset and the last offset visible to the
+ * consumer.
+ */
 interface Readable {
   readonly target: FetchTarget;
   readonly partition: ReadablePartition;
@@ -50,56 +61,75 @@ interface Readable {
   readonly endOffset: number;
 }
 
-/** One look at all partitions of the request. */
+/** The result of one attempt to serve all partitions of the request. */
 interface Pass {
   readonly answers: PartitionAnswer[];
   readonly watched: ReadablePartition[];
-  /** Of the watched, in their order. */
+  /** The responses of the partitions in `watched`, in the same order. */
   readonly watchedAnswers: PartitionAnswer[];
-  /** Of all `watched` together, at that moment. */
+  /** Sum of `exposedBytes` over the partitions in `watched` when the pass began. */
   exposedBytes: number;
   readonly readable: Readable[];
   readBytes: number;
-  /** Something that the client should learn at once, data or not. */
+  /**
+   * Whether to respond without waiting for `minBytes`, for example because a partition has an
+   * error.
+   */
   isUrgent: boolean;
-  /** There is something to read, and no memory to read it into. */
+  /** Whether records are available but the memory budget does not allow reading them. */
   isStarved: boolean;
 }
 
-/** What ends a wait: enough bytes (or room), the end of a partition, the deadline, of the connection. */
+/**
+ * The reason a parked fetch wakes up:
+ * - `exposed`: enough new bytes are readable, or memory became available.
+ * - `ended`: a partition is no longer served here.
+ * - `expired`: `maxWaitMs` has elapsed.
+ * - `closed`: the client's connection closed.
+ */
 type WakeReason = "exposed" | "ended" | "expired" | "closed";
 
-/** In the order of the targets. */
+/** The per-partition responses to a Fetch, in the order of its targets. */
 export type FetchAnswer = readonly PartitionAnswer[];
 
+/** The parameters of a Fetch that apply to all of its partitions. */
 export interface FetchOptions {
   readonly minBytes: number;
-  /** Soft: the first batch of all is given even if it is larger. */
+  /**
+   * Soft limit on the response's record bytes. The first batch is returned even if it is larger.
+   */
   readonly maxBytes: number;
   readonly maxWaitMs: number;
-  /** Up to the last stable offset instead of the high watermark. */
+  /** Whether to read only up to the last stable offset instead of the high watermark. */
   readonly isReadCommitted: boolean;
-  /** Which follower the client is to read from instead; null: none. Default: never any. */
+  /**
+   * Selects the follower that the client should read from, or null for the leader (KIP-392). By
+   * default the client is never redirected.
+   */
   readonly chooseFollower?: (followers: readonly ReadableFollower[]) => number | null;
 }
 
-/** What the fetch asks of the node. */
+/** The broker services that a DelayedFetch uses. */
 export interface FetchDependencies {
   readonly clock: { nowMs(): number };
   readonly deadlines: Deadlines;
-  /** What is read for the answer counts here until the answer is handed over. */
+  /** The memory budget that records are charged to, from the read until `run` returns them. */
   readonly memory: Pick<MemoryBudget, "shareBytes" | "take" | "release" | "whenRoom" | "forget">;
-  /** The partition, or why it is not served here. */
+  /** Returns the target's partition, or the error to report if this broker does not serve it. */
   find(target: FetchTarget): ReadablePartition | ErrorName;
 }
 
-/** While a batch is read of which only a bound is known, so much is held for it at most. */
+/**
+ * Cap on the memory reserved for reading a first batch, whose size is known only to be at most
+ * max.message.bytes.
+ */
 const MAX_HELD_BYTES = 4 * 1024 * 1024;
 
 const EMPTY = Buffer.alloc(0);
 /**
- * The client is to look for the leader. A partition that is unknown here does not cut the others' waiting short: the client
- * would ask again at once, and spin until it has newer metadata.
+ * Errors that send the client to another broker and therefore complete the fetch at once.
+ * Unknown-partition errors are excluded: the client would retry immediately and spin until it has
+ * newer metadata.
  */
 const ELSEWHERE: ReadonlySet<ErrorName> = new Set([
   "NOT_LEADER_OR_FOLLOWER",
@@ -108,10 +138,13 @@ const ELSEWHERE: ReadonlySet<ErrorName> = new Set([
 const NO_ABORTED_TRANSACTIONS: { producerId: number; firstOffset: number }[] = [];
 
 /**
- * One Fetch of a consumer: reads, and when fewer than minBytes are there, waits. It is woken by the
- * very advance of the high watermark that completes minBytes, by the end of a partition, by its
- * deadline, or by the end of its connection; nothing polls. It then reads everything anew, as Kafka
- * does, so that an answer is never older than what woke it.
+ * One consumer Fetch request. It reads the requested partitions and waits if fewer than `minBytes`
+ * are available.
+ *
+ * There is no polling. The fetch is woken by the high watermark advance that reaches `minBytes`, by
+ * a partition that is no longer served, by its deadline, or by its connection closing. It then
+ * reads all partitions again, as Kafka does, so the response is never older than the event that
+ * woke it.
  */
 export class DelayedFetch implements Expirable, PartitionWatcher {
   readonly #dependencies: FetchDependencies;
@@ -121,15 +154,18 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
   #watched: readonly ReadablePartition[] = [];
   #deadline: Deadline | null = null;
   #wake: ((reason: WakeReason) => void) | null = null;
-  /** Bytes read in the last pass, and those exposed since. */
+  /** Bytes read in the last pass, plus the bytes that have become readable since. */
   #availableBytes = 0;
   #hasAdvanced = false;
-  /** Its time is over, or a partition has ended: what is there now is the answer. */
+  /**
+   * Whether the next pass must respond with what it finds, because the deadline passed or a
+   * partition is no longer served.
+   */
   #isLastPass = false;
   #isClosed = false;
-  /** Give back the memory of what the last pass read. */
+  /** Callbacks that release the buffers borrowed by the last pass. */
   #releases: (() => void)[] = [];
-  /** Taken from the budget for it. */
+  /** Bytes currently charged to the memory budget. */
   #takenBytes = 0;
   readonly #onRoom = (): boolean => {
     this.#unpark("exposed");
@@ -148,8 +184,9 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
   }
 
   /**
-   * Resolves with the answer, or with null when the connection has closed meanwhile. Once. Its records
-   * are lent until `release`; whoever gets the answer accounts for their bytes from here.
+   * Runs the fetch; call it only once. Resolves with the responses, or with null if the connection
+   * closed first. The record buffers are borrowed and stay valid until `release`. From here on, the
+   * caller accounts for their memory.
    */
   async run(): Promise<FetchAnswer | null> {
     const pass = await this.#run();
@@ -175,7 +212,8 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
       if (this.#isClosed) return null;
       if (this.#mayAnswer(pass)) return pass;
       this.#forget(pass);
-      // What was exposed while the pass was reading woke nobody: it counts from here.
+      // Bytes that became readable while the pass was reading triggered no wakeup, so count them
+      // here.
       this.#availableBytes = pass.readBytes + exposedBytes(pass.watched) - pass.exposedBytes;
       if (this.#availableBytes >= this.#options.minBytes && !pass.isStarved) continue;
       const reason = await this.#park(pass);
@@ -186,25 +224,28 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
     }
   }
 
-  /** While it waits it holds no memory: what it has read is read anew. */
+  /**
+   * Drops the records that a pass has read, so that a waiting fetch holds no memory. The next pass
+   * reads them again.
+   */
   #forget({ readable }: Pass): void {
     for (const { answer } of readable) answer.records = EMPTY;
     this.release();
     this.#giveBack();
   }
 
-  /** Nobody waits for the answer any more. */
+  /** Cancels the fetch because its connection has closed. */
   close(): void {
     this.#isClosed = true;
     this.#unpark("closed");
   }
 
-  /** The answer's records are not looked at any more: they have left, or never will. */
+  /** Releases the response's record buffers. Call it once they have been sent or discarded. */
   release(): void {
     for (const release of this.#releases.splice(0)) release();
   }
 
-  /** The deadline. */
+  /** Wakes the fetch because `maxWaitMs` has elapsed. */
   expire(): void {
     this.#unpark("expired");
   }
@@ -229,7 +270,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
     );
   }
 
-  /** All that can be said without reading. */
+  /** Starts a pass: fills in each partition's offsets and errors, without reading any records. */
   #look(): Pass {
     const pass: Pass = {
       answers: [],
@@ -289,7 +330,10 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
     } else pass.isUrgent = true;
   }
 
-  /** false: it is read here. */
+  /**
+   * Sets the preferred read replica if the client should read from a follower. Returns false if the
+   * read is served here.
+   */
   #sendToFollower(
     partition: ReadablePartition,
     { fetchOffset }: FetchTarget,
@@ -303,7 +347,10 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
     return chosen !== null;
   }
 
-  /** Fills the partitions in the request's order: the first batch whole, then up to the limits. */
+  /**
+   * Reads records for the partitions in request order. The first batch is read in full, and the
+   * rest up to the byte limits.
+   */
   async #read(pass: Pass): Promise<void> {
     const { shareBytes } = this.#dependencies.memory;
     if (shareBytes === 0) {
@@ -319,7 +366,8 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
         pass.isUrgent = true;
         continue;
       }
-      // The first batch comes whole, whatever its size.
+      // The first batch is returned in full even if it exceeds the limits, so reserve enough for
+      // it.
       const largestBytes = isFirst
         ? Math.min(readable.partition.maxMessageBytes, MAX_HELD_BYTES)
         : 0;
@@ -331,7 +379,10 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
     }
   }
 
-  /** Returns how many bytes came; what goes wrong is said in the answer. */
+  /**
+   * Reads one partition and returns the number of bytes read. A failure is recorded in the
+   * partition's response.
+   */
   async #readOne(
     pass: Pass,
     { target, partition, answer, endOffset }: Readable,
@@ -355,12 +406,13 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
       }
       answer.records = records;
       pass.readBytes += records.length;
-      // It gave all that it may: waiting would bring nothing more.
+      // The read stopped at a size limit, so waiting would add nothing.
       if (nextOffset < endOffset) pass.isUrgent = true;
       return records.length;
     } catch (error) {
       const { errorName } = refusalOf(error);
-      // A log that was closed under the reader is the end of its replica here, not a failing disk.
+      // If the log was closed during the read, report that the replica is gone rather than a disk
+      // failure.
       refuse(answer, partition.refusal(-1) ?? errorName);
       pass.isUrgent = true;
       return 0;
@@ -406,7 +458,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
     const wake = this.#wake;
     if (wake === null) return;
     this.#wake = null;
-    // Parked again, it waits for what is left of its time.
+    // If the fetch parks again, it gets a new deadline for the remaining time.
     this.#deadline?.cancel();
     this.#deadline = null;
     wake(reason);
@@ -436,13 +488,20 @@ function refuse(answer: PartitionAnswer, refusal: ErrorName): void {
   answer.abortedTransactions = null;
 }
 
-/** Between high watermark and log end there is nothing to see yet, which is no error. */
+/**
+ * Returns the error for a fetch offset outside the log, or null. An offset between the high
+ * watermark and the log end offset is valid; it just has no readable records yet.
+ */
 function outOfRange(partition: ReadablePartition, { fetchOffset }: FetchTarget): ErrorName | null {
   if (fetchOffset < partition.logStartOffset) return "OFFSET_OUT_OF_RANGE";
   return fetchOffset <= partition.logEndOffset ? null : partition.beyondEnd;
 }
 
-/** Where the client's log parts from ours, by the epoch of the last record that it has (KIP-595). */
+/**
+ * Returns the point where the client's log diverges from this one, based on the client's last
+ * fetched epoch (KIP-595). Returns null if the logs agree, and "undetermined" if this log does not
+ * know the epoch.
+ */
 function divergence(
   partition: ReadablePartition,
   { lastFetchedEpoch, fetchOffset }: FetchTarget,

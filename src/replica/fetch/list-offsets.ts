@@ -2,7 +2,10 @@ import type { Offload } from "../../base/offload.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { ReadablePartition } from "../partition/readable-partition.ts";
 
-/** Timestamps of ListOffsets that mean a place in the log instead of a time. */
+/**
+ * ListOffsets timestamp that requests the latest offset. Like the constants below, it names a
+ * position in the log rather than a time.
+ */
 export const LATEST_TIMESTAMP = -1n;
 export const EARLIEST_TIMESTAMP = -2n;
 export const MAX_TIMESTAMP = -3n;
@@ -10,10 +13,10 @@ export const EARLIEST_LOCAL_TIMESTAMP = -4n;
 export const LATEST_TIERED_TIMESTAMP = -5n;
 export const EARLIEST_PENDING_UPLOAD_TIMESTAMP = -6n;
 
-/** Up to where the reader may see. */
+/** The partition offset that bounds what a reader may see. */
 export type ReadEnd = "highWatermark" | "lastStableOffset" | "logEndOffset";
 
-/** A place in the log. Each field is -1 when there is nothing to say. */
+/** The result of a ListOffsets lookup. A field that is unknown or does not apply is -1. */
 export interface FoundOffset {
   readonly offset: number;
   readonly timestampMs: number;
@@ -23,10 +26,12 @@ export interface FoundOffset {
 const NOT_FOUND: FoundOffset = { offset: -1, timestampMs: -1, leaderEpoch: -1 };
 
 /**
- * The offset that ListOffsets asks for. Nothing beyond the reader's end (the high watermark, the last stable
- * offset, or for a tool that asks for just this replica the log's end) is ever found. Throws KafkaError OFFSET_NOT_AVAILABLE for an
- * answer that could lie before what a former leader has already shown (KIP-207), and what the log says.
- * The partition's `refusal` was checked before.
+ * Looks up the offset for a ListOffsets query. The result never lies beyond `readEnd`: the high
+ * watermark, the last stable offset, or the log end offset for a debugging client that addresses
+ * this replica. The caller must have checked the partition's `rejection`.
+ *
+ * Throws KafkaError OFFSET_NOT_AVAILABLE if the result could be lower than an offset that a
+ * previous leader has already returned (KIP-207). Errors from the log are passed on.
  */
 export async function findOffset(
   partition: ReadablePartition,
@@ -47,7 +52,7 @@ export async function findOffset(
       };
     case LATEST_TIERED_TIMESTAMP:
     case EARLIEST_PENDING_UPLOAD_TIMESTAMP:
-      // There is no tiered storage: nothing is there, and nothing waits to go.
+      // Tiered storage is not supported, so no offset is tiered or pending upload.
       return NOT_FOUND;
     default: {
       const found =
@@ -61,7 +66,7 @@ export async function findOffset(
   }
 }
 
-/** The epoch of the first batch; of an empty log, the one that its first batch would have now. */
+/** Returns the leader epoch of the first batch, or the current leader epoch if the log is empty. */
 function earliestEpoch(partition: ReadablePartition): number {
   const { log, leaderEpoch, logStartOffset, logEndOffset } = partition;
   return logStartOffset < logEndOffset ? log.leaderEpochAt(logStartOffset) : leaderEpoch;

@@ -6,10 +6,12 @@ import type { PartitionLog } from "../partition/partition-log.ts";
 type ReadableLog = Pick<PartitionLog, "read">;
 
 /**
- * `log.read` for a client: where it comes to nothing but batches that compaction has left without a record,
- * it goes on behind them. A log may have them one by one, each the rest of a segment, and librdkafka takes
- * an answer without a record for one that was too small: after ten of them it gives the application
- * MSG_SIZE_TOO_LARGE. Answered with such batches only when nothing else can be read behind them yet.
+ * Reads the log for a consumer, skipping past batches that compaction has emptied. Empty batches
+ * are returned only if no records can be read after them yet.
+ *
+ * A compacted log may hold many empty batches in a row, one per segment. librdkafka treats a
+ * response without records as a sign that its fetch size is too small, and reports
+ * MSG_SIZE_TOO_LARGE to the application after ten such responses.
  */
 export async function readRecords(
   log: ReadableLog,
@@ -25,7 +27,11 @@ export async function readRecords(
   return found;
 }
 
-/** Null: there is nothing to be read; a refusal is for who asks from there. */
+/**
+ * Reads the batches that follow a run of empty ones, or returns null if there are none. A
+ * KafkaError also yields null; the consumer gets that error when it fetches from that offset
+ * itself.
+ */
 async function readBehind(
   log: ReadableLog,
   options: LogReadOptions,
@@ -41,7 +47,7 @@ async function readBehind(
 
 function hasRecord(records: Buffer): boolean {
   let position = 0;
-  // A batch without a record is its header alone.
+  // An empty batch consists of just its header.
   while (position + BATCH_OVERHEAD <= records.length && batchRecordCount(records, position) === 0) {
     position += BATCH_OVERHEAD;
   }

@@ -2,10 +2,13 @@ import { must } from "../../base/assert.ts";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/01-fetch.ts";
 import type { FetchAnswer, FetchTarget, PartitionAnswer } from "./delayed-fetch.ts";
 
-// Incremental fetch sessions (KIP-227): the broker keeps what a client fetches, the client names only what
-// has changed, and is told only what has.
+// Incremental fetch sessions (KIP-227). The broker remembers which partitions a client fetches, so
+// requests and responses list only the partitions that changed.
 
-/** Epochs of a request that lists all its partitions: "and close", "and open a session". */
+/**
+ * Session epoch of a full fetch request that closes any existing session and opens none.
+ * INITIAL_EPOCH marks a full request that opens a new session.
+ */
 export const FINAL_EPOCH = -1;
 export const INITIAL_EPOCH = 0;
 
@@ -13,22 +16,22 @@ const LAST_EPOCH = 2 ** 31 - 1;
 
 type ResponseTopics = FetchResponse["responses"];
 
-/** A partition of a session, and what the client was last told of it. */
+/** A partition in a fetch session, with the offsets last reported to the client. */
 interface SessionPartition {
   target: FetchTarget;
   highWatermark: number;
   logStartOffset: number;
 }
 
-/** The partitions that one client fetches, by `keyOf`, in the order in which they have their turn. */
+/** The partitions of one fetch session, keyed by `keyOf`, in the order in which they are served. */
 export type SessionPartitions = Map<string, SessionPartition>;
 
-/** The epoch that follows. */
+/** Returns the session epoch that follows `epoch`, wrapping around to 1. */
 export function nextEpoch(epoch: number): number {
   return epoch === LAST_EPOCH ? 1 : epoch + 1;
 }
 
-/** What a request lists, each partition for itself, in its order. */
+/** Flattens a request's topics into one target per partition, in request order. */
 export function targetsOf({ topics }: FetchRequest): readonly FetchTarget[] {
   const targets: FetchTarget[] = [];
   for (const { topic, topicId, partitions } of topics) {
@@ -47,21 +50,24 @@ export function targetsOf({ topics }: FetchRequest): readonly FetchTarget[] {
   return targets;
 }
 
-/** The partitions of a request that wants a session. One that is listed twice counts as last said. */
+/**
+ * Builds the partition map for a request that opens a session. If a partition is listed twice, the
+ * last entry wins.
+ */
 export function newPartitions(request: FetchRequest): SessionPartitions {
   const partitions: SessionPartitions = new Map();
   for (const target of targetsOf(request)) put(partitions, target);
   return partitions;
 }
 
-/** One client's session. */
+/** One client's incremental fetch session (KIP-227). */
 export class FetchSession {
   readonly id: number;
-  /** Whether its requests name topics by id. */
+  /** Whether the session's requests identify topics by id rather than by name. */
   readonly isById: boolean;
   readonly createdMs: number;
   lastUsedMs: number;
-  /** Of the next request. */
+  /** The session epoch expected in the next request. */
   epoch = nextEpoch(INITIAL_EPOCH);
   readonly #partitions: SessionPartitions;
 
@@ -81,7 +87,10 @@ export class FetchSession {
     return this.#partitions.size;
   }
 
-  /** Takes over what the next request adds, changes and forgets. */
+  /**
+   * Applies an incremental request: adds or updates the partitions it lists and removes its
+   * forgotten topics.
+   */
   update(request: FetchRequest): void {
     for (const target of targetsOf(request)) put(this.#partitions, target);
     for (const { topic, topicId, partitions } of request.forgottenTopicsData) {
@@ -96,8 +105,9 @@ export class FetchSession {
   }
 
   /**
-   * What the client has to be told of the answers. Partitions that gave records go to the end, so that
-   * the others come first the next time.
+   * Builds an incremental response from the partitions that have changed since the last one.
+   * Partitions that returned records move to the end of the session, so that the others are served
+   * first next time.
    */
   changes(targets: readonly FetchTarget[], answers: FetchAnswer): ResponseTopics {
     return byTopic(targets, answers, (target, answer) => {
@@ -113,7 +123,7 @@ export class FetchSession {
   }
 }
 
-/** Notes what a client is told by the first, full answer of a session. */
+/** Records the offsets that a session's first, full response reports to the client. */
 export function noteAll(
   partitions: SessionPartitions,
   targets: readonly FetchTarget[],
@@ -125,7 +135,10 @@ export function noteAll(
   }
 }
 
-/** The answers as a response has them; those of one topic that follow each other together. */
+/**
+ * Groups partition responses by topic, as the Fetch response requires. Only adjacent partitions of
+ * a topic are merged.
+ */
 export function byTopic(
   targets: readonly FetchTarget[],
   answers: FetchAnswer,
@@ -147,7 +160,10 @@ export function byTopic(
   return topics as unknown as ResponseTopics;
 }
 
-/** By id and by name cannot meet: a session has one or the other, and a missing one is empty or zero. */
+/**
+ * Returns a partition's key within a session. Keys cannot collide: a session uses only ids or only
+ * names, and the unused field is empty or zero.
+ */
 function keyOf({
   topic,
   topicId,
@@ -163,13 +179,16 @@ function put(partitions: SessionPartitions, target: FetchTarget): void {
   else known.target = target;
 }
 
-/** Whether the answer says what the client was not told yet. */
+/**
+ * Records the offsets in a response, and returns whether the response has anything new for the
+ * client.
+ */
 function note(partition: SessionPartition, answer: PartitionAnswer): boolean {
   let isNews = answer.records.length > 0 || answer.divergingEpoch !== undefined;
   isNews ||= partition.highWatermark !== answer.highWatermark;
   isNews ||= partition.logStartOffset !== answer.logStartOffset;
   isNews ||= answer.errorCode !== 0 || answer.preferredReadReplica !== -1;
-  // When the error is over, the client hears of the partition again.
+  // Reset on error, so that the partition is reported again once the error clears.
   partition.highWatermark = answer.errorCode === 0 ? answer.highWatermark : -1;
   partition.logStartOffset = answer.logStartOffset;
   return isNews;

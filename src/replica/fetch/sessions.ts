@@ -15,25 +15,35 @@ import {
   targetsOf,
 } from "./session.ts";
 
-/** A session may be evicted when it was not used, or was used, for so long (as in Kafka). */
+/**
+ * A session can be evicted once it has been idle for this long, or has been in use for this long
+ * (as in Kafka).
+ */
 const EVICTION_MS = 120_000;
 
-/** Of all sessions together, some 300 bytes each. Beyond it who comes goes on without a session. */
+/**
+ * Max partitions across all sessions, at about 300 bytes each. Beyond it, new clients fetch without
+ * a session.
+ */
 const MAX_PARTITIONS = 200_000;
 
-/** No session. */
+/** The session id that tells a client it has no session. */
 const NO_SESSION_ID = 0;
 
 const MAX_SESSION_ID = 2 ** 31 - 2;
 
-/** One Fetch: what it asks for, and what of the answers its client is to be told. */
+/**
+ * The session state of one Fetch request: the partitions to read, and how to build the response.
+ * Modelled on Kafka's FetchContext.
+ */
 export interface FetchTurn {
   readonly kind: "turn";
   readonly targets: readonly FetchTarget[];
-  /** The answers are in the order of the targets. */
+  /** Updates the session and builds the response. `responses` must be in the order of `targets`. */
   finish(answers: FetchAnswer): FetchTurnAnswer;
 }
 
+/** The session-dependent fields of a Fetch response. */
 export interface FetchTurnAnswer {
   readonly errorCode: ErrorName;
   readonly sessionId: number;
@@ -41,17 +51,19 @@ export interface FetchTurnAnswer {
 }
 
 /**
- * The fetch sessions of this node (KIP-227), at most `maxSessions`. A full cache makes room for a new
- * session by evicting one that was not used for two minutes, else the smallest of those that have been
- * in use for longer than that, if it is smaller than the new one (Kafka's rule, without replicas: those
- * do not fetch here). A client that gets no session lists all its partitions each time.
+ * This broker's cache of fetch sessions (KIP-227), holding at most `maxSessions`.
+ *
+ * When the cache is full, a new session evicts one that has been idle for two minutes. Failing
+ * that, it evicts the smallest session in use for more than two minutes, if that one is smaller
+ * than the new one. This is Kafka's rule without the priority for followers, which do not use Fetch
+ * here. A client that gets no session lists all its partitions in every request.
  */
 export class FetchSessions {
   readonly #clock: { nowMs(): number };
   readonly #random: Random;
   readonly #maxSessions: () => number;
   readonly #maxPartitions: number;
-  /** By id; the least recently used first. */
+  /** Sessions by id, least recently used first. */
   readonly #sessions = new Map<number, FetchSession>();
   #partitionCount = 0;
   #evictionCount = 0;
@@ -59,9 +71,9 @@ export class FetchSessions {
   constructor(
     dependencies: { readonly clock: { nowMs(): number }; readonly random: Random },
     options: {
-      /** max.incremental.fetch.session.cache.slots, which may change. */
+      /** Returns the current value of max.incremental.fetch.session.cache.slots. */
       readonly maxSessions: () => number;
-      /** Of all sessions together; default: MAX_PARTITIONS. */
+      /** Max partitions across all sessions. Defaults to MAX_PARTITIONS. */
       readonly maxPartitions?: number;
     },
   ) {
@@ -83,18 +95,24 @@ export class FetchSessions {
     return this.#evictionCount;
   }
 
-  /** Begins a turn of the request's session, or says why there is none. */
+  /**
+   * Resolves the request's session and returns its fetch context, or the session error to respond
+   * with.
+   */
   begin(request: FetchRequest, isById: boolean): FetchTurn | ErrorName {
     const { sessionId, sessionEpoch } = request;
     if (sessionEpoch !== FINAL_EPOCH && sessionEpoch !== INITIAL_EPOCH) {
       return this.#incremental(request, isById);
     }
-    // Whatever session is named by a request that lists everything has come to its end.
+    // A full fetch request closes the session that it names.
     this.#remove(this.#sessions.get(sessionId));
     return sessionEpoch === FINAL_EPOCH ? sessionless(request) : this.#opening(request, isById);
   }
 
-  /** The session comes to be with the answer: a request that is given up leaves none. */
+  /**
+   * Returns the context for a request that opens a session. The session is created with the
+   * response, so an abandoned request leaves none behind.
+   */
   #opening(request: FetchRequest, isById: boolean): FetchTurn {
     const partitions = newPartitions(request);
     const targets = Array.from(partitions.values(), ({ target }) => target);
@@ -123,7 +141,7 @@ export class FetchSessions {
     }
     this.#touch(session);
     if (session.partitionCount > oldCount && !this.#maybeMakeRoom(0)) {
-      // The client lists everything again, and is served without a session.
+      // The client falls back to a full request, which is served without a session.
       this.#remove(session);
       return "FETCH_SESSION_ID_NOT_FOUND";
     }
@@ -146,7 +164,10 @@ export class FetchSessions {
     return session.id;
   }
 
-  /** Evicts who has gone, as far as needed; whether so many partitions fit beside those that are left. */
+  /**
+   * Evicts idle sessions as needed to fit `partitionCount` more partitions. Returns whether they
+   * fit.
+   */
   #maybeMakeRoom(partitionCount: number): boolean {
     const isFull = (): boolean => this.#partitionCount + partitionCount > this.#maxPartitions;
     for (const session of this.#sessions.values()) {
@@ -156,7 +177,10 @@ export class FetchSessions {
     return !isFull();
   }
 
-  /** Whether a place has become free for a session of so many partitions. */
+  /**
+   * Tries to evict one session in favor of a new one with `partitionCount` partitions. Returns
+   * whether it did.
+   */
   #maybeEvict(partitionCount: number): boolean {
     let victim: FetchSession | undefined;
     for (const session of this.#sessions.values()) {
@@ -221,7 +245,8 @@ function turnOf(session: FetchSession): FetchTurn {
     kind: "turn",
     targets,
     finish: (answers) =>
-      // Another request of the session came while this one waited, which a client does not do.
+      // The epoch differs only if the client sent another request in this session while this one
+      // was waiting, which the protocol does not allow.
       session.epoch === epoch
         ? { errorCode: "NONE", sessionId: id, responses: session.changes(targets, answers) }
         : { errorCode: "INVALID_FETCH_SESSION_EPOCH", sessionId: id, responses: [] },

@@ -2,27 +2,36 @@ import type { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { type AckKind, AckQueue, type AckWaiter, type RequiredAcks } from "./delayed.ts";
 import type { PartitionLog } from "./partition-log.ts";
 
-/** Who appends. Only clients are held to acks and the ISR's size; a coordinator always asks for all. */
+/** The acks level and the source of an append. A coordinator always appends with acks=all. */
 export interface AppendOptions {
   readonly requiredAcks: RequiredAcks;
   readonly origin: "client" | "coordinator";
 }
 
-/** The marks that acks wait for. */
+/** The partition offsets that acks wait for. */
 export interface AckMarks {
-  /** This replica's own; acks wait for the safe one (R4). */
+  /**
+   * The leader's own log. acks=1 waits for its safe end offset, the end of what the flush policy
+   * considers durable (rule `flush-on-followers`).
+   */
   readonly log: Pick<PartitionLog, "safeEndOffset" | "writtenEndOffset">;
   readonly highWatermark: number;
-  /** Where the first record is that some replica still has. Looked at only while a deletion waits. */
+  /**
+   * The lowest log start offset among the live replicas. Read only while a DeleteRecords request is
+   * waiting.
+   */
   readonly lowWatermark: number;
 }
 
-/** Those who wait for an ack of one partition, by the mark that they wait for. */
+/** The requests waiting for an ack from one partition, queued by the offset they depend on. */
 export class PartitionAcks {
   readonly #leader = new AckQueue();
   readonly #all = new AckQueue();
   readonly #deletions = new AckQueue();
-  /** Whose time is over: they are not acknowledged any more. */
+  /**
+   * Waiters that have timed out. They will not be acknowledged and only wait for their records to
+   * be written.
+   */
   readonly #expired = new AckQueue();
 
   add(waiter: AckWaiter, kind: AckKind): void {
@@ -31,7 +40,7 @@ export class PartitionAcks {
     else this.#leader.add(waiter);
   }
 
-  /** The waiter gives up its ack, and waits for no more than the write. */
+  /** Gives up on a waiter's ack. The waiter is settled as soon as its records are written. */
   expire(waiter: AckWaiter, marks: AckMarks): void {
     this.#leader.remove(waiter);
     this.#all.remove(waiter);
@@ -44,7 +53,7 @@ export class PartitionAcks {
     this.#expired.release(log.writtenEndOffset);
   }
 
-  /** Whether the marks have reached what anybody waits for. */
+  /** Whether any waiter has reached the offset it is waiting for. */
   areDue(marks: AckMarks): boolean {
     return (
       this.#leader.isDue(marks.log.safeEndOffset) ||
@@ -59,7 +68,7 @@ export class PartitionAcks {
     if (this.#deletions.length > 0) this.#deletions.release(marks.lowWatermark);
   }
 
-  /** No ack will be given any more. */
+  /** Fails all waiters with the given error. */
   refuse(refusal: KafkaError): void {
     this.#leader.refuse(refusal);
     this.#all.refuse(refusal);
@@ -68,7 +77,7 @@ export class PartitionAcks {
   }
 }
 
-/** Where the mark is that this kind of ack waits for. */
+/** Returns the current value of the offset that this kind of ack waits for. */
 export function markOf(marks: AckMarks, kind: AckKind): number {
   if (kind === "deletion") return marks.lowWatermark;
   return kind === -1 ? marks.highWatermark : marks.log.safeEndOffset;

@@ -3,51 +3,66 @@ import type { LogConfig } from "../../storage/log/log.ts";
 import type { IsrSizes } from "./high-watermark.ts";
 import type { CommittedReplicas } from "./isr-state.ts";
 
-/** What the controller decided about a partition, as of one leader epoch and partition epoch. */
+/** A partition's state as committed by the controller, at one leader epoch and partition epoch. */
 export interface Leadership extends CommittedReplicas {
-  /** Whether another replica of ISR or ELR could be elected while this one leads (R15). */
+  /**
+   * Whether the ISR or the eligible leader replicas (ELR) include another replica that the
+   * controller could elect (rule `leader-lease`).
+   */
   readonly isElectableElsewhere: boolean;
 }
 
-/** A topic's settings as far as a partition obeys them. */
+/** The parts of a topic's config that a leader partition uses. */
 export interface PartitionConfig {
   readonly log: LogConfig;
   readonly minInsyncReplicas: number;
   readonly isUncleanElectionEnabled: boolean;
 }
 
-/** The same, as the controller decided them. */
+/**
+ * A topic's config as it arrives with a replica assignment. Same as PartitionConfig, with the log
+ * config under `config`.
+ */
 export interface AssignedSettings extends Omit<PartitionConfig, "log"> {
   readonly config: LogConfig;
 }
 
-/** A replica that this node is to have, as the controller decided it. */
+/** A replica that the controller has assigned to this broker. */
 export interface ReplicaAssignment extends AssignedSettings {
   readonly topic: string;
   readonly partitionIndex: number;
   readonly topicId: Uuid;
-  /** Where the cluster knows it to lie; left out: anywhere. */
+  /**
+   * The log directory that the cluster metadata records for the replica. If omitted, any directory
+   * will do.
+   */
   readonly directoryId?: Uuid;
   readonly leaderEpoch: number;
 }
 
-/** One that leads. */
+/** An assignment that makes this broker the partition's leader. */
 export interface LeaderAssignment extends ReplicaAssignment, Leadership {}
 
-/** One that follows; leader -1: nobody, for now. */
+/**
+ * An assignment that makes this broker a follower. `leaderId` is -1 while the partition has no
+ * leader.
+ */
 export interface FollowerAssignment extends ReplicaAssignment {
   readonly leaderId: number;
-  /** Whether it is in the ISR: then consumers may read here (KIP-392). */
+  /** Whether this replica is in the ISR, in which case consumers may read from it (KIP-392). */
   readonly isInSync: boolean;
 }
 
-/** Of the topic, as a partition obeys it. */
+/** Extracts the PartitionConfig from an assignment. */
 export function configOf(settings: AssignedSettings): PartitionConfig {
   const { config: log, minInsyncReplicas, isUncleanElectionEnabled } = settings;
   return { log, minInsyncReplicas, isUncleanElectionEnabled };
 }
 
-/** Whether the controller could let no other replica lead without this one's help (R15). */
+/**
+ * Whether the controller cannot elect any other replica, even uncleanly. Such a leader may
+ * acknowledge without a lease (rule `leader-lease`).
+ */
 export function leadsAlone(
   { isElectableElsewhere, replicas }: Leadership,
   { isUncleanElectionEnabled }: PartitionConfig,
@@ -55,7 +70,7 @@ export function leadsAlone(
   return !isElectableElsewhere && !(isUncleanElectionEnabled && replicas.length > 1);
 }
 
-/** What the ISR's size is held against. */
+/** Collects the replica counts needed to check min.insync.replicas. */
 export function isrSizesOf(leadership: Leadership, config: PartitionConfig): IsrSizes {
   return {
     committedIsrSize: leadership.isr.length,

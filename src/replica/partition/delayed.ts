@@ -2,17 +2,23 @@ import type { Timer } from "../../base/clock.ts";
 import { must } from "../../base/assert.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 
-/** Waits until a mark of a partition (safe position, high watermark, low watermark) reaches `endOffset`. */
+/**
+ * A request waiting for one of a partition's offsets (safe end offset, high watermark or low
+ * watermark) to reach `endOffset`.
+ */
 export interface AckWaiter {
   readonly endOffset: number;
-  /** Called once. null: the mark is there; else it never will be, as far as this waiter goes. */
+  /**
+   * Called once: with null when the offset is reached, or with an error if the request will never
+   * be acknowledged.
+   */
   settle(refusal: KafkaError | null): void;
 }
 
 /**
- * Waiters of one mark, sorted by the offset that they wait for: an advance wakes all that it
- * satisfies by looking at those alone. Appends arrive in order, so that adding is a push; only a
- * repeat of an idempotent batch (X2) is inserted further in front.
+ * The waiters on one partition offset, sorted by `endOffset`, so that an advance touches only the
+ * waiters it satisfies. Appends arrive in offset order, so adding is usually a push. Only a retried
+ * idempotent batch is inserted further ahead (invariant `retry-returns-same-offset`).
  */
 export class AckQueue {
   readonly #waiters: AckWaiter[] = [];
@@ -30,31 +36,31 @@ export class AckQueue {
     }
   }
 
-  /** Forgets a waiter that has given up; it is not called any more. */
+  /** Removes a waiter without settling it. */
   remove(waiter: AckWaiter): void {
     const index = this.#waiters.lastIndexOf(waiter);
     if (index >= 0) this.#waiters.splice(index, 1);
   }
 
-  /** Whether anybody waits for no more than that. */
+  /** Whether any waiter is satisfied once the offset reaches `endOffset`. */
   isDue(endOffset: number): boolean {
     const first = this.#waiters[0];
     return first !== undefined && first.endOffset <= endOffset;
   }
 
-  /** The mark has reached `endOffset`. */
+  /** Settles, successfully, all waiters at or below `endOffset`. */
   release(endOffset: number): void {
     if (!this.isDue(endOffset)) return;
     const released = this.#waiters.splice(0, this.#countUpTo(endOffset));
     for (const waiter of released) waiter.settle(null);
   }
 
-  /** The mark will move no more. */
+  /** Fails all waiters with the given error. */
   refuse(refusal: KafkaError): void {
     for (const waiter of this.#waiters.splice(0)) waiter.settle(refusal);
   }
 
-  /** How many wait for `endOffset` or less. */
+  /** Returns the number of waiters at or below `endOffset`, by binary search. */
   #countUpTo(endOffset: number): number {
     let low = 0;
     let high = this.#waiters.length;
@@ -67,20 +73,32 @@ export class AckQueue {
   }
 }
 
-/** Where the acks of a request come from: a partition that this replica leads. */
+/** A leader partition, as seen by the requests that wait for its acks. */
 export interface AckSource {
   awaitAck(waiter: AckWaiter, kind: AckKind): void;
-  /** The waiter gives up its ack, and is settled once what lies below `endOffset` is written. */
+  /**
+   * Gives up on the waiter's ack, and settles it once the records below its `endOffset` are
+   * written.
+   */
   awaitWrite(waiter: AckWaiter): void;
 }
 
-/** -1 (all): the high watermark; 1 and 0: the leader's own safe position (R4). */
+/**
+ * The producer's `acks` value. -1 (all) waits for the high watermark; 1 and 0 wait for the leader's
+ * safe end offset (rule `flush-on-followers`).
+ */
 export type RequiredAcks = -1 | 0 | 1;
 
-/** What is acknowledged: records, or a deletion of records, which waits for the low watermark. */
+/**
+ * The kind of operation to acknowledge: an append with the given `acks`, or a DeleteRecords
+ * request, which waits for the low watermark.
+ */
 export type AckKind = RequiredAcks | "deletion";
 
-/** Resolves when the source has the ack up to `endOffset`; rejects with KafkaError when it never will. */
+/**
+ * Resolves when the records below `endOffset` can be acknowledged. Rejects with KafkaError if they
+ * never can.
+ */
 export function whenAcked(
   source: AckSource,
   endOffset: number,
@@ -97,24 +115,30 @@ export function whenAcked(
 
 /** One partition's ack within an AckGroup. */
 export interface PendingAck extends AckWaiter {
-  /** Why the append must not be acknowledged; null: it may be. Read it when the group is done. */
+  /**
+   * The error to return to the client, or null on success. Valid once the group's wait has
+   * resolved.
+   */
   readonly refusal: KafkaError | null;
 }
 
-/** A parked request, as Deadlines sees it. */
+/** A parked request that can time out. */
 export interface Expirable {
-  /** Called at most once, in an event of its own. */
+  /** Called at most once, from a timer callback, when the deadline passes. */
   expire(): void;
 }
 
-/** All acks that one Produce request waits for; it is answered when the last has come, or in time. */
+/**
+ * The acks that one Produce request waits for, one per partition. The response is sent when all
+ * have settled or the request times out.
+ */
 export class AckGroup implements Expirable {
   readonly #acks: GroupAck[] = [];
   #pendingCount = 0;
   #resolve: (() => void) | null = null;
   #deadline: Deadline | null = null;
 
-  /** Waits for the partition's mark too. Before `wait`. */
+  /** Adds a partition's ack to the group. Must be called before `wait`. */
   add(source: AckSource, endOffset: number, kind: AckKind): PendingAck {
     const ack = new GroupAck(this, source, endOffset);
     this.#acks.push(ack);
@@ -124,9 +148,11 @@ export class AckGroup implements Expirable {
   }
 
   /**
-   * Resolves when every ack is settled. Those that are not after `timeoutMs` are refused with
-   * REQUEST_TIMED_OUT: the records stay in the log, and may yet be committed. But not before they are
-   * written: who is answered sends more, and would fill the memory of a slow disk.
+   * Resolves when every ack has settled. Acks still pending after `timeoutMs` fail with
+   * REQUEST_TIMED_OUT; their records stay in the log and may still be committed.
+   *
+   * A timeout is reported only once the records are written. This is backpressure: a client that
+   * gets a response sends more data, which would pile up in memory behind a slow disk.
    */
   wait(deadlines: Deadlines, timeoutMs: number): Promise<void> {
     if (this.#pendingCount === 0) return Promise.resolve();
@@ -134,7 +160,7 @@ export class AckGroup implements Expirable {
     return this.#settled();
   }
 
-  /** As `wait`, for a request that has no deadline. */
+  /** Like `wait`, but without a timeout. */
   waitForever(): Promise<void> {
     return this.#pendingCount === 0 ? Promise.resolve() : this.#settled();
   }
@@ -143,7 +169,7 @@ export class AckGroup implements Expirable {
     for (const ack of this.#acks) if (!ack.isSettled) ack.expire();
   }
 
-  /** Only its own acks call it. */
+  /** Counts one ack as settled. Called only by the group's own acks. */
   onSettled(): void {
     this.#pendingCount -= 1;
     if (this.#pendingCount > 0) return;
@@ -184,23 +210,28 @@ class GroupAck implements PendingAck {
   }
 }
 
-/** A place in Deadlines. */
+/** A handle to a deadline registered with Deadlines. */
 export interface Deadline {
   cancel(): void;
 }
 
-/** What Deadlines needs of a clock or a timer queue. */
+/** The part of a clock or timer queue that Deadlines uses. */
 export interface DeadlineTimers {
   after(delayMs: number, callback: () => void): Timer;
 }
 
-/** The longest that a request is parked, whatever it asks for: bounds the number of buckets. */
+/**
+ * Max time a request stays parked, whatever timeout it asks for. This bounds the number of deadline
+ * buckets.
+ */
 export const MAX_PARKED_MS = 600_000;
 
 /**
- * Deadlines of parked requests. Nearly all requests are answered long before, thousands a second, so
- * a deadline costs one link of a ring and leaves nothing behind when it is cancelled; a timer belongs
- * to a whole bucket. A request expires up to `granularityMs` late, never early.
+ * Tracks the timeouts of parked requests, like the timing wheel in Kafka's purgatory.
+ *
+ * Thousands of requests per second complete long before their timeout, so a deadline is just a
+ * linked list node that leaves nothing behind when cancelled. Deadlines are grouped into buckets
+ * that share one timer. A request expires up to `granularityMs` late, never early.
  */
 export class Deadlines {
   readonly #clock: { nowMs(): number };
@@ -217,7 +248,7 @@ export class Deadlines {
     this.#granularityMs = options.granularityMs;
   }
 
-  /** How many requests are parked. */
+  /** The number of parked requests. */
   get parkedCount(): number {
     let count = 0;
     for (const bucket of this.#buckets.values()) {
@@ -226,7 +257,10 @@ export class Deadlines {
     return count;
   }
 
-  /** Expires `parked` in `delayMs` (at most MAX_PARKED_MS) or a little more, unless cancelled before. */
+  /**
+   * Schedules `parked` to expire after `delayMs`, capped at MAX_PARKED_MS, unless the deadline is
+   * cancelled first.
+   */
   add(delayMs: number, parked: Expirable): Deadline {
     const nowMs = this.#clock.nowMs();
     const dueMs = nowMs + Math.min(Math.max(0, delayMs), MAX_PARKED_MS);
@@ -250,9 +284,12 @@ export class Deadlines {
   }
 }
 
-/** One of the ring that a bucket is. A Set would call into the runtime for each hash, and to shrink again. */
+/**
+ * A node in a bucket's circular doubly linked list. A Set would be slower, because hashing and
+ * shrinking call into the V8 runtime.
+ */
 class Link implements Deadline {
-  /** null: the bucket itself, where its ring begins and ends. */
+  /** The parked request, or null for the sentinel node that represents the bucket. */
   readonly parked: Expirable | null;
   next: Link = this;
   #previous: Link = this;
@@ -261,7 +298,7 @@ class Link implements Deadline {
     this.parked = parked;
   }
 
-  /** Of a bucket: behind all that are in it. */
+  /** Adds a request at the tail of the list. Call it on the sentinel node. */
   append(parked: Expirable): Link {
     const link = new Link(parked);
     link.next = this;

@@ -1,6 +1,6 @@
 import type { Partition } from "./partition.ts";
 
-/** The end of a leader epoch in a log; both -1: nothing is known of it. */
+/** A leader epoch and the offset at which it ends in a log. Both are -1 if the epoch is unknown. */
 export interface EndOfEpoch {
   readonly leaderEpoch: number;
   readonly endOffset: number;
@@ -9,10 +9,11 @@ export interface EndOfEpoch {
 export const UNKNOWN_END: EndOfEpoch = { leaderEpoch: -1, endOffset: -1 };
 
 /**
- * Kafka's answer to OffsetForLeaderEpoch (KIP-101, KIP-279, KIP-320). The log knows the epochs that wrote
- * something. The epoch that leads now counts from its beginning, as a consumer that looked up the log's
- * end then has it without ever having read a batch of it: to be told that nothing is known of it would
- * send that consumer back to where auto.offset.reset says.
+ * Computes the OffsetForLeaderEpoch result for `epoch`, as Kafka does (KIP-101, KIP-279, KIP-320).
+ *
+ * The log knows only the epochs that wrote records, but the current leader epoch must be known from
+ * its start. A consumer learns that epoch from ListOffsets without reading any batch of it, and
+ * would fall back to auto.offset.reset if the epoch were reported as unknown.
  */
 export function endOfEpoch(
   {
@@ -25,11 +26,12 @@ export function endOfEpoch(
   epoch: number,
 ): EndOfEpoch {
   const { latestLeaderEpoch } = log;
-  // Also of one above that which leads: after an old state of the metadata was restored, followers must not throw away
-  // what they have of it.
+  // This includes epochs above the current leader epoch: after older metadata has been restored,
+  // followers must not truncate the records of those epochs.
   if (epoch <= latestLeaderEpoch) return log.endOffsetForEpoch(epoch);
   if (epoch < 0 || epoch > leaderEpoch) return UNKNOWN_END;
-  // Between the last that wrote and the one that leads: it ended where that one did.
+  // An epoch between the last one that wrote records and the current one is empty, so it ends at
+  // the log end.
   const isKnown = epoch === leaderEpoch || latestLeaderEpoch === -1;
   return { leaderEpoch: isKnown ? epoch : latestLeaderEpoch, endOffset: logEndOffset };
 }

@@ -1,36 +1,45 @@
 import { SizesByOffset } from "../stream/sizes-by-offset.ts";
 
-/** So many batches are told apart: a high watermark may stand for days while producers go on. */
+/**
+ * Max number of uncommitted batches tracked individually. The high watermark may stall for days
+ * while producers keep writing.
+ */
 const MAX_UNEXPOSED_COUNT = 1_000;
 
-/** About how many bytes a high watermark has moved over: that tells a waiting fetch whether it has its `min_bytes`, without a read. */
+/**
+ * Estimates how many bytes each high watermark advance exposes to consumers, so that a waiting
+ * fetch can check `min_bytes` without reading the log.
+ */
 export class ExposedBytes {
   readonly #unexposed = new SizesByOffset(MAX_UNEXPOSED_COUNT);
   #totalBytes = 0;
 
-  /** Of all that it has moved over so far. It only grows. */
+  /** Total bytes that the high watermark has passed so far. Never decreases. */
   get totalBytes(): number {
     return this.#totalBytes;
   }
 
-  /** Of the batches above it. */
+  /** Bytes of the batches above the high watermark. */
   get unexposedBytes(): number {
     return this.#unexposed.totalBytes;
   }
 
-  /** A batch was appended that ends at `endOffset`. */
+  /** Records an appended batch that ends at `endOffset`. */
   noteBatch(endOffset: number, sizeBytes: number): void {
     this.#unexposed.add(endOffset, sizeBytes);
   }
 
-  /** It has moved up to there; returns over how many bytes. At least one: it may also move over what was in the log before anybody counted. */
+  /**
+   * Advances to a new high watermark and returns the bytes it exposed. Returns at least 1, because
+   * it may pass records that were in the log before counting began.
+   */
   exposeUpTo(highWatermark: number): number {
     const bytes = Math.max(1, this.#unexposed.takeUpTo(highWatermark));
     this.#totalBytes += bytes;
     return bytes;
   }
 
-  /** The log ends there now. */
+  /** Forgets the batches beyond `endOffset` after a log truncation. */
   truncateTo(endOffset: number): void {
     this.#unexposed.truncateTo(endOffset);
   }

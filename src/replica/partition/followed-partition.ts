@@ -14,41 +14,48 @@ import { batchesOf, type ReplicatedBatch } from "./replicated-batches.ts";
 import type { FollowerAnswer, Frame, ReplicaPosition } from "../stream/replication-messages.ts";
 import type { FollowedLog } from "../stream/replication-ports.ts";
 
+/** The broker services and callbacks that a follower replica uses. */
 export interface FollowedPartitionDependencies {
   readonly logger: Logger;
-  /** Notes, durably, how far the log is durable. Throws KafkaError. */
+  /** Durably checkpoints the log's recovery point. Throws KafkaError. */
   readonly checkpointRecoveryPoint: (log: PartitionLog) => Promise<void>;
   readonly logStarts: Pick<LogStarts, "advance" | "durableStartOf">;
-  /** Its log has failed: nothing can be taken in. */
+  /** Called when the partition's log has failed and cannot accept records. */
   readonly onFailed: (partition: FollowedPartition) => void;
-  /** Its log has healed, or has moved: it may be followed again. */
+  /** Called when the log has recovered or moved to another directory, so replication can resume. */
   readonly onReady: (partition: FollowedPartition) => void;
 }
 
 /**
- * One partition that this node follows: its log becomes what the leader's is (R-1). All that changes it is synchronous, but for
- * what cuts the log, and nothing is taken in meanwhile. Nothing is acknowledged here; clients may read (`reads`).
+ * A follower replica. It keeps its log identical to the leader's (invariant
+ * `replica-log-matching`).
+ *
+ * All changes are synchronous except truncation, during which no frames are appended. A follower
+ * never acknowledges produce requests, but consumers may read from it through `reads`.
  */
 export class FollowedPartition implements FollowedLog {
   readonly topic: string;
   readonly partitionIndex: number;
   readonly topicId: Uuid;
   readonly leaderEpoch: number;
-  /** -1: nobody leads. */
+  /** The leader's broker id, or -1 if the partition has no leader. */
   readonly leaderId: number;
   readonly reads: FollowedReads;
-  /** As the controller has it. */
+  /** Whether this replica is in the ISR, according to the cluster metadata. */
   #isInSync = false;
   readonly #dependencies: FollowedPartitionDependencies;
   #log: PartitionLog;
   #highWatermark: number;
   #onProgress: (() => void) | null = null;
-  /** null: the log has its own. */
+  /** The latest log config, or null if it has not been updated since the log was opened. */
   #config: LogConfig | null = null;
-  /** Cuts, one at a time. */
+  /** Serializes truncations and log replacements. */
   readonly #cuts = new Mailbox();
   #isClosed = false;
-  /** Before the gap that a compaction of the leader has left, and that no checkpoint covers yet; null: none. */
+  /**
+   * Start of the first offset gap (left by compaction on the leader) that the recovery point
+   * checkpoint does not cover yet, or null.
+   */
   #gapOffset: number | null = null;
   #gapEndOffset = 0;
   #isSettlingGap = false;
@@ -86,7 +93,10 @@ export class FollowedPartition implements FollowedLog {
     return this.#isClosed;
   }
 
-  /** As far as this node has heard of it: never above its own log's end (R-14). */
+  /**
+   * The high watermark last received from the leader, capped at the local log end offset (invariant
+   * `follower-high-watermark-bounded`).
+   */
   get highWatermark(): number {
     return this.#highWatermark;
   }
@@ -97,9 +107,10 @@ export class FollowedPartition implements FollowedLog {
 
   get position(): ReplicaPosition {
     const { logStartOffset, logEndOffset, latestLeaderEpoch } = this.#log;
-    // An epoch that has no record left says nothing about what comes next.
+    // If the log is empty, its latest epoch says nothing about where it diverges.
     const lastFetchedEpoch = logEndOffset > logStartOffset ? latestLeaderEpoch : -1;
-    // The leader tells clients of it, so no crash may take it back.
+    // Report the durable log start offset: the leader passes it on to clients, so a crash must not
+    // undo it.
     const durableStart = this.#dependencies.logStarts.durableStartOf(this.#log);
     return { fetchOffset: logEndOffset, lastFetchedEpoch, logStartOffset: durableStart };
   }
@@ -109,8 +120,9 @@ export class FollowedPartition implements FollowedLog {
   }
 
   /**
-   * Recovery takes a gap in the offsets for damage, unless it lies below the recovery point: so what comes behind one counts when a
-   * checkpoint covers it.
+   * The offset up to which this replica counts toward the high watermark. Log recovery treats an
+   * offset gap above the recovery point as corruption, so records after a gap count only once a
+   * checkpoint covers them.
    */
   get safeOffset(): number {
     return Math.min(this.#log.safeEndOffset, this.#gapOffset ?? Infinity);
@@ -145,7 +157,8 @@ export class FollowedPartition implements FollowedLog {
       case "outOfRange":
         return await this.#restartAt(answer.logStartOffset);
       case "refused":
-        // The leader has not heard yet that it leads, or its disk has no room.
+        // The leader may not have learned of its election yet, or its disk may be full, so retry
+        // unless our epoch is stale.
         return answer.error === "FENCED_LEADER_EPOCH" ? "never" : "later";
     }
   }
@@ -154,12 +167,18 @@ export class FollowedPartition implements FollowedLog {
     this.#onProgress = listener;
   }
 
-  /** To read here; a consumer has to go where all that is committed is: what is out of sync may be far behind. */
+  /**
+   * Returns the read view for a client, or an error that sends a consumer back to the leader if
+   * this replica is out of sync and may be far behind.
+   */
   readsIn(scope: "in-sync" | "any"): FollowedReads | "OFFSET_NOT_AVAILABLE" {
     return this.#isInSync || scope === "any" ? this.reads : "OFFSET_NOT_AVAILABLE";
   }
 
-  /** The controller's next decision that leaves it with its leader. Only the manager calls it. */
+  /**
+   * Applies a metadata update that keeps the same leader and leader epoch. Called only by
+   * ReplicaManager.
+   */
   update({ config, isInSync }: Pick<FollowerAssignment, "config" | "isInSync">): void {
     this.#isInSync = isInSync;
     this.updateConfig(config);
@@ -172,25 +191,26 @@ export class FollowedPartition implements FollowedLog {
   }
 
   /**
-   * Goes on with the log in another place; `open` closes the one before in order, and nothing is taken in
-   * meanwhile. Only the manager calls it.
+   * Switches to the log in another directory. `open` must close the old log cleanly; no frames are
+   * appended meanwhile. Called only by ReplicaManager.
    */
   replaceLog(open: () => Promise<PartitionLog>): Promise<void> {
     return this.#cuts.run(async () => {
       this.#log = await open();
-      // Settings may have changed while it moved.
+      // The config may have changed during the move.
       if (this.#config !== null) this.#log.updateConfig(this.#config);
       this.#listen();
       if (this.#gapOffset !== null && (await this.#coverGap(this.#log))) this.#gapOffset = null;
       this.#advanced();
-      // Stated anew: its leader keeps account of what waits for each log directory.
+      // Send a new fetch position, because the leader accounts for in-flight bytes per log
+      // directory.
       if (!this.#isClosed && this.#log.failure === null) this.#dependencies.onReady(this);
     });
   }
 
   /**
-   * Takes nothing in any more; resolves when nothing is cut any more, and a checkpoint covers what came behind a gap: whoever has
-   * the log next knows nothing of it. Idempotent.
+   * Stops replicating. Resolves once no truncation is running and a checkpoint covers any offset
+   * gap, which the log's next owner would not know about. Idempotent.
    */
   async close(): Promise<void> {
     this.#isClosed = true;
@@ -222,7 +242,10 @@ export class FollowedPartition implements FollowedLog {
     this.#onProgress?.();
   }
 
-  /** false: one of them does not come behind the log's end, or is of an older epoch. */
+  /**
+   * Appends batches in order. Returns false on reaching one that overlaps the log or has an older
+   * leader epoch.
+   */
   #append(batches: readonly ReplicatedBatch[]): boolean {
     const log = this.#log;
     for (const { baseOffset, leaderEpoch, bytes } of batches) {
@@ -237,7 +260,10 @@ export class FollowedPartition implements FollowedLog {
     return true;
   }
 
-  /** Once all that came behind the gap is written, a checkpoint is made that covers it. */
+  /**
+   * Checkpoints the recovery point past the offset gap, once the batch after the gap has been
+   * written.
+   */
   #settleGap(): void {
     if (this.#isClosed || this.#isSettlingGap) return;
     if (this.#log.writtenEndOffset < this.#gapEndOffset) return;
@@ -251,7 +277,10 @@ export class FollowedPartition implements FollowedLog {
     });
   }
 
-  /** false: the log has failed, or was closed, and others are told. */
+  /**
+   * Fsyncs the log and checkpoints its recovery point. Returns false if the log has failed or was
+   * closed, which is reported elsewhere.
+   */
   async #coverGap(log: PartitionLog): Promise<boolean> {
     try {
       await log.flush();
@@ -263,7 +292,10 @@ export class FollowedPartition implements FollowedLog {
     }
   }
 
-  /** What the leader has deleted goes here, too, as far as it is committed (S13). */
+  /**
+   * Advances the log start offset to the leader's, but not beyond the high watermark (invariant
+   * `delete-only-committed`).
+   */
   #followLogStart(logStartOffset: number): void {
     const { logStarts } = this.#dependencies;
     const offset = Math.min(logStartOffset, this.#highWatermark);
@@ -277,8 +309,9 @@ export class FollowedPartition implements FollowedLog {
   }
 
   /**
-   * The leader's log starts within a batch, and an empty one has to begin where that does. It takes the batch at once: with an end
-   * below the leader's start it would not fit.
+   * Handles a leader whose log start offset falls inside a batch: restarts the empty local log at
+   * that batch's base offset. The frame is appended at once, because a log that ends below the
+   * leader's start offset would be out of range.
    */
   async #beginAt({ baseOffset, nextOffset }: ReplicatedBatch, frame: Frame): Promise<void> {
     const { logStartOffset, logEndOffset } = this.#log;
@@ -316,7 +349,8 @@ export class FollowedPartition implements FollowedLog {
         logEndOffset,
         highWatermark,
       };
-      // Committed records go only after an unclean election (R-11), or when the leader has deleted them.
+      // Committed records are removed only after an unclean election, or if the leader has deleted
+      // them (invariant `no-committed-truncation`).
       if (offset < highWatermark) logger.warn(facts, `the log ${what} below its high watermark`);
       else logger.info(facts, `the log ${what} where it parts from its leader's`);
       try {

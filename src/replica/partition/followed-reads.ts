@@ -8,11 +8,11 @@ import type {
 } from "./readable-partition.ts";
 import { noTraffic, type Traffic } from "./traffic.ts";
 
-/** The replica that is read. */
+/** The follower replica that a FollowedReads serves reads from. */
 export interface FollowedReplica {
   readonly log: PartitionLog;
   readonly leaderEpoch: number;
-  /** As far as its leader has told. */
+  /** The high watermark last received from the leader. */
   readonly highWatermark: number;
   readonly isClosed: boolean;
 }
@@ -20,13 +20,17 @@ export interface FollowedReplica {
 const NOBODY: readonly ReadableFollower[] = [];
 
 /**
- * What clients read of a partition that is followed here (KIP-392): what its leader has told to be committed
- * (R-14), as far as it is written here. Whoever waits is woken as on a leader.
+ * The consumer's view of a follower replica (KIP-392). It exposes the records that the leader has
+ * reported as committed and that are written locally (invariant `follower-high-watermark-bounded`).
+ * Waiting fetches are woken as on a leader.
  */
 export class FollowedReads implements ReadablePartition {
   readonly traffic: Traffic = noTraffic();
   readonly isHighWatermarkKnown = true;
-  /** The leader may have it, or may say that it is out of range: only then a consumer is to start elsewhere. */
+  /**
+   * The error for a fetch beyond the local log end. It is retriable because the leader may have
+   * that offset; only the leader can declare it out of range.
+   */
   readonly beyondEnd = "OFFSET_NOT_AVAILABLE";
   maxMessageBytes = Infinity;
   readonly #replica: FollowedReplica;
@@ -90,12 +94,14 @@ export class FollowedReads implements ReadablePartition {
     this.#watchers.delete(watcher);
   }
 
-  /** A batch was taken in that ends there. */
+  /** Records an appended batch that ends at `endOffset`. */
   noteBatch(endOffset: number, sizeBytes: number): void {
     this.#exposed.noteBatch(endOffset, sizeBytes);
   }
 
-  /** The high watermark, or what is written, may have moved. */
+  /**
+   * Wakes waiting fetches if the high watermark or the written end offset has exposed more records.
+   */
   advance(): void {
     const { highWatermark } = this;
     if (highWatermark <= this.#exposedOffset) return;
@@ -104,13 +110,13 @@ export class FollowedReads implements ReadablePartition {
     for (const watcher of this.#watchers) watcher.onExposed(bytes);
   }
 
-  /** The log was cut, or has lost what was not written. */
+  /** Resets the byte accounting after the log was truncated or lost its unwritten records. */
   truncated(): void {
     this.#exposed.truncateTo(this.logEndOffset);
     this.#exposedOffset = this.highWatermark;
   }
 
-  /** It is followed no more, or its log has failed. */
+  /** Wakes all waiting fetches, because the replica has stopped following or its log has failed. */
   end(): void {
     const watchers = [...this.#watchers];
     this.#watchers.clear();

@@ -10,7 +10,7 @@ import type {
   LedPartitionWatcher,
 } from "../stream/replication-ports.ts";
 
-/** The partition that a session is with. */
+/** The leader partition, as seen by its followers' replication sessions. */
 export interface SessionHost {
   readonly leaderEpoch: number;
   readonly highWatermark: number;
@@ -22,11 +22,11 @@ export interface SessionHost {
   onSessionEnd(follower: Follower): void;
 }
 
-/** The followers' sessions with one partition that is led here: one a broker. */
+/** The replication sessions of one leader partition, at most one per follower broker. */
 export class FollowerSessions {
   readonly #sessions = new Map<number, Session>();
 
-  /** Takes the place of the broker's older one. */
+  /** Starts a session, ending the broker's previous session if it has one. */
   begin(
     host: SessionHost,
     follower: Follower,
@@ -40,19 +40,19 @@ export class FollowerSessions {
     return session;
   }
 
-  /** Those whose logs could be read from that offset on. */
+  /** Returns the followers whose logs could serve a fetch at `offset`. */
   having(offset: number): ReadableFollower[] {
     return [...this.#sessions.values()]
       .filter((each) => each.followerStartOffset <= offset && each.receivedOffset >= offset)
       .map(({ follower, receivedOffset }) => ({ brokerId: follower.brokerId, receivedOffset }));
   }
 
-  /** Where the logs of these brokers start; -1: of one that does not follow. */
+  /** Returns the log start offset of each broker, or -1 for a broker without a session. */
   startsOf(brokerIds: readonly number[]): number[] {
     return brokerIds.map((id) => this.#sessions.get(id)?.followerStartOffset ?? -1);
   }
 
-  /** There may be more to send to each. */
+  /** Notifies every session that there may be new data to send. */
   tell(): void {
     for (const session of this.#sessions.values()) session.watcher.onNews();
   }

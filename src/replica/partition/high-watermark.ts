@@ -1,21 +1,20 @@
-/**
- * When the high watermark moves. Pure: what is known of the replicas goes in, an offset comes out.
- * The leader alone is the case of one in-sync position; followers add theirs.
- */
+/** The rules for advancing the high watermark, as pure functions of the replicas' offsets. */
 
-/** How many replicas there are, and how many of them must be in sync. */
+/** The replica counts needed to check min.insync.replicas. */
 export interface IsrSizes {
-  /** Members of the ISR that the controller has committed. */
+  /** The size of the ISR as committed by the controller, excluding pending changes. */
   readonly committedIsrSize: number;
   readonly minInsyncReplicas: number;
   readonly replicationFactor: number;
 }
 
 /**
- * The high watermark after `highWatermark`, from the safe positions (R4) of all members of ISR and
- * pending ISR, the leader's own included: the least of them, as all must have a record before it counts
- * as committed (R3, R-7). It never falls (R-8), and stands still while the committed ISR is too small to
- * be believed (R6, R-15).
+ * Returns the new high watermark: the min safe end offset over the ISR and pending ISR, leader
+ * included. A record is committed only once all of them have it (rules `commit-on-full-isr` and
+ * `flush-on-followers`, invariant `high-watermark-covers-pending-isr`).
+ *
+ * The result never decreases, and does not advance while the committed ISR is below min ISR (rule
+ * `strict-min-isr`).
  */
 export function nextHighWatermark(
   highWatermark: number,
@@ -28,7 +27,7 @@ export function nextHighWatermark(
   return least === Infinity ? highWatermark : Math.max(highWatermark, least);
 }
 
-/** Whether the committed ISR is large enough for acks=all (R6). */
+/** Whether the committed ISR is large enough to accept acks=all writes (rule `strict-min-isr`). */
 export function hasEnoughInsyncReplicas(sizes: IsrSizes): boolean {
   return (
     sizes.committedIsrSize >=
@@ -36,12 +35,14 @@ export function hasEnoughInsyncReplicas(sizes: IsrSizes): boolean {
   );
 }
 
-/** Whether it still would be with one member less. */
+/** Whether the ISR would still satisfy min.insync.replicas after losing one member. */
 export function hasSpareReplica(sizes: IsrSizes): boolean {
   return hasEnoughInsyncReplicas({ ...sizes, committedIsrSize: sizes.committedIsrSize - 1 });
 }
 
-/** A topic of fewer replicas than min.insync.replicas asks for all that it has (R6, KIP-966). */
+/**
+ * Returns min.insync.replicas capped at the replication factor (KIP-966, rule `strict-min-isr`).
+ */
 export function effectiveMinInsyncReplicas(
   minInsyncReplicas: number,
   replicationFactor: number,

@@ -5,37 +5,47 @@ import { type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts
 import type { BrokerIncarnations, IsrProposal } from "./isr-state.ts";
 import type { Partition } from "./partition.ts";
 
-/** An ISR that a leader asks the controller for. */
+/** One partition's entry in an AlterPartition request. */
 export interface IsrChange {
   readonly topicId: Uuid;
   readonly partitionIndex: number;
   readonly proposal: IsrProposal;
-  /** The leader has lost records that its followers may have (alter-partition.ts). */
+  /**
+   * Whether the leader has lost records that its followers may have, and so needs a new leader
+   * epoch.
+   */
   readonly hasLostRecords?: boolean;
 }
 
-/** AlterPartition: one outcome a change, in their order. Rejects with KafkaError: it is not known what became of them. */
+/**
+ * Sends an AlterPartition request. Resolves with an error, or null for success, for each change in
+ * order. Rejects with KafkaError if the outcome is unknown.
+ */
 export type AlterIsr = (changes: readonly IsrChange[]) => Promise<readonly (ErrorName | null)[]>;
 
+/** The broker services that IsrChanges uses. */
 export interface IsrChangesDependencies {
   readonly alterIsr: AlterIsr;
   readonly brokers: BrokerIncarnations;
-  /** See Replication. */
+  /** Whether this broker's leader lease is valid (rule `leader-lease`). */
   readonly holdsLease: () => boolean;
-  /** replica.lag.time.max.ms. */
+  /** Returns the current value of replica.lag.time.max.ms. */
   readonly lagMaxMs: () => number;
   readonly timers: TimerQueue;
   readonly logger: Logger;
 }
 
 const RETRY_MS = 100;
-/** In one request; more wait for the next. */
+/** Max partitions per AlterPartition request. The rest wait for the next request. */
 const MAX_CHANGES = 1_000;
 
-/** Nothing was changed, and nothing newer is known to the controller. */
+/** Errors that guarantee the controller changed nothing and has no newer partition state. */
 const REFUSALS: ReadonlySet<ErrorName> = new Set(["INELIGIBLE_REPLICA", "INVALID_REQUEST"]);
 
-/** Brings the ISRs of the partitions that are led here to the controller: one request at a time for all of them. */
+/**
+ * Sends the ISR changes of this broker's leader partitions to the controller, batched into one
+ * AlterPartition request at a time. Corresponds to Kafka's AlterPartitionManager.
+ */
 export class IsrChanges {
   readonly #dependencies: IsrChangesDependencies;
   readonly #waiting = new Set<Partition>();
@@ -46,14 +56,14 @@ export class IsrChanges {
     this.#dependencies = dependencies;
   }
 
-  /** Its ISR may be another than the committed one. */
+  /** Queues a partition whose ISR may need to shrink or expand. */
   consider(partition: Partition): void {
     if (this.#isClosed) return;
     this.#waiting.add(partition);
     if (!this.#isPumping) void this.#pump();
   }
 
-  /** There is a lease again: what has waited for it is asked for. */
+  /** Sends the changes that were waiting for the leader lease. */
   onLease(): void {
     if (this.#waiting.size > 0 && !this.#isPumping) void this.#pump();
   }
@@ -66,7 +76,7 @@ export class IsrChanges {
   async #pump(): Promise<void> {
     this.#isPumping = true;
     try {
-      // What comes in the same turn goes together.
+      // Wait for a microtask, so that changes queued in the same tick share one request.
       await Promise.resolve();
       for (let asked = this.#proposals(); asked.length > 0; asked = this.#proposals()) {
         await this.#ask(asked);
@@ -79,7 +89,9 @@ export class IsrChanges {
   #proposals() {
     const { holdsLease, lagMaxMs, brokers, logger } = this.#dependencies;
     const asked: { readonly partition: Partition; readonly change: IsrChange }[] = [];
-    // Nobody would answer, and as who was asked in might lead, a leader that goes on alone would give no acks (R15).
+    // Without a lease the controller is probably unreachable. Also, a pending ISR member could be
+    // elected, so proposing one would stop a sole leader from acknowledging writes (rule
+    // `leader-lease`).
     if (!holdsLease()) return asked;
     for (const partition of this.#waiting) {
       if (asked.length === MAX_CHANGES) break;
@@ -129,8 +141,9 @@ export class IsrChanges {
 }
 
 /**
- * See IsrState.settle. Something newer that a controller has refused for may never be committed, if that controller is deposed:
- * so it is asked again until the metadata say what holds.
+ * Classifies an AlterPartition error for `IsrState.settle`. An error caused by newer controller
+ * state counts as "unknown": that state may never be committed if the controller is deposed. The
+ * change is therefore retried until the metadata settles it.
  */
 function meaningOf(error: ErrorName | null): "refused" | "unknown" | "told" {
   if (error === null) return "told";

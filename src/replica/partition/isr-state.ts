@@ -1,9 +1,9 @@
 import type { Follower } from "../stream/replication-ports.ts";
 
-/** A member of an ISR that a leader asks for, in the incarnation that it has heard (KIP-903). */
+/** A member of a proposed ISR, with the broker epoch that the leader knows for it (KIP-903). */
 export type IsrMember = Follower;
 
-/** What the controller has committed about a partition's replicas, as their leader needs it. */
+/** A partition's replicas, ISR and epochs, as committed by the controller. */
 export interface CommittedReplicas {
   readonly leaderEpoch: number;
   readonly partitionEpoch: number;
@@ -11,24 +11,27 @@ export interface CommittedReplicas {
   readonly isr: readonly number[];
 }
 
-/** Where the leader's log stands. */
+/** The leader's offsets that followers are compared against. */
 export interface LeaderMarks {
   readonly highWatermark: number;
-  /** What is not written yet no follower can have. */
+  /** End of the records written to the leader's log. Followers cannot have records beyond it. */
   readonly writtenEndOffset: number;
-  /** Where the log ended when the leader epoch began. */
+  /** The log end offset at the start of the current leader epoch. */
   readonly leaderEpochStartOffset: number;
 }
 
-/** What the metadata know of the incarnations of brokers. */
+/** The broker registrations in the cluster metadata. */
 export interface BrokerIncarnations {
-  /** Of the incarnation that is registered; null: none is. */
+  /** Returns the epoch of the broker's current registration, or null if it is not registered. */
   brokerEpoch(brokerId: number): number | null;
-  /** Whether it may be in an ISR: neither fenced nor about to stop. */
+  /** Whether the broker is eligible for an ISR: neither fenced nor in controlled shutdown. */
   isActive(brokerId: number): boolean;
 }
 
-/** An ISR that a leader wants, to be compared and set on the epochs (R-13). */
+/**
+ * An ISR proposed by the leader. The controller applies it only if both epochs still match
+ * (invariant `partition-epoch-increases`).
+ */
 export interface IsrProposal {
   readonly leaderEpoch: number;
   readonly partitionEpoch: number;
@@ -41,27 +44,37 @@ interface FollowerState {
   readonly brokerEpoch: number;
   isConnected: boolean;
   safeOffset: number;
-  /** When it last had all that the leader had. */
+  /** The last time at which the follower had everything the leader had. */
   caughtUpMs: number;
-  /** Whoever has this offset had, at this time, all that the leader had. */
+  /**
+   * The leader's written end offset at time `sampledMs`. A follower that reaches this offset was
+   * caught up as of that time.
+   */
   markOffset: number;
   markMs: number;
 }
 
 /**
- * What the leader of a partition knows of its followers, and which of them are in sync. Pure: positions, decisions and the time
- * go in; who counts for the high watermark, and the ISR that should be asked for, come out.
+ * A leader's view of its followers' progress, and the logic that decides which of them are in sync.
+ * It does no I/O: given offsets, metadata and the time, it returns the offsets that bound the high
+ * watermark and the ISR to propose.
  */
 export class IsrState {
   readonly #nodeId: number;
   readonly #followers = new Map<number, FollowerState>();
   #committed: CommittedReplicas;
-  /** Members of all ISRs that were asked for under the committed partition epoch, and may be decided yet (R-7). */
+  /**
+   * Members of every ISR proposed in the current partition epoch that the controller may still
+   * commit. They count toward the high watermark (invariant `high-watermark-covers-pending-isr`).
+   */
   readonly #pending = new Set<number>();
   #isAsking = false;
-  /** Of a question it is not known whether it will still be decided. */
+  /** Whether an earlier proposal had an unknown outcome and may still be committed. */
   #isUnsure = false;
-  /** When the leader epoch began here: members of the ISR were in sync then, whether they were heard of or not. */
+  /**
+   * The time at which this leader epoch began. ISR members count as caught up at that time, even if
+   * they have not connected.
+   */
   #epochBeganMs: number;
 
   constructor(nodeId: number, committed: CommittedReplicas, nowMs: number) {
@@ -74,42 +87,51 @@ export class IsrState {
     return this.#committed;
   }
 
-  /** Whether an ISR was asked for, and there is no answer yet. */
+  /** Whether an ISR proposal is in flight or waiting to appear in the metadata. */
   get isAsking(): boolean {
     return this.#isAsking;
   }
 
-  /** Whether an ISR with somebody beside the leader was asked for, and may be decided, now or unheard of. */
+  /**
+   * Whether a proposal that includes a follower may be committed, possibly without this leader
+   * learning of it.
+   */
   get hasPendingFollower(): boolean {
     return this.#pending.size > (this.#pending.has(this.#nodeId) ? 1 : 0);
   }
 
-  /** The controller's next decision that leaves this replica the leader. */
+  /** Applies a metadata update in which this replica remains the leader. */
   update(committed: CommittedReplicas, nowMs: number): void {
     const { leaderEpoch, partitionEpoch } = this.#committed;
     this.#committed = committed;
     if (committed.leaderEpoch > leaderEpoch) {
-      // Positions of an older epoch count for nothing (R-10).
+      // Follower progress from an older leader epoch does not count (invariant
+      // `same-epoch-progress`).
       this.#followers.clear();
       this.#epochBeganMs = nowMs;
     }
     if (committed.partitionEpoch <= partitionEpoch) return;
-    // Whatever was asked for on the epoch before is decided, or never will be (R-13).
+    // Proposals made in the previous partition epoch are either committed or can never be
+    // (invariant `partition-epoch-increases`).
     this.#pending.clear();
     this.#isAsking = false;
     this.#isUnsure = false;
   }
 
   /**
-   * Whether it is a replica, and not an incarnation before the registered one (KIP-903): that may still run, with other
-   * directories, and would count in the place of the one that can be elected.
+   * Whether the follower is an assigned replica and its broker epoch is not stale (KIP-903). A
+   * stale process may still be running with other log directories, and its progress must not count
+   * for the process that can be elected.
    */
   mayFollow({ brokerId, brokerEpoch }: Follower, brokers: BrokerIncarnations): boolean {
     const registeredEpoch = brokers.brokerEpoch(brokerId) ?? -1;
     return this.#committed.replicas.includes(brokerId) && brokerEpoch >= registeredEpoch;
   }
 
-  /** A session begins: this incarnation's log fits. Voids what its older one had. */
+  /**
+   * Records the start of a session with a follower whose log matches the leader's. Progress from
+   * earlier sessions is discarded.
+   */
   connect({ brokerId, brokerEpoch }: Follower, marks: LeaderMarks, nowMs: number): void {
     const before = this.#followers.get(brokerId);
     const isSame = before?.brokerEpoch === brokerEpoch;
@@ -123,7 +145,10 @@ export class IsrState {
     });
   }
 
-  /** The session is over; what its log has, it still has. */
+  /**
+   * Records the end of a follower's session. Its safe offset still counts, because it still has
+   * those records.
+   */
   disconnect(
     { brokerId, brokerEpoch }: Follower,
     { writtenEndOffset }: LeaderMarks,
@@ -136,7 +161,7 @@ export class IsrState {
     follower.isConnected = false;
   }
 
-  /** How far the follower's log has come. Neither offset falls within a session. */
+  /** Records a follower's reported progress. Neither offset decreases within a session. */
   progress(
     { brokerId, brokerEpoch }: Follower,
     {
@@ -149,7 +174,8 @@ export class IsrState {
     const follower = this.#followers.get(brokerId);
     if (follower?.brokerEpoch !== brokerEpoch || !follower.isConnected) return;
     follower.safeOffset = Math.max(follower.safeOffset, Math.min(safeOffset, receivedOffset));
-    // By what counts for the high watermark: a member that receives all and makes nothing safe would hold it for ever.
+    // Measure lag by the safe offset. A follower that receives everything but never fsyncs would
+    // otherwise stay in the ISR and block the high watermark forever.
     if (follower.safeOffset >= writtenEndOffset) follower.caughtUpMs = nowMs;
     else if (follower.safeOffset >= follower.markOffset) follower.caughtUpMs = follower.markMs;
     else return;
@@ -157,7 +183,10 @@ export class IsrState {
     follower.markMs = nowMs;
   }
 
-  /** The leader's log grows, from this end on: whoever had all falls behind from now on. */
+  /**
+   * Called before an append at `writtenEndOffset`. Starts the lag timer of the followers that were
+   * fully caught up.
+   */
   willAppend(writtenEndOffset: number, nowMs: number): void {
     for (const follower of this.#followers.values()) {
       if (!follower.isConnected || follower.safeOffset < writtenEndOffset) continue;
@@ -167,7 +196,9 @@ export class IsrState {
     }
   }
 
-  /** Whether somebody outside the committed ISR has all that the leader has. */
+  /**
+   * Whether a connected follower outside the committed ISR has everything the leader has written.
+   */
   hasCaughtUpOutsider({ writtenEndOffset }: LeaderMarks): boolean {
     const { isr, replicas } = this.#committed;
     return replicas.some((id) => {
@@ -176,7 +207,10 @@ export class IsrState {
     });
   }
 
-  /** The safe positions of all followers in ISR and pending ISR; -1: of one nothing is known (R-7). */
+  /**
+   * Returns the safe offsets of all followers in the ISR and the pending ISR, with -1 for a
+   * follower that has not reported (invariant `high-watermark-covers-pending-isr`).
+   */
   safePositions(): readonly number[] {
     const { isr } = this.#committed;
     if (isr.length <= 1 && this.#pending.size === 0) return NOBODY;
@@ -190,9 +224,9 @@ export class IsrState {
   }
 
   /**
-   * The ISR that there should be, where that is another than the committed one, or may become another by a question that was not
-   * answered. It counts as pending from now on; `settle` is to be told what became of it. null: there is nothing to ask, or a
-   * question is under way.
+   * Returns the ISR to propose if it differs from the committed one, or if an earlier proposal had
+   * an unknown outcome. Its members become pending, and the caller must report the outcome to
+   * `settle`. Returns null if there is nothing to propose or a proposal is in flight.
    */
   propose(
     marks: LeaderMarks,
@@ -203,7 +237,9 @@ export class IsrState {
     const { isr, replicas, leaderEpoch, partitionEpoch } = this.#committed;
     const stay = isr.filter((id) => id === this.#nodeId || !this.#lags(id, marks, timing));
     const enter = replicas.filter((id) => !isr.includes(id) && this.#mayEnter(id, marks, brokers));
-    // Asked for the ISR that holds, the controller raises the partition epoch, which voids what was asked before (R-13).
+    // After an unknown outcome, propose even an unchanged ISR: the controller then bumps the
+    // partition epoch, which invalidates the earlier proposal (invariant
+    // `partition-epoch-increases`).
     if (stay.length === isr.length && enter.length === 0 && !this.#isUnsure) return null;
     const members = [...stay, ...enter].flatMap((brokerId) => {
       const brokerEpoch =
@@ -216,15 +252,18 @@ export class IsrState {
   }
 
   /**
-   * What became of a question: decided otherwise, or never to be decided ("refused"); or nobody knows ("unknown"), or it was decided,
-   * or something newer was: the metadata are about to say so ("told"). Then its members stay pending until they do.
+   * Records the outcome of a proposal:
+   * - `rejected`: it will never be committed.
+   * - `unknown`: it may still be committed, so its members stay pending.
+   * - `accepted`: the metadata is about to show the new ISR, and its members stay pending until
+   *   then.
    */
   settle(proposal: IsrProposal, outcome: "refused" | "unknown" | "told"): void {
     if (proposal.partitionEpoch !== this.#committed.partitionEpoch) return;
     if (proposal.leaderEpoch !== this.#committed.leaderEpoch || outcome === "told") return;
     this.#isAsking = false;
     if (outcome === "unknown") this.#isUnsure = true;
-    // An older question may still be on its way.
+    // Keep the pending members if an earlier proposal may still be committed.
     else if (!this.#isUnsure) this.#pending.clear();
   }
 
@@ -239,7 +278,11 @@ export class IsrState {
     return nowMs - caughtUpMs > lagMaxMs;
   }
 
-  /** It has all that is committed, and all that the leader had when its epoch began, as an incarnation that is known (R-12). */
+  /**
+   * Whether a follower may join the ISR. It must have reached both the high watermark and the start
+   * of the leader epoch, and be active under its registered broker epoch (invariant
+   * `isr-join-caught-up`).
+   */
   #mayEnter(brokerId: number, marks: LeaderMarks, brokers: BrokerIncarnations): boolean {
     const follower = this.#followers.get(brokerId);
     if (follower?.isConnected !== true) return false;

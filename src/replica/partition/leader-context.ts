@@ -1,16 +1,22 @@
 import type { BrokerIncarnations } from "./isr-state.ts";
 import type { Partition } from "./partition.ts";
 
-/** What a partition that is led needs of the node. */
+/** The broker services and callbacks that a leader partition uses. */
 export interface LeaderContext {
   readonly nodeId: number;
   readonly nowMs: () => number;
-  /** As new as what the partition was told last, at least. */
+  /** The broker registrations, from metadata at least as recent as the partition's own state. */
   readonly brokers: BrokerIncarnations;
-  /** Whether a controller has confirmed lately that this node is there (R15). Read before every ack. */
+  /**
+   * Whether the controller has recently confirmed this broker's heartbeat. Checked before every ack
+   * (rule `leader-lease`).
+   */
   readonly holdsLease: () => boolean;
-  /** Acks are held back until there is a lease again: then `releaseAcks` is to be called. */
+  /**
+   * Called when acks are withheld for lack of a lease. The owner must call `releaseAcks` once the
+   * lease is renewed.
+   */
   readonly onHeldBack: (partition: Partition) => void;
-  /** Its ISR may be another than the committed one. */
+  /** Called when the partition's ISR may need to expand. */
   readonly onIsrNews: (partition: Partition) => void;
 }

@@ -2,25 +2,28 @@ import { type Uuid, uuidFromBytes, uuidToBytes } from "../../base/ids.ts";
 import { ProtobufError, ProtobufReader, ProtobufWriter } from "../../rpc/protobuf.ts";
 import type { PartitionLog } from "./partition-log.ts";
 
-// What the active controller asks brokers when nobody is left who is known to have all that is committed (R11).
+// The LogEnds RPC. The active controller uses it to find the most complete log when no replica is
+// known to have all committed records (rule `best-log-election`).
 
-/** As replication.proto names it. */
+/** The gRPC method name, as declared in replication.proto. */
 export const LOG_ENDS_SERVICE = "holdfast.Replication/LogEnds";
 
+/** A partition identified by topic id and index. */
 export interface AskedLog {
   readonly topicId: Uuid;
   readonly partitionIndex: number;
 }
 
-/** How far a replica's log goes. */
+/** The end of one replica's log, as reported to the controller. */
 export interface LogEnd extends AskedLog {
-  /** Leader epoch of the last record; -1: there is none. */
+  /** The leader epoch of the last record, or -1 if the log is empty. */
   readonly lastEpoch: number;
   readonly endOffset: number;
-  /** It cannot be read, or not all of it (R10). */
+  /** Whether the log has failed or contains corrupt batches (rule `repair-from-replica`). */
   readonly isDamaged: boolean;
 }
 
+/** Describes the end of a local log for a LogEnds response. */
 export function logEndOf({ topicId, partitionIndex }: AskedLog, log: PartitionLog): LogEnd {
   return {
     topicId,
@@ -31,9 +34,9 @@ export function logEndOf({ topicId, partitionIndex }: AskedLog, log: PartitionLo
   };
 }
 
-/** Of the logs that the broker has open; the others are left out. */
+/** A broker's LogEnds response. Partitions whose logs are not open on the broker are omitted. */
 export interface LogEnds {
-  /** Of the incarnation that says so. */
+  /** The broker epoch of the responding broker. */
   readonly brokerEpoch: number;
   readonly ends: readonly LogEnd[];
 }
@@ -44,7 +47,7 @@ export function encodeAskedLogs(asked: readonly AskedLog[]): Buffer {
   return writer.finish();
 }
 
-/** Throws ProtobufError. */
+/** Decodes a LogEnds request. Throws ProtobufError. */
 export function decodeAskedLogs(bytes: Buffer): readonly AskedLog[] {
   return new ProtobufReader(bytes).messages(1).map(readLog);
 }
@@ -63,7 +66,7 @@ export function encodeLogEnds({ brokerEpoch, ends }: LogEnds): Buffer {
   return writer.finish();
 }
 
-/** Throws ProtobufError. */
+/** Decodes a LogEnds response. Throws ProtobufError. */
 export function decodeLogEnds(bytes: Buffer): LogEnds {
   const reader = new ProtobufReader(bytes);
   const ends = reader.messages(2).map((from) => ({

@@ -1,24 +1,29 @@
 import type { LogStore } from "./log-store.ts";
 import type { PartitionLog } from "./partition-log.ts";
 
-/** Where logs start, and where they would after a crash: only that may others rely on. */
+/**
+ * Advances log start offsets and tracks how much of each advance is checkpointed. Only the
+ * checkpointed value survives a crash, so only that value may be reported to other brokers.
+ */
 export class LogStarts {
   readonly #logs: Pick<LogStore, "checkpointLogStart">;
-  /** Of logs whose start has moved and was not noted yet: the one before. */
+  /**
+   * The last checkpointed start offset of each log whose start has advanced beyond its checkpoint.
+   */
   readonly #noted = new WeakMap<PartitionLog, number>();
 
   constructor(logs: Pick<LogStore, "checkpointLogStart">) {
     this.#logs = logs;
   }
 
-  /** Where the log starts after any crash, or below. */
+  /** Returns a log start offset that no crash can undo. */
   durableStartOf(log: PartitionLog): number {
     return Math.min(log.logStartOffset, this.#noted.get(log) ?? Infinity);
   }
 
   /**
-   * Deletes the records below the offset. They are out of sight before the call returns, and no crash brings them back when
-   * the promise resolves. Throws KafkaError KAFKA_STORAGE_ERROR.
+   * Deletes the records below `offset`. They become unreadable synchronously, and the deletion is
+   * durable when the promise resolves. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   async advance(log: PartitionLog, offset: number): Promise<void> {
     this.#noted.set(log, this.durableStartOf(log));

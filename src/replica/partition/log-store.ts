@@ -2,19 +2,24 @@ import type { LogConfig } from "../../storage/log/log.ts";
 import type { PartitionId } from "../../storage/manager/options.ts";
 import type { PartitionLog } from "./partition-log.ts";
 
-/** Where partitions' logs live: LogManager, as far as replicas need it. */
+/** The subset of LogManager that replicas use. */
 export interface LogStore {
   openLog(id: PartitionId, config: LogConfig): Promise<PartitionLog>;
-  /** What makes the log at once, if there is none and that needs no disk; else null. */
+  /**
+   * Returns a function that creates the log synchronously, or null if the log already exists or
+   * creating it needs disk I/O.
+   */
   creatorOf(id: PartitionId): ((config: LogConfig) => PartitionLog) | null;
   deleteLog(topic: string, partitionIndex: number): Promise<void>;
-  /** Notes the log's start, durably. */
+  /** Durably checkpoints the log start offset. */
   checkpointLogStart(log: PartitionLog): Promise<void>;
-  /** Notes how far the log is durable, durably. */
+  /** Durably checkpoints the log's recovery point. */
   checkpointRecoveryPoint(log: PartitionLog): Promise<void>;
-  /** What replication-offset-checkpoint held when this process started. */
+  /** Returns the high watermark that replication-offset-checkpoint held at startup. */
   checkpointedHighWatermark(topic: string, partitionIndex: number): number | undefined;
-  /** Asked for what replication-offset-checkpoint is to hold. */
+  /**
+   * Sets the callback that supplies the high watermarks to write to replication-offset-checkpoint.
+   */
   setHighWatermarkSource(
     source: (topic: string, partitionIndex: number) => number | undefined,
   ): void;

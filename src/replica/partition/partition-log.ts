@@ -1,6 +1,6 @@
 import type { Log } from "../../storage/log/log.ts";
 
-/** What a partition needs of its log. */
+/** The subset of Log that a replica uses. */
 export type PartitionLog = Pick<
   Log,
   | "abortedTransactions"

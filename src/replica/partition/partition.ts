@@ -40,9 +40,11 @@ import { noTraffic, type Traffic } from "./traffic.ts";
 import { hasEnoughInsyncReplicas, type IsrSizes, nextHighWatermark } from "./high-watermark.ts";
 
 /**
- * One partition that this node leads. All that changes it is synchronous and runs on the event loop
- * alone (one writer): appends in the order of the calls, advances when the log says so, the end of
- * leadership. Only the log's own promises lie between.
+ * A partition for which this broker is the leader. It appends batches, tracks followers, advances
+ * the high watermark and releases acks.
+ *
+ * All state changes (appends, offset advances, resignation) are synchronous, so no locks are
+ * needed. Only the log's I/O is asynchronous.
  */
 export class Partition implements AckSource, LedPartition, ReadablePartition, SessionHost {
   readonly topic: string;
@@ -54,18 +56,21 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   readonly #sessions = new FollowerSessions();
   #writtenBeforeFailure = 0;
   #hasLostRecords = false;
-  /** Since this replica leads. */
+  /** Client traffic since this replica became leader. */
   readonly traffic: Traffic = noTraffic();
   #config: PartitionConfig;
   #leadership: Leadership;
-  /** Of `#leadership` and `#config`. */
+  /** Cached from `#leadership` and `#config`. */
   #isrSizes: IsrSizes;
   #isLeader = true;
-  /** Where the log ended when the leader epoch began. */
+  /** The log end offset at the start of the current leader epoch. */
   #leaderEpochStartOffset: number;
-  /** Invariant: logStartOffset <= highWatermark <= logEndOffset, and it never falls (S12, R-8). */
+  /**
+   * Never decreases, and logStartOffset <= highWatermark <= logEndOffset (invariants
+   * `high-watermark-monotonic` and `log-offsets-ordered`).
+   */
   #highWatermark: number;
-  /** Clients' batches that are not ready yet, and all that came after them. */
+  /** Keeps appends in arrival order while an earlier batch is being decompressed. */
   readonly #arrivals = new Mailbox();
   readonly #exposed = new ExposedBytes();
   #onHealed: () => void = () => undefined;
@@ -73,8 +78,8 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   readonly #watchers = new Set<PartitionWatcher>();
 
   /**
-   * Takes over the log and leads from now on; `highWatermark` is the one that was checkpointed. Only
-   * the manager calls it.
+   * Takes ownership of the log and starts leading. `start.highWatermark` is the checkpointed or
+   * last known value. Called only by ReplicaManager.
    */
   constructor(
     log: PartitionLog,
@@ -93,7 +98,8 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     this.#config = start;
     this.#isrSizes = isrSizesOf(leadership, start);
     this.#leaderEpochStartOffset = log.logEndOffset;
-    // A power cut may have left the log shorter than the checkpoint says; so may a disk that was full, when it heals.
+    // The log may be shorter than the checkpoint after a power loss, or after recovering from a
+    // full disk.
     this.#highWatermark = Math.min(
       Math.max(start.highWatermark, log.logStartOffset),
       log.writtenEndOffset,
@@ -110,7 +116,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     return this.#leadership.leaderEpoch;
   }
 
-  /** As the controller has decided it. */
+  /** The partition state last committed by the controller. */
   get leadership(): Leadership {
     return this.#leadership;
   }
@@ -120,19 +126,26 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   }
 
   /**
-   * Its log has healed without records that followers may have. Their offsets must not be given out again in this leader
-   * epoch, so it serves nobody before the next one, which a new Partition begins.
+   * Whether the log recovered from a full disk without records that followers may already have.
+   * Their offsets must not be reused in this leader epoch, so the partition serves no requests. A
+   * new Partition takes over in the next epoch.
    */
   get hasLostRecords(): boolean {
     return this.#hasLostRecords;
   }
 
-  /** End of what is committed: clients never see a byte beyond it (S18). */
+  /**
+   * The end offset of the committed records. Consumers never read beyond it (invariant
+   * `read-only-committed`).
+   */
   get highWatermark(): number {
     return this.#highWatermark;
   }
 
-  /** End of what read_committed sees: no transaction below it is open, or ends above the watermark (X7). */
+  /**
+   * The end offset for read_committed consumers. Every transaction that starts below it has a
+   * marker below the high watermark (invariant `last-stable-offset-valid`).
+   */
   get lastStableOffset(): number {
     return this.log.firstUnstableOffset(this.#highWatermark) ?? this.#highWatermark;
   }
@@ -145,14 +158,20 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     return this.log.logEndOffset;
   }
 
-  /** Where the first record is that some replica that is up still has (KIP-107); -1: of one it is not known. */
+  /**
+   * The lowest log start offset among the live replicas (KIP-107), or -1 if one of them has not
+   * reported it.
+   */
   get lowWatermark(): number {
     const { nodeId, brokers } = this.#context;
     const others = this.replicas.filter((id) => id !== nodeId && brokers.isActive(id));
     return Math.min(this.logStartOffset, ...this.#sessions.startsOf(others));
   }
 
-  /** Committed, and not synced here: what was acknowledged and a power cut would take from this replica. */
+  /**
+   * Bytes that are committed but not yet fsynced on this replica: the acknowledged data that a
+   * power loss would remove from it.
+   */
   get ackedUnsyncedBytes(): number {
     return Math.max(0, this.log.unsyncedBytes - this.#exposed.unexposedBytes);
   }
@@ -161,7 +180,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     return this.#leadership.replicas;
   }
 
-  /** Committed by the controller. */
+  /** The ISR as committed by the controller. */
   get isr(): readonly number[] {
     return this.#leadership.isr;
   }
@@ -170,7 +189,10 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     return this.#isrSizes;
   }
 
-  /** About how many bytes the high watermark has moved over since this replica leads. Never falls. */
+  /**
+   * Approximate bytes that the high watermark has passed since this replica became leader. Never
+   * decreases.
+   */
   get exposedBytes(): number {
     return this.#exposed.totalBytes;
   }
@@ -184,16 +206,18 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   }
 
   /**
-   * Whether the high watermark is known to hold all that was committed before this leader epoch. Until
-   * then "latest" would go backwards for clients of the leader before.
+   * Whether the high watermark has reached the start of this leader epoch. Until then it may be
+   * lower than the previous leader's, and the "latest" offset would appear to go backwards
+   * (KIP-207).
    */
   get isHighWatermarkKnown(): boolean {
     return this.#highWatermark >= this.#leaderEpochStartOffset;
   }
 
   /**
-   * Why the partition does not serve a client that knows `currentLeaderEpoch` (-1: none), or null:
-   * KAFKA_STORAGE_ERROR, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER (KIP-320).
+   * Returns the error for a client request with `currentLeaderEpoch` (-1 skips the epoch check), or
+   * null if the request can be served. The error is KAFKA_STORAGE_ERROR, FENCED_LEADER_EPOCH,
+   * UNKNOWN_LEADER_EPOCH or NOT_LEADER_OR_FOLLOWER (KIP-320).
    */
   refusal(currentLeaderEpoch: number): ErrorName | null {
     if (this.log.failure !== null) return "KAFKA_STORAGE_ERROR";
@@ -206,10 +230,13 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   }
 
   /**
-   * Appends synchronously: offsets are assigned and bytes queued when it returns. A client's batch has
-   * been through validateClientBatch. Throws KafkaError: those of `refusal`, NOT_ENOUGH_REPLICAS (R6),
-   * and what Log.append refuses; then nothing was appended. A repeat of an idempotent batch comes back as
-   * "duplicate" with its old offsets, and must wait for its ack as the first did (X2).
+   * Appends a batch synchronously: on return, its offsets are assigned and its bytes are queued for
+   * writing. A client's batch must have passed validateClientBatch. A retried idempotent batch
+   * returns "duplicate" with its original offsets, and must wait for its ack like the original
+   * (invariant `retry-returns-same-offset`).
+   *
+   * Throws KafkaError and appends nothing on any error from `rejection` or Log.append, or with
+   * NOT_ENOUGH_REPLICAS (rule `strict-min-isr`).
    */
   append(batch: Buffer, options: AppendOptions): LogAppendResult {
     this.#refuseUnlessAppendable(options);
@@ -226,9 +253,9 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   }
 
   /**
-   * `append` of a batch that may have to be made ready first. Batches are appended in the order of the
-   * calls, however long one takes; at once when nothing has to be waited for. Throws (or rejects) as
-   * `append` and `prepare` do.
+   * Appends the batch that `prepare` returns, which may need asynchronous validation or
+   * recompression. Batches are appended in call order, and synchronously if there is nothing to
+   * wait for. Throws (or rejects with) the errors of `append` and `prepare`.
    */
   appendPrepared(
     prepare: (config: LogConfig) => Buffer | Promise<Buffer>,
@@ -240,14 +267,14 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     }
     const prepared = prepare(this.#config.log);
     if (!(prepared instanceof Promise)) return this.append(prepared, options);
-    // Whether we still lead is looked at again when it is ready.
+    // `append` checks leadership again once the batch is ready.
     return this.#arrivals.run(async () => this.append(await prepared, options));
   }
 
   /**
-   * `append`, and a promise that settles when the ack may be given: it rejects with KafkaError
-   * NOT_LEADER_OR_FOLLOWER or KAFKA_STORAGE_ERROR when it never may be. Who answers many partitions at
-   * once uses `append` and an AckGroup instead.
+   * Appends a batch and also returns a promise for its ack. The promise rejects with KafkaError
+   * NOT_LEADER_OR_FOLLOWER or KAFKA_STORAGE_ERROR if the batch can never be acknowledged. For
+   * requests that span partitions, use `append` with an AckGroup.
    */
   appendAsLeader(
     batch: Buffer,
@@ -257,12 +284,18 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     return { result, acked: whenAcked(this, result.lastOffset + 1, options.requiredAcks) };
   }
 
-  /** Resolves when the high watermark has reached `endOffset`; rejects as `appendAsLeader` does. */
+  /**
+   * Resolves when the high watermark reaches `endOffset`. Rejects with KafkaError if this replica
+   * resigns or its log fails first.
+   */
   whenCommitted(endOffset: number): Promise<void> {
     return whenAcked(this, endOffset, -1);
   }
 
-  /** Settles the waiter once, at once if its mark is there already. */
+  /**
+   * Registers a waiter for an ack. It is settled exactly once, immediately if its offset has
+   * already been reached.
+   */
   awaitAck(waiter: AckWaiter, kind: AckKind): void {
     const refusal = this.refusal(-1);
     if (refusal !== null) {
@@ -278,18 +311,28 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     if (isDue) this.#context.onHeldBack(this);
   }
 
-  /** No ack of any kind while another replica could have been elected without this one knowing (R15). */
+  /**
+   * Whether it is safe to acknowledge. False once the leader lease has expired and another replica
+   * could have been elected without this one knowing (rule `leader-lease`).
+   */
   get mayAck(): boolean {
     const isAlone = leadsAlone(this.#leadership, this.#config) && !this.#isr.hasPendingFollower;
     return isAlone || this.#context.holdsLease();
   }
 
-  /** Without a lease another leader may have gone on, and a consumer who comes from there must not begin anew (R15, R-19). */
+  /**
+   * The error for an offset beyond the log end. Without a lease, a newer leader may have that
+   * offset, so the consumer is redirected instead of being made to reset (rule `leader-lease`,
+   * invariant `no-consumer-rewind`).
+   */
   get beyondEnd(): ErrorName {
     return this.mayAck ? "OFFSET_OUT_OF_RANGE" : "NOT_LEADER_OR_FOLLOWER";
   }
 
-  /** Gives the acks that have been due since the lease was lost (R15), or since another broker is gone. */
+  /**
+   * Releases the acks that are due. Called when the leader lease is renewed, and when a broker goes
+   * down, which may raise the low watermark.
+   */
   releaseAcks(): void {
     if (this.refusal(-1) === null) this.#release();
   }
@@ -298,7 +341,10 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     this.#acks.expire(waiter, this);
   }
 
-  /** Tells the watcher of each advance until `unwatch`. False: there will be none, the partition ended. */
+  /**
+   * Notifies the watcher of each high watermark advance until `unwatch`. Returns false if the
+   * partition is no longer served.
+   */
   watch(watcher: PartitionWatcher): boolean {
     if (this.refusal(-1) !== null) return false;
     this.#watchers.add(watcher);
@@ -309,7 +355,10 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     this.#watchers.delete(watcher);
   }
 
-  /** See LedPartition. */
+  /**
+   * Starts a replication session if the follower's log matches this one. Otherwise returns the
+   * reason it cannot.
+   */
   follow(
     follower: Follower,
     statement: ReplicaPosition & { readonly leaderEpoch: number },
@@ -330,7 +379,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     return session;
   }
 
-  /** See ReadablePartition. */
+  /** Returns the in-sync followers that could serve a fetch at `offset` (KIP-392). */
   followersWith(offset: number): readonly ReadableFollower[] {
     const { isr } = this.#leadership;
     return this.#sessions.having(offset).filter(({ brokerId }) => isr.includes(brokerId));
@@ -351,26 +400,31 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     this.#isr.disconnect(follower, this.#marks(), this.#context.nowMs());
   }
 
-  /** See IsrState. */
+  /**
+   * Returns the ISR to propose to the controller, or null if there is none. See `IsrState.propose`.
+   */
   proposeIsr(lagMaxMs: number, brokers: BrokerIncarnations): IsrProposal | null {
     if (this.refusal(-1) !== null) return null;
     return this.#isr.propose(this.#marks(), { nowMs: this.#context.nowMs(), lagMaxMs }, brokers);
   }
 
-  /** See IsrState. */
+  /**
+   * Records the outcome of an ISR proposal, which may let the high watermark advance. See
+   * `IsrState.settle`.
+   */
   settleIsr(proposal: IsrProposal, outcome: "refused" | "unknown" | "told"): void {
     this.#isr.settle(proposal, outcome);
     this.#advance();
   }
 
-  /** The log's start has moved: followers are to hear of it. */
+  /** Notifies the replication sessions that the log start offset has advanced. */
   tellFollowers(): void {
     this.#sessions.tell();
   }
 
   /**
-   * Goes on with the log in another place; the one before was closed in order. Serves again then, in the same
-   * leader epoch. Only the manager calls it.
+   * Switches to the log in another directory and resumes serving in the same leader epoch. The old
+   * log must have been closed cleanly. Called only by ReplicaManager.
    */
   replaceLog(log: PartitionLog): void {
     this.#sessions.endAll("NOT_LEADER_OR_FOLLOWER");
@@ -380,12 +434,18 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     this.#healed();
   }
 
-  /** Called when the partition serves again after its disk was full, or its log has moved. One; a new one replaces it. */
+  /**
+   * Sets the callback for when the partition resumes serving after a full disk or a log directory
+   * move. Replaces any previous callback.
+   */
   setHealListener(onHealed: () => void): void {
     this.#onHealed = onHealed;
   }
 
-  /** The controller's next decision that leaves this replica the leader. Only the manager calls it. */
+  /**
+   * Applies a metadata update in which this replica remains the leader. Called only by
+   * ReplicaManager.
+   */
   updateLeadership(leadership: Leadership): void {
     assert(this.#isLeader, "a partition that ended does not lead again");
     assert(
@@ -401,20 +461,24 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     this.#isr.update(leadership, this.#context.nowMs());
     this.#isrSizes = isrSizesOf(leadership, this.#config);
     this.#advance();
-    // It caught up before it was known here to be out, and where the ISR is too small for writes it has no more news.
+    // A follower may catch up before we learn that it left the ISR. Below min ISR it has no further
+    // progress to report, so propose the expansion now.
     if (this.#isr.hasCaughtUpOutsider(this.#marks())) this.#context.onIsrNews(this);
   }
 
-  /** New settings of the topic. Only the manager calls it. */
+  /** Applies a changed topic config. Called only by ReplicaManager. */
   updateConfig(config: PartitionConfig): void {
     this.#config = config;
     this.#isrSizes = isrSizesOf(this.#leadership, config);
     this.log.updateConfig(config.log);
-    // A lower min.insync.replicas may be what the high watermark was waiting for.
+    // Lowering min.insync.replicas may unblock the high watermark.
     this.#advance();
   }
 
-  /** Leads no more: nothing that is not acknowledged yet ever will be from here (R-17). Idempotent. */
+  /**
+   * Stops leading. Pending acks fail, and nothing more is acknowledged (invariant
+   * `no-deposed-leader-ack`). Idempotent.
+   */
   resign(): void {
     if (!this.#isLeader) return;
     this.#isLeader = false;
@@ -448,7 +512,8 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     }
     const { latestLeaderEpoch } = this.log;
     if (latestLeaderEpoch > this.#leadership.leaderEpoch) {
-      // Its directory came from another cluster: epochs in a log never fall (S10).
+      // The log directory probably came from another cluster. Leader epochs in a log must never
+      // decrease (invariant `epoch-cache-matches-log`).
       throw new KafkaError(
         "KAFKA_STORAGE_ERROR",
         `the log was written in leader epoch ${latestLeaderEpoch}, and this is ${this.leaderEpoch}`,
@@ -456,7 +521,10 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     }
   }
 
-  /** Moves the marks to where the log's safe position allows (R4), and wakes all who waited for it. */
+  /**
+   * Recomputes the high watermark from the replicas' safe offsets, then releases due acks and wakes
+   * followers and waiting fetches.
+   */
   #advance(): void {
     if (this.refusal(-1) !== null) return;
     const { safeEndOffset, logStartOffset, logEndOffset } = this.log;
@@ -473,7 +541,10 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     for (const watcher of this.#watchers) watcher.onExposed(bytes);
   }
 
-  /** Moves the high watermark; about how many bytes it has moved over, or null when it has not. */
+  /**
+   * Sets the high watermark. Returns the approximate number of bytes it exposed, or null if it did
+   * not move.
+   */
   #expose(highWatermark: number, logEndOffset: number): number | null {
     if (highWatermark === this.#highWatermark) return null;
     assert(highWatermark <= logEndOffset, "the high watermark lies within the log", () => ({
@@ -486,7 +557,10 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     return this.#exposed.exposeUpTo(highWatermark);
   }
 
-  /** Gives the acks that are due, or holds them back (R15). */
+  /**
+   * Releases the acks that are due, or withholds them if the lease has expired (rule
+   * `leader-lease`).
+   */
   #release(): void {
     if (!this.#acks.areDue(this)) return;
     if (this.mayAck) this.#acks.release(this);
@@ -502,8 +576,9 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   }
 
   /**
-   * Serves again, in the same leader epoch. What was assigned and never written is gone: its acks were
-   * refused when the log failed, and its offsets are given out again.
+   * Resumes serving in the same leader epoch after the log has recovered or moved. Records that
+   * were assigned offsets but never written are gone. Their acks failed with the log, so their
+   * offsets can be reused.
    */
   #healed(): void {
     if (!this.#isLeader) return;

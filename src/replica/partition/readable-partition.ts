@@ -2,50 +2,67 @@ import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { PartitionLog } from "./partition-log.ts";
 import type { Traffic } from "./traffic.ts";
 
-/** Who reads, which decides whether a replica that follows may answer (KIP-392). */
+/** The replicas that a client may read from, which depends on the kind of client (KIP-392). */
 export type ReadScope =
-  /** A client that knows of leaders only. */
+  /** Only the leader, for clients that do not support follower fetching. */
   | "leader"
-  /** A consumer: it may be sent to a follower that is in sync, and back. */
+  /** The leader or an in-sync follower, for consumers that can be redirected. */
   | "in-sync"
-  /** A tool that asks for just this replica (replica id -2). */
+  /** Any replica, for a debugging tool that addresses this one (replica id -2). */
   | "any";
 
-/** A follower of the ISR, as the leader knows it. */
+/**
+ * An in-sync follower that a consumer could be redirected to, with its progress as known to the
+ * leader.
+ */
 export interface ReadableFollower {
   readonly brokerId: number;
   readonly receivedOffset: number;
 }
 
-/** A parked reader. It is told synchronously, so it only takes a note and wakes later. */
+/**
+ * A parked fetch that watches a partition. The callbacks run synchronously, so they should only
+ * schedule a wakeup.
+ */
 export interface PartitionWatcher {
-  /** The high watermark has moved over about `bytes`. */
+  /** Called when the high watermark has advanced by approximately `bytes` bytes. */
   onExposed(bytes: number): void;
-  /** The partition is here no more, or its log has failed. Last call. */
+  /**
+   * Called when the partition is no longer served here or its log has failed. No further calls
+   * follow.
+   */
   onEnd(): void;
 }
 
-/** A partition as it is read by clients: from its leader, or from a replica that follows. */
+/** A leader or follower replica, as seen by consumers. */
 export interface ReadablePartition {
   readonly leaderEpoch: number;
   readonly log: PartitionLog;
   readonly logStartOffset: number;
   readonly logEndOffset: number;
-  /** End of what may be seen of it (S18). */
+  /** The end offset of the records that consumers may read (invariant `read-only-committed`). */
   readonly highWatermark: number;
   readonly lastStableOffset: number;
   readonly isHighWatermarkKnown: boolean;
-  /** About how many bytes the high watermark has moved over. Never falls. */
+  /** Approximate total bytes that the high watermark has passed. Never decreases. */
   readonly exposedBytes: number;
   readonly maxMessageBytes: number;
   readonly traffic: Traffic;
-  /** Why it does not serve a client that knows `currentLeaderEpoch` (-1: none), or null. */
+  /**
+   * Returns the error for a client request with `currentLeaderEpoch` (-1 skips the epoch check), or
+   * null if the request can be served.
+   */
   refusal(currentLeaderEpoch: number): ErrorName | null;
-  /** What there is to say of an offset above `logEndOffset`. */
+  /** The error to return for a fetch offset beyond `logEndOffset`. */
   readonly beyondEnd: ErrorName;
-  /** Who else could serve a read from that offset on; nobody knows but the leader. */
+  /**
+   * Returns the in-sync followers that could serve a fetch at `offset`. Always empty on a follower.
+   */
   followersWith(offset: number): readonly ReadableFollower[];
-  /** Tells the watcher of each advance until `unwatch`. False: there will be none, the partition ended. */
+  /**
+   * Notifies the watcher of each high watermark advance until `unwatch`. Returns false if the
+   * partition is no longer served.
+   */
   watch(watcher: PartitionWatcher): boolean;
   unwatch(watcher: PartitionWatcher): void;
 }

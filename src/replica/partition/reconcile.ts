@@ -1,19 +1,23 @@
 import type { EndOfEpoch } from "./end-of-epoch.ts";
 import type { FollowerAnswer, ReplicaPosition } from "../stream/replication-messages.ts";
 
-// Where a follower's log and its leader's part, and what goes then (KIP-101, KIP-279). Pure.
+// Pure functions that find where a follower's log diverges from the leader's, and where to truncate
+// it (KIP-101, KIP-279).
 
-/** A leader's log, as it is held against a follower's position. */
+/** The properties of the leader's log that a follower's fetch position is validated against. */
 export interface LeaderLogView {
   readonly logStartOffset: number;
   readonly logEndOffset: number;
-  /** That wrote its start; -1: not known. */
+  /** The leader epoch at the log start offset, or -1 if unknown. */
   readonly earliestEpoch: number;
-  /** As OffsetForLeaderEpoch answers. */
+  /** Returns the OffsetForLeaderEpoch result for an epoch. */
   readonly endOfEpoch: (epoch: number) => EndOfEpoch;
 }
 
-/** null: the follower's log is a part of the leader's, and goes on at its fetch offset. */
+/**
+ * Validates a follower's fetch position against the leader's log. Returns null if replication can
+ * continue at the fetch offset, or else a "diverging" or "outOfRange" result.
+ */
 export function judgePosition(
   leader: LeaderLogView,
   { fetchOffset, lastFetchedEpoch }: ReplicaPosition,
@@ -22,7 +26,8 @@ export function judgePosition(
   const outOfRange = { kind: "outOfRange", logStartOffset, logEndOffset } as const;
   if (lastFetchedEpoch >= 0) {
     const { leaderEpoch: epoch, endOffset } = leader.endOfEpoch(lastFetchedEpoch);
-    // Nothing so old is left here. The logs may have parted before the leader's start: it must not keep what lies there.
+    // The leader no longer has that epoch. The logs may have diverged before the leader's log
+    // start, so the follower must discard its log.
     if (epoch < 0 || lastFetchedEpoch < leader.earliestEpoch) return outOfRange;
     if (epoch < lastFetchedEpoch || endOffset < fetchOffset) {
       return { kind: "diverging", epoch, endOffset };
@@ -31,7 +36,7 @@ export function judgePosition(
   return fetchOffset < logStartOffset || fetchOffset > logEndOffset ? outOfRange : null;
 }
 
-/** A follower's log, as it is cut. */
+/** The properties of a follower's log that determine where to truncate it. */
 export interface FollowerLogView {
   readonly logStartOffset: number;
   readonly logEndOffset: number;
@@ -39,15 +44,15 @@ export interface FollowerLogView {
 }
 
 /**
- * Where to cut when the leader has said that its greatest epoch not above the follower's ends there: what comes behind is not the
- * leader's. It is always below the log's end, so that asking again comes to an end.
+ * Returns the offset to truncate a follower's log to, given the diverging epoch and its end offset
+ * on the leader. The result is always below the log end offset, so repeated rounds terminate.
  */
 export function truncationOffset(
   log: FollowerLogView,
   { epoch, endOffset }: Extract<FollowerAnswer, { kind: "diverging" }>,
 ): number {
   const own = log.endOffsetForEpoch(epoch);
-  // Nothing here is as old as that: all of it is of epochs that the leader does not know.
+  // If the follower has no epoch that old, its whole log is from epochs unknown to the leader.
   const ownEnd = own.leaderEpoch < 0 ? log.logStartOffset : own.endOffset;
   return Math.min(endOffset, ownEnd, log.logEndOffset);
 }

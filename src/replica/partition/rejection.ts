@@ -2,8 +2,8 @@ import { DiskError } from "../../base/disk.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
 
 /**
- * What a client is told when reading or writing its partition failed with `error`. Anything but a
- * refusal and a failing disk is a bug, and is thrown on.
+ * Converts an error from a partition read or write into the KafkaError for the client. Anything
+ * other than a KafkaError or DiskError is a bug and is rethrown.
  */
 export function refusalOf(error: unknown): KafkaError {
   if (error instanceof KafkaError) return error;
@@ -13,19 +13,26 @@ export function refusalOf(error: unknown): KafkaError {
   throw error;
 }
 
-/** What a log says to a producer of which it lacks batches. Clients take either for fatal. */
+/**
+ * Errors that the log raises when it lacks a producer's earlier batches. Clients treat both as
+ * fatal.
+ */
 const AHEAD_OF_LOG: ReadonlySet<ErrorName> = new Set([
   "OUT_OF_ORDER_SEQUENCE_NUMBER",
   "INVALID_TXN_STATE",
 ]);
 
-/** What a leader without a lease says in the place of the log's error: the client may come from the next leader (R15, X1). */
+/**
+ * Replaces a fatal producer state error with NOT_LEADER_OR_FOLLOWER, for a leader whose lease has
+ * expired. The producer may have written the missing batches to a newer leader (rule
+ * `leader-lease`, invariant `sequences-contiguous`).
+ */
 export function withoutLease(error: unknown): unknown {
   if (!(error instanceof KafkaError && AHEAD_OF_LOG.has(error.errorName))) return error;
   return new KafkaError("NOT_LEADER_OR_FOLLOWER", undefined, { cause: error });
 }
 
-/** Whether the disk is to blame, and not a bug of ours. */
+/** Whether the error is a storage failure, as opposed to a bug or an invalid request. */
 export function isStorageError(error: unknown): boolean {
   return (
     error instanceof DiskError ||

@@ -9,6 +9,7 @@ import {
   MAGIC_V2,
 } from "../../protocol/records/batch.ts";
 
+/** A validated record batch received from another broker. */
 export interface ReplicatedBatch {
   readonly baseOffset: number;
   readonly nextOffset: number;
@@ -17,8 +18,9 @@ export interface ReplicatedBatch {
 }
 
 /**
- * The batches of a frame; null: one of them is not whole, is damaged, or is newer than the leader that sends it. What a leader
- * sends it has read from its disk, or from its memory, and the network lay between.
+ * Splits records received from another broker into batches and validates them, since they may have
+ * been corrupted on disk, in memory or in transit. Returns null if any batch is incomplete, is
+ * corrupt, or has an epoch newer than the sending leader's.
  */
 export function batchesOf(
   records: Buffer,

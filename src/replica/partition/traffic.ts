@@ -1,17 +1,18 @@
-/** What went in and out, counted where it happens and gathered when somebody asks. */
+/** Produce and fetch counters for one partition. They are summed when metrics are collected. */
 export interface Traffic {
   messagesIn: number;
-  /** Of record batches. */
+  /** Bytes of record batches appended. */
   bytesIn: number;
   bytesOut: number;
-  /** Parts of Produce requests; those that were refused are among them. */
+  /** Number of Produce requests that included the partition, failed ones included. */
   produceRequests: number;
   failedProduceRequests: number;
-  /** The same of Fetch. */
+  /** Number of Fetch requests that included the partition, failed ones included. */
   fetchRequests: number;
   failedFetchRequests: number;
 }
 
+/** Returns a new set of counters, all zero. */
 export function noTraffic(): Traffic {
   return {
     messagesIn: 0,
@@ -24,6 +25,7 @@ export function noTraffic(): Traffic {
   };
 }
 
+/** Adds the counters in `traffic` to `sum`. */
 export function addTraffic(sum: Traffic, traffic: Readonly<Traffic>): void {
   sum.messagesIn += traffic.messagesIn;
   sum.bytesIn += traffic.bytesIn;

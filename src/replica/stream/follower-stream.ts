@@ -17,61 +17,77 @@ import type { Follower, FollowerSession, LedPartitions } from "./replication-por
 import { type DirectoryShare, SentSession } from "./sent-session.ts";
 import type { Throttle } from "./throttle.ts";
 
+/** The broker services and options that a FollowerStream uses. */
 export interface FollowerStreamDependencies {
   readonly clock: Pick<Clock, "after" | "afterPoll">;
   readonly partitions: LedPartitions;
-  /** Default: followers catch up as fast as they can. */
+  /** The leader-side replication throttle. By default, followers catch up at full speed. */
   readonly throttle?: Throttle | undefined;
-  /** How long a high watermark that has moved may wait for records to go with. Default: not at all. */
+  /** Max time a high watermark update waits to be sent along with records. Defaults to 0. */
   readonly marksLingerMs?: number | undefined;
 }
 
-/** What is read at a time, and what goes together in one message; a batch may be larger. */
+/** Target size of one log read and of one message, in bytes. A single batch may exceed it. */
 const READ_BYTES = 256 * 1024;
-/** The last of the credit, and the pieces in which it goes. */
+/**
+ * The last part of the flow control credit. It is reserved for caught-up partitions and spent in
+ * reads of RESERVE_READ_BYTES.
+ */
 const RESERVE_BYTES = 2 * 1024 * 1024;
 const RESERVE_READ_BYTES = 16 * 1024;
-/** With so much waiting for the network, what is new waits here, where it still comes together. */
+/**
+ * Backpressure: stop sending once this many bytes are queued for the network. New data then stays
+ * here, where it can still be batched.
+ */
 const MAX_QUEUED_BYTES = 1024 * 1024;
-/** In one message and one turn of the event loop. */
+/** Max frames or session ends per message, and per event loop tick. */
 const MAX_ENTRIES = 1_000;
-/** More than a broker has partitions. */
+/** Max partitions on one stream. No broker hosts this many. */
 const MAX_SLOTS = 200_000;
 
 /**
- * The leader's end of the stream to one follower (decision 0012): what its partitions have for it is read and
- * sent as its credit allows, each in its turn. Nothing is asked for twice and nothing is waited for: all that
- * happens here is woken by news, by what the follower says, by a read's end or by the network.
+ * The leader's end of the replication stream to one follower (decision 0012). It reads new records
+ * from the followed partitions, round robin, and pushes them as far as the follower's flow control
+ * credit allows.
+ *
+ * There is no polling. Work is triggered by partition updates, follower messages, completed reads
+ * and the network draining.
  */
 export class FollowerStream {
   readonly #dependencies: FollowerStreamDependencies;
   readonly #follower: Follower;
   readonly #stream: RpcStream;
   readonly #slots = new Map<number, SentSession>();
-  /** By the follower's number for its log directory. */
+  /** Credit in use per log directory of the follower, keyed by the follower's directory number. */
   readonly #shares = new Map<number, DirectoryShare>();
-  /** The greatest so far. */
+  /** The highest session number received so far. */
   #session = 0;
   #sentBytes = 0;
   #consumedBytes = 0;
   #readyBytes = 0;
-  /** Of which something may have changed. */
+  /** Sessions whose partition may have new records or watermarks. */
   readonly #news = new Set<SentSession>();
-  /** To be read, in their order. */
+  /** Sessions with records to read, in the order in which they are served. */
   readonly #unread = new Set<SentSession>();
-  /** Of those, the ones that lack nothing committed: high watermarks wait for them. */
+  /**
+   * The sessions in `#unread` that have been sent all committed records. The high watermark may be
+   * waiting for them, so they can use the reserve credit.
+   */
   readonly #awaited = new Set<SentSession>();
-  /** Being read: a disk that hangs takes credit only for as long as their sessions last. */
+  /**
+   * Sessions with a read in progress. A read on a stalled disk holds credit only until its session
+   * ends.
+   */
   readonly #reading = new Set<SentSession>();
-  /** Read, and to be sent. */
+  /** Sessions with records that have been read but not sent. */
   readonly #ready = new Set<SentSession>();
-  /** Of which the marks have moved. */
+  /** Sessions whose high watermark or log start offset has changed since their last frame. */
   readonly #marks = new Set<SentSession>();
-  /** While it runs, marks are no reason for a message. */
+  /** While this timer is running, watermark updates alone do not trigger a message. */
   #lingerTimer: Timer | null = null;
   readonly #answers: LeaderAnswer[] = [];
   #isTurnDue = false;
-  /** Something waits for the throttle. */
+  /** Runs while a session is waiting for the throttle. */
   #throttleTimer: Timer | null = null;
   #isOver = false;
 
@@ -81,7 +97,10 @@ export class FollowerStream {
     this.#stream = stream;
   }
 
-  /** Returns how the follower does not keep to the protocol; the stream is to be ended then. */
+  /**
+   * Handles a message from the follower. Returns null, or a description of a protocol violation, in
+   * which case the caller must close the stream.
+   */
   onMessage(bytes: Buffer): string | null {
     let message: FollowerMessage;
     try {
@@ -99,12 +118,12 @@ export class FollowerStream {
     );
   }
 
-  /** What was queued has left. */
+  /** Resumes sending after the network queue has drained. */
   onDrain(): void {
     this.#wake();
   }
 
-  /** All sessions end, and nothing more is sent. Idempotent. */
+  /** Ends all sessions and stops sending. Idempotent. */
   end(): void {
     this.#isOver = true;
     this.#throttleTimer?.cancel();
@@ -178,7 +197,7 @@ export class FollowerStream {
       this.#lingerTimer?.cancel();
       this.#lingerTimer = null;
     } else if (this.#marks.size === 0) {
-      // Others that are there linger already, or are due.
+      // Only the first update starts the timer. Any already queued are lingering or due.
       this.#lingerTimer ??= clock.after(marksLingerMs, () => {
         this.#lingerTimer = null;
         this.#wake();
@@ -194,13 +213,13 @@ export class FollowerStream {
     if (sent.session !== session) {
       return `tells of session ${session} of slot ${slot} after session ${sent.session}`;
     }
-    // It does not know yet that this session is over.
+    // Ignore progress sent before the follower learned that the session had ended.
     return sent.isOver ? null : sent.noteProgress(progress);
   }
 
-  /** The session is over, and the follower is told why. */
+  /** Ends a session and queues the reason for the follower. */
   #answer(sent: SentSession, answer: FollowerAnswer): void {
-    // Not one that has been replaced, or told of its end already.
+    // Skip a session that has been replaced or dropped.
     if (this.#slots.get(sent.slot) !== sent) return;
     this.#finish(sent);
     this.#answers.push({ ...answer, slot: sent.slot, session: sent.session });
@@ -214,7 +233,7 @@ export class FollowerStream {
     for (const set of sets) set.delete(sent);
   }
 
-  /** Once in a turn of the event loop, after all that has arrived. */
+  /** Schedules `#process` at most once per event loop tick, after pending I/O has been handled. */
   #wake(): void {
     if (this.#isTurnDue || this.#isOver || !this.#hasWork()) return;
     this.#isTurnDue = true;
@@ -230,7 +249,10 @@ export class FollowerStream {
     return sessionCount > 0 || this.#answers.length > 0 || areMarksDue;
   }
 
-  /** Goes on with `onDrain`. */
+  /**
+   * Whether sending must stop, because the stream has ended or the network queue is full. `onDrain`
+   * resumes it.
+   */
   #isHeldUp(): boolean {
     return this.#isOver || this.#stream.queuedBytes >= MAX_QUEUED_BYTES;
   }
@@ -264,22 +286,28 @@ export class FollowerStream {
   }
 
   /**
-   * No partition, and no log directory of the follower that has several, gets more of the credit than is left for the others,
-   * so that what is behind a disk that is stuck leaves some for the next one. As many partitions may be there, the last of it
-   * goes in small pieces, and only to who has nothing under way. A batch for which there is no credit is not read: it would keep
-   * all others waiting, and a disk that is stuck may give nothing back.
+   * Starts log reads for waiting sessions, as far as the credit allows.
+   *
+   * One stalled disk on the follower must not block the other partitions. Therefore no partition
+   * (or log directory, if the follower has several) may use more credit than remains free. Many
+   * partitions can share the stalled disk, so the reserve is spent in small reads, and only on
+   * sessions with nothing in flight.
+   *
+   * A batch is not read until there is credit to send it. It would otherwise block all other
+   * sessions, waiting for credit that a stalled disk may never return.
    */
   #startReads(): void {
     for (const sent of this.#unread) {
       const freeBytes = this.#freeBytes();
       if (freeBytes < RESERVE_BYTES) break;
       if (this.#usedWith(sent) > freeBytes || this.#isThrottled(sent)) continue;
-      // It is the next one: others that catch up would take again and again what comes back.
+      // Stop here and let credit accumulate for this large batch. Other sessions that are catching
+      // up would otherwise starve it.
       if (neededFor(sent) > freeBytes) break;
       this.#beginRead(sent, READ_BYTES);
     }
     for (const sent of this.#awaited) {
-      // Also for a small piece: a batch may be larger.
+      // Require a full read's credit even for a small read, because one batch may exceed the limit.
       const freeBytes = this.#freeBytes();
       if (freeBytes < READ_BYTES) return;
       const isInShare = this.#usedWith(sent) <= freeBytes + RESERVE_BYTES;
@@ -292,7 +320,10 @@ export class FollowerStream {
     return this.#shares.size > 1 ? sent.share.usedBytes : sent.underWayBytes;
   }
 
-  /** A batch may be larger than what its read was counted for, and than what is left to its directory. */
+  /**
+   * Whether a read returned more bytes than were reserved for it and would put its log directory
+   * over its share of the credit.
+   */
   #isBeyondShare(sent: SentSession, sizeBytes: number): boolean {
     const moreBytes = sizeBytes - sent.readingBytes;
     const isShared = this.#shares.size > 1;
@@ -329,7 +360,8 @@ export class FollowerStream {
       sent.noteReading(0);
       this.#reading.delete(sent);
     }
-    // What else is being read may come in this turn, too, and there may be credit for the next one.
+    // Defer sending if other reads may finish in this tick or more can start, so that they share
+    // one message.
     const isAwaited = this.#reading.size > 0 || this.#awaited.size > 0;
     if (isAwaited || this.#news.has(sent)) this.#wake();
     else this.#send();
@@ -342,7 +374,7 @@ export class FollowerStream {
       return;
     }
     if (this.#isBeyondShare(sent, result.records.length)) {
-      // It is read again when there is credit for all of it.
+      // Drop the result, and read the batch again when there is credit for all of it.
       sent.batchBytes = result.records.length;
       result.release?.();
       this.#news.add(sent);
@@ -370,7 +402,10 @@ export class FollowerStream {
     }
   }
 
-  /** Adds to the frames; those that went with records, or are out of date, not again. */
+  /**
+   * Appends a frame without records for each session whose watermark update has not already been
+   * sent with records.
+   */
   #takeMarks(frames: Frame[]): void {
     for (const sent of this.#marks) {
       if (frames.length >= MAX_ENTRIES) break;
@@ -379,7 +414,10 @@ export class FollowerStream {
     }
   }
 
-  /** Adds to the frames. */
+  /**
+   * Appends a frame for each session with records ready, up to the size and credit limits. Returns
+   * the callbacks that release their buffers.
+   */
   #takeRecords(frames: Frame[]): (() => void)[] {
     const releases: (() => void)[] = [];
     let messageBytes = 0;
@@ -409,7 +447,10 @@ function firstOf<T>(items: readonly T[], check: (item: T) => string | null): str
   return null;
 }
 
-/** What has to be free for the batch that had to be left; more than half of all credit hardly ever is. */
+/**
+ * Returns the free credit needed to retry a session's oversized batch. It is capped at half the
+ * total, because more is rarely free.
+ */
 function neededFor({ batchBytes }: SentSession): number {
   return Math.min(batchBytes, CREDIT_BYTES / 2);
 }

@@ -9,7 +9,7 @@ export interface FollowerStreamsDependencies extends Pick<FollowerStreamDependen
 }
 
 export interface FollowerStreamsOptions extends Omit<FollowerStreamDependencies, "clock"> {
-  /** What this node says of itself, at each opening. */
+  /** Returns this broker's handshake message. Called for each new stream. */
   readonly hello: () => Hello;
 }
 
@@ -19,13 +19,16 @@ interface Visitor {
   readonly sending: FollowerStream;
 }
 
-/** The streams on which this node, as a leader, sends to the brokers that follow it: one to each of them. */
+/**
+ * Accepts and owns the replication streams on which this broker sends to its followers, one per
+ * follower broker.
+ */
 export class FollowerStreams {
-  /** For the port on which this node listens, under REPLICATION_SERVICE. */
+  /** The RPC handler to register as REPLICATION_SERVICE. */
   readonly service: RpcService = (opening) => this.#admit(opening);
   readonly #dependencies: FollowerStreamsDependencies;
   readonly #options: FollowerStreamsOptions;
-  /** The newest of each broker. */
+  /** The most recent stream from each follower, by broker id. */
   readonly #visitors = new Map<number, Visitor>();
   #complaint = "";
   #isClosed = false;
@@ -35,7 +38,7 @@ export class FollowerStreams {
     this.#options = options;
   }
 
-  /** Ends the streams with their sessions; whoever comes is turned away. Idempotent. */
+  /** Closes all streams and their sessions, and rejects new streams. Idempotent. */
   close(): void {
     this.#isClosed = true;
     for (const { stream, sending } of this.#visitors.values()) {
@@ -66,7 +69,7 @@ export class FollowerStreams {
     };
   }
 
-  /** Whoever is turned away comes again, so that is said once. */
+  /** Rejects a stream. Rejected peers keep retrying, so a repeated message is logged only once. */
   #reject(remote: string, message: string): RpcAdmission {
     if (message !== this.#complaint) {
       this.#complaint = message;
@@ -79,7 +82,8 @@ export class FollowerStreams {
     const { clock, logger } = this.#dependencies;
     const sending = new FollowerStream({ clock, ...this.#options }, follower, stream);
     const visitor = { follower, stream, sending };
-    // It has started anew, or lost the other one without this node having noticed yet.
+    // Replace any existing stream: the follower has restarted, or lost a connection that still
+    // looks open here.
     this.#visitors.get(follower.brokerId)?.stream.destroy();
     this.#forget(this.#visitors.get(follower.brokerId));
     this.#visitors.set(follower.brokerId, visitor);
@@ -97,7 +101,7 @@ export class FollowerStreams {
     };
   }
 
-  /** What the broker had told on that stream counts no more. */
+  /** Ends all sessions on a follower's stream and removes it. */
   #forget(visitor: Visitor | undefined): void {
     if (visitor === undefined) return;
     visitor.sending.end();

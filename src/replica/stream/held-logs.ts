@@ -2,7 +2,10 @@ import type { Clock, Timer } from "../../base/clock.ts";
 import type { FollowedLog } from "./replication-ports.ts";
 import type { Throttle } from "./throttle.ts";
 
-/** What is followed on one stream and catches up faster than it may: its leader is asked to hold it. */
+/**
+ * The follower-side replication throttle for one stream (KIP-73). It tracks the partitions that are
+ * catching up faster than the limit, which the leader is asked to pause.
+ */
 export class HeldLogs {
   readonly #clock: Pick<Clock, "after">;
   readonly #throttle: Throttle | undefined;
@@ -24,7 +27,10 @@ export class HeldLogs {
     return this.#held.has(log);
   }
 
-  /** So much of it has come, and committed records are missing yet. */
+  /**
+   * Records bytes received for a partition that still lacks committed records, and pauses it if the
+   * limit is exceeded.
+   */
   note(log: FollowedLog, byteCount: number): void {
     if (this.#throttle === undefined) return;
     this.#throttle.note(log, byteCount);
@@ -36,7 +42,7 @@ export class HeldLogs {
     this.#lookAgainIn(waitMs);
   }
 
-  /** Its session is over. */
+  /** Stops tracking a partition whose session has ended. */
   forget(log: FollowedLog): void {
     this.#held.delete(log);
   }

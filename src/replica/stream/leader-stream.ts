@@ -22,32 +22,43 @@ import type { FollowedLog } from "./replication-ports.ts";
 import { SizesByOffset } from "./sizes-by-offset.ts";
 import type { Throttle } from "./throttle.ts";
 
+/** Identifies the leader of a LeaderStream and supplies the state shared with other streams. */
 export interface LeaderStreamOptions {
   readonly leaderId: number;
-  /** What this node says of itself, at each opening. */
+  /** Returns this broker's handshake message. Called for each connection attempt. */
   readonly hello: () => Hello;
-  /** Where the leader listens; null: nobody has said. Asked before each attempt. */
+  /**
+   * Returns the leader's address, or null if it is unknown. Called before each connection attempt.
+   */
   readonly address: () => RpcAddress | null;
-  /** Logs that are being made to fit, by whichever stream: until then none states them. */
+  /**
+   * Logs that are being truncated to match a leader, shared by all streams. No stream sends a log's
+   * fetch position until its promise settles.
+   */
   readonly settling: Map<FollowedLog, Promise<unknown>>;
   readonly throttle?: Throttle | undefined;
 }
 
-/** A partition that is followed on the stream. */
+/** The replication state of one partition on this stream. */
 interface Followed {
   readonly slot: number;
   readonly log: FollowedLog;
   /**
-   * - `unstated`: to be stated as soon as the stream is open.
-   * - `stated`: frames and answers of `session` count.
-   * - `settling`: its log is being made to fit, or it waits; nothing is stated before that is over.
+   * The session state:
+   * - `pending`: the fetch position will be sent as soon as the stream is open.
+   * - `active`: frames and session ends for `session` are accepted.
+   * - `reconciling`: the log is being truncated or is backing off; no fetch position is sent until
+   *   that is over.
    */
   state: "unstated" | "stated" | "settling";
   session: number;
   reported: Required<Omit<Progress, "slot" | "session">>;
-  /** Taken in, and not written yet. */
+  /**
+   * Sizes of the frames that have been appended but not yet written. They still hold flow control
+   * credit.
+   */
   readonly underWay: SizesByOffset;
-  /** Frames that did not fit, since the last records that did. */
+  /** Number of frames that did not match the log since records were last appended. */
   misfitCount: number;
   backoffMs: number;
   retry: Timer | null;
@@ -55,30 +66,39 @@ interface Followed {
 
 const MIN_BACKOFF_MS = 200;
 const MAX_BACKOFF_MS = 1_000;
-/** Until an address is looked for again that nobody knew. */
+/** Delay before retrying while the leader's address or this broker's epoch is unknown. */
 const ADDRESS_RETRY_MS = 1_000;
-/** In one message and one turn of the event loop. */
+/** Max entries of each kind per message, and so per event loop tick. */
 const MAX_ENTRIES = 1_000;
-/** With less than that to give back, what is written is told of together with its sync. */
+/**
+ * Below this much credit to return, a write is reported together with its fsync instead of in a
+ * separate message.
+ */
 const MIN_CREDIT_BYTES = CREDIT_BYTES / 4;
 
-/** The follower's end of the stream to one leader (decision 0012). It connects at once, and again. */
+/**
+ * The follower's end of the replication stream to one leader (decision 0012). It connects on
+ * construction and reconnects whenever the stream is lost.
+ */
 export class LeaderStream {
   readonly #dependencies: PeerLinkDependencies;
   readonly #options: LeaderStreamOptions;
   readonly #bySlot = new Map<number, Followed>();
   readonly #byLog = new Map<FollowedLog, Followed>();
   readonly #unstated = new Set<Followed>();
-  /** Of which the progress may have changed. */
+  /** Partitions that may have new progress to report. */
   readonly #moved = new Set<Followed>();
-  /** By number. */
+  /**
+   * The log directory paths seen on this stream. The index is the directory number sent to the
+   * leader.
+   */
   readonly #directories: string[] = [];
   #droppedSlots: number[] = [];
   readonly #heldLogs: HeldLogs;
   #nextSlot = 0;
   #lastSession = 0;
   #receivedBytes = 0;
-  /** Invariant: at most `#receivedBytes`. */
+  /** Record bytes written or discarded on this connection. Never exceeds `#receivedBytes`. */
   #consumedBytes = 0;
   #reportedConsumedBytes = 0;
   #link: PeerLink | null = null;
@@ -101,11 +121,14 @@ export class LeaderStream {
     return this.#bySlot.size === 0;
   }
 
-  /** From its position on; again, if it is followed already. */
+  /**
+   * Starts replicating a log from its current position. If the log is already followed, restarts
+   * its session.
+   */
   follow(log: FollowedLog): void {
     const known = this.#byLog.get(log);
     if (known !== undefined) {
-      // Whose log is being made to fit is going to be stated anyway.
+      // A log that is being truncated sends its fetch position afterwards anyway.
       if (known.state === "stated" || known.retry !== null) this.#restate(known);
       return;
     }
@@ -132,7 +155,7 @@ export class LeaderStream {
     else void this.#restateAfter(followed, settling);
   }
 
-  /** Idempotent. */
+  /** Stops replicating a log. Idempotent. */
   unfollow(log: FollowedLog): void {
     const followed = this.#byLog.get(log);
     if (followed === undefined) return;
@@ -142,12 +165,12 @@ export class LeaderStream {
     this.#bySlot.delete(followed.slot);
     this.#unstated.delete(followed);
     this.#moved.delete(followed);
-    // Else the leader has never heard of it, or not on this stream.
+    // Session 0 means that the leader has not seen this slot on the current connection.
     if (followed.session > 0) this.#droppedSlots.push(followed.slot);
     this.#wake();
   }
 
-  /** The leader's address may have changed. */
+  /** Reconnects if the leader's address has changed. */
   retry(): void {
     const address = this.#options.address();
     if (this.#isClosed || (this.#link === null && address === null)) return;
@@ -158,7 +181,7 @@ export class LeaderStream {
     this.#connect();
   }
 
-  /** Idempotent. */
+  /** Stops replicating all logs and closes the connection. Idempotent. */
   close(): void {
     this.#isClosed = true;
     for (const log of [...this.#byLog.keys()]) this.unfollow(log);
@@ -195,7 +218,7 @@ export class LeaderStream {
     link.start();
   }
 
-  /** What was stated on the stream counts no more, on neither side. */
+  /** Resets all sessions and flow control after losing the connection. The leader does the same. */
   #onLost(): void {
     this.#droppedSlots = [];
     this.#receivedBytes = 0;
@@ -233,7 +256,8 @@ export class LeaderStream {
     const sizeBytes = frame.records.length;
     const followed = this.#current(frame);
     const outcome = followed?.log.takeIn(frame);
-    // Also when the log has failed, and its owner has ended or moved it from within that call.
+    // Check again: if the append failed the log, its owner may have stopped or moved it during the
+    // call.
     if (followed === undefined || this.#current(frame) !== followed) {
       this.#consume(sizeBytes);
       return;
@@ -259,14 +283,20 @@ export class LeaderStream {
     this.#wake();
   }
 
-  /** It was cut for another leader, or before it was given up here for a while. */
+  /**
+   * Sends the fetch position once a truncation has finished that began under another leader, or
+   * before an `unfollow`.
+   */
   async #restateAfter(followed: Followed, settling: Promise<unknown>): Promise<void> {
     followed.state = "settling";
     await settling;
     if (this.#isFollowed(followed)) this.#restate(followed);
   }
 
-  /** The log makes itself fit. A second time in a row that would be for nothing, and at full speed. */
+  /**
+   * Restarts the session after a frame that did not match the log. Backs off on a repeated
+   * mismatch, to avoid a busy loop.
+   */
   async #onMisfit(followed: Followed, settled: Promise<void>): Promise<void> {
     followed.misfitCount += 1;
     await this.#settle(followed, settled);
@@ -296,7 +326,9 @@ export class LeaderStream {
     }
   }
 
-  /** Its session is over, and there is no other before the promise is settled. */
+  /**
+   * Ends the partition's session and prevents a new one, on any stream, until `promise` settles.
+   */
   async #settle<T>(followed: Followed, promise: Promise<T>): Promise<T> {
     this.#void(followed);
     followed.state = "settling";
@@ -307,7 +339,10 @@ export class LeaderStream {
     return result;
   }
 
-  /** Undefined: it is of a session that is over here, or of a partition that is followed no more. */
+  /**
+   * Returns the partition that a frame or session end belongs to, or undefined if that session is
+   * no longer active.
+   */
   #current({ slot, session }: { readonly slot: number; readonly session: number }) {
     const followed = this.#bySlot.get(slot);
     return followed?.state === "stated" && followed.session === session ? followed : undefined;
@@ -330,7 +365,7 @@ export class LeaderStream {
     this.#wake();
   }
 
-  /** Nothing of its session counts any more. */
+  /** Discards the state of the partition's current session and returns its flow control credit. */
   #void(followed: Followed): void {
     followed.retry?.cancel();
     followed.retry = null;
@@ -344,7 +379,7 @@ export class LeaderStream {
     this.#wake();
   }
 
-  /** Once in a turn of the event loop, after all that has arrived. */
+  /** Schedules `#flush` at most once per event loop tick, after pending I/O has been handled. */
   #wake(): void {
     if (this.#isFlushDue || this.#isClosed) return;
     this.#isFlushDue = true;
@@ -355,7 +390,7 @@ export class LeaderStream {
   }
 
   #flush(): void {
-    // `onOpen` comes back here.
+    // If the stream is not open yet, `onOpen` schedules another flush.
     if (this.#isClosed || this.#link === null || this.#link.peer === null) return;
     if (this.#mayWaitForSyncs()) return;
     const droppedSlots = this.#droppedSlots.splice(0, MAX_ENTRIES);
@@ -363,7 +398,7 @@ export class LeaderStream {
     const progress: Progress[] = [];
     for (const followed of firstOf(this.#unstated)) {
       statements.push(this.#state(followed));
-      // What it has already counts from the beginning.
+      // Report initial progress too, so that records already in the log count at once.
       this.#moved.add(followed);
       const { logStartOffset } = followed.log.position;
       followed.reported = { receivedOffset: -1, safeOffset: -1, logStartOffset, isHeld: false };
@@ -377,7 +412,10 @@ export class LeaderStream {
     this.#link.send(encodeFollowerMessage({ droppedSlots, statements, progress, consumedBytes }));
   }
 
-  /** Whether all that there is to tell is that a little more is written: no ack waits for that, and the sync's end comes back here. */
+  /**
+   * Whether the next message can wait for an fsync. True if the only change is a small amount of
+   * newly written data: no ack depends on that, and the completed fsync triggers another flush.
+   */
   #mayWaitForSyncs(): boolean {
     if (this.#droppedSlots.length + this.#unstated.size > 0) return false;
     if (this.#moved.size >= MAX_ENTRIES) return false;
@@ -409,7 +447,10 @@ export class LeaderStream {
     return known >= 0 ? known : this.#directories.push(directory) - 1;
   }
 
-  /** None, unless it has come further. The safe offset of a log may step back (R4), what was told of it does not. */
+  /**
+   * Returns the partition's progress report, or an empty array if nothing has changed. A log's safe
+   * offset can move backwards (rule `flush-on-followers`), but the reported value never does.
+   */
   #progressOf(followed: Followed): Progress[] {
     if (followed.state !== "stated") return [];
     const { slot, session, log, reported } = followed;
@@ -428,7 +469,7 @@ export class LeaderStream {
   }
 }
 
-/** Taken out, at most so many as go into one message. */
+/** Removes and yields up to MAX_ENTRIES items from the set. */
 function* firstOf<T>(set: Set<T>): Iterable<T> {
   let count = 0;
   for (const item of set) {

@@ -7,11 +7,11 @@ import type { FollowedLog, LeaderStreams as Streams } from "./replication-ports.
 import type { Throttle } from "./throttle.ts";
 
 export interface LeaderStreamsOptions {
-  /** What this node says of itself, at each opening. */
+  /** Returns this broker's handshake message. Called for each connection attempt. */
   readonly hello: () => Hello;
-  /** Where a broker listens for others; null: nobody has said. */
+  /** Returns a broker's inter-broker address, or null if it is unknown. */
   readonly addressOf: (brokerId: number) => RpcAddress | null;
-  /** Default: this node catches up as fast as it can. */
+  /** The follower-side replication throttle. By default, this broker catches up at full speed. */
   readonly throttle?: Throttle;
 }
 
@@ -20,15 +20,15 @@ interface Place {
   readonly log: FollowedLog;
 }
 
-/** A stream on which nothing is followed is kept for so long: leadership often comes back. */
+/** Time for which a stream without partitions stays open, because leadership often moves back. */
 const IDLE_MS = 1_000;
 
-/** The streams of this node to the brokers that lead what it follows: one to each of them. */
+/** Owns this broker's replication streams to the leaders it follows, one per leader broker. */
 export class LeaderStreams implements Streams {
   readonly #dependencies: PeerLinkDependencies;
   readonly #options: LeaderStreamsOptions;
   readonly #streams = new Map<number, LeaderStream>();
-  /** By topic id and partition. */
+  /** The leader and log of each followed partition, keyed by topic id and partition index. */
   readonly #places = new Map<string, Place>();
   readonly #settling = new Map<FollowedLog, Promise<unknown>>();
   readonly #idleTimers = new Map<number, Timer>();
@@ -61,7 +61,8 @@ export class LeaderStreams implements Streams {
     const stream = this.#streams.get(leaderId);
     stream?.unfollow(log);
     if (stream?.isIdle !== true) return;
-    // Several partitions may leave a stream that is idle already; one timer that nobody knows would end it in use.
+    // Cancel any earlier idle timer. If it were left untracked, it could close the stream after it
+    // is back in use.
     this.#idleTimers.get(leaderId)?.cancel();
     const timer = this.#dependencies.clock.after(IDLE_MS, () => {
       stream.close();
@@ -71,12 +72,12 @@ export class LeaderStreams implements Streams {
     this.#idleTimers.set(leaderId, timer);
   }
 
-  /** Addresses may have changed. */
+  /** Reconnects the streams whose leader's address has changed. */
   retry(): void {
     for (const stream of this.#streams.values()) stream.retry();
   }
 
-  /** Nothing is followed any more, and no log is called. Idempotent. */
+  /** Closes all streams. No log is called afterwards. Idempotent. */
   close(): void {
     this.#isClosed = true;
     for (const timer of this.#idleTimers.values()) timer.cancel();

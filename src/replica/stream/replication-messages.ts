@@ -1,83 +1,124 @@
 import type { Uuid } from "../../base/ids.ts";
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 
-// What goes over a replication stream (decision 0012); replication.proto says it in Protocol Buffers.
+// The messages on a replication stream (decision 0012). replication.proto defines their wire
+// format.
 
-/** Bytes of records that a leader has under way to a follower at most; one batch alone may be larger. */
+/**
+ * The flow control window: max record bytes that a leader may have in flight to one follower. A
+ * single batch may exceed it.
+ */
 export const CREDIT_BYTES = 8 * 1024 * 1024;
 
-/** Where a replica's log stands, as its leader needs to know before it sends. */
+/**
+ * The state of a follower's log that the leader needs in order to check for divergence and start
+ * sending.
+ */
 export interface ReplicaPosition {
   readonly fetchOffset: number;
-  /** Leader epoch of the last record; -1: the log is empty. */
+  /** The leader epoch of the last record, or -1 if the log is empty. */
   readonly lastFetchedEpoch: number;
-  /** No crash takes it back. */
+  /** The follower's checkpointed log start offset, which survives a crash. */
   readonly logStartOffset: number;
 }
 
-/** Begins with a partition, or begins anew: the session is greater than any before on this stream. */
+/**
+ * A follower's request to start, or restart, replicating a partition from a given offset. It opens
+ * a session, whose number must exceed all earlier ones on the stream.
+ */
 export interface Statement extends ReplicaPosition {
-  /** The follower's number for the partition, on this stream. */
+  /** A number that the follower assigns to the partition, to identify it on this stream. */
   readonly slot: number;
   readonly session: number;
   readonly topicId: Uuid;
   readonly partitionIndex: number;
   readonly leaderEpoch: number;
-  /** The follower's number for the log directory that the replica lies in, on this stream. */
+  /**
+   * A number that the follower assigns to the replica's log directory. The leader shares out credit
+   * per directory.
+   */
   readonly directory: number;
 }
 
-/** How far a replica has come. */
+/** A follower's report of how far it has replicated one partition. */
 export interface Progress {
   readonly slot: number;
   readonly session: number;
-  /** Written: it survives the death of the process (R1). */
+  /**
+   * End offset of the records written to the OS, which survive a process crash (rule
+   * `write-before-ack`).
+   */
   readonly receivedOffset: number;
-  /** What the flush policy counts (R4). Never above `receivedOffset`. */
+  /**
+   * End offset of the records that are as durable as the flush policy requires (rule
+   * `flush-on-followers`). Never above `receivedOffset`.
+   */
   readonly safeOffset: number;
-  /** Where the replica's log starts, whatever crashes, if that has moved since it was last said. */
+  /**
+   * The follower's checkpointed log start offset. Present only if it has changed since the last
+   * report.
+   */
   readonly logStartOffset?: number;
-  /** Nothing more is to be sent (a throttle), for as long as it lacks committed records; until a progress comes without. */
+  /**
+   * Set by a throttled follower to pause the partition while it still lacks committed records. A
+   * later report without the flag resumes it.
+   */
   readonly isHeld?: boolean;
 }
 
-/** In the order in which it takes effect. */
+/**
+ * A message from follower to leader. The leader applies `droppedSlots`, then `fetchPositions`, then
+ * `progress`.
+ */
 export interface FollowerMessage {
-  /** Slots that are followed no more. */
+  /** The slots of partitions that the follower has stopped replicating. */
   readonly droppedSlots: readonly number[];
   readonly statements: readonly Statement[];
-  /** Of sessions that the leader has ended meanwhile, too. */
+  /** Progress reports. They may refer to sessions that the leader has already ended. */
   readonly progress: readonly Progress[];
-  /** Bytes of records that were written, or dropped, since the stream was opened. */
+  /**
+   * Total record bytes written or discarded since the stream opened. This returns flow control
+   * credit to the leader.
+   */
   readonly consumedBytes: number;
 }
 
-/** Records, or news of the marks alone. */
+/**
+ * The leader's update for one partition: its high watermark and log start offset, and optionally
+ * records.
+ */
 export interface Frame {
   readonly slot: number;
   readonly session: number;
   readonly leaderEpoch: number;
   readonly highWatermark: number;
   readonly logStartOffset: number;
-  /** Whole batches; empty: there are none. */
+  /** Complete record batches. Empty if the frame only updates the watermarks. */
   readonly records: Buffer;
 }
 
-/** Why a session goes no further. */
+/** The reason the leader ended, or did not start, a replication session. */
 export type FollowerAnswer =
-  /** The logs part: the greatest epoch of the leader's that is not above the follower's, and its end; both -1: it has none. */
+  /**
+   * The logs diverge. Carries the leader's largest epoch not above the follower's last epoch, and
+   * its end offset; both are -1 if there is none.
+   */
   | { readonly kind: "diverging"; readonly epoch: number; readonly endOffset: number }
-  /** What is asked for is not there (any more). */
+  /** The fetch offset is outside the leader's log. */
   | { readonly kind: "outOfRange"; readonly logStartOffset: number; readonly logEndOffset: number }
-  /** By Kafka's name: NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, UNKNOWN_TOPIC_ID, KAFKA_STORAGE_ERROR, … */
+  /**
+   * The leader cannot serve the partition. `error` is a Kafka error such as NOT_LEADER_OR_FOLLOWER,
+   * FENCED_LEADER_EPOCH or KAFKA_STORAGE_ERROR.
+   */
   | { readonly kind: "refused"; readonly error: ErrorName };
 
+/** The leader's notice that a session has ended, and why. */
 export type LeaderAnswer = FollowerAnswer & {
   readonly slot: number;
   readonly session: number;
 };
 
-/** Frames before answers. */
+/** A message from leader to follower. The follower applies `frames` before `sessionEnds`. */
 export interface LeaderMessage {
   readonly frames: readonly Frame[];
   readonly answers: readonly LeaderAnswer[];

@@ -3,41 +3,62 @@ import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { LogReadOptions, LogReadResult } from "../../storage/segment/log-config.ts";
 import type { FollowerAnswer, Frame, ReplicaPosition } from "./replication-messages.ts";
 
-/** One incarnation of a broker that follows. */
+/** A follower broker, identified by its id and the epoch of its registration. */
 export interface Follower {
   readonly brokerId: number;
   readonly brokerEpoch: number;
 }
 
-/** What a stream to a follower is told by a partition that is led here; synchronously, so it only takes a note. */
+/**
+ * Callbacks from a leader partition to a follower's stream. They run synchronously, so they should
+ * only schedule work.
+ */
 export interface LedPartitionWatcher {
-  /** There may be more to send: something was written, or the high watermark or the log's start has moved. */
+  /**
+   * Called when there may be more to send: records were written, or the high watermark or log start
+   * offset advanced.
+   */
   onNews(): void;
-  /** The session is over: led here no more, in another epoch, or its log has failed. Last call. */
+  /**
+   * Called when the session ends because the leader resigned, the leader epoch changed, or the log
+   * failed. No further calls follow.
+   */
   onEnd(error: ErrorName): void;
 }
 
-/** A follower's session with one partition that is led here. Its positions count from now on. */
+/**
+ * One follower's replication session with a leader partition. Progress reported through it counts
+ * toward the ISR and the high watermark.
+ */
 export interface FollowerSession {
   readonly leaderEpoch: number;
   readonly highWatermark: number;
   readonly logStartOffset: number;
   readonly logEndOffset: number;
-  /** Whether the high watermark could move on under another leader, without this one (R6). */
+  /**
+   * Whether the ISR would still satisfy min.insync.replicas without this leader, so that a
+   * successor could advance the high watermark (rule `strict-min-isr`).
+   */
   readonly hasSpareReplica: boolean;
-  /** Only what is written comes; empty: there is nothing yet. Throws KafkaError as Log.read does. */
+  /**
+   * Reads records that have been written to the leader's log. The result is empty if there are none
+   * yet. Throws KafkaError like Log.read.
+   */
   read(options: Omit<LogReadOptions, "endOffset">): Promise<LogReadResult>;
-  /** The follower's log has come so far, and starts there; left out: where it did. Neither end falls within a session. */
+  /**
+   * Reports the follower's progress. Neither end offset decreases within a session. An omitted
+   * `logStartOffset` means it is unchanged.
+   */
   noteProgress(receivedOffset: number, safeOffset: number, logStartOffset?: number): void;
-  /** It follows no more, by this session. Idempotent; `onEnd` is not called. */
+  /** Ends the session from the stream's side, without calling the watcher's `onEnd`. Idempotent. */
   end(): void;
 }
 
-/** A partition that is led here, as streams to followers see it. */
+/** A leader partition, as seen by the streams to its followers. */
 export interface LedPartition {
   /**
-   * Holds the follower's position against the log: where it fits, a session begins, which takes the place of an older one of
-   * the same broker; otherwise the answer says why not.
+   * Validates a follower's fetch position against the log. If it matches, starts a session,
+   * replacing any earlier one from the same broker. Otherwise returns the reason it does not.
    */
   follow(
     follower: Follower,
@@ -46,43 +67,55 @@ export interface LedPartition {
   ): FollowerSession | FollowerAnswer;
 }
 
-/** What is led here. */
+/** Looks up the partitions that this broker leads. */
 export interface LedPartitions {
-  /** The partition, or why there is none: UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR. */
+  /**
+   * Returns the leader partition, or UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION,
+   * NOT_LEADER_OR_FOLLOWER or KAFKA_STORAGE_ERROR.
+   */
   ledPartition(topicId: Uuid, partitionIndex: number): LedPartition | ErrorName;
 }
 
-/** A partition that this node follows, as the stream to its leader sees it. */
+/** A follower replica, as seen by the stream to its leader. */
 export interface FollowedLog {
   readonly topicId: Uuid;
   readonly partitionIndex: number;
   readonly leaderEpoch: number;
-  /** The path of the log directory that it lies in. */
+  /** The path of the log directory that holds the replica. */
   readonly directory: string;
-  /** Where it stands now. */
+  /** The replica's current fetch offset, last epoch and log start offset. */
   readonly position: ReplicaPosition;
-  /** See Progress. */
+  /** End offset of the records written to the OS. See Progress for this and `safeOffset`. */
   readonly receivedOffset: number;
   readonly safeOffset: number;
   /**
-   * Takes a frame of the current session in, synchronously. A promise: it does not fit to the log, the session is over here, and
-   * the position is to be stated anew when that resolves (never with a rejection). "failed": the log has failed; nothing is to be
-   * fetched before the manager says so by another `follow`.
+   * Appends a frame of the current session, synchronously. Returns one of:
+   * - "appended": the frame was applied.
+   * - A promise, which never rejects: the frame did not match the log. The session is over, and the
+   *   stream sends a new fetch position when the promise resolves.
+   * - "failed": the log has failed. Replication stops until ReplicaManager calls `follow` again.
    */
   takeIn(frame: Frame): "taken" | "failed" | Promise<void>;
   /**
-   * What a session's end by the leader means: a truncation, or a new beginning at another offset. Resolves to whether to state
-   * the position again: at once, or after a while; "never": this node knows better, and is about to be told by the controller.
+   * Handles a session that the leader has ended, by truncating or resetting the log if needed.
+   * Resolves with when to send a new fetch position: "now", "later" (after a backoff), or "never"
+   * (until `follow` is called again, typically after a metadata update).
    */
   settle(answer: FollowerAnswer): Promise<"now" | "later" | "never">;
-  /** Told when `receivedOffset` or `safeOffset` may have moved. One; null: nobody. */
+  /**
+   * Sets the single callback for when `receivedOffset` or `safeOffset` may have advanced. Null
+   * removes it.
+   */
   setProgressListener(listener: (() => void) | null): void;
 }
 
-/** Streams to the brokers that lead what this node follows. */
+/** The replication streams from this broker to the leaders it follows. */
 export interface LeaderStreams {
-  /** Follows the partition on the stream to that broker, from its position on; on no other any more. */
+  /**
+   * Starts replicating the log from the given leader at its current position, and stops replicating
+   * it from any other.
+   */
   follow(leaderId: number, log: FollowedLog): void;
-  /** Follows it no more. Idempotent. */
+  /** Stops replicating the log. Idempotent. */
   unfollow(log: FollowedLog): void;
 }

@@ -7,36 +7,44 @@ import { SizesByOffset } from "./sizes-by-offset.ts";
 
 const NO_RECORDS = Buffer.alloc(0);
 
-/** What waits for one of the follower's log directories, of all sessions, or is about to. */
+/**
+ * The flow control credit used by all sessions that write to one of the follower's log directories.
+ */
 export interface DirectoryShare {
   usedBytes: number;
 }
 
-/** A session of a follower with one partition, and what has been sent in it. */
+/**
+ * The leader's send state for one partition on a follower's stream: what is being read, ready to
+ * send, and in flight.
+ */
 export class SentSession {
   readonly slot: number;
   readonly session: number;
   readonly topicId: Uuid;
   readonly partitionIndex: number;
   readonly share: DirectoryShare;
-  /** The follower asks to wait, as far as it may be made to: see `isCatchingUp`. */
+  /** Whether the follower has asked to pause this partition. Honored only while `isCatchingUp`. */
   isHeld = false;
-  /** Of a batch that was read and had to be left, until smaller ones come; 0: none had to. */
+  /**
+   * Size of a batch that was read but dropped for lack of credit, or 0. It shrinks again as smaller
+   * batches are sent.
+   */
   batchBytes = 0;
-  /** Where what was sent ends; the next read begins there. */
+  /** End offset of the records sent so far, where the next read starts. */
   #sentOffset: number;
   #sentHighWatermark = -1;
   #sentLogStartOffset = -1;
-  /** null: the session has not begun, or is over. */
+  /** The session with the partition. Null before `begin` and after `end`. */
   #session: FollowerSession | null = null;
-  /** Read, and not sent yet. */
+  /** Records that have been read but not sent yet. */
   #ready: LogReadResult | null = null;
-  /** What is being read may have as many; 0: nothing is. */
+  /** Credit reserved for the read in progress, or 0 if there is none. */
   #readingBytes = 0;
-  /** Of the share. */
+  /** This session's contribution to `share.usedBytes`. */
   #usedBytes = 0;
   #progress = { receivedOffset: 0, safeOffset: 0 };
-  /** Sent, and not written there yet. */
+  /** Sizes of the frames that have been sent but that the follower has not yet written. */
   readonly #underWay = new SizesByOffset();
 
   constructor(
@@ -71,18 +79,22 @@ export class SentSession {
     return this.#ready?.records.length ?? 0;
   }
 
-  /** Counted for what is being read; 0: nothing is. */
+  /** Credit reserved for the read in progress, or 0 if there is none. */
   get readingBytes(): number {
     return this.#readingBytes;
   }
 
-  /** Whether there may be records that it was not sent, and nobody reads them already. */
+  /** Whether the log may have unsent records, and no read is in progress or waiting to be sent. */
   get isUnread(): boolean {
     if (this.#session === null || this.isReading || this.#ready !== null) return false;
     return this.#sentOffset < this.#session.logEndOffset;
   }
 
-  /** Whether it lacks committed records, which nobody does who counts for the high watermark (R-7): it may be throttled. */
+  /**
+   * Whether the follower has not been sent all committed records. Only such a session may be
+   * throttled, because it cannot be one that the high watermark waits for (invariant
+   * `high-watermark-covers-pending-isr`).
+   */
   get isCatchingUp(): boolean {
     return this.#session !== null && this.#sentOffset < this.#session.highWatermark;
   }
@@ -95,8 +107,10 @@ export class SentSession {
   }
 
   /**
-   * A deletion waits for the log start. And a follower that would take over with too small an ISR stays at the high
-   * watermark that it was told (R6): what was acked above it could not be read.
+   * Whether a watermark update must be sent without lingering. That is so in two cases:
+   * - The log start offset changed, because a DeleteRecords request is waiting for the follower.
+   * - The ISR has no spare replica. A follower that took over would be stuck at the high watermark
+   *   it last received (rule `strict-min-isr`), leaving acknowledged records unreadable.
    */
   get areMarksUrgent(): boolean {
     const { hasSpareReplica, logStartOffset } = must(this.#session, "it is not over");
@@ -107,7 +121,9 @@ export class SentSession {
     this.#session = session;
   }
 
-  /** Returns what was to be sent, and will not be. */
+  /**
+   * Ends the session. Returns any records that were read but not sent, for the caller to release.
+   */
   end(): LogReadResult | null {
     const ready = this.#ready;
     this.#session?.end();
@@ -128,13 +144,16 @@ export class SentSession {
     return session.read({ offset, maxBytes, minOneBatch: true, mayLend: true });
   }
 
-  /** Until it is sent, nothing more is read. */
+  /** Stores the result of a read. No further read starts until it has been sent. */
   setReady(result: LogReadResult): void {
     this.#ready = result;
     this.#account();
   }
 
-  /** The frame with what is ready, which goes now. */
+  /**
+   * Returns a frame with the ready records and counts them as sent. Call `release` once the frame
+   * is encoded.
+   */
   takeRecords(): { readonly frame: Frame; readonly release: (() => void) | undefined } {
     const { records, nextOffset, release } = must(this.#ready, "something has been read");
     this.#ready = null;
@@ -144,12 +163,15 @@ export class SentSession {
     return { frame: this.#frame(records), release };
   }
 
-  /** The frame without records, which goes now. */
+  /** Returns a frame without records and counts the current watermarks as sent. */
   takeMarks(): Frame {
     return this.#frame(NO_RECORDS);
   }
 
-  /** Returns what is wrong with it. */
+  /**
+   * Applies a progress report from the follower. Returns null, or a description of a protocol
+   * violation.
+   */
   noteProgress({
     receivedOffset,
     safeOffset,

@@ -1,21 +1,27 @@
-/** Sizes of what lies one behind the other in a log, by where each ends: batches above the high watermark, frames under way. */
+/**
+ * A FIFO queue of byte sizes, keyed by increasing end offset. It tracks batches above the high
+ * watermark and frames in flight.
+ */
 export class SizesByOffset {
   readonly #endOffsets: number[] = [];
   readonly #sizesBytes: number[] = [];
   readonly #maxCount: number;
   #totalBytes = 0;
 
-  /** From the `maxCount`th on all are noted as one, and so taken out late. */
+  /**
+   * Once the queue has `maxCount` entries, new ones are merged into the last, whose bytes are then
+   * released late.
+   */
   constructor(maxCount = Infinity) {
     this.#maxCount = maxCount;
   }
 
-  /** Of all that is there. */
+  /** The sum of all sizes in the queue. */
   get totalBytes(): number {
     return this.#totalBytes;
   }
 
-  /** Something that ends at `endOffset`, behind all before. */
+  /** Adds an entry. `endOffset` must be beyond all earlier entries. */
   add(endOffset: number, sizeBytes: number): void {
     this.#totalBytes += sizeBytes;
     let entryBytes = sizeBytes;
@@ -27,7 +33,7 @@ export class SizesByOffset {
     this.#sizesBytes.push(entryBytes);
   }
 
-  /** Takes out what ends at `offset` or before; returns how many bytes that were. */
+  /** Removes the entries that end at or before `offset`, and returns their total size. */
   takeUpTo(offset: number): number {
     let count = 0;
     let bytes = 0;
@@ -43,14 +49,14 @@ export class SizesByOffset {
     return bytes;
   }
 
-  /** The log ends there now: what lay beyond is gone. */
+  /** Removes the entries that end beyond `endOffset`, after a log truncation. */
   truncateTo(endOffset: number): void {
     const count = this.#endOffsets.findLastIndex((each) => each <= endOffset) + 1;
     this.#endOffsets.length = count;
     for (const sizeBytes of this.#sizesBytes.splice(count)) this.#totalBytes -= sizeBytes;
   }
 
-  /** Takes out all. */
+  /** Removes all entries and returns their total size. */
   clear(): number {
     return this.takeUpTo(Infinity);
   }

@@ -7,18 +7,20 @@ export interface ThrottledPartition {
   readonly partitionIndex: number;
 }
 
+/** The rate limit of a Throttle and the partitions it applies to. */
 export interface ThrottleOptions {
-  /** Read at each use. */
+  /** Returns the current rate limit. Called on every use, so that config changes apply at once. */
   readonly bytesPerSecond: () => number;
   readonly isThrottled: (partition: ThrottledPartition) => boolean;
 }
 
-/** Whoever waits looks again after so long at the latest: the rate may have changed. */
+/** Max wait before a throttled partition is rechecked, in case the rate limit has changed. */
 const MAX_WAIT_MS = 1_000;
 
 /**
- * How fast replicas catch up (KIP-73): one for what this node sends them, one for what it receives. Only who
- * lacks committed records is ever asked to wait, and nobody in an ISR does: so no high watermark is held back.
+ * Limits the rate at which replicas catch up (KIP-73). A broker has one throttle for sending and
+ * one for receiving. Only replicas that lack committed records are throttled, which excludes ISR
+ * members, so throttling never delays the high watermark.
  */
 export class Throttle {
   readonly #isThrottled: (partition: ThrottledPartition) => boolean;
@@ -29,12 +31,14 @@ export class Throttle {
     this.#limit = new RateLimit(clock, bytesPerSecond);
   }
 
-  /** So much of the partition went to a replica that catches up. */
+  /** Records bytes transferred to a replica that is catching up, if its partition is throttled. */
   note(partition: ThrottledPartition, byteCount: number): void {
     if (this.#isThrottled(partition)) this.#limit.take(byteCount);
   }
 
-  /** For how long nothing more of it is to go; 0: it may. */
+  /**
+   * Returns how long to wait before transferring more of the partition, or 0 if no wait is needed.
+   */
   waitMs(partition: ThrottledPartition): number {
     const { waitMs } = this.#limit;
     return waitMs > 0 && this.#isThrottled(partition) ? Math.min(waitMs, MAX_WAIT_MS) : 0;

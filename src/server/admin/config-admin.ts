@@ -37,11 +37,13 @@ type Metadata = Pick<MetadataManager, "image" | "execute">;
 
 export interface ConfigAdminDependencies {
   readonly metadata: Metadata;
-  /** As of the metadata's image. */
+  /**
+   * Returns this broker's config, including the dynamic overrides in the current metadata image.
+   */
   readonly settings: () => BrokerSettings;
   readonly topicConfigs: TopicConfigs;
   readonly clock: Pick<Clock, "nowMs" | "afterPoll">;
-  /** null: nobody here can change what is logged. */
+  /** The process's log levels, or null if clients cannot change them (an embedded broker). */
   readonly logLevels: LogLevels | null;
   readonly logger: Logger;
 }
@@ -50,12 +52,18 @@ type IncrementalResource = IncrementalAlterConfigsRequest["resources"][number];
 type LegacyResource = AlterConfigsRequest["resources"][number];
 type Alteration = AlterConfigsResponse["responses"][number];
 
-/** A resource of a request: refused (or, for loggers, done) here, or for the controller. */
+/**
+ * The result of validating one resource locally: either its response is already known (it was
+ * rejected, or it is a logger change, which is local), or it must be forwarded to the controller.
+ */
 type Prepared =
   | { readonly kind: "answered"; readonly error: ItemError | null }
   | { readonly kind: "passed" };
 
-/** The request names no time; Kafka's forwarding waits as long. */
+/**
+ * Timeout for the controller's response. The request carries none; Kafka's forwarding uses the same
+ * value.
+ */
 const TIMEOUT_MS = 60_000;
 
 const PERSISTENT_RESOURCES: ReadonlySet<number> = new Set([
@@ -66,8 +74,11 @@ const PERSISTENT_RESOURCES: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * Settings as clients see and change them. What this node alone can judge (its own settings, its loggers)
- * is judged here, the rest by the controller, which commits it; answers come when it holds here.
+ * Implements DescribeConfigs, AlterConfigs and IncrementalAlterConfigs.
+ *
+ * This broker validates its own config and changes its own log levels. Everything else is validated
+ * and committed by the active controller. An alter request completes once the change has been
+ * applied on this node.
  */
 export class ConfigAdmin {
   readonly #dependencies: ConfigAdminDependencies;
@@ -78,7 +89,10 @@ export class ConfigAdmin {
     this.#nodeId = dependencies.settings().config["node.id"];
   }
 
-  /** What is set, and where, as of one moment; never rejects. */
+  /**
+   * Describes each requested resource from a single metadata image. Errors are per resource; the
+   * promise never rejects.
+   */
   async describe(request: DescribeConfigsRequest): Promise<DescribeConfigsResponse["results"]> {
     const { metadata, topicConfigs, logLevels, clock, settings } = this.#dependencies;
     const { image } = metadata;
@@ -99,7 +113,7 @@ export class ConfigAdmin {
     return results;
   }
 
-  /** IncrementalAlterConfigs. */
+  /** Handles IncrementalAlterConfigs. Returns one result per resource, in request order. */
   alterIncrementally(request: IncrementalAlterConfigsRequest): Promise<Alteration[]> {
     const { validateOnly } = request;
     return this.#alter(request, {
@@ -109,7 +123,10 @@ export class ConfigAdmin {
     });
   }
 
-  /** AlterConfigs: what is not named goes. */
+  /**
+   * Handles the legacy AlterConfigs, which replaces all of a resource's overrides: keys that are
+   * not listed are removed.
+   */
   replace(request: AlterConfigsRequest): Promise<Alteration[]> {
     return this.#alter(request, {
       prepare: (resource) => this.#prepareLegacy(resource),
@@ -196,7 +213,10 @@ export class ConfigAdmin {
     return this.#passed(resource, { kind: "replace", values });
   }
 
-  /** Kafka's order: a broker judges its own settings before anybody else sees them. */
+  /**
+   * Decides whether a change is forwarded to the controller. As in Kafka, the broker validates
+   * broker configs itself first.
+   */
   #passed(
     { resourceType, resourceName }: Pick<LegacyResource, "resourceType" | "resourceName">,
     change: ConfigChange,
@@ -217,7 +237,10 @@ export class ConfigAdmin {
     return problem === null ? { kind: "passed" } : refused(problem);
   }
 
-  /** For whoever reads the log afterwards; what has no effect is said here, since no answer can. */
+  /**
+   * Logs committed changes, and warns about keys that have no effect in Holdfast, because the
+   * response has no field for warnings.
+   */
   #say(resources: readonly (LegacyResource | IncrementalResource)[]): void {
     const { logger } = this.#dependencies;
     for (const { resourceType, resourceName, configs } of resources) {
@@ -233,7 +256,7 @@ export class ConfigAdmin {
   }
 }
 
-/** Of a broker's key that is a list; null: it is none. */
+/** Returns the default value of a list-typed broker config, or null if the key is not a list. */
 export function brokerListDefault(key: string): string | null {
   const spec = specOf(key);
   return spec?.type.kind === "list" ? (spec.defaultText ?? "") : null;

@@ -6,7 +6,7 @@ import type { BrokerSettings, Layer } from "../config/layers.ts";
 import { nearestKey } from "../config/notices.ts";
 import { ConfigValueError } from "../config/types.ts";
 
-/** Keys that begin so are a listener's own; those below count for all listeners together. */
+/** Matches a listener-scoped key and captures the name after the prefix. */
 const LISTENER_KEY = /^listener\.name\.[^.]*\.(.*)$/;
 const OF_ALL_LISTENERS: ReadonlySet<string> = new Set([
   "max.connections",
@@ -25,8 +25,11 @@ const IP_OVERRIDES = "max.connections.per.ip.overrides";
 const LISTENER_SETTINGS = ["listeners", "listener.security.protocol.map"] as const;
 
 /**
- * Why this broker, or (`isCluster`) all of them, may not have these settings while they run; null when
- * they may. Kafka's order and words (DynamicBrokerConfig), except for what is not built here.
+ * Validates a dynamic config change for this broker, or for the cluster-wide default if
+ * `isCluster`. Returns the error message, or null if the change is valid.
+ *
+ * The order of the checks and their messages follow Kafka's DynamicBrokerConfig, except for
+ * features that Holdfast does not support.
  */
 export function brokerChangeProblem(
   settings: BrokerSettings,
@@ -62,7 +65,7 @@ function valueProblem(next: Layer): string | null {
     const name = LISTENER_KEY.exec(key)?.[1] ?? key;
     try {
       specOf(name)?.type.parse(name, text);
-      // It is read when a connection comes, which is too late to find it wrong.
+      // Validate now: the value is otherwise parsed only when a connection arrives.
       if (name === IP_OVERRIDES) parseIpOverrides(text);
     } catch (error) {
       if (error instanceof ConfigValueError || error instanceof ConfigError) return error.message;
@@ -85,7 +88,10 @@ function clusterProblem(next: Layer): string | null {
   );
 }
 
-/** What Kafka would take and do: to take it and do nothing would be to drop it silently. */
+/**
+ * Rejects changes that Kafka would apply but Holdfast cannot. Accepting them would silently ignore
+ * them.
+ */
 function supportProblem(settings: BrokerSettings, next: Layer): string | null {
   for (const [key, text] of next) {
     const spec = specOf(key);
@@ -104,7 +110,7 @@ function supportProblem(settings: BrokerSettings, next: Layer): string | null {
   return `${moved} cannot be changed while this broker runs: change its properties and restart it`;
 }
 
-/** Kafka's words for what no single value shows. */
+/** Checks constraints that involve several keys, with Kafka's messages. */
 function contradiction(settings: BrokerSettings, next: Layer): string | null {
   const numberOf = (key: string): number => Number(next.get(key) ?? settings.text(key) ?? NaN);
   const required = (isMet: boolean, message: string): string | null =>

@@ -24,17 +24,18 @@ import { TOPIC_CONFIG_KEYS, TOPIC_CONFIGS } from "../config/topic-config-keys.ts
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 import { topicNameProblem } from "../metadata/topic-names.ts";
 
-/** What there is to tell. */
+/** The snapshot of state from which one DescribeConfigs request is served. */
 export interface DescribedState {
   readonly image: MetadataImage;
   readonly nodeId: number;
-  /** As of the image. */
+  /** This broker's config, consistent with `image`. */
   readonly settings: BrokerSettings;
-  /** What a topic has that was given nothing, by its own keys. */
+  /** The config of a topic without overrides, keyed by topic config name. */
   readonly inherited: ReadonlyMap<string, string>;
   readonly logLevels: LogLevels | null;
 }
 
+/** Builds the snapshot, resolving the topic defaults once for the whole request. */
 export function describedState({
   topicConfigs,
   ...state
@@ -46,7 +47,7 @@ export function describedState({
 type Result = DescribeConfigsResponse["results"][number];
 type Resource = DescribeConfigsRequest["resources"][number];
 
-/** One setting, with all that any version of the response has of it. */
+/** One config entry, with the fields of all DescribeConfigs response versions. */
 export interface Entry {
   readonly name: string;
   readonly value: string | null;
@@ -58,16 +59,19 @@ export interface Entry {
   readonly doc: string | null;
 }
 
-/** Kafka's ConfigSource numbers of what is not a broker's. */
+/** Kafka's ConfigSource ids for resources other than brokers. */
 const TOPIC_CONFIG = 1;
 const BROKER_LOGGER_CONFIG = 6;
 const CLIENT_METRICS_CONFIG = 7;
 const GROUP_CONFIG = 8;
 
-/** Groups and subscriptions have settings whether they are there or not. */
+/**
+ * Max non-topic resources per request. Any group or subscription name has a config, whether or not
+ * it exists, so nothing else bounds the response.
+ */
 const MAX_BESIDES_TOPICS = 1000;
 
-/** Kafka's ConfigType numbers. */
+/** Kafka's ConfigType ids. */
 const KIND_IDS: Readonly<Record<ConfigKind, number>> = {
   boolean: 1,
   string: 2,
@@ -80,7 +84,7 @@ const KIND_IDS: Readonly<Record<ConfigKind, number>> = {
   password: 9,
 };
 
-/** DescribeConfigs for one resource, with Kafka's errors and words (ConfigHelper). */
+/** Describes one resource. Error codes and messages match Kafka's ConfigHelper. */
 export function describeConfigs(
   state: DescribedState,
   resource: Resource,
@@ -132,8 +136,11 @@ function refusedResult({ resourceType, resourceName }: Resource, refusal: Refusa
 }
 
 /**
- * Why a resource of the request is not looked up, by its place. An answer is far larger than the name that
- * asks for it: it grows with what there is, not with what a client makes up.
+ * Returns a function that gives the error result for a duplicate resource or one over the limit,
+ * and null for any other. Call it once per resource, in request order.
+ *
+ * A result is far larger than the name that requests it. These checks bound the response by the
+ * size of the cluster, not by what a client sends.
  */
 export function refusals(
   resources: readonly Resource[],
@@ -185,7 +192,7 @@ function invalidRequest(message: string): Refusal {
   return { kind: "refused", name: "INVALID_REQUEST", message };
 }
 
-/** Clients ask the broker itself; whom they found instead does not know. */
+/** Rejects a broker resource that names another node: a broker can only describe itself. */
 function brokerRefusal({ nodeId }: DescribedState, name: string, or: string): Refusal | null {
   if (!/^[+-]?\d+$/.test(name)) {
     return invalidRequest(`Broker id must be an integer, but it is: ${name}`);
@@ -252,7 +259,10 @@ function clientMetricsEntries({ image }: DescribedState, name: string): readonly
   );
 }
 
-/** A setting of a topic, a group or a subscription: its own, or what it inherits. */
+/**
+ * Builds the entry of a topic, group or client metrics config: its override if it has one,
+ * otherwise the inherited value.
+ */
 function entry(about: {
   readonly name: string;
   readonly type: ConfigType<unknown>;
@@ -284,7 +294,7 @@ function brokerEntries(settings: BrokerSettings): readonly Entry[] {
   );
 }
 
-/** Only what was set for all brokers, as it was written. */
+/** Lists the cluster-wide dynamic defaults, with their values exactly as they were set. */
 function clusterEntries(settings: BrokerSettings): readonly Entry[] {
   return [...settings.dynamic.cluster].map(([key, value]) => {
     const ofCluster = settings
@@ -296,7 +306,7 @@ function clusterEntries(settings: BrokerSettings): readonly Entry[] {
 
 function brokerEntry(name: string, value: string | null, synonyms: readonly Synonym[]): Entry {
   const spec = specOf(name);
-  // What nobody knows may be a secret.
+  // An unknown key may hold a secret, so treat it as sensitive.
   const isSensitive = spec === undefined || spec.type.kind === "password";
   return {
     name,

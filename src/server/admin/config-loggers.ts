@@ -6,7 +6,10 @@ import { type ItemError, itemError } from "../controller/controller.ts";
 type Resource = IncrementalAlterConfigsRequest["resources"][number];
 type Change = Resource["configs"][number];
 
-/** Changes log levels (KIP-412): all that are named or none. Null, or why not, in Kafka's words. */
+/**
+ * Changes log levels (KIP-412), all or nothing. Returns null on success, or the error with Kafka's
+ * message.
+ */
 export function alterLoggers(
   logLevels: LogLevels | null,
   { resourceName, configs }: Resource,
@@ -19,14 +22,14 @@ export function alterLoggers(
     if (error !== null) return error;
   }
   if (options.validateOnly) return null;
-  // DELETE of the one logger that there is was refused above.
+  // Only SET is left: DELETE of the root logger, the only logger, was rejected above.
   for (const { name, value } of configs) {
     if (value !== null && isLogLevel(value)) logLevels?.set(name, value);
   }
   return null;
 }
 
-/** Why the name of a broker's resource is not this node's; null when it is. */
+/** Checks that a broker resource names this node. Returns the error message, or null if it does. */
 export function nodeIdProblem(name: string, nodeId: number, unexpected: string): string | null {
   if (!/^[+-]?\d+$/.test(name)) return `Node id must be an integer, but it is: ${name}`;
   return Number(name) === nodeId

@@ -4,58 +4,72 @@ import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
 import { encodeResponseFrame } from "../../protocol/header.ts";
 import { errorCodesOf } from "./response-errors.ts";
 
-/** What a handler may know about the request besides its body. */
+/** A request's header fields, its connection, and hooks into its life cycle. */
 export interface RequestContext {
   readonly apiVersion: number;
   readonly correlationId: number;
   readonly clientId: string | null;
-  /** The peer's address, without the port. */
+  /** The client's IP address, without the port. */
   readonly clientHost: string;
-  /** Unique in the life of this process. */
+  /** Identifies the connection uniquely within this process. */
   readonly connectionId: string;
   readonly listenerName: string;
   /**
-   * Runs `callback` once when the connection has closed or the broker stops, at once if it has. Whoever
-   * parks a request that may go unanswered registers here what frees it.
+   * Runs `callback` once when the connection closes or the broker stops, or immediately if that has
+   * already happened. A handler that delays a request (a long-polling Fetch) uses this to cancel
+   * it.
    */
   onClose(callback: () => void): void;
   /**
-   * Runs `callback` once when the answer has left, or never will. Whoever lends memory to an answer
-   * takes it back here.
+   * Runs `callback` once when the response has been sent or dropped. A handler whose response
+   * references borrowed buffers releases them here.
    */
   onSent(callback: () => void): void;
 }
 
-/** The client expects no answer (Produce with acks=0). */
+/** Handler result: send no response (Produce with acks=0). */
 export const NO_RESPONSE: unique symbol = Symbol("no response");
-/** Close instead of answering (Produce with acks=0 that failed: the client's only way to learn of it). */
+/**
+ * Handler result: close the connection instead of responding. This is the only way to report a
+ * failed Produce with acks=0.
+ */
 export const CLOSE_CONNECTION: unique symbol = Symbol("close connection");
 
-/** What a handler's function gives back, at once or later. */
+/** What a handler function returns: a response body, or one of the two special results. */
 export type HandlerAnswer<Res extends Message> =
   | Encodable<Res>
   | typeof NO_RESPONSE
   | typeof CLOSE_CONNECTION;
 
-/** What dispatch does next for this request: send these bytes (a whole frame), nothing, or close. */
+/**
+ * An encoded handler result: the chunks of a complete response frame, or one of the two special
+ * results.
+ */
 export type Reply = readonly Buffer[] | typeof NO_RESPONSE | typeof CLOSE_CONNECTION;
 
-/** One API as the broker serves it. */
+/** The broker's implementation of one Kafka API. */
 export interface ApiHandler {
   readonly api: Api;
-  /** Lowest and highest version that are served whole. */
+  /** The lowest fully supported version. `maxVersion` is the highest. */
   readonly minVersion: number;
   readonly maxVersion: number;
-  /** How often each error code was answered, 0 for none, in the whole answer and in its parts. */
+  /**
+   * How often each error code has been returned, counting top-level and nested codes. Includes 0
+   * (NONE).
+   */
   readonly errorCounts: ReadonlyMap<number, number>;
   /**
-   * Decodes the body and runs the handler up to its first await before it returns. Throws (or rejects
-   * with) ProtocolError when the body is damaged. Only dispatch calls it.
+   * Decodes the request body, runs the handler and encodes its response. The handler runs
+   * synchronously up to its first await. Throws or rejects with ProtocolError if the body is
+   * malformed. Only the dispatcher calls this.
    */
   respond(frame: Buffer, bodyOffset: number, context: RequestContext): Reply | Promise<Reply>;
 }
 
-/** The same with its types, for tests that call the handler's function without bytes. */
+/**
+ * An ApiHandler that also exposes its typed function, so that tests can call it without encoding
+ * requests.
+ */
 export interface TypedApiHandler<Req extends Message, Res extends Message> extends ApiHandler {
   handle(
     request: Infer<Req>,
@@ -63,16 +77,19 @@ export interface TypedApiHandler<Req extends Message, Res extends Message> exten
   ): HandlerAnswer<Res> | Promise<HandlerAnswer<Res>>;
 }
 
-/** The versions served, where they are fewer than the schema knows. */
+/** The API versions a handler supports, if fewer than the schema defines. */
 export interface VersionRange {
   readonly minVersion?: number;
   readonly maxVersion?: number;
 }
 
 /**
- * Makes a handler of a function. Requests of one connection are started in order, and those of Produce may
- * overlap: work whose order matters (the append) belongs before the function's first await. A refusal is a field of
- * the response; what the function throws is a bug, which costs the connection (dispatch.ts).
+ * Wraps a typed function as an ApiHandler.
+ *
+ * Requests on one connection start in order, but Produce requests may overlap, so order-sensitive
+ * work (the append) must happen before the function's first await. Expected errors belong in the
+ * response. Anything the function throws is treated as a bug and closes the connection (see
+ * dispatch.ts).
  */
 export function handlerFor<Req extends Message, Res extends Message>(
   api: Api<Req, Res>,

@@ -21,15 +21,17 @@ import { RequestStats } from "./request-stats.ts";
 const NOTHING: Outcome = { kind: "none" };
 const CLOSE: Outcome = { kind: "close" };
 
-/** An API as it is served, with what became of its requests. */
+/** An API's handler together with its request metrics. */
 export interface Served {
   readonly handler: ApiHandler;
   readonly stats: RequestStats;
 }
 
 /**
- * From a frame to its answer. This is the one boundary between clients and the process: a request that
- * is damaged, unknown or trips over a bug of ours costs its connection and one log line, nothing more.
+ * Routes request frames to their API handlers, like Kafka's KafkaApis.
+ *
+ * This is the error boundary between clients and the process. A request that is malformed,
+ * unsupported or hits a bug closes its connection and is logged; nothing else is affected.
  */
 export class Dispatcher {
   readonly #handlers: ReadonlyMap<number, Served>;
@@ -52,12 +54,12 @@ export class Dispatcher {
     this.#quietLogger = new QuietLogger(dependencies);
   }
 
-  /** Each API that is served, and what became of its requests. */
+  /** The supported APIs and their request metrics. */
   get served(): Iterable<Served> {
     return this.#handlers.values();
   }
 
-  /** Starts the request; never throws, never rejects. See StartRequest. */
+  /** Starts processing a request. Never throws or rejects; see StartRequest. */
   start(
     frame: Buffer,
     connection: ConnectionInfo,
@@ -148,8 +150,9 @@ function contextOf(
 }
 
 /**
- * KIP-511: the client asked in a version of the future. It can read version 0, and needs only to learn
- * which version to ask in: franz-go and Java retry with the one entry. The body is not looked at.
+ * Responds to an ApiVersions request whose version is too new (KIP-511), without reading its body.
+ * The response uses version 0, which every client can parse, and lists only ApiVersions itself.
+ * That is enough for the Java client and franz-go to retry.
  */
 function unsupportedApiVersions(handler: ApiHandler, header: DecodedRequestHeader): Reply {
   return encodeResponseFrame(APIS.apiVersions, 0, header.correlationId, {

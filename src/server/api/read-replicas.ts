@@ -2,22 +2,29 @@ import type { ReadableFollower } from "../../replica/partition/readable-partitio
 import type { MetadataImage } from "../metadata/image.ts";
 import { isReachableBy } from "../metadata/image-queries.ts";
 
-/** Claimed by a tool that asks what just this replica has. */
+/**
+ * The replica id with which debugging tools read a specific replica, whether or not it is the
+ * leader.
+ */
 export const DEBUGGING_REPLICA_ID = -2;
 
-/** Which of a partition's followers a consumer is to read from instead of its leader; null: none (KIP-392). */
+/**
+ * Picks a consumer's preferred read replica from a partition's followers (KIP-392). Returns its
+ * broker id, or null to stay on the leader.
+ */
 export type FollowerChoice = (followers: readonly ReadableFollower[]) => number | null;
 
-/** A consumer, as it says who and where it is. */
+/** A consumer's rack and listener, from which its preferred read replica is chosen. */
 export interface ConsumerPlace {
-  /** client.rack; empty: it has not said. */
+  /** The consumer's `client.rack`; empty if it is not set. */
   readonly rackId: string;
   readonly listenerName: string;
 }
 
 /**
- * The choice of Kafka's RackAwareReplicaSelector: a follower in the consumer's rack that it can reach, the one
- * that is furthest. undefined: there is nothing to choose, as the leader is in that rack itself.
+ * Implements Kafka's RackAwareReplicaSelector: picks the most caught-up follower that is in the
+ * consumer's rack and reachable on its listener. Returns undefined if the consumer has no rack or
+ * the leader is already in it.
  */
 export function rackAwareChoice(
   { brokers }: MetadataImage,
@@ -36,7 +43,10 @@ export function rackAwareChoice(
   };
 }
 
-/** Of two that are as far the later id, as in Kafka: all leaders send a rack's consumers to the same one. */
+/**
+ * Compares followers by replicated offset. Ties go to the higher broker id, as in Kafka, so that
+ * every leader picks the same broker for a rack.
+ */
 function isFurther(follower: ReadableFollower, than: ReadableFollower): boolean {
   const difference = follower.receivedOffset - than.receivedOffset;
   return difference > 0 || (difference === 0 && follower.brokerId > than.brokerId);

@@ -1,20 +1,23 @@
-/** Buckets for each doubling of the time. */
+/** Histogram resolution: the number of buckets per doubling of the duration. */
 const BUCKETS_PER_DOUBLING = 4;
-/** The last one is for all above some 70 minutes. */
+/** Enough buckets for about 70 minutes. Longer durations fall into the last one. */
 const BUCKET_COUNT = BUCKETS_PER_DOUBLING * 32;
 const MICROSECONDS = 1_000;
 
-/** Quantiles are of the last one to two windows. */
+/** Length of a histogram window. Quantiles cover the current and the previous window. */
 const WINDOW_MS = 60_000;
 
-/** How long something took, by quantiles, some 20 % exact; a record costs two additions. */
+/**
+ * A latency histogram with logarithmic buckets over a sliding window. Quantiles are accurate to
+ * about 20%, and recording does not allocate.
+ */
 export class TimeHistogram {
   #current = new Uint32Array(BUCKET_COUNT);
   #previous = new Uint32Array(BUCKET_COUNT);
   #windowStartMs = -Infinity;
   #count = 0;
 
-  /** Since the start. */
+  /** The number of samples recorded since startup. */
   get count(): number {
     return this.#count;
   }
@@ -27,7 +30,7 @@ export class TimeHistogram {
     this.#count += 1;
   }
 
-  /** In milliseconds; 0 when nothing was recorded lately. */
+  /** Returns a quantile of the recent samples in milliseconds, or 0 if there are none. */
   quantile(fraction: number, nowMs: number): number {
     this.#roll(nowMs);
     let total = 0;
@@ -54,12 +57,12 @@ export class TimeHistogram {
   }
 }
 
-/** What became of the requests of one API. */
+/** Request counts and latencies for one API. */
 export class RequestStats {
   readonly api: string;
-  /** By version. */
+  /** The number of requests received, by API version. */
   readonly counts = new Map<number, number>();
-  /** From the whole request being here to its answer being made. */
+  /** Time from starting a fully received request until its response is ready. */
   readonly times = new TimeHistogram();
 
   constructor(api: string) {

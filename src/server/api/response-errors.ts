@@ -3,8 +3,9 @@ import type { Field, Fields, Message } from "../../protocol/codec/schema.ts";
 type Visit = (value: unknown, note: (code: number) => void) => void;
 
 /**
- * A function that finds all error codes of a message's values: its own and those of its parts, as Kafka
- * counts them. It goes only where the schema has one.
+ * Builds a function that reports every error code in a response, top-level and nested, as Kafka's
+ * error metrics count them. It visits only the parts of the schema that contain an `errorCode`
+ * field.
  */
 export function errorCodesOf(
   message: Message,
@@ -12,11 +13,14 @@ export function errorCodesOf(
   return visitorOf(message.fields) ?? (() => undefined);
 }
 
-/** null: there is no error code in there. */
+/**
+ * Builds the visitor for a struct, or returns null if the struct contains no error code at any
+ * depth.
+ */
 function visitorOf(fields: Fields): Visit | null {
   const visits = Object.entries(fields).flatMap(([name, field]): Visit[] => {
     if (name === "errorCode") {
-      // Left out, it is no error.
+      // An omitted error code means NONE.
       return [(value, note) => note((value as { errorCode?: number }).errorCode ?? 0)];
     }
     const visit = partVisitorOf(field);

@@ -6,7 +6,10 @@ import type { Setting } from "./properties.ts";
 import type { ConfigSpec } from "./spec.ts";
 import { splitList } from "./types.ts";
 
-/** By Kafka's precedence only the first that is set counts, but 0 is a slip in each. */
+/**
+ * The retention time keys. Only the first that is set takes effect, but 0 is invalid in any of
+ * them.
+ */
 const RETENTION_TIMES = [
   "log.retention.ms",
   "log.retention.minutes",
@@ -14,8 +17,8 @@ const RETENTION_TIMES = [
 ] as const;
 
 /**
- * Refuses what no single value shows. Gives the values back with `log.dirs` as the directories that
- * hold. Throws ConfigError.
+ * Checks constraints that involve several keys, and returns the values with `log.dirs` resolved to
+ * the effective directories. Throws ConfigError.
  */
 export function refuseContradictions(values: BrokerValues): BrokerValues {
   refuseAbove(values, "group.min.session.timeout.ms", "group.max.session.timeout.ms");
@@ -30,7 +33,10 @@ export function refuseContradictions(values: BrokerValues): BrokerValues {
   return checked;
 }
 
-/** An empty list is a slip (an unset variable, say), not a wish for the default. */
+/**
+ * Rejects an empty `log.dirs` or `log.dir`. It usually comes from an unset shell variable, so
+ * falling back to the default would be wrong.
+ */
 export function refuseEmptyDirectories(given: ReadonlyMap<string, Setting>): void {
   const setting = given.get("log.dirs") ?? given.get("log.dir");
   if (setting === undefined || splitList(setting.value).length > 0) return;

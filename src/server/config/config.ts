@@ -10,17 +10,22 @@ import { isRefusedKey } from "./unsupported-keys.ts";
 import type { ConfigSpec } from "./spec.ts";
 import { ConfigValueError } from "./types.ts";
 
-// Read before anything else, and before the thread pool exists: all of it is synchronous.
+// Loads and validates the broker config. Everything here is synchronous, because it runs before the
+// libuv thread pool is sized and started.
 
 export type { Notice } from "./notices.ts";
 export type { Setting } from "./properties.ts";
 
+/** A validated config, and the messages about it to log at startup. */
 export interface LoadedConfig {
   readonly config: BrokerConfig;
   readonly notices: readonly Notice[];
 }
 
-/** What holds when no file is given: one node, on this machine only. */
+/**
+ * The config used when no properties file is given: a single-node cluster that listens on
+ * localhost.
+ */
 export const EMBEDDED_SETTINGS: readonly Setting[] = Object.entries({
   "process.roles": "broker,controller",
   "node.id": "1",
@@ -29,7 +34,7 @@ export const EMBEDDED_SETTINGS: readonly Setting[] = Object.entries({
   "offsets.topic.replication.factor": "1",
 }).map(([key, value]) => ({ key, value, where: "built in" }));
 
-/** The settings of a `.properties` file. Throws ConfigError when it cannot be read. */
+/** Reads a `.properties` file. Throws ConfigError if it cannot be read or parsed. */
 export function readSettingsFile(path: string): readonly Setting[] {
   try {
     return parseProperties(readFileSync(path, "utf8")).map(({ key, value, line }) => ({
@@ -50,8 +55,8 @@ export function readSettingsFile(path: string): readonly Setting[] {
 }
 
 /**
- * Checks the settings and fills the defaults in. `hostName` is what clients are told for a listener
- * that names no host. Throws ConfigError for the first setting that cannot be taken.
+ * Validates the given entries and fills in defaults. `hostName` is advertised for listeners without
+ * a host. Throws ConfigError for the first invalid entry.
  */
 export function resolveConfig(settings: readonly Setting[], hostName = "localhost"): LoadedConfig {
   const notices: Notice[] = [];
@@ -63,23 +68,26 @@ export function resolveConfig(settings: readonly Setting[], hostName = "localhos
   refuseEmptyDirectories(given);
   const values = Object.fromEntries(
     Object.entries(CONFIG_KEYS).map(([key, spec]) => [key, valueOf<unknown>(spec, given.get(key))]),
-  ) as unknown as BrokerValues; // Built from the very table that the type is made of.
+  ) as unknown as BrokerValues; // Safe: BrokerValues is derived from CONFIG_KEYS.
   const checked = refuseContradictions(values);
   checkQuorum(checked, given, hostName);
   const listeners = resolveListeners(listenerSettings(checked), hostName);
   const texts = new Map([...given].map(([key, { value }]) => [key, value]));
-  // As Kafka does, whichever of the two was set.
+  // Kafka reports broker.id whichever of the two keys was set.
   texts.set("broker.id", nodeId.value);
   const config = { ...checked, ...advertised(listeners, checked), given: texts, hostName };
   return { config: Object.freeze(config), notices: [...notices, ...noticesOf(config, given)] };
 }
 
-/** The listeners of a config that `resolveConfig` made. */
+/** Returns the client listeners of a config that `resolveConfig` produced. */
 export function listenersOf(config: BrokerConfig): readonly ListenerConfig[] {
   return resolveListeners(listenerSettings(config), "localhost");
 }
 
-/** What is told of the listeners for clients, and what was written of those for controllers. */
+/**
+ * Computes the effective `advertised.listeners`: the resolved client listeners, plus the controller
+ * listeners as configured.
+ */
 function advertised(listeners: readonly ListenerConfig[], values: BrokerValues) {
   const { controllerNames } = listenerSettings(values);
   return {
@@ -95,7 +103,10 @@ function advertised(listeners: readonly ListenerConfig[], values: BrokerValues) 
   };
 }
 
-/** What counts, by key; the keys that this broker has no use for are checked, too. */
+/**
+ * Returns the last entry for each key. Also rejects unsupported keys, warns about unknown ones and
+ * validates those that have no effect.
+ */
 function collect(settings: readonly Setting[], notices: Notice[]): ReadonlyMap<string, Setting> {
   const given = new Map<string, Setting>();
   for (const setting of settings) given.set(setting.key, setting);
@@ -109,7 +120,10 @@ function collect(settings: readonly Setting[], notices: Notice[]): ReadonlyMap<s
   return given;
 }
 
-/** Kafka's older name of the same number: either will do, but two numbers are a slip. */
+/**
+ * Accepts `broker.id`, Kafka's older name for `node.id`. Throws ConfigError if both are set and
+ * differ.
+ */
 function unifyNodeId(given: Map<string, Setting>): void {
   const older = given.get("broker.id");
   const nodeId = given.get("node.id");

@@ -3,12 +3,15 @@ import { splitList } from "./types.ts";
 
 const OVERRIDES_KEY = "max.connections.per.ip.overrides";
 
-/** Limits that a listener can have of its own (`listener.name.<name>.…`). */
+/** The limits that can also be set per listener, as `listener.name.<name>.<key>`. */
 const LISTENER_LIMITS = ["max.connections", "max.connection.creation.rate"] as const;
 
 export type ListenerLimitKey = (typeof LISTENER_LIMITS)[number];
 
-/** `listener.name.<name>.max.connections`: the key whose form for one listener it is; null: of none. */
+/**
+ * Returns the limit that a key such as `listener.name.<name>.max.connections` overrides, or null
+ * for any other key.
+ */
 export function listenerLimitOf(key: string): ListenerLimitKey | null {
   const rest = /^listener\.name\.[^.]+\.(.+)$/.exec(key)?.[1];
   return LISTENER_LIMITS.find((limit) => limit === rest) ?? null;
@@ -18,12 +21,15 @@ export function isListenerLimitKey(key: string): boolean {
   return listenerLimitOf(key) !== null;
 }
 
-/** The key of a limit for the listener of that name. */
+/** Builds the listener-prefixed form of a connection limit key. */
 export function listenerKey(listenerName: string, key: ListenerLimitKey): string {
   return `listener.name.${listenerName.toLowerCase()}.${key}`;
 }
 
-/** The text of max.connections.per.ip.overrides, by address. Throws ConfigError. */
+/**
+ * Parses `max.connections.per.ip.overrides` into a map from IP address to limit. Throws
+ * ConfigError.
+ */
 export function parseIpOverrides(text: string): ReadonlyMap<string, number> {
   return new Map(
     splitList(text).map((item) => {
@@ -41,7 +47,10 @@ export function parseIpOverrides(text: string): ReadonlyMap<string, number> {
   );
 }
 
-/** As the system writes the addresses of connections; null: it is none. */
+/**
+ * Normalizes an IP address to the form that sockets report. Returns null if `text` is not an IP
+ * address.
+ */
 function addressOf(text: string): string | null {
   const isIPv6 = text.includes(":");
   if (!isIPv6 && !/^\d{1,3}(\.\d{1,3}){3}$/.test(text)) return null;

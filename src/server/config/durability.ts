@@ -1,11 +1,14 @@
 import type { BrokerValues } from "./keys.ts";
 import { LONG_MAX_TEXT, type LongSetting } from "./types.ts";
 
-/** The settings that decide what an acknowledgement is worth; topics may override the first three. */
+/**
+ * The broker configs that determine which failures an acknowledged record survives. Topics can
+ * override the first three.
+ */
 export interface DurabilitySettings {
-  /** Infinity: no sync by count. */
+  /** Records between fsyncs; Infinity if there is no count-based flush. */
   readonly flushMessages: number;
-  /** Infinity: no sync by time. */
+  /** Max delay before an fsync; Infinity if there is no time-based flush. */
   readonly flushMs: number;
   readonly minInsyncReplicas: number;
   readonly isPageCacheOurs: boolean;
@@ -22,7 +25,7 @@ export function durabilityOf(config: BrokerValues): DurabilitySettings {
   };
 }
 
-/** One line for people: what an acknowledged record survives. */
+/** Summarizes the durability guarantees in one line for the startup log. */
 export function describeDurability(settings: DurabilitySettings): string {
   const { flushMessages, flushMs, minInsyncReplicas, isPageCacheOurs } = settings;
   const replicas =
@@ -52,7 +55,7 @@ function byCount(flushMessages: number): string {
   );
 }
 
-/** Kafka writes Long.MAX_VALUE where it means "never". */
+/** Converts Long.MAX_VALUE, which means "never" in Kafka's flush configs, to Infinity. */
 function unbounded(setting: LongSetting): number {
   return setting.text === LONG_MAX_TEXT ? Infinity : setting.value;
 }

@@ -2,7 +2,10 @@ import type { Setting } from "./properties.ts";
 
 const PREFIX = "KAFKA_";
 
-/** Variables of Kafka's docker image that are no settings: they are for Java and its logging. */
+/**
+ * `KAFKA_*` variables that configure the JVM or log4j in Kafka's Docker image and are not broker
+ * configs.
+ */
 const OTHERS: ReadonlySet<string> = new Set([
   "KAFKA_GC_LOG_OPTS",
   "KAFKA_HEAP_OPTS",
@@ -18,9 +21,9 @@ const OTHERS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * The settings among environment variables, by the rule of Kafka's docker image: `KAFKA_` and the key in
- * capitals, with `_` for a dot, `__` for an underscore and `___` for a dash. CLUSTER_ID is what that image
- * formats directories with.
+ * Reads config entries from environment variables, following Kafka's Docker image: `KAFKA_` plus
+ * the key in upper case, with `_` for a dot, `__` for an underscore and `___` for a dash.
+ * `CLUSTER_ID` sets `holdfast.cluster.id`.
  */
 export function environmentSettings(
   environment: Readonly<Record<string, string | undefined>>,
@@ -31,7 +34,7 @@ export function environmentSettings(
   });
 }
 
-/** null: it is no setting. */
+/** Converts an environment variable name to a config key, or returns null if it is not a config. */
 function keyOf(name: string): string | null {
   if (!name.startsWith(PREFIX) || OTHERS.has(name)) return null;
   return name

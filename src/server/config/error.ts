@@ -1,6 +1,6 @@
 /**
- * A setting that cannot be taken. The message is one line: the key, the value, where it stands and what
- * is allowed. The process exits with 78.
+ * An invalid broker configuration. The one-line message gives the key, its value, where it was set
+ * and what is allowed. The process exits with code 78.
  */
 export class ConfigError extends Error {
   override readonly name = "ConfigError";

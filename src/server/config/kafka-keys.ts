@@ -15,8 +15,9 @@ import {
 } from "./spec.ts";
 
 /**
- * Kafka's keys (4.3) that have no effect here. They are read and told as Kafka does, and the start names
- * those that were set. Whoever gives one an effect moves its line to config-keys-*.ts, with a sentence.
+ * Kafka 4.3 configs that have no effect in Holdfast, grouped by reason. They are validated and
+ * described as in Kafka, and any that are set are logged at startup. When you implement one, move
+ * it to a keys-*.ts file and document it.
  */
 
 const THREADS = keys("one event loop does what Kafka has threads for", {
@@ -274,7 +275,7 @@ const UNSTABLE = keys("there are no unstable versions here", {
 
 const OTHER_TUNING = keys("there is nothing here that it tunes", {});
 
-/** By key. */
+/** Every Kafka config that is accepted but has no effect, by key. */
 export const KEYS_WITHOUT_EFFECT: Readonly<Record<string, ConfigSpec<unknown>>> = {
   ...THREADS,
   ...WAITING,

@@ -1,6 +1,6 @@
 import { int, long, short } from "./spec.ts";
 
-// Groups and the offsets that they commit.
+// Configs for consumer groups and their committed offsets.
 
 export const GROUP_KEYS = {
   "group.min.session.timeout.ms": int(6000, {}, "The shortest session that a member may ask for."),

@@ -12,7 +12,8 @@ import {
 } from "./spec.ts";
 import { LONG_MAX_TEXT } from "./types.ts";
 
-// Topics and their logs; most are what a topic inherits (metadata/topic-configs.ts).
+// Configs for topics and their logs. Most are the defaults of the topic configs in
+// topic-config-keys.ts.
 
 export const TOPIC_KEYS = {
   "auto.create.topics.enable": boolean(true, "Whether asking for a topic may create it."),

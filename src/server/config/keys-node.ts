@@ -14,10 +14,13 @@ import {
   unlikeKafka,
 } from "./spec.ts";
 
-/** As `replica.selector.class` names it; without a name everybody reads from leaders. */
+/**
+ * The only supported value of `replica.selector.class`. Without it, consumers always read from the
+ * leader.
+ */
 export const RACK_AWARE_SELECTOR = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 
-// What this process is, and who reaches it.
+// Configs for the node's identity, roles, listeners and connections.
 
 export const NODE_KEYS = {
   "node.id": withoutDefault(

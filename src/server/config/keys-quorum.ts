@@ -15,7 +15,7 @@ import {
 } from "./spec.ts";
 import { LONG_MAX_TEXT, type LongSetting } from "./types.ts";
 
-// Who the other nodes are, how they are reached, and how long anybody waits for them.
+// Configs for the controller quorum, replication, and TLS between nodes.
 
 export const QUORUM_KEYS = {
   "controller.quorum.voters": list("", "The controllers as id@host:port. A lone node needs none."),
@@ -49,7 +49,7 @@ export const QUORUM_KEYS = {
     "Where all who were in sync came back from a crash, their logs are compared when all are there, or after so " +
       "long (-1: never) among those that are.",
   ),
-  // Kafka has the three only as they are set while it runs, and tells of them only then.
+  // In Kafka these three are dynamic-only, and DescribeConfigs lists them only when they are set.
   "leader.replication.throttled.rate": throttle(
     "Bytes a second to followers that catch up, of the replicas in leader.replication.throttled.replicas (KIP-73).",
   ),
@@ -96,7 +96,7 @@ export const QUORUM_KEYS = {
   ),
 } as const;
 
-/** They count where the controllers' listener is SSL, and are refused elsewhere. */
+/** TLS configs. They apply when the controller listener uses SSL and are rejected otherwise. */
 export const TLS_KEYS = {
   "ssl.client.auth": perBroker(
     oneOf(
@@ -119,7 +119,7 @@ export const TLS_KEYS = {
   "ssl.truststore.certificates": perBroker(password("The authorities themselves, in PEM form.")),
 } as const;
 
-/** Bytes a second. */
+/** Defines a dynamic rate limit in bytes per second, unlimited by default. */
 function throttle(doc: string): ConfigSpec<LongSetting> {
   return clusterWide(internal(withoutDefault(long(LONG_MAX_TEXT, { min: 0 }, doc))));
 }

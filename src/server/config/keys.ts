@@ -8,9 +8,11 @@ import { REFUSED_KEYS } from "./unsupported-keys.ts";
 import type { ConfigSpec } from "./spec.ts";
 
 /**
- * Every setting that has an effect, by Kafka's own key. To add one: a line in one of config-keys-*.ts (moved
- * there from config-kafka-keys.ts if it is Kafka's), `UPDATE=1 npx vitest run --project unit
- * test/unit/server/config/page.test.ts`, and `config["the.key"]` is typed wherever a BrokerConfig is.
+ * Every broker config that has an effect, by Kafka's key.
+ *
+ * To add one, define it in a keys-*.ts file (and remove it from kafka-keys.ts if it is listed
+ * there), then regenerate the reference page with `UPDATE=1 npx vitest run --project unit
+ * test/unit/server/config/page.test.ts`. BrokerConfig picks up its type automatically.
  */
 export const CONFIG_KEYS = {
   ...NODE_KEYS,
@@ -29,16 +31,19 @@ export type ConfigKey = keyof typeof CONFIG_KEYS;
 
 type ValueOf<S> = S extends ConfigSpec<infer T> ? T : never;
 
-/** A value for each key, checked. A long one is a LongSetting, an absent one null. */
+/**
+ * The parsed and validated value of every config key. A 64-bit value is a LongSetting; an unset
+ * optional value is null.
+ */
 export type BrokerValues = {
   readonly [K in ConfigKey]: ValueOf<(typeof CONFIG_KEYS)[K]>;
 };
 
-/** The settings of a broker. */
+/** A broker's complete configuration. */
 export type BrokerConfig = BrokerValues & {
-  /** As they were written, by key, those without effect and unknown ones included. */
+  /** The raw text of every key that was set, including unknown keys and those without effect. */
   readonly given: ReadonlyMap<string, string>;
-  /** What others are told where a listener names no host. */
+  /** The host name to advertise for listeners that do not specify a host. */
   readonly hostName: string;
 };
 
@@ -50,12 +55,12 @@ const ALL_KEYS: ReadonlyMap<string, ConfigSpec<unknown>> = new Map<string, Confi
   Object.entries({ ...KEYS_WITHOUT_EFFECT, ...REFUSED_KEYS, ...CONFIG_KEYS }),
 );
 
-/** Every key that is known, with and without effect. */
+/** Iterates over every known key: effective, ignored and unsupported. */
 export function allKeys(): IterableIterator<[string, ConfigSpec<unknown>]> {
   return ALL_KEYS.entries();
 }
 
-/** Its line in the table; undefined: no such key is known. */
+/** Returns the definition of a config key, or undefined if the key is unknown. */
 export function specOf(key: string): ConfigSpec<unknown> | undefined {
   const ownKey = listenerLimitOf(key);
   return ownKey === null ? ALL_KEYS.get(key) : CONNECTION_KEYS[ownKey];

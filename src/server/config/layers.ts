@@ -2,18 +2,18 @@ import { type BrokerConfig, type BrokerValues, isConfigKey, specOf } from "./key
 import type { ConfigSpec } from "./spec.ts";
 import { ConfigValueError } from "./types.ts";
 
-/** Settings by key, as they were written. */
+/** The configs from one source, as raw text by key. */
 export type Layer = ReadonlyMap<string, string>;
 
-/** Settings that were made while the cluster ran (KIP-226). */
+/** The dynamic broker configs stored in the cluster metadata (KIP-226). */
 export interface DynamicLayers {
-  /** For all brokers. */
+  /** The cluster-wide defaults. */
   readonly cluster: Layer;
-  /** For this one; they go before. */
+  /** The overrides for this broker. They take precedence over the cluster-wide defaults. */
   readonly broker: Layer;
 }
 
-/** Kafka's ConfigSource numbers of a broker's setting. */
+/** Kafka's ConfigSource ids for broker configs. */
 export const CONFIG_SOURCES = {
   dynamicBroker: 2,
   dynamicDefault: 3,
@@ -21,15 +21,15 @@ export const CONFIG_SOURCES = {
   default: 5,
 } as const;
 
-/** One place in which a setting stands. */
+/** A config's value in one source, as DescribeConfigs lists it among the synonyms. */
 export interface Synonym {
   readonly name: string;
-  /** null: it is a secret. */
+  /** The raw value; null if it is sensitive. */
   readonly value: string | null;
   readonly source: number;
 }
 
-/** Keys that say the same in different units; the first that is set counts. */
+/** Groups of keys that express the same config in different units, in order of precedence. */
 const FAMILIES = [
   ["log.roll.ms", "log.roll.hours"],
   ["log.roll.jitter.ms", "log.roll.jitter.hours"],
@@ -38,9 +38,12 @@ const FAMILIES = [
 
 const NOTHING: DynamicLayers = { cluster: new Map(), broker: new Map() };
 
-/** The settings of this broker in their order: what was set for it, for all, in its properties, defaults. */
+/**
+ * An immutable snapshot of a broker's config sources. In order of precedence: per-broker dynamic
+ * config, cluster-wide dynamic config, static config, defaults.
+ */
 export class BrokerSettings {
-  /** What was read at the start. */
+  /** The static config, as loaded at startup. */
   readonly config: BrokerConfig;
   readonly dynamic: DynamicLayers;
   #values: BrokerValues | null = null;
@@ -51,13 +54,16 @@ export class BrokerSettings {
     this.dynamic = dynamic;
   }
 
-  /** The values that hold now. */
+  /** The effective parsed values. */
   get values(): BrokerValues {
     this.#values ??= { ...this.config, ...dynamicValues(this.dynamic) };
     return this.#values;
   }
 
-  /** What was set somewhere, as it was written where it counts. */
+  /**
+   * The raw text of every key that is set in any source, taken from the source with the highest
+   * precedence.
+   */
   get given(): Layer {
     this.#given ??= new Map([
       ...this.config.given,
@@ -67,19 +73,19 @@ export class BrokerSettings {
     return this.#given;
   }
 
-  /** The text that holds, as it was written; null: the key has none. */
+  /** Returns a key's effective raw text, or null if it is not set and has no default. */
   text(key: string): string | null {
     return this.given.get(key) ?? specOf(key)?.defaultText ?? null;
   }
 
-  /** The same as Kafka tells it, without blanks that do not count. */
+  /** Returns a key's effective value, normalized as DescribeConfigs reports it. */
   formatted(key: string): string | null {
     const text = this.text(key);
     const spec = specOf(key);
     return text === null || spec === undefined ? text : formatted(key, spec, text);
   }
 
-  /** All places in which the key or one of its family stands, the one that counts first. */
+  /** Lists the values of a key and its synonyms in every source, in order of precedence. */
   synonyms(key: string): readonly Synonym[] {
     const names = familyOf(key);
     const layers = [
@@ -100,15 +106,18 @@ export class BrokerSettings {
         return value === null ? [] : [{ name, value, source }];
       }),
     );
-    // As Kafka does: what stands before the key itself overrules it, and is another key.
+    // As in Kafka, start at the key itself: earlier entries belong to other keys that override it.
     const own = all.findIndex(({ name }) => name === key);
     return own < 0 ? [] : all.slice(own);
   }
 }
 
-/** A broker's settings for its parts, which read them at each use: they change while it runs. */
+/**
+ * Provides a BrokerConfig whose dynamic keys always return the current value. Components must read
+ * those keys on each use instead of caching them.
+ */
 export class LiveConfig {
-  /** Always what holds now. */
+  /** The live config. Keys that can be updated dynamically are getters. */
   readonly view: BrokerConfig;
   #settings: BrokerSettings;
 
@@ -126,14 +135,14 @@ export class LiveConfig {
         ...Object.fromEntries(properties),
         given: { enumerable: true, get: () => this.#settings.given },
       },
-    ) as BrokerConfig; // Has all that it was made of.
+    ) as BrokerConfig; // Safe: it has every property of `config`.
   }
 
   get settings(): BrokerSettings {
     return this.#settings;
   }
 
-  /** Called when the layers may have changed. */
+  /** Applies the dynamic configs from a new metadata image. Does nothing if they are unchanged. */
   update(dynamic: DynamicLayers): void {
     const { cluster, broker } = this.#settings.dynamic;
     if (cluster === dynamic.cluster && broker === dynamic.broker) return;
@@ -141,7 +150,10 @@ export class LiveConfig {
   }
 }
 
-/** What is not allowed is left out: another version may have written it. */
+/**
+ * Parses the dynamic configs. Invalid entries are skipped, because another software version may
+ * have written them.
+ */
 function dynamicValues({ cluster, broker }: DynamicLayers): Partial<BrokerValues> {
   const entries = [...new Map([...cluster, ...broker])].flatMap(([key, text]) => {
     if (!isConfigKey(key)) return [];
@@ -154,7 +166,7 @@ function dynamicValues({ cluster, broker }: DynamicLayers): Partial<BrokerValues
       throw error;
     }
   });
-  return Object.fromEntries(entries); // Made of the table's own keys.
+  return Object.fromEntries(entries); // Safe: every key comes from CONFIG_KEYS.
 }
 
 function formatted(key: string, { type }: ConfigSpec<unknown>, text: string): string {

@@ -2,33 +2,33 @@ import { ConfigError } from "./error.ts";
 import type { BrokerValues } from "./keys.ts";
 import { splitList } from "./types.ts";
 
-/** A place to listen, or one to be reached at. */
+/** One parsed `NAME://host:port` entry of `listeners` or `advertised.listeners`. */
 export interface EndPoint {
   readonly name: string;
-  /** Empty: every address of this host. */
+  /** The host name or IP address. Empty means all interfaces. */
   readonly host: string;
-  /** 0: a free one, chosen when it is bound. */
+  /** The port. 0 lets the operating system choose one when it is bound. */
   readonly port: number;
 }
 
-/** A listener for clients, with what clients are told. */
+/** A listener's bind address together with its advertised address. */
 export interface ListenerConfig extends EndPoint {
   readonly advertisedHost: string;
-  /** 0: the port that is bound. */
+  /** The advertised port. 0 means the port that was actually bound. */
   readonly advertisedPort: number;
 }
 
-/** The texts of the settings about listeners. */
+/** The listener-related configs, not yet parsed. */
 export interface ListenerSettings {
   readonly listeners: readonly string[];
   readonly advertised: readonly string[];
   readonly controllerNames: readonly string[];
   readonly protocolMap: string;
-  /** It is a broker. */
+  /** Whether the node has the broker role and so needs a client listener. */
   readonly hasClients: boolean;
 }
 
-/** What there is about listeners in the settings. */
+/** Extracts the listener-related configs. */
 export function listenerSettings(values: BrokerValues): ListenerSettings {
   return {
     listeners: values.listeners,
@@ -39,13 +39,14 @@ export function listenerSettings(values: BrokerValues): ListenerSettings {
   };
 }
 
-/** They may be listened on, and not be advertised. */
+/** The wildcard addresses. They can be bound but not advertised. */
 export const WILDCARD_HOSTS: ReadonlySet<string> = new Set(["0.0.0.0", "::", "0:0:0:0:0:0:0:0"]);
 
 /**
- * The listeners for clients (those for controllers left out), each with its advertised address:
- * advertised.listeners, else the listener's own, with this host's name where it names no host.
- * Throws ConfigError as Kafka does; 0.0.0.0 may be bound but not advertised.
+ * Returns the client listeners, each with its advertised address. That is its entry in
+ * `advertised.listeners`, or else its bind address; an empty host is replaced by `hostName`.
+ *
+ * Throws ConfigError for the configurations that Kafka rejects, such as advertising 0.0.0.0.
  */
 export function resolveListeners(
   settings: ListenerSettings,
@@ -73,22 +74,25 @@ export function resolveListeners(
   });
 }
 
-/** All of `listeners`, whoever they are for. */
+/** Parses `listeners`, including the controller listeners. */
 export function allEndPoints(settings: ListenerSettings): readonly EndPoint[] {
   return settings.listeners.map((text) => parse("listeners", text));
 }
 
-/** All of `advertised.listeners`. */
+/** Parses `advertised.listeners`. */
 export function advertisedEndPoints(settings: ListenerSettings): readonly EndPoint[] {
   return settings.advertised.map((text) => parse("advertised.listeners", text));
 }
 
-/** Those of the listeners that a lone node does not open. */
+/** Returns the entries of `listeners` that are named in `controller.listener.names`. */
 export function controllerEndPoints(settings: ListenerSettings): readonly EndPoint[] {
   return allEndPoints(settings).filter(({ name }) => settings.controllerNames.includes(name));
 }
 
-/** The security protocol of the listener; null: it has none. Throws ConfigError. */
+/**
+ * Returns a listener's security protocol, or null if the map has no entry for it. Throws
+ * ConfigError if the map is malformed.
+ */
 export function protocolOf(protocolMap: string, listenerName: string): string | null {
   return parseProtocolMap(protocolMap).get(listenerName) ?? null;
 }

@@ -6,13 +6,16 @@ import { isLoneNode } from "./quorum.ts";
 import { isRefusedKey } from "./unsupported-keys.ts";
 import type { Setting } from "./properties.ts";
 
-/** Something about the settings that the user should know, said once at the start. */
+/** A message about the configuration that is logged once at startup. */
 export interface Notice {
   readonly level: "info" | "warn";
   readonly message: string;
 }
 
-/** What is to be said of settings that were taken. */
+/**
+ * Returns the startup messages for a valid config: keys without effect, and values that do not suit
+ * a single-node cluster.
+ */
 export function noticesOf(
   config: BrokerConfig,
   given: ReadonlyMap<string, Setting>,
@@ -22,8 +25,8 @@ export function noticesOf(
 }
 
 /**
- * What is set in the cluster's metadata and overrules this node's properties, so that nobody looks for a
- * line there that does not count; null: nothing.
+ * Returns a warning that lists the static configs overridden by dynamic ones, or null if there are
+ * none. Without it, an operator could edit the properties file and wonder why nothing changes.
  */
 export function overruledNotice(settings: BrokerSettings): string | null {
   const { cluster, broker } = settings.dynamic;
@@ -41,14 +44,14 @@ export function overruledNotice(settings: BrokerSettings): string | null {
   );
 }
 
-/** A key that is in no table, with the one that was probably meant. */
+/** Returns the warning for an unknown key, with a suggestion if it looks like a typo. */
 export function unknownKey({ key, where }: Setting): string {
   const nearest = nearestKey(key);
   const hint = nearest === null ? "" : `; did you mean ${nearest}?`;
   return `${key} (${where}) is not a setting that this broker knows${hint}`;
 }
 
-/** The known key that is written almost so; null: none is. */
+/** Returns the known key with the most similar spelling, or null if none is close. */
 export function nearestKey(key: string): string | null {
   const [nearest] = [...allKeys()]
     .filter(([name, { isInternal }]) => !isInternal && !isRefusedKey(name))
@@ -58,7 +61,7 @@ export function nearestKey(key: string): string | null {
   return isNear ? nearest.name : null;
 }
 
-/** One line for each reason. */
+/** Lists the configured keys that have no effect, one message per reason. */
 function withoutEffect(given: ReadonlyMap<string, Setting>): readonly Notice[] {
   const keysByReason = new Map<string, string[]>();
   for (const key of given.keys()) {
@@ -80,7 +83,10 @@ function controllers(values: BrokerValues): readonly Notice[] {
   }));
 }
 
-/** They are kept as they are, since they say what data is worth; but a lone node cannot meet them. */
+/**
+ * Warns about replication factors that a single-node cluster cannot satisfy. They are not lowered
+ * automatically, because that would silently weaken durability.
+ */
 function replicationFactors(values: BrokerValues): readonly Notice[] {
   const notices: Notice[] = [];
   const topics = values["default.replication.factor"];
@@ -104,7 +110,7 @@ function replicationFactors(values: BrokerValues): readonly Notice[] {
   return notices;
 }
 
-/** Insertions, removals and replacements that make `b` of `a`. */
+/** Returns the Levenshtein distance between two strings. */
 function editDistance(a: string, b: string): number {
   let previous = Array.from({ length: b.length + 1 }, (_, index) => index);
   for (let i = 1; i <= a.length; i += 1) {

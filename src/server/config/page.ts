@@ -43,7 +43,7 @@ controller that has it in its file sets it for all brokers; from then on the fil
 const HEADER = `| key | type | default | value | while it runs | what it does |
 | --- | --- | --- | --- | --- | --- |`;
 
-/** docs/configuration.md, in Markdown. */
+/** Renders docs/reference/configuration.md. */
 export function configurationPage(): string {
   return `${INTRODUCTION}
 ## The broker's settings
@@ -75,7 +75,9 @@ ${Object.entries(REFUSED_KEYS).filter(isPublic).map(row).join("\n")}
 `;
 }
 
-/** What --help-config prints: the keys, the broker's and then the topics', whose lines have the text. */
+/**
+ * Renders the output of `--help-config`: the broker and topic configs whose entry contains `text`.
+ */
 export function configurationHelp(text = ""): string {
   const broker = [...allKeys()].filter(isPublic).map(([key, { updateMode, ...spec }]) => {
     return help(key, spec, updateMode === "read-only" ? "" : `, ${updateMode}`);

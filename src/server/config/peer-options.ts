@@ -12,16 +12,19 @@ import {
   votersOf,
 } from "./quorum.ts";
 
-/** What a node of several needs to know of the others, and how long it waits for them. */
+/** The addresses, roles and quorum timeouts of a node in a multi-node cluster. */
 export interface PeerOptions {
   readonly nodeId: number;
   readonly isBroker: boolean;
   readonly isController: boolean;
-  /** holdfast.cluster.id; null: the directories must know it. */
+  /** `holdfast.cluster.id`. If null, the id must already be stored in the log directories. */
   readonly clusterId: string | null;
-  /** The port for all traffic between nodes. */
+  /** The listener for all traffic between nodes. */
   readonly listener: ListenerConfig;
-  /** Of the static quorum, this node among them if it is one; empty: bootstrap servers know them. */
+  /**
+   * The voters from `controller.quorum.voters`, possibly including this node. Empty if the quorum
+   * is discovered through the bootstrap servers.
+   */
   readonly voters: readonly VoterAddress[];
   readonly bootstrap: readonly RpcAddress[];
   readonly timing: RaftTiming;
@@ -30,7 +33,10 @@ export interface PeerOptions {
   readonly autoJoin: boolean;
 }
 
-/** null: a lone node, which opens no port for others. */
+/**
+ * Derives the peer options from the config. Returns null for a single-node cluster, which opens no
+ * peer listener.
+ */
 export function peerOptionsOf(config: BrokerConfig): PeerOptions | null {
   const hostName = config.hostName;
   if (isLoneNode(config, hostName)) return null;

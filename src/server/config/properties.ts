@@ -1,20 +1,23 @@
-/** One setting as the user wrote it. A later one of the same key wins. */
+/**
+ * One key and raw value supplied by the user. A later entry for the same key overrides an earlier
+ * one.
+ */
 export interface Setting {
   readonly key: string;
   readonly value: string;
-  /** For messages: `server.properties:12` or `--override`. */
+  /** Where the entry came from, for error messages: `server.properties:12` or `--override`. */
   readonly where: string;
 }
 
-/** One setting of a file, and where it stands. */
+/** One entry of a properties file. */
 export interface Property {
   readonly key: string;
   readonly value: string;
-  /** From 1; the first line of a setting that goes over several. */
+  /** The 1-based number of the line on which the entry starts. */
   readonly line: number;
 }
 
-/** A line of a properties file that cannot be read. */
+/** A syntax error in a properties file. */
 export class PropertiesError extends Error {
   override readonly name = "PropertiesError";
   readonly line: number;
@@ -26,9 +29,12 @@ export class PropertiesError extends Error {
 }
 
 /**
- * Reads a `.properties` file by the rules of java.util.Properties: `#` and `!` comments, `=`, `:` or a
- * blank after the key, a backslash at the end continues the line, \t \n \r \f \uXXXX. A value's
- * trailing blanks are kept by Java and cut by Kafka's parsers; they are cut here.
+ * Parses a `.properties` file by the rules of java.util.Properties: `#` and `!` start comments;
+ * `=`, `:` or whitespace ends the key; a trailing backslash continues the line; \t, \n, \r, \f and
+ * \uXXXX are escapes.
+ *
+ * Trailing whitespace is trimmed from values. Java keeps it, but Kafka's config parsers then trim
+ * it.
  */
 export function parseProperties(text: string): readonly Property[] {
   const properties: Property[] = [];
@@ -53,7 +59,7 @@ function* logicalLines(text: string): Generator<LogicalLine> {
   for (let index = 0; index < lines.length; index += 1) {
     const first = index;
     let content = (lines[index] ?? "").replace(/^[ \t\f]+/, "");
-    // A comment does not continue, even when it ends in a backslash.
+    // A comment line is never continued, even if it ends in a backslash.
     if (content === "" || content.startsWith("#") || content.startsWith("!")) continue;
     while (endsInContinuation(content)) {
       content = content.slice(0, -1);

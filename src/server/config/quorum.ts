@@ -14,7 +14,7 @@ import {
 } from "./listeners.ts";
 import type { Setting } from "./properties.ts";
 
-/** A controller that votes, and where it is reached. */
+/** One entry of `controller.quorum.voters`. */
 export interface VoterAddress {
   readonly nodeId: number;
   readonly host: string;
@@ -23,12 +23,15 @@ export interface VoterAddress {
 
 type Address = Omit<VoterAddress, "nodeId">;
 
-/** A leader stops before the controllers would let another lead (R15). */
+/**
+ * How much earlier than the broker session a leader's lease expires. The leader stops acknowledging
+ * writes before the controller can elect another one (rule `leader-lease`).
+ */
 export const LEASE_MARGIN_MS = 2_000;
 
 const THIS_MACHINE: readonly string[] = ["localhost", "127.0.0.1", "::1"];
 
-/** controller.quorum.voters. Throws ConfigError. */
+/** Parses `controller.quorum.voters`. Throws ConfigError. */
 export function votersOf(values: BrokerValues): readonly VoterAddress[] {
   const key = "controller.quorum.voters";
   const voters = values[key].map((text) => {
@@ -45,7 +48,7 @@ export function votersOf(values: BrokerValues): readonly VoterAddress[] {
   return voters;
 }
 
-/** controller.quorum.bootstrap.servers. Throws ConfigError. */
+/** Parses `controller.quorum.bootstrap.servers`. Throws ConfigError. */
 export function bootstrapOf(values: BrokerValues): readonly Address[] {
   const key = "controller.quorum.bootstrap.servers";
   return values[key].map((text) => {
@@ -56,8 +59,8 @@ export function bootstrapOf(values: BrokerValues): readonly Address[] {
 }
 
 /**
- * Whether this node is the whole cluster: it is broker and controller, and neither a voter nor a bootstrap
- * server is another node.
+ * Whether this node is a single-node cluster: it has both roles, and no voter or bootstrap server
+ * refers to another node.
  */
 export function isLoneNode(values: BrokerValues, hostName: string): boolean {
   const nodeId = values["node.id"];
@@ -78,8 +81,9 @@ export function isController(values: BrokerValues): boolean {
 }
 
 /**
- * Where other nodes reach this one: its first listener for controllers or, where it is none, what
- * holdfast.peer.listener says. Throws ConfigError.
+ * Returns the listener on which other nodes reach this one: the first controller listener on a
+ * controller, and `holdfast.peer.listener` or its default on a broker-only node. Throws
+ * ConfigError.
  */
 export function peerListenerOf(values: BrokerValues, hostName: string): ListenerConfig {
   if (isController(values)) return controllerListener(values, hostName);
@@ -100,14 +104,17 @@ export function peerListenerOf(values: BrokerValues, hostName: string): Listener
   };
 }
 
-/** Whether nodes speak TLS to each other. */
+/** Whether traffic between nodes uses TLS. */
 export function hasPeerTls(values: BrokerValues): boolean {
   const { controllerNames, protocolMap } = listenerSettings(values);
   const [name] = controllerNames;
   return name !== undefined && protocolOf(protocolMap, name) === "SSL";
 }
 
-/** Refuses settings by which several nodes could not find each other. Throws ConfigError. */
+/**
+ * Validates the roles, listeners and timeouts that the nodes need to form a cluster. Throws
+ * ConfigError.
+ */
 export function checkQuorum(
   values: BrokerValues,
   given: ReadonlyMap<string, Setting>,
@@ -197,7 +204,7 @@ function checkListeners(values: BrokerValues): void {
   }
 }
 
-/** With a longer interval a leader would be without its lease each time, or always. */
+/** Checks that heartbeats are frequent enough to renew the leader lease before it expires. */
 function checkTimes(values: BrokerValues): void {
   const beatMs = values["broker.heartbeat.interval.ms"];
   const sessionMs = values["broker.session.timeout.ms"];
@@ -208,7 +215,10 @@ function checkTimes(values: BrokerValues): void {
   );
 }
 
-/** As all settings of security: what has no effect here is refused rather than passed over. */
+/**
+ * Rejects TLS configs unless the controller listener uses SSL. A security config must never be
+ * ignored silently.
+ */
 function refuseUnusedTls(values: BrokerValues, given: ReadonlyMap<string, Setting>): void {
   if (hasPeerTls(values)) return;
   for (const [key, spec] of Object.entries(TLS_KEYS)) {
@@ -257,7 +267,7 @@ function isOwn(values: BrokerValues, address: Address, hostName: string): boolea
   const own = controllerEndPoints(settings);
   const named = [...own, ...advertisedEndPoints(settings)].map(({ host }) => host);
   const isHere = [hostName, ...THIS_MACHINE, ...named].includes(address.host);
-  // Without a listener for controllers nobody else can have this node for one.
+  // A node without a controller listener cannot be part of a larger quorum, so any port matches.
   return isHere && (own.length === 0 || own.some(({ port }) => port === address.port));
 }
 

@@ -15,43 +15,51 @@ import {
   STRING,
 } from "./types.ts";
 
-/** Whether a setting can be changed while the node runs, for one broker or for all (KIP-226). */
+/**
+ * Whether a config can be updated at run time, and if so per broker or also cluster-wide (KIP-226).
+ */
 export type UpdateMode = "read-only" | "per-broker" | "cluster-wide";
 
-/** One key of the table of settings: all that anybody is told about it. */
+/**
+ * The definition of one config key: its type, default, documentation and update mode. Corresponds
+ * to Kafka's ConfigDef.ConfigKey.
+ */
 export interface ConfigSpec<T> {
   readonly type: ConfigType<T>;
-  /** As Kafka writes it; null: the key has no default. */
+  /** The default value as Kafka prints it; null if the key has no default. */
   readonly defaultText: string | null;
-  /** What holds where Kafka has no default. */
+  /** The value used when the key is not set and has no default in Kafka. */
   readonly fallbackText?: string;
-  /** Kafka's default, where ours is another on purpose (docs/differences.md). */
+  /** Kafka's default, if Holdfast's deliberately differs (see docs/reference/differences.md). */
   readonly kafkaDefaultText?: string;
-  /** A sentence. */
+  /** The documentation shown by DescribeConfigs, `--help-config` and the reference page. */
   readonly doc: string;
   readonly updateMode: UpdateMode;
-  /** Kafka tells nobody of it, and so do we. */
+  /**
+   * Whether the key is internal in Kafka. Internal keys are left out of the documentation, and of
+   * DescribeConfigs unless they are set.
+   */
   readonly isInternal: boolean;
 }
 
 type Optional<T> = ConfigSpec<T | null>;
 
-/** A 32-bit whole number. */
+/** Defines a 32-bit integer config. */
 export function int(defaultValue: number, bounds: Bounds, doc = ""): ConfigSpec<number> {
   return spec(intType(bounds), String(defaultValue), doc);
 }
 
-/** A 32-bit whole number that may be left out. */
+/** Defines a 32-bit integer config that is null if not set. */
 export function optionalInt(bounds: Bounds, doc = ""): Optional<number> {
   return optional(intType(bounds), doc);
 }
 
-/** A 16-bit whole number. */
+/** Defines a 16-bit integer config. */
 export function short(defaultValue: number, bounds: Bounds, doc = ""): ConfigSpec<number> {
   return spec(shortType(bounds), String(defaultValue), doc);
 }
 
-/** A 64-bit whole number. */
+/** Defines a 64-bit integer config. */
 export function long(
   defaultValue: number | string,
   bounds: Bounds,
@@ -60,12 +68,12 @@ export function long(
   return spec(longType(bounds), String(defaultValue), doc);
 }
 
-/** A 64-bit whole number that may be left out. */
+/** Defines a 64-bit integer config that is null if not set. */
 export function optionalLong(bounds: Bounds, doc = ""): Optional<LongSetting> {
   return optional(longType(bounds), doc);
 }
 
-/** A number that need not be whole. */
+/** Defines a floating-point config. */
 export function double(defaultValue: number, bounds: Bounds, doc = ""): ConfigSpec<number> {
   const type = doubleType(bounds);
   return spec(type, type.format(defaultValue), doc);
@@ -83,12 +91,12 @@ export function oneOf<const T extends string>(
   return spec(oneOfType(values), defaultValue, doc);
 }
 
-/** One of the values; left out, or left empty, it is null. */
+/** Defines an enumerated config that is null if not set or empty. */
 export function optionalOneOf<const T extends string>(values: readonly T[], doc = ""): Optional<T> {
   return optional(oneOfType(values), doc);
 }
 
-/** One of the values, in small letters or large ones. */
+/** Defines an enumerated config that is matched case-insensitively. */
 export function anyCase(
   defaultValue: string,
   values: readonly string[],
@@ -117,7 +125,7 @@ export function password(doc = ""): Optional<string> {
   return optional(PASSWORD, doc);
 }
 
-/** Items between commas. */
+/** Defines a comma-separated list config, optionally restricted to `values`. */
 export function list<const T extends string = string>(
   defaultText: string,
   doc = "",
@@ -126,12 +134,12 @@ export function list<const T extends string = string>(
   return spec(listType(values), defaultText, doc);
 }
 
-/** The key can be changed while the node runs, for one broker or for all of them. */
+/** Marks a config as dynamically updatable, both per broker and as a cluster-wide default. */
 export function clusterWide<T>(key: ConfigSpec<T>): ConfigSpec<T> {
   return { ...key, updateMode: "cluster-wide" };
 }
 
-/** The key can be changed while the node runs, for each broker by itself. */
+/** Marks a config as dynamically updatable for individual brokers only. */
 export function perBroker<T>(key: ConfigSpec<T>): ConfigSpec<T> {
   return { ...key, updateMode: "per-broker" };
 }
@@ -140,12 +148,15 @@ export function internal<T>(key: ConfigSpec<T>): ConfigSpec<T> {
   return { ...key, isInternal: true };
 }
 
-/** Kafka has no default; here its place is taken by that of `key`. */
+/**
+ * Marks a config that has no default in Kafka. The given default is still used, but DescribeConfigs
+ * does not report it.
+ */
 export function withoutDefault<T>(key: ConfigSpec<T>): ConfigSpec<T> {
   return { ...key, defaultText: null, fallbackText: key.defaultText ?? "" };
 }
 
-/** Kafka's default is another, on purpose. */
+/** Records Kafka's default for a config whose default in Holdfast deliberately differs. */
 export function unlikeKafka<T>(kafkaDefaultText: string, key: ConfigSpec<T>): ConfigSpec<T> {
   return { ...key, kafkaDefaultText };
 }
@@ -154,7 +165,7 @@ function spec<T>(type: ConfigType<T>, defaultText: string, doc = ""): ConfigSpec
   return { type, defaultText, doc, updateMode: "read-only", isInternal: false };
 }
 
-/** Left out, and left empty if it is a text, it is null. */
+/** Defines a config that is null if not set. For non-numeric types an empty value is also null. */
 function optional<T>(type: ConfigType<T>, doc = ""): Optional<T> {
   const isNumber = ["int", "long"].includes(type.kind);
   return {

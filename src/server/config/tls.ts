@@ -9,8 +9,9 @@ const KEY = /-----BEGIN [A-Z ]*PRIVATE KEY-----[^-]*-----END [A-Z ]*PRIVATE KEY-
 const CERTIFICATES = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
 /**
- * The certificates of the traffic between nodes, in the forms that Kafka has for PEM (KIP-651): in the
- * settings themselves or in files. null: it goes in plaintext. Throws ConfigError.
+ * Loads the key and certificates for TLS between nodes. They must be in PEM format, either inline
+ * in the config or in files (KIP-651). Returns null if traffic between nodes is plaintext. Throws
+ * ConfigError.
  */
 export function peerTlsOf(values: BrokerValues): RpcTls | null {
   if (!hasPeerTls(values)) return null;
@@ -56,7 +57,9 @@ function certificates(text: string): string {
   return (text.match(CERTIFICATES) ?? []).join("\n");
 }
 
-/** The key without its password. */
+/**
+ * Decrypts the private key with `ssl.key.password`, if set, and returns it as unencrypted PKCS #8.
+ */
 function opened(key: string, values: BrokerValues): string {
   try {
     const passphrase = values["ssl.key.password"];

@@ -10,16 +10,19 @@ import {
   THROTTLED_REPLICAS,
 } from "./types.ts";
 
-/** A key of the broker that gives the topic key its default, with its unit in the topic key's. */
+/**
+ * A broker config that supplies a topic config's default, optionally with the factor that converts
+ * it to the topic config's unit.
+ */
 export type Synonym = string | readonly [key: string, factor: number];
 
-/** One key of a topic: all that anybody is told about it. */
+/** The definition of one topic config. */
 export interface TopicConfigSpec<T> {
   readonly type: ConfigType<T>;
-  /** A sentence. */
+  /** The documentation shown by DescribeConfigs, `--help-config` and the reference page. */
   readonly doc: string;
   readonly defaultText: string;
-  /** The broker's keys, the first that is set wins. */
+  /** The broker configs that supply the default, in order of precedence. */
   readonly synonyms: readonly Synonym[];
 }
 
@@ -27,7 +30,9 @@ const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 const COMPRESSION_TYPES = ["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"] as const;
 
-/** Every setting that a topic has in Kafka 4.3 (LogConfig), with its range, default and synonyms. */
+/**
+ * Every topic config of Kafka 4.3 (LogConfig), with its valid range, default and broker synonyms.
+ */
 export const TOPIC_CONFIGS = {
   "cleanup.policy": config(
     "delete: old segments go; compact: the newest record of each key stays; or both.",

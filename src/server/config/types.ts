@@ -1,11 +1,11 @@
-/** A 64-bit setting: exact as text, and as a number that is clamped to what a number can hold. */
+/** A 64-bit config value, held both as exact text and as a JavaScript number. */
 export interface LongSetting {
   readonly text: string;
-  /** Exact up to ±(2^53 - 1); beyond that, that bound. */
+  /** The numeric value, clamped to ±(2^53 - 1). */
   readonly value: number;
 }
 
-/** The names of Kafka's ConfigDef.Type, in small letters. */
+/** The names of Kafka's ConfigDef.Type, in lower case. */
 export type ConfigKind =
   | "boolean"
   | "string"
@@ -17,33 +17,36 @@ export type ConfigKind =
   | "class"
   | "password";
 
-/** How the text of a setting becomes a value, and back. */
+/** Parses, validates and formats the values of one config type. */
 export interface ConfigType<T> {
   readonly kind: ConfigKind;
-  /** What a value may be, as a sentence's end: "must be …". */
+  /** Describes the valid values, phrased to follow "must be". */
   readonly allowed: string;
-  /** Throws ConfigValueError, in the words of Kafka's ConfigDef. */
+  /**
+   * Parses and validates `text`. Throws ConfigValueError with the message that Kafka's ConfigDef
+   * would give.
+   */
   parse(name: string, text: string): T;
-  /** As Kafka tells it: without blanks and signs that do not count. */
+  /** Formats a value in the normalized form that Kafka's DescribeConfigs reports. */
   format(value: T): string;
 }
 
-/** A value that may not be; the message is Kafka's. */
+/** An invalid config value. The message matches Kafka's ConfigException. */
 export class ConfigValueError extends Error {
   override readonly name = "ConfigValueError";
 }
 
-/** Inclusive bounds; one that is left out is the type's own. */
+/** The inclusive range of a numeric config. An omitted bound defaults to the limit of the type. */
 export interface Bounds {
   readonly min?: number;
   readonly max?: number;
-  /** One more value that is allowed, outside the bounds. */
+  /** One additional valid value outside the range. */
   readonly or?: number;
 }
 
 const LONG_MAX = 2n ** 63n - 1n;
 
-/** The text of Long.MAX_VALUE: "never" or "no bound" in many of Kafka's keys. */
+/** Long.MAX_VALUE as text. Many Kafka configs use it to mean "never" or "unlimited". */
 export const LONG_MAX_TEXT = String(LONG_MAX);
 
 export const BOOLEAN: ConfigType<boolean> = {
@@ -58,24 +61,24 @@ export const BOOLEAN: ConfigType<boolean> = {
   format: String,
 };
 
-/** A 32-bit whole number. */
+/** Returns the config type for 32-bit integers within `bounds`. */
 export function intType(bounds: Bounds): ConfigType<number> {
   const type = wholeNumber("int", 2n ** 31n - 1n, bounds);
   return { ...type, parse: (name, text) => type.parse(name, text).value, format: String };
 }
 
-/** A 16-bit whole number. */
+/** Returns the config type for 16-bit integers within `bounds`. */
 export function shortType(bounds: Bounds): ConfigType<number> {
   const type = wholeNumber("short", 2n ** 15n - 1n, bounds);
   return { ...type, parse: (name, text) => type.parse(name, text).value, format: String };
 }
 
-/** A 64-bit whole number. */
+/** Returns the config type for 64-bit integers within `bounds`. */
 export function longType(bounds: Bounds): ConfigType<LongSetting> {
   return wholeNumber("long", LONG_MAX, bounds);
 }
 
-/** A number that need not be whole. */
+/** Returns the config type for floating-point numbers within `bounds`. */
 export function doubleType(bounds: Bounds): ConfigType<number> {
   const { min = -Infinity, max = Infinity } = bounds;
   return {
@@ -87,7 +90,7 @@ export function doubleType(bounds: Bounds): ConfigType<number> {
           ? `a number from ${min}`
           : `a number from ${min} to ${max}`,
     parse: (name, text) => {
-      // Java's Double.parseDouble takes a type suffix.
+      // Java's Double.parseDouble accepts a type suffix.
       const digits = text.trim().replace(/[dDfF]$/, "");
       const value = /^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$/.test(digits) ? Number(digits) : NaN;
       if (Number.isNaN(value)) throw invalid(name, text, "Not a number of type DOUBLE");
@@ -98,13 +101,13 @@ export function doubleType(bounds: Bounds): ConfigType<number> {
   };
 }
 
-/** Any text. */
+/** The config type for arbitrary strings. */
 export const STRING: ConfigType<string> = textType("string", "a text");
 
-/** The name of a Java class. */
+/** The config type for Java class names. */
 export const CLASS: ConfigType<string> = textType("class", "the name of a class");
 
-/** A text that nobody is told. */
+/** The config type for secrets, whose values DescribeConfigs never returns. */
 export const PASSWORD: ConfigType<string> = textType("password", "a text");
 
 export function oneOfType<const T extends string>(values: readonly T[]): ConfigType<T> {
@@ -116,7 +119,7 @@ export function oneOfType<const T extends string>(values: readonly T[]): ConfigT
   };
 }
 
-/** One of the texts, in small letters or large ones. */
+/** Returns the config type for one of `values`, matched case-insensitively. */
 export function anyCaseType(values: readonly string[]): ConfigType<string> {
   return {
     kind: "string",
@@ -131,7 +134,10 @@ export function anyCaseType(values: readonly string[]): ConfigType<string> {
   };
 }
 
-/** Items between commas, of which none is empty; blanks around them do not count. */
+/**
+ * Returns the config type for a comma-separated list of non-empty items, optionally restricted to
+ * `values`. Whitespace around items is ignored.
+ */
 export function listType<const T extends string = string>(
   values?: readonly T[],
 ): ConfigType<readonly T[]> {
@@ -147,14 +153,17 @@ export function listType<const T extends string = string>(
         throw new ConfigValueError(`Configuration '${name}' values must not be empty.`);
       }
       return values === undefined
-        ? (items as T[]) // Any text, when no values are named.
+        ? (items as T[]) // Safe: without `values`, T is string.
         : items.map((item) => findValue(name, item, values));
     },
     format: (items) => items.join(","),
   };
 }
 
-/** Replicas whose replication is throttled: `*`, or partition:broker pairs. */
+/**
+ * The config type of the `*.replication.throttled.replicas` topic configs: `*`, or a list of
+ * `partition:broker` pairs.
+ */
 export const THROTTLED_REPLICAS: ConfigType<readonly string[]> = {
   kind: "list",
   allowed: "* or a list of partition:broker pairs",
@@ -172,7 +181,7 @@ export const THROTTLED_REPLICAS: ConfigType<readonly string[]> = {
   format: (items) => items.join(","),
 };
 
-/** The items between commas that are not empty. */
+/** Splits a comma-separated list, dropping empty items. */
 export function splitList(text: string): readonly string[] {
   return javaSplit(text).filter((item) => item !== "");
 }
@@ -240,7 +249,7 @@ function findValue<T extends string>(name: string, text: string, values: readonl
   throw invalid(name, text, `String must be one of: ${values.join(", ")}`);
 }
 
-/** As Java's Double.toString. */
+/** Formats a number like Java's Double.toString. */
 function javaDouble(value: number): string {
   const size = Math.abs(value);
   if (size === 0 || (size >= 1e-3 && size < 1e7)) {

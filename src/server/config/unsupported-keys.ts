@@ -21,8 +21,9 @@ import {
 } from "./spec.ts";
 
 /**
- * Kafka's keys (4.3) that would change who may do what, or where data goes: to pass over them would be
- * dangerous, so any value that is not Kafka's default, empty, false or 0 is refused.
+ * Kafka 4.3 configs that Holdfast does not support and that affect security or where data is
+ * stored. Ignoring them would be dangerous, so any value other than Kafka's default, empty, false
+ * or 0 is rejected.
  */
 
 const TLS = keys("between nodes it is as it is, and clients have no TLS yet", {
@@ -118,14 +119,17 @@ const OTHERS = keys("it is not built yet, and would change who may do what or wh
 
 const REFUSED_PREFIXES = ["ssl.", "sasl.", "listener.name."];
 
-/** By key. */
+/** Every unsupported Kafka config, by key. */
 export const REFUSED_KEYS: Readonly<Record<string, ConfigSpec<unknown>>> = {
   ...TLS,
   ...SASL,
   ...OTHERS,
 };
 
-/** Also of keys that are in no table: of a listener, or of a plug-in. */
+/**
+ * Whether a key must be rejected if it is set. Also matches listener-prefixed and plug-in keys that
+ * are in no table.
+ */
 export function isRefusedKey(key: string): boolean {
   if (isListenerLimitKey(key) || Object.hasOwn(TLS_KEYS, key)) return false;
   return (

@@ -5,12 +5,18 @@ import type { MetadataImage } from "../metadata/image.ts";
 import { ImageBuilder } from "../metadata/image-builder.ts";
 import { recordBatches } from "./record-batches.ts";
 
-/** A decision that has its place in the log. */
+/**
+ * The result of a controller operation whose records have been appended to the metadata log, but
+ * may not be committed yet.
+ */
 export interface Decided<A> {
   readonly answer: A;
-  /** Last offset of its records, or of those that it was decided on; null: there is nothing to wait for. */
+  /**
+   * Offset of the operation's last record or, if it wrote none, of the last record that it could
+   * see. Null if there is nothing to wait for.
+   */
   readonly lastOffset: number | null;
-  /** Resolves when all up to there is durable and agreed on. Rejects with KafkaError. */
+  /** Resolves when the log is committed up to `lastOffset`. Rejects with KafkaError. */
   readonly committed: Promise<void>;
 }
 
@@ -19,16 +25,19 @@ type Outcome = Omit<Decided<unknown>, "answer">;
 interface Lead {
   readonly leaderEpoch: number;
   image: MetadataImage;
-  /** Of the last append: before that is committed, `image` may come to nothing. */
+  /**
+   * Status of the most recent append. Until it commits, `image` contains changes that may still be
+   * lost.
+   */
   outcome: Outcome;
 }
 
 const SETTLED: Outcome = { lastOffset: null, committed: Promise.resolve() };
 
 /**
- * Runs the controller's decisions while this node leads the quorum, one after the other and without
- * waiting for the disk: each sees the records of those before it, committed or not, and all that came
- * meanwhile share one sync. Decisions and the append after them are synchronous.
+ * Runs controller operations while this node is the Raft leader (Kafka's QuorumController).
+ * Operations run synchronously, one at a time, and do not wait for the disk. Each sees the records
+ * of all earlier operations, committed or not, and concurrent operations share one fsync.
  */
 export class ActiveController {
   readonly #raft: RaftClient;
@@ -38,22 +47,27 @@ export class ActiveController {
     this.#raft = raft;
   }
 
-  /** What decisions are made on; null: this node does not lead. */
+  /**
+   * The metadata including uncommitted records, or null if this node is not the active controller.
+   */
   get image(): MetadataImage | null {
     return this.#lead?.image ?? null;
   }
 
-  /** This node leads from now on; `image` holds all that is committed. */
+  /** Makes this node the active controller. `image` must contain all committed records. */
   activate(leaderEpoch: number, image: MetadataImage): void {
     this.#lead = { leaderEpoch, image, outcome: SETTLED };
   }
 
-  /** Another node leads, or none. What was not committed may or may not survive. */
+  /** Stops acting as the active controller. Uncommitted records may or may not survive. */
   deactivate(): void {
     this.#lead = null;
   }
 
-  /** Decides and appends. Throws KafkaError: NOT_CONTROLLER, the log's, or the decision's own. */
+  /**
+   * Runs one operation on the latest image and appends its records. Throws KafkaError:
+   * NOT_CONTROLLER, an append error, or whatever the operation throws.
+   */
   run<A>(decide: (image: MetadataImage, nextOffset: number) => ControllerResult<A>): Decided<A> {
     const lead = this.#lead;
     if (lead === null) throw new KafkaError("NOT_CONTROLLER");
@@ -66,21 +80,24 @@ export class ActiveController {
       builder.replayBatch({ ...append, leaderEpoch, timestampMs: 0, records: values });
       lead.image = builder.build().image;
       lead.outcome = append;
-      // Whoever waits for the outcome is told by another way as well, so nobody has to look at this one.
+      // Only the last append's promise is returned, and a failure rejects that one too. Avoid an
+      // unhandled rejection here.
       append.committed.catch(ignore);
     };
-    // A record of the quorum's own, which says nothing to the image.
+    // A voter change is a Raft control record. It advances the image's offset but not its content.
     if (voterChange !== undefined) appended(this.#raft.changeVoters(voterChange), []);
-    // One batch, except for what is as large as the cluster: the order is what counts there (R5).
+    // Usually one batch. Cluster-wide changes may need several, and order their records so that any
+    // prefix is safe.
     for (const values of recordBatches(records)) {
       appended(this.#raft.append(lead.leaderEpoch, values), values);
     }
-    // Also where nothing changes: the answer may rest on what others have changed just now.
+    // Wait even if nothing was written: the response may depend on uncommitted records of earlier
+    // operations.
     const { lastOffset, committed } = lead.outcome;
     return { answer, lastOffset, committed };
   }
 }
 
 function ignore(): void {
-  // See above.
+  // The caller learns of the failure through the last append.
 }

@@ -17,7 +17,9 @@ import { isTopicConfigKey, TOPIC_CONFIGS } from "../config/topic-config-keys.ts"
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 import { topicNameProblem } from "../metadata/topic-names.ts";
 
-/** One resource whose settings shall change. */
+/**
+ * One resource in an AlterConfigs or IncrementalAlterConfigs request, with the requested change.
+ */
 export interface AlteredResource {
   readonly resourceType: number;
   readonly resourceName: string;
@@ -29,24 +31,24 @@ export interface AlterConfigsCommand {
   readonly validateOnly: boolean;
 }
 
-/** What decides whether settings are allowed, besides the image. */
+/** The controller's own configuration, which config validation needs in addition to the image. */
 export interface ConfigRules {
   readonly topicConfigs: TopicConfigs;
-  /** The text of a broker's setting that holds. */
+  /** Returns the effective value of a broker config as text, or null if it has none. */
   readonly brokerText: (key: string) => string | null;
-  /** A key of the broker that is a list, with its default; null: it is none. */
+  /** Returns the default of a list-typed broker config, or null if the key is not a list. */
   readonly brokerListDefault: (key: string) => string | null;
 }
 
-/** Kafka's bound on a value. */
+/** Kafka's limit on the size of a config value. */
 const MAX_VALUE_BYTES = 32_767;
 const MIN_INSYNC_REPLICAS = "min.insync.replicas";
 
 /**
- * AlterConfigs and IncrementalAlterConfigs, with Kafka's errors and words (ConfigurationControlManager).
- * A resource that is refused does not hinder the others, which change together or not at all. What a
- * broker alone can judge of its own settings was judged before (config-admin.ts). The answer has an error
- * or null for each resource.
+ * Handles AlterConfigs and IncrementalAlterConfigs with the errors and messages of Kafka's
+ * ConfigurationControlManager. Returns an error or null for each resource. A rejected resource does
+ * not affect the others, which change atomically. Checks that only the target broker can make have
+ * been done before the request was forwarded.
  */
 export function alterConfigs(
   image: MetadataImage,
@@ -73,9 +75,13 @@ export function alterConfigs(
 }
 
 /**
- * An active controller that has min.insync.replicas in its properties sets it for all, unless somebody has: it would keep
- * eligible who has left an ISR that is too small for it (R-16), while a leader with a lower value goes on committing (R6). One
- * that has none keeps nobody eligible by it, and leaves each broker its own.
+ * Publishes the active controller's static min.insync.replicas as the cluster-wide default, unless
+ * one is already set.
+ *
+ * The controller and the leaders must agree on this value. Otherwise the controller could keep a
+ * replica in the ELR because the ISR looks too small to commit, while a leader with a lower value
+ * keeps committing (invariant `elr-has-committed`). A controller without a static value uses 1,
+ * which is safe with any broker's value, so it writes nothing.
  */
 export function fixMinInsyncReplicas(
   image: MetadataImage,
@@ -142,8 +148,10 @@ function topicProblem(
 }
 
 /**
- * min.insync.replicas has one value for all brokers: which of several would hold for a partition, nobody
- * could say (R6). Once set it stays set, so that no broker's own properties come in its place.
+ * Validates a change to a broker's dynamic config. min.insync.replicas can only be set
+ * cluster-wide, because the controller and every leader must use the same value (rule
+ * `strict-min-isr`). Once set it cannot be removed, or each broker would fall back to its own
+ * static value.
  */
 function brokerProblem(
   image: MetadataImage,
@@ -183,15 +191,17 @@ function recordsFor(
   ];
   const isMinInsyncChanged = current.get(MIN_INSYNC_REPLICAS) !== next.get(MIN_INSYNC_REPLICAS);
   if (!isMinInsyncChanged) return records;
-  // R6: in the same batch. Who was eligible by the old rule may lack what the new one has let through.
+  // Clear the ELR in the same batch: its members may lack records that are committed under the new
+  // value (rule `strict-min-isr`).
   const topicName = resourceType === TOPIC_RESOURCE ? resourceName : "";
   const clearElr = metadataRecord("clearElr", { topicName });
   return [...records, clearElr, ...keptWhereLeaderless(image, topicName)];
 }
 
 /**
- * Where nobody leads, nothing can be let through either: whoever is eligible or was last known stays so, or
- * a change of settings would leave the partition to unclean elections for good.
+ * Returns records that restore the ELR and last known ELR of leaderless partitions after a
+ * ClearElrRecord. Those partitions cannot commit anything, so both sets remain valid. Without them
+ * only an unclean election could bring the partition back.
  */
 function keptWhereLeaderless(image: MetadataImage, topicName: string): Buffer[] {
   const only = image.topicsByName.get(topicName);

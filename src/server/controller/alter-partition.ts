@@ -23,20 +23,34 @@ export type AlteredTopics = Response["topics"];
 type Wanted = AlterPartitionCommand["topics"][number]["partitions"][number];
 type Altered = AlteredTopics[number]["partitions"][number];
 
-/** Kafka's LeaderRecoveryState of a leader that has settled what is committed. */
+/**
+ * Kafka's LeaderRecoveryState.RECOVERED: the leader is not, or no longer, recovering from an
+ * unclean election.
+ */
 const RECOVERED = 0;
-/** Kafka's default of a member's epoch. */
+/** Kafka's default for the broker epoch of an ISR member in the request. */
 const NO_EPOCH = -1;
 
 /**
- * AlterPartition: a leader changes the ISR of what it leads, if nothing has changed since it looked: leader
- * epoch and partition epoch are compared (R-13), and each member must be the incarnation that the leader has
- * heard, active, and with its directory (R-12, KIP-903). Refusals are Kafka's (ReplicationControlManager).
- * Completes a reassignment that has caught up. Beyond Kafka, asking for the ISR that holds raises the partition epoch, which
- * voids what the leader has asked for before. Also beyond Kafka, a leader that names all members but itself has one of
- * them lead, or else of the ELR. It leaves the ISR (R13), unless it names them without their epochs: then the ISR is
- * not what it asks about (R10). Naming them as RECOVERING, it says that it has lost records of this leader epoch which
- * others may have: a new epoch begins in any case, led by whom R11 finds. Throws KafkaError STALE_BROKER_EPOCH.
+ * Handles AlterPartition, with which a leader changes the ISR of its partitions. Errors match
+ * Kafka's ReplicationControlManager.
+ *
+ * - The leader epoch and partition epoch must be current (invariant `partition-epoch-increases`).
+ * - Each ISR member must have the broker epoch that the leader saw, be active, and have its log
+ *   directory online (KIP-903, invariant `isr-join-caught-up`).
+ * - A reassignment is completed once its new replicas are in the ISR.
+ *
+ * Extensions to Kafka:
+ * - Requesting the current ISR increments the partition epoch, which invalidates the leader's
+ *   earlier requests.
+ * - Requesting the current ISR minus the leader is a resignation: another ISR member, or else an
+ *   ELR member, is elected. The old leader leaves the ISR (rule `resign-on-disk-failure`), unless
+ *   the request omits the broker epochs (rule `repair-from-replica`).
+ * - A resignation in state RECOVERING reports that the leader lost records of this epoch that
+ *   followers may have. A new leader epoch always begins, if necessary through a best-log election
+ *   (rule `best-log-election`).
+ *
+ * Throws KafkaError STALE_BROKER_EPOCH.
  */
 export function alterPartition(
   image: MetadataImage,
@@ -53,7 +67,8 @@ export function alterPartition(
       if (topic === undefined) return refusal(wanted, "UNKNOWN_TOPIC_ID");
       const partition = topic.partitions[wanted.partitionIndex];
       if (partition === undefined) return refusal(wanted, "UNKNOWN_TOPIC_OR_PARTITION");
-      // Named twice: the second would be compared with what the first has already changed.
+      // Reject a duplicate: it would be validated against state that the first entry has already
+      // changed.
       const error = seen.has(partition)
         ? "INVALID_UPDATE_VERSION"
         : problemOf(image, brokerId, partition, wanted);
@@ -93,13 +108,16 @@ function alter(
   });
   const record = partitionChangeRecord(topic, partition, change ?? { isr: partition.isr });
   const next = mergedWith(partition, record);
-  // It has completed a reassignment that takes the leader itself away.
+  // The leader changes if this request completed a reassignment that removes it.
   const result =
     next.leader === partition.leader ? stateOf(next) : refusal(wanted, "NEW_LEADER_ELECTED");
   return { record, result };
 }
 
-/** All members but the leader. */
+/**
+ * Whether the request is a leader's resignation: the new ISR is exactly the current one without the
+ * leader.
+ */
 function isResignation(
   { leader, isr }: PartitionImage,
   { newIsrWithEpochs }: Pick<Wanted, "newIsrWithEpochs">,
@@ -110,7 +128,10 @@ function isResignation(
   return areAll && named.size === newIsrWithEpochs.length;
 }
 
-/** null: nobody else can lead who has all that is committed. */
+/**
+ * Returns the record that takes the partition from a resigning leader, or null if no other replica
+ * with all committed records can lead.
+ */
 function resignationRecord(
   image: MetadataImage,
   { topic, partition, wanted, rulesOf }: Alteration,
@@ -122,7 +143,7 @@ function resignationRecord(
     return lost && partitionChangeRecord(topic, partition, lost);
   }
   const staysMember = newIsrWithEpochs.some(({ brokerEpoch }) => brokerEpoch === NO_EPOCH);
-  // Where it is the last one, members of the ELR may lead.
+  // If the leader was the last ISR member, an ELR member may be elected.
   const isr = staysMember ? partition.isr : newIsrWithEpochs.map(({ brokerId }) => brokerId);
   const terms = { isr, election: { kind: "clean" } as const };
   const candidates = { leaving: partition.leader };
@@ -143,7 +164,7 @@ function problemOf(
   wanted: Wanted,
 ): ErrorName | null {
   const { leaderEpoch, partitionEpoch } = wanted;
-  // The leader knows more than this node: another controller is active.
+  // The broker has seen newer metadata than this node, so another controller must be active.
   if (leaderEpoch > partition.leaderEpoch) return "NOT_CONTROLLER";
   if (partitionEpoch > partition.partitionEpoch) return "NOT_CONTROLLER";
   if (leaderEpoch < partition.leaderEpoch) return "FENCED_LEADER_EPOCH";
@@ -165,7 +186,7 @@ function isrProblem(
     return "INVALID_REQUEST";
   }
   const isRecovering = leaderRecoveryState === RECOVERING;
-  // Until it has settled what is committed, nobody can be in sync with it.
+  // No follower can be in sync with a leader that is still recovering.
   if (isRecovering && ids.length > 1) return "INVALID_REQUEST";
   if (isRecovering && partition.leaderRecoveryState === RECOVERED) return "INVALID_REQUEST";
   const isEligible = newIsrWithEpochs.every(({ brokerId, brokerEpoch }) => {

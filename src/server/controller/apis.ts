@@ -4,21 +4,29 @@ import type { Infer, Message } from "../../protocol/codec/schema.ts";
 import type { ActiveController, Decided } from "./active-controller.ts";
 import type { ControllerCommand, DecisionContext } from "./commands.ts";
 
-/** A command on its way between two nodes: a Kafka request without its header. */
+/**
+ * A request forwarded to the active controller: a Kafka request body with its API key and version.
+ */
 export interface ControllerRequest {
   readonly apiKey: number;
   readonly apiVersion: number;
   readonly body: Buffer;
 }
 
-/** What became of it. */
+/** The active controller's response to a forwarded request. */
 export interface ControllerAnswer {
-  /** Last offset of what it changed: whoever has applied that sees it. null: nothing changed. */
+  /**
+   * The metadata offset that a broker must apply to see the request's effect, or null if there is
+   * nothing to wait for.
+   */
   readonly lastOffset: number | null;
   readonly body: Buffer;
 }
 
-/** The commands of the active controller, for this node and for others that send theirs on. */
+/**
+ * Dispatches requests to the active controller, both this node's own and those forwarded by other
+ * nodes.
+ */
 export class ControllerApis {
   readonly #controller: ActiveController;
   readonly #context: DecisionContext;
@@ -34,7 +42,10 @@ export class ControllerApis {
     this.#commands = new Map(commands.map((command) => [command.api.key, command]));
   }
 
-  /** Decides and appends, synchronously. Throws KafkaError: NOT_CONTROLLER, the log's, the decision's. */
+  /**
+   * Runs a command and appends its records, synchronously. Throws KafkaError: NOT_CONTROLLER, an
+   * append error, or whatever the command throws.
+   */
   run<Req extends Message, Res extends Message>(
     command: ControllerCommand<Req, Res>,
     request: Infer<Req>,
@@ -46,8 +57,9 @@ export class ControllerApis {
   }
 
   /**
-   * Another node's command, answered when it is committed. Rejects with KafkaError as `run` throws, and
-   * UNSUPPORTED_VERSION; with ProtocolError when the body is damaged.
+   * Handles a request forwarded by another node, and resolves once its records are committed.
+   * Rejects with the errors of `run`, with UNSUPPORTED_VERSION for an unknown API, or with
+   * ProtocolError for a malformed body.
    */
   async serve({ apiKey, apiVersion, body }: ControllerRequest): Promise<ControllerAnswer> {
     const command = this.#commands.get(apiKey);

@@ -15,9 +15,10 @@ export type AssignedDirectories = Infer<
 >["directories"];
 
 /**
- * AssignReplicasToDirs: where a broker's replicas lie, so that a wiped directory is noticed (R5). A replica
- * that lies in a directory that has failed since leaves ISR and ELR, as all that were in it did (R9).
- * Throws KafkaError STALE_BROKER_EPOCH.
+ * Handles AssignReplicasToDirs (KIP-858): records the log directory of each replica, so that a
+ * wiped directory can be detected later (rule `restart-fencing`). If the directory has failed in
+ * the meantime, the replica leaves the ISR and ELR like all others in it (rule
+ * `fsync-failure-is-final`). Throws KafkaError STALE_BROKER_EPOCH.
  */
 export function assignReplicasToDirs(
   image: MetadataImage,

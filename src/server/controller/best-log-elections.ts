@@ -14,7 +14,10 @@ import type { MetadataImage } from "../metadata/image.ts";
 import { type ActiveBroker, activeBrokers } from "../metadata/image-queries.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
-/** Asks a broker how far its logs go; rejects with an Error when it does not answer. */
+/**
+ * Requests the last epoch and end offset of some partitions' logs from a broker. Rejects if the
+ * broker does not respond.
+ */
 export type AskLogEnds = (broker: ActiveBroker, asked: readonly AskedLog[]) => Promise<LogEnds>;
 
 export interface BestLogElectionsDependencies {
@@ -23,26 +26,30 @@ export interface BestLogElectionsDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly topicConfigs: TopicConfigs;
-  /** holdfast.recovery.wait.ms; Infinity: for ever. */
+  /**
+   * Returns holdfast.recovery.wait.ms: how long to wait for all candidates to respond. Infinity
+   * means no limit.
+   */
   readonly waitMs: () => number;
 }
 
 interface Wait {
   readonly sinceMs: number;
-  /** By broker. */
+  /** The log ends reported so far, by broker id. */
   readonly answers: Map<number, LogAnswer>;
 }
 
-/** Partitions of a question, in one message. */
+/** Max partitions in one request for log ends. */
 const MAX_ASKED = 10_000;
 
 /**
- * R11: where no member of ISR or ELR is left, the last known members are asked for their logs, and the one with
- * the greatest leads; all of them, or those that are there when the wait is over.
+ * Recovers partitions whose ISR and ELR are both empty. It asks the last known ELR members for
+ * their log ends and elects the replica with the most complete log, once all have responded or
+ * holdfast.recovery.wait.ms has passed (rule `best-log-election`).
  */
 export class BestLogElections {
   readonly #dependencies: BestLogElectionsDependencies;
-  /** Of the partitions that are awaited, by topic id and partition. */
+  /** Elections in progress, keyed by topic id and partition index. */
   #waits = new Map<string, Wait>();
   #known: { readonly topics: unknown; readonly awaited: readonly AwaitedPartition[] } | null = null;
   readonly #asking = new Set<number>();
@@ -51,20 +58,24 @@ export class BestLogElections {
     this.#dependencies = dependencies;
   }
 
-  /** This node begins to lead: it knows nothing yet. */
+  /** Discards all state. Called when this node becomes the active controller. */
   reset(): void {
     this.#waits.clear();
     this.#known = null;
   }
 
-  /** Asks whom it does not know about, and elects where all is known or the time is over. */
+  /**
+   * Elects a leader wherever all candidates have responded or the wait has expired, and requests
+   * the log ends that are still missing.
+   */
   look(): void {
     const { controller, clock } = this.#dependencies;
     const { image } = controller;
     if (image === null) return;
     const awaited = this.#awaitedOf(image);
     const nowMs = clock.nowMs();
-    // A partition that was led in between is awaited anew: its members have more now.
+    // Drop the state of partitions that have a leader again: their logs can grow, so a later
+    // election must start over.
     this.#waits = new Map(
       awaited.map(keyOf).map((key) => {
         return [key, this.#waits.get(key) ?? { sinceMs: nowMs, answers: new Map() }];
@@ -87,7 +98,7 @@ export class BestLogElections {
   #isUnknown(each: AwaitedPartition, { brokerId, brokerEpoch }: ActiveBroker): boolean {
     if (!each.partition.lastKnownElr.includes(brokerId)) return false;
     const wait = this.#waits.get(keyOf(each));
-    // Without one it was elected in this look.
+    // No entry means that this poll has just elected a leader.
     return wait !== undefined && wait.answers.get(brokerId)?.brokerEpoch !== brokerEpoch;
   }
 
@@ -106,14 +117,14 @@ export class BestLogElections {
         wait?.answers.set(brokerId, { brokerEpoch, ...end });
       }
     } catch (error) {
-      // It is asked again.
+      // The next poll retries.
       logger.debug({ brokerId, error }, "a broker has not said how far its logs go");
       return;
     } finally {
       this.#asking.delete(brokerId);
     }
-    // A log that is not open is left out of an answer. That is asked for again with the next look: at once, a controller
-    // that asks itself would never come back to its event loop.
+    // A response omits logs that are not open. If it added nothing, leave the retry to the next
+    // poll: a controller that asks itself again immediately would never yield to the event loop.
     if (awaited.some((each) => !this.#isUnknown(each, broker))) this.look();
   }
 

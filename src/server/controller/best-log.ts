@@ -11,29 +11,32 @@ import { partitionRules } from "./partition-rules.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 import type { Uuid } from "../../base/ids.ts";
 
-/** What a broker says of its log of a partition. */
+/** The end of one replica's log, as reported by its broker for a best-log election. */
 export interface LogAnswer {
-  /** Of the incarnation that answered: what another one had counts for nothing. */
+  /** Broker epoch of the reporting broker. The report is void once the broker has restarted. */
   readonly brokerEpoch: number;
-  /** Epoch of its last record; -1: it has none. */
+  /** Leader epoch of the last record, or -1 if the log is empty. */
   readonly lastEpoch: number;
   readonly endOffset: number;
-  /** Something below the end cannot be read (R10). */
+  /** Whether part of the log is corrupt and cannot be read. */
   readonly isDamaged: boolean;
 }
 
+/** The outcome of comparing the candidates' logs in a best-log election. */
 export type BestLog =
-  /** Not all are heard, and there is still time. */
+  /** Some candidates have not responded, and the deadline has not passed. */
   | { readonly kind: "wait" }
-  /** Nobody who was heard can lead. */
+  /** No candidate that responded can lead. */
   | { readonly kind: "nobody" }
-  /** `isExposed`: not all were heard, or what was heard was damaged: committed records may be lost. */
+  /**
+   * Elect this broker. `mayLoseData` is true if a candidate did not respond or has a corrupt log.
+   */
   | { readonly kind: "elect"; readonly brokerId: number; readonly isExposed: boolean };
 
 /**
- * R11: of the last known members, the one whose undamaged log is the greatest by (last epoch, end offset),
- * once all have answered; after the deadline of those that have. Where none is undamaged, the greatest. Between
- * equals the first one is taken.
+ * Chooses the last known ELR member with the most complete log, ordered by last epoch and then end
+ * offset (rule `best-log-election`). Waits for all members to respond until the deadline has
+ * passed. Corrupt logs are considered only if all logs are corrupt. Ties go to the first member.
  */
 export function chooseBestLog(
   lastKnown: readonly number[],
@@ -46,7 +49,8 @@ export function chooseBestLog(
   });
   if (heard.length < lastKnown.length && !isDeadlinePassed) return { kind: "wait" };
   const sound = heard.filter(({ isDamaged }) => !isDamaged);
-  // What is damaged everywhere is led, too: all else of it is served, and the others may have the rest.
+  // If every copy is corrupt, still elect one: its intact records can be served, and the other
+  // replicas may have the rest.
   const [first, ...others] = sound.length > 0 ? sound : heard;
   if (first === undefined) return { kind: "nobody" };
   const best = others.reduce((known, other) => (isGreater(other, known) ? other : known), first);
@@ -54,7 +58,10 @@ export function chooseBestLog(
   return { kind: "elect", brokerId: best.brokerId, isExposed };
 }
 
-/** `chooseBestLog` of those who may lead now, in the incarnation that has answered. */
+/**
+ * Runs `chooseBestLog` on the reports of brokers that can lead now and have not restarted since
+ * they reported.
+ */
 export function chooseBestLeader(
   image: MetadataImage,
   partition: PartitionImage,
@@ -72,13 +79,16 @@ function isGreater(a: LogAnswer, b: LogAnswer): boolean {
   return a.lastEpoch === b.lastEpoch ? a.endOffset > b.endOffset : a.lastEpoch > b.lastEpoch;
 }
 
-/** A partition that waits for R11. */
+/** A partition that is waiting for a best-log election. */
 export interface AwaitedPartition {
   readonly topic: TopicImage;
   readonly partition: PartitionImage;
 }
 
-/** Partitions that nobody leads or is entitled to lead, and whose last known members are to be asked. */
+/**
+ * Lists the partitions that need a best-log election: no leader, an empty ISR and ELR, and at least
+ * one last known ELR member.
+ */
 export function partitionsAwaitingBestLog(image: MetadataImage): AwaitedPartition[] {
   return [...image.topicsById.values()].flatMap((topic) =>
     topic.partitions.filter(isAwaiting).map((partition) => ({ topic, partition })),
@@ -94,16 +104,20 @@ function isAwaiting(partition: PartitionImage): boolean {
 export interface ElectBestLogCommand {
   readonly topicId: Uuid;
   readonly partitionIndex: number;
-  /** The partition's when its members were asked (R-13). */
+  /**
+   * The partition epoch at the time the log ends were collected. The election is rejected if it has
+   * changed.
+   */
   readonly partitionEpoch: number;
   readonly answers: ReadonlyMap<number, LogAnswer>;
   readonly isDeadlinePassed: boolean;
 }
 
 /**
- * Elects by R11, if the partition is as it was. With nobody heard in time who may lead, anybody where unclean
- * elections are enabled. An exposed or unclean election is counted (RECOVERING, R-18). Null: elected; otherwise
- * why not.
+ * Elects the replica with the most complete log, provided that the partition epoch is unchanged
+ * (rule `best-log-election`). If no eligible candidate responded by the deadline and unclean
+ * elections are enabled, any live replica is elected. An election that may lose data marks the
+ * leader RECOVERING. The response is null on success, or else the error.
  */
 export function electBestLog(
   image: MetadataImage,

@@ -16,7 +16,10 @@ import { allocateProducerIds } from "./producer-id-blocks.ts";
 
 type RegistrationRequest = Infer<typeof CONTROLLER_APIS.brokerRegistration.request>;
 
-/** Whoever asks has been found to be of this cluster (INCONSISTENT_CLUSTER_ID). */
+/**
+ * The BrokerRegistration command. The cluster id has already been checked by the transport
+ * (INCONSISTENT_CLUSTER_ID).
+ */
 export const BROKER_REGISTRATION = command(CONTROLLER_APIS.brokerRegistration, {
   decide: (wanted, { sessions, nowMs, defaults: { topicConfigs } }) =>
     withRefusal(
@@ -36,7 +39,10 @@ export const BROKER_REGISTRATION = command(CONTROLLER_APIS.brokerRegistration, {
   refuse: (_request, _response, error) => registered(-1, error),
 });
 
-/** The request as a command; LOST among the directories says that there are others (KIP-858). */
+/**
+ * Converts a BrokerRegistration request into a command. LOST_DIRECTORY among the log directories
+ * means that the broker has offline directories (KIP-858).
+ */
 export function registrationOf(wanted: RegistrationRequest): RegisterBrokerCommand {
   const { brokerId, incarnationId, listeners, features, rack, logDirs } = wanted;
   return {
@@ -61,7 +67,8 @@ function registered(brokerEpoch: number, error?: ItemError) {
 
 export const BROKER_HEARTBEAT = command(CONTROLLER_APIS.brokerHeartbeat, {
   decide: (beat, { sessions, nowMs, quorum, defaults: { topicConfigs } }) => {
-    // It may have stood still, and others have gone on: its word would renew a lease that is over (R15).
+    // This controller may have been paused and replaced. A response from it would renew a lease
+    // that has already expired (rule `leader-lease`).
     if (nowMs() >= quorum().leadsUntilMs) throw new KafkaError("NOT_CONTROLLER");
     return withRefusal(
       (image) => {
@@ -120,7 +127,10 @@ function plain(error?: ItemError) {
   return { throttleTimeMs: 0, errorCode: codeOf(error), errorMessage: error?.message ?? null };
 }
 
-/** Kafka's request says nothing of ids that came with the log of another cluster (X4). */
+/**
+ * Our variant of AllocateProducerIds. It adds the max producer id in the broker's logs, which may
+ * have been copied from another cluster (invariant `unique-producer-ids`).
+ */
 const allocateProducerIdsRequest = request(
   "AllocateProducerIds",
   10_067,
@@ -157,7 +167,7 @@ function codeOf(error?: ItemError): number {
   return errorCode(error?.name ?? "NONE");
 }
 
-/** What brokers and operators ask about brokers. */
+/** Controller commands for node registration, heartbeats and producer id allocation. */
 export const BROKER_COMMANDS: readonly ControllerCommand[] = [
   BROKER_REGISTRATION,
   BROKER_HEARTBEAT,

@@ -18,13 +18,16 @@ import { FENCE, UNFENCE } from "../metadata/record-replay.ts";
 import { replicaDirectory } from "../metadata/replica-directories.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
-/** One incarnation of a broker. */
+/** Identifies one run of a broker process by broker id and broker epoch. */
 export interface BrokerIncarnation {
   readonly brokerId: number;
   readonly brokerEpoch: number;
 }
 
-/** The registration that the epoch belongs to. Throws KafkaError STALE_BROKER_EPOCH, in Kafka's words. */
+/**
+ * Returns the broker's registration after checking its broker epoch. Throws KafkaError
+ * STALE_BROKER_EPOCH with Kafka's message.
+ */
 export function currentIncarnation(
   image: MetadataImage,
   { brokerId, brokerEpoch }: BrokerIncarnation,
@@ -46,9 +49,11 @@ export function currentIncarnation(
 }
 
 /**
- * The broker leads nothing any more and leaves every ISR; as the last member of one it goes to the ELR
- * (KIP-966). The fencing comes last: should only the first of several batches survive, the broker is not
- * yet fenced, and it is done again. Nothing, if it is fenced already.
+ * Fences a broker: it loses all leaderships and leaves every ISR. If that takes an ISR below min
+ * ISR, the broker moves to the ELR (KIP-966). Does nothing if the broker is already fenced.
+ *
+ * The fencing record comes last. If only some of several batches survive a failover, the broker is
+ * still unfenced and the operation is repeated.
  */
 export function fenceBroker(
   image: MetadataImage,
@@ -65,10 +70,13 @@ export function fenceBroker(
 }
 
 /**
- * This incarnation was found dead: its process is gone (R16), or its session has ended. Others may have
- * died with it and still count as alive, so where they are to go on without it, it stays one of the last
- * known members until `forgetDead`. Another incarnation is left alone, as the news may be old. One that is fenced may lead all
- * the same: it was clean, and has died before its first heartbeat. Answers whether anything was taken from it.
+ * Fences a broker whose process has exited (rule `fast-failure-detection`) or whose session has
+ * expired. The response says whether anything changed.
+ *
+ * Other brokers may have failed at the same moment without being detected yet, so the dead broker
+ * stays in the last known ELR until `clearDeadFromLastKnownElr`. A stale broker epoch is ignored.
+ * An already fenced broker can still hold leaderships, if it restarted cleanly and died before its
+ * first heartbeat.
  */
 export function fenceIncarnation(
   image: MetadataImage,
@@ -85,9 +93,12 @@ export function fenceIncarnation(
 }
 
 /**
- * To be decided when all brokers that count as alive were heard of since the last one was found dead: none of
- * them had died with it. Where an ISR that may commit goes on without the dead, their logs are not asked for
- * any more (R11). Answers in how many partitions.
+ * Removes dead brokers from the last known ELR of partitions that have a live leader and meet min
+ * ISR, since their logs are no longer needed for a best-log election. The response is the number of
+ * partitions changed.
+ *
+ * Call this only after every unfenced broker has sent a heartbeat since the last death, which
+ * proves that none of them died at the same time.
  */
 export function forgetDead(
   image: MetadataImage,
@@ -96,7 +107,8 @@ export function forgetDead(
   const isDead = (brokerId: number): boolean => image.brokers.get(brokerId)?.isFenced !== false;
   const records = updatePartitions(image, topicConfigs, (_topic, partition) => {
     const { leader, lastKnownElr, leaderRecoveryState } = partition;
-    // Who is back follows the leader, which soon asks for it, or is told that it has more (R11).
+    // Keep the set if a member is back: it will soon rejoin the ISR, or turn out to have more
+    // records than the leader.
     const areAllDead = lastKnownElr.length > 0 && lastKnownElr.every(isDead);
     const isLed = leaderRecoveryState !== RECOVERING && canLeadIn(image, partition)(leader);
     return areAllDead && isLed ? { isIsrConfirmed: true } : null;
@@ -105,8 +117,8 @@ export function forgetDead(
 }
 
 /**
- * Lets the broker lead: unfences it, and gives it the partitions that nobody leads and that it is
- * entitled to. Of several last known members none is taken before R11 has heard them.
+ * Unfences a broker and elects it for the leaderless partitions that it is eligible to lead. A
+ * partition with several last known ELR members waits for a best-log election instead.
  */
 export function unfenceBroker(
   image: MetadataImage,
@@ -125,8 +137,9 @@ export function unfenceBroker(
 }
 
 /**
- * Takes from a broker that is about to stop what others can have: it leaves the ISR of what it follows,
- * and of what it leads where another member can lead. What nobody else can lead it keeps until it stops.
+ * Starts a broker's controlled shutdown. The broker leaves the ISR of the partitions that it
+ * follows, and hands over those that another ISR member can lead. It keeps leading the rest until
+ * it stops.
  */
 export function startControlledShutdown(
   image: MetadataImage,
@@ -147,7 +160,7 @@ export function startControlledShutdown(
   return { records: [...(broker.isInControlledShutdown ? [] : [change]), ...moves], answer: null };
 }
 
-/** Whether the broker leads something that another member of the ISR could lead. */
+/** Whether the broker still leads a partition that another ISR member could take over. */
 export function leadsForOthers(image: MetadataImage, brokerId: number): boolean {
   for (const { partitions } of image.topicsById.values()) {
     for (const partition of partitions) {
@@ -157,13 +170,13 @@ export function leadsForOthers(image: MetadataImage, brokerId: number): boolean 
   return false;
 }
 
-/** Whether only this broker can lead the partition that it leads. */
+/** Whether the broker leads the partition and no other ISR member can take over. */
 function isHeldBy(image: MetadataImage, partition: PartitionImage, brokerId: number): boolean {
   if (partition.leader !== brokerId) return false;
   return !partition.isr.some(canLeadIn(image, partition, { leaving: brokerId }));
 }
 
-/** UnregisterBroker. Throws KafkaError BROKER_ID_NOT_REGISTERED. */
+/** Handles UnregisterBroker. Throws KafkaError BROKER_ID_NOT_REGISTERED. */
 export function unregisterBroker(
   image: MetadataImage,
   brokerId: number,
@@ -177,7 +190,8 @@ export function unregisterBroker(
     );
   }
   const { brokerEpoch } = broker;
-  // Nobody will know any more whether it stops cleanly, so whatever it has is asked for first (R5, R11).
+  // Without a registration we cannot tell whether the broker stops cleanly, so treat its replicas
+  // as unclean (rule `restart-fencing`).
   const changes = updatePartitions(
     image,
     topicConfigs,
@@ -192,8 +206,9 @@ export function unregisterBroker(
 }
 
 /**
- * Directories of the broker have failed: what was in them and not synced is gone (R9), so their replicas
- * move to LastKnownElr and their leaderships to others. With none left, the broker is fenced.
+ * Handles failed log directories. Their unsynced data is lost (rule `fsync-failure-is-final`), so
+ * their replicas move to the last known ELR and lose leadership. A broker with no directory left is
+ * fenced.
  */
 export function takeDirectoriesOffline(
   image: MetadataImage,
@@ -223,8 +238,8 @@ export function takeDirectoriesOffline(
 }
 
 /**
- * The broker leaves the ISRs, and what it leads is led by others, or by nobody. `targetOf` says what else
- * becomes of a partition; null: it is left alone.
+ * Returns the records that remove a broker from every ISR and from leadership. `targetOf` adds
+ * further changes for a partition, or returns null to skip it.
  */
 export function withoutMember(
   image: MetadataImage,
@@ -245,7 +260,7 @@ export function withoutMember(
   );
 }
 
-/** Whether the broker is known to have all that is committed. */
+/** Whether the broker is in the ISR or ELR, and so is known to have all committed records. */
 export function isSafeMember(
   { isr, eligibleLeaderReplicas }: PartitionImage,
   brokerId: number,
@@ -257,7 +272,10 @@ export function registeredBroker(image: MetadataImage, brokerId: number): Broker
   return must(image.brokers.get(brokerId), "the broker is registered");
 }
 
-/** A change of the registration, in the version that Kafka writes it in. */
+/**
+ * Encodes a BrokerRegistrationChangeRecord in the lowest version that has the changed fields, as
+ * Kafka does.
+ */
 function registrationChange(
   { brokerId, brokerEpoch }: BrokerImage,
   change: Omit<

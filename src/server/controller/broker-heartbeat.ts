@@ -16,19 +16,19 @@ import { type BrokerImage, LOST_DIRECTORY, type MetadataImage } from "../metadat
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
 export interface HeartbeatCommand extends BrokerIncarnation {
-  /** Last offset of the metadata that the broker has applied. */
+  /** Last metadata offset that the broker has applied. */
   readonly currentMetadataOffset: number;
   readonly wantFence: boolean;
   readonly wantShutDown: boolean;
-  /** Directories that have failed since it started. */
+  /** Log directories that have failed since the broker started. */
   readonly offlineLogDirs: readonly Uuid[];
 }
 
 export interface HeartbeatAnswer {
-  /** It has applied its own registration. */
+  /** Whether the broker has applied its own registration record. */
   readonly isCaughtUp: boolean;
   readonly isFenced: boolean;
-  /** Nothing holds it any more. */
+  /** Whether the controlled shutdown is complete and the broker may exit. */
   readonly shouldShutDown: boolean;
 }
 
@@ -37,15 +37,21 @@ export interface HeartbeatTerms {
   readonly topicConfigs: TopicConfigs;
 }
 
-/** What a broker is to become by its heartbeat. */
+/**
+ * The state that a heartbeat moves a broker to. "leaving" is a controlled shutdown in progress, and
+ * "stopping" is a completed one.
+ */
 type Next = "fenced" | "unfenced" | "leaving" | "stopping";
 
 /**
- * BrokerHeartbeat (BrokerHeartbeatManager). A broker is let lead only when it has applied its own
- * registration, and so everything that R5 took from it (K16: the registration's offset is its epoch). Beyond
- * Kafka, it must have applied its fencing, too: else the answer would renew its lease for what others lead by now (R15). One
- * that wants to stop first hands over what others can lead, and is let go when all know of it. Throws
- * KafkaError STALE_BROKER_EPOCH.
+ * Handles BrokerHeartbeat (Kafka's BrokerHeartbeatManager). Throws KafkaError STALE_BROKER_EPOCH.
+ *
+ * - A broker is unfenced only after it has applied its own registration, and with it the changes of
+ *   rule `restart-fencing`.
+ * - Unlike in Kafka, it must also have applied its own fencing. Otherwise the response would renew
+ *   its lease on partitions that have moved to other leaders (rule `leader-lease`).
+ * - A broker that wants to shut down first hands over its leaderships, and may exit once all active
+ *   brokers have applied that change.
  */
 export function brokerHeartbeat(
   image: MetadataImage,
@@ -102,7 +108,8 @@ function nextOfFenced(broker: BrokerImage, command: HeartbeatCommand, fencingOff
   const hasDirectory = broker.logDirs.some(
     (id) => id !== LOST_DIRECTORY && !command.offlineLogDirs.includes(id),
   );
-  // Who has begun to leave comes back as another incarnation: this heartbeat was sent before that.
+  // A broker in controlled shutdown can only return by registering again, so this heartbeat must be
+  // a delayed one.
   const mayReturn = !command.wantFence && !broker.isInControlledShutdown && hasDirectory;
   return mayReturn && command.currentMetadataOffset >= fencingOffset ? "unfenced" : "fenced";
 }

@@ -27,39 +27,47 @@ import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
 export interface RegisterBrokerCommand {
   readonly brokerId: number;
-  /** New at every start of the process. */
+  /** A random id that is generated each time the broker process starts. */
   readonly incarnationId: Uuid;
   readonly endPoints: readonly EndPointImage[];
-  /** Left out: those of this software. */
+  /** The features that the broker supports. Defaults to SUPPORTED_FEATURES. */
   readonly features?: readonly FeatureRange[];
   readonly rack: string | null;
-  /** Ids of the directories that this process holds the locks of. */
+  /** Ids of the log directories that the broker process has locked. */
   readonly logDirs: readonly Uuid[];
-  /** Whether one of log.dirs could not be opened: what is not in `logDirs` may lie there. */
+  /**
+   * Whether a directory in log.dirs could not be opened. Replicas that are missing from `logDirs`
+   * may be in it.
+   */
   readonly hasOfflineDirectories?: boolean;
-  /** From `.kafka_cleanshutdown`; null: there was none. */
+  /** The broker epoch from `.kafka_cleanshutdown`, or null if that file was absent. */
   readonly previousBrokerEpoch: number | null;
 }
 
-/** The name that clients must find finalized, and Kafka's own level of it. */
+/** The feature levels that a new cluster starts with. */
 const BOOTSTRAP_FEATURES = [
   { name: "metadata.version", featureLevel: METADATA_VERSION },
   { name: "eligible.leader.replicas.version", featureLevel: 1 },
 ] as const;
 
-/** What a new cluster begins with, as `kafka-storage format` does. Nothing once it has begun. */
+/**
+ * Writes the initial feature levels of a new cluster, as `kafka-storage format` does. Does nothing
+ * for an existing cluster.
+ */
 export function bootstrapCluster(image: MetadataImage): ControllerResult<null> {
   const records = BOOTSTRAP_FEATURES.filter(({ name }) => !image.features.has(name)).map(
     (feature) => metadataRecord("featureLevel", feature),
   );
-  // A cluster that has begun has its levels, or somebody has taken one away on purpose.
+  // If any feature is set, the cluster is already bootstrapped, and a missing one was disabled on
+  // purpose.
   return { records: image.features.size === 0 ? records : [], answer: null };
 }
 
 /**
- * A new incarnation of the broker: fenced, with the offset of its own record as its epoch (K16), and
- * `nextOffset` is where the records will be appended. It is clean only if it remembers the epoch that
- * is registered (R5).
+ * Creates the registration record of a new broker incarnation, which starts fenced. Its broker
+ * epoch is `nextOffset`, the offset at which the record will be appended. The previous shutdown
+ * counts as clean only if the broker reports the epoch that is currently registered (rule
+ * `restart-fencing`).
  */
 export function registerBroker(
   image: MetadataImage,
@@ -78,7 +86,8 @@ export function registerBroker(
     features: featureFields(features),
     rack: command.rack,
     fenced: true,
-    // What it could not open is not gone, and whoever asks later must know that (R5).
+    // Record that there are offline directories, so that their replicas are not later mistaken for
+    // lost ones.
     logDirs:
       command.hasOfflineDirectories === true
         ? [...command.logDirs, LOST_DIRECTORY]
@@ -88,12 +97,17 @@ export function registerBroker(
 }
 
 /**
- * Between registration and unfencing (R5): takes the broker's word for what it holds. A replica whose
- * directory is not there any more is empty: it leaves ISR, ELR and LastKnownElr, even as the last
- * member; while a directory is offline, it may be there, and comes back with it. After an unclean
- * shutdown every other one moves from ISR and ELR to LastKnownElr. Either way the leader epoch rises,
- * also if nobody else can lead: the old incarnation may have given out offsets that a power cut has
- * taken back, and they must not be given out again in the same epoch. Answers with the replicas that are gone.
+ * Demotes the replicas of a newly registered broker before it is unfenced (rule `restart-fencing`).
+ * The response lists the lost replicas.
+ *
+ * - A replica whose log directory no longer exists is empty. It leaves the ISR, ELR and last known
+ *   ELR, even as the last member. This does not apply while the broker has an offline directory,
+ *   which may still contain the replica.
+ * - After an unclean shutdown, every other replica moves from the ISR or ELR to the last known ELR.
+ *
+ * In both cases the leader epoch is incremented, even if no other replica can lead. The old
+ * incarnation may have assigned offsets that a power loss has erased, and they must not be reused
+ * within the same epoch.
  */
 export function fenceReplicas(
   image: MetadataImage,
@@ -134,12 +148,16 @@ export interface RegistrationAnswer {
 }
 
 /**
- * BrokerRegistration of any broker, whole but for the unfencing, which its heartbeats ask for (R5): the
- * registration, fenced, then what its replicas lose. The old incarnation is fenced at once if the new
- * one holds one of its directories: it has the lock, so the old process is dead. Otherwise the id is taken
- * while the old one's session lasts. Asked again by the same incarnation, because the answer was lost: the
- * same epoch, unless part of the first decision may be missing; then as if it were another one. Throws KafkaError
- * DUPLICATE_BROKER_REGISTRATION, INVALID_REGISTRATION or UNSUPPORTED_VERSION, in Kafka's words.
+ * Handles BrokerRegistration: registers the broker as fenced, then demotes its replicas (rule
+ * `restart-fencing`). A later heartbeat unfences it.
+ *
+ * - If the new incarnation has locked a log directory of the old one, the old process must be dead,
+ *   and is replaced immediately. Otherwise the broker id stays taken until the old session expires.
+ * - A retry by the same incarnation returns the same broker epoch, unless the first attempt spanned
+ *   several batches and may be incomplete. In that case it registers again.
+ *
+ * Throws KafkaError DUPLICATE_BROKER_REGISTRATION, INVALID_REGISTRATION or UNSUPPORTED_VERSION with
+ * Kafka's messages.
  */
 export function registerIncarnation(
   image: MetadataImage,
@@ -150,7 +168,7 @@ export function registerIncarnation(
     topicConfigs,
   }: {
     readonly nextOffset: number;
-    /** Whether the incarnation that is registered was heard of within its session timeout. */
+    /** Whether the currently registered incarnation has an unexpired session. */
     readonly hasSession: boolean;
     readonly topicConfigs: TopicConfigs;
   },
@@ -160,7 +178,7 @@ export function registerIncarnation(
   refuseDuplicate(old, command, hasSession);
   refuseInvalid(image, command);
   const isSame = old?.incarnationId === command.incarnationId;
-  // Once it was unfenced by its heartbeats, this is an old request come late.
+  // If the broker is already unfenced, this is a delayed duplicate of its request.
   if (isSame && (!old.isFenced || isOneBatch(image, brokerId))) return known(old);
   const { records, answer } = registerBroker(image, command, nextOffset);
   const { brokerEpoch, isClean } = answer;
@@ -179,7 +197,7 @@ export function registerIncarnation(
   return { records: all, answer: { brokerEpoch, isClean, lostReplicas } };
 }
 
-/** ControllerRegistration: a node of the quorum tells of itself. Nothing, if it told the same before. */
+/** Handles ControllerRegistration. Does nothing if this incarnation is already registered. */
 export function registerController(
   image: MetadataImage,
   command: ControllerImage,
@@ -199,8 +217,9 @@ export function registerController(
 }
 
 /**
- * What a clean incarnation still leads, as nobody had fenced the one before, is led by others where
- * they can. Where they cannot it stays as it was, epoch included: it leads on when it is unfenced.
+ * Moves the leaderships that a cleanly restarted broker still holds because its previous
+ * incarnation was never fenced. If no other ISR member can lead, the partition is unchanged, and
+ * the broker resumes in the same leader epoch once it is unfenced.
  */
 function leadershipsMoved(
   image: MetadataImage,
@@ -212,7 +231,10 @@ function leadershipsMoved(
   );
 }
 
-/** Whether a registration of the broker survives whole or not at all: it takes a record, and one for each replica at most. */
+/**
+ * Whether the broker's registration is certain to fit in one atomic batch, counting one record for
+ * the broker and one per replica.
+ */
 function isOneBatch(image: MetadataImage, brokerId: number): boolean {
   let recordCount = 1;
   for (const { partitions } of image.topicsById.values()) {
@@ -239,7 +261,7 @@ function refuseDuplicate(
   );
 }
 
-/** Ids that mean something else than a directory: none yet, lost, and another one of Kafka's. */
+/** Directory ids that Kafka reserves: UNASSIGNED, LOST and MIGRATING. */
 const RESERVED_DIRECTORIES: ReadonlySet<string> = new Set([
   UNASSIGNED_DIRECTORY,
   LOST_DIRECTORY,
@@ -262,7 +284,7 @@ function refuseInvalid(image: MetadataImage, command: RegisterBrokerCommand): vo
   }
 }
 
-/** Every level that the cluster has agreed on must be one of the broker's. */
+/** Throws UNSUPPORTED_VERSION unless the broker supports every finalized feature level. */
 function refuseUnsupported(image: MetadataImage, command: RegisterBrokerCommand): void {
   const { features = SUPPORTED_FEATURES } = command;
   for (const [feature, level] of image.features) {

@@ -4,20 +4,27 @@ import type { MetadataImage } from "../metadata/image.ts";
 interface Session {
   readonly brokerEpoch: number;
   readonly lastContactMs: number;
-  /** How far the broker has applied the metadata; -1: it has not said. */
+  /** Last metadata offset that the broker has applied, or -1 if it has not reported one. */
   readonly metadataOffset: number;
-  /** Once all active brokers have applied this, nobody asks the broker any more: it may stop. */
+  /**
+   * For a broker in controlled shutdown, the metadata offset that all active brokers must apply
+   * before it may stop. Otherwise null.
+   */
   readonly shutdownOffset: number | null;
-  /** Of a broker that is fenced: once it has applied this, it knows all that was taken from it. */
+  /**
+   * For a fenced broker, the metadata offset that it must apply to learn of all the leaderships it
+   * has lost. Otherwise null.
+   */
   readonly fencingOffset: number | null;
 }
 
 const NO_OFFSETS = { shutdownOffset: null, fencingOffset: null };
 
 /**
- * When the active controller last heard of each broker, by the monotonic clock. It is not in the log, and
- * nothing that is fenced follows from it alone (K16): an end of a session is a reason to append a fencing.
- * A new active controller begins with full sessions for all.
+ * Tracks the last heartbeat of each broker on the active controller, using the monotonic clock
+ * (Kafka's BrokerHeartbeatManager). Sessions are kept in memory only, and a new active controller
+ * gives every broker a fresh one. An expired session has no effect until the controller appends a
+ * fencing record (invariant `fencing-follows-log`).
  */
 export class BrokerSessions {
   readonly #sessionTimeoutMs: number;
@@ -27,7 +34,10 @@ export class BrokerSessions {
     this.#sessionTimeoutMs = sessionTimeoutMs;
   }
 
-  /** This node has become the active controller. */
+  /**
+   * Starts a fresh session for each live broker. Called when this node becomes the active
+   * controller.
+   */
   reset(image: MetadataImage, nowMs: number): void {
     this.#sessions.clear();
     const leaders = new Set<number>();
@@ -35,13 +45,17 @@ export class BrokerSessions {
       for (const { leader } of partitions) leaders.add(leader);
     }
     for (const { brokerId, brokerEpoch, isFenced } of image.brokers.values()) {
-      // Who is fenced and leads was about to start.
+      // A fenced broker that still holds leaderships was starting up. Give it a session so that it
+      // loses them if it never finishes.
       const isAwaited = !isFenced || leaders.has(brokerId);
       if (isAwaited) this.touch({ brokerId, brokerEpoch, metadataOffset: -1 }, image, nowMs);
     }
   }
 
-  /** A registration or a heartbeat has been decided; `image` contains what was decided. */
+  /**
+   * Renews a broker's session after a registration or heartbeat. `image` must include the records
+   * of that request.
+   */
   touch(
     {
       brokerId,
@@ -52,7 +66,7 @@ export class BrokerSessions {
     nowMs: number,
   ): void {
     const known = this.#sessions.get(brokerId);
-    // A heartbeat of an incarnation that is gone keeps nobody alive.
+    // Ignore a heartbeat from a previous incarnation.
     if (known !== undefined && known.brokerEpoch > brokerEpoch) return;
     const before = known?.brokerEpoch === brokerEpoch ? known : NO_OFFSETS;
     const { isInControlledShutdown, isFenced } = image.brokers.get(brokerId) ?? {};
@@ -66,7 +80,7 @@ export class BrokerSessions {
     });
   }
 
-  /** The incarnation is known to be gone (R16). */
+  /** Removes the session of a broker incarnation that is known to be dead. */
   end({ brokerId, brokerEpoch }: BrokerIncarnation): void {
     if (this.#sessions.get(brokerId)?.brokerEpoch === brokerEpoch) this.#sessions.delete(brokerId);
   }
@@ -76,7 +90,10 @@ export class BrokerSessions {
     return session?.brokerEpoch === brokerEpoch && this.#deadlineMs(session) > nowMs;
   }
 
-  /** Incarnations that were not heard of in time, longest first. They stay until `end`. */
+  /**
+   * Lists the brokers whose sessions have expired, oldest first. They stay listed until `end` is
+   * called.
+   */
   expired(nowMs: number): BrokerIncarnation[] {
     return [...this.#sessions]
       .filter(([, session]) => this.#deadlineMs(session) <= nowMs)
@@ -84,27 +101,31 @@ export class BrokerSessions {
       .map(([brokerId, { brokerEpoch }]) => ({ brokerId, brokerEpoch }));
   }
 
-  /** When the next session ends; null: there is none. */
+  /** Returns the time at which the next session expires, or null if there are no sessions. */
   nextDeadlineMs(): number | null {
     const deadlines = [...this.#sessions.values()].map((session) => this.#deadlineMs(session));
     return deadlines.length === 0 ? null : Math.min(...deadlines);
   }
 
   /**
-   * An offset not before the fencing of a broker that is fenced: where the log ended when it was first heard of since. That
-   * stands still, so the broker gets there however much is decided meanwhile.
+   * Returns the metadata offset that a fenced broker must apply before it is unfenced: the log end
+   * at its first contact after the fencing. This target is fixed, so the broker reaches it however
+   * fast the log grows.
    */
   fencingOffset(image: MetadataImage, brokerId: number): number {
     return this.#sessions.get(brokerId)?.fencingOffset ?? image.offset;
   }
 
-  /** Whether all that clients may be sent to have applied what the broker's controlled shutdown moved. */
+  /**
+   * Whether all active brokers have applied the leadership changes of this broker's controlled
+   * shutdown.
+   */
   isShutdownKnown(image: MetadataImage, brokerId: number): boolean {
     const { shutdownOffset = null } = this.#sessions.get(brokerId) ?? {};
     return shutdownOffset !== null && this.haveAllApplied(image, shutdownOffset);
   }
 
-  /** Whether all that clients may be sent to have said that they have applied the metadata up to there. */
+  /** Whether every active broker has reported that it applied the metadata up to `offset`. */
   haveAllApplied(image: MetadataImage, offset: number): boolean {
     for (const broker of image.brokers.values()) {
       if (broker.isFenced || broker.isInControlledShutdown) continue;

@@ -8,14 +8,17 @@ import {
 import { type ItemError, itemError } from "./controller.ts";
 import type { ConfigImage } from "../metadata/image.ts";
 
-/** One key of a subscription. */
+/** The definition of one config key of a client metrics subscription. */
 export interface ClientMetricsSpec {
   readonly type: ConfigType<unknown>;
   readonly defaultText: string;
   readonly doc: string;
 }
 
-/** What a subscription of client metrics has (KIP-714). Kept and told; no client is asked for metrics yet. */
+/**
+ * The config keys of a client metrics subscription (KIP-714). They are stored and described, but
+ * client metrics are not collected yet.
+ */
 export const CLIENT_METRICS_CONFIGS: Readonly<Record<string, ClientMetricsSpec>> = {
   "interval.ms": {
     type: intType({}),
@@ -43,7 +46,7 @@ const MATCH_KEYS: ReadonlySet<string> = new Set([
   "client_source_port",
 ]);
 
-/** Why a subscription may not be so, in Kafka's words; null when it may. */
+/** Validates a client metrics subscription. Returns Kafka's error, or null if it is valid. */
 export function clientMetricsProblem(name: string, configs: ConfigImage): ItemError | null {
   if (name === "") return itemError("INVALID_REQUEST", "Subscription name can't be empty");
   for (const key of configs.keys()) {

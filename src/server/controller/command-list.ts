@@ -12,7 +12,7 @@ import {
 import { PARTITION_COMMANDS } from "./partition-commands.ts";
 import { QUORUM_COMMANDS } from "./quorum-commands.ts";
 
-/** All that the active controller decides for those who ask. */
+/** All the request types that the active controller handles. */
 export const CONTROLLER_COMMANDS: readonly ControllerCommand[] = [
   CREATE_TOPICS,
   CREATE_PARTITIONS,

@@ -14,34 +14,43 @@ import { electLeaders, type ElectionType, refusedElections } from "./elect-leade
 import type { MetadataImage } from "../metadata/image.ts";
 import { updateFeatures, type UpgradeType } from "./update-features.ts";
 
-/** What a decision may know besides the image and the request. */
+/**
+ * The controller state and services that a command can use in addition to the image and the
+ * request.
+ */
 export interface DecisionContext {
-  /** Of the controller that decides. */
+  /** Node id of this controller. */
   readonly nodeId: number;
   readonly random: Random;
   readonly defaults: CreateTopicsDefaults;
   readonly configRules: ConfigRules;
-  /** Of this node as the active controller. */
+  /** The broker sessions that this node tracks while it is the active controller. */
   readonly sessions: BrokerSessions;
-  /** By the monotonic clock. */
+  /** Reads the monotonic clock. */
   readonly nowMs: () => number;
   readonly wallMs: () => number;
-  /** The log that decisions go to. */
+  /** Returns the current state of the Raft quorum that replicates the metadata log. */
   readonly quorum: () => QuorumDescription;
 }
 
 /**
- * What anybody may ask of the controller, in Kafka's own messages: so a node that is not the active
- * controller sends the request on to the one that is, as it would to itself (KIP-590).
+ * The controller's handler for one Kafka API. Commands take and return Kafka messages, so a broker
+ * can forward a request to the active controller or run it locally in the same way (KIP-590).
  */
 export interface ControllerCommand<Req extends Message = Message, Res extends Message = Message> {
   readonly api: Api<Req, Res>;
-  /** Pure, but for the ids of what is made. */
+  /**
+   * Returns the operation that computes this request's records and response from the image.
+   * Deterministic except for generated ids.
+   */
   decide(
     request: Infer<Req>,
     context: DecisionContext,
   ): (image: MetadataImage, nextOffset: number) => ControllerResult<Infer<Res>>;
-  /** What was decided has been appended, and the image holds it. Called by the active controller. */
+  /**
+   * Called on the active controller after the command's records have been appended. `image`
+   * includes them.
+   */
   decided?(
     request: Infer<Req>,
     response: Infer<Res>,
@@ -49,8 +58,9 @@ export interface ControllerCommand<Req extends Message = Message, Res extends Me
     context: DecisionContext,
   ): void;
   /**
-   * The answer where it is not known that what was decided holds; `response` is the decision's own, if
-   * there was one, and what it refuses stays refused for its own reason.
+   * Builds the response for a request that failed or whose outcome is unknown, for example after a
+   * timeout. `response` is the command's own response, if it ran. Items that it had already
+   * rejected keep their original error.
    */
   refuse(request: Infer<Req>, response: Infer<Res> | null, error: ItemError): Infer<Res>;
 }
@@ -62,7 +72,7 @@ export function command<Req extends Message, Res extends Message>(
   return { api, ...rest };
 }
 
-/** A decision that throws KafkaError, as one that answers it. */
+/** Wraps an operation so that a thrown KafkaError becomes an error response with no records. */
 export function withRefusal<A>(
   decide: (image: MetadataImage, nextOffset: number) => ControllerResult<A>,
   refuse: (error: ItemError) => A,
@@ -109,7 +119,7 @@ export const CREATE_PARTITIONS = command(APIS.createPartitions, {
   }),
 });
 
-/** By `topics`, as versions from 6 on name them. */
+/** The DeleteTopics command. It reads the `topics` field of version 6 and later. */
 export const DELETE_TOPICS = command(APIS.deleteTopics, {
   decide:
     ({ topics }) =>
@@ -126,7 +136,7 @@ export const DELETE_TOPICS = command(APIS.deleteTopics, {
   }),
 });
 
-/** Kafka's ElectionType by its number. */
+/** Kafka's ElectionType values, indexed by id. */
 const ELECTION_TYPES: readonly ElectionType[] = ["preferred", "unclean"];
 
 export const ELECT_LEADERS = command(APIS.electLeaders, {
@@ -153,14 +163,17 @@ function elections(
   return { throttleTimeMs: 0, errorCode: code, replicaElectionResults: results };
 }
 
-/** Kafka's FeatureUpdate.UpgradeType by its number. */
+/** Kafka's FeatureUpdate.UpgradeType values, keyed by id. */
 const UPGRADE_TYPES: ReadonlyMap<number, UpgradeType> = new Map([
   [1, "upgrade"],
   [2, "safe downgrade"],
   [3, "unsafe downgrade"],
 ]);
 
-/** By `upgradeType`, as versions from 1 on name it; results of single features are the asking node's. */
+/**
+ * The UpdateFeatures command. It reads the `upgradeType` field of version 1 and later. The
+ * forwarding broker fills in the per-feature results.
+ */
 export const UPDATE_FEATURES = command(APIS.updateFeatures, {
   decide:
     ({ featureUpdates, validateOnly }, { nodeId }) =>
@@ -189,7 +202,7 @@ export const INCREMENTAL_ALTER_CONFIGS = command(APIS.incrementalAlterConfigs, {
   decide: ({ resources, validateOnly }, { configRules }) => {
     const altered = resources.map(({ resourceType, resourceName, configs }): AlteredResource => {
       const operations = configs.flatMap(({ name, configOperation, value }) => {
-        // The node that was asked has refused what is no operation.
+        // The forwarding broker has already rejected unknown operations.
         const operation = operationOf(configOperation);
         return operation === null ? [] : [{ name, operation, value: value ?? "" }];
       });

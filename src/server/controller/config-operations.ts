@@ -10,25 +10,26 @@ export interface ConfigOperation {
   readonly value: string;
 }
 
-/** What shall become of a resource's settings. */
+/** A requested change to a resource's config: incremental operations, or a full replacement. */
 export type ConfigChange =
   | { readonly kind: "incremental"; readonly operations: readonly ConfigOperation[] }
-  /** These, and no others. */
+  /** Replaces the whole config with `values`. */
   | { readonly kind: "replace"; readonly values: ConfigImage };
 
-/** Whether a key is a list, with its default; null: it is none. */
+/** Returns the default value of a list-typed config key, or null if the key is not a list. */
 export type ListDefault = (key: string) => string | null;
 
-/** The operation of that number; null: there is none. */
+/** Maps an AlterConfigOp.OpType id to its name, or to null if the id is unknown. */
 export function operationOf(id: number): ConfigOperation["operation"] | null {
   return OPERATIONS[id] ?? null;
 }
 
-/** What a change makes of a resource's settings, or why it cannot be. */
+/** The config that results from a change, or the error that rejects the change. */
 export type Changed =
   | { readonly kind: "changed"; readonly configs: ConfigImage }
   | { readonly kind: "refused"; readonly error: ItemError };
 
+/** Applies a change to a resource's config. Does not validate the resulting values. */
 export function changed(
   current: ConfigImage,
   change: ConfigChange,

@@ -25,9 +25,9 @@ export interface CreatePartitionsCommand {
 type Growth = { readonly assignment: Assignment } | { readonly error: ItemError };
 
 /**
- * CreatePartitions, with Kafka's errors and words (ReplicationControlManager, ControllerApis). A topic
- * that is refused does not hinder the others. Results come in the request's order, then the names that
- * were given twice, which are all refused.
+ * Handles CreatePartitions with the errors and messages of Kafka's ReplicationControlManager and
+ * ControllerApis. A rejected topic does not affect the others. Results are in request order,
+ * followed by errors for duplicate topic names.
  */
 export function createPartitions(
   image: MetadataImage,
@@ -60,7 +60,7 @@ export function createPartitions(
   return { records: command.validateOnly ? [] : records, answer };
 }
 
-/** A topic that was not grown. */
+/** Builds the CreatePartitions result for a topic that failed. */
 export function refusedGrowth(name: string, error: ItemError): GrowingTopicResult {
   return { name, errorCode: errorCode(error.name), errorMessage: error.message };
 }
@@ -76,7 +76,7 @@ function growthOf(
     error: itemError("INVALID_PARTITIONS", message),
   });
   if (name === GROUP_METADATA_TOPIC) {
-    // Groups would be looked for elsewhere from now on, and found without their offsets.
+    // Groups would hash to different partitions and lose their committed offsets.
     return invalid("The number of partitions for the offsets topic cannot be changed.");
   }
   if (count === before) return invalid(`Topic already has ${before} partition(s).`);
@@ -92,7 +92,7 @@ function growthOf(
       "assignment(s) were specified.";
     return { error: itemError("INVALID_REPLICA_ASSIGNMENT", message) };
   }
-  // Before anything of that size is made: the count is the client's to choose.
+  // The client controls the count, so check it before allocating anything of that size.
   if (added > recordsLeft) {
     const message = "Excessively large number of partitions per request.";
     return { error: itemError("POLICY_VIOLATION", message) };

@@ -29,19 +29,19 @@ export type CreatableTopicResult = CreateTopicsResponse["topics"][number];
 
 export interface CreateTopicsCommand {
   readonly topics: readonly CreatableTopic[];
-  /** Ids for the topics that are made, at least as many as `topics`. */
+  /** Pre-generated ids for the new topics, at least one per entry of `topics`. */
   readonly topicIds: readonly Uuid[];
   readonly validateOnly: boolean;
 }
 
-/** What the broker's settings say about new topics. */
+/** The broker's defaults for new topics. */
 export interface CreateTopicsDefaults {
   readonly numPartitions: number;
   readonly replicationFactor: number;
   readonly topicConfigs: TopicConfigs;
 }
 
-/** Either what a topic gets, or why it gets nothing. */
+/** The replica assignment and config overrides of a new topic, or the error that rejects it. */
 type Plan =
   | { readonly error: ItemError }
   | { readonly error: null; readonly assignment: Assignment; readonly overrides: Overrides };
@@ -49,9 +49,9 @@ type Plan =
 type Overrides = ReadonlyMap<string, string>;
 
 /**
- * CreateTopics, with Kafka's errors and words (ReplicationControlManager, ControllerApis). A topic that
- * is refused does not hinder the others, which are created together or not at all. Results come in the
- * request's order, then the names that were given twice.
+ * Handles CreateTopics with the errors and messages of Kafka's ReplicationControlManager and
+ * ControllerApis. A rejected topic does not affect the others, which are created atomically.
+ * Results are in request order, followed by errors for duplicate topic names.
  */
 export function createTopics(
   image: MetadataImage,
@@ -89,7 +89,7 @@ export function createTopics(
   return { records: command.validateOnly ? [] : records, answer: results };
 }
 
-/** A topic that was not made. */
+/** Builds the CreateTopics result for a topic that failed. */
 export function refused(name: string, error: ItemError): CreatableTopicResult {
   return {
     name,
@@ -127,7 +127,10 @@ function created(
   };
 }
 
-/** Names given twice are all refused: nobody can say which of them was meant. */
+/**
+ * Separates topics with a unique name from names that occur more than once. Duplicates are
+ * ambiguous, so all of them are rejected.
+ */
 function splitRepeated(topics: readonly CreatableTopic[]): {
   readonly unique: readonly CreatableTopic[];
   readonly repeated: readonly string[];
@@ -211,7 +214,7 @@ function automaticAssignment(
   const partitionCount = topic.numPartitions === -1 ? defaults.numPartitions : topic.numPartitions;
   const replicationFactor =
     topic.replicationFactor === -1 ? defaults.replicationFactor : topic.replicationFactor;
-  // Before anything of that size is made: the count is the client's to choose.
+  // The client controls the count, so check it before allocating anything of that size.
   if (partitionCount > MAX_RECORDS_PER_REQUEST) {
     const message = "Excessively large number of partitions per request.";
     return { error: itemError("POLICY_VIOLATION", message) };
@@ -252,7 +255,7 @@ function manualAssignment(image: MetadataImage, topic: CreatableTopic): Assigned
   return { assignment };
 }
 
-/** In Kafka's order: the topic, its settings, its partitions. */
+/** Returns the records of a new topic in Kafka's order: topic, configs, partitions. */
 function recordsFor(
   image: MetadataImage,
   name: string,

@@ -2,7 +2,10 @@ import { decodeMetadataRecord } from "../../protocol/metadata-records.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import { ImageBuilder } from "../metadata/image-builder.ts";
 
-/** Records decided one after the other, each decision on what those before it have made. */
+/**
+ * Runs several operations in sequence and concatenates their records. Each sees an image that
+ * includes the records of the earlier ones.
+ */
 export function inOrder(
   image: MetadataImage,
   ...decisions: ((image: MetadataImage) => readonly Buffer[])[]

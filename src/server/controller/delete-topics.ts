@@ -6,15 +6,15 @@ import type { MetadataImage } from "../metadata/image.ts";
 
 export type DeletableTopicResult = DeleteTopicsResponse["responses"][number];
 
-/** A topic by its name or, where the name is null, by its id. */
+/** Identifies a topic by name or, if `name` is null, by id. */
 export interface TopicReference {
   readonly name: string | null;
   readonly topicId: Uuid;
 }
 
 /**
- * DeleteTopics, with Kafka's errors and words (ControllerApis). A reference that is given twice, by
- * whichever way, is refused and deletes nothing. Results come in the request's order.
+ * Handles DeleteTopics with the errors and messages of Kafka's ControllerApis. A topic that is
+ * listed twice, by name or by id, is rejected and not deleted. Results are in request order.
  */
 export function deleteTopics(
   image: MetadataImage,
@@ -48,7 +48,7 @@ export function deleteTopics(
   return { records, answer };
 }
 
-/** A topic that was not deleted. */
+/** Builds the DeleteTopics result for a topic that failed. */
 export function refusedDeletion(reference: TopicReference, error: ItemError): DeletableTopicResult {
   return { ...reference, errorCode: errorCode(error.name), errorMessage: error.message };
 }
@@ -62,7 +62,7 @@ function repeatedError({ name, topicId }: TopicReference): ItemError {
   return itemError("INVALID_REQUEST", `Duplicate topic ${name === null ? "id" : "name"}.`);
 }
 
-/** What the request names, each way. */
+/** The topic names and topic ids that a request lists. */
 interface Given {
   readonly names: ReadonlySet<string>;
   readonly ids: ReadonlySet<Uuid>;

@@ -18,33 +18,43 @@ export interface ControllerDutiesDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly topicConfigs: TopicConfigs;
-  /** As they are set at each look. */
+  /** Returns the current election config. Called on every run, so dynamic changes take effect. */
   readonly settings: () => BalanceSettings;
-  /** null: this node is the whole cluster. */
+  /** Requests log ends from a broker for best-log elections. Null in a single-node cluster. */
   readonly askLogEnds: AskLogEnds | null;
 }
 
+/** The config of the controller's periodic leader elections. */
 export interface BalanceSettings {
-  /** auto.leader.rebalance.enable. */
+  /** The value of auto.leader.rebalance.enable. */
   readonly isBalanced: boolean;
   readonly balanceIntervalMs: number;
-  /** unclean.leader.election.interval.ms. */
+  /** The value of unclean.leader.election.interval.ms. */
   readonly electionIntervalMs: number;
-  /** holdfast.recovery.wait.ms; Infinity: for ever. */
+  /**
+   * The value of holdfast.recovery.wait.ms: how long a best-log election waits for all candidates.
+   * Infinity means no limit.
+   */
   readonly recoveryWaitMs: number;
 }
 
-/** A late look costs no more than that. */
+/** Interval between two runs of the periodic tasks. */
 const MAX_WAIT_MS = 500;
 
-/** What the active controller does of its own accord: nobody asks for it. */
+/**
+ * The active controller's background work: fencing brokers whose sessions expired, preferred leader
+ * elections, and elections for leaderless partitions.
+ */
 export class ControllerDuties {
   readonly #dependencies: ControllerDutiesDependencies;
   readonly #nodeId: number;
   #timer: Timer | null = null;
   #lastBalanceMs = 0;
   #lastElectionMs = 0;
-  /** Where the metadata ended when a broker was last found dead; null: who died with it was found, too. */
+  /**
+   * The metadata offset at which a dead broker was last fenced. Null once all other brokers have
+   * sent a heartbeat past it, which proves that they survived.
+   */
   #deathOffset: number | null = null;
   readonly #bestLogs: BestLogElections | null;
 
@@ -57,14 +67,19 @@ export class ControllerDuties {
       askLogEnds === null ? null : new BestLogElections({ ...dependencies, askLogEnds, waitMs });
   }
 
-  /** This node has become the active controller: the cluster begins, or goes on with full sessions. */
+  /**
+   * Starts the tasks when this node becomes the active controller. Bootstraps a new cluster and
+   * gives every live broker a fresh session.
+   */
   begin(): void {
     const { controller, sessions, clock, topicConfigs, askLogEnds } = this.#dependencies;
     this.#run(bootstrapCluster);
-    // Alone nobody leads by another value, and the properties of a node that is to have company later still count.
+    // Skip this in a single-node cluster. No other leader can disagree there, and the static value
+    // should stay changeable until more nodes join.
     if (askLogEnds !== null) this.#run((image) => fixMinInsyncReplicas(image, topicConfigs));
     if (controller.image !== null) sessions.reset(controller.image, clock.nowMs());
-    // What the controller before had found and not settled is not known here.
+    // The previous controller may have fenced a dead broker just before the failover, so assume
+    // that it did.
     this.#deathOffset = controller.image?.offset ?? null;
     this.#electWhereLeaderless();
     this.#bestLogs?.reset();
@@ -73,13 +88,16 @@ export class ControllerDuties {
     this.#arm();
   }
 
-  /** Another node is the active controller, or none. Idempotent. */
+  /** Stops the tasks when this node is no longer the active controller. Idempotent. */
   end(): void {
     this.#timer?.cancel();
     this.#timer = null;
   }
 
-  /** R16: this incarnation's process is known to be gone, and is not waited for. */
+  /**
+   * Fences a broker whose process is known to have exited, without waiting for its session to
+   * expire (rule `fast-failure-detection`).
+   */
   brokerGone(incarnation: BrokerIncarnation): void {
     this.#fence(incarnation, "its process is gone");
   }
@@ -98,7 +116,8 @@ export class ControllerDuties {
   #endSessions(): void {
     const { sessions, clock } = this.#dependencies;
     for (const incarnation of sessions.expired(clock.nowMs())) {
-      // This process lives, whatever it was too busy for.
+      // Never fence this node's own broker: it is evidently alive, even if it was too busy to send
+      // heartbeats.
       if (incarnation.brokerId === this.#nodeId) continue;
       this.#fence(incarnation, "its session has ended");
     }
@@ -110,11 +129,14 @@ export class ControllerDuties {
     if (image === null || this.#deathOffset === null) return;
     if (!sessions.haveAllApplied(image, this.#deathOffset)) return;
     const count = this.#run((current) => forgetDead(current, topicConfigs));
-    // Not appended: the next look tries again.
+    // If the append failed, the next run retries.
     if (count !== null) this.#deathOffset = null;
   }
 
-  /** Preferred leaders, and what may be elected by now, each in its interval. */
+  /**
+   * Runs the elections for leaderless partitions and the preferred leader elections, each when its
+   * interval has passed.
+   */
   #balance(): void {
     const { clock, settings, topicConfigs } = this.#dependencies;
     const nowMs = clock.nowMs();
@@ -124,7 +146,7 @@ export class ControllerDuties {
       this.#electWhereLeaderless();
     }
     if (!isBalanced || nowMs - this.#lastBalanceMs < balanceIntervalMs) return;
-    // With more to do the next look goes on.
+    // If partitions remain, continue in the next run.
     const look = this.#run((image) => balanceLeaders(image, topicConfigs));
     if (look?.hasMore !== true) this.#lastBalanceMs = nowMs;
   }
@@ -137,7 +159,7 @@ export class ControllerDuties {
   #fence(incarnation: BrokerIncarnation, why: string): void {
     const { controller, sessions, logger, topicConfigs } = this.#dependencies;
     const isFenced = this.#run((image) => fenceIncarnation(image, incarnation, topicConfigs));
-    // Not appended: the next look tries again.
+    // The append failed. The next run retries.
     if (isFenced === null) return;
     sessions.end(incarnation);
     if (!isFenced) return;
@@ -145,7 +167,10 @@ export class ControllerDuties {
     logger.warn({ ...incarnation }, `fenced a broker: ${why}`);
   }
 
-  /** null: this node does not lead any more, or its log takes nothing. */
+  /**
+   * Runs a controller operation and returns its response, or null if this node is no longer the
+   * active controller or the append failed.
+   */
   #run<A>(decide: (image: MetadataImage) => ControllerResult<A>): A | null {
     try {
       return this.#dependencies.controller.run(decide).answer;

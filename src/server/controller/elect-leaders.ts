@@ -23,7 +23,10 @@ export type ElectionType = "preferred" | "unclean";
 
 export interface ElectLeadersCommand {
   readonly electionType: ElectionType;
-  /** null: all partitions; of those only what was elected, or could not be, is answered. */
+  /**
+   * The partitions to elect leaders for. Null means all, and the response then omits partitions
+   * that needed no election.
+   */
   readonly topicPartitions: readonly TopicPartitions[] | null;
 }
 
@@ -33,8 +36,8 @@ interface Outcome {
 }
 
 /**
- * ElectLeaders, with Kafka's errors and words (ReplicationControlManager, PartitionChangeBuilder). A
- * replica whose directory is gone is never elected, not even uncleanly: it has nothing (R5).
+ * Handles ElectLeaders with the errors and messages of Kafka's ReplicationControlManager. A replica
+ * whose log directory is gone has no data and is never elected, not even in an unclean election.
  */
 export function electLeaders(
   image: MetadataImage,
@@ -66,7 +69,7 @@ export function electLeaders(
   return { records, answer };
 }
 
-/** The results when nobody was elected because of the error. */
+/** Builds ElectLeaders results in which every requested partition fails with `error`. */
 export function refusedElections(
   topicPartitions: readonly TopicPartitions[] | null,
   error: ItemError,
@@ -106,7 +109,10 @@ function electLeader(
   );
 }
 
-/** The change that makes somebody else, or anybody, lead; null: nobody may. */
+/**
+ * Runs an election and returns the PartitionChangeRecord, or null if it does not produce a new
+ * leader.
+ */
 export function electionRecord(
   image: MetadataImage,
   topic: TopicImage,
@@ -115,7 +121,7 @@ export function electionRecord(
   election: Election,
 ): Buffer | null {
   const change = changePartition(image, partition, rules, { election });
-  // A change without a leader is no answer to who wanted one.
+  // Discard a change that elects no leader.
   if (change?.leader === undefined || change.leader === NO_LEADER) return null;
   return partitionChangeRecord(topic, partition, change);
 }

@@ -10,18 +10,21 @@ import {
 import { type ItemError, itemError } from "./controller.ts";
 import type { ConfigImage } from "../metadata/image.ts";
 
-/** One key of a group. */
+/** The definition of one group-level config key. */
 export interface GroupConfigSpec {
   readonly type: ConfigType<unknown>;
-  /** What holds where the broker has no key of that meaning. */
+  /** The default value, or null if the default comes from the corresponding broker config. */
   readonly defaultText: string | null;
-  /** The keys of the broker that bound it. */
+  /**
+   * Names of the broker configs that hold this key's lower bound (`min`) and upper bound (`max`),
+   * or null if unbounded.
+   */
   readonly min: string | null;
   readonly max: string | null;
   readonly doc: string;
 }
 
-/** What of share.auto.offset.reset is a duration, as java.time.Duration reads one. */
+/** Matches the by_duration form of share.auto.offset.reset, in the syntax of java.time.Duration. */
 const DURATION = /^by_duration:P(?!$)(\d+D)?(T(?=\d)(\d+H)?(\d+M)?(\d+(\.\d+)?S)?)?$/i;
 
 const AUTO_OFFSET_RESET: ConfigType<string> = {
@@ -39,7 +42,10 @@ const AUTO_OFFSET_RESET: ConfigType<string> = {
   },
 };
 
-/** Every key that a group has in Kafka 4.3. Kept and told; the protocols that they tune are not built yet. */
+/**
+ * All group-level config keys of Kafka 4.3. They are stored and described, but the group protocols
+ * that use them are not implemented yet.
+ */
 export const GROUP_CONFIGS: Readonly<Record<string, GroupConfigSpec>> = {
   "consumer.assignment.interval.ms": bounded("consumer", "assignment.interval.ms", 0),
   "consumer.heartbeat.interval.ms": bounded("consumer", "heartbeat.interval.ms", 1),
@@ -72,12 +78,12 @@ export const GROUP_CONFIGS: Readonly<Record<string, GroupConfigSpec>> = {
   "streams.session.timeout.ms": bounded("streams", "session.timeout.ms", 1),
 };
 
-/** The broker's key that gives the group's key its default. */
+/** Returns the name of the broker config that provides the default for a group config. */
 export function brokerKeyOf(key: string): string {
   return `group.${key}`;
 }
 
-/** Why a group may not have these settings, in Kafka's words; null when it may. */
+/** Validates a group's config. Returns Kafka's error, or null if it is valid. */
 export function groupConfigProblem(
   group: string,
   configs: ConfigImage,
@@ -121,7 +127,10 @@ function boundsProblem(
   return null;
 }
 
-/** A member that is heard of more seldom than it may be silent would always be thrown out. */
+/**
+ * Checks that each session timeout exceeds its heartbeat interval. Otherwise members would always
+ * time out.
+ */
 function sessionProblem(
   configs: ConfigImage,
   brokerText: (key: string) => string | null,

@@ -9,13 +9,16 @@ import type {
   TopicImage,
 } from "../metadata/image.ts";
 
-/** The name that a snapshot begins with, as it says how to read the rest. */
+/**
+ * The feature that is written first in a snapshot, because it determines how to read the other
+ * records.
+ */
 const METADATA_VERSION_FEATURE = "metadata.version";
 
 /**
- * A snapshot's records: replayed on an empty image they give the image's content again (K11). In Kafka's
- * order: features, nodes, topics, settings, producer ids. Made one at a time, so that whoever writes them may
- * pause.
+ * Generates the records of a metadata snapshot. Replaying them on the empty image reproduces
+ * `image` (invariant `snapshot-matches-log`). The order is Kafka's: features, nodes, topics,
+ * configs, producer ids. Records are generated lazily so that the writer can yield between them.
  */
 export function* imageRecords(image: MetadataImage): Generator<Buffer, void, undefined> {
   yield* featureRecords(image);
@@ -25,7 +28,7 @@ export function* imageRecords(image: MetadataImage): Generator<Buffer, void, und
   yield* configRecords(image);
   const { nextProducerId } = image;
   if (nextProducerId > 0) {
-    // Which broker had the last block is of no use to anybody.
+    // Replay does not need to know which broker received the last block.
     yield metadataRecord("producerIds", { brokerId: -1, brokerEpoch: -1, nextProducerId });
   }
 }
@@ -75,7 +78,7 @@ function partitionRecord(topicId: TopicImage["topicId"], partition: PartitionIma
     ...rest,
     topicId,
     partitionId,
-    // As Kafka writes them: empty ones are not there.
+    // Kafka writes empty lists as null.
     eligibleLeaderReplicas: eligibleLeaderReplicas.length === 0 ? null : eligibleLeaderReplicas,
     lastKnownElr: lastKnownElr.length === 0 ? null : lastKnownElr,
   });
@@ -92,7 +95,7 @@ function* configRecords({ configs }: MetadataImage): Generator<Buffer> {
   }
 }
 
-/** The addresses of a registration, as its record has them. */
+/** Converts endpoints to the shape used in registration records. */
 export function endPointFields(endPoints: readonly EndPointImage[]) {
   return endPoints.map(({ name, host, port, securityProtocol }) => ({
     name,
@@ -102,7 +105,7 @@ export function endPointFields(endPoints: readonly EndPointImage[]) {
   }));
 }
 
-/** The features of a registration, as its record has them. */
+/** Converts feature ranges to the shape used in registration records. */
 export function featureFields(features: readonly FeatureRange[]) {
   return features.map(({ name, minVersion, maxVersion }) => ({
     name,

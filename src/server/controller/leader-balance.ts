@@ -5,15 +5,15 @@ import { changePartition, partitionChangeRecord } from "./partition-change.ts";
 import { partitionRules } from "./partition-rules.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
-/** Kafka's bound on the elections of one look (ReplicationControlManager). */
+/** Max elections in one run of a periodic task, as in Kafka's ReplicationControlManager. */
 export const MAX_ELECTIONS_PER_LOOK = 1000;
 
-/** Answers whether there may be more to do at once. */
+/** The result of one run of elections. `hasMore` is true if the run stopped at the limit. */
 type Look = ControllerResult<{ readonly hasMore: boolean }>;
 
 /**
- * auto.leader.rebalance.enable: gives partitions back to their first replicas, where those have all that is
- * committed. As in Kafka 4 any imbalance counts, every leader.imbalance.check.interval.seconds.
+ * Moves leadership back to each partition's preferred replica if it has all committed records
+ * (auto.leader.rebalance.enable). As in Kafka 4, there is no imbalance threshold.
  */
 export function balanceLeaders(
   image: MetadataImage,
@@ -37,8 +37,9 @@ export function balanceLeaders(
 }
 
 /**
- * Elects where nobody leads and somebody may: what a controller left undone that failed between two
- * batches, and, every unclean.leader.election.interval.ms, what has become allowed since.
+ * Tries to elect a leader for every leaderless partition. This completes the work of a controller
+ * that failed between two batches, and picks up elections that have become possible since, such as
+ * newly enabled unclean ones.
  */
 export function electWhereLeaderless(
   image: MetadataImage,

@@ -1,30 +1,40 @@
 import { NO_LEADER, type PartitionImage } from "../metadata/image.ts";
 
-/** Who has what is committed, and who may have it: the three never meet. */
+/**
+ * The three disjoint sets of leader candidates. ISR and ELR members have all committed records, and
+ * last known ELR members may have them.
+ */
 export type Members = Pick<PartitionImage, "isr" | "eligibleLeaderReplicas" | "lastKnownElr">;
 
-/** Whether the broker can lead the partition now. */
+/** Tests whether a broker is currently able to lead the partition. */
 export type CanLead = (brokerId: number) => boolean;
 
+/** The type of a leader election. */
 export type Election =
-  /** Whoever leads stays if it may; otherwise another that has all that is committed. */
+  /**
+   * Keeps the current leader if it can still lead, or else elects a replica with all committed
+   * records. Falls back to an unclean election if the topic allows it.
+   */
   | { readonly kind: "online" }
-  /** The first replica, if it has all that is committed. */
+  /** Elects the preferred (first) replica if it has all committed records. */
   | { readonly kind: "preferred" }
-  /** Somebody wants a leader at once, whatever it lacks (R7). */
+  /** Elects any live replica if no clean candidate exists, even if that loses records. */
   | { readonly kind: "unclean" }
-  /** As `online`, but nobody who may lack something, whatever the topic's settings are. */
+  /** Like `online`, but never falls back to an unclean election, whatever the topic's config. */
   | { readonly kind: "clean" }
-  /** The best log that was found among the last known members (R11); exposed: not all were heard. */
+  /**
+   * Elects the winner of a best-log election. `mayLoseData` is true if some candidate's log could
+   * not be compared.
+   */
   | { readonly kind: "bestLog"; readonly leader: number; readonly isExposed: boolean };
 
-/** Kafka's LeaderRecoveryState of a leader that may lack committed records. */
+/** Kafka's LeaderRecoveryState.RECOVERING: the leader may lack committed records. */
 export const RECOVERING = 1;
 
 export interface Elected extends Members {
-  /** NO_LEADER: nobody may. */
+  /** The elected leader, or NO_LEADER if no replica is eligible. */
   readonly leader: number;
-  /** undefined: stays. */
+  /** The new leader recovery state, or undefined to keep the current one. */
   readonly recoveryState?: number;
 }
 
@@ -36,8 +46,11 @@ export interface ElectionTerms {
 }
 
 /**
- * Who leads: a member of the ISR; when that is empty, of the ELR; then, by R11, the best of the last known
- * members, without a question if there is only one; then, where that is allowed, anybody (R-18).
+ * Elects a partition's leader. The candidates, in order:
+ * 1. An ISR member.
+ * 2. An ELR member, if the ISR is empty.
+ * 3. If both are empty, the only last known ELR member or the winner of a best-log election.
+ * 4. Any live replica, if an unclean election is allowed (invariant `unclean-election-opt-in`).
  */
 export function electLeader(
   { leader }: PartitionImage,
@@ -64,7 +77,10 @@ function cleanly(members: Members, leader: number): Elected {
   return { ...members, isr: [leader], eligibleLeaderReplicas, leader };
 }
 
-/** R11, with no member of ISR or ELR left, up or down: those are waited for. */
+/**
+ * Elects a last known ELR member (rule `best-log-election`). Returns null while the ISR or ELR has
+ * any member, even an offline one, because the partition waits for those.
+ */
 function byLastKnown(members: Members, { election, canLead }: ElectionTerms): Elected | null {
   const { isr, eligibleLeaderReplicas, lastKnownElr } = members;
   if (isr.length + eligibleLeaderReplicas.length > 0) return null;
@@ -76,7 +92,7 @@ function byLastKnown(members: Members, { election, canLead }: ElectionTerms): El
   return {
     isr: [leader],
     eligibleLeaderReplicas: [],
-    // Should it fail before anybody has followed it, the others' logs count again.
+    // Keep the other candidates in case the new leader fails before any follower has caught up.
     lastKnownElr: lastKnownElr.filter((id) => id !== leader),
     leader,
     ...(isExposed ? { recoveryState: RECOVERING } : {}),
@@ -90,7 +106,7 @@ function uncleanly(
   const isAwaited = isr.length + eligibleLeaderReplicas.length === 0 && lastKnownElr.length > 0;
   const isAllowed =
     election.kind === "unclean" ||
-    // The best of the last known logs is still being looked for (R11).
+    // The config alone does not allow an unclean election while a best-log election is pending.
     (isUncleanElectionEnabled && election.kind === "online" && !isAwaited);
   if (!isAllowed) return null;
   const leader = [...lastKnownElr, ...replicas].find(canLead);

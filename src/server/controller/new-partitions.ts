@@ -4,14 +4,15 @@ import { metadataRecord } from "./controller.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import { activeBrokers, directoriesFor } from "./placement.ts";
 
-/** Replicas of each new partition, in the order of their indexes. */
+/** The replica list of each new partition, in partition order. */
 export type Assignment = readonly (readonly number[])[];
 
 const MANUAL = "The manual partition assignment includes";
 
 /**
- * Why a partition may not have the replicas that a client chose for it, in Kafka's words; null when it
- * may. Those before it have `replicationFactor` replicas each.
+ * Validates the manual replica assignment of one new partition. It must have `replicationFactor`
+ * replicas, like the preceding partitions, and at least one active broker. Returns Kafka's error
+ * message, or null if it is valid.
  */
 export function assignmentProblem(
   image: MetadataImage,
@@ -35,7 +36,10 @@ export function assignmentProblem(
   );
 }
 
-/** Why no partition may have these replicas, in Kafka's words; null when one may. */
+/**
+ * Validates that a replica list is not empty and names distinct, registered brokers. Returns
+ * Kafka's error message, or null if it is valid.
+ */
 export function replicasProblem(image: MetadataImage, brokerIds: readonly number[]): string | null {
   if (brokerIds.length === 0) return `${MANUAL} an empty replica list.`;
   const sorted = [...brokerIds].sort((a, b) => a - b);
@@ -48,7 +52,10 @@ export function replicasProblem(image: MetadataImage, brokerIds: readonly number
   return null;
 }
 
-/** The records of partitions from `firstPartitionIndex` on; each has an active replica. */
+/**
+ * Returns the PartitionRecords for new partitions, numbered from `firstPartitionIndex`. Each
+ * partition must have a replica on an active broker.
+ */
 export function newPartitionRecords(
   image: MetadataImage,
   topicId: Uuid,

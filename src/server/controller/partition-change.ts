@@ -11,46 +11,67 @@ import type { PartitionRules } from "./partition-rules.ts";
 import { directoriesFor } from "./placement.ts";
 import { holdsReplica, mayHoldReplica } from "../metadata/replica-directories.ts";
 
-/** What a partition shall become; what is left out stays, as far as the rules let it. */
+/**
+ * The desired changes to a partition. Omitted fields keep their value unless the election or ELR
+ * rules require a change.
+ */
 export interface PartitionTarget {
   readonly isr?: readonly number[];
   readonly replicas?: readonly number[];
   readonly removingReplicas?: readonly number[];
   readonly addingReplicas?: readonly number[];
-  /** Where a broker's replica lies. */
+  /** Assigns one broker's replica to a log directory. */
   readonly directory?: { readonly brokerId: number; readonly directoryId: Uuid };
   readonly leaderRecoveryState?: number;
-  /** Came back without a clean shutdown, or lost a directory: moves to LastKnownElr (R5, R9). */
+  /**
+   * A replica that may have lost unsynced records, through an unclean shutdown or a failed log
+   * directory. It moves to the last known ELR.
+   */
   readonly uncleanReplica?: number;
   /**
-   * Found dead, perhaps with others who still count as alive: what it has may be asked for (R11), so where it
-   * does not stay eligible it is one of the last known members.
+   * A replica whose broker has died. Unless it stays in the ELR, it joins the last known ELR: the
+   * other replicas may have died with it, and a best-log election would then need its log.
    */
   readonly deadReplica?: number;
-  /** Has an empty directory: leaves ISR, ELR and LastKnownElr, even as the last member (R5). */
+  /**
+   * A replica whose data is gone. It leaves the ISR, ELR and last known ELR, even as the last
+   * member (rule `restart-fencing`).
+   */
   readonly lostReplica?: number;
-  /** The leader epoch rises though the leader stays, or though there is none (R5). */
+  /** Whether to increment the leader epoch even if the leader does not change. */
   readonly raisesLeaderEpoch?: boolean;
-  /** The leader has asked for this ISR, or all of it was heard of: what it has, nobody has more of. */
+  /**
+   * Whether the ISR is known to be alive, because the leader requested it or all members have sent
+   * heartbeats. If it also meets min ISR, the last known ELR is cleared.
+   */
   readonly isIsrConfirmed?: boolean;
   readonly election?: Election;
 }
 
-/** Fields of a PartitionChangeRecord that say something. */
+/** The fields of a PartitionChangeRecord that differ from the partition's current state. */
 export type PartitionChange = Omit<
   Parameters<typeof metadataRecord<"partitionChange">>[1],
   "topicId" | "partitionId"
 >;
 
-/** Who is taken for what the image does not say of them yet. */
+/**
+ * Overrides for brokers whose state is changing in the current operation, which the image does not
+ * reflect yet.
+ */
 export interface Candidates {
-  /** May lead although it is still fenced in the image: it is being unfenced. */
+  /** A broker that is being unfenced. It may lead although the image still shows it as fenced. */
   readonly joining?: number;
-  /** May not lead any more. */
+  /**
+   * A broker that is being fenced or shut down. It may not lead although the image still shows it
+   * as active.
+   */
   readonly leaving?: number;
 }
 
-/** Who may lead a partition: active, and with the replica's directory at hand (R5). */
+/**
+ * Returns a test for whether a broker can lead the partition: it must be active and have the
+ * replica's log directory online.
+ */
 export function canLeadIn(
   image: MetadataImage,
   partition: PartitionImage,
@@ -61,13 +82,14 @@ export function canLeadIn(
     if (broker === undefined || brokerId === leaving) return false;
     const isActive = !broker.isFenced && !broker.isInControlledShutdown;
     if (!isActive && brokerId !== joining) return false;
-    // What nobody else has is led even where it cannot be opened: it is served as soon as it can.
+    // A sole replica may lead even while its directory is offline, so that it is served as soon as
+    // the directory is back.
     const isSole = partition.replicas.length === 1;
     return isSole ? mayHoldReplica(broker, partition) : holdsReplica(broker, partition);
   };
 }
 
-/** A change as a record. */
+/** Encodes a partition change as a PartitionChangeRecord. */
 export function partitionChangeRecord(
   topic: TopicImage,
   { partitionIndex }: PartitionImage,
@@ -81,9 +103,9 @@ export function partitionChangeRecord(
 }
 
 /**
- * The one way in which a partition changes, whatever for (Kafka's PartitionChangeBuilder): completes a
- * reassignment that has caught up, keeps ELR and LastKnownElr true, and elects a leader where there is
- * none that may stay. Null: nothing changes.
+ * Computes the change that takes a partition to `target`, or null if nothing changes (Kafka's
+ * PartitionChangeBuilder). It completes a reassignment whose new replicas have caught up, maintains
+ * the ELR and last known ELR, and elects a leader if the current one cannot stay.
  */
 export function changePartition(
   image: MetadataImage,
@@ -100,7 +122,8 @@ export function changePartition(
     isUncleanElectionEnabled: rules.isUncleanElectionEnabled,
     canLead: canLeadIn(image, { ...partition, ...assigned }, candidates),
   });
-  // One that was elected from the ELR may be enough by itself to commit, and the others then fall behind.
+  // A leader elected from the ELR may meet min ISR by itself. It can then commit, so the other ELR
+  // members are no longer eligible.
   const isFull = isFullIsr(elected.isr, assigned.replicas, rules);
   const eligibleLeaderReplicas = isFull ? [] : elected.eligibleLeaderReplicas;
   const isReplicaRemoved = partition.replicas.some((id) => !assigned.replicas.includes(id));
@@ -122,13 +145,16 @@ export function changePartition(
   return Object.keys(change).length === 0 ? null : change;
 }
 
-/** A partition's assignment. */
+/** A partition's replica assignment and ISR. */
 type Assigned = Pick<
   PartitionImage,
   "replicas" | "directories" | "removingReplicas" | "addingReplicas" | "isr"
 >;
 
-/** The assignment and ISR that are wanted; without the replicas that shall go, if they may (R-20). */
+/**
+ * Returns the target replica assignment and ISR. If a reassignment can complete, the replicas being
+ * removed are dropped (invariant `reassignment-keeps-replicas`).
+ */
 function completed(
   image: MetadataImage,
   partition: PartitionImage,
@@ -154,8 +180,9 @@ function completed(
 }
 
 /**
- * As in Kafka: once all new ones are in the ISR. Of those that stay one may be down for long; that matters only where there
- * will be fewer replicas, as the ISR would shrink for nothing.
+ * Whether a reassignment can complete. As in Kafka, all added replicas must be in the ISR. If the
+ * replication factor decreases, all remaining replicas must be, so that the ISR does not shrink
+ * needlessly. Otherwise a remaining replica that is offline does not block completion.
  */
 function mayRemove(
   removing: readonly number[],
@@ -183,11 +210,14 @@ function directoriesOf(
 }
 
 /**
- * KIP-966: while the ISR is below min.insync.replicas, nothing is committed (R6), so who leaves it keeps
- * all that is: the ELR (R-16). Who came back uncleanly may have lost something: LastKnownElr. Who was found
- * dead is there as well, as all others may have died with it and lose more. It is kept until a leader has its
- * ISR together again: after a power cut of all its members come back one by one, and the best of their logs
- * is looked for among all of them (R11).
+ * Computes the ISR, ELR and last known ELR after a change (KIP-966).
+ *
+ * - Nothing is committed while the ISR is below min.insync.replicas (rule `strict-min-isr`). A
+ *   replica that leaves it then has all committed records, and joins the ELR.
+ * - A replica that restarted uncleanly may have lost records, and joins the last known ELR. So does
+ *   a dead one, since the other replicas may have died with it and lost more.
+ * - The last known ELR is kept until a confirmed ISR meets min ISR again. After a cluster-wide
+ *   power loss the replicas return one by one, and the best-log election must compare them all.
  */
 function membersAfter(
   partition: PartitionImage,
@@ -197,7 +227,7 @@ function membersAfter(
 ): Members {
   const isGone = (id: number) => id === lostReplica || !replicas.includes(id);
   const isUnsafe = (id: number) => isGone(id) || id === uncleanReplica;
-  // Without ELR nobody else is known to have everything: the last members stay, up or not.
+  // With ELR disabled the ISR never becomes empty: its last members stay, even if they are offline.
   const last = partition.isr.filter((id) => !isUnsafe(id));
   const isr = wantedIsr.length === 0 && !rules.isElrEnabled ? last : wantedIsr;
   const isFull = isFullIsr(isr, replicas, rules);
@@ -215,7 +245,10 @@ function membersAfter(
   return { isr, eligibleLeaderReplicas, lastKnownElr };
 }
 
-/** Whether the ISR may commit: it has as many members as are asked for, or as there are replicas (R6). */
+/**
+ * Whether the ISR is large enough to commit: it has min.insync.replicas members, or all replicas if
+ * there are fewer.
+ */
 function isFullIsr(
   isr: readonly number[],
   replicas: readonly number[],

@@ -11,7 +11,10 @@ import {
   refusedReassignments,
 } from "./partition-reassignments.ts";
 
-/** From version 3 on, which names the incarnations of the members (KIP-903). */
+/**
+ * The AlterPartition command, version 3 and later, in which each ISR member carries its broker
+ * epoch (KIP-903).
+ */
 export const ALTER_PARTITION = command(CONTROLLER_APIS.alterPartition, {
   decide: (wanted, { defaults: { topicConfigs } }) =>
     withRefusal(
@@ -52,7 +55,7 @@ export const ALTER_PARTITION_REASSIGNMENTS = command(APIS.alterPartitionReassign
       const { allowReplicationFactorChange } = wanted;
       return { ...decided, answer: reassigned(decided.answer, allowReplicationFactorChange) };
     },
-  // What the decision has refused stays refused for its own reason.
+  // Partitions that the command had already rejected keep their original error.
   refuse: ({ topics, allowReplicationFactorChange }, response, error) => {
     const results = response?.responses ?? [];
     const all = refusedReassignments(topics, error).map(({ name, partitions }, t) => ({
@@ -71,7 +74,10 @@ function reassigned(responses: ReassignmentResults, allowReplicationFactorChange
   return { ...none, allowReplicationFactorChange, responses };
 }
 
-/** Changes nothing; asked of the active controller, which knows of those that were just begun. */
+/**
+ * The ListPartitionReassignments command. It is read-only, but runs on the active controller so
+ * that it includes reassignments that have just started.
+ */
 export const LIST_PARTITION_REASSIGNMENTS = command(APIS.listPartitionReassignments, {
   decide:
     ({ topics }) =>
@@ -92,7 +98,7 @@ function listed(topics: ReturnType<typeof listPartitionReassignments>, error?: I
   };
 }
 
-/** What leaders, brokers and operators ask about partitions. */
+/** Controller commands for ISR changes, log directory assignments and partition reassignments. */
 export const PARTITION_COMMANDS: readonly ControllerCommand[] = [
   ALTER_PARTITION,
   ASSIGN_REPLICAS_TO_DIRS,

@@ -31,9 +31,10 @@ export type ReassignmentResults = AlterPartitionReassignmentsResponse["responses
 type Wanted = ReassignmentCommand["topics"][number]["partitions"][number];
 
 /**
- * AlterPartitionReassignments, with Kafka's errors and words (ReplicationControlManager). The new replicas
- * are added first; those that shall go stay until the new ones are in the ISR, which the leader's
- * AlterPartition brings about (R-20). A partition that is refused does not hinder the others.
+ * Handles AlterPartitionReassignments with the errors and messages of Kafka's
+ * ReplicationControlManager. New replicas are added first. Old ones are removed only after the
+ * leader has added the new ones to the ISR (invariant `reassignment-keeps-replicas`). A rejected
+ * partition does not affect the others.
  */
 export function alterPartitionReassignments(
   image: MetadataImage,
@@ -76,7 +77,9 @@ export function alterPartitionReassignments(
   return { records: [], answer: refusedReassignments(topics, error) };
 }
 
-/** The results when nothing was reassigned because of the error. */
+/**
+ * Builds AlterPartitionReassignments results in which every requested partition fails with `error`.
+ */
 export function refusedReassignments(
   topics: ReassignmentCommand["topics"],
   error: ItemError,
@@ -87,7 +90,10 @@ export function refusedReassignments(
   }));
 }
 
-/** ListPartitionReassignments: those under way, of the named partitions or of all. */
+/**
+ * Handles ListPartitionReassignments: lists the reassignments in progress for the given partitions,
+ * or for all if `topics` is null.
+ */
 export function listPartitionReassignments(
   image: MetadataImage,
   topics: ListPartitionReassignmentsRequest["topics"],
@@ -114,7 +120,10 @@ function isReassigned({ addingReplicas, removingReplicas }: PartitionImage): boo
   return addingReplicas.length + removingReplicas.length > 0;
 }
 
-/** Back to what it was: the replicas that were being added go at once. */
+/**
+ * Returns the target that cancels a reassignment by dropping the replicas being added, or the error
+ * that prevents it.
+ */
 function cancellation(
   topic: TopicImage,
   partition: PartitionImage,
@@ -125,7 +134,7 @@ function cancellation(
   const isr = partition.isr.filter(isOld);
   const { eligibleLeaderReplicas, lastKnownElr } = partition;
   const hasSafeMember = isr.length > 0 || eligibleLeaderReplicas.some(isOld);
-  // Up or down, those are the ones that may have what is committed (R11).
+  // These replicas may have committed records, whether or not they are online.
   const known = [...partition.isr, ...eligibleLeaderReplicas, ...lastKnownElr];
   if (!hasSafeMember && !known.every(isOld) && !isUncleanElectionEnabled) {
     return itemError(

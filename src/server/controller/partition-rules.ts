@@ -2,12 +2,18 @@ import type { Uuid } from "../../base/ids.ts";
 import { type MetadataImage, type TopicImage, topicOverrides } from "../metadata/image.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
-/** What the settings of a topic say about who may lead its partitions. */
+/** The topic configs and feature flags that govern leader elections for a topic's partitions. */
 export interface PartitionRules {
   readonly minInsyncReplicas: number;
-  /** R7, R-18: a replica that may lack committed records may lead when no other can. */
+  /**
+   * Whether a replica that may lack committed records can be elected as a last resort
+   * (unclean.leader.election.enable).
+   */
   readonly isUncleanElectionEnabled: boolean;
-  /** Whether replicas that left the ISR, but have all that is committed, are kept in mind (KIP-966). */
+  /**
+   * Whether eligible leader replicas are tracked: replicas that left the ISR but have all committed
+   * records (KIP-966).
+   */
   readonly isElrEnabled: boolean;
 }
 
@@ -15,7 +21,10 @@ export type RulesOf = (topic: TopicImage) => PartitionRules;
 
 const ELR_FEATURE = "eligible.leader.replicas.version";
 
-/** The rules of an image's topics, each worked out once. `topicConfigs` has the controller's settings. */
+/**
+ * Returns a memoized lookup of each topic's election rules in `image`. `topicConfigs` supplies the
+ * controller's defaults.
+ */
 export function partitionRules(image: MetadataImage, topicConfigs: TopicConfigs): RulesOf {
   const underImage = topicConfigs.under(image);
   const isElrEnabled = (image.features.get(ELR_FEATURE) ?? 0) > 0;

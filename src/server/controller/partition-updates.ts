@@ -8,10 +8,13 @@ import {
 import { partitionRules } from "./partition-rules.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
-/** What shall become of one partition; null: it is left alone. */
+/** Returns the desired changes to a partition, or null to leave it unchanged. */
 export type TargetOf = (topic: TopicImage, partition: PartitionImage) => PartitionTarget | null;
 
-/** Looks at every partition, and changes those that have a target. */
+/**
+ * Calls `targetOf` for every partition in the cluster and returns the resulting
+ * PartitionChangeRecords.
+ */
 export function updatePartitions(
   image: MetadataImage,
   topicConfigs: TopicConfigs,

@@ -3,24 +3,27 @@ import type { Uuid } from "../../base/ids.ts";
 import { type Random, randomBelow, SeededRandom } from "../../base/random.ts";
 import { type BrokerImage, type MetadataImage, UNASSIGNED_DIRECTORY } from "../metadata/image.ts";
 
-/** Replicas of each partition, the preferred leader first. */
+/** The replica list of each partition, with the preferred leader first. */
 export type Placements = readonly (readonly number[])[];
 
 export interface PlacementTerms {
   readonly partitionCount: number;
   readonly replicationFactor: number;
-  /** Where it begins follows from the topic, so that topics of one partition do not all begin alike. */
+  /**
+   * Seeds the choice of the first broker, so that single-partition topics are spread over the
+   * cluster.
+   */
   readonly topicId: Uuid;
-  /** The partitions that the topic has: it goes on behind them. */
+  /** The replicas of the topic's existing partitions. Placement continues from the last one. */
   readonly existing: Placements;
 }
 
-/** Either a placement for each partition, or why there is none (Kafka's words). */
+/** The placement of all requested partitions, or Kafka's message for why it is impossible. */
 export type PlacementResult =
   | { readonly kind: "placed"; readonly placements: Placements }
   | { readonly kind: "impossible"; readonly reason: string };
 
-/** Brokers that may lead now, by id. */
+/** Lists the brokers that are neither fenced nor in controlled shutdown, sorted by id. */
 export function activeBrokers(image: MetadataImage): BrokerImage[] {
   return [...image.brokers.values()]
     .filter((broker) => !broker.isFenced && !broker.isInControlledShutdown)
@@ -28,9 +31,9 @@ export function activeBrokers(image: MetadataImage): BrokerImage[] {
 }
 
 /**
- * Places replicas as Kafka's StripedReplicaPlacer does: over the racks first, then evenly over the brokers of
- * each, leaders too. A fenced broker is taken only where its rack has no other left, and never as
- * a leader; one that is shutting down is not taken at all.
+ * Places replicas as Kafka's StripedReplicaPlacer does: across racks first, then evenly across each
+ * rack's brokers, with leaders spread in the same way. A fenced broker is used only when its rack
+ * has no other broker left, and never as the leader. Brokers in controlled shutdown are not used.
  */
 export function placeReplicas(image: MetadataImage, terms: PlacementTerms): PlacementResult {
   const { partitionCount, replicationFactor } = terms;
@@ -55,7 +58,10 @@ export function placeReplicas(image: MetadataImage, terms: PlacementTerms): Plac
   return { kind: "placed", placements };
 }
 
-/** Racks in a ring, and brokers in each: a partition begins one rack further, a round one broker further. */
+/**
+ * Generates striped placements. Each partition starts one rack further than the previous one, and
+ * each pass over the racks starts one broker further.
+ */
 class Stripes {
   readonly #random: Random;
   readonly #racks: Rack[];
@@ -80,14 +86,14 @@ class Stripes {
   }
 
   next(replicationFactor: number): number[] {
-    // The same stripes would come again and again.
+    // Reshuffle after each full cycle, or the same placements would repeat.
     if (this.#placedCount > 0 && this.#placedCount % this.#activeCount === 0) this.#shuffle();
     const count = this.#racks.length;
     const round = Math.floor(this.#placedCount / count);
     this.#placedCount += 1;
     const inTurn = Array.from({ length: count }, (_, distance) => {
       const rack = must(this.#racks[(this.#firstRack + distance) % count], "within the ring");
-      // Whoever leads next to each other has different followers.
+      // Shift each rack by a different amount, so that consecutive leaders get different followers.
       rack.begin(round + distance);
       return rack;
     });
@@ -98,7 +104,7 @@ class Stripes {
       if (leader !== null) replicas.push(leader);
       return leader !== null;
     });
-    // The leader's rack has had its turn in the first round.
+    // Skip the leader's rack in the first pass, since it has already supplied a replica.
     for (let i = leading === 0 ? 1 : 0; replicas.length < replicationFactor; i += 1) {
       const isLeadersTurn = i === leading;
       const broker = isLeadersTurn ? null : inTurn[i % count]?.next();
@@ -143,7 +149,7 @@ class Rack {
   }
 }
 
-/** Brokers that are given in turn, each once a partition. */
+/** A round-robin list of broker ids that returns each broker at most once per partition. */
 class Ring {
   readonly #ids: number[];
   readonly #start: number;
@@ -182,7 +188,10 @@ function shuffle(items: unknown[], random: Random): void {
   }
 }
 
-/** Where each replica lies: decided here if its broker has one directory, else by the broker. */
+/**
+ * Returns the log directory id for each new replica: the broker's only directory, or
+ * UNASSIGNED_DIRECTORY if it has several and will choose one itself.
+ */
 export function directoriesFor(image: MetadataImage, replicas: readonly number[]): Uuid[] {
   return replicas.map((brokerId) => {
     const [only, ...others] = image.brokers.get(brokerId)?.logDirs ?? [];

@@ -2,7 +2,7 @@ import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { type ControllerResult, metadataRecord } from "./controller.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 
-/** Ids in a row that one broker may hand out. */
+/** A contiguous range of producer ids that is allocated to one broker. */
 export interface ProducerIdBlock {
   readonly firstProducerId: number;
   readonly count: number;
@@ -14,15 +14,15 @@ export const PRODUCER_ID_BLOCK_SIZE = 1000;
 export interface ProducerIdDemand {
   readonly brokerId: number;
   readonly brokerEpoch: number;
-  /** The greatest id that a log of the broker knows, or -1. */
+  /** The max producer id found in the broker's logs, or -1 if there is none. */
   readonly greatestKnownId: number;
 }
 
 /**
- * The next block, for one incarnation of a broker. The record says where the next one begins, so a
- * block that is committed is never given again, used up or not; nor is an id that came with the log
- * of another cluster, whose producer's batches would be taken for the new one's (X4). Throws KafkaError
- * STALE_BROKER_EPOCH.
+ * Allocates the next block of producer ids to a broker. A committed block is never allocated again,
+ * even if it was not used up. The block also starts above all ids in the broker's logs: a log
+ * copied from another cluster could otherwise make a new producer look like an old one (invariant
+ * `unique-producer-ids`). Throws KafkaError STALE_BROKER_EPOCH.
  */
 export function allocateProducerIds(
   image: MetadataImage,

@@ -10,7 +10,10 @@ import { CLUSTER_METADATA_TOPIC } from "../metadata/topic-names.ts";
 type ReplicaState =
   DescribeQuorumResponse["topics"][number]["partitions"][number]["currentVoters"][number];
 
-/** Changes nothing; asked of the active controller, since only the leader knows how far the others are. */
+/**
+ * The DescribeQuorum command. It is read-only, but runs on the active controller because only the
+ * Raft leader knows each replica's progress.
+ */
 export const DESCRIBE_QUORUM = command(APIS.describeQuorum, {
   decide: (_request, context) => () => ({
     records: [],
@@ -43,7 +46,10 @@ function description(context: DecisionContext): DescribeQuorumResponse {
   };
 }
 
-/** Kafka's answer has times of the wall clock, and -1 for what has never been. */
+/**
+ * Describes one Raft replica for DescribeQuorum. Timestamps are converted to wall-clock time, with
+ * -1 for "never".
+ */
 function replicaState(
   { replicas, endOffset }: QuorumDescription,
   { nodeId, directoryId }: ReplicaKey,
@@ -53,7 +59,7 @@ function replicaState(
   const { nowMs, wallMs } = context;
   const wall = wallMs();
   if (nodeId === context.nodeId) {
-    // A leader has its own log as it is now.
+    // The leader is always caught up with itself.
     const times = { lastFetchTimestamp: wall, lastCaughtUpTimestamp: wall };
     return { ...id, logEndOffset: endOffset, ...times };
   }
@@ -71,7 +77,10 @@ function replicaState(
   };
 }
 
-/** The quorum refuses, by throwing, what it cannot do now (RaftClient.changeVoters). */
+/**
+ * The AddRaftVoter command (KIP-853). RaftClient.changeVoters throws if the change is not possible
+ * now.
+ */
 export const ADD_RAFT_VOTER = command(APIS.addRaftVoter, {
   decide: ({ voterId, voterDirectoryId, listeners }) => {
     const voter = { nodeId: voterId, directoryId: voterDirectoryId, endpoints: listeners };
@@ -103,7 +112,7 @@ function told(error?: ItemError) {
   };
 }
 
-/** What is asked about the quorum itself. */
+/** Controller commands that describe or change the Raft quorum. */
 export const QUORUM_COMMANDS: readonly ControllerCommand[] = [
   DESCRIBE_QUORUM,
   ADD_RAFT_VOTER,

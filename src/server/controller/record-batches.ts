@@ -1,15 +1,18 @@
 import { MAX_RECORDS_PER_REQUEST } from "./controller.ts";
 
-/** Kafka's bound on one batch of the metadata log (KafkaRaftClient.MAX_BATCH_SIZE_BYTES). */
+/** Max size of a metadata log batch (Kafka's KafkaRaftClient.MAX_BATCH_SIZE_BYTES). */
 export const MAX_BATCH_BYTES = 8 * 1024 * 1024;
 
-/** What a record needs besides its value: lengths, deltas and attributes, all at their longest. */
+/**
+ * Upper bound on the bytes that a record needs in addition to its value: lengths, deltas and
+ * attributes.
+ */
 const RECORD_OVERHEAD_BYTES = 32;
 
 /**
- * The records of one decision as batches of the log, in order (R5): one, if it may be; each survives a crash
- * whole or not at all. Only what is as large as the cluster is split, and those decisions put what must
- * come last there.
+ * Splits an operation's records into as few log batches as possible, keeping their order. Each
+ * batch is atomic across a crash. Only cluster-wide operations need several batches, and they order
+ * their records so that any prefix is safe.
  */
 export function recordBatches(
   records: readonly Buffer[],
@@ -36,7 +39,9 @@ export function recordBatches(
   return batches;
 }
 
-/** Whether the records are one batch, as what a client asks for has to be: all of it happens or nothing. */
+/**
+ * Whether the records fit in one batch. Client requests must, so that they take effect atomically.
+ */
 export function fitsOneBatch(records: readonly Buffer[]): boolean {
   return recordBatches(records).length <= 1;
 }

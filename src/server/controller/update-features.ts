@@ -8,7 +8,7 @@ import {
 } from "./controller.ts";
 import type { FeatureRange, MetadataImage } from "../metadata/image.ts";
 
-/** Which way a level may move. */
+/** The direction in which an UpdateFeatures request allows a feature level to change. */
 export type UpgradeType = "upgrade" | "safe downgrade" | "unsafe downgrade" | "unknown";
 
 export interface FeatureUpdate {
@@ -18,23 +18,23 @@ export interface FeatureUpdate {
 }
 
 export interface UpdateFeaturesCommand {
-  /** Of the controller that decides. */
+  /** Node id of the active controller. */
   readonly nodeId: number;
   readonly updates: readonly FeatureUpdate[];
   readonly validateOnly: boolean;
 }
 
-/** The name under which ApiVersions tells the format of the quorum itself: the Raft log has it. */
+/** The feature that versions the Raft protocol. Its level is not stored in the metadata image. */
 const KRAFT_FEATURE = "kraft.version";
 
-/** All levels that the cluster has agreed on, as ApiVersions tells them. */
+/** Returns all finalized feature levels, including kraft.version, as reported in ApiVersions. */
 export function finalizedLevels({ features }: MetadataImage): ReadonlyMap<string, number> {
   return new Map([...features, [KRAFT_FEATURE, KRAFT_VERSION]]);
 }
 
 /**
- * UpdateFeatures, with Kafka's errors and words (FeatureControlManager): all levels are moved, or none.
- * Answers with the first refusal, or null.
+ * Handles UpdateFeatures with the errors and messages of Kafka's FeatureControlManager. All updates
+ * are applied or none. The response is the first error, or null on success.
  */
 export function updateFeatures(
   image: MetadataImage,
@@ -79,7 +79,10 @@ function problemOf(
   return feature === KRAFT_FEATURE ? "Can't downgrade the version of this feature." : null;
 }
 
-/** Every node must be able to follow: this one, and all that have registered. */
+/**
+ * Checks that this controller and all registered nodes support the feature level. Returns the
+ * reason if one does not, or else null.
+ */
 function unsupportedReason(
   image: MetadataImage,
   feature: string,

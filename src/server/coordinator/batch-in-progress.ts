@@ -3,22 +3,28 @@ import { buildBatch } from "../../protocol/records/batch-builder.ts";
 import { BATCH_OVERHEAD } from "../../protocol/records/batch.ts";
 import type { KeyValue, Outcome, Reply, TimerChange } from "./core.ts";
 
-/** A command and who waits for it. */
+/** A coordinator command, with the ticket of the request that waits for it (null if none does). */
 export interface StagedCommand<Command> {
   readonly command: Command;
   readonly ticket: number | null;
-  /** The deadline that brought it. */
+  /** Key of the timer that triggered the command, or null if no timer did. */
   readonly timerKey: string | null;
 }
 
-/** Most that a record costs besides key and value: lengths, deltas, attributes, header count. */
+/**
+ * Upper bound on the bytes that a record needs in addition to its key and value: lengths, deltas,
+ * attributes and header count.
+ */
 const RECORD_OVERHEAD_BYTES = 32;
 
 type AnyOutcome<Command> = Outcome<Command, unknown>;
 
-/** What the commands of one turn decided, until it becomes one batch of the log. */
+/**
+ * Accumulates the records, replies and timer changes of the commands handled in one event loop
+ * tick, until they are appended as one batch.
+ */
 export class BatchInProgress<Command> {
-  /** Where the state goes back to when the log refuses the batch. */
+  /** The timeline position to roll back to if the log rejects the batch. */
   readonly positionBefore: number;
   readonly commands: {
     readonly staged: StagedCommand<Command>;
@@ -41,7 +47,10 @@ export class BatchInProgress<Command> {
     return this.commands.length === 0;
   }
 
-  /** Takes the command with its records, or nothing when they do not fit: then false. */
+  /**
+   * Adds a command and its records. Returns false, adding nothing, if the records would exceed the
+   * max batch size.
+   */
   add(
     staged: StagedCommand<Command>,
     outcome: AnyOutcome<Command>,
@@ -71,7 +80,7 @@ export class BatchInProgress<Command> {
     return this.#touchedTimers.has(key);
   }
 
-  /** The batch; null when no command had records. */
+  /** Encodes the record batch, or returns null if no command produced records. */
   build(timestampMs: number, compression: CompressionType): Buffer | null {
     if (this.#records.length === 0) return null;
     return buildBatch({ records: this.#records, timestampMs, compression });

@@ -1,19 +1,24 @@
 import type { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { Timeline } from "./timeline.ts";
 
-/** The bytes of one record of a coordinator's topic. A null value is a tombstone. */
+/** An encoded record of a coordinator's internal topic. A null value is a tombstone. */
 export interface KeyValue {
   readonly key: Buffer;
   readonly value: Buffer | null;
 }
 
-/** Answers the request that holds the ticket, now or long after it came. */
+/**
+ * A response to the waiting request that `ticket` identifies. It may come from a much later command
+ * than the request's own.
+ */
 export interface Reply {
   readonly ticket: number;
   readonly response: unknown;
 }
 
-/** A deadline that is a command. Scheduling a key again replaces what it had. */
+/**
+ * Schedules or cancels a timer that runs a command. Scheduling an existing key replaces its timer.
+ */
 export type TimerChange<Command> =
   | {
       readonly kind: "schedule";
@@ -23,39 +28,48 @@ export type TimerChange<Command> =
     }
   | { readonly kind: "cancel"; readonly key: string };
 
-/** What one command decided, besides what it changed in the state. */
+/**
+ * The effects of one coordinator command other than its state changes (Kafka's CoordinatorResult).
+ */
 export interface Outcome<Command, Rec> {
   readonly records: readonly Rec[];
-  /** Given when the records, and all records before them, are committed. */
+  /** Responses to send once these records and all earlier ones are committed. */
   readonly replies: readonly Reply[];
-  /** In force when the log has taken the records. */
+  /** Timer changes to apply once the log has accepted the records. */
   readonly timers: readonly TimerChange<Command>[];
-  /** The log refused the records, and the state is as before: what to do about it. */
+  /**
+   * Returns a follow-up command to run if the log rejects the records, after the state has been
+   * rolled back.
+   */
   readonly onRefused: ((error: KafkaError) => Command) | null;
 }
 
 export interface HandleContext {
-  /** Milliseconds since the epoch: what timestamps and retention are about. Never a deadline. */
+  /**
+   * Wall-clock time in milliseconds, for record timestamps and retention. Not to be used for
+   * timeouts.
+   */
   readonly nowMs: number;
-  /** Identifies the request for `replies`; null: nobody waits for an answer (a timer). */
+  /** Identifies the waiting request in `replies`. Null if no request is waiting, as for a timer. */
   readonly ticket: number | null;
 }
 
 /**
- * A coordinator without its log: pure decisions over a state whose every part is a TimelineMap, so
- * that the runtime can take back what the log did not take.
+ * The state machine of a coordinator, with no I/O (Kafka's CoordinatorShard). All its state must be
+ * kept in TimelineMaps, so that the runtime can roll back changes whose records the log rejects.
  */
 export interface CoordinatorCore<State, Command, Rec> {
   createState(timeline: Timeline): State;
   /**
-   * Changes the state and says what follows. Throws KafkaError to refuse: the runtime then takes back
-   * what was changed. The records replayed onto the state before give the durable part of the state after.
+   * Handles one command: updates the state and returns its records, replies and timer changes.
+   * Replaying the records on the old state must yield the durable part of the new state. Throws
+   * KafkaError to reject the command, and the runtime then rolls back its changes.
    */
   handle(state: State, command: Command, context: HandleContext): Outcome<Command, Rec>;
   replay(state: State, record: Rec): void;
-  /** The whole log has been replayed: which deadlines start now. */
+  /** Called after the whole log has been replayed. Returns the timers to start. */
   onLoaded(state: State, nowMs: number): Outcome<Command, Rec>;
   encode(record: Rec): KeyValue;
-  /** Null for a record of a type that this coordinator does not know. */
+  /** Decodes a record, or returns null if this coordinator does not know its type. */
   decode(key: Buffer, value: Buffer | null): Rec | null;
 }

@@ -1,6 +1,9 @@
 import { type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
 
-/** As Kafka's CoordinatorOperationExceptionHelper. */
+/**
+ * Maps errors of the coordinator's log to errors for clients, as Kafka's
+ * CoordinatorOperationExceptionHelper does.
+ */
 const ERROR_FOR_CLIENTS: Partial<Record<ErrorName, ErrorName>> = {
   UNKNOWN_TOPIC_OR_PARTITION: "COORDINATOR_NOT_AVAILABLE",
   NOT_ENOUGH_REPLICAS: "COORDINATOR_NOT_AVAILABLE",
@@ -16,14 +19,17 @@ const ERROR_FOR_CLIENTS: Partial<Record<ErrorName, ErrorName>> = {
 };
 
 /**
- * What a client of a coordinator is told for an error of the coordinator's log, which it knows nothing
- * about: look for the coordinator again, or try again here.
+ * Translates an error of the coordinator's log into one that group clients understand, typically
+ * telling them to retry or to rediscover the coordinator.
  */
 export function coordinatorErrorName(error: ErrorName): ErrorName {
   return ERROR_FOR_CLIENTS[error] ?? error;
 }
 
-/** The name for the client; what is not a refusal is a bug and is thrown on. */
+/**
+ * Returns the client-facing error name for a caught KafkaError. Any other exception is a bug and is
+ * rethrown.
+ */
 export function refusalName(error: unknown): ErrorName {
   if (!(error instanceof KafkaError)) throw error;
   return coordinatorErrorName(error.errorName);

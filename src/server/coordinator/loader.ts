@@ -15,9 +15,12 @@ import { readBatchRecords } from "../../protocol/records/record.ts";
 import type { CoordinatorLog } from "./log.ts";
 import type { KeyValue } from "./core.ts";
 
-/** Bytes of one read of the log while loading (Kafka's offsets.load.buffer.size is 5 MiB). */
+/**
+ * Bytes per log read while loading. Kafka's equivalent, offsets.load.buffer.size, defaults to 5
+ * MiB.
+ */
 const READ_BYTES = 1024 * 1024;
-/** Largest batch that is inflated: as large as a message may be at all. */
+/** Max decompressed size of a batch while loading, in bytes. */
 const MAX_INFLATED_BYTES = 128 * 1024 * 1024;
 
 export interface LoadDependencies {
@@ -28,17 +31,18 @@ export interface LoadDependencies {
 }
 
 export interface LoadTarget {
-  /** Whether anybody still wants the result. */
+  /** Whether the load is still needed. It stops early once this returns false. */
   readonly isCurrent: () => boolean;
-  /** Called once, before the first record that the high watermark does not cover. */
+  /** Called once, before the first record at or above the high watermark is replayed. */
   readonly onUncommitted: () => void;
-  /** Applies a record; false when its type is not known. */
+  /** Replays one record. Returns false if its type is unknown. */
   readonly replay: (record: KeyValue) => boolean;
 }
 
 /**
- * Replays the log from its start to what was its end at the call, in slices. Throws KafkaError when
- * it cannot be read or is damaged. Stops early, without a word, when the result is not wanted any more.
+ * Replays a coordinator's log from its start offset to its current end offset, yielding to the
+ * event loop regularly. Throws KafkaError if the log is unreadable or corrupt. Returns early if
+ * `target.isCurrent` becomes false.
  */
 export async function loadShard(
   dependencies: LoadDependencies,
@@ -52,7 +56,8 @@ export async function loadShard(
   while (offset < endOffset && target.isCurrent()) {
     const { records, nextOffset } = await log.read(offset, READ_BYTES);
     if (nextOffset <= offset) {
-      // Compaction may have left nothing at the end of what is committed, and touches nothing above it.
+      // Compaction may have left a gap just below the high watermark. It never removes records
+      // above it.
       const committedEnd = Math.min(log.highWatermark, endOffset);
       if (offset < committedEnd) {
         offset = committedEnd;
@@ -89,7 +94,8 @@ class Progress {
     }
     if (isControl(bytes, position)) return;
     if (isTransactional(bytes, position)) {
-      // Only a directory written by another broker can hold these until transactions are served here.
+      // Transactions are not supported yet, so such a batch can only come from a log that Apache
+      // Kafka wrote.
       logger.warn({ nextOffset: batchNextOffset(bytes, position) }, "transactional batch left out");
       return;
     }

@@ -1,27 +1,40 @@
 /**
- * One partition of a coordinator's topic as its leader sees it. Offsets are records'.
- * Once leadership is gone every promise rejects, with KafkaError NOT_LEADER_OR_FOLLOWER.
+ * The leader's view of one partition of a coordinator's internal topic. After leadership is lost,
+ * every promise rejects with KafkaError NOT_LEADER_OR_FOLLOWER.
  */
 export interface CoordinatorLog {
-  /** The same object while this leader alone has written the log, from one leader epoch to the next. */
+  /**
+   * An identity token that stays the same across leader epochs for as long as only this leader has
+   * written the log.
+   */
   readonly writer: object;
   readonly startOffset: number;
   readonly highWatermark: number;
-  /** Exclusive end of what is in the log, committed or not. */
+  /** The log end offset (exclusive), including uncommitted records. */
   readonly endOffset: number;
-  /** False: another may lead by now without this one knowing, and have newer records (R15). */
+  /**
+   * Whether it is safe to acknowledge. False once the leader lease has expired: another broker may
+   * have been elected and hold newer records (rule `leader-lease`).
+   */
   readonly mayAck: boolean;
   /**
-   * Synchronously queues the batch behind all earlier ones; throws KafkaError when the log refuses
-   * it, and then it is not in the log. `committed` resolves when the high watermark has passed it.
+   * Appends a batch synchronously, after all earlier ones. Throws KafkaError if the log rejects it,
+   * in which case nothing was appended. `committed` resolves when the high watermark passes the
+   * batch.
    */
   append(batch: Buffer): {
     readonly baseOffset: number;
     readonly committed: Promise<void>;
   };
-  /** Resolves when all that is in the log now can be read: the end of it may be on its way to the disk. */
+  /**
+   * Resolves when every record appended so far can be read. The latest ones may still be waiting to
+   * be written to disk.
+   */
   whenReadable(): Promise<void>;
-  /** Whole batches from `offset` on, at least one where there is one, about `maxBytes` in all. */
+  /**
+   * Reads whole batches starting at `offset`, up to about `maxBytes`. Returns at least one batch if
+   * there is one.
+   */
   read(
     offset: number,
     maxBytes: number,

@@ -1,7 +1,7 @@
 import type { Partition } from "../../replica/partition/partition.ts";
 import type { CoordinatorLog } from "./log.ts";
 
-/** The partition as its coordinator sees it, for as long as it is led here. */
+/** Adapts a partition that this broker leads to the CoordinatorLog interface. */
 export function partitionCoordinatorLog(
   partition: Pick<
     Partition,
@@ -15,7 +15,8 @@ export function partitionCoordinatorLog(
   >,
 ): CoordinatorLog {
   return {
-    // When leadership goes and comes back, or records were lost, another Partition begins.
+    // A new Partition object is created whenever leadership is lost and regained, or records are
+    // lost.
     writer: partition,
     get startOffset() {
       return partition.logStartOffset;
@@ -38,7 +39,8 @@ export function partitionCoordinatorLog(
     },
     async whenReadable() {
       const { log } = partition;
-      // A sync is more than a read needs. It is one for a load, and only where something was being written.
+      // A read does not need the fsync, but it costs at most one per load, and only if a write is
+      // pending.
       if (log.writtenEndOffset < log.logEndOffset) await log.flush();
     },
     read: (offset, maxBytes) =>

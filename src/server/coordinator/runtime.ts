@@ -15,15 +15,16 @@ export interface RuntimeDependencies {
 }
 
 /**
- * The coordinators of one kind on this broker: one shard for each partition that it leads (design.md,
- * section 7). It knows nothing about groups or transactions.
+ * Runs one coordinator shard for each partition of an internal topic that this broker leads
+ * (Kafka's CoordinatorRuntime). It is generic: the group logic is supplied as a CoordinatorCore.
+ * See decision 0002.
  */
 export class CoordinatorRuntime<State, Command, Rec> {
   readonly #dependencies: RuntimeDependencies;
   readonly #options: ShardOptions;
   readonly #core: CoordinatorCore<State, Command, Rec>;
   readonly #timers: TimerQueue;
-  /** Bounded by the partition count of the coordinator's topic. */
+  /** The shards by partition index. Bounded by the topic's partition count. */
   readonly #shards = new Map<number, Shard<State, Command, Rec>>();
   #isClosed = false;
 
@@ -39,9 +40,10 @@ export class CoordinatorRuntime<State, Command, Rec> {
   }
 
   /**
-   * This broker now leads the partition. Loads its shard in the background; until then `submit` and
-   * `read` answer COORDINATOR_LOAD_IN_PROGRESS. A later epoch in which it has led all the while changes
-   * nothing: members that have left, say, are only known here. After any other the shard loads anew.
+   * Called when this broker becomes the leader of a partition. Loads its shard in the background,
+   * during which `submit` and `read` fail with COORDINATOR_LOAD_IN_PROGRESS. If only the epoch
+   * changed and this broker was the leader throughout, the shard is kept, because some state, such
+   * as members that left, exists only in memory.
    */
   onLeadership(partitionIndex: number, leaderEpoch: number, log: CoordinatorLog): void {
     if (this.#isClosed) return;
@@ -59,15 +61,19 @@ export class CoordinatorRuntime<State, Command, Rec> {
     shard.start();
   }
 
-  /** This broker leads it no more: everything that waits ends with NOT_COORDINATOR (G8). */
+  /**
+   * Called when this broker stops leading a partition. Its waiting requests fail with
+   * NOT_COORDINATOR (invariant `no-deposed-coordinator-ack`).
+   */
   onResignation(partitionIndex: number): void {
     this.#shards.get(partitionIndex)?.close();
     this.#shards.delete(partitionIndex);
   }
 
   /**
-   * Handles the command in its turn and resolves with the response once all that it rests on is
-   * committed. Rejects with KafkaError; what came before the log (NOT_ENOUGH_REPLICAS, …) is not translated.
+   * Runs a command on a shard, and resolves with the response once all the records that it depends
+   * on are committed. Rejects with KafkaError. Log errors such as NOT_ENOUGH_REPLICAS are not
+   * translated for clients.
    */
   submit(partitionIndex: number, command: Command): Promise<unknown> {
     const shard = this.#shards.get(partitionIndex);
@@ -75,26 +81,31 @@ export class CoordinatorRuntime<State, Command, Rec> {
     return shard.submit(command);
   }
 
-  /** Hands the command to every shard, now or when it has loaded. Nobody waits for an answer. */
+  /** Runs a command on every shard, after loading if necessary, without waiting for a response. */
   broadcast(command: Command): void {
     for (const shard of this.#shards.values()) shard.enqueue(command);
   }
 
-  /** Looks at the shard's state as it is. Throws KafkaError where there is none to look at. */
+  /**
+   * Calls `query` with a shard's state. Throws KafkaError if the shard is absent or still loading.
+   */
   read<T>(partitionIndex: number, look: (state: State) => T): T {
     const shard = this.#shards.get(partitionIndex);
     if (shard === undefined) throw new KafkaError("NOT_COORDINATOR");
     return shard.read(look);
   }
 
-  /** Whether what was found there until now is the newest: no other broker can lead the partition yet (R15). */
+  /**
+   * Whether the shard's state is certain to be current, because this broker still holds the
+   * partition's leader lease (rule `leader-lease`).
+   */
   mayAck(partitionIndex: number): boolean {
     return this.#shards.get(partitionIndex)?.mayAck === true;
   }
 
   /**
-   * Looks at all shards, one after the other, and lets others have their turn between them. Shards whose
-   * log is gone are left out. Throws COORDINATOR_LOAD_IN_PROGRESS while one loads.
+   * Calls `query` on every shard, yielding to the event loop between them. Skips closed shards.
+   * Throws COORDINATOR_LOAD_IN_PROGRESS if any shard is loading.
    */
   async readAll<T>(look: (state: State) => T): Promise<T[]> {
     const found: T[] = [];
@@ -110,7 +121,10 @@ export class CoordinatorRuntime<State, Command, Rec> {
     return found;
   }
 
-  /** Ends all shards; whatever waits ends with NOT_COORDINATOR. Resolves when no load is running. */
+  /**
+   * Closes all shards, failing their waiting requests with NOT_COORDINATOR. Resolves when no load
+   * is running.
+   */
   async close(): Promise<void> {
     this.#isClosed = true;
     const loads = [...this.#shards.values()].map((shard) => {

@@ -2,13 +2,17 @@ import { afterForPeer, type Clock, type Timer } from "../../base/clock.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import type { TimerChange } from "./core.ts";
 
-/** When a deadline's command was refused, or came too early to know. */
+/**
+ * Delay before a timer fires again, if its command was rejected or a change to the timer is still
+ * pending.
+ */
 const RETRY_MS = 500;
 
 /**
- * The deadlines of one shard: sessions, rebalances, expiry. They decide about peers, so after a stall
- * what has arrived is read first (design.md, section 2). Bounded by what the state holds: members,
- * pending members, and a few for each group.
+ * The timers of one coordinator shard: session timeouts, rebalance timeouts and offset expiration.
+ * After an event loop stall, pending input is read before a timer fires, so that a member whose
+ * heartbeat has arrived is not expired. There is one timer per member or pending member, plus a few
+ * per group.
  */
 export class ShardTimers<Command> {
   readonly #clock: Clock;
@@ -19,13 +23,14 @@ export class ShardTimers<Command> {
   constructor(
     dependencies: { readonly clock: Clock; readonly timers: TimerQueue },
     hooks: {
-      /** Whether changes of this key are decided but not yet in force. */
+      /** Whether the batch that has not been appended yet contains a change to this timer. */
       readonly isTouched: (key: string) => boolean;
       readonly run: (key: string, command: Command) => void;
     },
   ) {
     const { clock, timers } = dependencies;
-    // One timer of the clock for all deadlines, with the care that afterForPeer takes.
+    // Give afterForPeer a clock that is backed by the shared timer queue, so that all timeouts use
+    // one real timer.
     this.#clock = {
       nowMs: () => clock.nowMs(),
       wallMs: () => clock.wallMs(),
@@ -43,7 +48,9 @@ export class ShardTimers<Command> {
     }
   }
 
-  /** The command that the deadline brought was refused: once more, unless it has a new deadline. */
+  /**
+   * Reschedules a timer whose command was rejected, unless the key has been scheduled again since.
+   */
   retry(key: string, command: Command): void {
     if (!this.#timers.has(key)) this.#schedule(key, RETRY_MS, command);
   }

@@ -13,11 +13,11 @@ import { ShardTimers } from "./shard-timers.ts";
 import { Timeline } from "./timeline.ts";
 
 export interface ShardOptions {
-  /** Largest batch that the coordinator's topic takes. */
+  /** Max batch size that the coordinator's topic accepts. */
   readonly maxBatchBytes: number;
-  /** How batches of records are kept (`offsets.topic.compression.codec`). */
+  /** Compression of the coordinator's batches (`offsets.topic.compression.codec`). */
   readonly compression: CompressionType;
-  /** How long an answer waits for the high watermark (`offsets.commit.timeout.ms`). */
+  /** Max time that a response waits for its records to commit (`offsets.commit.timeout.ms`). */
   readonly writeTimeoutMs: number;
 }
 
@@ -34,11 +34,17 @@ export interface ShardPlace {
   readonly log: CoordinatorLog;
 }
 
-/** Requests that may wait in one shard: parked joins and syncs, and answers waiting for the log. */
+/**
+ * Max requests waiting in one shard: delayed JoinGroup and SyncGroup requests, and responses
+ * waiting for a commit.
+ */
 const MAX_WAITING_REQUESTS = 100_000;
-/** When the high watermark stands for long: groups go on changing, and each change keeps the group before it. */
+/**
+ * Max uncommitted state changes while the high watermark is stalled. Each one retains the previous
+ * version of a group in memory.
+ */
 const MAX_UNSETTLED_CHANGES = 1_000;
-/** Commands that may wait for a shard to load (topic deletions). */
+/** Max internal commands, such as topic deletions, that are queued while the shard loads. */
 const MAX_QUEUED_COMMANDS = 10_000;
 
 interface Waiting {
@@ -46,22 +52,23 @@ interface Waiting {
   readonly reject: (error: KafkaError) => void;
 }
 
-/** Records that the log has taken and the high watermark has not passed. */
+/** A batch that has been appended to the log but is not committed yet. */
 interface InFlight {
-  /** The last command that rests on it. */
+  /** Timeline position of the last command that depends on this batch. */
   lastPosition: number;
   readonly replies: Reply[];
-  /** When the replies are given up; null: there are none. */
+  /** The timer that fails the replies with a timeout, or null if there are no replies. */
   deadline: Timer | null;
   hasGivenUp: boolean;
   isCommitted: boolean;
 }
 
 /**
- * One partition's coordinator, for as long as this broker leads it. Commands are handled at once, one
- * after the other; their records go to the log together, at the end of the turn of the event loop.
- * Every answer waits until all that was handled before it is committed, so that nobody is told what a
- * failover could take back (G3, G8). What happens when the log refuses or fails: docs/decisions/0002.
+ * The coordinator of one partition, for as long as this broker leads it. Commands are handled
+ * immediately and in order, and their records are appended as one batch at the end of the event
+ * loop tick. Each response waits until all earlier records are committed, so a client never sees
+ * state that a failover could undo (invariant `acked-commit-survives`). Decision 0002 describes how
+ * log failures are handled.
  */
 export class Shard<State, Command, Rec> {
   #leaderEpoch: number;
@@ -72,13 +79,16 @@ export class Shard<State, Command, Rec> {
   readonly #logger: Logger;
   #phase: "loading" | "active" | "closed" = "loading";
   #loading: Promise<void> = Promise.resolve();
-  /** Where the log ended when it was loaded. */
+  /** The log end offset at the time the shard was loaded. */
   #loadedOffset = 0;
   #timeline = new Timeline();
   #state: State;
   #timers: ShardTimers<Command>;
   #batch: BatchInProgress<Command> | null = null;
-  /** In order of the log. Bounded by MAX_WAITING_REQUESTS, as every append has a waiting request or a timer. */
+  /**
+   * The uncommitted batches, in log order. Bounded by MAX_WAITING_REQUESTS, since each append has a
+   * waiting request or a timer.
+   */
   #inFlight: InFlight[] = [];
   readonly #waiting = new Map<number, Waiting>();
   #lastTicket = 0;
@@ -108,14 +118,17 @@ export class Shard<State, Command, Rec> {
     return this.#log.mayAck;
   }
 
-  /** Goes on in a newer epoch if nobody else can have written the log; whether it does. */
+  /**
+   * Moves the shard to a newer leader epoch without reloading, if no other broker can have written
+   * the log. Returns whether it did.
+   */
   maybeContinue(leaderEpoch: number, log: CoordinatorLog): boolean {
     if (this.#phase === "closed" || log.writer !== this.#log.writer) return false;
     this.#leaderEpoch = leaderEpoch;
     return true;
   }
 
-  /** Begins to load. Called once, by the runtime. */
+  /** Starts loading the shard. The runtime calls this once. */
   start(): void {
     this.#loading = this.#load();
   }
@@ -125,14 +138,17 @@ export class Shard<State, Command, Rec> {
     return this.#loading;
   }
 
-  /** Ends the shard: whatever waits is answered NOT_COORDINATOR, nothing is appended any more. */
+  /** Closes the shard. Waiting requests fail with NOT_COORDINATOR, and nothing more is appended. */
   close(): void {
     this.#phase = "closed";
     this.#forget(new KafkaError("NOT_COORDINATOR"));
     this.#queued = [];
   }
 
-  /** See CoordinatorRuntime.submit. */
+  /**
+   * Runs a command and resolves with its response once all the records that it depends on are
+   * committed. Rejects with KafkaError.
+   */
   submit(command: Command): Promise<unknown> {
     const refusal = this.#refusal();
     if (refusal !== null) return Promise.reject(refusal);
@@ -144,7 +160,10 @@ export class Shard<State, Command, Rec> {
     });
   }
 
-  /** Handles the command without an answer, after the load if one is running. */
+  /**
+   * Runs a command that has no response. If the shard is loading, the command is queued until it
+   * has loaded.
+   */
   enqueue(command: Command): void {
     if (this.#phase === "active") {
       this.#runUntilTaken(command);
@@ -153,10 +172,11 @@ export class Shard<State, Command, Rec> {
     }
   }
 
-  /** See CoordinatorRuntime.read. */
+  /** Calls `query` with the shard's state. Throws KafkaError if the shard is loading or closed. */
   read<T>(look: (state: State) => T): T {
     if (this.#phase !== "active") throw must(this.#refusal(), "a shard that is not active refuses");
-    // A new leader's high watermark comes later than what its predecessor has acknowledged (G3).
+    // A new leader's high watermark can lag behind commits that the previous leader acknowledged
+    // (invariant `acked-commit-survives`).
     if (this.#log.highWatermark < this.#loadedOffset) {
       throw new KafkaError("COORDINATOR_LOAD_IN_PROGRESS");
     }
@@ -181,7 +201,7 @@ export class Shard<State, Command, Rec> {
     const timeline = this.#timeline;
     const isCurrent = (): boolean => this.#phase === "loading" && this.#state === state;
     try {
-      // Batches are packed at once when they are appended.
+      // Appends compress synchronously, so the codec must be loaded first.
       await loadCodec(this.#options.compression);
       const { endOffset, count } = await loadShard(
         { ...this.#dependencies, log: this.#log },
@@ -199,7 +219,8 @@ export class Shard<State, Command, Rec> {
     } catch (error) {
       if (!isCurrent()) return;
       if (!(error instanceof KafkaError)) throw error;
-      // The partition cannot be read: another broker, or a repair, must serve it.
+      // The partition is unreadable. It stays unavailable until it is repaired or another broker
+      // leads it.
       this.#logger.error({ err: error }, "coordinator could not load");
       this.close();
     }
@@ -208,11 +229,11 @@ export class Shard<State, Command, Rec> {
   #activate(endOffset: number, recordCount: number): void {
     this.#phase = "active";
     this.#loadedOffset = endOffset;
-    // Not for every start's reader: there are 50 of them.
+    // Debug level, because a broker loads 50 of these at startup by default.
     const { leaderEpoch } = this;
     this.#logger.debug({ recordCount, endOffset, leaderEpoch }, "coordinator loaded");
     if (this.#timeline.position > 0) {
-      // Records above the high watermark are in the state: no answer may rest on them yet.
+      // The state includes records above the high watermark. Hold all responses until they commit.
       this.#track(this.#timeline.position, [], this.#log.whenCommitted(endOffset));
     }
     this.#timeline.advance(this.#timeline.position + 1);
@@ -225,7 +246,10 @@ export class Shard<State, Command, Rec> {
     for (const command of queued) this.#runUntilTaken(command);
   }
 
-  /** A deadline that is due at once: what the log refuses comes again. */
+  /**
+   * Runs an internal command as if a timer had fired it, so that it is retried if the log rejects
+   * its records.
+   */
   #runUntilTaken(command: Command): void {
     this.#lastTicket += 1;
     this.#run({ command, ticket: null, timerKey: `queued:${this.#lastTicket}` });
@@ -255,7 +279,8 @@ export class Shard<State, Command, Rec> {
       this.#batch = null;
       this.#refuse(staged, new KafkaError("MESSAGE_TOO_LARGE"), outcome.onRefused);
     } else {
-      // Decided anew: if the log refuses the batch, this command must not rest on it.
+      // The batch is full. Flush it and run the command again, so that it does not depend on a
+      // batch that the log rejects.
       this.#flush(batch);
       this.#run(staged);
     }
@@ -269,7 +294,8 @@ export class Shard<State, Command, Rec> {
     const nowMs = this.#dependencies.clock.wallMs();
     const outcome = this.#core.handle(this.#state, command, { nowMs, ticket });
     const records = outcome.records.map((record) => this.#core.encode(record));
-    // Heartbeats change nothing, deadlines must have their way, and records are the log's to refuse.
+    // Limit only requests that change state without writing. Timers must always run, and the log
+    // itself limits writes.
     const isBounded = ticket !== null && records.length === 0;
     const hasGrown =
       this.#timeline.unsettledCount > Math.max(unsettledCount, MAX_UNSETTLED_CHANGES);
@@ -279,7 +305,10 @@ export class Shard<State, Command, Rec> {
     return { outcome, records };
   }
 
-  /** What a throw of the core or of its encoder means for the client. A bug stays a bug. */
+  /**
+   * Converts an exception from the state machine or its encoder into an error for the client.
+   * Unexpected exceptions are rethrown.
+   */
   #refusalOf(error: unknown): KafkaError {
     if (error instanceof KafkaError) return error;
     if (!(error instanceof ProtocolError)) throw error;
@@ -307,7 +336,8 @@ export class Shard<State, Command, Rec> {
       this.#timeline.rollback(batch.positionBefore);
       for (const { staged, hasRecords, onRefused } of batch.commands) {
         if (hasRecords) this.#refuse(staged, error, onRefused);
-        // It asked nothing of the log, and is decided anew without those that did.
+        // This command wrote nothing, but may have seen the rejected changes. Run it again without
+        // them.
         else this.#run(staged);
       }
       return;
@@ -317,7 +347,10 @@ export class Shard<State, Command, Rec> {
     else this.#track(this.#timeline.position, batch.replies, committed);
   }
 
-  /** The state is as if the command had not come. */
+  /**
+   * Fails a command whose state changes have been rolled back: rejects its request, retries its
+   * timer, and runs its follow-up command.
+   */
   #refuse(
     staged: StagedCommand<Command>,
     error: KafkaError,
@@ -332,7 +365,9 @@ export class Shard<State, Command, Rec> {
     this.#run({ command: onRefused(error), ticket: null, timerKey: null });
   }
 
-  /** Answers behind all that is in flight; at once when nothing is. */
+  /**
+   * Sends the replies once all in-flight batches are committed, or immediately if there are none.
+   */
   #answerAfterLast(replies: readonly Reply[]): void {
     const last = this.#inFlight.at(-1);
     if (last === undefined) {
@@ -344,7 +379,10 @@ export class Shard<State, Command, Rec> {
     }
   }
 
-  /** The high watermark may stand for hours, and answers come to rest on the entry all the while. */
+  /**
+   * Attaches replies to an in-flight batch, and starts its timeout if none is running. The high
+   * watermark can stall for hours while new replies keep arriving.
+   */
   #answerAfter(entry: InFlight, replies: readonly Reply[]): void {
     if (replies.length === 0) return;
     entry.replies.push(...replies);
@@ -385,7 +423,10 @@ export class Shard<State, Command, Rec> {
     }
   }
 
-  /** The high watermark does not move. The records may still be committed later: only the answer ends. */
+  /**
+   * Fails the replies that wait for a batch with REQUEST_TIMED_OUT. The batch stays in flight and
+   * may still commit.
+   */
   #giveUp(entry: InFlight): void {
     const error = new KafkaError("REQUEST_TIMED_OUT");
     for (const { ticket } of entry.replies) {
@@ -398,8 +439,9 @@ export class Shard<State, Command, Rec> {
   }
 
   /**
-   * Records were taken by the log and will not be reported committed. Whether they are in the log is
-   * only known from the log: the state is built anew from it, if this broker may still read it.
+   * Handles an appended batch whose commit failed. Only the log knows whether the records survived,
+   * so the state is reloaded from it. If leadership is lost or the disk has failed, the shard
+   * closes instead.
    */
   #onLost(error: unknown): void {
     if (!(error instanceof KafkaError)) throw error;

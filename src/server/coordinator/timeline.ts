@@ -7,32 +7,39 @@ interface Change {
 }
 
 /**
- * The history of a shard's state between what is committed and what was handled last. Positions are
- * the shard's command numbers. While it is off (a load below the high watermark) nothing is kept.
+ * The undo log of a shard's uncommitted state changes (similar to Kafka's SnapshotRegistry). A
+ * position is the sequence number of a command. Nothing is recorded before the first `advance`, so
+ * loading committed records keeps no history.
  */
 export class Timeline {
-  /** Oldest first. Invariant: positions never fall. Bounded by what the runtime lets be in flight. */
+  /**
+   * The changes, oldest first, with non-decreasing positions. Bounded by the runtime's limits on
+   * in-flight work.
+   */
   readonly #changes: Change[] = [];
   #settledCount = 0;
   #position = 0;
   #isRecording = false;
 
-  /** The command whose changes come next. */
+  /** The position to which new changes are attributed. */
   get position(): number {
     return this.#position;
   }
 
-  /** Off until the first position: a load below the high watermark is final as it goes. */
+  /**
+   * Whether changes are recorded for rollback. False until the first `advance`, while committed
+   * records are being loaded.
+   */
   get isRecording(): boolean {
     return this.#isRecording;
   }
 
-  /** Changes that are not final yet. Each holds what it changed as it was before. */
+  /** The number of uncommitted changes. Each one retains the value that it replaced. */
   get unsettledCount(): number {
     return this.#changes.length - this.#settledCount;
   }
 
-  /** Changes from now on belong to `position`, and may be rolled back. */
+  /** Moves to a later position. Subsequent changes are attributed to it and can be rolled back. */
   advance(position: number): void {
     assert(position > this.#position, "positions of a timeline rise", () => ({
       position,
@@ -42,7 +49,7 @@ export class Timeline {
     this.#isRecording = true;
   }
 
-  /** Everything up to and including `position` is final: `getCommitted` shows it. */
+  /** Commits all changes up to and including `position`, making them visible to `getCommitted`. */
   commit(position: number): void {
     for (;;) {
       const change = this.#changes[this.#settledCount];
@@ -56,7 +63,7 @@ export class Timeline {
     }
   }
 
-  /** Undoes what came after `position`, newest first. Those changes must not be committed. */
+  /** Undoes all changes after `position`, newest first. They must not have been committed. */
   rollback(position: number): void {
     while (this.#changes.length > this.#settledCount) {
       const change = this.#changes.at(-1);
@@ -66,7 +73,10 @@ export class Timeline {
     }
   }
 
-  /** Only TimelineMap calls it. */
+  /**
+   * Records a change at the current position, with callbacks to undo and to commit it. For use by
+   * TimelineMap only.
+   */
   record(undo: () => void, settle: () => void): void {
     assert(this.#isRecording, "changes are recorded at a position");
     this.#changes.push({ position: this.#position, undo, settle });
@@ -74,13 +84,13 @@ export class Timeline {
 }
 
 /**
- * A Map that can be read as of the last commit, and taken back to an earlier position. Values are
- * never changed in place (or are TimelineMaps themselves).
+ * A map that supports reads as of the last commit, and rollback to an earlier timeline position
+ * (Kafka's TimelineHashMap). Values must be immutable or be TimelineMaps themselves.
  */
 export class TimelineMap<K, V> {
   readonly #timeline: Timeline;
   readonly #latest = new Map<K, V>();
-  /** What each key held before each of its uncommitted changes, oldest first. */
+  /** For each key with uncommitted changes, the value before each change, oldest first. */
   readonly #before = new Map<K, (V | undefined)[]>();
 
   constructor(timeline: Timeline) {
@@ -107,13 +117,13 @@ export class TimelineMap<K, V> {
     return this.#latest.entries();
   }
 
-  /** The value without the changes that may still be taken back. */
+  /** Returns the value as of the last commit, ignoring uncommitted changes. */
   getCommitted(key: K): V | undefined {
     const before = this.#before.get(key);
     return before === undefined ? this.#latest.get(key) : before[0];
   }
 
-  /** All entries without the changes that may still be taken back. */
+  /** Iterates over the entries as of the last commit, ignoring uncommitted changes. */
   *committedEntries(): IterableIterator<[K, V]> {
     for (const [key, value] of this.#latest) {
       const committed = this.#before.has(key) ? this.getCommitted(key) : value;

@@ -2,7 +2,10 @@ import { assert, must } from "../../base/assert.ts";
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { GroupMetadataValue } from "../../protocol/messages/internal/group-metadata.ts";
 
-/** Kafka's states of a classic group, but Dead: a group that is gone is not in the map. */
+/**
+ * The states of a classic group, as in Kafka. There is no Dead state, because a deleted group is
+ * simply removed.
+ */
 export type GroupState = "Empty" | "PreparingRebalance" | "CompletingRebalance" | "Stable";
 
 const PREVIOUS_STATES: Readonly<Record<GroupState, readonly GroupState[]>> = {
@@ -12,7 +15,10 @@ const PREVIOUS_STATES: Readonly<Record<GroupState, readonly GroupState[]>> = {
   Stable: ["CompletingRebalance"],
 };
 
-/** A partition assignor or the like, with what the member says about itself in its terms. */
+/**
+ * A protocol that a member supports, typically a partition assignor, with the member's metadata for
+ * it.
+ */
 export interface MemberProtocol {
   readonly name: string;
   readonly metadata: Buffer;
@@ -25,47 +31,73 @@ export interface GroupMember {
   readonly clientHost: string;
   readonly rebalanceTimeoutMs: number;
   readonly sessionTimeoutMs: number;
-  /** In the member's order of preference; names are unique. */
+  /** The member's protocols in order of preference, with unique names. */
   readonly protocols: readonly MemberProtocol[];
   readonly assignment: Buffer;
-  /** Joined, and has not seen a generation yet: its session runs although it cannot send heartbeats. */
+  /**
+   * Whether the member has yet to complete its first join. A new member can expire even while its
+   * JoinGroup is waiting.
+   */
   readonly isNew: boolean;
-  /** The JoinGroup that waits for the barrier. */
+  /**
+   * Ticket of the member's JoinGroup request that is waiting for the join phase to complete, or
+   * null.
+   */
   readonly joinTicket: number | null;
-  /** The SyncGroup that waits for the leader's assignment. */
+  /**
+   * Ticket of the member's SyncGroup request that is waiting for the leader's assignment, or null.
+   */
   readonly syncTicket: number | null;
 }
 
-/** A classic group at rest. Never changed in place: see GroupDraft. */
+/**
+ * The immutable state of a group that uses the classic rebalance protocol. Commands modify a
+ * GroupDraft copy.
+ */
 export interface ClassicGroup {
   readonly groupId: string;
   readonly state: GroupState;
-  /** Empty before PreparingRebalance means the initial rebalance, which waits for more members. */
+  /**
+   * The state before the current one. Empty followed by PreparingRebalance marks the initial
+   * rebalance, which waits for more members.
+   */
   readonly previousState: GroupState | null;
-  /** When it came into its state; null in records of old Kafka versions. */
+  /**
+   * Time at which the group entered its current state. Null if loaded from an old record version
+   * that lacks it.
+   */
   readonly stateTimestampMs: number | null;
-  /** Null: a simple group, that only holds offsets. */
+  /** The protocol type, such as "consumer". Null for a simple group, which only stores offsets. */
   readonly protocolType: string | null;
   readonly protocolName: string | null;
-  /** Invariant: never falls (G1). */
+  /** The current generation. It never decreases (invariant `generation-increases`). */
   readonly generationId: number;
-  /** Invariant: a member, or null. */
+  /** Member id of the group leader. Always a current member, or null. */
   readonly leaderId: string | null;
   readonly members: ReadonlyMap<string, GroupMember>;
-  /** Member id of each group instance id. */
+  /** Maps the group.instance.id of each static member to its member id. */
   readonly staticMembers: ReadonlyMap<string, string>;
-  /** Ids given out with MEMBER_ID_REQUIRED; each expires with its session. */
+  /**
+   * Member ids that were returned with MEMBER_ID_REQUIRED and have not joined yet. Each expires
+   * after its session timeout.
+   */
   readonly pendingMembers: ReadonlySet<string>;
-  /** Members of this generation that have not asked for their assignment; for one rebalance timeout. */
+  /**
+   * Members of this generation that have not sent SyncGroup yet. They are removed after the
+   * rebalance timeout.
+   */
   readonly pendingSyncMembers: ReadonlySet<string>;
-  /** How many members support each protocol. */
+  /** The number of members that support each protocol, by protocol name. */
   readonly protocolCounts: ReadonlyMap<string, number>;
-  /** Invariant: members with a join ticket. */
+  /** The number of members with a waiting JoinGroup request. */
   readonly awaitingJoinCount: number;
   readonly isMemberAdded: boolean;
-  /** Topics that the consumers of this generation asked for; null: not known. */
+  /** The topics that this generation's consumers subscribe to, or null if unknown. */
   readonly subscribedTopics: ReadonlySet<string> | null;
-  /** Its last record: what a failover finds of its members. Null: it never had any. */
+  /**
+   * The group's last written metadata record, which is the membership that a failover would load.
+   * May be null until the group has had members.
+   */
   readonly written: GroupMetadataValue | null;
 }
 
@@ -79,17 +111,20 @@ export function usesConsumerProtocol(group: ClassicGroup): boolean {
   return group.protocolType === "consumer";
 }
 
-/** Whether members read the topic. Consumers whose subscriptions cannot be read are taken to read all. */
+/**
+ * Whether any member subscribes to the topic. Consumers whose subscriptions cannot be parsed are
+ * assumed to subscribe to all topics.
+ */
 export function isSubscribedTo(group: ClassicGroup, topic: string): boolean {
   return group.subscribedTopics?.has(topic) ?? usesConsumerProtocol(group);
 }
 
-/** All members wait at the join barrier, and nobody who was promised an id is missing. */
+/** Whether every member has a waiting JoinGroup request and no pending member is outstanding. */
 export function hasAllMembersJoined(group: ClassicGroup): boolean {
   return group.members.size === group.awaitingJoinCount && group.pendingMembers.size === 0;
 }
 
-/** The slowest member's time to rejoin. */
+/** Returns the group's rebalance timeout: the max over all its members. */
 export function groupRebalanceTimeoutMs(group: ClassicGroup): number {
   let timeoutMs = 0;
   for (const member of group.members.values()) {
@@ -98,7 +133,7 @@ export function groupRebalanceTimeoutMs(group: ClassicGroup): number {
   return timeoutMs;
 }
 
-/** Whether a member with these protocols can be in the group. */
+/** Whether a member with this protocol type and these protocols is compatible with the group. */
 export function supportsProtocols(
   group: ClassicGroup,
   protocolType: string,
@@ -107,14 +142,16 @@ export function supportsProtocols(
   if (group.state === "Empty") return protocolType !== "" && protocols.length > 0;
   return (
     group.protocolType === protocolType &&
-    // Nobody's protocol is in the way of a group that everybody has left before its first generation.
+    // If all members left before the first generation, both counts are 0 and any protocol is
+    // accepted.
     protocols.some(({ name }) => (group.protocolCounts.get(name) ?? 0) === group.members.size)
   );
 }
 
 /**
- * The protocol of the next generation: each member votes for the first of its protocols that all
- * support; most votes win, then the one voted for first. The group has members.
+ * Selects the protocol of the next generation. Each member votes for its most preferred protocol
+ * among those that all members support. The most votes win, and a tie goes to the protocol voted
+ * for first. The group must have members.
  */
 export function selectProtocol(group: ClassicGroup): string {
   const votes = new Map<string, number>();
@@ -132,7 +169,10 @@ export function selectProtocol(group: ClassicGroup): string {
   return must(selected, "somebody votes");
 }
 
-/** What is wrong with a request that claims to come from this member (G2); null: nothing. */
+/**
+ * Validates a request's member id and group instance id. Returns UNKNOWN_MEMBER_ID,
+ * FENCED_INSTANCE_ID, or null if they identify a current member.
+ */
 export function memberError(
   group: ClassicGroup,
   memberId: string,
@@ -146,12 +186,18 @@ export function memberError(
   return group.members.has(memberId) ? null : "UNKNOWN_MEMBER_ID";
 }
 
-/** The member's metadata for the protocol; empty when it has none. */
+/**
+ * Returns the member's metadata for a protocol, or an empty buffer if it does not support the
+ * protocol.
+ */
 export function metadataOf(member: GroupMember, protocolName: string | null): Buffer {
   return member.protocols.find(({ name }) => name === protocolName)?.metadata ?? EMPTY_ASSIGNMENT;
 }
 
-/** Whether a rejoin says the same as before: then it needs no rebalance. */
+/**
+ * Whether a rejoining member sent the same protocols and metadata as before, in which case no
+ * rebalance is needed.
+ */
 export function hasSameProtocols(
   member: GroupMember,
   protocols: readonly MemberProtocol[],
@@ -167,7 +213,10 @@ export function hasSameProtocols(
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-/** A group while one command changes it. Only its owner sees it; then it is stored as a ClassicGroup. */
+/**
+ * A mutable copy of a group, private to the command that is changing it. Afterwards it is stored as
+ * an immutable ClassicGroup.
+ */
 export class GroupDraft implements Mutable<ClassicGroup> {
   readonly groupId: string;
   state: GroupState = "Empty";
@@ -232,13 +281,16 @@ export class GroupDraft implements Mutable<ClassicGroup> {
     this.#put(member);
   }
 
-  /** Replaces what is known of the member with the same id. */
+  /** Replaces the member that has the same member id. */
   update(member: GroupMember): void {
     this.#take(this.member(member.memberId));
     this.#put(member);
   }
 
-  /** Forgets the member, or the id that was given out. The first remaining member leads. */
+  /**
+   * Removes a member or pending member. If it was the leader, the first remaining member becomes
+   * the leader.
+   */
   remove(memberId: string): void {
     const member = this.members.get(memberId);
     if (member !== undefined) {
@@ -254,7 +306,10 @@ export class GroupDraft implements Mutable<ClassicGroup> {
     this.pendingSyncMembers.delete(memberId);
   }
 
-  /** A static member came back without its id: the instance goes on under the new one. */
+  /**
+   * Replaces a static member that rejoined without its member id, mapping its group instance id to
+   * the new member.
+   */
   replaceStatic(oldMemberId: string, member: GroupMember): void {
     const old = this.member(oldMemberId);
     this.#take(old);

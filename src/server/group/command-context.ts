@@ -7,7 +7,7 @@ import type { HandleContext, Outcome, Reply, TimerChange } from "../coordinator/
 import type { GroupCommand } from "./commands.ts";
 import type { GroupRecord } from "./records.ts";
 
-/** Settings of a group, named as Kafka names them. */
+/** The broker configs that govern consumer groups. */
 export interface GroupOptions {
   /** `group.min.session.timeout.ms` */
   readonly minSessionTimeoutMs: number;
@@ -19,7 +19,7 @@ export interface GroupOptions {
   readonly initialRebalanceDelayMs: number;
   /** `offset.metadata.max.bytes` */
   readonly offsetMetadataMaxBytes: number;
-  /** Largest batch that the topic takes. */
+  /** Max batch size that __consumer_offsets accepts. */
   readonly maxBatchBytes: number;
   /** `offsets.retention.minutes`, in milliseconds. */
   readonly offsetsRetentionMs: number;
@@ -29,7 +29,10 @@ export interface GroupOptions {
 
 type TimerKind = "session" | "join" | "sync";
 
-/** What one command of a group decides, as it comes together. */
+/**
+ * The context of one group command. It provides the config and current time, and collects the
+ * command's records, replies and timer changes.
+ */
 export class GroupTurn {
   readonly options: GroupOptions;
   readonly nowMs: number;
@@ -54,7 +57,7 @@ export class GroupTurn {
     };
   }
 
-  /** Answers the command itself. */
+  /** Responds to the request that issued this command. */
   reply(response: unknown): void {
     this.replyTo(this.ticket, response);
   }
@@ -71,7 +74,7 @@ export class GroupTurn {
     this.#timers.push({ kind: "cancel", key });
   }
 
-  /** The member, or the id that was given out, has this long until its next sign of life. */
+  /** Restarts the session timer of a member or pending member. */
   renewSession(groupId: string, memberId: string, timeoutMs: number): void {
     this.schedule(timerKey("session", groupId, memberId), timeoutMs, {
       kind: "expireMember",
@@ -80,7 +83,10 @@ export class GroupTurn {
     });
   }
 
-  /** Takes the member out of the group, and its deadline with it. Requests of it that wait learn so. */
+  /**
+   * Removes a member from the group, cancels its session timer, and fails its waiting requests with
+   * UNKNOWN_MEMBER_ID.
+   */
   removeMember(group: GroupDraft, memberId: string): void {
     const member = group.members.get(memberId);
     if (member !== undefined) {
@@ -92,12 +98,12 @@ export class GroupTurn {
   }
 }
 
-/** Names a deadline. The length keeps ids with odd characters apart. */
+/** Builds the key of a group timer. The length prefix keeps keys unique when ids contain colons. */
 export function timerKey(kind: TimerKind, groupId: string, memberId = ""): string {
   return `${kind}:${groupId.length}:${groupId}:${memberId}`;
 }
 
-/** A JoinGroup that is refused. */
+/** Builds a JoinGroup error response. */
 export function joinError(memberId: string, error: ErrorName): JoinGroupResponse {
   return {
     throttleTimeMs: 0,
@@ -112,7 +118,7 @@ export function joinError(memberId: string, error: ErrorName): JoinGroupResponse
   };
 }
 
-/** A SyncGroup that is refused. */
+/** Builds a SyncGroup error response. */
 export function syncError(error: ErrorName): SyncGroupResponse {
   return {
     throttleTimeMs: 0,

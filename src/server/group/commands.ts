@@ -4,7 +4,7 @@ import type { HeartbeatRequest } from "../../protocol/messages/12-heartbeat.ts";
 import type { JoinGroupRequest } from "../../protocol/messages/11-join-group.ts";
 import type { SyncGroupRequest } from "../../protocol/messages/14-sync-group.ts";
 
-/** Who sent a request, as far as a group keeps it. */
+/** The API version, client id and host of the client that sent a group request. */
 export interface Caller {
   readonly apiVersion: number;
   readonly clientId: string;
@@ -15,7 +15,7 @@ export interface JoinCommand {
   readonly kind: "join";
   readonly request: JoinGroupRequest;
   readonly caller: Caller;
-  /** Tail of the member id, in case a new one is given out. */
+  /** Random suffix for the member id, used if the coordinator has to generate one. */
   readonly memberIdSuffix: string;
 }
 
@@ -47,7 +47,7 @@ export interface LeaveResult {
   readonly errorCode: number;
 }
 
-/** Offsets of topics and partitions that exist. */
+/** An OffsetCommit request. The caller has already filtered out unknown topics and partitions. */
 export interface CommitCommand {
   readonly kind: "commit";
   readonly apiVersion: number;
@@ -55,7 +55,7 @@ export interface CommitCommand {
   readonly generationId: number;
   readonly memberId: string;
   readonly groupInstanceId: string | null;
-  /** How long the offsets shall be kept; null: as long as the broker says. */
+  /** The retention that the client requested for these offsets, or null to use the broker's. */
   readonly retentionMs: bigint | null;
   readonly offsets: readonly OffsetToCommit[];
 }
@@ -69,13 +69,18 @@ export interface OffsetToCommit {
   readonly metadata: string;
 }
 
-/** Answers true when the group is gone, false when there is more to do: then it is asked again. */
+/**
+ * Deletes a group. The response is true once the group is gone, or false if offsets remain and the
+ * command must be repeated.
+ */
 export interface DeleteGroupCommand {
   readonly kind: "deleteGroup";
   readonly groupId: string;
 }
 
-/** Answers with an error code for each partition, in order. */
+/**
+ * Deletes committed offsets of a group. The response has one error code per partition, in order.
+ */
 export interface DeleteOffsetsCommand {
   readonly kind: "deleteOffsets";
   readonly groupId: string;
@@ -87,16 +92,16 @@ export interface TopicPartition {
   readonly partitionIndex: number;
 }
 
-/** Which offsets of a group are wanted. */
+/** Selects the committed offsets of a group to fetch. */
 export interface OffsetQuery {
   readonly groupId: string;
-  /** Null: all that the group has. */
+  /** The topics and partitions to fetch, or null for all of the group's offsets. */
   readonly topics: readonly TopicQuery[] | null;
 }
 
 export interface TopicQuery {
   readonly topic: string;
-  /** The topic as the caller knows it; ZERO_UUID: by name alone. */
+  /** The topic id that the offsets must belong to, or ZERO_UUID to match by name only. */
   readonly topicId: Uuid;
   readonly partitionIndexes: readonly number[];
 }
@@ -108,20 +113,20 @@ export interface FetchCommand {
 
 export interface TopicOffsets {
   readonly topic: string;
-  /** As of the commit; ZERO_UUID where it is not known. */
+  /** The id of the topic that the offsets were committed for, or ZERO_UUID if unknown. */
   readonly topicId: Uuid;
   readonly partitions: readonly PartitionOffset[];
 }
 
 export interface PartitionOffset {
   readonly partitionIndex: number;
-  /** -1: none. */
+  /** The committed offset, or -1 if there is none. */
   readonly offset: number;
   readonly leaderEpoch: number;
   readonly metadata: string;
 }
 
-/** What a deadline or the broker itself brings; nobody waits for an answer. */
+/** A group command that comes from a timer or from the broker itself, and has no response. */
 export type InternalCommand =
   | { readonly kind: "expireMember"; readonly groupId: string; readonly memberId: string }
   | { readonly kind: "completeJoin"; readonly groupId: string }
@@ -138,15 +143,19 @@ export type InternalCommand =
       readonly generationId: number;
       readonly error: ErrorName;
     }
-  /** Groups from `next` on are still to be looked at; null: a new round. */
+  /** Expires offsets. `round` is the scan to resume, or null to start a new one. */
   | { readonly kind: "expireOffsets"; readonly round: SweepRound | null }
   | {
       readonly kind: "deleteTopics";
-      /** By name. Another topic may have the name by now. */
+      /** The ids of the deleted topics, by name. A new topic may have reused the name since. */
       readonly topics: ReadonlyMap<string, Uuid>;
       readonly round: SweepRound | null;
     };
 
+/**
+ * The progress of a scan over all groups that takes several commands. `next` is the index of the
+ * next group to visit.
+ */
 export interface SweepRound {
   readonly groupIds: readonly string[];
   readonly next: number;

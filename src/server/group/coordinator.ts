@@ -43,23 +43,24 @@ export interface GroupCoordinatorDependencies {
   readonly random: Random;
   readonly logger: Logger;
   readonly offload: Offload;
-  /** Partitions of __consumer_offsets now; null: there is no such topic yet. */
+  /** Returns the partition count of __consumer_offsets, or null if the topic does not exist yet. */
   readonly partitionCount: () => number | null;
 }
 
 export type GroupCoordinatorOptions = GroupOptions & ShardOptions;
 
-/** A commit without what the coordinator fills in itself. */
+/** The arguments of an offset commit. */
 export type CommitRequest = Omit<CommitCommand, "kind">;
 
-/** Either what was asked for, or why not. */
+/** The result of a group coordinator call: a value, or a Kafka error name. */
 export type GroupAnswer<T> =
   | { readonly error: null; readonly value: T }
   | { readonly error: ErrorName };
 
 /**
- * The group coordinator of this broker: for each partition of __consumer_offsets that it leads, the
- * groups that hash to it (G8). Answers are error codes as Kafka 4 gives them; nothing throws at a client.
+ * This broker's group coordinator. It manages the groups that hash to the __consumer_offsets
+ * partitions that this broker leads. Failures are returned as the error codes that Kafka 4 uses,
+ * and are never thrown.
  */
 export class GroupCoordinator {
   readonly #clock: Clock;
@@ -80,30 +81,39 @@ export class GroupCoordinator {
     );
   }
 
-  /** This broker leads the partition of __consumer_offsets from now on, in this epoch. */
+  /**
+   * Called when this broker becomes the leader of a __consumer_offsets partition. Loads the
+   * partition's groups.
+   */
   onLeadership(partitionIndex: number, leaderEpoch: number, log: CoordinatorLog): void {
     this.#runtime.onLeadership(partitionIndex, leaderEpoch, log);
   }
 
-  /** It leads it no more. Idempotent. */
+  /**
+   * Called when this broker stops leading a __consumer_offsets partition. Unloads its groups.
+   * Idempotent.
+   */
   onResignation(partitionIndex: number): void {
     this.#runtime.onResignation(partitionIndex);
   }
 
-  /** The topics are gone: what groups have committed for them is removed. */
+  /** Removes the offsets that any group has committed for the deleted topics. */
   onTopicsDeleted(deleted: readonly { readonly name: string; readonly topicId: Uuid }[]): void {
     if (deleted.length === 0) return;
     const topics = new Map(deleted.map(({ name, topicId }) => [name, topicId]));
     this.#runtime.broadcast({ kind: "deleteTopics", topics, round: null });
   }
 
-  /** The partition of __consumer_offsets that owns the group; null before the topic exists. */
+  /**
+   * Returns the __consumer_offsets partition that stores the group, or null if the topic does not
+   * exist yet.
+   */
   partitionFor(groupId: string): number | null {
     const count = this.#partitionCount();
     return count === null ? null : coordinatorPartition(groupId, count);
   }
 
-  /** Parks the request until the group's generation is complete. */
+  /** Handles JoinGroup. The response is delayed until the join phase of the rebalance completes. */
   async joinGroup(request: JoinGroupRequest, caller: Caller): Promise<JoinGroupResponse> {
     if (request.groupId === "") return joinError(request.memberId, "INVALID_GROUP_ID");
     const { minSessionTimeoutMs, maxSessionTimeoutMs } = this.#options;
@@ -120,7 +130,10 @@ export class GroupCoordinator {
     return answer.error === null ? answer.value : joinError(request.memberId, answer.error);
   }
 
-  /** Parks the request until the leader has brought the assignment and it is committed. */
+  /**
+   * Handles SyncGroup. The response is delayed until the leader's assignment has arrived and is
+   * committed.
+   */
   async syncGroup(request: SyncGroupRequest): Promise<SyncGroupResponse> {
     if (request.groupId === "") return syncError("INVALID_GROUP_ID");
     const answer = await this.#submit<SyncGroupResponse>(request.groupId, {
@@ -128,7 +141,7 @@ export class GroupCoordinator {
       request,
     });
     if (answer.error === null) return answer.value;
-    // Clients do not expect "loading" here and give up. Joining again is what they would have to do anyway.
+    // Clients treat COORDINATOR_LOAD_IN_PROGRESS as fatal here. They would have to rejoin anyway.
     const isLoading = answer.error === "COORDINATOR_LOAD_IN_PROGRESS";
     return syncError(isLoading ? "REBALANCE_IN_PROGRESS" : answer.error);
   }
@@ -140,12 +153,13 @@ export class GroupCoordinator {
       request,
     });
     if (answer.error === null) return answer.value;
-    // As Kafka: the session starts when the group is loaded, and clients take "loading" for fatal.
+    // As in Kafka: clients treat COORDINATOR_LOAD_IN_PROGRESS as fatal here, and sessions start
+    // only after loading.
     const isLoading = answer.error === "COORDINATOR_LOAD_IN_PROGRESS";
     return heartbeatError(isLoading ? "NONE" : answer.error);
   }
 
-  /** A result for each member, in order. */
+  /** Handles LeaveGroup. Returns one result per member, in order. */
   leaveGroup(
     groupId: string,
     members: LeaveCommand["members"],
@@ -155,16 +169,18 @@ export class GroupCoordinator {
   }
 
   /**
-   * An error code for each offset, in order; given when all of them are committed (G3). The empty group
-   * id is a group like any other here and in `fetchOffsets`, as in Kafka: old simple consumers use it.
+   * Handles OffsetCommit. Resolves with one error code per offset, in order, once the records are
+   * committed (invariant `acked-commit-survives`). As in Kafka, the empty group id is valid here
+   * and in `fetchOffsets`, because old simple consumers use it.
    */
   commitOffsets(request: CommitRequest): Promise<GroupAnswer<readonly number[]>> {
     return this.#submit(request.groupId, { kind: "commit", ...request });
   }
 
   /**
-   * What the group has committed. With `requireStable` the answer takes in commits that are under way,
-   * and waits for them. A broker that was cut off does not tell of offsets that have been overtaken (G3).
+   * Handles OffsetFetch. With `requireStable`, the response includes commits that are in flight and
+   * waits for them. A broker whose leader lease has expired returns NOT_COORDINATOR, since its
+   * offsets may be stale.
    */
   async fetchOffsets(
     query: OffsetQuery,
@@ -177,11 +193,11 @@ export class GroupCoordinator {
     const partitionIndex = this.partitionFor(groupId);
     const isNewest = partitionIndex !== null && this.#runtime.mayAck(partitionIndex);
     const isAway = answer.error === null ? !isNewest : answer.error === "COORDINATOR_NOT_AVAILABLE";
-    // Consumers older than 3.9 know this one here, and look for the coordinator again.
+    // Consumers older than 3.9 handle NOT_COORDINATOR here by rediscovering the coordinator.
     return isAway ? { error: "NOT_COORDINATOR" } : answer;
   }
 
-  /** All groups whose coordinator is here and that the filter lets pass. */
+  /** Handles ListGroups: lists the groups on this coordinator that match the filter. */
   async listGroups(filter: GroupFilter): Promise<GroupAnswer<readonly GroupListing[]>> {
     try {
       const found = await this.#runtime.readAll((state) => listGroups(state, filter));
@@ -192,8 +208,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * The groups as a failover would find them, in order; null for one that is not there. The empty id is one
-   * like any other, as in Kafka.
+   * Handles DescribeGroups using the committed state. Returns one result per group, in order, with
+   * null for a group that does not exist. As in Kafka, the empty group id is valid.
    */
   async describeGroups(
     groupIds: readonly string[],
@@ -208,8 +224,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * Removes a group without members and all that it has committed: in one batch of the log, or in
-   * several when that is more than about half a MiB. GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP.
+   * Deletes an empty group and its offsets, in several batches if the tombstones exceed about 512
+   * KiB. Fails with GROUP_ID_NOT_FOUND or NON_EMPTY_GROUP.
    */
   async deleteGroup(groupId: string): Promise<GroupAnswer<true>> {
     for (;;) {
@@ -220,9 +236,10 @@ export class GroupCoordinator {
   }
 
   /**
-   * Removes what the group has committed for these partitions; an error code for each, in order:
-   * GROUP_SUBSCRIBED_TO_TOPIC while members read it. For all: GROUP_ID_NOT_FOUND, or NON_EMPTY_GROUP
-   * when the members are no consumers.
+   * Handles OffsetDelete. Returns one error code per partition, in order, with
+   * GROUP_SUBSCRIBED_TO_TOPIC for topics that the group still consumes. The whole request fails
+   * with GROUP_ID_NOT_FOUND, or with NON_EMPTY_GROUP if the group has members that are not
+   * consumers.
    */
   deleteOffsets(
     groupId: string,
@@ -232,7 +249,7 @@ export class GroupCoordinator {
     return this.#submit(groupId, { kind: "deleteOffsets", groupId, partitions });
   }
 
-  /** Ends everything that waits with NOT_COORDINATOR. Idempotent. */
+  /** Closes the coordinator, failing all waiting requests with NOT_COORDINATOR. Idempotent. */
   close(): Promise<void> {
     return this.#runtime.close();
   }
@@ -241,7 +258,7 @@ export class GroupCoordinator {
     const partitionIndex = this.partitionFor(groupId);
     if (partitionIndex === null) return { error: "NOT_COORDINATOR" };
     try {
-      // The core answers each kind of command with one type: group-commands.ts says which.
+      // Each kind of command has one fixed response type, which the caller names as T.
       return { error: null, value: (await this.#runtime.submit(partitionIndex, command)) as T };
     } catch (error) {
       return { error: refusalName(error) };

@@ -18,7 +18,10 @@ import { expirePendingSync, failSync, syncGroup } from "./sync-group.ts";
 type GroupOutcome = Outcome<GroupCommand, GroupRecord>;
 type DraftCommand = Exclude<InternalCommand, { kind: "expireOffsets" | "deleteTopics" }>;
 
-/** The classic group protocol and committed offsets, as decisions over a shard's state. */
+/**
+ * The group coordinator's state machine: the classic group protocol and committed offsets, with no
+ * I/O (Kafka's GroupCoordinatorShard).
+ */
 export class GroupCore implements CoordinatorCore<GroupsState, GroupCommand, GroupRecord> {
   readonly #options: GroupOptions;
 
@@ -70,7 +73,7 @@ export class GroupCore implements CoordinatorCore<GroupsState, GroupCommand, Gro
     return turn.outcome();
   }
 
-  /** Members that were in the log have their session to show themselves. */
+  /** Starts a session timer for every loaded member, and schedules offset expiration. */
   onLoaded(state: GroupsState, nowMs: number): GroupOutcome {
     const turn = new GroupTurn(this.#options, { nowMs, ticket: null });
     for (const [groupId, group] of [...state.groups.entries()]) {
@@ -78,7 +81,8 @@ export class GroupCore implements CoordinatorCore<GroupsState, GroupCommand, Gro
         turn.renewSession(groupId, memberId, sessionTimeoutMs);
       }
       if (group.members.size > this.#options.maxSize) {
-        // `group.max.size` was lowered. They rejoin, and so commit first; then the last ones are refused.
+        // `group.max.size` was lowered. Rebalance, so that members commit their offsets before the
+        // excess ones are rejected.
         const draft = GroupDraft.of(group);
         prepareRebalance(turn, draft);
         state.groups.set(groupId, draft);
@@ -89,7 +93,10 @@ export class GroupCore implements CoordinatorCore<GroupsState, GroupCommand, Gro
   }
 }
 
-/** A deadline, or a refusal of the log. The group may be gone, or past what the command is about. */
+/**
+ * Handles a command that a timer or a rejected append triggered for one group. The group may have
+ * been deleted or moved on since.
+ */
 function changeGroup(state: GroupsState, command: DraftCommand, turn: GroupTurn): void {
   const existing = state.groups.get(command.groupId);
   if (existing === undefined) return;

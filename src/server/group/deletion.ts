@@ -6,10 +6,16 @@ import { type GroupTurn, timerKey } from "./command-context.ts";
 import { writeGroupRecord } from "./replay.ts";
 import { Slice } from "./slice.ts";
 
-/** What one batch of a deletion writes: some thousand offsets, and half of the largest batch by default. */
+/**
+ * Max bytes of tombstones in one batch of a group deletion: a few thousand offsets, and half the
+ * default max batch size.
+ */
 const DELETION_BYTES = 512 * 1024;
 
-/** DeleteGroups, for one group: its offsets go first, so that none is ever there without its group. */
+/**
+ * Deletes one empty group (DeleteGroups). Offsets are deleted first, so that none outlives its
+ * group. Replies false if the batch filled up and the command must be repeated.
+ */
 export function deleteGroup(
   state: GroupsState,
   { groupId }: DeleteGroupCommand,
@@ -33,7 +39,10 @@ export function deleteGroup(
   turn.reply(true);
 }
 
-/** OffsetDelete: what members of the group do not read. The group stays, if only until it expires. */
+/**
+ * Handles OffsetDelete: deletes the offsets of topics that the group does not subscribe to. The
+ * group itself remains.
+ */
 export function deleteOffsets(
   state: GroupsState,
   { groupId, partitions }: DeleteOffsetsCommand,
@@ -41,7 +50,7 @@ export function deleteOffsets(
 ): void {
   const group = state.groups.get(groupId);
   if (group === undefined) throw new KafkaError("GROUP_ID_NOT_FOUND");
-  // Which topics the members of other protocols read cannot be known.
+  // Only the consumer protocol tells us which topics the members use.
   if (!isEmptyGroup(group) && !usesConsumerProtocol(group)) throw new KafkaError("NON_EMPTY_GROUP");
   const codes = partitions.map(({ topic, partitionIndex }) => {
     if (isSubscribedTo(group, topic)) return errorCode("GROUP_SUBSCRIBED_TO_TOPIC");

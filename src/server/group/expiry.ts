@@ -13,7 +13,7 @@ import { Slice } from "./slice.ts";
 
 const EXPIRE_KEY = "expire-offsets";
 
-/** The next round of expiry begins after `offsets.retention.check.interval.ms`. */
+/** Schedules the next offset expiration scan after `offsets.retention.check.interval.ms`. */
 export function scheduleExpiry(turn: GroupTurn): void {
   turn.schedule(EXPIRE_KEY, turn.options.offsetsRetentionCheckIntervalMs, {
     kind: "expireOffsets",
@@ -21,7 +21,10 @@ export function scheduleExpiry(turn: GroupTurn): void {
   });
 }
 
-/** Removes offsets that are past their retention, and groups that then hold nothing (G10). */
+/**
+ * Deletes offsets whose retention has passed, and empty groups that have no offsets left (invariant
+ * `offsets-expire-when-empty`).
+ */
 export function expireOffsets(state: GroupsState, round: SweepRound | null, turn: GroupTurn): void {
   const slice = new Slice(state, turn);
   const rest = sweep(state, round, slice, (group) => {
@@ -38,8 +41,9 @@ export function expireOffsets(state: GroupsState, round: SweepRound | null, turn
 }
 
 /**
- * Removes the offsets of topics that are gone. That may be long after they went (the log refused, the
- * shard was loading), so what was committed for a new topic of the same name is left alone (G3).
+ * Deletes the committed offsets of deleted topics. This may run long after the deletion, if the
+ * shard was loading or an append was rejected, so offsets of a new topic with the same name are
+ * kept.
  */
 export function deleteTopics(
   state: GroupsState,
@@ -63,7 +67,10 @@ export function deleteTopics(
   turn.schedule(key, 0, { ...command, round: rest });
 }
 
-/** Visits groups until the slice is full. What is left of the round; null: nothing. */
+/**
+ * Visits groups until the slice's budget is used up. Returns where to resume, or null if the scan
+ * is complete.
+ */
 function sweep(
   state: GroupsState,
   round: SweepRound | null,
@@ -80,7 +87,10 @@ function sweep(
   return null;
 }
 
-/** False when the slice was full before all offsets of the group had been looked at. */
+/**
+ * Deletes a group's expired offsets. Returns false if the slice filled up before all of them were
+ * checked.
+ */
 function expireOffsetsOf(state: GroupsState, group: ClassicGroup, slice: Slice): boolean {
   const retentionStartMs = retentionStart(group);
   const topics = state.offsets.get(group.groupId);
@@ -100,9 +110,11 @@ function expireOffsetsOf(state: GroupsState, group: ClassicGroup, slice: Slice):
 }
 
 /**
- * From when an offset's retention counts (KIP-211): of an empty group since it is empty, or since a later
- * commit from outside, of a simple group and of topics that a stable one has unsubscribed since the commit.
- * Null: nothing expires.
+ * Returns a function that gives the start of an offset's retention period (KIP-211), or null if
+ * none of the group's offsets can expire now.
+ *
+ * - Empty group: when it became empty, or the commit time if that is later.
+ * - Simple group, or a topic that a stable consumer group no longer subscribes to: the commit time.
  */
 function retentionStart(group: ClassicGroup): ((value: CommittedOffset) => number) | null {
   const sinceCommit = (value: CommittedOffset): number => value.commitTimestampMs;

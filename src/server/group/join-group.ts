@@ -21,20 +21,29 @@ import {
   writeGroup,
 } from "./rebalance.ts";
 
-/** How long a new member may wait for its first generation: until then it has no session (Kafka's too). */
+/**
+ * Max time that a new member may wait for its first join to complete, as in Kafka. It replaces the
+ * session timeout until then.
+ */
 const NEW_MEMBER_JOIN_TIMEOUT_MS = 5 * 60 * 1000;
-/** Ids given out in one group and not yet used. Each expires with its session timeout. */
+/**
+ * Max member ids per group that have been issued but not yet used to join. Each expires after its
+ * session timeout.
+ */
 const MAX_PENDING_MEMBERS = 10_000;
 
 interface Join {
   readonly turn: GroupTurn;
   readonly command: JoinCommand;
   readonly group: GroupDraft;
-  /** Copies: the request's buffers are slices of what the socket brought. */
+  /**
+   * The request's protocols, copied because the request's buffers point into the socket's read
+   * buffer.
+   */
   readonly protocols: readonly MemberProtocol[];
 }
 
-/** JoinGroup: a member comes, comes again, or changes what it says about itself. */
+/** Handles JoinGroup: a member joins, rejoins, or updates its protocol metadata. */
 export function joinGroup(state: GroupsState, command: JoinCommand, turn: GroupTurn): void {
   const { groupId, memberId } = command.request;
   const existing = state.groups.get(groupId);
@@ -59,7 +68,7 @@ export function joinGroup(state: GroupsState, command: JoinCommand, turn: GroupT
   const isKept = existing !== undefined || group.members.size + group.pendingMembers.size > 0;
   if (!isKept) return;
   state.groups.set(groupId, group);
-  // A group is in the log from its first member on, so that a failover finds the same groups.
+  // Write a record for a new group right away, so that the group still exists after a failover.
   if (existing === undefined && turn.records.length === 0) {
     const empty = GroupDraft.create(groupId, turn.nowMs);
     turn.records.push({ kind: "group", groupId, value: groupMetadataOf(empty) });
@@ -67,8 +76,9 @@ export function joinGroup(state: GroupsState, command: JoinCommand, turn: GroupT
 }
 
 /**
- * Kafka's rule for `group.max.size`: while members rejoin, those count that have come; afterwards the
- * members do. An empty group takes everybody.
+ * Whether the group can accept this member under `group.max.size`, by Kafka's rule. During the join
+ * phase only the members that have rejoined count; otherwise all members do. An empty group accepts
+ * any member.
  */
 function acceptsJoin(group: ClassicGroup, memberId: string, maxSize: number): boolean {
   if (memberId === "" && group.pendingMembers.size >= MAX_PENDING_MEMBERS) return false;
@@ -95,7 +105,8 @@ function joinAsNew(join: Join): void {
     else replaceStaticMember(join, oldMemberId, memberId);
     keepInstance(join, groupInstanceId, memberId);
   } else if (command.caller.apiVersion >= 4) {
-    // KIP-394: a client that never gets this answer leaves a name behind, not a member.
+    // KIP-394: if the client never receives this response, it leaves only a pending id behind and
+    // not a full member.
     group.pendingMembers.add(memberId);
     turn.renewSession(group.groupId, memberId, sessionTimeoutMs);
     turn.reply(joinError(memberId, "MEMBER_ID_REQUIRED"));
@@ -108,7 +119,8 @@ function joinAsKnown(join: Join): void {
   const { turn, group, command } = join;
   const { memberId, groupInstanceId } = command.request;
   if (group.pendingMembers.has(memberId)) {
-    // An id that was given out belongs to a dynamic member: Kafka takes an instance id here for a bug.
+    // Pending ids are issued to dynamic members only. Kafka also treats a group instance id here as
+    // an error.
     if (groupInstanceId === null) addMember(join, memberId);
     else turn.reply(joinError(memberId, "UNKNOWN_MEMBER_ID"));
     return;
@@ -126,12 +138,13 @@ function joinAsKnown(join: Join): void {
       updateMember(join, member);
       break;
     case "CompletingRebalance":
-      // It may have missed the answer; then the generation is still the same.
+      // With unchanged metadata, the member probably missed the response. Resend it for the current
+      // generation.
       if (isSame) turn.reply(joinedResponse(group, memberId));
       else updateMember(join, member);
       break;
     case "Stable":
-      // The leader rejoins to ask for a new assignment, for example when a topic has grown.
+      // The leader rejoins to trigger a new assignment, for example after partitions were added.
       if (isLeader || !isSame) updateMember(join, member);
       else turn.reply({ ...joinedResponse(group, memberId), members: [] });
       break;
@@ -171,7 +184,10 @@ function updateMember(join: Join, member: GroupMember): void {
   rebalanceOrCompleteJoin(turn, group);
 }
 
-/** The member as this request describes it. A request of it that still waited is sent to join again. */
+/**
+ * Returns the member updated from this JoinGroup request. An earlier JoinGroup that is still
+ * waiting fails with REBALANCE_IN_PROGRESS.
+ */
 function rejoined(join: Join, member: GroupMember): GroupMember {
   const { turn, command } = join;
   turn.replyTo(member.joinTicket, joinError(member.memberId, "REBALANCE_IN_PROGRESS"));
@@ -184,7 +200,9 @@ function rejoined(join: Join, member: GroupMember): GroupMember {
   };
 }
 
-/** A static member restarted: it gets a new id and the old one is fenced (KIP-345, G9). */
+/**
+ * Handles a restarted static member: it gets a new member id, and the old id is fenced (KIP-345).
+ */
 function replaceStaticMember(join: Join, oldMemberId: string, memberId: string): void {
   const { turn, group } = join;
   const oldLeaderId = group.leaderId;
@@ -204,7 +222,7 @@ function replaceStaticMember(join: Join, oldMemberId: string, memberId: string):
       }
       break;
     case "CompletingRebalance":
-      // The leader may already have assigned to the old id.
+      // The leader may already have computed an assignment for the old member id.
       prepareRebalance(turn, group);
       break;
     case "PreparingRebalance":
@@ -214,14 +232,18 @@ function replaceStaticMember(join: Join, oldMemberId: string, memberId: string):
   }
 }
 
-/** The replaced member takes over the assignment without a rebalance. */
+/**
+ * Lets a restarted static member take over its previous assignment without a rebalance (invariant
+ * `static-member-keeps-assignment`).
+ */
 function keepGeneration(join: Join, memberId: string, oldLeaderId: string | null): void {
   const { turn, group, command } = join;
   const response = joinedResponse(group, memberId);
   if (command.caller.apiVersion >= 9) {
     turn.reply({ ...response, skipAssignment: group.leaderId === memberId });
   } else {
-    // Told that it leads, an older client would assign anew and change nothing but confuse (KAFKA-13542).
+    // Report the old leader id. An older client that saw itself as leader would compute an
+    // assignment that is never used (KAFKA-13542).
     turn.reply({ ...response, leader: oldLeaderId ?? "", members: [] });
   }
   group.update({ ...group.member(memberId), joinTicket: null });
@@ -229,8 +251,9 @@ function keepGeneration(join: Join, memberId: string, oldLeaderId: string | null
 }
 
 /**
- * A generation is written down with its assignments. Until then the log may know the instance by an id that it had
- * before, and a failover would fence it, which clients take for final: so the new id takes that one's place.
+ * Rewrites the group's last record with a static member's new member id. The group is normally
+ * written only once it has its assignments. A failover before then would load the old id and fence
+ * the member, which clients treat as fatal.
  */
 function keepInstance({ turn, group }: Join, groupInstanceId: string, memberId: string): void {
   const { written } = group;
@@ -243,7 +266,7 @@ function keepInstance({ turn, group }: Join, groupInstanceId: string, memberId: 
   });
 }
 
-/** Version 0 has one timeout for both. */
+/** Returns the request's rebalance timeout. JoinGroup v0 has none and uses the session timeout. */
 function rebalanceTimeoutMsOf({ request, caller }: JoinCommand): number {
   return caller.apiVersion === 0 ? request.sessionTimeoutMs : request.rebalanceTimeoutMs;
 }

@@ -6,10 +6,16 @@ import {
 } from "./classic-group.ts";
 import type { GroupsState } from "./state.ts";
 
-/** Kafka's name for groups of this protocol, beside "consumer", "share" and "streams". */
+/**
+ * Kafka's group type for the classic protocol. The other types are "consumer", "share" and
+ * "streams".
+ */
 const GROUP_TYPE = "classic";
 
-/** Which groups are wanted; without entries: all. Upper and lower case are the same. */
+/**
+ * The state and type filters of a ListGroups request. Matching is case-insensitive, and an empty
+ * list matches all groups.
+ */
 export interface GroupFilter {
   readonly states: readonly string[];
   readonly types: readonly string[];
@@ -17,7 +23,7 @@ export interface GroupFilter {
 
 export interface GroupListing {
   readonly groupId: string;
-  /** Empty for a simple group. */
+  /** The group's protocol type, or the empty string for a simple group. */
   readonly protocolType: string;
   readonly groupState: GroupState;
   readonly groupType: string;
@@ -26,7 +32,10 @@ export interface GroupListing {
 export interface GroupDescription {
   readonly groupState: GroupState;
   readonly protocolType: string;
-  /** Empty unless the group is stable, as are the members' metadata. */
+  /**
+   * The selected protocol's name. Like the members' metadata, it is empty unless the group is
+   * Stable.
+   */
   readonly protocolData: string;
   readonly members: readonly DescribedMember[];
 }
@@ -40,7 +49,7 @@ export interface DescribedMember {
   readonly memberAssignment: Buffer;
 }
 
-/** ListGroups, for one shard. */
+/** Lists the groups of one shard that match the filter, using the committed state. */
 export function listGroups(state: GroupsState, filter: GroupFilter): readonly GroupListing[] {
   const states = new Set(filter.states.map((name) => name.trim().toLowerCase()));
   const types = new Set(filter.types.map((name) => name.trim().toLowerCase()));
@@ -58,7 +67,7 @@ export function listGroups(state: GroupsState, filter: GroupFilter): readonly Gr
   return found;
 }
 
-/** DescribeGroups, for one group; null: there is none. */
+/** Describes one group using the committed state. Returns null if the group does not exist. */
 export function describeGroup(state: GroupsState, groupId: string): GroupDescription | null {
   const group = state.groups.getCommitted(groupId);
   if (group === undefined) return null;

@@ -12,7 +12,10 @@ import type { GroupsState } from "./state.ts";
 import type { GroupTurn } from "./command-context.ts";
 import { completeJoin, maybeCompleteJoin, prepareRebalance } from "./rebalance.ts";
 
-/** Heartbeat: renews the session, and tells of a rebalance. No group without members accepts one (G11). */
+/**
+ * Handles Heartbeat: renews the member's session and reports whether a rebalance is in progress.
+ * Throws KafkaError for an unknown or fenced member or a stale generation.
+ */
 export function heartbeat(
   state: GroupsState,
   { request }: HeartbeatCommand,
@@ -43,8 +46,8 @@ function heartbeatError(
 }
 
 /**
- * LeaveGroup: each member by its id, by its instance id, or by both (an operator removes a static one
- * by its instance id alone). One rebalance for all of them.
+ * Handles LeaveGroup. A member is identified by member id, group instance id, or both; admin
+ * clients remove static members by instance id alone. Triggers at most one rebalance.
  */
 export function leaveGroup(state: GroupsState, command: LeaveCommand, turn: GroupTurn): void {
   const existing = state.groups.get(command.groupId);
@@ -81,21 +84,25 @@ function leaveResult(leaving: LeavingMember, error: ErrorName): LeaveResult {
   return { memberId, groupInstanceId, errorCode: errorCode(error) };
 }
 
-/** A session has run out, a member's or that of an id that was given out. */
+/** Removes a member or pending member whose session has expired, and rebalances if needed. */
 export function expireMember(turn: GroupTurn, group: GroupDraft, memberId: string): void {
   const member = group.members.get(memberId);
   if (member === undefined && !group.pendingMembers.has(memberId)) return;
   if (member !== undefined && isExcused(member)) return;
   turn.removeMember(group, memberId);
   if (group.state === "PreparingRebalance") {
-    // Also in the initial rebalance: whoever it waited for may be the one that is gone.
+    // This includes the initial rebalance, which may have been waiting only for the expired member.
     if (hasAllMembersJoined(group)) completeJoin(turn, group);
   } else if (member !== undefined) {
     prepareRebalance(turn, group);
   }
 }
 
-/** Whoever waits for us cannot send heartbeats. A new member may have gone unseen, so it is not excused. */
+/**
+ * Whether the member is exempt from session expiry because it is blocked in JoinGroup or SyncGroup
+ * and cannot send heartbeats. New members are not exempt, since they may have disconnected
+ * unnoticed.
+ */
 function isExcused(member: GroupMember): boolean {
   return !member.isNew && (member.joinTicket !== null || member.syncTicket !== null);
 }

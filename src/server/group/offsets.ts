@@ -16,8 +16,8 @@ import { writeGroupRecord } from "./replay.ts";
 const INT64_MAX = 2n ** 63n - 1n;
 
 /**
- * OffsetCommit. Answers with an error code for each offset, in order. Throws when the caller may not
- * commit at all (G2).
+ * Handles OffsetCommit and replies with one error code per offset, in order. Throws KafkaError if
+ * the sender may not commit for this group (invariant `stale-commit-rejected`).
  */
 export function commitOffsets(state: GroupsState, command: CommitCommand, turn: GroupTurn): void {
   const group = state.groups.get(command.groupId);
@@ -25,7 +25,7 @@ export function commitOffsets(state: GroupsState, command: CommitCommand, turn: 
   if (error !== null) throw new KafkaError(error);
   const member = group?.members.get(command.memberId);
   if (member !== undefined) {
-    // A commit is a sign of life.
+    // A commit also counts as a heartbeat.
     turn.renewSession(command.groupId, member.memberId, member.sessionTimeoutMs);
   }
   const codes = command.offsets.map((offset) => {
@@ -38,13 +38,19 @@ export function commitOffsets(state: GroupsState, command: CommitCommand, turn: 
   turn.reply(codes);
 }
 
-/** A group that does not exist takes offsets only from outside: it then is a simple group. */
+/**
+ * Validates a commit to a group that does not exist. Only a commit without a generation is
+ * accepted, and it creates a simple group.
+ */
 function unknownGroupError(command: CommitCommand): ErrorName | null {
   if (command.generationId < 0) return null;
   return command.apiVersion >= 9 ? "GROUP_ID_NOT_FOUND" : "ILLEGAL_GENERATION";
 }
 
-/** Kafka's validateOffsetCommit. */
+/**
+ * Validates the member and generation of a commit, as Kafka's validateOffsetCommit does. Returns
+ * the error, or null.
+ */
 function commitError(group: ClassicGroup, command: CommitCommand): ErrorName | null {
   const { memberId, groupInstanceId, generationId } = command;
   if (generationId < 0 && group.state === "Empty") return null;
@@ -52,7 +58,7 @@ function commitError(group: ClassicGroup, command: CommitCommand): ErrorName | n
   const error = memberError(group, memberId, groupInstanceId);
   if (error !== null) return error;
   if (generationId !== group.generationId) return "ILLEGAL_GENERATION";
-  // Its generation is about to begin: what it says about the one before is no longer its to say.
+  // The member has joined the new generation but has no assignment yet, so it owns no partitions.
   return group.state === "CompletingRebalance" ? "REBALANCE_IN_PROGRESS" : null;
 }
 
@@ -80,8 +86,9 @@ function expireTimestampMs(retentionMs: bigint | null, nowMs: number): bigint | 
 }
 
 /**
- * What the group has committed. "committed" leaves out what a failover could still take back; "latest"
- * is for an answer that waits until it is committed. An unknown group has no offsets, and is no error.
+ * Looks up a group's offsets. The "committed" view omits writes that a failover could still undo.
+ * The "latest" view includes them, and is for responses that wait for the commit. An unknown group
+ * has no offsets, which is not an error.
  */
 export function findOffsets(
   state: GroupsState,
@@ -122,7 +129,10 @@ export function findOffsets(
   });
 }
 
-/** Committed for another topic of the same name: one of the two has been deleted. */
+/**
+ * Whether the offset was committed for a different topic with the same name, that is, before or
+ * after the topic was recreated.
+ */
 export function isOtherTopic(value: CommittedOffset, topicId: Uuid): boolean {
   return topicId !== ZERO_UUID && value.topicId !== ZERO_UUID && value.topicId !== topicId;
 }

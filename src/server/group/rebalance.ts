@@ -14,13 +14,19 @@ import {
 import { type GroupTurn, syncError, timerKey } from "./command-context.ts";
 import { subscribedTopicsOf } from "./subscription.ts";
 
-/** Starts a rebalance where the state allows it; otherwise sees whether the one that runs can end. */
+/**
+ * Starts a rebalance or, if the group is already in the join phase, completes that phase if all
+ * members have joined.
+ */
 export function rebalanceOrCompleteJoin(turn: GroupTurn, group: GroupDraft): void {
   if (group.state === "PreparingRebalance") maybeCompleteJoin(turn, group);
   else prepareRebalance(turn, group);
 }
 
-/** All members shall join again: whoever waits for an assignment is told so. */
+/**
+ * Moves the group to PreparingRebalance, so that all members must rejoin. Waiting SyncGroup
+ * requests fail with REBALANCE_IN_PROGRESS.
+ */
 export function prepareRebalance(turn: GroupTurn, group: GroupDraft): void {
   if (group.state === "CompletingRebalance") resetAssignments(turn, group, "REBALANCE_IN_PROGRESS");
   group.pendingSyncMembers.clear();
@@ -38,13 +44,19 @@ export function prepareRebalance(turn: GroupTurn, group: GroupDraft): void {
   }
 }
 
-/** Ends the join phase when everybody is there. The initial rebalance waits for its delay instead. */
+/**
+ * Completes the join phase if all members have joined. The initial rebalance waits for its delay
+ * instead.
+ */
 export function maybeCompleteJoin(turn: GroupTurn, group: GroupDraft): void {
   if (group.state !== "PreparingRebalance" || group.previousState === "Empty") return;
   if (hasAllMembersJoined(group)) completeJoin(turn, group);
 }
 
-/** The delay of the initial rebalance has passed: once more while new members keep coming. */
+/**
+ * Called when the initial rebalance delay expires. Extends the delay if new members joined during
+ * it, and otherwise completes the join phase.
+ */
 export function completeInitialJoin(
   turn: GroupTurn,
   group: GroupDraft,
@@ -62,8 +74,9 @@ export function completeInitialJoin(
 }
 
 /**
- * The join phase ends: dynamic members that did not come are out, and the next generation begins (G1).
- * Its members are told; an empty generation is written down at once, as no leader will.
+ * Completes the join phase: removes dynamic members that did not rejoin, starts the next
+ * generation, and responds to the waiting JoinGroup requests. A generation without members is
+ * written immediately, since no leader will send an assignment.
  */
 export function completeJoin(turn: GroupTurn, group: GroupDraft): void {
   if (group.state !== "PreparingRebalance") return;
@@ -74,7 +87,8 @@ export function completeJoin(turn: GroupTurn, group: GroupDraft): void {
     }
   }
   if (group.members.size > 0 && !electJoinedLeader(group)) {
-    // Only static members are left and none has come: their sessions decide.
+    // Only static members remain and none has rejoined. Wait until they do or their sessions
+    // expire.
     scheduleJoin(turn, group);
     return;
   }
@@ -102,7 +116,7 @@ export function completeJoin(turn: GroupTurn, group: GroupDraft): void {
   });
 }
 
-/** Gives everybody who waits for an assignment the error, and forgets the assignments. */
+/** Clears all assignments and fails the waiting SyncGroup requests with `error`. */
 export function resetAssignments(turn: GroupTurn, group: GroupDraft, error: ErrorName): void {
   for (const member of [...group.members.values()]) {
     if (member.syncTicket !== null) {
@@ -113,7 +127,7 @@ export function resetAssignments(turn: GroupTurn, group: GroupDraft, error: Erro
   }
 }
 
-/** What a member learns about its generation. Only the leader sees the others (G7). */
+/** Builds a member's successful JoinGroup response. Only the leader receives the member list. */
 export function joinedResponse(group: ClassicGroup, memberId: string): JoinGroupResponse {
   return {
     throttleTimeMs: 0,
@@ -136,13 +150,16 @@ function joinedMembers(group: ClassicGroup): JoinGroupResponse["members"] {
   }));
 }
 
-/** Writes down what a failover is to find of the group. */
+/** Writes a group metadata record, and remembers it as the state that a failover would load. */
 export function writeGroup(turn: GroupTurn, group: GroupDraft, value: GroupMetadataValue): void {
   group.written = value;
   turn.records.push({ kind: "group", groupId: group.groupId, value });
 }
 
-/** The group as a record; members with their assignments. */
+/**
+ * Converts a group, including its members and their assignments, to the value of a group metadata
+ * record.
+ */
 export function groupMetadataOf(group: ClassicGroup): GroupMetadataValue {
   return {
     protocolType: group.protocolType ?? "",
@@ -163,7 +180,10 @@ export function groupMetadataOf(group: ClassicGroup): GroupMetadataValue {
   };
 }
 
-/** What the consumers of the generation asked for; null where that cannot be known. */
+/**
+ * Returns the union of the members' subscribed topics, or null if the group is not a consumer group
+ * or a subscription cannot be parsed.
+ */
 export function computeSubscribedTopics(group: ClassicGroup): ReadonlySet<string> | null {
   if (!usesConsumerProtocol(group)) return null;
   const all = new Set<string>();
@@ -176,7 +196,10 @@ export function computeSubscribedTopics(group: ClassicGroup): ReadonlySet<string
   return all;
 }
 
-/** A leader that did not come hands over to one that did. False: nobody came. */
+/**
+ * Ensures that the group leader is a member that has rejoined, choosing a new one if needed.
+ * Returns false if no member has rejoined.
+ */
 function electJoinedLeader(group: GroupDraft): boolean {
   const leader = group.leaderId === null ? undefined : group.members.get(group.leaderId);
   if (leader !== undefined && leader.joinTicket !== null) return true;

@@ -13,16 +13,19 @@ import {
 import type { Message } from "../../protocol/codec/schema.ts";
 import type { KeyValue } from "../coordinator/core.ts";
 
-/** An offset as it was committed. */
+/** A committed offset and its metadata, as stored in __consumer_offsets. */
 export interface CommittedOffset {
   readonly offset: number;
-  /** -1: not given. */
+  /** The leader epoch that the client committed with the offset, or -1 if it gave none. */
   readonly leaderEpoch: number;
   readonly metadata: string;
   readonly commitTimestampMs: number;
-  /** Asked for by the client (OffsetCommit 2 to 4); null: the broker's retention applies. */
+  /**
+   * The expiration time that the client requested (OffsetCommit v2 to v4), or null if the broker's
+   * retention applies.
+   */
   readonly expireTimestampMs: bigint | null;
-  /** ZERO_UUID in records that do not have it. */
+  /** The topic's id, or ZERO_UUID if the record version does not have one. */
   readonly topicId: Uuid;
 }
 
@@ -41,7 +44,7 @@ export type GroupRecord =
       readonly value: GroupMetadataValue | null;
     };
 
-/** Versions of keys and values as Kafka 4.4 writes them, and Burrow reads them (protocol.md). */
+/** The key and value versions that Kafka 4.4 writes and that tools such as Burrow read. */
 const OFFSET_KEY_VERSION = 1;
 const LEGACY_OFFSET_KEY_VERSION = 0;
 const GROUP_KEY_VERSION = 2;
@@ -49,7 +52,7 @@ const OFFSET_VALUE_VERSION = 4;
 const OFFSET_VALUE_VERSION_WITH_EXPIRY = 1;
 const GROUP_VALUE_VERSION = 3;
 
-/** Key and value, each with its int16 version first. */
+/** Encodes a __consumer_offsets record. The key and the value each start with an int16 version. */
 export function encodeGroupRecord(record: GroupRecord): KeyValue {
   if (record.kind === "group") {
     return {
@@ -68,8 +71,8 @@ export function encodeGroupRecord(record: GroupRecord): KeyValue {
 }
 
 /**
- * The record; null when its key is of a type that is not kept here (the newer group protocols).
- * Throws KafkaError CORRUPT_MESSAGE when it is not what its version says.
+ * Decodes a __consumer_offsets record. Returns null for unsupported key types, such as those of the
+ * newer group protocols. Throws KafkaError CORRUPT_MESSAGE if the record is malformed.
  */
 export function decodeGroupRecord(key: Buffer, value: Buffer | null): GroupRecord | null {
   try {

@@ -5,7 +5,10 @@ import type { GroupRecord } from "./records.ts";
 import type { GroupsState } from "./state.ts";
 import { computeSubscribedTopics, groupMetadataOf } from "./rebalance.ts";
 
-/** What a command writes, and what holds for it and those after it at once. */
+/**
+ * Adds a record to a command's output and applies it to the state immediately, so that later
+ * commands see it.
+ */
 export function writeGroupRecord(
   state: GroupsState,
   turn: { readonly records: GroupRecord[] },
@@ -15,7 +18,7 @@ export function writeGroupRecord(
   replayGroupRecord(state, record);
 }
 
-/** Applies a record: the durable part of the state is a function of the log alone (G3). */
+/** Applies a record to the state. The durable part of the state depends on the log alone. */
 export function replayGroupRecord(state: GroupsState, record: GroupRecord): void {
   const { groupId } = record;
   if (record.kind === "group") {
@@ -28,12 +31,16 @@ export function replayGroupRecord(state: GroupsState, record: GroupRecord): void
     state.deleteOffset(groupId, topic, partitionIndex);
     return;
   }
-  // Offsets without a group: a consumer that assigns itself. Its group holds offsets and nothing else.
+  // A consumer with manually assigned partitions commits without joining. Create a simple group for
+  // its offsets.
   if (!state.groups.has(groupId)) state.groups.set(groupId, GroupDraft.create(groupId, null));
   state.setOffset(groupId, topic, partitionIndex, value);
 }
 
-/** The group as it was written: stable with its members, or empty. */
+/**
+ * Rebuilds a group from its metadata record. The group is Stable if it has members, and Empty
+ * otherwise.
+ */
 function groupOf(groupId: string, value: GroupMetadataValue): ClassicGroup {
   const stateTimestampMs = value.currentStateTimestamp === -1 ? null : value.currentStateTimestamp;
   const group = GroupDraft.create(groupId, stateTimestampMs);
@@ -68,7 +75,7 @@ function groupOf(groupId: string, value: GroupMetadataValue): ClassicGroup {
     if (value.leader !== null && group.members.has(value.leader)) group.leaderId = value.leader;
   }
   group.subscribedTopics = computeSubscribedTopics(group);
-  // Not the value itself, whose bytes are slices of what was read.
+  // Do not keep `value` itself, because its buffers point into the log read buffer.
   group.written = groupMetadataOf(group);
   return group;
 }

@@ -3,13 +3,19 @@ import type { GroupsState } from "./state.ts";
 import type { GroupTurn } from "./command-context.ts";
 import { writeGroupRecord } from "./replay.ts";
 
-/** One command looks at this many offsets at most, and writes about this many bytes: then the next. */
+/**
+ * The budget of one cleanup command: max groups and offsets scanned, and approximate max bytes
+ * written.
+ */
 const SLICE_OFFSETS = 10_000;
 const SLICE_BYTES = 128 * 1024;
-/** What a tombstone costs besides its names. */
+/** Upper bound on the size of a tombstone, excluding the group id and topic name. */
 const TOMBSTONE_BYTES = 64;
 
-/** What one command that removes many things has looked at and written so far. */
+/**
+ * One bounded step of a bulk deletion. It writes tombstones and tracks how much the command has
+ * scanned and written, so that large cleanups are split over several commands.
+ */
 export class Slice {
   readonly #state: GroupsState;
   readonly #turn: GroupTurn;
@@ -20,7 +26,7 @@ export class Slice {
   constructor(state: GroupsState, turn: GroupTurn, maxBytes = SLICE_BYTES) {
     this.#state = state;
     this.#turn = turn;
-    // Where only small batches are taken, the slices are small as well.
+    // Stay well below the topic's max batch size.
     this.#maxBytes = Math.min(maxBytes, turn.options.maxBatchBytes / 2);
   }
 
@@ -32,12 +38,15 @@ export class Slice {
     return this.#turn.options.offsetsRetentionMs;
   }
 
-  /** The records make a batch that is large enough. */
+  /** Whether the tombstones written so far have reached the byte limit. */
   get isFull(): boolean {
     return this.#bytes >= this.#maxBytes;
   }
 
-  /** Time for others, between two groups. */
+  /**
+   * Whether the byte limit or scan limit is reached, so that the command should stop before the
+   * next group.
+   */
   get isDone(): boolean {
     return this.isFull || this.#looked >= SLICE_OFFSETS;
   }

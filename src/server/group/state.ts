@@ -6,11 +6,14 @@ import type { Timeline } from "../coordinator/timeline.ts";
 type PartitionOffsets = TimelineMap<number, CommittedOffset>;
 type TopicOffsetsMap = TimelineMap<string, PartitionOffsets>;
 
-/** Everything that one shard knows. Groups end with their last offset, offsets with retention. */
+/**
+ * The groups and committed offsets of one __consumer_offsets partition. Offsets expire by
+ * retention, and an empty group is deleted with its last offset.
+ */
 export class GroupsState {
   readonly #timeline: Timeline;
   readonly groups: TimelineMap<string, ClassicGroup>;
-  /** By group id, topic, partition. No map in it is empty. */
+  /** Committed offsets by group id, topic and partition. Nested maps are never empty. */
   readonly offsets: TimelineMap<string, TopicOffsetsMap>;
 
   constructor(timeline: Timeline) {

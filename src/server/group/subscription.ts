@@ -1,6 +1,7 @@
 /**
- * The topics in a consumer's metadata (ConsumerProtocolSubscription). Every version begins as version 0
- * does, so only that much is read, whatever comes after. Null when the bytes are something else.
+ * Parses the topic list from a consumer's protocol metadata (ConsumerProtocolSubscription). Every
+ * version starts with the same fields as version 0, so the rest is ignored. Returns null if the
+ * metadata is malformed.
  */
 export function subscribedTopicsOf(metadata: Buffer): readonly string[] | null {
   if (metadata.length < 6 || metadata.readInt16BE(0) < 0) return null;

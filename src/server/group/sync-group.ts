@@ -14,7 +14,10 @@ import type { GroupsState } from "./state.ts";
 import { type GroupTurn, syncError, timerKey } from "./command-context.ts";
 import { groupMetadataOf, prepareRebalance, resetAssignments, writeGroup } from "./rebalance.ts";
 
-/** SyncGroup: members fetch their assignment, the leader brings everybody's (G7). */
+/**
+ * Handles SyncGroup: the leader supplies all assignments, and each member receives its own
+ * (invariant `one-assignment-per-generation`).
+ */
 export function syncGroup(state: GroupsState, command: SyncCommand, turn: GroupTurn): void {
   const { request } = command;
   const existing = state.groups.get(request.groupId);
@@ -35,7 +38,10 @@ export function syncGroup(state: GroupsState, command: SyncCommand, turn: GroupT
   state.groups.set(group.groupId, group);
 }
 
-/** The log refused the assignments: nobody has one, and everybody joins again. */
+/**
+ * Handles the log's rejection of a generation's assignments: fails the waiting SyncGroup requests
+ * and starts a new rebalance.
+ */
 export function failSync(
   turn: GroupTurn,
   group: GroupDraft,
@@ -47,7 +53,10 @@ export function failSync(
   prepareRebalance(turn, group);
 }
 
-/** The rebalance timeout has passed since the generation began: who has not synced is out. */
+/**
+ * Removes the members that did not send SyncGroup within the rebalance timeout, and starts a new
+ * rebalance.
+ */
 export function expirePendingSync(turn: GroupTurn, group: GroupDraft, generationId: number): void {
   if (group.generationId !== generationId || group.pendingSyncMembers.size === 0) return;
   if (group.state !== "CompletingRebalance" && group.state !== "Stable") return;
@@ -69,7 +78,10 @@ function refusalOf(group: ClassicGroup, { request }: SyncCommand): ErrorName | n
   return group.state === "PreparingRebalance" ? "REBALANCE_IN_PROGRESS" : null;
 }
 
-/** Versions below 5 do not say. */
+/**
+ * Whether the request and the group name different protocols. Null, as sent before SyncGroup v5,
+ * matches anything.
+ */
 function differs(requested: string | null, actual: string | null): boolean {
   return requested !== null && actual !== null && requested !== actual;
 }
@@ -82,7 +94,7 @@ function waitForAssignment(turn: GroupTurn, group: GroupDraft, memberId: string)
 
 function assign(turn: GroupTurn, group: GroupDraft, { request }: SyncCommand): void {
   const { groupId, generationId } = group;
-  // Copies: the request's buffers are slices of what the socket brought.
+  // Copy the assignments, because the request's buffers point into the socket's read buffer.
   const assignments = new Map(
     request.assignments.map(({ memberId, assignment }) => [memberId, Buffer.from(assignment)]),
   );
@@ -92,7 +104,7 @@ function assign(turn: GroupTurn, group: GroupDraft, { request }: SyncCommand): v
     group.update({ ...member, assignment, syncTicket: null });
     if (member.syncTicket === null) continue;
     turn.replyTo(member.syncTicket, assignedResponse(group, assignment));
-    // A session that ran out meanwhile was let pass, so it must be started anew.
+    // The session timer may have fired and been ignored while the member waited, so restart it.
     turn.renewSession(groupId, member.memberId, member.sessionTimeoutMs);
   }
   writeGroup(turn, group, groupMetadataOf(group));

@@ -1,9 +1,9 @@
 import type { Uuid } from "../../base/ids.ts";
 
-/** What the coordinator's handlers ask the metadata image. */
+/** The topic lookups that the group request handlers need from the metadata image. */
 export interface TopicLookup {
   topicId(name: string): Uuid | undefined;
   topicName(topicId: Uuid): string | undefined;
-  /** Undefined: there is no such topic. */
+  /** Returns the topic's partition count, or undefined if the topic does not exist. */
   partitionCount(name: string): number | undefined;
 }

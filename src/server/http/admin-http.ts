@@ -6,23 +6,30 @@ import { type Clock, delay } from "../../base/clock.ts";
 import type { HealthCheck } from "./health.ts";
 import { MetricsText } from "./metrics-text.ts";
 
-/** What the admin port asks of the broker. */
+/** The part of the broker that the admin HTTP server exposes. */
 export interface ObservedBroker {
   health(): readonly HealthCheck[];
-  /** In the text form of Prometheus. */
+  /** Returns the broker's metrics in the Prometheus text format. */
   metrics(): Promise<string>;
 }
 
-/** Scrapers and probes are few; nobody else is to make the broker hold anything here. */
+/**
+ * Enough for scrapers and health probes, and low enough that this port cannot exhaust the broker's
+ * resources.
+ */
 const MAX_CONNECTIONS = 64;
 const TIMEOUT_MS = 10_000;
-/** The first scrape waits for some samples of the event loop's delay: the least of none is told as 292 years. */
+/**
+ * How long the first scrape waits for event loop delay samples. With no samples, Node reports a
+ * minimum delay of 292 years.
+ */
 const FIRST_SAMPLES_MS = 50;
 
 /**
- * The HTTP port for whoever watches over the broker: `/livez` (the process answers), `/readyz` (clients
- * may come; named checks) and `/metrics`. Opened when requests are served already: what it is made of
- * takes a tenth of a second to load.
+ * The admin HTTP server: `/livez` (the process is responsive), `/readyz` (the broker can serve
+ * clients, with the result of each check) and `/metrics`.
+ *
+ * It is opened after the broker starts serving, because its dependencies take about 100 ms to load.
  */
 export class AdminHttp {
   readonly #server: FastifyInstance;
@@ -33,7 +40,9 @@ export class AdminHttp {
     this.port = port;
   }
 
-  /** Rejects with what the operating system says when the address cannot be bound. */
+  /**
+   * Starts the server. Rejects with the operating system's error if the address cannot be bound.
+   */
   static async open(
     broker: ObservedBroker,
     address: { readonly host: string; readonly port: number },
@@ -48,7 +57,8 @@ export class AdminHttp {
       forceCloseConnections: true,
     });
     server.server.maxConnections = MAX_CONNECTIONS;
-    // Not before somebody asks: to sample the event loop's delay wakes the process a hundred times a second.
+    // Start collecting on the first scrape: sampling the event loop delay wakes the process 100
+    // times a second.
     let opening: Promise<ProcessMetrics> | undefined;
     server.get("/livez", () => ({ status: "alive" }));
     server.get("/readyz", (_request, reply) => {
@@ -77,16 +87,22 @@ export class AdminHttp {
     return new AdminHttp(server, bound.port);
   }
 
-  /** Idempotent. */
+  /** Stops the server and closes its connections. Idempotent. */
   async close(): Promise<void> {
     await this.#server.close();
   }
 }
 
 interface ProcessMetrics {
-  /** prom-client's: memory, CPU, open files, garbage collection, the event loop's delay. Its totals begin at the first scrape. */
+  /**
+   * prom-client's default metrics: memory, CPU, open files, garbage collection and event loop
+   * delay. Its counters start at the first scrape.
+   */
   readonly registry: Registry;
-  /** How much of the time since the last call, or the start, the event loop had nothing to do. */
+  /**
+   * Returns, as Prometheus text, the fraction of time that the event loop was idle since the
+   * previous call.
+   */
   idleness(): string;
 }
 
@@ -103,7 +119,8 @@ async function openProcessMetrics(clock: Clock): Promise<ProcessMetrics> {
       const idle = 1 - performance.eventLoopUtilization(now, last).utilization;
       last = now;
       const text = new MetricsText();
-      // One thread does what Kafka has two kinds of threads for.
+      // The one event loop does the work of both Kafka's network threads and its request handler
+      // threads.
       for (const name of [
         "kafka_network_socketserver_networkprocessoravgidle_percent",
         "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
@@ -115,7 +132,7 @@ async function openProcessMetrics(clock: Clock): Promise<ProcessMetrics> {
   };
 }
 
-/** `host:port`, `[::1]:port`; null: it is none. */
+/** Parses `host:port` or `[ipv6]:port`. Returns null if the text is neither. */
 export function parseAdminAddress(
   text: string,
 ): { readonly host: string; readonly port: number } | null {

@@ -1,21 +1,24 @@
 import type { LogDirectoryState } from "../../storage/manager/log-manager.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 
-/** One thing that must hold before clients should be sent here. */
+/** The result of one readiness check. The node is ready when all of them pass. */
 export interface HealthCheck {
   readonly name: string;
   readonly isHealthy: boolean;
-  /** A sentence. */
+  /** A sentence that explains the result. */
   readonly detail: string;
 }
 
-/** Whether the node serves, checked by name. */
+/**
+ * Evaluates the node's readiness checks: listeners, registration (or quorum, on a controller-only
+ * node) and log directories.
+ */
 export function healthChecks(parts: {
   readonly isServing: boolean;
   readonly isStopping: boolean;
   readonly directories: readonly LogDirectoryState[];
   readonly image: MetadataImage | null;
-  /** The active controller, as far as the node knows. */
+  /** The id of the active controller, or null if this node knows of none. */
   readonly controllerId: number | null;
   readonly nodeId: number;
   readonly isBroker: boolean;
@@ -34,7 +37,7 @@ export function healthChecks(parts: {
     },
     parts.isBroker ? registrationCheck(parts.image, parts.nodeId) : quorumCheck(parts.controllerId),
     {
-      // As long as one is left the node serves what lies there.
+      // The node can keep serving as long as one directory is online.
       name: "log-directories",
       isHealthy: offline.length < directories.length,
       detail:
@@ -59,7 +62,7 @@ function registrationCheck(image: MetadataImage | null, nodeId: number): HealthC
   };
 }
 
-/** Of a node that has no clients: it is of use while it takes part. */
+/** The check for a controller-only node, which is ready once it knows the active controller. */
 function quorumCheck(controllerId: number | null): HealthCheck {
   return {
     name: "quorum",

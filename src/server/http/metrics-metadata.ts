@@ -9,14 +9,19 @@ export interface MetadataMetricsParts {
   readonly clock: Pick<Clock, "wallMs">;
   readonly nodeId: number;
   readonly isBroker: boolean;
-  /** Of the quorum: as in Kafka, each of its nodes tells of the cluster. */
+  /**
+   * Whether the node has the controller role. As in Kafka, every controller reports the cluster
+   * metrics, active or not.
+   */
   readonly isController: boolean;
   readonly uncleanLeaderElections: () => number;
-  /** Whether this node, which is to lead the partition, does. */
+  /**
+   * Whether this node is actually serving a partition of which the metadata says it is the leader.
+   */
   readonly isServed: (topicId: Uuid, partitionIndex: number) => boolean;
 }
 
-/** What a node knows of its cluster, and how new that is. */
+/** Writes the controller metrics and the broker's metadata lag, depending on the node's roles. */
 export function metadataMetrics(text: MetricsText, parts: MetadataMetricsParts): void {
   const { image } = parts.metadata;
   if (parts.isController) controllerGauges(text, parts, image);

@@ -1,10 +1,10 @@
 export type Labels = Readonly<Record<string, string | number>>;
 
-/** Metrics in the text form that Prometheus reads. */
+/** Builds a response in the Prometheus text exposition format. */
 export class MetricsText {
   readonly #lines: string[] = [];
 
-  /** Begins a metric; its samples follow, each by `sample`. */
+  /** Writes a metric's HELP and TYPE lines. Add its values with `sample`. */
   family(name: string, kind: "counter" | "gauge", help: string): void {
     this.#lines.push(`# HELP ${name} ${help}`, `# TYPE ${name} ${kind}`);
   }
@@ -16,7 +16,7 @@ export class MetricsText {
     this.#lines.push(`${name}${pairs.length === 0 ? "" : `{${pairs.join(",")}}`} ${value}`);
   }
 
-  /** A metric of one sample. */
+  /** Writes a metric that has a single, unlabeled sample. */
   single(name: string, kind: "counter" | "gauge", help: string, value: number): void {
     this.family(name, kind, help);
     this.sample(name, value);

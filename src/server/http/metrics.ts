@@ -13,9 +13,9 @@ import { metadataMetrics, type MetadataMetricsParts } from "./metrics-metadata.t
 import { type Labels, MetricsText } from "./metrics-text.ts";
 import type { Listeners } from "../network/listeners.ts";
 
-// What the broker tells of itself, under the names that jmx_exporter makes of Kafka's own metrics with the
-// usual rules (Strimzi's among them): the dashboards and alerts that people have read these. What Kafka
-// has no name for begins with holdfast_. Everything is gathered when it is asked for.
+// Broker metrics. They have the names that jmx_exporter gives Kafka's metrics under the usual rules
+// (such as Strimzi's), so existing dashboards and alerts work. Metrics with no Kafka equivalent
+// start with `holdfast_`. All values are gathered at scrape time.
 
 export interface BrokerMetricsParts {
   readonly clock: Pick<Clock, "nowMs" | "afterPoll">;
@@ -27,13 +27,13 @@ export interface BrokerMetricsParts {
   readonly listeners: Listeners;
 }
 
-/** Topics that are gathered, and partitions that are written, before others have their turn again. */
+/** How many topics a scrape processes before it yields to the event loop. */
 const SLICE_TOPICS = 100;
 const SLICE_PARTITIONS = 100;
 
 const QUANTILES = ["0.50", "0.75", "0.95", "0.98", "0.99", "0.999"] as const;
 
-/** The topic's metrics in Kafka's BrokerTopicMetrics. */
+/** Kafka's BrokerTopicMetrics, as [name, traffic counter, help text]. */
 const TOPIC_METRICS: readonly (readonly [string, keyof Traffic, string])[] = [
   ["messagesin", "messagesIn", "Records that were appended."],
   ["bytesin", "bytesIn", "Bytes of record batches that were appended."],
@@ -44,7 +44,7 @@ const TOPIC_METRICS: readonly (readonly [string, keyof Traffic, string])[] = [
   ["failedfetchrequests", "failedFetchRequests", "Those of them that were answered with an error."],
 ];
 
-/** What a log and its partition say of themselves. */
+/** The per-partition gauges, as [name, help text, value function]. */
 const PARTITION_METRICS: readonly (readonly [
   string,
   string,
@@ -83,7 +83,10 @@ export class BrokerMetrics {
     this.#parts = parts;
   }
 
-  /** In the text form of Prometheus. In slices, so that a node with many partitions goes on meanwhile. */
+  /**
+   * Returns all metrics in the Prometheus text format. Yields to the event loop periodically, so
+   * that scraping many partitions does not stall requests.
+   */
   async text(): Promise<string> {
     const text = new MetricsText();
     await this.#topics(text);
@@ -223,7 +226,10 @@ export class BrokerMetrics {
   }
 }
 
-/** Kafka counts a consumer's Fetch under two names. */
+/**
+ * Returns the `request` labels of an API. Kafka reports a consumer's Fetch as both Fetch and
+ * FetchConsumer.
+ */
 function requestNamesOf(api: string): readonly string[] {
   return api === "Fetch" ? [api, "FetchConsumer"] : [api];
 }

@@ -1,13 +1,13 @@
 import type { MetadataDelta } from "../metadata/image-builder.ts";
 
-/** Kafka's LeaderRecoveryState of a leader that was elected although it may lack what was committed. */
+/** Kafka's LeaderRecoveryState for a leader that may be missing committed records. */
 const RECOVERING = 1;
 
-/** Counts elections in which committed records may have been lost (R7), as the metadata log tells of them. */
+/** Counts unclean leader elections by observing metadata changes. */
 export class UncleanElections {
   #count = 0;
 
-  /** Since this process started. */
+  /** The number of unclean elections observed since this process started. */
   get count(): number {
     return this.#count;
   }

@@ -4,7 +4,7 @@ import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 import { QuietLogger } from "../../base/quiet-logger.ts";
 import type { ItemError } from "../controller/controller.ts";
 
-/** MetadataManager, as far as topics are made by asking for them. */
+/** The part of MetadataManager that automatic topic creation uses. */
 export interface TopicMaker {
   ensureTopics(
     names: readonly string[],
@@ -12,24 +12,33 @@ export interface TopicMaker {
   ): Promise<ReadonlyMap<string, ItemError>>;
 }
 
-/** Longer than an election of the controllers takes. */
+/** Timeout for creating a topic. It is long enough to outlast a controller election. */
 const CREATION_TIMEOUT_MS = 10_000;
 
-/** So long a client waits for new topics, and with it all that it has asked behind them. */
+/**
+ * Max time that a client's request waits for new topics. Later requests on the same connection wait
+ * behind it.
+ */
 const ANSWER_TIMEOUT_MS = 1_000;
 
-/** Topics that are being made at a time: nobody need wait for them. */
+/**
+ * Max topics being created at once. Clients do not wait for the creations to finish, so they need a
+ * bound.
+ */
 const MAX_UNDER_WAY = 1_000;
 
-/** What clients are told of topics that are not there. */
+/** The error to return to clients for each topic that is not available, by topic name. */
 type Told = ReadonlyMap<string, ErrorName>;
 
-/** Makes the topics that clients ask for and that are missing (`auto.create.topics.enable`). */
+/** Creates missing topics when clients request their metadata (`auto.create.topics.enable`). */
 export class AutoCreation {
   readonly #topics: TopicMaker;
   readonly #clock: Clock;
   readonly #logger: QuietLogger;
-  /** By name. The answer is there within a second, the topic may take longer. */
+  /**
+   * Creations in progress, by topic name. Each promise resolves within RESPONSE_TIMEOUT_MS, even if
+   * the creation takes longer.
+   */
   readonly #underWay = new Map<string, Promise<Told>>();
 
   constructor(dependencies: {
@@ -43,8 +52,9 @@ export class AutoCreation {
   }
 
   /**
-   * Resolves when the topics are led here, with what clients are told of those that are not; a second after
-   * they were first asked for at the latest. They are made all the same.
+   * Creates the topics and resolves with the errors for those that are not available. Waits at most
+   * one second from the first request for a topic; after that the creation continues in the
+   * background.
    */
   async create(names: readonly string[]): Promise<Told> {
     const missing = names.filter((name) => !this.#underWay.has(name));
@@ -74,8 +84,9 @@ export class AutoCreation {
   }
 
   /**
-   * Only a name that can never be is refused for good. Whatever else there is may pass, and librdkafka gives up
-   * the messages of a topic at once for any error but these.
+   * Maps a creation error to the error for the client. Only an invalid name is reported as
+   * permanent. Any other failure may be temporary, and librdkafka fails a topic's messages
+   * immediately on errors other than these.
    */
   #toldOf(topic: string, { name: error, message }: ItemError): ErrorName {
     if (error === "INVALID_TOPIC_EXCEPTION") return error;

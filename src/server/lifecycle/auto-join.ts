@@ -11,18 +11,20 @@ export interface AutoJoinDependencies {
   readonly metadata: Pick<MetadataManager, "submit">;
   readonly timers: TimerQueue;
   readonly logger: Logger;
-  /** Ends it. */
+  /** Stops the auto-join loop when aborted. */
   readonly signal: AbortSignal;
 }
 
-/** Between two looks. */
+/** Interval between two checks of the voter set. */
 const INTERVAL_MS = 1_000;
-/** For one answer of the active controller. */
+/** Timeout for one request to the active controller. */
 const TIMEOUT_MS = 10_000;
 
 /**
- * A controller without a vote asks for one whenever it has none (`controller.quorum.auto.join.enable`, R14). Where its id
- * votes with another directory, that one is lost: its vote goes first, as a node has one (KIP-853).
+ * Adds this controller to the voter set whenever it is not a voter
+ * (`controller.quorum.auto.join.enable`, KIP-853). If its node id is a voter with a different
+ * directory id, that disk was replaced, and the stale voter is removed first. Runs until `signal`
+ * is aborted.
  */
 export async function keepVote(
   { raft, metadata, timers, logger, signal }: AutoJoinDependencies,
@@ -49,7 +51,8 @@ export async function keepVote(
       await metadata.submit(ADD_RAFT_VOTER, joining, TIMEOUT_MS);
       logger.info({ voterId, voterDirectoryId }, "this node has a vote in the quorum now");
     } catch (error) {
-      // Not now: it has not caught up, or another change is on its way. The next look finds how far it came.
+      // This node may not have caught up yet, or another voter change is in progress. The next
+      // check retries.
       if (!(error instanceof KafkaError)) throw error;
       logger.debug({ error: error.errorName }, `no vote in the quorum yet: ${error.message}`);
     }

@@ -31,54 +31,63 @@ export interface BrokerLifecycleOptions {
   readonly nodeId: number;
   readonly clusterId: string;
   readonly heartbeatIntervalMs: number;
-  /** After so long without a heartbeat the controller fences this broker. */
+  /** Time without a heartbeat after which the controller fences this broker. */
   readonly sessionTimeoutMs: number;
 }
 
-/** What this process is, told once at its start. */
+/**
+ * The arguments for starting a broker: its registration data, and the components that apply
+ * metadata.
+ */
 export interface BrokerRegistration extends Omit<PublicationTarget, "assignDirectories"> {
   readonly broker: {
     readonly endPoints: readonly EndPointImage[];
     readonly rack: string | null;
-    /** Ids of the directories that this process holds the locks of. */
+    /** Ids of the log directories that this process has locked. */
     readonly logDirs: readonly Uuid[];
-    /** Whether one of log.dirs could not be opened: what is not in `logDirs` may lie there. */
+    /**
+     * Whether a directory in log.dirs could not be opened. Replicas that are missing from `logDirs`
+     * may be in it.
+     */
     readonly hasOfflineDirectories?: boolean;
-    /** Of those, the ones that have failed since (R9). Default: none. */
+    /** Returns the directories in `logDirs` that have failed since startup. Defaults to none. */
     readonly offlineDirectories?: () => readonly Uuid[];
-    /** From `.kafka_cleanshutdown`; null: there was none. */
+    /** The broker epoch from `.kafka_cleanshutdown`, or null if that file was absent. */
     readonly previousBrokerEpoch: number | null;
   };
 }
 
-/** Kafka's initial.broker.registration.timeout.ms: for one try; a start waits for the controller. */
+/**
+ * Timeout for one registration attempt (Kafka's initial.broker.registration.timeout.ms). Startup
+ * keeps retrying until a controller responds.
+ */
 const REGISTRATION_TIMEOUT_MS = 60_000;
-/** For one command of the broker's own. */
+/** Timeout for one request from this broker to the controller. */
 const REQUEST_TIMEOUT_MS = 30_000;
 const RETRY_MS = 100;
-/** Between two questions whether this broker may stop. */
+/** Interval between heartbeats during a controlled shutdown. */
 const SHUTDOWN_POLL_MS = 50;
-/** For one such question. */
+/** Timeout for one heartbeat during a controlled shutdown. */
 const SHUTDOWN_REQUEST_MS = 1_000;
-/** Nobody has decided, or what was decided may be lost. */
+/** Errors that mean the controller did not process a request, or that its outcome is unknown. */
 const UNDECIDED: ReadonlySet<ErrorName> = new Set([
   "NOT_CONTROLLER",
   "NETWORK_EXCEPTION",
   "REQUEST_TIMED_OUT",
   "KAFKA_STORAGE_ERROR",
 ]);
-/** Items that one line of the log names. */
+/** Max replicas listed in one log message. */
 const MAX_NAMED = 20;
 
 /**
- * The life of this broker as the cluster sees it: registered, alive by its heartbeats, leaving in order
- * (Kafka's BrokerLifecycleManager). A heartbeat says how far this node has applied the metadata; the
- * controller lets it lead when that holds its own registration (R5).
+ * Manages this broker's registration, heartbeats and controlled shutdown (Kafka's
+ * BrokerLifecycleManager). Each heartbeat reports the last applied metadata offset, and the
+ * controller unfences the broker once that covers its registration (rule `restart-fencing`).
  */
 export class BrokerLifecycle {
   readonly #dependencies: BrokerLifecycleDependencies;
   readonly #options: BrokerLifecycleOptions;
-  /** Told of each heartbeat that was answered: `confirmedMs` has moved. */
+  /** Called each time a successful heartbeat advances `confirmedMs`. */
   onConfirmed: () => void = () => undefined;
   #offlineDirectories: () => readonly Uuid[] = () => [];
   #brokerEpoch: number | null = null;
@@ -92,23 +101,27 @@ export class BrokerLifecycle {
     this.#options = options;
   }
 
-  /** Of this incarnation, for `.kafka_cleanshutdown`; null before `start`. */
+  /**
+   * The broker epoch of this incarnation, or null before registration. It is written to
+   * `.kafka_cleanshutdown`.
+   */
   get brokerEpoch(): number | null {
     return this.#brokerEpoch;
   }
 
   /**
-   * When the last heartbeat was sent that a controller has answered, and not as to one that is fenced (R15). Those of a node that
-   * does not hear what is decided do not count.
+   * Send time of the last heartbeat that the controller answered with "not fenced". The leader
+   * lease runs from this time (rule `leader-lease`). It does not advance while the local metadata
+   * log has failed.
    */
   get confirmedMs(): number {
     return this.#confirmedMs;
   }
 
   /**
-   * Registers this incarnation, applies what the cluster has decided, and is let lead: resolves with the
-   * broker epoch when all that this node leads is open. Waits for a controller. Rejects with KafkaError
-   * when it is refused for good, or closed before.
+   * Registers the broker, applies the cluster metadata and waits to be unfenced. Resolves with the
+   * broker epoch once the partitions that it leads are open. Waits indefinitely for a controller.
+   * Rejects with KafkaError if the registration is permanently rejected or `close` is called first.
    */
   async start(registration: BrokerRegistration): Promise<number> {
     assert(this.#brokerEpoch === null, "a process registers once");
@@ -136,7 +149,10 @@ export class BrokerLifecycle {
     return brokerEpoch;
   }
 
-  /** A block of producer ids for this incarnation, above the known one, committed. Throws KafkaError. */
+  /**
+   * Obtains a committed block of producer ids from the controller, all greater than
+   * `greatestKnownId`. Throws KafkaError.
+   */
   async allocateProducerIds(greatestKnownId = -1): Promise<ProducerIdBlock> {
     const request = { ...this.#incarnation(), greatestKnownId };
     const { metadata } = this.#dependencies;
@@ -145,7 +161,10 @@ export class BrokerLifecycle {
     return { firstProducerId: answer.producerIdStart, count: answer.producerIdLen };
   }
 
-  /** Notes where replicas of this node lie; resolves when that is agreed on. Throws KafkaError. */
+  /**
+   * Reports the log directories of this broker's replicas to the controller, and resolves once that
+   * is committed. Throws KafkaError.
+   */
   async assignDirectories(
     replicas: readonly ReplicaDirectory[],
     timeoutMs = REQUEST_TIMEOUT_MS,
@@ -156,9 +175,9 @@ export class BrokerLifecycle {
   }
 
   /**
-   * Asks the controller to let others lead what this broker leads; resolves when it may stop, or after
-   * `timeoutMs`, or as soon as there cannot be a controller any more. A broker that is alone in its cluster has nobody
-   * to hand over to.
+   * Performs a controlled shutdown: asks the controller to move this broker's leaderships away.
+   * Resolves when the controller lets the broker stop, when `timeoutMs` has passed, or when the
+   * quorum is lost. Returns immediately in a single-broker cluster.
    */
   async shutDown(timeoutMs: number, hasQuorum: () => boolean = () => true): Promise<void> {
     const { metadata, clock, logger } = this.#dependencies;
@@ -188,7 +207,7 @@ export class BrokerLifecycle {
     );
   }
 
-  /** No heartbeat leaves any more. Idempotent. */
+  /** Stops sending heartbeats. Idempotent. */
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -220,7 +239,10 @@ export class BrokerLifecycle {
     });
   }
 
-  /** Asks again until it is decided, or this node closes. Rejects with KafkaError. */
+  /**
+   * Retries a request until it succeeds, fails with an error that `isFinal` accepts, or the
+   * lifecycle is closed. Logs only the first failure. Rejects with KafkaError.
+   */
   async #insist<A>(
     complaint: string,
     isFinal: (error: KafkaError) => boolean,
@@ -259,7 +281,10 @@ export class BrokerLifecycle {
     });
   }
 
-  /** Another broker that stops may do so when this one has told that it knows: that is not left for the next heartbeat. */
+  /**
+   * Whether another broker is in controlled shutdown. It cannot stop until this broker reports
+   * having applied the change, so a heartbeat should be sent right away.
+   */
   #isAwaited({ brokers }: MetadataImage): boolean {
     if (this.#isClosed || this.#wantsShutDown) return false;
     return [...brokers.values()].some(
@@ -280,7 +305,7 @@ export class BrokerLifecycle {
         this.#confirmedMs = sentMs;
         this.onConfirmed();
       }
-      // It is let lead as soon as it has caught up.
+      // Retry quickly, so that the broker is unfenced as soon as it has caught up.
       if (answer.isFenced) nextMs = Math.min(nextMs, RETRY_MS);
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
@@ -290,7 +315,7 @@ export class BrokerLifecycle {
       }
     }
     if (this.#isClosed || this.#wantsShutDown) return;
-    // Of another one that was under way at the same time.
+    // A concurrent heartbeat may have set a timer already.
     this.#timer?.cancel();
     this.#timer = timers.after(nextMs, () => void this.#beat());
   }
@@ -302,7 +327,8 @@ export class BrokerLifecycle {
       currentMetadataOffset: metadata.image.offset,
       wantFence: false,
       wantShutDown: this.#wantsShutDown,
-      // A broker that is alone in its cluster has nobody to hand over to.
+      // A single broker has no other replica to hand over to, so it does not report failed
+      // directories.
       offlineLogDirs: metadata.image.brokers.size > 1 ? [...this.#offlineDirectories()] : [],
       cordonedLogDirs: null,
     };
@@ -329,12 +355,12 @@ function refuseUnlessOk({ errorCode }: { readonly errorCode: number }): void {
   if (errorCode !== 0) throw new KafkaError(errorName(errorCode));
 }
 
-/** Asked again, the controller would say the same of a registration. */
+/** Whether a registration error is permanent, so that retrying cannot help. */
 function isStranger({ errorName: name }: KafkaError): boolean {
   return name === "INCONSISTENT_CLUSTER_ID" || name === "UNSUPPORTED_VERSION";
 }
 
-/** It was the controller's decision. */
+/** Whether the error is the controller's definite rejection rather than a retriable failure. */
 function isDecided({ errorName: name }: KafkaError): boolean {
   return !UNDECIDED.has(name);
 }

@@ -7,12 +7,15 @@ import type { Decided } from "../controller/active-controller.ts";
 import type { ControllerAnswer, ControllerApis, ControllerRequest } from "../controller/apis.ts";
 import type { ControllerCommand } from "../controller/commands.ts";
 
-/** The way to the active controller, where that is another node. */
+/** The transport for sending requests to the active controller on another node. */
 export interface ControllerChannel {
   /**
-   * Asks the node that leads now, as far as this one knows. Rejects with KafkaError: NOT_CONTROLLER when
-   * it did nothing because it does not lead, or is not known or not reached; NETWORK_EXCEPTION when it
-   * is not known whether it did something; REQUEST_TIMED_OUT; or what the controller refused with.
+   * Sends a request to the node that is believed to be the active controller. Rejects with
+   * KafkaError:
+   * - NOT_CONTROLLER: the request was not processed, because the controller is unknown, unreachable
+   *   or no longer active.
+   * - NETWORK_EXCEPTION or REQUEST_TIMED_OUT: the outcome is unknown.
+   * - Any error with which the controller rejected the request.
    */
   request(request: ControllerRequest, timeoutMs: number): Promise<ControllerAnswer>;
 }
@@ -21,19 +24,25 @@ export interface ControllerClientDependencies {
   readonly apis: ControllerApis;
   readonly clock: Pick<Clock, "nowMs">;
   readonly timers: TimerQueue;
-  /** null: this node is the whole quorum. */
+  /** The transport to the other controllers, or null if this node is the only one. */
   readonly channel: ControllerChannel | null;
-  /** Whether this node is the active controller now. */
+  /** Whether this node is currently the active controller. */
   readonly isActive: () => boolean;
 }
 
-/** Between two looks for whoever leads. */
+/** Delay before retrying a request while no active controller is reachable. */
 const RETRY_BACKOFF_MS = 50;
 
-/** Nothing was changed, or it may be tried once more all the same, as Kafka's forwarding does. */
+/**
+ * Errors after which a request is retried. As in Kafka's forwarding, that includes those with an
+ * unknown outcome.
+ */
 const RETRIED: ReadonlySet<ErrorName> = new Set(["NOT_CONTROLLER", "NETWORK_EXCEPTION"]);
 
-/** Brings commands to the active controller, be it this node or another, and waits while there is none. */
+/**
+ * Sends commands to the active controller, whether that is this node or another one, and retries
+ * while there is none.
+ */
 export class ControllerClient {
   readonly #dependencies: ControllerClientDependencies;
 
@@ -42,9 +51,12 @@ export class ControllerClient {
   }
 
   /**
-   * Decides at once where this node leads. A command that was sent to another is committed when this
-   * resolves. Rejects with KafkaError: that of the decision, of the log, or after `timeoutMs` that there is no
-   * controller (REQUEST_TIMED_OUT); a command whose answer was lost is sent again, and finds what it did the first time.
+   * Runs a command on the active controller. A local command resolves once appended, and a
+   * forwarded one once committed. If a response is lost the command is sent again, and sees the
+   * effects of its first attempt.
+   *
+   * Rejects with KafkaError: the command's own error, an append error, or REQUEST_TIMED_OUT if no
+   * controller responds within `timeoutMs`.
    */
   run<Req extends Message, Res extends Message>(
     command: ControllerCommand<Req, Res>,
@@ -67,9 +79,11 @@ export class ControllerClient {
     const deadlineMs = clock.nowMs() + timeoutMs;
     for (;;) {
       try {
-        // It may have become the leader since the last time, or be none any more and not know it yet.
+        // Check on every attempt, since this node may have gained or lost leadership in the
+        // meantime.
         if (isActive()) return apis.run(command, request);
-        // What was decoded can be encoded; the type checker cannot see it of a message that it does not know.
+        // A decoded message is always encodable, but the type checker cannot prove that for a
+        // generic message.
         const body = codecFor(command.api.request, apiVersion).encode(request as Encodable<Req>);
         const leftMs = Math.max(0, deadlineMs - clock.nowMs());
         const answer = await channel.request({ apiKey, apiVersion, body }, leftMs);

@@ -24,9 +24,10 @@ interface Target {
 }
 
 /**
- * Brings what is committed to this node, one delta at a time; what is committed while one is applied
- * makes up the next. `image` moves when its delta has been applied, never before: it is what clients
- * are told, and they come back at once with what they were told.
+ * Builds images from committed metadata records and publishes them to this broker, one delta at a
+ * time (Kafka's MetadataLoader). Records that commit while a delta is being applied form the next
+ * delta. `image` advances only after its delta has been applied, because clients act immediately on
+ * the metadata that they receive.
  */
 export class ImagePublication {
   readonly #nodeId: number;
@@ -35,19 +36,24 @@ export class ImagePublication {
   readonly #committedWaiters = new OffsetWaiters();
   #image = EMPTY_IMAGE;
   #begunImage = EMPTY_IMAGE;
-  /** Everything committed after it; null: nothing. */
+  /** Accumulates the committed records that follow `#pendingImage`. Null if there are none. */
   #next: ImageBuilder | null = null;
-  /** `#next` does not begin with `#begunImage`: its delta is found by comparing. */
+  /**
+   * Whether `#next` is based on an image other than `#pendingImage`, so that its delta must be
+   * computed by comparison.
+   */
   #isNextApart = false;
-  /** A snapshot that is on its way. */
+  /** Accumulates the parts of a snapshot that is being loaded. */
   #loading: ImageBuilder | null = null;
   #committedTimestampMs = -1;
-  /** `start` has taken the first image: whatever comes after it is applied to this node. */
+  /** Whether `start` has taken its first image. Every later change must then be published. */
   #isBegun = false;
   #target: Target | null = null;
   #running: Promise<void> | null = null;
   #isClosed = false;
-  /** Topics that were deleted before the start: their directories may have outlived a crash. */
+  /**
+   * Ids of topics that were deleted before startup. Their directories may have survived a crash.
+   */
   #removedTopicIds: ReadonlySet<Uuid> = new Set();
 
   constructor(options: { readonly nodeId: number }) {
@@ -58,17 +64,20 @@ export class ImagePublication {
     return this.#image;
   }
 
-  /** What is being applied, or was last: partitions may have been told of it before `image` moves. */
+  /**
+   * The image that is being applied, or else the last one applied. Partitions may already act on it
+   * before `image` advances.
+   */
   get begunImage(): MetadataImage {
     return this.#begunImage;
   }
 
-  /** Everything that is committed so far. */
+  /** Returns an image of all committed records, including those not yet applied to this broker. */
   committedImage(): MetadataImage {
     if (this.#next === null) return this.#begunImage;
     const { image } = this.#takeNext();
     if (this.#isBegun) {
-      // It is yet to be applied: what comes goes on top of it.
+      // This image still has to be published, so keep building on top of it.
       this.#next = new ImageBuilder(image);
       this.#isNextApart = true;
     } else {
@@ -77,12 +86,12 @@ export class ImagePublication {
     return image;
   }
 
-  /** Of the last batch that is committed; -1: there was none. */
+  /** Timestamp of the last committed batch, or -1 if there is none. */
   get committedTimestampMs(): number {
     return this.#committedTimestampMs;
   }
 
-  /** Takes committed batches, in order. */
+  /** Accepts committed batches, in log order. */
   add(batches: readonly CommittedBatch[]): void {
     this.#next ??= new ImageBuilder(this.#begunImage);
     for (const batch of batches) {
@@ -93,7 +102,9 @@ export class ImagePublication {
     if (this.#target !== null) this.#run(this.#target);
   }
 
-  /** Takes the state of a snapshot in the place of all that was committed before. */
+  /**
+   * Accepts one part of a snapshot. The complete snapshot replaces all previously committed state.
+   */
   load({ endOffset, leaderEpoch, timestampMs, records, isFirst, isLast }: SnapshotPart): void {
     if (isFirst) this.#loading = new ImageBuilder(EMPTY_IMAGE);
     const loading = must(this.#loading, "a snapshot begins with its first part");
@@ -108,7 +119,10 @@ export class ImagePublication {
     if (this.#target !== null) this.#run(this.#target);
   }
 
-  /** Applies all that is committed, after `prepare`, and from now on all that comes. */
+  /**
+   * Runs `prepare`, publishes all committed metadata, and then keeps publishing new changes as they
+   * commit.
+   */
   async start(
     target: Target,
     prepare: (state: {
@@ -117,7 +131,8 @@ export class ImagePublication {
     }) => Promise<void>,
   ): Promise<void> {
     const image = this.committedImage();
-    // What follows takes long, and the controller's part of this node asks for later images meanwhile.
+    // The following steps are slow, and the controller on this node may call `committedImage` in
+    // the meantime.
     this.#isBegun = true;
     await prepare({ image, removedTopicIds: this.#removedTopicIds });
     this.#removedTopicIds = new Set();
@@ -126,12 +141,18 @@ export class ImagePublication {
     if (this.#next !== null) this.#run(target);
   }
 
-  /** Resolves when this node serves the offset. Rejects with what `fail` was told. */
+  /**
+   * Resolves when this broker has applied the metadata up to `offset`. Rejects with the error
+   * passed to `fail`.
+   */
   when(offset: number): Promise<void> {
     return this.#waiters.wait(offset);
   }
 
-  /** Resolves when the offset is committed, as far as this node knows. Rejects as `when` does. */
+  /**
+   * Resolves when this node learns that `offset` is committed. Rejects with the error passed to
+   * `fail`.
+   */
   whenCommitted(offset: number): Promise<void> {
     return this.#committedWaiters.wait(offset);
   }
@@ -141,19 +162,25 @@ export class ImagePublication {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Nothing more will be committed, unless `resume` is called. */
+  /**
+   * Rejects all current and future waits until `resume` is called. Used when the metadata log
+   * fails.
+   */
   fail(error: KafkaError): void {
     this.#waiters.fail(error);
     this.#committedWaiters.fail(error);
   }
 
-  /** The metadata log goes on. */
+  /** Accepts waits again after the metadata log has recovered. */
   resume(): void {
     this.#waiters.resume();
     this.#committedWaiters.resume();
   }
 
-  /** Resolves when nothing is being applied; what is left is not begun. */
+  /**
+   * Rejects all waits and resolves once the delta in progress has been applied. Later deltas are
+   * dropped.
+   */
   async close(error: KafkaError): Promise<void> {
     this.#isClosed = true;
     this.fail(error);
@@ -163,7 +190,7 @@ export class ImagePublication {
   #run(target: Target): void {
     this.#running ??= this.#applyAll(target).finally(() => {
       this.#running = null;
-      // Committed after the last look, before this reaction.
+      // Records may have committed between the end of the loop and this callback.
       if (this.#next !== null && !this.#isClosed) this.#run(target);
     });
   }
@@ -182,7 +209,8 @@ export class ImagePublication {
     this.#next = null;
     this.#isNextApart = false;
     if (!this.#isBegun) {
-      // Only what a record says: a snapshot of metadata that were restored may lack topics that nobody has deleted.
+      // Count explicit deletions only. A snapshot restored from a backup may lack topics that were
+      // never deleted.
       this.#removedTopicIds = new Set([...this.#removedTopicIds, ...built.removedTopicIds]);
     }
     return delta;
@@ -198,9 +226,10 @@ export class ImagePublication {
   }
 
   /**
-   * With several directories the log manager chooses one. The choice is committed before anybody is
-   * told of the partition: of a replica without one, a wiped disk would not be noticed (R5). So is what a
-   * move between directories has left that did not come to its end.
+   * Reports to the controller every replica whose actual log directory differs from the metadata:
+   * new replicas on a broker with several directories, and interrupted moves between directories.
+   * This commits before clients learn of the partition, because a wiped disk cannot be detected for
+   * a replica with no assigned directory (rule `restart-fencing`).
    */
   async #assignDirectories(
     { changedTopics }: MetadataDelta,
@@ -220,7 +249,7 @@ export class ImagePublication {
     try {
       await assignDirectories(replicas);
     } catch (error) {
-      // Handled: the node is closing, or another incarnation has taken its place.
+      // Safe to ignore: the node is shutting down, or a newer incarnation has replaced it.
       if (!(error instanceof KafkaError)) throw error;
     }
   }

@@ -1,13 +1,17 @@
 import type { Clock } from "../../base/clock.ts";
 import type { MetadataManager } from "./metadata-manager.ts";
 
-/** Clients look for new leaders once a second, or more often. */
+/**
+ * How long a fenced broker is still advertised. Clients that are looking for a new leader refresh
+ * at least once a second.
+ */
 const KEPT_MS = 5_000;
 
 /**
- * Brokers that were fenced a moment ago: clients are still told where they are. librdkafka (2.11 and later) forgets a
- * broker that Metadata no longer names, and with it the new leaders of its partitions if the same answer tells of them;
- * it asks again a second later, and all that time nothing is produced.
+ * Tracks brokers that were fenced in the last few seconds, so that Metadata responses can still
+ * list them. librdkafka 2.11 and later drops a broker that is missing from a response, and with it
+ * the new leaders that the same response gives for its partitions. Producing then stalls until its
+ * next refresh a second later.
  */
 export class LatelyFenced {
   readonly #clock: Pick<Clock, "nowMs">;
@@ -23,7 +27,10 @@ export class LatelyFenced {
     });
   }
 
-  /** Of one that is fenced. */
+  /**
+   * Whether the broker was fenced within the last few seconds. Only meaningful for a broker that is
+   * still fenced.
+   */
   has(brokerId: number): boolean {
     const fencedAtMs = this.#fencedAtMs.get(brokerId) ?? -Infinity;
     return this.#clock.nowMs() < fencedAtMs + KEPT_MS;

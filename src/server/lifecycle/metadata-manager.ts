@@ -33,19 +33,19 @@ import type { MetadataPublisher } from "./publisher.ts";
 import { removeStrays, type StoredPartitions } from "./strays.ts";
 
 export interface MetadataManagerDependencies {
-  /** Not started yet. The manager closes it. */
+  /** The Raft client, not yet started. The manager starts and closes it. */
   readonly raft: RaftClient;
   readonly clock: Clock;
   readonly random: Random;
   readonly timers: TimerQueue;
   readonly logger: Logger;
-  /** To the other controllers; null: this node is the whole quorum. */
+  /** The transport to the other controllers, or null if this node is the only one. */
   readonly channel: ControllerChannel | null;
-  /** Told of each change of leaders, this node's own leadership included. */
+  /** Called on every change of the Raft leader, including when this node becomes the leader. */
   readonly onLeaderChange?: () => void;
-  /** This node is the active controller from now on. */
+  /** Called with the committed image when this node becomes the active controller. */
   readonly onActive?: (image: MetadataImage) => void;
-  /** null: this node is the whole cluster. */
+  /** Requests log ends from a broker for best-log elections. Null in a single-node cluster. */
   readonly askLogEnds: AskLogEnds | null;
 }
 
@@ -53,29 +53,36 @@ export interface MetadataManagerOptions {
   readonly nodeId: number;
   readonly defaults: CreateTopicsDefaults;
   readonly configRules: ConfigRules;
-  /** After so long without a heartbeat a broker is fenced. */
+  /** Time without a heartbeat after which the controller fences a broker. */
   readonly sessionTimeoutMs: number;
   readonly balance: () => BalanceSettings;
   readonly internalTopics: InternalTopicOptions;
 }
 
-/** What follows the metadata on this node. */
+/** The components of this broker to which metadata changes are published. */
 export interface PublicationTarget {
   readonly publisher: MetadataPublisher;
-  /** The id of the directory that holds the partition; null: none. */
+  /** Returns the id of the local log directory that holds the partition, or null if none does. */
   readonly directoryOf: (topic: string, partitionIndex: number) => Uuid | null;
-  /** Notes where replicas of this node lie; resolves when that is agreed on. Rejects with KafkaError. */
+  /**
+   * Reports the log directories of this broker's replicas to the controller, and resolves once that
+   * is committed. Rejects with KafkaError.
+   */
   readonly assignDirectories: (replicas: readonly ReplicaDirectory[]) => Promise<void>;
   readonly storedPartitions: StoredPartitions;
 }
 
-/** How long the first FindCoordinator waits for __consumer_offsets; clients ask again. */
+/**
+ * Timeout for creating __consumer_offsets on the first FindCoordinator request. Clients retry after
+ * it.
+ */
 const INTERNAL_TOPIC_TIMEOUT_MS = 30_000;
 
 /**
- * The metadata of this node: commands go in, are decided on the newest state (ActiveController),
- * committed (RaftClient), applied to this node (MetadataPublisher), and only then answered, so that the
- * next request of the same client finds what it made. `image` is what this node serves.
+ * This node's entry point to the cluster metadata. A command runs on the active controller
+ * (ActiveController), is committed (RaftClient) and is applied to this broker (MetadataPublisher)
+ * before the client gets its response, so the client's next request sees the change. `image` is the
+ * metadata that this broker serves.
  */
 export class MetadataManager {
   readonly #controller: ActiveController;
@@ -130,7 +137,10 @@ export class MetadataManager {
     );
   }
 
-  /** Replays the log; a quorum of one leads then. Nothing is served yet: see `publish`. */
+  /**
+   * Starts Raft and replays the metadata log. A single voter becomes the leader right away. The
+   * broker serves no metadata until `publish` is called.
+   */
   static async open(
     dependencies: MetadataManagerDependencies,
     options: MetadataManagerOptions,
@@ -146,40 +156,47 @@ export class MetadataManager {
     return manager;
   }
 
-  /** What this node serves now. */
+  /** The metadata that this broker has applied and serves to clients. */
   get image(): MetadataImage {
     return this.#publication.image;
   }
 
-  /** See ImagePublication. */
+  /** The image that is being applied, or else the last one applied. It may be ahead of `image`. */
   get begunImage(): MetadataImage {
     return this.#publication.begunImage;
   }
 
-  /** Who is the active controller, as far as this node knows; null: nobody. */
+  /** Node id of the active controller as far as this node knows, or null if there is none. */
   get controllerId(): number | null {
     return this.#raft.leader.leaderId;
   }
 
-  /** Whether the metadata log takes nothing now: this node does not hear what is decided. */
+  /**
+   * Whether the local metadata log has failed. While it has, this node receives no metadata
+   * updates.
+   */
   get hasFailed(): boolean {
     return this.#hasFailed;
   }
 
-  /** How far the metadata log is committed, and how old the last of that is. */
+  /** The last committed offset of the metadata log and the timestamp of its batch. */
   get committed(): { readonly offset: number; readonly timestampMs: number } {
     const { committedTimestampMs } = this.#publication;
     return { offset: this.#raft.highWatermark - 1, timestampMs: committedTimestampMs };
   }
 
-  /** Tells of every image that comes after now, once it is served. Returns what ends it. */
+  /**
+   * Calls `listener` after each future image has been applied. Returns a function that
+   * unsubscribes.
+   */
   subscribe(listener: (image: MetadataImage, delta: MetadataDelta) => void): () => void {
     return this.#publication.subscribe(listener);
   }
 
   /**
-   * Applies all that is committed to this node, and from now on all that comes; called once. Resolves when
-   * this node serves the first image: what it leads is open.
+   * Applies all committed metadata to this broker, and keeps applying new changes. Call it once.
+   * Resolves when the first image has been applied and the partitions that this broker leads are
+   * open.
    */
   publish(target: PublicationTarget): Promise<void> {
     const { nodeId } = this.#options;
@@ -188,24 +205,31 @@ export class MetadataManager {
     );
   }
 
-  /** Resolves when the offset is committed, as far as this node knows. Rejects with KafkaError. */
+  /** Resolves when this node learns that `offset` is committed. Rejects with KafkaError. */
   whenCommitted(offset: number): Promise<void> {
     return this.#publication.whenCommitted(offset);
   }
 
-  /** Another node's command, for this one as the active controller. See `ControllerApis.serve`. */
+  /**
+   * Handles a request that another node forwarded to this one as the active controller. See
+   * `ControllerApis.serve`.
+   */
   serve(request: ControllerRequest): Promise<ControllerAnswer> {
     return this.#apis.serve(request);
   }
 
-  /** R16: the process of that incarnation is known to be gone. */
+  /**
+   * Reports that a broker's process has exited, so that it is fenced immediately (rule
+   * `fast-failure-detection`).
+   */
   brokerGone(incarnation: BrokerIncarnation): void {
     this.#duties.brokerGone(incarnation);
   }
 
   /**
-   * Has the active controller decide; resolves when that is committed, which this node need not know yet.
-   * Rejects with KafkaError; what was decided may hold all the same.
+   * Runs a command on the active controller and resolves once it is committed, which may be before
+   * this broker has applied it. Rejects with KafkaError, in which case the command may still have
+   * taken effect.
    */
   async submit<Req extends Message, Res extends Message>(
     command: ControllerCommand<Req, Res>,
@@ -218,9 +242,11 @@ export class MetadataManager {
   }
 
   /**
-   * Has the active controller decide, and answers when this node serves what came of it: the client's next
-   * request finds it. After `timeoutMs` the answer says REQUEST_TIMED_OUT; it may happen all the same. Where that was this node,
-   * and it was deposed meanwhile, the next controller is asked, as Kafka's forwarding does.
+   * Runs a command on the active controller and resolves once this broker has applied the result,
+   * so that the client's next request sees it. Errors are returned in the response. After
+   * `timeoutMs` that is REQUEST_TIMED_OUT, although the command may still take effect. If this node
+   * was the controller and loses leadership first, the command is retried on the next one, as in
+   * Kafka's forwarding.
    */
   async execute<Req extends Message, Res extends Message>(
     command: ControllerCommand<Req, Res>,
@@ -244,8 +270,8 @@ export class MetadataManager {
   }
 
   /**
-   * Creates those of the topics that are missing, with the broker's defaults, and waits until all are
-   * led here. Gives the errors of those that could not be made.
+   * Creates any of the topics that do not exist, using the broker's defaults, and waits until this
+   * broker has applied them. Returns the errors by topic name.
    */
   async ensureTopics(
     names: readonly string[],
@@ -264,7 +290,8 @@ export class MetadataManager {
       const error = itemError(errorName(result.errorCode), result.errorMessage ?? undefined);
       errors.set(result.name, error);
     }
-    // Somebody else's creation of one of them may still be on its way.
+    // Another request may have created one of the topics, and this broker may not have applied that
+    // yet.
     const known = { lastOffset: image.offset, committed: Promise.resolve() };
     const failure = await this.#whenServed(known, timeoutMs);
     if (failure !== null) {
@@ -273,7 +300,10 @@ export class MetadataManager {
     return errors;
   }
 
-  /** Creates an internal topic unless it is there; resolves when it is led. Throws KafkaError. */
+  /**
+   * Creates an internal topic if it does not exist, and resolves once this broker has applied it.
+   * Throws KafkaError.
+   */
   async ensureInternalTopic(name: string): Promise<void> {
     if (this.image.topicsByName.has(name)) return;
     const errors = await this.ensureTopics([name], { timeoutMs: INTERNAL_TOPIC_TIMEOUT_MS });
@@ -283,7 +313,9 @@ export class MetadataManager {
     throw new KafkaError(error.name, error.message);
   }
 
-  /** Commits what was appended, then takes nothing any more. Idempotent. */
+  /**
+   * Lets appended records commit, then shuts down the controller and the Raft client. Idempotent.
+   */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#duties.end();
@@ -292,13 +324,17 @@ export class MetadataManager {
     await this.#publication.close(new KafkaError("NOT_CONTROLLER", "the node is shutting down"));
   }
 
-  /** Null when the decision is committed and this node serves it; otherwise why it is not waited for. */
+  /**
+   * Waits until a command's records are committed and applied on this broker. Returns null on
+   * success, or the error that ended the wait.
+   */
   async #whenServed(
     { lastOffset, committed }: Pick<Decided<unknown>, "lastOffset" | "committed">,
     timeoutMs: number,
   ): Promise<ItemError | null> {
     try {
-      // The offset alone would not do: after a change of leaders another record may stand there.
+      // Wait for the commit first. After a leader change, a different record may occupy the same
+      // offset.
       const served = committed.then(() => this.#publication.when(lastOffset ?? -1));
       await this.#within(timeoutMs, served);
       return null;
@@ -308,7 +344,7 @@ export class MetadataManager {
     }
   }
 
-  /** Rejects with REQUEST_TIMED_OUT when that has not happened by then. */
+  /** Waits for `promise`, and rejects with REQUEST_TIMED_OUT after `timeoutMs`. */
   async #within(timeoutMs: number, promise: Promise<void>): Promise<void> {
     const timeout = new Promise<never>((_resolve, reject) => {
       const timer = this.#timers.after(timeoutMs, () =>
@@ -323,7 +359,7 @@ export class MetadataManager {
   }
 
   #onLeaderChange({ leaderId, leaderEpoch }: LeaderAndEpoch): void {
-    // After a failure too, whoever leads: the log tells of leaders only while it works.
+    // Raft reports leader changes only while its log works, so any earlier failure is over.
     this.#hasFailed = false;
     this.#publication.resume();
     if (leaderId === this.#options.nodeId) {
@@ -342,7 +378,7 @@ export class MetadataManager {
   async #takeSnapshot(): Promise<void> {
     const image = this.#publication.committedImage();
     const { committedTimestampMs } = this.#publication;
-    // What fails is logged where it fails; the log goes on without, and asks again.
+    // Raft logs any failure, continues without the snapshot, and requests another one later.
     await this.#raft.createSnapshot(image.offset + 1, committedTimestampMs, imageRecords(image));
   }
 

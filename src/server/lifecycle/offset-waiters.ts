@@ -6,19 +6,19 @@ interface Waiter {
   readonly reject: (error: KafkaError) => void;
 }
 
-/** Promises for "the log has been applied up to here". */
+/** Lets callers wait until a log has reached a given offset. */
 export class OffsetWaiters {
-  /** By offset. */
+  /** The pending waiters, sorted by offset. */
   readonly #queue: Waiter[] = [];
   #reachedOffset = -1;
   #failure: KafkaError | null = null;
 
-  /** Resolves when `reach` has been told of the offset or a later one. */
+  /** Resolves once `reach` has been called with this offset or a later one. */
   wait(offset: number): Promise<void> {
     if (this.#failure !== null) return Promise.reject(this.#failure);
     if (offset <= this.#reachedOffset) return Promise.resolve();
     return new Promise((resolve, reject) => {
-      // From the end: nearly always who comes later waits for more.
+      // Search from the end, since a new waiter nearly always has the highest offset.
       const before = this.#queue.findLastIndex((waiter) => waiter.offset <= offset);
       this.#queue.splice(before + 1, 0, { offset, resolve, reject });
     });
@@ -31,13 +31,13 @@ export class OffsetWaiters {
     for (const { resolve } of done) resolve();
   }
 
-  /** Rejects all, and all that still come until `resume`. */
+  /** Rejects all pending waits, and all new ones until `resume` is called. */
   fail(error: KafkaError): void {
     this.#failure ??= error;
     for (const { reject } of this.#queue.splice(0)) reject(error);
   }
 
-  /** Offsets are reached again. */
+  /** Accepts new waits again after `fail`. */
   resume(): void {
     this.#failure = null;
   }

@@ -1,24 +1,33 @@
 import type { ProducerIdBlock } from "../controller/producer-id-blocks.ts";
 
 /**
- * Hands out the ids of one block after the other. A block is committed before its first id is given,
- * and what is left of it when the process dies is never given at all (X4).
+ * Hands out producer ids from blocks that the controller allocates. A block is committed before its
+ * first id is used, and the rest of it is abandoned when the process exits (invariant
+ * `unique-producer-ids`).
  */
 export class ProducerIds {
   readonly #allocate: () => Promise<ProducerIdBlock>;
   readonly #greatestForeignId: () => number;
   #nextId = 0;
   #endId = 0;
-  /** The allocation that all wait for who found the block used up. */
+  /**
+   * The block allocation in flight, shared by all callers that found the current block exhausted.
+   */
   #refill: Promise<void> | null = null;
 
-  /** `greatestForeignId`: that a log knows though it was in no block, or -1; all below may be known too. */
+  /**
+   * `maxForeignId` returns the max producer id in the local logs that this cluster did not
+   * allocate, or -1. Any lower id may be in use too.
+   */
   constructor(allocate: () => Promise<ProducerIdBlock>, greatestForeignId = () => -1) {
     this.#allocate = allocate;
     this.#greatestForeignId = greatestForeignId;
   }
 
-  /** An id that no producer of this cluster ever had. Rejects with the allocation's KafkaError. */
+  /**
+   * Returns a producer id that has never been used in this cluster. Rejects with KafkaError if
+   * allocating a block fails.
+   */
   async next(): Promise<number> {
     while (this.#nextId >= this.#endId || this.#greatestForeignId() >= this.#endId) {
       this.#refill ??= this.#fill();

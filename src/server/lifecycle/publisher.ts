@@ -21,14 +21,14 @@ import { replicaDirectory } from "../metadata/replica-directories.ts";
 import { toLogConfig, type TopicConfigs } from "../metadata/topic-configs.ts";
 import { GROUP_METADATA_TOPIC } from "../metadata/topic-names.ts";
 
-/** Settings of a topic, as far as its replicas obey them. */
+/** The part of a topic's config that its replicas need. */
 export interface PublishedSettings {
   readonly config: LogConfig;
   readonly minInsyncReplicas: number;
   readonly isUncleanElectionEnabled: boolean;
 }
 
-/** A replica of this node, as ReplicaManager takes it. */
+/** A replica assigned to this broker, as passed to ReplicaManager. */
 export interface PublishedReplica extends PublishedSettings {
   readonly topic: string;
   readonly partitionIndex: number;
@@ -41,47 +41,62 @@ export interface PublishedLeadership extends PublishedReplica {
   readonly partitionEpoch: number;
   readonly replicas: readonly number[];
   readonly isr: readonly number[];
-  /** Whether the controller could let another replica of ISR or ELR lead without this node's help (R15). */
+  /**
+   * Whether another replica is in the ISR or ELR, so that the controller could elect it without
+   * this broker's involvement (rule `leader-lease`).
+   */
   readonly isElectableElsewhere: boolean;
 }
 
 export interface PublishedFollower extends PublishedReplica {
-  /** NO_LEADER: nobody, for now. */
+  /** Broker id of the leader, or NO_LEADER. */
   readonly leaderId: number;
-  /** Whether it is in the ISR. */
+  /** Whether this broker's replica is in the ISR. */
   readonly isInSync: boolean;
 }
 
-/** ReplicaManager, as far as the metadata drives it. `P` is its partition. */
+/** The part of ReplicaManager that the metadata publisher calls. `P` is its partition type. */
 export interface ReplicaHost<P> {
-  /** These are the cluster's topics from now on. */
+  /** Sets the image in which topics are looked up from now on. */
   follow(image: MetadataImage): void;
   becomeLeader(leadership: PublishedLeadership): Promise<P>;
-  /** As `becomeLeader`, if the partition is new, but it is made when somebody asks for it; false: nothing is done. */
+  /**
+   * Takes leadership of a new partition but defers creating its log until first use. Returns false,
+   * having done nothing, if the partition cannot be deferred.
+   */
   maybeLeadDeferred(leadership: PublishedLeadership): boolean;
-  /** Makes those that nobody has asked for. */
+  /** Creates the deferred partitions that no request has used yet. */
   makeDeferred(): Promise<void>;
   becomeFollower(follower: PublishedFollower): Promise<void>;
-  /** Whatever comes after it for a partition of the name waits for it. */
+  /**
+   * Removes a replica and deletes its log. Later operations on a partition with the same name wait
+   * for the deletion.
+   */
   remove(topic: string, partitionIndex: number): Promise<void>;
   updateConfig(topic: string, settings: PublishedSettings): void;
-  /** Whether the replica is to be here, and its log could not be opened. */
+  /** Whether the replica is assigned to this broker but its log could not be opened. */
   isOffline(topicId: Uuid, partitionIndex: number): boolean;
-  /** The replica that is here, whoever leads; undefined: none whose log is open. */
+  /** Returns the local replica, leader or follower, or undefined if its log is not open. */
   replica(topicId: Uuid, partitionIndex: number): object | undefined;
 }
 
-/** GroupCoordinator, as far as the metadata drives it. */
+/** The part of GroupCoordinator that the metadata publisher calls. */
 export interface CoordinatorHost<P> {
   onLeadership(partitionIndex: number, leaderEpoch: number, partition: P): void;
   onResignation(partitionIndex: number): void;
 }
 
-/** Takes the change between two images into this node. */
+/** Applies metadata deltas to this broker. */
 export interface MetadataPublisher {
-  /** Resolves when this node serves the new image. Calls do not overlap, with each other or with `finish`. */
+  /**
+   * Applies a delta, and resolves once the broker can serve the new image. Calls never overlap with
+   * each other or with `finish`.
+   */
   apply(delta: MetadataDelta): Promise<void>;
-  /** Does what clients need not wait for, once they are told of the image; called after each `apply`. */
+  /**
+   * Does the deferred work that clients need not wait for. Called after each `apply`, once the
+   * image is visible.
+   */
   finish(): Promise<void>;
 }
 
@@ -95,18 +110,24 @@ export interface PublisherDependencies<P> {
 
 export interface PublisherOptions {
   readonly nodeId: number;
-  /** Partitions opened at a time; the disk gains nothing from more. */
+  /** Max partitions opened concurrently. */
   readonly concurrency?: number;
 }
 
 const DEFAULT_CONCURRENCY = 32;
 
-/** So many partitions of a topic are made before anybody hears of it: it takes some milliseconds. */
+/**
+ * Number of partitions of a new topic that are created before the topic becomes visible, which
+ * takes a few milliseconds. The rest are deferred.
+ */
 const UNDEFERRED_COUNT = 64;
 
 type Task = () => Promise<void>;
 
-/** Makes the replicas and coordinators of this node follow the image. */
+/**
+ * Applies metadata changes to this broker's replicas and group coordinator (Kafka's
+ * BrokerMetadataPublisher).
+ */
 export class Publisher<P> implements MetadataPublisher {
   readonly #replicas: ReplicaHost<P>;
   readonly #coordinator: CoordinatorHost<P>;
@@ -115,7 +136,7 @@ export class Publisher<P> implements MetadataPublisher {
   readonly #logger: Logger;
   readonly #nodeId: number;
   readonly #concurrency: number;
-  /** What this node serves, or is about to. */
+  /** The image that this broker serves or is currently applying. */
   #image = EMPTY_IMAGE;
 
   constructor(dependencies: PublisherDependencies<P>, options: PublisherOptions) {
@@ -129,8 +150,9 @@ export class Publisher<P> implements MetadataPublisher {
   }
 
   /**
-   * Deletions first: a name may come back at once with another id (E16). A partition that cannot be
-   * opened or removed is logged and left out; the others are served.
+   * Applies deletions first, because a topic may be recreated with a new id in the same delta
+   * (invariant `deleted-topic-stays-deleted`). A partition that cannot be opened or removed is
+   * logged and skipped.
    */
   async apply(delta: MetadataDelta): Promise<void> {
     this.#image = delta.image;
@@ -147,7 +169,7 @@ export class Publisher<P> implements MetadataPublisher {
     return this.#replicas.makeDeferred();
   }
 
-  /** Tries again to open what the disk has refused: there is room again. */
+  /** Retries opening all offline replicas. Called when disk space is available again. */
   async retry(): Promise<void> {
     const tasks: Task[] = [];
     for (const { topicId, partitions } of this.#image.topicsById.values()) {
@@ -159,7 +181,10 @@ export class Publisher<P> implements MetadataPublisher {
     await this.#run(tasks);
   }
 
-  /** As the cluster has it now: it may have decided otherwise while others were tried. */
+  /**
+   * Retries one replica using the latest image, which may have changed while other replicas were
+   * retried.
+   */
   async #retry(topicId: Uuid, partitionIndex: number): Promise<void> {
     const topic = this.#image.topicsById.get(topicId);
     const partition = topic?.partitions[partitionIndex];
@@ -168,7 +193,10 @@ export class Publisher<P> implements MetadataPublisher {
     await task?.();
   }
 
-  /** What is set for brokers holds for every topic that has not its own. */
+  /**
+   * Applies config changes to replicas. A change to the dynamic broker config can affect every
+   * topic.
+   */
   #reconfigure({ previous, image, reconfiguredTopics }: MetadataDelta): void {
     const isBrokerChanged =
       clusterOverrides(previous) !== clusterOverrides(image) ||
@@ -179,13 +207,16 @@ export class Publisher<P> implements MetadataPublisher {
     }
   }
 
-  /** Settings may have changed while its log was opened. */
+  /** Reapplies the topic's config if any config changed while its log was being opened. */
   #maybeReconfigure(topic: string, configs: MetadataImage["configs"]): void {
     if (this.#image.configs === configs) return;
     this.#replicas.updateConfig(topic, this.#settings(this.#image, topic));
   }
 
-  /** No removal waits for the disk, so thousands of them would be one turn of the event loop. */
+  /**
+   * Removes the replicas of deleted topics. Removals do not wait for I/O, so yield regularly or
+   * thousands of them would block the event loop.
+   */
   async #removeTopics(topics: readonly TopicImage[]): Promise<void> {
     const slice = new TimeSlice(this.#clock);
     for (const topic of topics) {
@@ -197,7 +228,7 @@ export class Publisher<P> implements MetadataPublisher {
   }
 
   #changes(image: MetadataImage, before: TopicImage | undefined, topic: TopicImage): Task[] {
-    // Worked out once for a topic, however many partitions it has.
+    // Resolve the config once per topic rather than once per partition.
     const settings = this.#settings(image, topic.name);
     return topic.partitions.flatMap((partition) => {
       const old = before?.partitions[partition.partitionIndex];
@@ -207,14 +238,19 @@ export class Publisher<P> implements MetadataPublisher {
       if (!partition.replicas.includes(this.#nodeId)) {
         return wasReplica ? [() => this.#remove(topic, partition)] : [];
       }
-      // A log that nobody leads is opened, as it may be asked how far it goes (R11); not where there is no other.
+      // Open a leaderless replica, because a best-log election may ask for its log end. A sole
+      // replica needs no such election.
       const isAlone = partition.replicas.length === 1 && (!wasReplica || old.leader === NO_LEADER);
       const isUntouched = partition.leader === NO_LEADER && isAlone;
       return isUntouched ? [] : [() => this.#follow(topic, old, partition, settings)];
     });
   }
 
-  /** Nobody waits until all partitions of a wide topic are made (docs/decisions/0016). */
+  /**
+   * Returns the task that makes this broker the leader, or none if the partition's creation is
+   * deferred. Deferral keeps clients from waiting for all partitions of a large new topic (decision
+   * 0016).
+   */
   #leadOrDefer(
     topic: TopicImage,
     old: PartitionImage | undefined,
@@ -224,7 +260,7 @@ export class Publisher<P> implements MetadataPublisher {
     const isDeferred =
       old === undefined &&
       partition.partitionIndex >= UNDEFERRED_COUNT &&
-      // A coordinator takes its partition at once.
+      // The group coordinator needs its partitions immediately.
       topic.name !== GROUP_METADATA_TOPIC &&
       this.#replicas.maybeLeadDeferred(this.#leadership(topic, partition, settings));
     return isDeferred ? [] : [() => this.#lead(topic, old, partition, settings)];
@@ -252,12 +288,14 @@ export class Publisher<P> implements MetadataPublisher {
       const led = await this.#replicas.becomeLeader(leadership);
       this.#maybeReconfigure(topic.name, configs);
       if (topic.name !== GROUP_METADATA_TOPIC) return;
-      // Where another was to lead by the time that it was open, the coordinator has heard so already.
+      // Leadership may have moved while the log was opening. The coordinator has then been notified
+      // already.
       const current = findPartition(this.#image, { topicId: topic.topicId, partitionIndex });
       if (current === undefined || !this.#isLed(current)) return;
       if (current.leaderEpoch !== leaderEpoch) return;
       const wasLed = old !== undefined && this.#isLed(old) && old.leaderEpoch === leaderEpoch;
-      // It may have been led in this epoch before it went offline.
+      // The coordinator may still hold a shard of this epoch from before the partition went
+      // offline.
       if (wasOffline) this.#coordinator.onResignation(partitionIndex);
       if (!wasLed || wasOffline) {
         this.#coordinator.onLeadership(partitionIndex, leaderEpoch, led);
@@ -281,15 +319,17 @@ export class Publisher<P> implements MetadataPublisher {
       await this.#replicas.becomeFollower({ leaderId: leader, isInSync, ...replica });
       this.#maybeReconfigure(topic.name, configs);
     });
-    // Its log may have to be cut first for the leader before. As with a removal, nobody else waits for that disk. But at the end
-    // of a move between directories, where the log lies must not be asked, and noted, before it is there.
+    // An open log may first have to finish a truncation for the previous leader. Do not let a slow
+    // disk block other metadata changes. After a move between log directories, do wait, or the old
+    // directory would be reported to the controller.
     const hasMoved = old !== undefined && this.#directoryOf(old) !== this.#directoryOf(partition);
     if (!isOpen || hasMoved) await followed;
   }
 
   /**
-   * The partition is out of sight when it returns. Its log goes in its own time, before another of the name is
-   * opened (E16): a disk that hangs must not keep this node from all else that is decided.
+   * Removes a replica. It stops being served immediately, and its log is deleted in the background
+   * so that a hung disk cannot block other metadata changes. A new log with the same name waits for
+   * the deletion.
    */
   #remove(topic: TopicImage, partition: PartitionImage): Promise<void> {
     this.#end(topic, partition);
@@ -299,7 +339,7 @@ export class Publisher<P> implements MetadataPublisher {
     return Promise.resolve();
   }
 
-  /** Whatever goes on with the partition here ends. */
+  /** Unloads the group coordinator's shard if this is a partition of __consumer_offsets. */
   #end(topic: TopicImage, { partitionIndex }: PartitionImage): void {
     if (topic.name === GROUP_METADATA_TOPIC) this.#coordinator.onResignation(partitionIndex);
   }
@@ -353,9 +393,10 @@ export class Publisher<P> implements MetadataPublisher {
       await task();
     } catch (error) {
       if (error instanceof InvariantError) throw error;
-      // Handled: the node stops, and its next start does what is left.
+      // Safe to ignore: the node is shutting down, and the next startup finishes the work.
       if (error instanceof MailboxClosedError) return;
-      // Handled: the partition answers errors by itself, and one bad disk must not stop the rest.
+      // The partition returns errors to its own clients. One bad disk must not stop the other
+      // partitions.
       this.#logger.error({ topic, partitionIndex, err: error }, `partition could not be ${what}`);
     }
   }

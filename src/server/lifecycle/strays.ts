@@ -3,24 +3,32 @@ import type { Logger } from "../../base/logger.ts";
 import type { MetadataDelta } from "../metadata/image-builder.ts";
 import { findPartition } from "../metadata/image-queries.ts";
 
-/** LogManager, as far as directories without a topic are concerned. */
+/** The part of LogManager that is needed to clean up stray partition directories. */
 export interface StoredPartitions {
   partitionsOnDisk(): readonly {
     readonly topic: string;
     readonly partitionIndex: number;
     readonly topicId: Uuid;
   }[];
-  /** Of that topic alone: two directories may hold the name. */
+  /**
+   * Deletes the partition's log only if it has this topic id. Two log directories may hold a
+   * partition with the same name.
+   */
   deleteLog(topic: string, partitionIndex: number, topicId: Uuid): Promise<void>;
-  /** The same, but the log is kept, under a name that no partition has. */
+  /** Renames the log with this topic id to a stray directory, keeping its data. */
   setAside(topic: string, partitionIndex: number, topicId: Uuid): Promise<void>;
 }
 
 /**
- * Directories may lie here that are no replicas of this node any more. What a record says was deleted is deleted now.
- * What others have instead is set aside, as in Kafka: where an old state of the metadata was restored, nobody else may
- * have all of it. One that the metadata does not know is left and named, since the metadata, not the data, may be
- * what is missing. One in whose place a replica of another topic belongs is the log manager's matter (E16).
+ * Handles, at startup, the partition directories on disk that are not assigned to this broker.
+ *
+ * - If the metadata log records the topic's deletion, the directory is deleted.
+ * - If the partition is assigned to other brokers, the directory is renamed as a stray, as in
+ *   Kafka. After a restore of old metadata it may be the only complete copy.
+ * - If the partition is unknown, the directory is kept and logged, since the metadata may be what
+ *   was lost.
+ * - If a newer topic with the same name has this partition on this broker, the log manager resolves
+ *   the conflict.
  */
 export async function removeStrays(
   stored: StoredPartitions,

@@ -1,4 +1,7 @@
-/** A map that is copied at its first change. */
+/**
+ * A copy-on-write wrapper around a map: the original is never modified, and is copied on the first
+ * write.
+ */
 export class CopyOnWrite<K, V> {
   #map: ReadonlyMap<K, V>;
   #own: Map<K, V> | null = null;
@@ -11,7 +14,7 @@ export class CopyOnWrite<K, V> {
     return this.#map;
   }
 
-  /** For an image, which does not change: the next change copies again. */
+  /** Returns the current map for use in an immutable image. The next write makes a new copy. */
   handOut(): ReadonlyMap<K, V> {
     this.#own = null;
     return this.#map;

@@ -28,21 +28,24 @@ import {
 } from "./record-replay.ts";
 import { hasCollisionCharacters, unifyCollisionCharacters } from "./topic-names.ts";
 
-/** What lies between two images. */
+/** The changes between two metadata images, together with both images. */
 export interface MetadataDelta {
   readonly previous: MetadataImage;
   readonly image: MetadataImage;
-  /** Topics that are new or changed and still there. */
+  /** Topics that were created or modified and exist in the new image. */
   readonly changedTopics: readonly TopicImage[];
-  /** Topics of `previous` that are gone. */
+  /** Topics that exist in `previous` but not in the new image. */
   readonly removedTopics: readonly TopicImage[];
-  /** Ids of topics that are gone, those that came and went included. */
+  /**
+   * Ids of all deleted topics, including topics that were both created and deleted within this
+   * delta.
+   */
   readonly removedTopicIds: ReadonlySet<Uuid>;
-  /** Names of topics that were there before and whose own settings changed. */
+  /** Names of topics that exist in both images and whose topic-level config changed. */
   readonly reconfiguredTopics: readonly string[];
 }
 
-/** The delta from nothing to the image. */
+/** Returns the delta from the empty image to `image`, in which every topic counts as changed. */
 export function wholeImage(image: MetadataImage): MetadataDelta {
   return {
     previous: EMPTY_IMAGE,
@@ -54,7 +57,10 @@ export function wholeImage(image: MetadataImage): MetadataDelta {
   };
 }
 
-/** The delta between two images that no records lead from one to the other: a snapshot was loaded. */
+/**
+ * Computes a delta by comparing two images. Used when no record sequence connects them, as after
+ * loading a snapshot.
+ */
 export function deltaBetween(previous: MetadataImage, image: MetadataImage): MetadataDelta {
   const removedTopics = [...previous.topicsById.values()].filter(
     ({ topicId }) => !image.topicsById.has(topicId),
@@ -65,7 +71,7 @@ export function deltaBetween(previous: MetadataImage, image: MetadataImage): Met
     changedTopics: [...image.topicsById.values()],
     removedTopics,
     removedTopicIds: new Set(removedTopics.map(({ topicId }) => topicId)),
-    // The images share nothing, so every topic's settings may be others.
+    // The images share no objects, so assume that the config of every surviving topic changed.
     reconfiguredTopics: [...image.topicsById.values()].flatMap(({ name, topicId }) =>
       previous.topicsById.has(topicId) ? [name] : [],
     ),
@@ -73,9 +79,11 @@ export function deltaBetween(previous: MetadataImage, image: MetadataImage): Met
 }
 
 /**
- * Adds records to an image. What is not touched is shared with the image it began with; a map is
- * copied when its first entry changes. Replaying the same records gives the same image (K5). A record
- * that does not fit the state means that the log is not what was written: InvariantError.
+ * Replays metadata records on top of an image to produce a new image and a delta. Unchanged parts
+ * are shared with the base image. Replay is deterministic (invariant `state-machine-safety`).
+ *
+ * Throws InvariantError if a record contradicts the current state, since the log is then not what
+ * the controller wrote.
  */
 export class ImageBuilder {
   readonly #previous: MetadataImage;
@@ -91,7 +99,10 @@ export class ImageBuilder {
   readonly #configs: CopyOnWrite<string, ConfigImage>;
   readonly #touchedTopicIds = new Set<Uuid>();
   readonly #reconfiguredTopics = new Set<string>();
-  /** Partitions of touched topics, copied so that a large topic is not copied at every record. */
+  /**
+   * Mutable copies of the partition lists of modified topics, so that a large topic is copied once
+   * and not once per record.
+   */
   readonly #partitions = new Map<Uuid, PartitionImage[]>();
 
   constructor(image: MetadataImage) {
@@ -108,7 +119,7 @@ export class ImageBuilder {
     this.#configs = new CopyOnWrite(image.configs);
   }
 
-  /** Applies a batch of the log. */
+  /** Replays one committed batch and advances the image's offset to the end of it. */
   replayBatch(batch: CommittedBatch): void {
     assert(batch.baseOffset === this.#offset + 1, "batches are replayed without gaps (K5)", () => ({
       baseOffset: batch.baseOffset,
@@ -119,21 +130,24 @@ export class ImageBuilder {
     this.#epoch = batch.leaderEpoch;
   }
 
-  /** Says up to where the log is contained, once the records of a snapshot have been replayed. */
+  /**
+   * Sets the last log offset and epoch that the image covers. Called after replaying a snapshot's
+   * records.
+   */
   moveTo(offset: number, epoch: number): void {
     assert(offset >= this.#offset, "an image never goes back (K17)");
     this.#offset = offset;
     this.#epoch = epoch;
   }
 
-  /** Applies one record without moving the offset. */
+  /** Replays one record without advancing the offset. */
   replay(entry: MetadataRecord): void {
     if (isTopicRecord(entry)) this.#replayTopic(entry);
     else if (isBrokerRecord(entry)) this.#replayBroker(entry);
     else this.#replaySetting(entry);
   }
 
-  /** The new image and what led to it. The builder is used up. */
+  /** Returns the new image and its delta. The builder must not be used afterwards. */
   build(): MetadataDelta {
     for (const topicId of this.#partitions.keys()) this.#freeze(topicId);
     this.#partitions.clear();
@@ -205,7 +219,8 @@ export class ImageBuilder {
       case "noOp":
         return;
       default:
-        // Never written here; to pass over it would be to lead with half a state.
+        // This controller never writes other record types. Skipping one would leave the image
+        // incomplete.
         assert(false, "a metadata record is of a kind that is supported", () => kind);
     }
   }
@@ -232,7 +247,10 @@ export class ImageBuilder {
     if (this.#collidingNames.current.get(unified) === name) this.#collidingNames.delete(unified);
   }
 
-  /** R6: after a change of min.insync.replicas nobody is eligible by the old rule. Empty: all topics. */
+  /**
+   * Clears the eligible leader replicas (ELR) of one topic, or of all topics if the name is empty.
+   * They qualified under the old min.insync.replicas, which has changed (rule `strict-min-isr`).
+   */
   #clearElr(topicName: string): void {
     const topics = this.#topicsByName.current;
     const cleared =

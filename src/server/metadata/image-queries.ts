@@ -8,17 +8,20 @@ import {
   type PartitionImage,
 } from "./image.ts";
 
-/** The endpoint of a registration at which other nodes reach a broker; clients are never told of it. */
+/**
+ * Name of the endpoint in a broker registration that is used for inter-broker traffic. It is never
+ * advertised to clients.
+ */
 export const PEER_ENDPOINT = "PEER";
 
-/** Where clients of a listener reach a broker. */
+/** The advertised address of a broker on one listener. */
 export interface BrokerEndPoint {
   readonly nodeId: number;
   readonly host: string;
   readonly port: number;
 }
 
-/** undefined: there is none. */
+/** Looks up a partition by topic id and index. Returns undefined if it does not exist. */
 export function findPartition(
   { topicsById }: MetadataImage,
   { topicId, partitionIndex }: { readonly topicId: Uuid; readonly partitionIndex: number },
@@ -26,19 +29,23 @@ export function findPartition(
   return topicsById.get(topicId)?.partitions[partitionIndex];
 }
 
-/** The broker's address on the listener; null when it has none of that name. */
+/** Returns the broker's endpoint for the named listener, or null if it has no such listener. */
 export function endPointOf(broker: BrokerImage, listenerName: string): EndPointImage | null {
   return broker.endPoints.find(({ name }) => name === listenerName) ?? null;
 }
 
-/** Whether clients of the listener can be sent to the broker now. */
+/**
+ * Whether the broker can be advertised to clients of the listener: it is unfenced and has an
+ * endpoint there.
+ */
 export function isReachableBy(broker: BrokerImage, listenerName: string): boolean {
   return !broker.isFenced && endPointOf(broker, listenerName) !== null;
 }
 
 /**
- * The node that clients take for the controller: any that they can reach, as each sends on what is for the
- * active one (KIP-590); `preferredId` if it can be. -1: none can.
+ * Picks the broker id to report to clients as the controller: `preferredId` if clients can reach
+ * it, otherwise any reachable broker, or -1 if there is none. Any broker will do, because brokers
+ * forward admin requests to the active controller (KIP-590).
  */
 export function controllerForClients(
   image: MetadataImage,
@@ -50,7 +57,10 @@ export function controllerForClients(
   return chosen?.brokerId ?? -1;
 }
 
-/** Replicas that clients of the listener cannot reach, or whose directory is not there. */
+/**
+ * Returns the replicas to report as offline: those on brokers that clients of the listener cannot
+ * reach, and those whose log directory is unavailable.
+ */
 export function offlineReplicas(
   image: MetadataImage,
   partition: PartitionImage,
@@ -63,7 +73,10 @@ export function offlineReplicas(
   });
 }
 
-/** Replicas of the broker whose directory is none of those that it has registered: `topic-partition`. */
+/**
+ * Lists the broker's replicas, as `topic-partition`, that are assigned to a log directory which the
+ * broker no longer has.
+ */
 export function lostReplicas(image: MetadataImage, brokerId: number): string[] {
   const broker = image.brokers.get(brokerId);
   if (broker === undefined) return [];
@@ -74,7 +87,10 @@ export function lostReplicas(image: MetadataImage, brokerId: number): string[] {
   );
 }
 
-/** The partition's leader, if clients of the listener can reach it now. */
+/**
+ * Returns the endpoint of the partition's leader, or null if clients of the listener cannot reach a
+ * leader.
+ */
 export function leaderEndPoint(
   image: MetadataImage,
   partition: { readonly topic: string; readonly partitionIndex: number },
@@ -88,7 +104,10 @@ export function leaderEndPoint(
   return endPoint === null ? null : { nodeId: leader, host: endPoint.host, port: endPoint.port };
 }
 
-/** Who leads the partition, and where clients of the listener reach it (KIP-951); null: nobody does. */
+/**
+ * Returns the leader epoch and leader endpoint for the leader hint in Produce and Fetch responses
+ * (KIP-951), or null if there is no reachable leader.
+ */
 export function currentLeader(
   image: MetadataImage,
   partition: { readonly topic: string; readonly partitionIndex: number },
@@ -100,7 +119,10 @@ export function currentLeader(
   return { leaderEpoch: found.leaderEpoch, endPoint };
 }
 
-/** Names and ids of topics, in whatever image is current at the call. */
+/**
+ * Creates topic lookup functions (id, name, partition count) that read the current image on every
+ * call.
+ */
 export function topicLookup(image: () => MetadataImage): {
   topicId: (name: string) => Uuid | undefined;
   topicName: (topicId: Uuid) => string | undefined;
@@ -113,13 +135,14 @@ export function topicLookup(image: () => MetadataImage): {
   };
 }
 
-/** A broker that may lead now, and where other nodes reach it. */
+/** An unfenced broker and its inter-broker address. */
 export interface ActiveBroker {
   readonly brokerId: number;
   readonly brokerEpoch: number;
   readonly address: { readonly host: string; readonly port: number };
 }
 
+/** Lists the unfenced brokers that have an inter-broker endpoint. */
 export function activeBrokers({ brokers }: MetadataImage): ActiveBroker[] {
   return [...brokers.values()].flatMap((broker) => {
     const { brokerId, brokerEpoch, isFenced } = broker;

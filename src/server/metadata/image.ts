@@ -1,42 +1,54 @@
 import type { Uuid } from "../../base/ids.ts";
 
-/** Leader of a partition that nobody leads. */
+/** Leader id of a partition that has no leader. */
 export const NO_LEADER = -1;
-/** Directory of a replica that has no place on its broker yet (KIP-858). */
+/** Directory id of a replica that has not been assigned to a log directory yet (KIP-858). */
 export const UNASSIGNED_DIRECTORY = "AAAAAAAAAAAAAAAAAAAAAA" as Uuid;
-/** Among a broker's directories as it registers: there are others, which it could not open. */
+/**
+ * Directory id that a broker adds to its registration to report that it could not open some of its
+ * log directories (KIP-858).
+ */
 export const LOST_DIRECTORY = "AAAAAAAAAAAAAAAAAAAAAQ" as Uuid;
 
-/** What the quorum has agreed on about a partition. */
+/** The state of one partition in the cluster metadata (Kafka's PartitionRegistration). */
 export interface PartitionImage {
   readonly partitionIndex: number;
   readonly replicas: readonly number[];
-  /** Where each of the replicas lies, in their order. */
+  /** Log directory id of each replica, in the same order as `replicas`. */
   readonly directories: readonly Uuid[];
   readonly isr: readonly number[];
   readonly removingReplicas: readonly number[];
   readonly addingReplicas: readonly number[];
-  /** Out of the ISR, but sure to have all that is committed (KIP-966). */
+  /**
+   * Eligible leader replicas (ELR): replicas that left the ISR but are known to have all committed
+   * records (KIP-966).
+   */
   readonly eligibleLeaderReplicas: readonly number[];
-  /** Were in ISR or ELR and came back without a clean shutdown (R5). */
+  /**
+   * Former ISR or ELR members that may have lost records, for example in an unclean shutdown. They
+   * are the last-resort candidates for leader (rule `restart-fencing`).
+   */
   readonly lastKnownElr: readonly number[];
-  /** NO_LEADER: none. */
+  /** Broker id of the leader, or NO_LEADER. */
   readonly leader: number;
   readonly leaderRecoveryState: number;
-  /** Rises with every change of leader (R-9). */
+  /** Incremented on every leader change (invariant `one-leader-per-epoch`). */
   readonly leaderEpoch: number;
-  /** Rises with every change at all (R-13). */
+  /**
+   * Incremented on every change to the partition's metadata (invariant
+   * `partition-epoch-increases`).
+   */
   readonly partitionEpoch: number;
 }
 
 export interface TopicImage {
   readonly name: string;
   readonly topicId: Uuid;
-  /** By partition index, without gaps. */
+  /** The topic's partitions, indexed by partition index, with no gaps. */
   readonly partitions: readonly PartitionImage[];
 }
 
-/** An address of a broker, as it tells clients that came by the listener of that name. */
+/** The address that a node advertises for the listener called `name`. */
 export interface EndPointImage {
   readonly name: string;
   readonly host: string;
@@ -45,28 +57,35 @@ export interface EndPointImage {
   readonly securityProtocol: number;
 }
 
-/** A feature that a node knows, and the levels of it. */
+/** A feature that a node supports, with its min and max supported level. */
 export interface FeatureRange {
   readonly name: string;
   readonly minVersion: number;
   readonly maxVersion: number;
 }
 
+/** A broker's registration in the cluster metadata. */
 export interface BrokerImage {
   readonly brokerId: number;
-  /** Offset of its registration: unique, rising (K16). */
+  /**
+   * The metadata log offset of the registration record, so it is unique and grows with each
+   * registration.
+   */
   readonly brokerEpoch: number;
   readonly incarnationId: Uuid;
   readonly endPoints: readonly EndPointImage[];
   readonly features: readonly FeatureRange[];
   readonly rack: string | null;
   readonly logDirs: readonly Uuid[];
-  /** A fenced broker leads nothing and clients are not sent to it. */
+  /**
+   * Whether the broker is fenced. A fenced broker cannot be elected leader and is not advertised to
+   * clients.
+   */
   readonly isFenced: boolean;
   readonly isInControlledShutdown: boolean;
 }
 
-/** A node of the quorum, as it told of itself. */
+/** A controller's registration in the cluster metadata. */
 export interface ControllerImage {
   readonly controllerId: number;
   readonly incarnationId: Uuid;
@@ -74,17 +93,17 @@ export interface ControllerImage {
   readonly features: readonly FeatureRange[];
 }
 
-/** Settings of one topic or broker, as they were given. */
+/** The dynamic config of one resource, such as a topic or broker, as unparsed key-value pairs. */
 export type ConfigImage = ReadonlyMap<string, string>;
 
 /**
- * The state that the metadata log adds up to at one offset. Immutable: who has one may keep it and
- * look things up across awaits, and sees one moment.
+ * The cluster metadata as of one offset of the metadata log. An image is immutable, so a caller can
+ * hold it across awaits and keep a consistent view.
  */
 export interface MetadataImage {
-  /** Last offset of the log that it contains; -1: none. */
+  /** Last metadata log offset included in this image, or -1 for the empty image. */
   readonly offset: number;
-  /** Leader epoch of that offset. */
+  /** Raft leader epoch of the record at `offset`. */
   readonly epoch: number;
   /** Finalized features and their levels. */
   readonly features: ReadonlyMap<string, number>;
@@ -92,11 +111,16 @@ export interface MetadataImage {
   readonly controllers: ReadonlyMap<number, ControllerImage>;
   readonly topicsByName: ReadonlyMap<string, TopicImage>;
   readonly topicsById: ReadonlyMap<Uuid, TopicImage>;
-  /** Topics whose name has a "." or "_", by the name with "_" for ".": no two may meet in metrics. */
+  /**
+   * Names of topics that contain "." or "_", keyed by the name with "." replaced by "_". Used to
+   * reject topics whose metric names would collide.
+   */
   readonly collidingNames: ReadonlyMap<string, string>;
-  /** By `configKey`. */
+  /** Dynamic configs of all resources, keyed by `configKey`. */
   readonly configs: ReadonlyMap<string, ConfigImage>;
-  /** First producer id that was never handed out (X4). */
+  /**
+   * First producer id that has not been allocated to any broker (invariant `unique-producer-ids`).
+   */
   readonly nextProducerId: number;
 }
 
@@ -107,12 +131,12 @@ export const BROKER_LOGGER_RESOURCE = 8;
 export const CLIENT_METRICS_RESOURCE = 16;
 export const GROUP_RESOURCE = 32;
 
-/** Key of a resource's settings in an image. */
+/** Returns the key of a resource in `MetadataImage.configs`. */
 export function configKey(resourceType: number, resourceName: string): string {
   return `${resourceType}:${resourceName}`;
 }
 
-/** Resources of the type that were given settings. */
+/** Lists the names of the resources of this type that have a dynamic config. */
 export function namesWithConfigs(image: MetadataImage, resourceType: number): readonly string[] {
   const prefix = configKey(resourceType, "");
   return [...image.configs.keys()].flatMap((key) =>
@@ -122,27 +146,29 @@ export function namesWithConfigs(image: MetadataImage, resourceType: number): re
 
 const NO_CONFIG: ConfigImage = new Map();
 
-/** The settings that a resource itself was given. */
+/**
+ * Returns the dynamic config set directly on a resource, without defaults. Empty if there is none.
+ */
 export function configOf(image: MetadataImage, type: number, name: string): ConfigImage {
   return image.configs.get(configKey(type, name)) ?? NO_CONFIG;
 }
 
-/** The settings that the topic itself was given. */
+/** Returns the config overrides set on a topic. */
 export function topicOverrides(image: MetadataImage, topic: string): ConfigImage {
   return configOf(image, TOPIC_RESOURCE, topic);
 }
 
-/** What was set for all brokers while the cluster ran. */
+/** Returns the dynamic cluster-wide default config for brokers. */
 export function clusterOverrides(image: MetadataImage): ConfigImage {
   return configOf(image, BROKER_RESOURCE, "");
 }
 
-/** What was set for this broker alone while the cluster ran. */
+/** Returns the dynamic config set for one specific broker. */
 export function brokerOverrides(image: MetadataImage, brokerId: number): ConfigImage {
   return configOf(image, BROKER_RESOURCE, String(brokerId));
 }
 
-/** Before the first record. */
+/** The image before any metadata record has been replayed. */
 export const EMPTY_IMAGE: MetadataImage = {
   offset: -1,
   epoch: -1,

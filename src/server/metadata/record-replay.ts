@@ -6,10 +6,10 @@ export type RecordOf<K extends MetadataRecord["kind"]> = Extract<
   { kind: K }
 >["record"];
 
-/** -2 in a PartitionChangeRecord: the leader stays. */
+/** Value of `leader` in a PartitionChangeRecord that means "no change". */
 const LEADER_UNCHANGED = -2;
 const RECOVERY_STATE_UNCHANGED = -1;
-/** Kafka's three-valued changes of a registration; 0 leaves it as it was. */
+/** Values of the tri-state fields in a BrokerRegistrationChangeRecord. 0 means "no change". */
 export const FENCE = 1;
 export const UNFENCE = -1;
 
@@ -75,7 +75,10 @@ export function controllerOf(record: RecordOf<"registerController">): Controller
   return { controllerId, incarnationId, endPoints, features: rangesOf(record.features) };
 }
 
-/** A registration after the change: what the record does not name stays. */
+/**
+ * Applies a BrokerRegistrationChangeRecord to a registration. Fields that the record does not set
+ * keep their value.
+ */
 export function changedRegistration(
   broker: BrokerImage,
   record: RecordOf<"brokerRegistrationChange">,
@@ -113,7 +116,11 @@ export function partitionOf(record: RecordOf<"partition">): PartitionImage {
   };
 }
 
-/** As Kafka merges: null and the two marks mean "as it was"; a named leader is a new leader epoch. */
+/**
+ * Applies a PartitionChangeRecord to a partition, as Kafka's PartitionRegistration.merge does. Null
+ * and the "unchanged" sentinels keep the old value. Setting `leader` increments the leader epoch,
+ * even if the leader is the same.
+ */
 export function mergeChange(
   partition: PartitionImage,
   change: RecordOf<"partitionChange">,

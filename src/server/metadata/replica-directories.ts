@@ -7,31 +7,40 @@ import {
   UNASSIGNED_DIRECTORY,
 } from "./image.ts";
 
-/** The directory of the broker's replica. */
+/**
+ * Returns the id of the log directory that the metadata assigns to this broker's replica of the
+ * partition.
+ */
 export function replicaDirectory(partition: PartitionImage, brokerId: number): Uuid {
   const index = partition.replicas.indexOf(brokerId);
   return partition.directories[index] ?? UNASSIGNED_DIRECTORY;
 }
 
-/** Whether the broker's replica is where the cluster knows it to be, or has no place yet. */
+/**
+ * Whether the broker's replica is in one of its registered log directories, or has no directory
+ * assigned yet.
+ */
 export function holdsReplica(broker: BrokerImage, partition: PartitionImage): boolean {
   const directoryId = replicaDirectory(partition, broker.brokerId);
   return directoryId === UNASSIGNED_DIRECTORY || broker.logDirs.includes(directoryId);
 }
 
-/** The same, or it lies in a directory that the broker could not open: then it comes back with that. */
+/**
+ * Whether the broker may still have its replica: the replica's directory is online, or the broker
+ * has an offline directory that could contain it.
+ */
 export function mayHoldReplica(broker: BrokerImage, partition: PartitionImage): boolean {
   return holdsReplica(broker, partition) || broker.logDirs.includes(LOST_DIRECTORY);
 }
 
-/** Where a replica turned out to lie, for a broker with several directories. */
+/** The log directory that a broker with several directories chose for one replica. */
 export interface ReplicaDirectory {
   readonly topicId: Uuid;
   readonly partitionIndex: number;
   readonly directoryId: Uuid;
 }
 
-/** By directory and topic, as AssignReplicasToDirs names them. */
+/** Groups replicas by directory and topic, in the shape of an AssignReplicasToDirs request. */
 export function directoriesOf(
   replicas: readonly ReplicaDirectory[],
 ): AssignReplicasToDirsRequest["directories"] {

@@ -18,12 +18,14 @@ export { isTopicConfigKey, type TopicConfigKey } from "../config/topic-config-ke
 
 type ValueOf<S> = S extends TopicConfigSpec<infer T> ? (T extends LongSetting ? number : T) : never;
 
-/** The settings that hold for a topic. Long ones are clamped to 2^53 - 1. */
+/** The effective, parsed config of a topic. Values of type long are clamped to 2^53 - 1. */
 export type TopicConfig = {
   readonly [K in TopicConfigKey]: ValueOf<(typeof TOPIC_CONFIGS)[K]>;
 };
 
-/** Where a value comes from; `configSourceId` gives Kafka's number. */
+/**
+ * The level at which a config value was set. `configSourceId` maps it to Kafka's ConfigSource id.
+ */
 export type ConfigSource =
   | "topic"
   | "dynamicBroker"
@@ -31,7 +33,7 @@ export type ConfigSource =
   | "staticBroker"
   | "default";
 
-/** One setting as clients are told it. */
+/** One topic config value and its source, as reported to clients. */
 export interface TopicConfigEntry {
   readonly name: TopicConfigKey;
   readonly value: string;
@@ -46,15 +48,18 @@ const SOURCE_IDS: Readonly<Record<ConfigSource, number>> = {
   default: 5,
 };
 
-/** Kafka's ConfigSource number. */
+/** Returns Kafka's numeric ConfigSource id. */
 export function configSourceId(source: ConfigSource): number {
   return SOURCE_IDS[source];
 }
 
-/** The text of a broker's setting as its properties file has it; null: it was not set. */
+/**
+ * Looks up a key in the broker's static config (its properties file). Returns the raw text, or null
+ * if the key is not set.
+ */
 export type BrokerSetting = (key: string) => string | null;
 
-/** What was set while the cluster ran, for all brokers and for this one. */
+/** The dynamic broker configs: the cluster-wide defaults and this broker's own overrides. */
 interface Dynamic {
   readonly cluster: ConfigImage;
   readonly broker: ConfigImage;
@@ -63,8 +68,9 @@ interface Dynamic {
 const NOTHING: ConfigImage = new Map();
 
 /**
- * The settings of topics: what a topic was given, over what was set for this broker and for all of them,
- * over this broker's own log.* keys, over Kafka's defaults. Immutable.
+ * Resolves and validates topic configs. In order of precedence: topic overrides, this broker's
+ * dynamic config, the cluster-wide dynamic config, this broker's static config, and Kafka's
+ * defaults. Immutable.
  */
 export class TopicConfigs {
   readonly #brokerSetting: BrokerSetting;
@@ -72,10 +78,9 @@ export class TopicConfigs {
   readonly #dynamic: Dynamic;
   readonly #defaults: ReadonlyMap<TopicConfigKey, TopicConfigEntry>;
   readonly #inherited: TopicConfig;
-  /** The last that `under` made: settings of brokers seldom change. */
+  /** Cached result of `forImage`. Dynamic broker configs rarely change. */
   #under: TopicConfigs | null = null;
 
-  /** `brokerSetting` answers for what is set in this broker's properties. */
   constructor(
     brokerSetting: BrokerSetting,
     nodeId = -1,
@@ -88,10 +93,10 @@ export class TopicConfigs {
       TOPIC_CONFIG_KEYS.map((name) => [name, inherited(name, brokerSetting, dynamic)]),
     );
     const texts = [...this.#defaults].map(([name, { value }]) => [name, value] as const);
-    this.#inherited = valuesOf(texts) as TopicConfig; // Every key is among them.
+    this.#inherited = valuesOf(texts) as TopicConfig; // `texts` covers every key.
   }
 
-  /** The same with what the image has for brokers. */
+  /** Returns a resolver that also applies the dynamic broker configs in `image`. */
   under(image: MetadataImage): TopicConfigs {
     const dynamic = {
       cluster: clusterOverrides(image),
@@ -104,7 +109,7 @@ export class TopicConfigs {
     return this.#under;
   }
 
-  /** Why a topic may not have these settings, in Kafka's words; null when it may. */
+  /** Validates topic overrides. Returns Kafka's error message, or null if they are valid. */
   problem(overrides: ReadonlyMap<string, string>): string | null {
     for (const name of overrides.keys()) {
       if (!isTopicConfigKey(name)) return `Unknown topic config name: ${name}`;
@@ -117,14 +122,17 @@ export class TopicConfigs {
     }
   }
 
-  /** The settings that hold. Throws ConfigValueError when `problem` has one. */
+  /**
+   * Returns the effective config of a topic with these overrides. Throws ConfigValueError if a
+   * value cannot be parsed.
+   */
   effective(overrides: ReadonlyMap<string, string>): TopicConfig {
     if (overrides.size === 0) return this.#inherited;
     const own = [...overrides].filter(([name]) => isTopicConfigKey(name));
     return { ...this.#inherited, ...valuesOf(own) };
   }
 
-  /** All settings with their sources, by name. */
+  /** Lists every topic config key with its effective value and source. */
   entries(overrides: ReadonlyMap<string, string>): readonly TopicConfigEntry[] {
     return [...this.#defaults.values()].map((entry) => {
       const value = overrides.get(entry.name);
@@ -139,10 +147,13 @@ function valuesOf(texts: readonly (readonly [string, string])[]): Partial<TopicC
     const value = type.parse(name, text);
     return [name, type.kind === "long" ? (value as LongSetting).value : value] as const;
   });
-  return Object.fromEntries(values); // Made of the table's own keys.
+  return Object.fromEntries(values); // All names are keys of TOPIC_CONFIGS.
 }
 
-/** What a topic has that was given nothing: the first key of the broker that is set counts. */
+/**
+ * Returns the value that a topic inherits when it has no override: the first broker synonym that is
+ * set, or else the default.
+ */
 function inherited(
   name: TopicConfigKey,
   brokerSetting: BrokerSetting,
@@ -153,7 +164,7 @@ function inherited(
     const [key, factor] = typeof synonym === "string" ? [synonym, 1] : synonym;
     const found = lookUp(key, brokerSetting, dynamic);
     if (found === null) continue;
-    // A negative time means for ever, in whatever unit.
+    // A negative duration means unlimited, whatever its unit.
     const value =
       factor === 1
         ? type.format(type.parse(name, found.text))
@@ -179,7 +190,7 @@ function lookUp(
   return null;
 }
 
-/** What a topic's settings say to its logs. */
+/** Converts a topic config into the config of its partitions' logs. */
 export function toLogConfig(config: TopicConfig): LogConfig {
   return {
     segmentBytes: config["segment.bytes"],
@@ -210,7 +221,10 @@ export function toLogConfig(config: TopicConfig): LogConfig {
   };
 }
 
-/** Our lz4 has one level, and snappy none at all. */
+/**
+ * Returns the compression level for the topic's codec, or null if levels do not apply: our lz4 has
+ * a single level and snappy has none.
+ */
 function compressionLevelOf(config: TopicConfig): number | null {
   switch (config["compression.type"]) {
     case "gzip":
@@ -222,7 +236,7 @@ function compressionLevelOf(config: TopicConfig): number | null {
   }
 }
 
-/** Below zero: no bound. */
+/** Maps a negative value, which means unlimited, to Infinity. */
 function unlessNegative(value: number): number {
   return value < 0 ? Infinity : unlessUnbounded(value);
 }
@@ -231,7 +245,10 @@ function unlessUnbounded(value: number): number {
   return value === Number.MAX_SAFE_INTEGER ? Infinity : value;
 }
 
-/** What no single value shows. */
+/**
+ * Checks for conflicts that validating each value on its own cannot find. Returns Kafka's error
+ * message, or null.
+ */
 function conflict(config: TopicConfig): string | null {
   const minLagMs = config["min.compaction.lag.ms"];
   const maxLagMs = config["max.compaction.lag.ms"];

@@ -1,4 +1,7 @@
-/** Kafka's Topic.MAX_NAME_LENGTH: with "-" and a partition it fits into a file name. */
+/**
+ * Kafka's Topic.MAX_NAME_LENGTH. It leaves space for "-" and the partition index in a directory
+ * name.
+ */
 const MAX_NAME_LENGTH = 249;
 const LEGAL_NAME = /^[a-zA-Z0-9._-]*$/;
 
@@ -12,12 +15,12 @@ const INTERNAL_TOPICS: ReadonlySet<string> = new Set([
   "__share_group_state",
 ]);
 
-/** Topics that clients do not take for their own. */
+/** Whether this is one of Kafka's internal topics, such as __consumer_offsets. */
 export function isInternalTopic(name: string): boolean {
   return INTERNAL_TOPICS.has(name);
 }
 
-/** Why a topic may not have this name, in Kafka's words; null when it may. */
+/** Validates a topic name. Returns Kafka's error message, or null if the name is valid. */
 export function topicNameProblem(name: string): string | null {
   const reason = reasonOf(name);
   return reason === null ? null : `Topic name is invalid: ${reason}`;
@@ -38,12 +41,15 @@ function reasonOf(name: string): string | null {
   return null;
 }
 
-/** Metrics write "." as "_", so that names which differ only there would meet. */
+/**
+ * Whether the name contains "." or "_". Metric names replace "." with "_", so such topic names can
+ * collide.
+ */
 export function hasCollisionCharacters(name: string): boolean {
   return name.includes(".") || name.includes("_");
 }
 
-/** Equal for two names that would meet. */
+/** Replaces "." with "_". Two topic names collide if the results are equal. */
 export function unifyCollisionCharacters(name: string): string {
   return name.replaceAll(".", "_");
 }

@@ -1,38 +1,50 @@
-/** Limits of one listener; a broker's own hold beside them. */
+/** The connection limits of one listener. The broker-wide limits apply in addition. */
 export interface ListenerLimits {
   readonly maxConnections: number;
-  /** Connections a second. */
+  /** Max new connections per second. */
   readonly maxCreationRate: number;
 }
 
-/** How many connections there may be, and how fast they may come. */
+/** The broker-wide limits on the number of connections and their creation rate. */
 export interface ConnectionLimits extends ListenerLimits {
   readonly maxConnectionsPerIp: number;
-  /** By address. */
+  /** Per-address overrides of `maxConnectionsPerIp`. */
   readonly maxConnectionsPerIpOverrides: ReadonlyMap<string, number>;
-  /** Of the listener of that name; Infinity: it has none of its own. */
+  /** Returns a listener's own limits. A limit that is not configured is Infinity. */
   ofListener(listenerName: string): ListenerLimits;
 }
 
-/** Why a connection is refused. `full`: one that goes makes room for it. */
+/**
+ * The limit that rejects a new connection: the broker's or listener's maximum (`full`), the per-IP
+ * maximum (`too-many`) or the creation rate (`too-fast`).
+ */
 export interface ConnectionRefusal {
   readonly kind: "full" | "too-many" | "too-fast";
   readonly reason: string;
 }
 
-/** So many connections as in a second may come at once. */
+/**
+ * The burst allowance of the creation rate limit: one second's worth of connections may arrive at
+ * once.
+ */
 const BURST_MS = 1_000;
-/** One that comes too early is kept waiting for so long at most; beyond it is refused. */
+/**
+ * The max time that the creation rate limit delays a connection. One that would wait longer is
+ * rejected.
+ */
 export const MAX_HOLD_MS = 5_000;
 
-/** Counts connections by listener and address (Kafka's ConnectionQuotas). */
+/**
+ * Counts connections by listener and address, and enforces their limits, like Kafka's
+ * ConnectionQuotas.
+ */
 export class ConnectionCounts {
   readonly #clock: { nowMs(): number };
   readonly #limits: ConnectionLimits;
   #count = 0;
   readonly #countByHost = new Map<string, number>();
   readonly #countByListener = new Map<string, number>();
-  /** When the next would come if they came at the limit's pace. */
+  /** When the next connection would be due if connections arrived at exactly the max rate. */
   #nextMs = -Infinity;
   readonly #nextMsByListener = new Map<string, number>();
 
@@ -45,7 +57,7 @@ export class ConnectionCounts {
     return this.#countByListener.get(listenerName) ?? 0;
   }
 
-  /** Why another connection from there is not taken now; null: it is. */
+  /** Returns the limit that a new connection would violate, or null if it can be accepted. */
   refusal(host: string, listenerName: string): ConnectionRefusal | null {
     const { maxConnections, maxConnectionsPerIp, maxConnectionsPerIpOverrides } = this.#limits;
     const perIp = maxConnectionsPerIpOverrides.get(host) ?? maxConnectionsPerIp;
@@ -66,7 +78,10 @@ export class ConnectionCounts {
       : null;
   }
 
-  /** Counts a connection; returns for how long it has to wait before it is served. */
+  /**
+   * Registers an accepted connection. Returns how many milliseconds it must be delayed to respect
+   * the creation rate.
+   */
   add(host: string, listenerName: string): number {
     const holdMs = this.#holdMs(listenerName);
     this.#count += 1;
@@ -94,7 +109,7 @@ export class ConnectionCounts {
   }
 }
 
-/** Between two connections that come at that rate. */
+/** Returns the interval in milliseconds between connections at the given rate. */
 function pauseMs(ratePerSecond: number): number {
   return 1000 / Math.max(1, ratePerSecond);
 }

@@ -12,46 +12,56 @@ import { TRICKLE, Trickle } from "./trickle.ts";
 import { UnsentAnswers } from "./unsent-responses.ts";
 import { WaitingRequests } from "./waiting-requests.ts";
 
-/** Requests of one connection in work at a time; the client's next ones wait in its socket. */
+/** Max in-flight requests per connection. Further requests stay unread in the socket. */
 export const MAX_REQUESTS_IN_WORK = 64;
 
-/** Request bytes of one connection in work at a time; a single larger request is taken alone. */
+/**
+ * Max bytes of in-flight requests per connection. A single larger request is processed on its own.
+ */
 export const MAX_REQUEST_BYTES_IN_WORK = 16 * 1024 * 1024;
 
-/** Who is told that the connection ends, and does not end his half, is cut off after so long. */
+/** How long to wait for the client to close its side after we have closed ours. */
 const LINGER_MS = 5_000;
 
 /**
- * Who has had us hold bytes for one frame for longer is cut off when the node is short of memory: others
- * wait for it, and Kafka's clients wait for 30 s (request.timeout.ms) before they give up.
+ * How long a client may take to send one frame while other connections wait for memory. It is well
+ * below the 30 s (`request.timeout.ms`) after which those other clients would give up.
  */
 const MAX_HELD_MS = 10_000;
 
-/** What became of a request: the frame to send, nothing, or the end of the connection. */
+/** The result of a request: a response frame to send, no response, or closing the connection. */
 export type Outcome =
   | { readonly kind: "response"; readonly chunks: readonly Buffer[] }
   | { readonly kind: "none" }
   | { readonly kind: "close" };
 
-/** The connection as a request sees it. */
+/** Identifies the connection on which a request arrived. */
 export interface ConnectionInfo {
   readonly connectionId: string;
   readonly clientHost: string;
   readonly listenerName: string;
 }
 
-/** What a request may want to hear of its connection. */
+/** Callbacks through which a request handler follows the life cycle of its request. */
 export interface RequestHooks {
-  /** Runs `callback` once if the connection closes, or stops, before the answer is there; at once if it has. */
+  /**
+   * Runs `callback` once if the connection closes or starts draining before the response is ready,
+   * or immediately if it already has.
+   */
   onClose(callback: () => void): void;
-  /** Runs `callback` once when the answer has left, or never will: its bytes are not looked at any more. */
+  /**
+   * Runs `callback` once when the response has been sent or dropped, after which its buffers may be
+   * reused.
+   */
   onSent(callback: () => void): void;
 }
 
 /**
- * Starts one request: what must happen in order is done when it returns. Never throws and never
- * rejects. The frame of a Produce request is used again when its outcome is there: nothing of it may be
- * kept longer.
+ * Starts processing one request. Order-sensitive work is done by the time it returns. It must never
+ * throw or reject.
+ *
+ * The buffer of a Produce request is reused as soon as its outcome is available, so nothing may
+ * keep a reference to it beyond that.
  */
 export type StartRequest = (
   frame: Buffer,
@@ -66,28 +76,36 @@ export interface ClientConnectionDependencies {
   readonly budget: MemoryBudget;
   readonly turns: ReadingTurns;
   readonly turnTime: TurnTime;
-  /** For the memory of frames. */
+  /** Supplies the buffers into which request frames are read. */
   readonly pool: BufferPool;
   readonly startRequest: StartRequest;
   /**
-   * Whether the request may be in work beside others of its connection. All others are in work alone, as
-   * in Kafka: their answers may be large, and must not pile up for a client that does not read them. The
-   * frames of those that may are used again (StartRequest).
+   * Whether a request may be in flight concurrently with others on its connection. The buffers of
+   * such requests are reused (see StartRequest).
+   *
+   * Other requests run one at a time, as in Kafka, because their responses may be large and must
+   * not pile up for a client that does not read them.
    */
   readonly mayOverlap: (frame: Buffer) => boolean;
-  /** Whether the request may begin when the node has no room: its answer is small, or others wait for it. */
+  /**
+   * Whether a request may start although the memory budget is exhausted, because its response is
+   * small or other requests depend on it.
+   */
   readonly needsNoRoom: (frame: Buffer) => boolean;
-  /** Whether a large frame may begin with these bytes, from this peer. */
+  /** Checks the first bytes of a large frame before memory is allocated for the rest of it. */
   readonly admitsLarge: (head: Buffer) => boolean;
-  /** Called once, when a request was answered: the peer speaks Kafka's protocol. */
+  /** Called once, on the first response, which proves that the client speaks the Kafka protocol. */
   readonly onKnown: () => void;
-  /** Called at most once: a stranger sends garbage, or trickles. He is not served, and waits for `drain`. */
+  /**
+   * Called at most once, when an unverified client sends invalid data or trickles its first
+   * request. The connection is no longer served and stays open until `drain` is called.
+   */
   readonly onOffence: () => void;
-  /** Called once, when the connection is gone. */
+  /** Called once, when the connection has closed. */
   readonly onClosed: () => void;
 }
 
-/** Where a connection says what its peer did. */
+/** The logger to which a connection reports client misbehavior. */
 export interface ConnectionLogger {
   warn(facts: object, message: string): void;
 }
@@ -96,14 +114,17 @@ export interface ClientConnectionOptions {
   readonly connectionId: string;
   readonly listenerName: string;
   readonly maxRequestBytes: number;
-  /** Not above 0: never. */
+  /** `connections.max.idle.ms`. Zero or less disables the idle timeout. */
   readonly maxIdleMs: number;
 }
 
 /**
- * One client's connection. Requests start in order, some overlap; answers leave in the order of the
- * requests. Reading stops while too much is in work, here or on the node, and while the client does not
- * read its answers; so memory is bounded whatever the client does.
+ * One client connection: reads request frames, starts them in order, and sends the responses in the
+ * same order. Produce requests may overlap.
+ *
+ * It applies backpressure by pausing reads while too much is in flight, on this connection or on
+ * the node, and while the client is not reading its responses. Memory therefore stays bounded
+ * whatever the client does.
  */
 export class ClientConnection implements ConnectionInfo, FrameReader {
   readonly connectionId: string;
@@ -114,23 +135,28 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   readonly #decoder: FrameDecoder;
   readonly #maxIdleMs: number;
   readonly #waiting: WaitingRequests;
-  /** Started; the first is the next to be answered. */
+  /** The in-flight requests, in the order in which their responses must be sent. */
   readonly #slots: Slot[] = [];
   #bytesInWork = 0;
-  /** Invariant: `open` reads, `draining` only answers, `ending` waits for its bytes to leave. */
+  /**
+   * `open` reads and starts requests, `draining` only completes those in flight, and `ending` waits
+   * for the socket to flush and close.
+   */
   #state: "open" | "draining" | "ending" | "closed" = "open";
   #isPaused = false;
   #isListeningForEnd = false;
   #isPeerSlow = false;
-  /** It came too early, and is not served yet. */
+  /** Whether the connection is still being delayed by the connection creation rate limit. */
   #isHeldBack = false;
-  /** No request of the peer was answered yet. */
+  /**
+   * True until the first response: the client has not yet shown that it speaks the Kafka protocol.
+   */
   #isStranger = true;
   readonly #trickle = new Trickle();
   #lastActivityMs: number;
-  /** Idleness; then the time that is left for the peer to end. */
+  /** The throttle delay, the idle timeout or the linger timeout, depending on the state. */
   #timer: Timer | null = null;
-  /** Memory of the frame that is not complete yet, and since when there is one. */
+  /** Bytes allocated for the partially received frame, which began at `#partialFrameSinceMs`. */
   #placeBytes = 0;
   #placeSinceMs = 0;
   readonly #unsent: UnsentAnswers;
@@ -139,9 +165,11 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     this.#startWaiting();
     return this.#slots.length > slotCount;
   };
-  /** Requests that are answered at once come back here: a loop, not a recursion. */
+  /**
+   * Guards `#startWaiting` against recursion: requests that complete synchronously call it again.
+   */
   #isStarting = false;
-  /** Its next requests wait for the next turn of the event loop. */
+  /** Whether the queued requests are deferred to the next event loop tick. */
   #isYielding = false;
 
   constructor(dependencies: ClientConnectionDependencies, options: ClientConnectionOptions) {
@@ -161,13 +189,13 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     this.#lastActivityMs = dependencies.clock.nowMs();
   }
 
-  /** Begins to read, `holdMs` from now. */
+  /** Starts reading, after a delay of `throttleMs`. */
   start(holdMs = 0): void {
     this.#connection.listen({
       readTarget: () => this.#decoder.target,
       onData: (chunk) => this.#onData(chunk),
       onDrain: () => this.#onDrain(),
-      // As Kafka: who has ended his half wants nothing more, and parked requests must not wait for it.
+      // As in Kafka, a half-close means that the client is gone. Cancel its delayed requests now.
       onEnd: () => this.destroy(),
       onClose: () => this.#onClose(),
     });
@@ -184,7 +212,10 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     });
   }
 
-  /** To be called now and then while the node's memory is tight: whoever holds some for too long is cut off. */
+  /**
+   * Closes the connection if it has held memory for too long by sending or reading slowly. Called
+   * periodically while memory is tight.
+   */
   maybeCutOff(): void {
     const { budget, clock, logger } = this.#dependencies;
     const placeMs = this.#placeBytes === 0 ? 0 : clock.nowMs() - this.#placeSinceMs;
@@ -203,8 +234,8 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   }
 
   /**
-   * Takes no more requests and closes when those in work are answered. What is parked and can be let go
-   * of (a Fetch that waits for data) is, as if the connection had closed already.
+   * Stops accepting requests and closes the connection once those in flight have their responses.
+   * Delayed requests that can be cancelled, such as a long-polling Fetch, are cancelled.
    */
   drain(): void {
     this.#stopReading();
@@ -212,13 +243,16 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     this.#maybeEnd();
   }
 
-  /** Of an offender: reads on to the peer's end, which lies behind all that he has sent. */
+  /**
+   * Reads and discards a tarpitted connection's input, to notice whether the client has already
+   * closed it.
+   */
   listenForEnd(): void {
     this.#isListeningForEnd = true;
     this.#resume();
   }
 
-  /** Closes at once. */
+  /** Closes the connection immediately, dropping unsent responses. */
   destroy(): void {
     this.#stopReading();
     this.#connection.destroy();
@@ -249,7 +283,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     this.#startWaiting();
   }
 
-  /** A frame that is not complete yet holds so many bytes now. */
+  /** Updates the memory budget with the bytes now allocated for the partially received frame. */
   #countPlace(placeBytes: number): void {
     const { budget, clock, turns } = this.#dependencies;
     const oldBytes = this.#placeBytes;
@@ -270,14 +304,15 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     this.#isStarting = true;
     while (this.#state === "open" && this.#mayStart()) {
       this.#start(this.#waiting.take());
-      // One a turn, and more while there is time: what a client has sent ahead must not hold up others.
+      // Fairness: once this tick's time is used up, yield so that a pipelining client cannot starve
+      // others.
       if (!this.#waiting.isEmpty && this.#dependencies.turnTime.isOver) this.#yield();
     }
     this.#isStarting = false;
     this.#pauseOrResume();
   }
 
-  /** Goes on when the event loop has looked at the other connections. */
+  /** Defers the queued requests until the event loop has polled the other connections. */
   #yield(): void {
     this.#isYielding = true;
     this.#dependencies.clock.afterPoll(() => {
@@ -286,16 +321,17 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     });
   }
 
-  /** Whether the request that is next may be in work now, beside those that are. */
+  /** Whether the next queued request may start now. */
   #mayStart(): boolean {
     const next = this.#waiting.next;
     if (next === undefined || this.#isPeerSlow || this.#isHeldBack || this.#isYielding)
       return false;
     const { budget, mayOverlap, needsNoRoom } = this.#dependencies;
-    // Who has not taken yet what he was given gets no more of what is scarce.
+    // Backpressure: while memory is tight, start no request for a client that has unsent responses.
     if (budget.isTight && this.#unsent.bytes > 0) return false;
     const last = this.#slots.at(-1);
-    // One at least, so that requests which wait for others cannot lock each other out.
+    // Most requests may start on an idle connection even without memory. Otherwise requests that
+    // wait for each other could deadlock.
     if (last === undefined) return budget.hasRoom || needsNoRoom(next);
     return last.mayOverlap && this.#hasRoomForMore() && mayOverlap(next);
   }
@@ -308,7 +344,10 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     );
   }
 
-  /** Whether it may be read on: there is room for more here and on the node, and the peer takes answers. */
+  /**
+   * Whether to keep reading: the connection and the node have capacity, and the client is reading
+   * its responses.
+   */
   #mayRead(): boolean {
     if (!this.#waiting.isEmpty || this.#isPeerSlow || this.#isHeldBack) return false;
     if (this.#slots.length > 0 && !this.#hasRoomForMore()) return false;
@@ -337,7 +376,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
       slot.sent();
       return;
     }
-    // What came behind it is not started any more; what came before it is still answered.
+    // Start no later requests. Earlier ones still get their responses.
     if (outcome.kind === "close") this.#stopReading();
     if (this.#slots[0] !== slot) return;
     this.#answer();
@@ -345,7 +384,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     this.#maybeEnd();
   }
 
-  /** Sends what is ready from the front of the order, in one write. */
+  /** Sends the completed responses at the head of the queue in one write. */
   #answer(): void {
     const chunks: Buffer[] = [];
     const answered: Slot[] = [];
@@ -368,7 +407,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     if (isLast) this.#end();
   }
 
-  /** What the client has not taken yet counts as the request did: it is the node's memory. */
+  /** Writes responses. They count against the memory budget until the socket has sent them. */
   #send(chunks: readonly Buffer[], onSent: () => void): void {
     if (chunks.length === 0 || this.#state === "ending") {
       onSent();
@@ -381,7 +420,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     this.#lastActivityMs = clock.nowMs();
     this.#unsent.written(byteCount);
     const isTaken = this.#connection.write(chunks, (error) => {
-      // Who is not there any more shall not be served all that he had asked for.
+      // The client is gone, so do not process the requests that it still has queued.
       if (error !== undefined && error !== null) this.#stopReading();
       this.#unsent.left(byteCount);
       budget.release(byteCount);
@@ -412,7 +451,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     this.#waitForBudget();
   }
 
-  /** The node is full: wait for the requests of others, too. */
+  /** If the node's memory budget is exhausted, resumes when other connections release some. */
   #waitForBudget(): void {
     const { budget } = this.#dependencies;
     if (!budget.hasRoom) budget.whenRoom(this.#onRoom);
@@ -443,8 +482,9 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   }
 
   /**
-   * What was written still leaves. What still comes is read and dropped, as the peer's end is behind it.
-   * Without that end the connection would keep its place among max.connections: it is closed soon.
+   * Half-closes the socket after flushing it. Further input is read and discarded so that the
+   * client's close is noticed. A client that never closes would keep counting against
+   * `max.connections`, so the socket is destroyed after LINGER_MS.
    */
   #end(): void {
     this.#state = "ending";
@@ -466,7 +506,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
       return;
     }
     this.#stopReading();
-    // Until he sends more: if he leaves by himself, that is heard.
+    // Keep reading until more data arrives, to notice if the client disconnects.
     this.#resume();
     this.#dependencies.onOffence();
   }

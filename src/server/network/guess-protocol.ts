@@ -1,4 +1,7 @@
-/** What a peer may have meant, from the first bytes of a stream that is not Kafka's: the end of a sentence, or nothing. */
+/**
+ * Recognizes TLS or HTTP from the first bytes of an invalid stream. Returns a hint to append to the
+ * log message, or an empty string.
+ */
 export function guessProtocol(chunk: Buffer): string {
   if (chunk[0] === 0x16 && chunk[1] === 0x03) {
     return "; it looks like TLS, which this listener does not speak";

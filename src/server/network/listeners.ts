@@ -17,10 +17,10 @@ import {
 import { ReadingTurns } from "./reading-turns.ts";
 import { Tarpit } from "./tarpit.ts";
 
-/** A bound listener, and what clients are told of it. */
+/** The name and advertised address of a bound listener. */
 export interface BoundListener {
   readonly name: string;
-  /** As advertised: clients reach the broker here. */
+  /** The advertised host, to which clients connect. */
   readonly host: string;
   readonly port: number;
 }
@@ -33,17 +33,17 @@ export interface ListenersDependencies {
 
 export interface ListenersOptions {
   readonly listeners: readonly ListenerConfig[];
-  /** Read at each connection: they may change. */
+  /** The connection limits. They are dynamic, so they are read for each new connection. */
   readonly limits: ConnectionLimits;
   readonly maxRequestBytes: number;
   readonly maxIdleMs: number;
   readonly maxQueuedRequestBytes: number;
 }
 
-/** A port cannot be bound. The message names it and the way out. */
+/** A listener could not be bound. The message gives the address, the cause and the remedy. */
 export class ListenError extends Error {
   override readonly name = "ListenError";
-  /** Whether other settings would help, rather than ending another process. */
+  /** Whether the config is at fault, as opposed to another process holding the port. */
   readonly isBadConfiguration: boolean;
 
   constructor(message: string, isBadConfiguration: boolean, options: ErrorOptions) {
@@ -52,13 +52,16 @@ export class ListenError extends Error {
   }
 }
 
-/** Memory of frames that waits for the next ones. */
+/** Max bytes of free request buffers kept for reuse. */
 const MAX_FREE_FRAME_BYTES = 16 * 1024 * 1024;
 
-/** While memory is tight it is looked so often who holds some for too long. */
+/** How often to look for slow clients that hold memory, while memory is tight. */
 const PRESSURE_CHECK_MS = 1_000;
 
-/** Requests whose answers grow with what the node has, and not with what was asked. */
+/**
+ * The APIs whose response size depends on the cluster's state rather than on the request. They wait
+ * for the memory budget.
+ */
 const LARGE_ANSWERS: ReadonlySet<number> = new Set(
   [
     APIS.metadata,
@@ -74,19 +77,19 @@ const LARGE_ANSWERS: ReadonlySet<number> = new Set(
   ].map(({ key }) => key),
 );
 
-/** The ports for clients, and all connections that came in through them. */
+/** The client listeners and all of their connections, like Kafka's SocketServer. */
 export class Listeners {
   readonly #dependencies: ListenersDependencies;
   readonly #options: ListenersOptions;
   readonly #logger: QuietLogger;
   readonly #counts: ConnectionCounts;
-  /** What clients make this node hold; fetches count here, too. */
+  /** The node-wide memory budget for requests and responses. Fetches also reserve from it. */
   readonly budget: MemoryBudget;
   readonly #turns = new ReadingTurns();
   readonly #turnTime: TurnTime;
   readonly #pool = new BufferPool({ maxFreeBytes: MAX_FREE_FRAME_BYTES });
   readonly #connections = new Set<ClientConnection>();
-  /** Those of them that have not shown yet that they speak Kafka's protocol, oldest first. */
+  /** The connections that have not yet shown that they speak the Kafka protocol, oldest first. */
   readonly #strangers = new Set<ClientConnection>();
   readonly #tarpit: Tarpit<ClientConnection>;
   #refusedCount = 0;
@@ -109,17 +112,20 @@ export class Listeners {
     this.budget.setPressureListener(() => this.#watchPressure());
   }
 
-  /** Connections of each listener, by its name. */
+  /** The number of open connections, by listener name. */
   get connectionCounts(): ReadonlyMap<string, number> {
     return new Map(this.#options.listeners.map(({ name }) => [name, this.#counts.countOf(name)]));
   }
 
-  /** Connections that were refused since the start. */
+  /** The number of connections rejected since startup. */
   get refusedCount(): number {
     return this.#refusedCount;
   }
 
-  /** Where clients reach each listener; those on port 0 are here once `bindFreePorts` is done. */
+  /**
+   * The advertised address of each listener. Listeners on port 0 are included once `bindFreePorts`
+   * has completed.
+   */
   get bound(): readonly BoundListener[] {
     return this.#options.listeners.flatMap((config) => {
       const port = this.#bound.get(config.name)?.port ?? config.port;
@@ -130,16 +136,16 @@ export class Listeners {
   }
 
   /**
-   * Takes the ports that are free to choose: the broker registers itself with their numbers before it
-   * serves. Requests that come already wait. Throws ListenError.
+   * Binds the listeners configured with port 0, because the broker needs their port numbers to
+   * register. Requests that arrive before `serve` are held. Throws ListenError.
    */
   bindFreePorts(): Promise<void> {
     return this.#bind(this.#options.listeners.filter(({ port }) => port === 0));
   }
 
   /**
-   * Takes the other ports and begins to answer. Last of all: an open port says that the broker is
-   * ready. Throws ListenError.
+   * Binds the remaining listeners and starts serving requests. Call it last during startup, because
+   * an open port signals readiness. Throws ListenError.
    */
   async serve(startRequest: StartRequest): Promise<void> {
     await this.#bind(this.#options.listeners.filter(({ port }) => port !== 0));
@@ -160,14 +166,14 @@ export class Listeners {
     }
   }
 
-  /** Accepts no more connections and no more requests; what is in work is still answered. */
+  /** Stops accepting connections and requests. In-flight requests still get their responses. */
   async stop(): Promise<void> {
     this.#isDraining = true;
     for (const connection of [...this.#connections]) connection.drain();
     await Promise.all([...this.#bound.values()].map((listener) => listener.close()));
   }
 
-  /** After `stop`: resolves when everything is answered, or `timeoutMs` later. */
+  /** Resolves when every connection has closed, or after `timeoutMs`. Call `stop` first. */
   async drained(timeoutMs: number): Promise<void> {
     if (this.#connections.size === 0) return;
     await new Promise<void>((resolve) => {
@@ -179,7 +185,10 @@ export class Listeners {
     });
   }
 
-  /** Stops, waits for what is in work for up to `timeoutMs`, and closes the rest. Idempotent. */
+  /**
+   * Stops, waits up to `timeoutMs` for in-flight requests, then closes the remaining connections.
+   * Idempotent.
+   */
   async close(timeoutMs: number): Promise<void> {
     await this.stop();
     await this.drained(timeoutMs);
@@ -239,8 +248,9 @@ export class Listeners {
   }
 
   /**
-   * Who has to make room. Of an address that has all it may, one that is not served anyway; on a node that is full, of those
-   * who have not said anything sensible yet the one that had the most time to.
+   * Picks a connection to evict in favor of a new one. At the per-IP limit this is the oldest
+   * tarpitted connection from that address. At the broker or listener limit it is the listener's
+   * oldest unverified connection.
    */
   #inTheWay(
     { kind }: ConnectionRefusal,
@@ -266,13 +276,13 @@ export class Listeners {
 
   #request(...request: Parameters<StartRequest>): ReturnType<StartRequest> {
     if (this.#startRequest !== null) return this.#startRequest(...request);
-    // In the moment between taking the port and being ready.
+    // The port is bound but the broker is not ready yet, so hold the request.
     return new Promise((resolve) => {
       this.#whenServing.push(() => resolve(this.#request(...request)));
     });
   }
 
-  /** Once, at the latest when it has closed. */
+  /** Removes a closed or evicted connection from all bookkeeping. Idempotent. */
   #forget(client: ClientConnection): void {
     if (!this.#connections.delete(client)) return;
     this.#strangers.delete(client);
@@ -283,32 +293,40 @@ export class Listeners {
   }
 }
 
-/** Producers keep several requests in flight, and one sync shall cover them all (group commit). */
+/**
+ * Whether a frame is a Produce request. Only those overlap, so that one fsync can cover several
+ * pipelined requests (group commit).
+ */
 function isProduce(frame: Buffer): boolean {
   return apiKeyOf(frame) === APIS.produce.key;
 }
 
-/** -1: it is too short to have one. */
+/** Returns a frame's API key, or -1 if the frame is too short. */
 function apiKeyOf(frame: Buffer): number {
   return frame.length >= 2 ? frame.readInt16BE(0) : -1;
 }
 
 /**
- * Nobody has to say who he is here: who sends a large frame has to send a request at least. The bytes of
- * a stream that is not Kafka's are told from it by the first four.
+ * Whether a frame starts with a known API key and version. Clients are not authenticated, so this
+ * keeps a stream of garbage from making the broker allocate a large buffer.
  */
 function beginsLikeARequest(head: Buffer): boolean {
   const api = apiByKey(apiKeyOf(head));
   return api !== undefined && includesVersion(api.request.versions, head.readInt16BE(2));
 }
 
-/** Kafka's form, local and remote address and a number that makes it unique. */
+/**
+ * Builds a connection id in Kafka's format: local address, remote address and a sequence number.
+ */
 function connectionIdOf(connection: Connection, number: number): string {
   const { localAddress, localPort, remoteAddress, remotePort } = connection;
   return `${localAddress}:${localPort}-${remoteAddress}:${remotePort}-${number}`;
 }
 
-/** What it means that a place cannot be listened on; `key`: the setting that has it. */
+/**
+ * Converts a bind error into a ListenError with a remedy. `key` is the config that holds the
+ * address.
+ */
 export function listenError(
   { name, host, port }: EndPoint,
   error: unknown,

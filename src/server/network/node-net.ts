@@ -9,12 +9,15 @@ import { assert, must } from "../../base/assert.ts";
 import type { Connection, ConnectionListener, Listener, Net, OnSent } from "../../base/net.ts";
 import { SocketWriter } from "./socket-writer.ts";
 
-/** Connections that the system accepts before we do (socket.listen.backlog.size of Kafka is 50). */
+/**
+ * The TCP listen backlog. This is Node's default; Kafka's `socket.listen.backlog.size` defaults to
+ * 50.
+ */
 const BACKLOG = 511;
 
 const NO_BYTES = Buffer.alloc(0);
 
-/** TCP of the operating system. */
+/** The production implementation of the Net port, on `node:net`. */
 export class NodeNet implements Net {
   listen(
     address: { readonly host: string; readonly port: number },
@@ -25,7 +28,7 @@ export class NodeNet implements Net {
     );
     return new Promise((resolve, reject) => {
       server.once("error", reject);
-      // No host: all addresses, IPv6 and IPv4, as Kafka's empty host.
+      // As in Kafka, an empty host binds all IPv4 and IPv6 interfaces.
       const host = address.host === "" ? {} : { host: address.host };
       server.listen({ ...host, port: address.port, backlog: BACKLOG }, () => {
         server.removeListener("error", reject);
@@ -47,12 +50,13 @@ class NodeListener implements Listener {
     this.host = address.address;
     this.port = address.port;
     this.#server = server;
-    // Out of file descriptors, for one: that connection is lost, the listener goes on.
+    // An accept error, such as running out of file descriptors, loses only that connection.
     server.on("error", () => undefined);
   }
 
   close(): Promise<void> {
-    // Node calls back when the connections have ended, too; the port is free at once.
+    // Do not wait for Node's callback, which fires only after all connections end. The port is free
+    // immediately.
     this.#closing ??= Promise.resolve(void this.#server.close());
     return this.#closing;
   }
@@ -69,7 +73,7 @@ class NodeConnection implements Connection {
 
   constructor(socket: Socket) {
     this.#socket = socket;
-    // Also for a connection that is refused and never listened to.
+    // Handle errors from the start, because a rejected connection never gets a listener.
     socket.on("error", (error) => (this.#failure = error));
     this.remoteAddress = withoutIPv4Mapping(socket.remoteAddress ?? "");
     this.remotePort = socket.remotePort ?? 0;
@@ -118,7 +122,7 @@ class NodeConnection implements Connection {
   }
 }
 
-/** Bytes that came in memory of the network's own, for a listener that wants them in its own. */
+/** Passes received bytes to the listener, copying them into its read targets if it supplies any. */
 function deliver(chunk: Buffer, listener: ConnectionListener): void {
   if (listener.readTarget === undefined) {
     listener.onData(chunk);
@@ -157,7 +161,10 @@ function socketReadingInto(accepted: Socket, listener: ConnectionListener): Sock
   return new Socket(options);
 }
 
-/** `::ffff:127.0.0.1`, as a dual-stack socket says it, is the IPv4 address to people and limits. */
+/**
+ * Converts an IPv4-mapped address from a dual-stack socket (`::ffff:127.0.0.1`) to the plain IPv4
+ * form that logs and per-IP limits use.
+ */
 function withoutIPv4Mapping(address: string): string {
   return address.startsWith("::ffff:") ? address.slice("::ffff:".length) : address;
 }

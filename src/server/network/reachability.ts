@@ -2,12 +2,13 @@ import { connect } from "node:net";
 import type { Clock } from "../../base/clock.ts";
 import type { BoundListener } from "./listeners.ts";
 
-/** An address that does not answer is not waited for longer. */
+/** The connect timeout of the reachability check. */
 const TIMEOUT_MS = 3_000;
 
 /**
- * What to tell the user of a listener whose advertised address cannot be reached from here, or null. Clients
- * are sent there, and one that is not let in says only that it times out.
+ * Tries to connect to a listener's advertised address, and returns a warning if that fails, or
+ * null. A wrong `advertised.listeners` is otherwise hard to diagnose, because clients report only a
+ * timeout.
  */
 export async function reachabilityWarning(
   clock: Clock,
@@ -21,7 +22,7 @@ export async function reachabilityWarning(
   );
 }
 
-/** The error's code; null: somebody listens there. */
+/** Tries to connect. Resolves to the error code, or to null on success. */
 function connectionFailure(clock: Clock, host: string, port: number): Promise<string | null> {
   return new Promise((resolve) => {
     const socket = connect({ host, port });

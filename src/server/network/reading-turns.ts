@@ -1,13 +1,18 @@
-/** Somebody who reads a frame that is not complete yet. */
+/** A connection that has received part of a frame. */
 export interface FrameReader {
-  /** It has become the first of all, and may read on whatever room there is. */
+  /**
+   * Called when this reader's partial frame becomes the oldest, which lets it read regardless of
+   * the memory budget.
+   */
   becomeFirst(): void;
 }
 
 /**
- * Who is in the middle of reading a frame, in the order in which they began. When the node has no room
- * for more bytes they stop, all but the first: what is half read is given up by nobody else, so one must
- * always come to its end. What is held beyond the budget is one frame, the greatest that is taken.
+ * Tracks the connections that have a partially received frame, oldest first.
+ *
+ * When the memory budget is exhausted, all of them pause except the oldest. Partial frames hold
+ * memory until they complete, so pausing every one would deadlock. Reading therefore exceeds the
+ * budget by at most one frame.
  */
 export class ReadingTurns {
   readonly #readers = new Set<FrameReader>();

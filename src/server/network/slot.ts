@@ -1,6 +1,6 @@
 import type { Outcome, RequestHooks } from "./connection.ts";
 
-/** A request in work, in its place in the order of its connection's answers. */
+/** A request that has started but whose response has not been written yet. */
 export class Slot implements RequestHooks {
   readonly frame: Buffer;
   readonly requestBytes: number;
@@ -18,7 +18,7 @@ export class Slot implements RequestHooks {
     this.#isOpen = isOpen;
   }
 
-  /** null: not there yet. */
+  /** The request's outcome, or null while it is still being processed. */
   get outcome(): Outcome | null {
     return this.#outcome;
   }
@@ -38,7 +38,7 @@ export class Slot implements RequestHooks {
     this.#closeCallbacks = null;
   }
 
-  /** The answer has left, or never will. */
+  /** Runs the `onSent` callbacks: the response has been sent or dropped. */
   sent(): void {
     this.#isSent = true;
     const callbacks = this.#sentCallbacks ?? [];
@@ -46,7 +46,7 @@ export class Slot implements RequestHooks {
     for (const callback of callbacks) callback();
   }
 
-  /** Nobody waits for the answer any more. */
+  /** Runs the `onClose` callbacks: the response is no longer wanted. */
   letGo(): void {
     const callbacks = this.#closeCallbacks ?? [];
     this.#closeCallbacks = null;

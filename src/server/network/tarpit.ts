@@ -1,32 +1,46 @@
 import type { Clock, Timer } from "../../base/clock.ts";
 
-/** So many are let go without a wait, after a quiet time. */
+/** How many connections may be released without delay after an idle period. */
 export const TARPIT_BURST = 100;
-/** From then on one is let go each time so long has passed. */
+/** The interval between releases once the burst is used up. */
 export const TARPIT_PACE_MS = 20;
-/** Beyond so many nobody is kept: they hold descriptors, also where the peer has gone unheard. */
+/**
+ * Max connections held. Beyond it they are closed immediately, because each holds a file descriptor
+ * even if its client has already left.
+ */
 export const TARPIT_CAPACITY = 16_384;
 
-/** A connection that has sent what is not Kafka's protocol, or a trickle, and is not served any more. */
+/**
+ * A connection that is no longer served because it sent invalid data or trickled its first request.
+ */
 export interface Offender {
   readonly clientHost: string;
-  /** Its turn is next: what it sends is read and dropped, so that it is heard if the peer has gone. Idempotent. */
+  /**
+   * Called when the connection is next in line. It should read and discard its input, to notice
+   * whether the client has left. Idempotent.
+   */
   listenForEnd(): void;
-  /** Tells the peer that it is over. */
+  /** Closes the connection gracefully. */
   drain(): void;
 }
 
 /**
- * Where connections that do not speak Kafka's protocol wait for their end (docs/decisions/0015). Who is thrown out comes
- * back, and a new connection is costly: so the node, and not the peers, decides how often that happens.
- * Addresses take turns, and one that floods does not keep another waiting. Who has gone meanwhile uses up no turn.
+ * Closes invalid connections at a limited rate (decision 0015).
+ *
+ * A misbehaving client reconnects as soon as it is disconnected, and accepting connections is
+ * expensive. Delaying the close lets the broker control that rate. Addresses are served
+ * round-robin, so a flood from one does not delay the others. A client that leaves on its own does
+ * not count against the rate.
  */
 export class Tarpit<T extends Offender> {
   readonly #clock: Pick<Clock, "nowMs" | "after">;
-  /** By address, whose turn is next first; oldest first. No set is empty. */
+  /**
+   * The held connections by address. Addresses are in round-robin order and connections oldest
+   * first. No set is empty.
+   */
   readonly #waiting = new Map<string, Set<T>>();
   #count = 0;
-  /** When the next may go. */
+  /** The earliest time at which the next connection may be released. */
   #nextMs = -Infinity;
   #timer: Timer | null = null;
 
@@ -34,7 +48,7 @@ export class Tarpit<T extends Offender> {
     this.#clock = clock;
   }
 
-  /** It is drained in its turn, which may be now. */
+  /** Holds a connection until the rate limit allows draining it, which may be immediately. */
   add(offender: T): void {
     if (this.#count === TARPIT_CAPACITY) {
       offender.drain();
@@ -46,12 +60,12 @@ export class Tarpit<T extends Offender> {
     if (this.#timer === null) this.#letGo();
   }
 
-  /** The one of that address that has waited the longest. */
+  /** Returns the connection from `host` that has been held the longest. */
   oldestOf(host: string): T | undefined {
     return this.#waiting.get(host)?.values().next().value;
   }
 
-  /** It has ended otherwise, or never was here. */
+  /** Forgets a connection that has closed. Does nothing if it is not held. */
   delete(offender: T): void {
     if (!this.#remove(offender)) return;
     this.#next()?.listenForEnd();
@@ -60,13 +74,13 @@ export class Tarpit<T extends Offender> {
     this.#timer = null;
   }
 
-  /** Whose turn is next. */
+  /** Returns the connection that will be released next. */
   #next(): T | undefined {
     const [host] = this.#waiting.keys();
     return host === undefined ? undefined : this.oldestOf(host);
   }
 
-  /** Whether it was here. */
+  /** Removes a connection and returns whether it was held. */
   #remove(offender: T): boolean {
     const ofHost = this.#waiting.get(offender.clientHost);
     if (ofHost?.delete(offender) !== true) return false;

@@ -1,20 +1,31 @@
-/** A read of fewer bytes, after so long a silence, is a drop. No network cuts a stream so: a segment has 536 bytes at least. */
+/**
+ * A read is suspicious if it has fewer than this many bytes and follows a silence of
+ * MIN_SILENCE_MS. Networks do not fragment a stream that finely: the default TCP segment size is
+ * 536 bytes.
+ */
 const DROP_BYTES = 16;
 const DROP_SILENCE_MS = 500;
-/** So many in a row are a trickle. One may be the end of a segment that came late. */
+/**
+ * How many consecutive suspicious reads indicate an attack. A single one may be the delayed tail of
+ * a request.
+ */
 const TRICKLE_DROPS = 2;
 
-/** For people: what a trickler did. */
+/** The reason logged when a connection is closed for trickling. */
 export const TRICKLE = `it sends its first request by fewer than ${DROP_BYTES} bytes in ${DROP_SILENCE_MS} ms`;
 
 /**
- * Tells who keeps a request under way by a few bytes now and then (Slowloris; docs/decisions/0015). It goes by single reads
- * and not by a rate, so that the time for which the node itself did not read is held against nobody.
+ * Detects a client that keeps a request incomplete by sending a few bytes at a time (Slowloris;
+ * decision 0015). It looks at individual reads rather than a rate, so time during which the broker
+ * itself was not reading is not held against the client.
  */
 export class Trickle {
   #dropCount = 0;
 
-  /** So many bytes have come after so long, and completed no frame. Whether it is a trickle now. */
+  /**
+   * Records a read of `byteCount` bytes that followed `silenceMs` of silence and did not complete a
+   * frame. Returns whether the client is now considered to be trickling.
+   */
   goesOn(byteCount: number, silenceMs: number): boolean {
     const isDrop = byteCount < DROP_BYTES && silenceMs > DROP_SILENCE_MS;
     this.#dropCount = isDrop ? this.#dropCount + 1 : 0;

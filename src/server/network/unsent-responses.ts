@@ -1,20 +1,38 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Connection } from "../../base/net.ts";
 
-/** Who takes nothing of his answers for so long is cut off when the node's memory is tight. */
+/**
+ * How long a client may read nothing of its responses while memory is tight, before it is
+ * disconnected.
+ */
 const MAX_STILL_MS = 10_000;
-/** The same, while others wait for memory. A consumer that is at work on other records comes back. */
+/**
+ * The stall limit while other connections wait for memory. A consumer that was merely busy
+ * processing records reconnects.
+ */
 const MAX_STILL_IN_SHORTAGE_MS = 2_000;
-/** Who takes longer for an answer is cut off while others wait, however slowly he goes on. */
+/**
+ * How long a client may take to read one response while other connections wait for memory, even if
+ * it makes progress.
+ */
 const MAX_TAKING_MS = 10_000;
 
-/** The answers of one connection that have not left yet: written, and not taken by the peer. */
+/**
+ * Tracks the responses of one connection that have been written but not yet sent, to detect a
+ * client that does not read them.
+ */
 export class UnsentAnswers {
   readonly #clock: Clock;
   #bytes = 0;
-  /** Since when there are some, or when the last one left. */
+  /**
+   * When the current wait began: the last completed write, or the first write after the queue was
+   * empty.
+   */
   #sinceMs = 0;
-  /** All that was ever written; how much of it had left at the last look, and when that had last grown. */
+  /**
+   * Total bytes ever written. `#sentBytes` is how many of them had been sent at the last check, and
+   * `#lastProgressMs` is when that last grew.
+   */
   #writtenBytes = 0;
   #leftBytes = 0;
   #movedMs = 0;
@@ -33,15 +51,15 @@ export class UnsentAnswers {
     this.#writtenBytes += byteCount;
   }
 
-  /** All bytes of one `written` have left, or never will. */
+  /** Records that all bytes of one `written` call have been sent or dropped. */
   left(byteCount: number): void {
     this.#bytes -= byteCount;
     this.#sinceMs = this.#movedMs = this.#clock.nowMs();
   }
 
   /**
-   * Whether the peer has held memory for too long. It has to be looked now and then: only a difference
-   * shows that the peer takes some.
+   * Whether the client has left its responses unread for too long. Call it periodically: progress
+   * is measured between calls.
    */
   isStuck({ queuedBytes }: Pick<Connection, "queuedBytes">, isShort: boolean): boolean {
     if (this.#bytes === 0) return false;

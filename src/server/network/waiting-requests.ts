@@ -1,11 +1,14 @@
 import { must } from "../../base/assert.ts";
 import type { MemoryBudget } from "../../base/memory-budget.ts";
 
-/** The requests of one connection that were read and are not started yet, in their order. */
+/** The FIFO queue of one connection's requests that have been read but not started. */
 export class WaitingRequests {
   readonly #budget: MemoryBudget;
   #frames: Buffer[] = [];
-  /** Those of them that were taken; cut off by the half, as each shift costs the array's length. */
+  /**
+   * The number of frames already taken from the front. The array is compacted when half is taken,
+   * because `shift` is O(n).
+   */
   #takenCount = 0;
 
   constructor(budget: MemoryBudget) {
@@ -20,13 +23,15 @@ export class WaitingRequests {
     return this.#takenCount === this.#frames.length;
   }
 
-  /** Its bytes count for the node's budget from now on. */
+  /** Queues a frame and charges its bytes to the memory budget. */
   add(frame: Buffer): void {
     this.#budget.take(frame.length);
     this.#frames.push(frame);
   }
 
-  /** The next; whoever takes it gives its bytes back to the budget. */
+  /**
+   * Removes and returns the next frame. The caller must release its bytes from the memory budget.
+   */
   take(): Buffer {
     const frame = must(this.next, "a request waits");
     this.#takenCount += 1;
@@ -37,7 +42,7 @@ export class WaitingRequests {
     return frame;
   }
 
-  /** None of them will be started. */
+  /** Discards all queued frames and releases their bytes. */
   drop(): void {
     const frames = this.#frames.slice(this.#takenCount);
     this.#frames = [];

@@ -21,34 +21,42 @@ export interface ControlClientDependencies extends PeerLinkDependencies {
 }
 
 export interface ControlClientOptions {
-  /** What this node says of itself, at each opening and with each request. */
+  /**
+   * Returns this node's current handshake, which opens each stream and supplies the broker epoch
+   * for each request.
+   */
   readonly hello: () => Hello;
-  /** Who leads, as far as the quorum here knows. */
+  /** Returns the quorum leader as the local Raft node knows it. */
   readonly leader: () => LeaderAndEpoch;
-  /** Where a controller listens; null: nobody has said. */
+  /** Returns a controller's address, or null if it is unknown. */
   readonly addressOf: (nodeId: number) => RpcAddress | null;
 }
 
-/** Sent, and not answered. */
+/** A request that has been sent and is waiting for its response. */
 interface Pending {
   readonly resolve: (answer: ControllerAnswer) => void;
   readonly reject: (error: KafkaError) => void;
   readonly timer: Timer;
 }
 
-/** More than a broker ever asks at a time. */
+/** Max pending requests; far more than a broker needs in normal operation. */
 const MAX_PENDING = 1_000;
 
 /**
- * The stream of this node to the active controller. It is kept open also when there is nothing to say, since
- * its end is how the controller learns at once that this process is gone (R16).
+ * Sends this node's requests to the active controller over one gRPC stream.
+ *
+ * The stream stays open while idle, because the controller detects a crashed broker immediately
+ * when its stream ends (rule `fast-failure-detection`).
  */
 export class ControlClient implements ControllerChannel {
   readonly #dependencies: ControlClientDependencies;
   readonly #options: ControlClientOptions;
   readonly #pending = new Map<number, Pending>();
   #nextCorrelationId = 1;
-  /** Of a controller that did not lead any more; counts while it knows more than the quorum here. */
+  /**
+   * The leader named in the last NOT_CONTROLLER response. It is used while its epoch is newer than
+   * the one the local Raft node knows.
+   */
   #hint: LeaderAndEpoch = { leaderId: null, leaderEpoch: -1 };
   #link: { readonly leaderId: number; readonly link: PeerLink } | null = null;
   #isClosed = false;
@@ -58,7 +66,10 @@ export class ControlClient implements ControllerChannel {
     this.#options = options;
   }
 
-  /** Opens a stream to whoever leads now, unless there is one. Called when that may have changed. */
+  /**
+   * Connects to the current active controller, unless already connected to it. Call it whenever the
+   * leader may have changed.
+   */
   follow(): void {
     if (this.#isClosed) return;
     const leaderId = this.#leaderId();
@@ -98,7 +109,7 @@ export class ControlClient implements ControllerChannel {
     });
   }
 
-  /** What waits is rejected with NETWORK_EXCEPTION. Idempotent. */
+  /** Closes the stream and rejects pending requests with NETWORK_EXCEPTION. Idempotent. */
   close(): void {
     this.#isClosed = true;
     this.#leave("this node is stopping");
@@ -157,10 +168,11 @@ export class ControlClient implements ControllerChannel {
   }
 
   #onEnd({ kind, message }: RpcEnd): void {
-    // Nobody who is not there, or turns everybody away, has done anything.
+    // If the stream was never accepted, the requests cannot have been executed and are safe to
+    // retry.
     const isUndone = kind === "refused" || kind === "rejected";
     this.#failAll(isUndone ? "NOT_CONTROLLER" : "NETWORK_EXCEPTION", message);
-    // Whoever leads now may be known by now, too.
+    // A new leader may be known by now.
     this.follow();
   }
 
@@ -170,7 +182,7 @@ export class ControlClient implements ControllerChannel {
     }
   }
 
-  /** Undefined: it has timed out. */
+  /** Removes and returns a pending request, or undefined if it has already timed out. */
   #take(correlationId: number): Pending | undefined {
     const pending = this.#pending.get(correlationId);
     pending?.timer.cancel();

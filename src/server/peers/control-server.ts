@@ -20,16 +20,22 @@ import {
   encodeControlAnswer,
 } from "./control-codec.ts";
 
-/** A process that is gone: it has no stream, and nobody listens where it could be reached (R16). */
+/**
+ * Describes a broker whose process has exited: it has no control stream and its address refuses
+ * connections (rule `fast-failure-detection`).
+ */
 export interface LostSession {
   readonly brokerId: number;
-  /** Of its last request, or of its registration. */
+  /** The broker epoch from its last request, or from its registration. */
   readonly brokerEpoch: number;
-  /** What became of the stream: it broke, was closed, or never came since this node leads. */
+  /**
+   * Whether the stream broke (`lost`), was closed cleanly (`ended`), or was never opened to this
+   * controller (`absent`).
+   */
   readonly how: "lost" | "ended" | "absent";
 }
 
-/** A broker that is registered, and not fenced, when this node begins to lead. */
+/** A broker that is registered and unfenced when this node becomes the active controller. */
 export interface ExpectedBroker {
   readonly brokerId: number;
   readonly brokerEpoch: number;
@@ -43,11 +49,14 @@ export interface ControlServerDependencies {
 }
 
 export interface ControlServerOptions {
-  /** What this node says of itself, at each opening. */
+  /** Returns this node's current handshake. */
   readonly hello: () => Hello;
-  /** Told to whoever asks a node that does not lead. */
+  /**
+   * Returns the current quorum leader, which error responses include so that the broker can
+   * redirect.
+   */
   readonly leader: () => LeaderAndEpoch;
-  /** Rejects with KafkaError or ProtocolError. */
+  /** Executes a request on the controller. Rejects with KafkaError or ProtocolError. */
   readonly serve: (request: ControllerRequest, from: Hello) => Promise<ControllerAnswer>;
   readonly onSessionLost: (session: LostSession) => void;
 }
@@ -55,28 +64,37 @@ export interface ControlServerOptions {
 interface Session {
   readonly hello: Hello;
   readonly stream: RpcStream;
-  /** Of the last request that named one. */
+  /** The most recent broker epoch that the broker sent. */
   brokerEpoch: number | null;
-  /** In work. */
+  /** The number of requests in flight. */
   requestCount: number;
 }
 
-/** More than any broker asks at a time. */
+/** Max in-flight requests per stream; more than a well-behaved client ever sends. */
 const MAX_REQUESTS = 2_000;
-/** Brokers that live come to a new leader sooner. */
+/** How long a new active controller waits for brokers to connect before it probes them. */
 const EXPECTED_WITHIN_MS = 200;
-/** Two refusals, so far apart, are no accident of one attempt (R16: within 300 ms). */
+/**
+ * The delay between the two probes. Requiring two refused connections rules out a transient failure
+ * and still detects a crash within 300 ms.
+ */
 const SECOND_PROBE_MS = 100;
-/** No node serves it: whoever says so is alive. */
+/**
+ * A method that no node implements. Any reply to it, even an error, proves that the process is
+ * alive.
+ */
 const PROBE_SERVICE = "holdfast.Nothing/Probe";
 
-/** The active controller's end of the control streams. */
+/**
+ * The controller's side of the control streams. It serves broker requests, and reports a broker
+ * whose stream has ended and whose port refuses connections.
+ */
 export class ControlServer {
-  /** For the port on which this node listens, under CONTROL_SERVICE. */
+  /** The stream handler to register under CONTROL_SERVICE. */
   readonly service: RpcService = (opening) => this.#admit(opening);
   readonly #dependencies: ControlServerDependencies;
   readonly #options: ControlServerOptions;
-  /** The newest of each node. */
+  /** The most recent session of each node, by node id. */
   readonly #sessions = new Map<number, Session>();
   readonly #probes = new Map<number, Probe>();
   #expecting: Timer | null = null;
@@ -89,8 +107,8 @@ export class ControlServer {
   }
 
   /**
-   * This node leads from now on: of these brokers, those that have not come in a moment are looked for. One
-   * may have died with the controller before.
+   * Called when this node becomes the active controller. Probes the given brokers unless they
+   * connect shortly, because one may have crashed together with the previous controller.
    */
   expect(brokers: readonly ExpectedBroker[]): void {
     this.#expecting?.cancel();
@@ -102,7 +120,7 @@ export class ControlServer {
     });
   }
 
-  /** Ends the streams; answers that come later go nowhere. Idempotent. */
+  /** Ends all streams and probes. Responses that complete later are dropped. Idempotent. */
   close(): void {
     this.#isClosed = true;
     this.#expecting?.cancel();
@@ -135,7 +153,7 @@ export class ControlServer {
   #welcome(hello: Hello, stream: RpcStream) {
     const { nodeId, brokerEpoch } = hello;
     const session: Session = { hello, stream, brokerEpoch, requestCount: 0 };
-    // It is there, whatever became of its last stream.
+    // The node is evidently alive, so cancel any probe and replace its old stream.
     this.#probes.get(nodeId)?.cancel();
     this.#probes.delete(nodeId);
     this.#sessions.get(nodeId)?.stream.destroy();
@@ -189,7 +207,7 @@ export class ControlServer {
     return { error: "UNKNOWN_SERVER_ERROR", message: "the controller failed" };
   }
 
-  /** It does not keep to the protocol. */
+  /** Closes the stream of a node that violated the protocol. */
   #turnOut(session: Session, message: string): void {
     const { nodeId } = session.hello;
     this.#dependencies.logger.warn({ nodeId }, `the stream of node ${nodeId} has ${message}`);
@@ -216,7 +234,10 @@ export class ControlServer {
   }
 }
 
-/** Looks twice whether somebody listens at an address. */
+/**
+ * Checks whether a process has exited by connecting to its address twice. It reports the process
+ * gone only if both connections are refused.
+ */
 class Probe {
   readonly #dependencies: ControlServerDependencies;
   readonly #target: { readonly address: NonNullable<Hello["address"]>; readonly opening: Buffer };

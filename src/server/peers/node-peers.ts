@@ -49,46 +49,49 @@ export interface NodePeersDependencies extends Pick<
 
 export interface NodePeersOptions {
   readonly nodeId: number;
-  /** Where this node listens for others, and where they are told that it does; port 0: any. */
+  /** The bind address of the peer listener. Port 0 picks a free port. */
   readonly listen: RpcAddress;
   readonly advertised: RpcAddress;
-  /** Of the voters, this node included, as the settings name them. */
+  /** The voters from `controller.quorum.voters`, possibly including this node. */
   readonly voters: readonly (RpcAddress & { readonly nodeId: number })[];
   readonly bootstrap: readonly RpcAddress[];
   readonly tls: RpcTls | null;
 }
 
-/** What the streams need to know of this node, as it is at each look. */
+/** A snapshot of the node state that the peer streams need. */
 export interface NodeState {
   readonly clusterId: string;
   readonly directoryId: Hello["directoryId"];
   readonly brokerEpoch: number | null;
   readonly leader: LeaderAndEpoch;
-  /** Of a voter that the settings do not name. */
+  /** Returns the address of a voter that is not in the static config, or null if it is unknown. */
   readonly voterAddress: (nodeId: number) => RpcAddress | null;
 }
 
-/** Of the logs that are open here. */
+/** Returns the end offset and last epoch of each requested log that is open on this node. */
 export type LogEndsSource = (asked: readonly AskedLog[]) => readonly LogEnd[];
 
-/** What a replica here has of what another one lacks; null: nothing that fits. */
+/**
+ * Reads batches that another replica needs to repair its log. Resolves to null if the local replica
+ * has no matching batches.
+ */
 export type MissingSource = (asked: AskedBatches) => Promise<LogReadResult | null>;
 
-/** The active controller's side, on each controller. */
+/** The controller operations that other nodes trigger through the control streams. */
 export interface ControllerService {
   serve(request: ControllerRequest): Promise<ControllerAnswer>;
   brokerGone(session: LostSession): void;
 }
 
 /**
- * The streams between this node and the others of its cluster, on one port: the quorum's messages, and those
- * of brokers to the active controller (decision 0010).
+ * All gRPC traffic between this node and the rest of the cluster, served on one port: Raft,
+ * controller requests, replication and log repair (decision 0010).
  */
 export class NodePeers {
   readonly transport: PeerTransport;
   readonly channel: ControlClient;
   readonly rpc: Rpc;
-  /** What this node says of itself, at each opening. */
+  /** Returns this node's current handshake, which opens every stream. */
   readonly hello: () => Hello;
   readonly #options: NodePeersOptions;
   readonly #server: ControlServer;
@@ -123,7 +126,8 @@ export class NodePeers {
     this.channel = new ControlClient(link, {
       hello,
       leader,
-      // This node leads, and does not know it yet: nobody asks itself.
+      // Never connect to ourselves. A hint may name this node before it learns that it is the
+      // leader.
       addressOf: (nodeId) =>
         nodeId === options.nodeId ? null : (addresses.get(nodeId) ?? state().voterAddress(nodeId)),
     });
@@ -135,7 +139,7 @@ export class NodePeers {
     });
   }
 
-  /** Connects, and listens when `listen` is called. */
+  /** Creates the peer clients. The node accepts no streams until `listen` is called. */
   static async open(
     dependencies: NodePeersDependencies,
     options: NodePeersOptions,
@@ -145,7 +149,7 @@ export class NodePeers {
     return new NodePeers(dependencies, options, rpc, parts);
   }
 
-  /** Rejects with an Error whose `code` is EADDRINUSE, EACCES, …. */
+  /** Binds the peer listener. Rejects with the system error, such as EADDRINUSE, if that fails. */
   async listen(): Promise<void> {
     const services = new Map([
       [RAFT_SERVICE, this.transport.service],
@@ -164,7 +168,7 @@ export class NodePeers {
     if (this.#port === 0) this.#port = this.#listener.port;
   }
 
-  /** Sends records to followers from now on; until then they are told to come again. */
+  /** Starts accepting replication streams. Until then followers are rejected and retry. */
   serveReplication(service: RpcService): void {
     this.#replication = service;
   }
@@ -172,12 +176,15 @@ export class NodePeers {
   readonly #replicate: RpcService = (opening) =>
     this.#replication?.(opening) ?? { kind: "rejected", message: "this node is starting" };
 
-  /** Says from now on how far the logs go that are here. */
+  /** Starts responding to the controller's requests for log end offsets. */
   serveLogEnds(source: LogEndsSource): void {
     this.#logEnds = source;
   }
 
-  /** How far the broker's logs go (R11). Rejects with RpcError, ProtobufError. */
+  /**
+   * Asks a broker for its log end offsets, so that the controller can elect the most complete log
+   * (rule `best-log-election`). Rejects with RpcError or ProtobufError.
+   */
   async askLogEnds(
     { brokerId, address }: ActiveBroker,
     asked: readonly AskedLog[],
@@ -192,12 +199,15 @@ export class NodePeers {
     return { brokerEpoch: this.hello().brokerEpoch ?? 0, ends: this.#logEnds?.(asked) ?? [] };
   }
 
-  /** Gives from now on what other replicas lack. */
+  /** Starts serving batches to replicas that are repairing their logs. */
   serveMissing(source: MissingSource): void {
     this.#missing = source;
   }
 
-  /** Batches that this node's replica lacks (R10). Rejects with RpcError, ProtobufError. */
+  /**
+   * Fetches from another broker the batches that the local replica lost to corruption (rule
+   * `repair-from-replica`). Rejects with RpcError or ProtobufError.
+   */
   async askMissing(
     { address }: Pick<ActiveBroker, "address">,
     asked: AskedBatches,
@@ -216,7 +226,10 @@ export class NodePeers {
     return answer;
   }
 
-  /** Another node may lead, and there may be voters that the settings do not name (KIP-853). */
+  /**
+   * Handles a change of quorum leader: learns the addresses of dynamically added voters (KIP-853)
+   * and reconnects the control stream.
+   */
   follow(voters: readonly Voter[]): void {
     const isNamed = (id: number): boolean =>
       this.#options.voters.some(({ nodeId }) => nodeId === id);
@@ -227,13 +240,16 @@ export class NodePeers {
     this.channel.follow();
   }
 
-  /** This node is the active controller from now on, and these should be there (R16). */
+  /**
+   * Called when this node becomes the active controller, with the brokers that should connect to
+   * it. Those that do not are probed (rule `fast-failure-detection`).
+   */
   expect(brokers: readonly ExpectedBroker[]): void {
     const { nodeId } = this.#options;
     this.#server.expect(brokers.filter(({ brokerId }) => brokerId !== nodeId));
   }
 
-  /** Streams end; nobody is served any more. Idempotent. */
+  /** Closes all streams and the peer listener. Idempotent. */
   async close(): Promise<void> {
     this.channel.close();
     this.#server.close();

@@ -18,11 +18,14 @@ export interface RepairPeersParts {
   readonly clock: Clock;
 }
 
-/** Whoever does not answer by then is not waited for. */
+/** How long to wait for another replica to return the missing batches. */
 const ASK_TIMEOUT_MS = 10_000;
 const RESIGN_TIMEOUT_MS = 10_000;
 
-/** The other replicas as the metadata name them. `signal` ends all questions. */
+/**
+ * Gives log repair access to the cluster: it finds a partition's other live replicas, fetches
+ * batches from them, and resigns leadership. `signal` aborts all fetches.
+ */
 export function repairPeersOf(
   { peers, metadata, lifecycle, clock }: RepairPeersParts,
   nodeId: number,
@@ -65,7 +68,10 @@ export function repairPeersOf(
   };
 }
 
-/** An ISR of all members but the leader that asks for it (alter-partition.ts). */
+/**
+ * Builds the AlterPartition request with which a leader resigns: it proposes the current ISR
+ * without itself.
+ */
 function resignation(
   { nodeId, brokerEpoch }: { readonly nodeId: number; readonly brokerEpoch: number },
   { topicId }: Pick<AskedBatches, "topicId">,

@@ -4,7 +4,10 @@ import { CopyPace } from "../../storage/manager/copy-throttle.ts";
 import type { BrokerConfig } from "../config/keys.ts";
 import { type ConfigImage, type MetadataImage, topicOverrides } from "../metadata/image.ts";
 
-/** How fast this node lets others catch up, and catches up itself: as kafka-reassign-partitions sets it (KIP-73). */
+/**
+ * The leader-side and follower-side replication quotas, which kafka-reassign-partitions sets with
+ * `--throttle` (KIP-73).
+ */
 export interface ReplicationThrottles {
   readonly leader: Throttle;
   readonly follower: Throttle;
@@ -12,7 +15,10 @@ export interface ReplicationThrottles {
 
 type Side = keyof ReplicationThrottles;
 
-/** `image` and `config` are read at each use. */
+/**
+ * Creates the replication throttles. They read `image` and `config` on each use, so dynamic changes
+ * apply immediately.
+ */
 export function replicationThrottles(
   clock: Pick<Clock, "nowMs">,
   image: () => MetadataImage,
@@ -26,18 +32,21 @@ export function replicationThrottles(
   return { leader: throttle("leader"), follower: throttle("follower") };
 }
 
-/** How fast replicas move between log directories of this node (KIP-113). */
+/** Creates the throttle for moving replicas between this broker's log directories (KIP-113). */
 export function copyPaceOf(clock: Clock, config: BrokerConfig): CopyPace {
   return new CopyPace(clock, () => config["replica.alter.log.dirs.io.max.bytes.per.second"].value);
 }
 
-/** Whether the topic's list names this node's replica: `*`, or `partition:broker` pairs. */
+/**
+ * Returns a predicate for whether a topic's throttled replicas config (`*` or `partition:broker`
+ * pairs) includes this node's replica.
+ */
 function throttledReplicas(
   side: Side,
   nodeId: number,
   image: () => MetadataImage,
 ): (partition: ThrottledPartition) => boolean {
-  // Thousands of pairs may be in one list, and it is asked for with every message.
+  // Cache the parsed list: it may hold thousands of pairs and is checked for every message.
   const known = new WeakMap<ConfigImage, ReadonlySet<string>>();
   return ({ topicId, partitionIndex }) => {
     const topic = image().topicsById.get(topicId);

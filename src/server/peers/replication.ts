@@ -25,12 +25,16 @@ import type { ReplicationThrottles } from "./replication-throttles.ts";
 import type { NodePeers } from "./node-peers.ts";
 import { repairPeersOf } from "./repair-peers.ts";
 
-/** A leader learns of it by the metadata, so that nobody waits for the answer for long. */
+/**
+ * The timeout of an AlterPartition request. Little depends on it, because the leader learns the new
+ * ISR from the metadata log.
+ */
 const ALTER_PARTITION_TIMEOUT_MS = 10_000;
 
 /**
- * Where no consumer is sent to followers, none waits for their high watermarks. Told at once, those are a third of all
- * messages between brokers. Kafka's followers hear of them within replica.fetch.wait.max.ms, 500 ms.
+ * How long a leader may delay sending a new high watermark to followers when consumers do not fetch
+ * from them. Sent immediately, these updates are a third of all messages between brokers. In Kafka
+ * the delay can reach `replica.fetch.wait.max.ms` (500 ms).
  */
 const MARKS_LINGER_MS = 50;
 
@@ -50,13 +54,16 @@ export interface NodeReplicationOptions {
   readonly nodeId: number;
   readonly lagMaxMs: number;
   readonly sessionTimeoutMs: number;
-  /** Whether consumers are sent to followers (KIP-392). */
+  /** Whether consumers may be directed to fetch from followers (KIP-392). */
   readonly areFollowersRead: boolean;
 }
 
-/** What makes the partitions of a node one with those of the others: streams, ISR changes, the lease. */
+/**
+ * Connects a broker's replicas to the rest of the cluster: replication streams, ISR changes, the
+ * leader lease and log repair.
+ */
 export class NodeReplication {
-  /** For the replica manager. */
+  /** The cluster operations that the replica manager depends on. */
   readonly replication: Replication;
   readonly #parts: NodeReplicationParts;
   readonly #options: NodeReplicationOptions;
@@ -81,7 +88,10 @@ export class NodeReplication {
     this.replication = replicationOf(parts, this.#leaders, options);
   }
 
-  /** Sends to followers what is led here, and follows the metadata, from now on. */
+  /**
+   * Starts serving followers and repair requests from `replicas`, and starts reacting to metadata
+   * changes.
+   */
   serve(replicas: ReplicaManager): void {
     const { peers, metadata, lifecycle, clock, logger } = this.#parts;
     const isDeaf = (): boolean => metadata.hasFailed;
@@ -116,7 +126,7 @@ export class NodeReplication {
     });
   }
 
-  /** Ends all streams, and what is being repaired. Idempotent. */
+  /** Closes all replication streams and aborts repairs in progress. Idempotent. */
   async close(): Promise<void> {
     this.#stop.abort();
     this.#followers?.close();
@@ -126,7 +136,7 @@ export class NodeReplication {
   }
 }
 
-/** As the broker's registration says; null: not known. */
+/** Returns the peer address from a broker's registration, or null if it has none. */
 function addressOf(metadata: MetadataManager, brokerId: number): RpcAddress | null {
   const broker = metadata.image.brokers.get(brokerId);
   const endPoint = broker?.endPoints.find(({ name }) => name === PEER_ENDPOINT);
@@ -178,7 +188,7 @@ function requestOf(
       partitionEpoch,
       newIsr: [],
       newIsrWithEpochs: members.map((member) => ({ ...member })),
-      // Kafka's RECOVERED: what this leader has is what is committed now.
+      // 0 is Kafka's RECOVERED. RECOVERING tells the controller that this leader has lost records.
       leaderRecoveryState: hasLostRecords ? RECOVERING : 0,
     });
   }

@@ -3,14 +3,15 @@ import type { Logger } from "../../base/logger.ts";
 import { AdminHttp, type ObservedBroker, parseAdminAddress } from "../http/admin-http.ts";
 
 /**
- * The broker's first clients come first: what the admin port needs takes as much processor time to load as half of the
- * start, and three nodes of a new cluster do it at once.
+ * The delay before the admin server is loaded. Loading it costs half as much CPU as the rest of
+ * startup, which would slow down the first clients, especially when several nodes start on one
+ * machine.
  */
 const LOADING_DELAY_MS = 1_500;
 
 /**
- * Opens the admin port, some time after the broker has begun to serve. Without it the broker goes on: what
- * is wrong and what to do about it is logged. An empty address: there is none.
+ * Opens the admin HTTP server shortly after the broker starts serving, unless `address` is empty. A
+ * failure is logged and the broker continues without it.
  */
 export async function openAdminPort(
   broker: ObservedBroker,

@@ -12,10 +12,13 @@ import {
   type Setting,
 } from "../config/config.ts";
 
-/** How the process ends; sysexits' number for a bad configuration. */
+/** The broker's exit codes. 78 is EX_CONFIG from sysexits.h. */
 export const EXIT_CODES = { clean: 0, fatal: 1, usage: 2, badConfiguration: 78 } as const;
 
-/** What the command line asks for. Plain data: bin/broker hands it to a module loaded later. */
+/**
+ * The parsed command line: either text to print before exiting, or a config to run. It is plain
+ * data because bin/broker passes it to a module that is loaded later.
+ */
 export type CommandLine =
   | { readonly kind: "exit"; readonly code: number; readonly text: string }
   | { readonly kind: "run"; readonly loaded: LoadedConfig; readonly version: string };
@@ -30,8 +33,8 @@ given more than once, overrules both. --help-config lists every setting, or thos
 exit codes: 0 stopped, 1 could not go on (port in use, directory locked), 2 wrong usage, 78 bad configuration`;
 
 /**
- * Reads the arguments, the file that they name, and the environment. Never throws for what a user can
- * get wrong.
+ * Parses the arguments and loads the config from the properties file, the environment and
+ * `--override`. User errors are returned as an `exit` result, never thrown.
  */
 export function readCommandLine(
   args: readonly string[],
@@ -61,7 +64,7 @@ export function readCommandLine(
   const bad = overrides.find((override) => typeof override === "string");
   if (bad !== undefined) return wrongUsage(bad);
   try {
-    const own = [...environmentSettings(environment), ...(overrides as Setting[])]; // No text is left.
+    const own = [...environmentSettings(environment), ...(overrides as Setting[])]; // Safe: error strings were handled above.
     return load(positionals[0], own);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
@@ -73,7 +76,10 @@ export function readCommandLine(
   }
 }
 
-/** What is asked for instead of a run; null: a run. */
+/**
+ * Returns the output of `--help`, `--version` or `--help-config`, or null if none of them was
+ * given.
+ */
 function answerOf(
   values: { readonly help?: boolean; readonly version?: boolean; readonly "help-config"?: boolean },
   positionals: readonly string[],
@@ -108,7 +114,7 @@ function wrongUsage(reason: string): CommandLine {
 }
 
 function packageVersion(): string {
-  // Resolved by package name, because this module runs at different depths in src and in the bundle.
+  // Resolve by package name, because this module is at different depths in src and in the bundle.
   const manifest = createRequire(import.meta.url)("holdfast/package.json") as { version: string };
   return manifest.version;
 }

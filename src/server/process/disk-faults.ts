@@ -7,15 +7,15 @@ import { describeRule, type FaultRule } from "../../storage/disk/fault-rules.ts"
 import { type DiskCall, FaultyDisk } from "../../storage/disk/faulty-disk.ts";
 
 export interface DiskFaultsOptions {
-  /** `holdfast.disk.faults`. */
+  /** The rules file named by `holdfast.disk.faults`. */
   readonly path: string;
-  /** Whether there is a page cache of our own, and so a platter below it. */
+  /** Whether the page cache is emulated, so that faults can also be injected below it. */
   readonly hasPlatter: boolean;
 }
 
 /**
- * The faults of `holdfast.disk.faults`: one FaultyDisk over the page cache and one below it, whose
- * rules come from the same file. For tests of programs that use this broker.
+ * Injects the disk faults listed in the `holdfast.disk.faults` file, for testing applications
+ * against a failing broker. Each rule applies either above the page cache or below it.
  */
 export class DiskFaults {
   readonly #dependencies: { readonly clock: Clock; readonly logger: Logger };
@@ -33,7 +33,7 @@ export class DiskFaults {
     this.#say();
   }
 
-  /** Reads the file. Throws FaultRuleError, with the name of the file. */
+  /** Loads the rules file. Throws FaultRuleError, whose message names the file. */
   static load(
     dependencies: { readonly clock: Clock; readonly logger: Logger },
     options: DiskFaultsOptions,
@@ -41,7 +41,7 @@ export class DiskFaults {
     return new DiskFaults(dependencies, options);
   }
 
-  /** The disk with the faults of that place. */
+  /** Wraps `disk` so that it fails according to the rules for the layer `at`. */
   over(disk: Disk, at: FaultRule["at"]): Disk {
     const faulty = new FaultyDisk({ disk, clock: this.#dependencies.clock }, this.#rulesAt(at));
     faulty.setFaultListener((rule, call) => this.#onFault(rule, call));
@@ -49,7 +49,7 @@ export class DiskFaults {
     return faulty;
   }
 
-  /** Reads the file again. What cannot be read changes nothing, and is said. */
+  /** Reloads the rules file. If it is invalid, logs the error and keeps the current rules. */
   reload(): void {
     try {
       this.#rules = this.#read();

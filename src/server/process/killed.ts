@@ -5,13 +5,14 @@ import { PAGE_CACHE_FILE, pageCacheImage } from "../../storage/disk/page-cache-i
 import type { VolatileDisk } from "../../storage/disk/volatile-disk.ts";
 import { EXIT_CODES } from "./command-line.ts";
 
-/** The kernel takes no longer vector at once (IOV_MAX). */
+/** Max buffers in one writev call (IOV_MAX). */
 const MAX_VECTORS = 1024;
 
 /**
- * The process dies as by kill -9 on a machine that goes on: what its own page cache holds is left for the next
- * start, as a kernel's would be (R1, decision 0013). All of it in one synchronous call, so that from its
- * first line on nothing is answered, received, or finished.
+ * Simulates a process crash without a power loss. Saves the emulated page cache for the next
+ * startup, as the kernel's cache would survive, and then kills the process (decision 0013).
+ *
+ * It is entirely synchronous, so no request makes progress once it has been called.
  */
 export function dieLeavingPageCache(volatileDisk: VolatileDisk | null, logger: Logger): void {
   try {
@@ -24,7 +25,7 @@ export function dieLeavingPageCache(volatileDisk: VolatileDisk | null, logger: L
     process.exit(EXIT_CODES.fatal);
   }
   process.kill(process.pid, "SIGKILL");
-  // The first process of a container cannot do that to itself.
+  // Reached only as PID 1 in a container, which cannot SIGKILL itself.
   process.exit(EXIT_CODES.fatal);
 }
 
@@ -37,12 +38,12 @@ function leave(path: string, image: readonly Buffer[]): void {
       while (rest.length > 0) rest = withoutFirst(rest, writevSync(descriptor, rest));
     }
   } catch (error) {
-    // On a disk that is full it would take the room that the next start waits for.
+    // On a full disk, the partial file would occupy space that the next startup needs.
     unlinkSync(unfinished);
     throw error;
   } finally {
     closeSync(descriptor);
   }
-  // Whole or not at all.
+  // The rename makes the file appear atomically.
   renameSync(unfinished, path);
 }

@@ -1,18 +1,21 @@
 import { readFileSync } from "node:fs";
 
-/** A segment in use takes three files, a connection one. */
+/**
+ * The open-file limit below which startup logs a warning. Each open segment uses three descriptors
+ * and each connection one.
+ */
 const WANTED_OPEN_FILES = 4096;
 
 /**
- * How many files this process may open; null where the system does not say, or says no number. Node has
- * raised the soft limit to the hard one already.
+ * Returns the process's open-file limit, or null if it is unknown or unlimited. Node has already
+ * raised the soft limit to the hard limit.
  */
 export function openFilesLimit(limits: string | null = readLimits()): number | null {
   const text = /^Max open files\s+(\d+)/m.exec(limits ?? "")?.[1];
   return text === undefined ? null : Number(text);
 }
 
-/** What to tell the user about the limit of open files, or null when it will do. */
+/** Returns a warning if the open-file limit is too low, or null. */
 export function openFilesWarning(limit: number | null): string | null {
   if (limit === null || limit >= WANTED_OPEN_FILES) return null;
   return (
@@ -25,7 +28,7 @@ function readLimits(): string | null {
   try {
     return readFileSync("/proc/self/limits", "utf8");
   } catch {
-    // Not Linux: nothing to go by.
+    // Not Linux, so the limit is unknown.
     return null;
   }
 }

@@ -1,21 +1,21 @@
 import type { Logger } from "../../base/logger.ts";
 import { LOG_LEVELS, type LogLevel, type LogLevels, ROOT_LOGGER } from "../../base/log-levels.ts";
 
-/** The process's log, and what decides how much of it there is. */
+/** The process's logger, and the handle that changes its level at run time. */
 export interface ProcessLogger {
   readonly logger: Logger;
   readonly levels: LogLevels;
 }
 
 /**
- * pino on standard output: JSON, or for people when that is a terminal. Written synchronously, so that
- * the last line before an exit is not lost.
+ * Creates a pino logger on standard output: JSON lines, or pretty-printed on a terminal. Writes are
+ * synchronous, so the last message before an exit is not lost.
  */
 export async function createLogger(
   level: "debug" | "info" | "warn" | "error",
 ): Promise<ProcessLogger> {
   const { pino } = await import("pino");
-  // Level names, not numbers, and no process facts on every line: a reader should not need a key.
+  // Print level names instead of numbers, and omit pid and hostname.
   const options = {
     level: "debug",
     base: null,
@@ -23,7 +23,8 @@ export async function createLogger(
     serializers: { error: pino.stdSerializers.err },
     formatters: { level: (label: string) => ({ level: label }) },
   };
-  // As our port: pino's own type has an index signature that TypeScript takes for a thenable.
+  // Declared as our Logger port: TypeScript mistakes pino's own type, with its index signature, for
+  // a thenable.
   let logger: Logger;
   if (process.stdout.isTTY) {
     const { PinoPretty } = await import("pino-pretty");
@@ -34,11 +35,14 @@ export async function createLogger(
   } else {
     logger = pino(options, pino.destination({ fd: 1, sync: true }));
   }
-  const levels = new RootLevel(level.toUpperCase() as LogLevel); // The setting's values are among them.
+  const levels = new RootLevel(level.toUpperCase() as LogLevel); // Safe: every config value is a LogLevel.
   return { logger: new LeveledLogger(logger, levels), levels };
 }
 
-/** One level for all: a child of pino's keeps the level that its parent had when it was made. */
+/**
+ * The single log level shared by all loggers. pino's own level cannot serve, because a child logger
+ * keeps the level that its parent had when it was created.
+ */
 export class RootLevel implements LogLevels {
   #level: LogLevel;
 
@@ -59,7 +63,7 @@ export class RootLevel implements LogLevels {
   }
 }
 
-/** Passes on what the level allows at that moment. */
+/** A logger that filters messages by the current root level. */
 export class LeveledLogger implements Logger {
   readonly #logger: Logger;
   readonly #level: RootLevel;

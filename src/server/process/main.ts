@@ -21,16 +21,19 @@ import { reachabilityWarning } from "../network/reachability.ts";
 import { type FileFaults, type NodePorts, nodePorts } from "./node-ports.ts";
 import { startWithRoom } from "./start-when-disk-has-space.ts";
 
-/** A stop that takes longer is no stop: container runtimes kill after ten seconds. */
+/** The time limit for a graceful shutdown. Docker sends SIGKILL after 10 seconds. */
 const STOP_TIMEOUT_MS = 9_500;
 
-/** Under `npm start` a Ctrl-C comes twice, from the terminal and from npm; that is one wish, not two. */
+/**
+ * Signals within this interval count as one. Under `npm start`, Ctrl-C arrives twice: from the
+ * terminal and from npm.
+ */
 const SAME_SIGNAL_MS = 500;
 
-/** Flushing the page cache of holdfast.disk.page.cache=process on the way out of a failure. */
+/** The time limit for writing back the emulated page cache before the process exits. */
 const FLUSH_TIMEOUT_MS = 5_000;
 
-/** Standard input, output and error, as far as they are a terminal's. */
+/** The standard file descriptors that were attached to a terminal at startup. */
 const TERMINALS = [0, 1, 2].filter((descriptor) => isatty(descriptor));
 
 /** Runs the broker until a signal or a fatal error ends the process. Called once, by program.ts. */
@@ -39,7 +42,8 @@ export async function main(command: CommandLine & { readonly kind: "run" }): Pro
   const { config, notices } = command.loaded;
   const { logger, levels } = await createLogger(config["holdfast.log.level"]);
   const { ports, volatileDisk } = await openPorts(config, logger);
-  // Where files of faults are followed it says that they have changed, unless the terminal is gone.
+  // If fault files are configured, SIGHUP means "reload them", unless the terminal has really hung
+  // up.
   const isHangUp = (): boolean =>
     !followsFaults(config) || TERMINALS.some((descriptor) => !isatty(descriptor));
   const life = new Process({ clock: ports.clock, logger, volatileDisk, isHangUp });
@@ -75,7 +79,8 @@ export async function main(command: CommandLine & { readonly kind: "run" }): Pro
 
 async function openPorts(config: BrokerConfig, logger: Logger): Promise<NodePorts> {
   const faults: FileFaults[] = [];
-  // Minded before the first of them is told of: a signal to a process that minds none ends it.
+  // Install the handler before logging any faults: a SIGHUP without a handler would kill the
+  // process.
   if (followsFaults(config)) {
     process.on("SIGHUP", () => {
       for (const each of faults) each.reload();
@@ -121,7 +126,10 @@ function sayStarted(
   );
 }
 
-/** Looked at when it serves: the address may be its own. */
+/**
+ * Warns about advertised addresses that cannot be reached. It must run after the listeners are
+ * open.
+ */
 async function sayUnreachable(
   { listeners }: Broker,
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
@@ -136,11 +144,14 @@ interface ProcessDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly volatileDisk: VolatileDisk | null;
-  /** Whether a SIGHUP that has come is a wish to end. */
+  /** Whether a SIGHUP should shut the broker down, rather than only reload the fault files. */
   readonly isHangUp: () => boolean;
 }
 
-/** How this process may end. Every way but kill -9 writes back what VolatileDisk holds, as a kernel would. */
+/**
+ * Handles signals and fatal errors, and exits the process. Every exit except a kill writes back the
+ * emulated page cache first, as the kernel would.
+ */
 class Process {
   readonly #dependencies: ProcessDependencies;
   #broker: Broker | null = null;
@@ -156,9 +167,10 @@ class Process {
       if (isHangUp()) void this.#onSignal("SIGHUP");
     });
     process.on("SIGUSR2", () => dieLeavingPageCache(volatileDisk, logger));
-    // Whoever has started it with a channel (child_process) and is gone has left it behind.
+    // Shut down when a parent with an IPC channel exits, so that the broker is not left running as
+    // an orphan.
     const onOrphaned = (): void => void this.#onSignal("the end of whoever started this process");
-    // Undefined without a channel, whatever the types say.
+    // Despite its type, `connected` is undefined if there is no IPC channel.
     if ((process.connected as boolean | undefined) === false) onOrphaned();
     else process.on("disconnect", onOrphaned);
     process.on("uncaughtException", (error) => void this.#onFatal(error));
@@ -173,10 +185,10 @@ class Process {
     this.#broker = broker;
   }
 
-  /** The broker did not come up: one line that names the thing and the way out. */
+  /** Logs why startup failed and exits with the matching code. */
   async startFailed(error: unknown): Promise<void> {
     const { logger } = this.#dependencies;
-    // These say what is wrong and what to do about it; of anything else the stack is wanted.
+    // These errors explain the cause and the remedy. Log any other with its stack trace.
     const isPlain =
       error instanceof DirectoryError ||
       error instanceof QuorumStateError ||
@@ -186,7 +198,10 @@ class Process {
     await this.#exit(isBadConfiguration(error) ? EXIT_CODES.badConfiguration : EXIT_CODES.fatal);
   }
 
-  /** See BrokerLimits. */
+  /**
+   * Exits because the metadata log has failed, which would leave this node acting on stale
+   * metadata.
+   */
   async metadataLost(error: DiskError): Promise<void> {
     this.#dependencies.logger.fatal(
       { error },
@@ -233,7 +248,7 @@ class Process {
       try {
         await volatileDisk.flushAll();
       } catch (error) {
-        // Thrown on it would come back to #onFatal, for ever.
+        // Do not rethrow: #onFatal would call this method again, forever.
         logger.fatal(
           { error },
           "the page cache cannot be written back: what was not synced is lost",
@@ -245,7 +260,10 @@ class Process {
   }
 }
 
-/** Whether other settings would help, rather than ending another process or repairing a directory. */
+/**
+ * Whether a startup error is caused by the config, rather than by another process or a corrupt
+ * directory.
+ */
 function isBadConfiguration(error: unknown): boolean {
   if (error instanceof ListenError) return error.isBadConfiguration;
   return (

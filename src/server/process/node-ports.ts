@@ -17,21 +17,22 @@ import { NodeOffload } from "./offload.ts";
 export interface NodePorts {
   readonly ports: Ports;
   /**
-   * The page cache of `holdfast.disk.page.cache=process`, else null. Whoever ends the process in any
-   * way but kill -9 calls its `flushAll`, as a kernel would write back.
+   * The emulated page cache if `holdfast.disk.page.cache=process`, otherwise null. Call its
+   * `flushAll` before any orderly exit, as the kernel would write back its cache.
    */
   readonly volatileDisk: VolatileDisk | null;
 }
 
-/** Faults that follow a file. */
+/** A set of injected faults that is defined by a file. */
 export interface FileFaults {
-  /** Reads the file again. */
+  /** Reloads the file. */
   reload(): void;
 }
 
 /**
- * The operating system behind the ports. `onFaults` is given the faults of `holdfast.disk.faults` and
- * `holdfast.peer.faults` as soon as they are read. Throws FaultRuleError, DirectoryError.
+ * Creates the production ports: real clock, disk, network and randomness. `onFaults` receives the
+ * disk and peer faults, if configured, as soon as they are loaded. Throws FaultRuleError or
+ * DirectoryError.
  */
 export async function nodePorts(
   config: BrokerConfig,
@@ -57,7 +58,7 @@ export async function nodePorts(
   const net = new NodeNet();
   const offload = new NodeOffload();
   const openRpc: OpenRpc = async (options) => {
-    // A lone node pays nothing for it.
+    // Imported lazily, so that a single-node cluster never loads gRPC.
     const { GrpcRpc } = await import("../../rpc/grpc-rpc.ts");
     const rpc = new GrpcRpc({ clock }, options);
     const nodes = votersOf(config);

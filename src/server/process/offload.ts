@@ -12,12 +12,14 @@ import {
 const gunzipAsync = promisify(gunzip);
 const gzipAsync = promisify<Buffer, { readonly level?: number }, Buffer>(gzip);
 
-/** Below this a trip to the thread pool and back costs more than the work. */
+/**
+ * The min input size for using the thread pool. Below it, the hand-off costs more than the work.
+ */
 const THREAD_MIN_BYTES = 4096;
 
 /**
- * The form for production: gzip goes to the thread pool. The others have no asynchronous form without
- * a native package; a batch of 1 MiB costs them 2 to 5 ms, one slice of long work (design.md, section 2).
+ * The production Offload: runs gzip on the libuv thread pool. The other codecs have no asynchronous
+ * implementation without a native package, so they run inline, at 2 to 5 ms per MiB.
  */
 export class NodeOffload implements Offload {
   async inflate(type: CompressionType, bytes: Buffer, maxBytes: number): Promise<Buffer> {
@@ -41,13 +43,16 @@ export class NodeOffload implements Offload {
   }
 }
 
-/** The form for the simulator: everything inline, so that no promise waits for a thread or a file. */
+/**
+ * The simulator's Offload: runs every codec inline, so that no promise depends on a real thread or
+ * file.
+ */
 export class InlineOffload implements Offload {
   private constructor() {
-    // Only `open` makes one, after the codecs are there.
+    // Use `open`, which loads the codecs first.
   }
 
-  /** Loads every codec; to be called before virtual time begins. */
+  /** Loads every codec. Call it before the simulation starts. */
   static async open(): Promise<InlineOffload> {
     await loadCodec("zstd");
     return new InlineOffload();

@@ -1,12 +1,16 @@
 import type { Broker } from "../broker.ts";
 
-/** What a broker tells whoever has started it with a channel (`child_process`), whatever its log leaves out. */
+/**
+ * A message that the broker sends over the IPC channel to its parent process, regardless of the log
+ * level.
+ */
 export type BrokerMessage =
-  /** From now on a SIGHUP has it read its files of faults again. */
+  /** The SIGHUP handler that reloads the fault files is installed. */
   | { readonly kind: "follows-faults" }
   | { readonly kind: "listening"; readonly listeners: Broker["listeners"] };
 
+/** Sends a message to the parent process, if there is an IPC channel. */
 export function tellParent(message: BrokerMessage): void {
-  // A parent that is gone is told of by "disconnect".
+  // Ignore send errors: the "disconnect" event reports a parent that has exited.
   process.send?.(message, undefined, undefined, () => undefined);
 }

@@ -6,8 +6,9 @@ import { FaultRuleError } from "../../storage/disk/fault-file.ts";
 import { CutRpc, type CutRpcOptions, type PeerCut } from "../../rpc/faulty-rpc.ts";
 
 /**
- * The cuts between nodes of `holdfast.peer.faults`: a JSON list such as `[{"from": 1, "to": 2}]`, where `*` is any
- * node. The same file will do for all nodes: each minds the cuts that concern it. For tests.
+ * Injects the network partitions listed in the `holdfast.peer.faults` file, for testing. The file
+ * is a JSON list of blocked directions, such as `[{"from": 1, "to": 2}]`, where `"*"` matches any
+ * node. All nodes can share one file; each applies the entries that involve it.
  */
 export class PeerFaults {
   readonly #dependencies: { readonly clock: Clock; readonly logger: Logger };
@@ -25,7 +26,7 @@ export class PeerFaults {
     this.#say();
   }
 
-  /** Reads the file. Throws FaultRuleError, with the name of the file. */
+  /** Loads the file. Throws FaultRuleError, whose message names the file. */
   static load(
     dependencies: { readonly clock: Clock; readonly logger: Logger },
     path: string,
@@ -33,7 +34,7 @@ export class PeerFaults {
     return new PeerFaults(dependencies, path);
   }
 
-  /** The way to other nodes, with the cuts. */
+  /** Wraps `rpc` so that it drops the blocked traffic. */
   over(rpc: Rpc, options: CutRpcOptions): Rpc {
     const cut = new CutRpc({ rpc, clock: this.#dependencies.clock }, options);
     cut.setCuts(this.#cuts);
@@ -41,7 +42,7 @@ export class PeerFaults {
     return cut;
   }
 
-  /** Reads the file again. What cannot be read changes nothing, and is said. */
+  /** Reloads the file. If it is invalid, logs the error and keeps the current faults. */
   reload(): void {
     try {
       this.#cuts = this.#read();
@@ -77,7 +78,7 @@ export class PeerFaults {
   }
 }
 
-/** Throws FaultRuleError. */
+/** Validates the parsed JSON of a peer faults file. Throws FaultRuleError. */
 export function parseCuts(value: unknown): readonly PeerCut[] {
   if (!Array.isArray(value)) {
     throw new FaultRuleError('it must be a list of cuts, such as [{"from": 1, "to": 2}]');

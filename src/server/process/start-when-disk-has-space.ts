@@ -9,14 +9,16 @@ export interface StartDependencies {
   readonly logger: Logger;
 }
 
-/** How often a start that waits says so. */
+/** How often to log that startup is waiting for disk space. */
 const SAY_INTERVAL_MS = 10_000;
 
 /**
- * Starts anew, every second, for as long as the start fails for want of room: without the directory of
- * the metadata nothing can be served, but the process lives, and goes on by itself when there is room
- * (decision 0006). An attempt that has failed must have closed what it had opened. Rejects as `start`
- * does when it fails for anything else; null when nobody wants it any more.
+ * Calls `start`, and retries it for as long as it fails because the disk is full, checking for free
+ * space every second. Nothing can be served without the metadata directory, but the process stays
+ * alive and continues once space is freed (decision 0006).
+ *
+ * A failed `start` must close whatever it opened. Any other error is rethrown. Resolves to null if
+ * `isWanted` becomes false first.
  */
 export async function startWithRoom<T>(
   { clock, disk, logger }: StartDependencies,
@@ -46,7 +48,7 @@ export async function startWithRoom<T>(
   return null;
 }
 
-/** The refusal of the disk that the error comes from, if that is for want of room. */
+/** Returns the out-of-space error in an error's cause chain, or null if there is none. */
 function lackOfRoom(error: unknown): DiskError | null {
   for (let each = error; each instanceof Error; each = each.cause) {
     if (each instanceof DiskError && isOutOfSpace(each)) return each;

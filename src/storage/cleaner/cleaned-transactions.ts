@@ -6,26 +6,27 @@ interface OpenAbort {
   hasBatches: boolean;
 }
 
-/** What a marker ends; null: a control record of another kind, or one whose record is gone. */
+/** The type of a transaction marker. */
 export type MarkerType = "COMMIT" | "ABORT";
 
 /**
- * Follows the transactions of a log while it is compacted from its start: which data were aborted, and
- * which markers have nothing left to say because no batch of their transaction is there any more.
+ * Tracks transactions while a log is compacted in offset order, like Kafka's
+ * CleanedTransactionMetadata. It identifies aborted batches, and markers that are obsolete because
+ * no batch of their transaction remains.
  */
 export class CleanedTransactions {
-  /** Not reached yet, by first offset. */
+  /** Aborted transactions that the scan has not reached yet, sorted by first offset. */
   #coming: AbortedTransaction[] = [];
   readonly #aborting = new Map<number, OpenAbort>();
   readonly #committing = new Set<number>();
   #kept: AbortedTransaction[] = [];
 
-  /** What the `.txnindex` of the segment that comes next says. */
+  /** Registers aborted transactions from the transaction indexes of the segments to be scanned. */
   expect(aborted: readonly AbortedTransaction[]): void {
     this.#coming = [...this.#coming, ...aborted].sort((a, b) => a.firstOffset - b.firstOffset);
   }
 
-  /** A batch of data; true: its transaction was aborted. */
+  /** Processes a data batch. Returns true if it belongs to an aborted transaction. */
   sawData(bytes: Buffer, at: number): boolean {
     this.#reach(batchLastOffset(bytes, at));
     if (!isTransactional(bytes, at)) return false;
@@ -39,7 +40,7 @@ export class CleanedTransactions {
     return true;
   }
 
-  /** A marker; true: its transaction has no batches left. */
+  /** Processes a transaction marker. Returns true if no batch of its transaction remains. */
   sawMarker(bytes: Buffer, at: number, type: MarkerType): boolean {
     this.#reach(batchLastOffset(bytes, at));
     const producerId = batchProducerId(bytes, at);
@@ -51,7 +52,10 @@ export class CleanedTransactions {
     return false;
   }
 
-  /** The transactions that ended since the last call and still have batches: the new index. */
+  /**
+   * Returns the aborted transactions that ended since the last call and still had batches, for the
+   * new transaction index.
+   */
   takeKept(): readonly AbortedTransaction[] {
     const kept = this.#kept;
     this.#kept = [];

@@ -2,52 +2,60 @@ import { must } from "../../base/assert.ts";
 
 const MAX_RELATIVE_OFFSET = 0x7fffffff;
 /**
- * Segments that a round begins with, and that become one. What a round has done counts when a group is in
- * place: where the process dies often, one that goes over thousands of small segments would never get so far.
+ * Max number of dirty segments per cleaning round. The next constant limits how many are merged
+ * into one. Progress is saved only in steps, so a broker that restarts often would never finish a
+ * round over thousands of small segments.
  */
 const MAX_DIRTY_SEGMENTS = 128;
 const MAX_GROUP_SEGMENTS = 64;
 
-/** What must be known of a segment to say what is cleaned. */
+/** The properties of a segment that compaction planning needs. */
 export interface CleanableSegment {
   readonly baseOffset: number;
-  /** Where the next one begins. */
+  /** The next segment's base offset. */
   readonly endOffset: number;
   readonly sizeBytes: number;
-  /** -1: none of its records has one. */
+  /** The max timestamp in the segment, or -1 if no record has one. */
   readonly maxTimestampMs: number;
   readonly isActive: boolean;
 }
 
+/** The offsets and times that bound a cleaning round. */
 export interface CleaningLimits {
-  /** Nothing at or above it is cleaned: high watermark, last stable offset, recovery point. */
+  /**
+   * Nothing at or above this offset is cleaned: the lower of the high watermark and the last stable
+   * offset.
+   */
   readonly endOffset: number;
-  /** What was cleaned before ends here. */
+  /** The offset at which the previous round ended, from the cleaner checkpoint. */
   readonly cleanedOffset: number;
   readonly logStartOffset: number;
   readonly minCompactionLagMs: number;
   readonly nowMs: number;
 }
 
-/** What a round of cleaning would do to a log. */
+/** The part of a log that one cleaning round would compact. */
 export interface CleaningPlan {
   readonly firstDirtyOffset: number;
-  /** Where the round ends at the latest: the base offset of a segment. */
+  /** Exclusive upper bound of the round. Always a segment's base offset. */
   readonly firstUncleanableOffset: number;
   readonly dirtyBytes: number;
-  /** Of what may be cleaned, how much is dirty. */
+  /** Dirty bytes as a fraction of all cleanable bytes. */
   readonly dirtyRatio: number;
-  /** All that a round goes through, clean and dirty. */
+  /** All segments that the round rewrites, both clean and dirty. */
   readonly segments: readonly CleanableSegment[];
 }
 
-/** Kafka's LogCleanerManager.cleanableOffsets: whole segments only, below all limits. */
+/**
+ * Selects the whole segments that can be compacted within the limits, like Kafka's
+ * LogCleanerManager.cleanableOffsets.
+ */
 export function planCleaning(
   segments: readonly CleanableSegment[],
   limits: CleaningLimits,
 ): CleaningPlan {
   const lastBase = must(segments.at(-1), "a log has a segment").baseOffset;
-  // A checkpoint beyond the log, or below its start, speaks of what is not there any more.
+  // Ignore a checkpoint that is outside the log's current range.
   const isUsable =
     limits.cleanedOffset >= limits.logStartOffset && limits.cleanedOffset <= lastBase;
   const firstBase = must(segments[0], "a log has a segment").baseOffset;
@@ -58,7 +66,7 @@ export function planCleaning(
     (segment) =>
       segment.isActive ||
       segment.endOffset > limits.endOffset ||
-      // Records that somebody may still want to see before a newer one takes their place.
+      // Dirty records younger than min.compaction.lag.ms must not be compacted yet.
       (segment.endOffset > firstDirtyOffset &&
         limits.minCompactionLagMs > 0 &&
         segment.maxTimestampMs > limits.nowMs - limits.minCompactionLagMs),
@@ -67,7 +75,8 @@ export function planCleaning(
     firstUncleanable?.baseOffset ?? firstDirtyOffset,
     firstDirtyOffset,
   );
-  // An active segment that is still empty ends there as well, and may have records when the round comes to it.
+  // Exclude an empty active segment, which also ends at that offset but may receive records during
+  // the round.
   const cleanable = segments.filter(
     ({ baseOffset, endOffset }) =>
       baseOffset < firstUncleanableOffset && endOffset <= firstUncleanableOffset,
@@ -87,7 +96,7 @@ export function planCleaning(
   };
 }
 
-/** A segment with the sizes of its indexes. */
+/** A segment's offsets and the sizes of its log and index files. */
 export interface GroupableSegment {
   readonly baseOffset: number;
   readonly endOffset: number;
@@ -97,8 +106,9 @@ export interface GroupableSegment {
 }
 
 /**
- * Neighbours that go into one cleaned segment: together they are within the limits of a segment even
- * if nothing is dropped, so that segments do not get ever smaller (Cleaner.groupSegmentsBySize).
+ * Groups consecutive segments to be merged into one cleaned segment each, so that compaction does
+ * not leave ever smaller segments. A group fits the segment size limits even if no record is
+ * dropped (Kafka's Cleaner.groupSegmentsBySize).
  */
 export function groupSegments<T extends GroupableSegment>(
   segments: readonly T[],

@@ -30,37 +30,44 @@ import {
 } from "../../protocol/records/varint.ts";
 import type { CleanedTransactions } from "./cleaned-transactions.ts";
 
-/** More than this no batch may grow to when it is inflated; a log with a larger one is uncleanable. */
+/** Max decompressed size of a batch. A log that contains a larger one cannot be compacted. */
 const MAX_INFLATED_BYTES = 64 * 1024 * 1024;
 const ABORT = 0;
 const COMMIT = 1;
 
-/** What one round of cleaning knows, for all its batches. */
+/** The inputs of one cleaning round that determine which records are retained. */
 export interface CompactionRules {
-  /** By the wall clock, as delete horizons are. */
+  /** The current wall clock time, which is compared with delete horizons. */
   readonly nowMs: number;
-  /** delete.retention.ms: how long a tombstone stays once it is the last of its key. */
+  /** delete.retention.ms: how long a tombstone is retained after it is first compacted. */
   readonly deleteRetentionMs: number;
-  /** The newest offset of the key among those that the round looked at, or null. */
+  /**
+   * Returns the latest offset of the key in the round's offset map, or null if the key is not in
+   * it.
+   */
   readonly newestOffset: (key: Buffer) => number | null;
-  /** All from here on is kept as it is: the round did not look at it. */
+  /** End of the range that the offset map covers. Records at or above it are not removed by key. */
   readonly endOffset: number;
-  /** Whether the batch carries a sequence or an epoch that its producer may still be asked for. */
+  /** Whether the batch carries a sequence number or epoch that the producer state still needs. */
   readonly isNeededByProducer: (bytes: Buffer, at: number) => boolean;
 }
 
+/** The state that `compactBatch` needs for one batch. */
 export interface CompactionContext {
   readonly rules: CompactionRules;
   readonly transactions: CleanedTransactions;
   readonly offload: Offload;
-  /** The batch stays, be it without records: its offsets must still be known. */
+  /** Whether to keep the batch even if all its records are removed, to preserve its offsets. */
   readonly keepsPlace: boolean;
 }
 
-/** A record in an inflated body. `start` and `end` are where its length begins and where it ends. */
+/**
+ * The location and key fields of a record in a decompressed batch. `start` includes the length
+ * prefix.
+ */
 interface RecordSpan {
   readonly start: number;
-  /** Of what follows the timestamp delta. */
+  /** Position of the fields after the timestamp delta. */
   readonly restStart: number;
   readonly end: number;
   readonly timestampDelta: number;
@@ -70,15 +77,16 @@ interface RecordSpan {
 }
 
 /**
- * What compaction leaves of the whole, valid batch at `at`: null, the same bytes (sliced), or a batch
- * with fewer records and the same offsets, sequences and epochs, so that every record stays where it
- * was (S14). Kafka's rules (Cleaner, MemoryRecords.filterTo; KIP-534):
- * - aborted data and keys that came again are dropped, records without a key too;
- * - a tombstone, and a marker whose transaction has no data left, first get a horizon, which takes the
- *   place of the base timestamp, and go once the horizon has passed;
- * - with `keepsPlace`, or when its producer needs it, a batch stays without its records.
- * Batches are to be given in order, from the log's start: `transactions` follows them.
- * Throws KafkaError CORRUPT_MESSAGE.
+ * Compacts the valid batch at `at`. Returns null if it is dropped, a slice of `bytes` if it is
+ * unchanged, or a new batch with fewer records. Offsets, sequences and epochs never change. The
+ * rules are Kafka's (Cleaner, MemoryRecords.filterTo, KIP-534):
+ * - Aborted records, superseded records and records without a key are dropped.
+ * - A tombstone, or a marker whose transaction has no data left, first gets a delete horizon
+ *   (stored in the base timestamp) and is dropped once that has passed.
+ * - An empty batch is kept if `retainsEmptyBatch` is set or its producer still needs it.
+ *
+ * Pass the batches in order from the start of the log, because `transactions` tracks them. Throws
+ * KafkaError CORRUPT_MESSAGE.
  */
 export async function compactBatch(
   bytes: Buffer,
@@ -128,8 +136,8 @@ async function compactData(
 }
 
 /**
- * Calls `visit` with every record of the data batch that has a key, in order, until it says "stop";
- * returns whether it did. Throws KafkaError CORRUPT_MESSAGE.
+ * Calls `visit` for each keyed record of a data batch, in order, until it returns "stop". Throws
+ * KafkaError CORRUPT_MESSAGE.
  */
 export async function visitKeys(
   bytes: Buffer,
@@ -145,7 +153,10 @@ export async function visitKeys(
   return "visited";
 }
 
-/** Tells `transactions` of the batch as `compactBatch` does; true: its data are aborted. */
+/**
+ * Updates `transactions` with a batch, without compacting it. Returns true if the batch holds
+ * aborted data.
+ */
 export async function followTransactions(
   bytes: Buffer,
   at: number,
@@ -158,7 +169,10 @@ export async function followTransactions(
   return false;
 }
 
-/** Whether nothing is left of what the control batch speaks of. */
+/**
+ * Passes a control batch to `transactions`, and returns whether it is obsolete: it is empty, or its
+ * transaction has no batches left.
+ */
 function isOver(
   bytes: Buffer,
   at: number,
@@ -191,7 +205,10 @@ function whole(bytes: Buffer, at: number): Buffer {
   return bytes.subarray(at, at + batchSizeBytes(bytes, at));
 }
 
-/** The batch without its records: it holds its offsets and its producer's last sequence. */
+/**
+ * Returns the batch without its records. The header preserves its offsets and its producer's last
+ * sequence number.
+ */
 function emptyBatch(bytes: Buffer, at: number): Buffer {
   const attributes = batchAttributes(bytes, at) & ~(COMPRESSION_MASK | DELETE_HORIZON_FLAG);
   return encodeBatch(
@@ -200,7 +217,10 @@ function emptyBatch(bytes: Buffer, at: number): Buffer {
   );
 }
 
-/** The batch with some of its records, as they were; a new horizon takes the base timestamp's place. */
+/**
+ * Re-encodes a batch with a subset of its records. A new delete horizon replaces the base
+ * timestamp.
+ */
 async function rebuild(
   bytes: Buffer,
   at: number,
@@ -208,7 +228,9 @@ async function rebuild(
     readonly offload: Offload;
     readonly body: Buffer;
     readonly records: readonly RecordSpan[];
-    /** null: the base timestamp stays, be it one or an older horizon. */
+    /**
+     * The new delete horizon, or null to keep the base timestamp (which may be an earlier horizon).
+     */
     readonly horizonMs: number | null;
   },
 ): Promise<Buffer> {
@@ -241,7 +263,10 @@ async function rebuild(
   );
 }
 
-/** The record with another timestamp delta; the rest byte for byte. */
+/**
+ * Returns a copy of the record with its timestamp delta shifted by `shiftMs`. All other fields are
+ * unchanged.
+ */
 function shifted(body: Buffer, record: RecordSpan, shiftMs: number): Buffer {
   const timestampDelta = record.timestampDelta + shiftMs;
   const rest = body.subarray(record.restStart, record.end);
@@ -269,7 +294,10 @@ function headerOf(bytes: Buffer, at: number): BatchHeader {
   };
 }
 
-/** The records of a body, headers left alone. Throws KafkaError CORRUPT_MESSAGE. */
+/**
+ * Locates the records in a decompressed batch, without parsing their headers. Throws KafkaError
+ * CORRUPT_MESSAGE.
+ */
 function readSpans(body: Buffer, count: number): RecordSpan[] {
   const spans: RecordSpan[] = [];
   const cursor = new RecordCursor(body);

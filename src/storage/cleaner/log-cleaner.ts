@@ -36,38 +36,52 @@ export interface LogCleanerDependencies {
   readonly offload: Offload;
 }
 
+/** The broker configs of the log cleaner. */
 export interface LogCleanerOptions {
-  /** log.initial.task.delay.ms: it leaves the start of the node alone. */
+  /**
+   * log.initial.task.delay.ms: delay before the first round, so that cleaning does not slow down
+   * startup.
+   */
   readonly initialDelayMs: number;
-  /** log.cleaner.backoff.ms: how long it waits when no log is dirty enough. */
+  /** log.cleaner.backoff.ms: how long to sleep when no log needs cleaning. */
   readonly backoffMs: number;
-  /** log.cleaner.dedupe.buffer.size: what the keys of one round may take. */
+  /** log.cleaner.dedupe.buffer.size: max memory for the offset map of one round. */
   readonly dedupeBufferBytes: number;
-  /** log.cleaner.io.max.bytes.per.second, reads and writes together; Infinity: no limit. */
+  /** log.cleaner.io.max.bytes.per.second: limit on reads plus writes. Infinity means no limit. */
   readonly maxBytesPerSecond: number;
 }
 
-/** The logs as their keeper knows them. */
+/** The cleaner's access to the logs and their checkpoints, provided by the LogManager. */
 export interface CleanableLogs {
-  /** All that are open, compacted or not. */
+  /** Returns all open logs that have not failed, whether compacted or not. */
   logsOnline(): Iterable<Log>;
-  /** Where the last round ended (cleaner-offset-checkpoint); 0: there was none. */
+  /**
+   * Returns the offset at which the log's last round ended (`cleaner-offset-checkpoint`), or 0 if
+   * there was none.
+   */
   cleanedOffset(log: Log): number;
-  /** Nothing at or above it may be cleaned: the lesser of the high watermark and the last stable offset. */
+  /**
+   * Returns the offset below which the log may be cleaned: the lower of the high watermark and the
+   * last stable offset.
+   */
   stableEndOffset(log: Log): number;
   /**
-   * Notes, durably, how far the log is durable: recovery takes a gap above that for damage. Throws
-   * CleaningAbortedError when the directory does not take it.
+   * Durably checkpoints the log's recovery point. This must precede compaction, because recovery
+   * truncates the log at an offset gap above that point. Throws CleaningAbortedError if the
+   * checkpoint cannot be written.
    */
   checkpointFlushed(log: Log): Promise<void>;
-  /** Makes the end of a round durable. Throws as `checkpointFlushed` does. */
+  /**
+   * Durably checkpoints the offset at which a round ended. Throws CleaningAbortedError if the
+   * checkpoint cannot be written.
+   */
   checkpointCleaned(log: Log, cleanedOffset: number): Promise<void>;
 }
 
-/** Segments whose indexes are loaded at a time. */
+/** Max number of segments whose indexes are loaded concurrently. */
 const OPENED_AT_ONCE = 16;
 
-/** A log that is due, with its segments as they were when it was planned. */
+/** A log that needs cleaning, with its segments at the time the plan was made. */
 interface DirtyLog {
   readonly log: Log;
   readonly segments: LogSegments;
@@ -75,10 +89,10 @@ interface DirtyLog {
 }
 
 /**
- * Compacts the logs of a node (S14), the dirtiest first, one at a time, in the background: in slices
- * and within its share of the disk. What it touches was decided long ago: whole inactive segments,
- * flushed, below the high watermark and below every open transaction. A log that cannot be read whole
- * is reported and left alone until the next start.
+ * Compacts the broker's logs in the background, one at a time and dirtiest first. Its I/O is
+ * throttled, and it yields to the event loop regularly. It rewrites only inactive, flushed segments
+ * below the last stable offset. A log that cannot be read is reported and skipped until it is
+ * repaired or the broker restarts.
  */
 export class LogCleaner {
   readonly #dependencies: LogCleanerDependencies;
@@ -86,7 +100,10 @@ export class LogCleaner {
   readonly #logs: CleanableLogs;
   readonly #pace: CleaningPace;
   readonly #uncleanable = new WeakSet<Log>();
-  /** Found no room since all were looked at last: others have their turn. */
+  /**
+   * Logs whose cleaning failed for lack of disk space. They are skipped until no other log needs
+   * cleaning.
+   */
   readonly #withoutRoom = new Set<Log>();
   #running: Promise<void> | null = null;
 
@@ -105,13 +122,19 @@ export class LogCleaner {
     this.#running ??= this.#run();
   }
 
-  /** Ends the round that runs, wherever it is. Resolves when it touches no file any more. Idempotent. */
+  /**
+   * Aborts the current round and stops the cleaner. Resolves once it no longer accesses any file.
+   * Idempotent.
+   */
   async close(): Promise<void> {
     this.#pace.stop();
     await this.#running;
   }
 
-  /** Cleans the log that needs it most; false: none does. */
+  /**
+   * Cleans the log with the highest dirty ratio. Returns false if the caller should back off,
+   * usually because no log needs cleaning.
+   */
   async cleanDirtiest(): Promise<boolean> {
     const found = await this.#findDirtiest();
     if (found === null) {
@@ -124,7 +147,7 @@ export class LogCleaner {
     } catch (error) {
       if (isDamage(error)) await noteDamage(found);
       this.#refused(found.log, error);
-      // Others are looked at before it waits.
+      // If this log ran out of disk space, try the other logs before backing off.
       return this.#withoutRoom.has(found.log);
     }
   }
@@ -141,7 +164,7 @@ export class LogCleaner {
     for (const log of this.#logs.logsOnline()) {
       const isLeftAlone = this.#uncleanable.has(log) || this.#withoutRoom.has(log);
       if (!log.config.cleanupPolicy.compacts || isLeftAlone) continue;
-      // Until it is repaired.
+      // Skip a corrupt log until it has been repaired.
       if (log.damage.length > 0) continue;
       try {
         const found = await this.#look(log);
@@ -156,9 +179,9 @@ export class LogCleaner {
     return dirtiest;
   }
 
-  /** null: there is nothing that needs to be cleaned yet. */
+  /** Plans a round for the log. Returns null if the log does not need cleaning yet. */
   async #look(log: Log): Promise<DirtyLog | null> {
-    // What is too old must not wait for the append that would roll it.
+    // Records past max.compaction.lag.ms must not wait for an append to roll the active segment.
     if (await this.#isOverdue(log, log.segments.active)) log.rollSegment();
     const { segments } = log;
     if (segments.list.length === 1) return null;
@@ -187,7 +210,7 @@ export class LogCleaner {
     return false;
   }
 
-  /** Whether its first records have waited for longer than max.compaction.lag.ms. */
+  /** Whether the segment's first batch is older than max.compaction.lag.ms. */
   async #isOverdue(log: Log, segment: Segment): Promise<boolean> {
     const { maxCompactionLagMs } = log.config;
     if (maxCompactionLagMs === Infinity || !segment.isCreated) return false;
@@ -200,8 +223,8 @@ export class LogCleaner {
     const { directory } = log;
     const { firstDirtyOffset, firstUncleanableOffset } = plan;
     const startMs = clock.nowMs();
-    // What was stable when it was planned is durable now, the markers that have decided it as well: a
-    // power cut that took one away would leave its transaction undecided again.
+    // Flush first, so that the markers that made this range stable are durable. If a power loss
+    // dropped one, its transaction would be open again after its records had been compacted.
     await log.flush();
     await this.#logs.checkpointFlushed(log);
     let rest: readonly Segment[] = segmentsOf(log, plan);
@@ -239,7 +262,7 @@ export class LogCleaner {
       sizes.after += cleaned.isUnchanged ? cleaned.oldSizeBytes : cleaned.sizeBytes;
       rest = rest.filter((segment) => !group.includes(segment));
     }
-    // Not while it is cut: the checkpoint must never lie above what is left.
+    // Exclude concurrent truncation: the checkpoint must never be above the log end offset.
     await log.undisturbed(() => {
       checkWanted();
       return this.#logs.checkpointCleaned(log, mappedOffset);
@@ -258,7 +281,7 @@ export class LogCleaner {
     );
   }
 
-  /** What becomes one segment each. */
+  /** Splits the segments into groups that are each merged into one cleaned segment. */
   async #group(
     log: Log,
     plan: CleaningPlan,
@@ -294,17 +317,24 @@ export class LogCleaner {
     if (!isReplaced) throw new CleaningAbortedError("a segment has gone");
   }
 
-  /** Synchronous, and called after every wait for the disk. */
+  /**
+   * Throws CleaningAbortedError if the log has gone offline or its segments have changed. Called
+   * after each I/O wait.
+   */
   #checkWanted(log: Log, segments: LogSegments, rest: readonly Segment[]): void {
     const isOnline = log.failure === null && [...this.#logs.logsOnline()].includes(log);
-    // Others than those that it began with: it was cut, and may have grown again.
+    // A different LogSegments object means that the log was truncated, even if it has grown back
+    // since.
     const isSame = log.segments === segments && log.damage.length === 0;
     const there = new Set(segments.list);
     if (isOnline && isSame && rest.every((segment) => there.has(segment))) return;
     throw new CleaningAbortedError("the log has changed");
   }
 
-  /** What is to be tried again, is; what is damaged is not; what has failed fails the log (R9). */
+  /**
+   * Handles a failed round. Interruptions and resource shortages are retried later, other disk
+   * errors fail the log, and unreadable data makes the log uncleanable.
+   */
   #refused(log: Log, error: unknown): void {
     const { logger } = this.#dependencies;
     const { directory } = log;
@@ -318,7 +348,8 @@ export class LogCleaner {
     } else if (error instanceof KafkaError) {
       const isClosed = error.errorName === "NOT_LEADER_OR_FOLLOWER";
       if (log.failure !== null || isClosed) return;
-      // What is known to be damaged may be repaired (R10).
+      // Known corruption may still be repaired from another replica, so do not give up on such a
+      // log.
       if (log.damage.length === 0) this.#uncleanable.add(log);
       logger.error(
         { directory, error },
@@ -332,8 +363,8 @@ export class LogCleaner {
 }
 
 /**
- * Whether the log went on without the cleaner: one of its files, or the log itself, was closed or
- * removed meanwhile. Nothing is wrong with the disk then.
+ * Whether an error only means that the log or one of its files was closed or removed during
+ * cleaning, and not that the disk is faulty.
  */
 export function isOutrun(error: unknown): boolean {
   return (
@@ -344,7 +375,10 @@ export function isOutrun(error: unknown): boolean {
   );
 }
 
-/** What nobody asks for is not looked for: a segment's timestamps cost a read of its indexes. */
+/**
+ * Summarizes the log's segments for planning. Timestamps require loading the indexes, so they are
+ * fetched only if min.compaction.lag.ms is set.
+ */
 async function cleanableSegments(log: Log): Promise<readonly CleanableSegment[]> {
   if (log.config.minCompactionLagMs > 0) return await log.segmentSummaries();
   const { list } = log.segments;
@@ -361,11 +395,14 @@ function isDamage(error: unknown): boolean {
   return error instanceof KafkaError && error.errorName === "CORRUPT_MESSAGE";
 }
 
-/** The cleaner knows the place in a file; who repairs it needs the offsets. What cannot be read tells nothing. */
+/**
+ * Rescans the planned segments to record their corrupt offset ranges. The cleaner knows only a file
+ * position, but repair needs offsets. Read errors are ignored.
+ */
 async function noteDamage({ log, plan }: DirtyLog): Promise<void> {
   const epochAt = (offset: number): number => log.leaderEpochAt(offset);
   for (const segment of segmentsOf(log, plan)) {
-    // Others may have removed it meanwhile.
+    // The segment may have been deleted in the meantime.
     if (!log.segments.list.includes(segment)) continue;
     const endOffset = log.segments.endOffsetOf(segment, log.logEndOffset);
     try {
@@ -403,7 +440,8 @@ function rulesFor(log: Log, map: OffsetMap, endOffset: number, nowMs: number): C
     deleteRetentionMs: log.config.deleteRetentionMs,
     newestOffset: (key) => map.get(key),
     endOffset,
-    // All that a repeat may ask for (X2); of a producer without data the epoch, for fencing (X3).
+    // Keep the batches needed to detect retries. For a producer without data batches, keep the
+    // marker that carries its epoch, for fencing.
     isNeededByProducer: (bytes, at) => {
       const entries = producers.get(batchProducerId(bytes, at));
       if (entries === undefined) return false;
@@ -417,7 +455,9 @@ function rulesFor(log: Log, map: OffsetMap, endOffset: number, nowMs: number): C
   };
 }
 
-/** Of the first batch of a segment; -1: it has none. Throws DiskError. */
+/**
+ * Returns the max timestamp of the segment's first batch, or -1 if it has none. Throws DiskError.
+ */
 async function firstTimestamp(segment: Segment): Promise<number> {
   return await segment.use(async ({ file }) => {
     const header = await readFirstHeader(file);

@@ -19,10 +19,12 @@ export interface LogRepairDependencies {
 }
 
 /**
- * Puts the batches of one replica in the place of what is damaged in the log, as far as it has them (R10). What
- * lies around them stays, damage that nobody can repair included. Returns the offsets that can be read again.
- * A write or sync that the disk refuses fails the log (R9), unless there was no room. Throws KafkaError when the log
- * is closed or has failed, DiskError.
+ * Replaces the corrupt ranges of a log with batches fetched from one other replica (rule
+ * `repair-from-replica`). Ranges that the replica cannot supply stay corrupt. Returns the offset
+ * ranges that are readable again.
+ *
+ * A failed write or fsync fails the log, unless the cause is a resource shortage. Throws DiskError,
+ * or KafkaError if the log is closed or has failed.
  */
 export function repairLog(
   dependencies: LogRepairDependencies,
@@ -45,19 +47,25 @@ export function repairLog(
   });
 }
 
-/** What is damaged may not even be readable, and its files may have gone meanwhile. */
+/**
+ * Whether a disk error during repair must fail the log. Read errors are expected on corrupt data,
+ * and files may be deleted concurrently.
+ */
 function isFinal(error: DiskError): boolean {
   return error.operation !== "read" && !isShortage(error) && !isOutrun(error);
 }
 
-/** The segment that begins there, if something in it is damaged: an active one takes no more batches then. */
+/**
+ * Returns the segment at `baseOffset` if it has corruption, after rolling it if it is active.
+ * Otherwise returns null.
+ */
 async function inactiveSegment(log: Log, baseOffset: number): Promise<Segment | null> {
   const segment = log.segments.list.find((each) => each.baseOffset === baseOffset);
   if (segment === undefined || damageIn(log, segment).length === 0) return null;
   return (await log.retireSegment(segment)) ? segment : null;
 }
 
-/** What lies wholly below the log's start is nobody's any more. */
+/** Returns the segment's corrupt ranges, except those entirely below the log start offset. */
 function damageIn(log: Log, { damage }: Segment): readonly DamagedStretch[] {
   return damage.all.filter(({ endOffset }) => endOffset > log.logStartOffset);
 }
@@ -81,9 +89,10 @@ class SegmentRepair {
   }
 
   /**
-   * Replicas compact by themselves: another one may still have a value whose tombstone is gone here. So all that
-   * may have been compacted since is taken from it as well, the newest segment first: at each moment no
-   * older record of a key has lost what came after it.
+   * Replaces whole segments of a compacted log, from the corrupt one on. Replicas compact
+   * independently, so the source may still have a value whose tombstone is already gone here. All
+   * later inactive segments are therefore copied from it too, newest first, so that no old value is
+   * ever present without the record that supersedes it.
    */
   async #replaceFrom({ baseOffset: firstOffset }: Segment): Promise<readonly MissingRange[]> {
     const log = this.#log;
@@ -108,7 +117,7 @@ class SegmentRepair {
     rule: RepairRule,
   ): Promise<readonly MissingRange[]> {
     const log = this.#log;
-    // Retention may have taken it.
+    // Retention may have deleted the segment.
     if (!log.segments.list.includes(segment)) return [];
     const { disk } = this.#dependencies;
     const { directory } = log;
@@ -129,7 +138,8 @@ class SegmentRepair {
   #gap(stretch: DamagedStretch): Gap {
     const log = this.#log;
     const { endOffset } = stretch;
-    // Behind the stretch, unless the log ends there: a follower that lags has that before it has more.
+    // Anchor just after the corrupt range, or on the last offset if the range ends the log. That is
+    // the earliest record that a lagging replica must have.
     const anchorOffset = Math.min(endOffset, log.logEndOffset - 1);
     const anchor = { offset: anchorOffset, leaderEpoch: log.leaderEpochAt(anchorOffset) };
     const offset = Math.max(stretch.offset, log.logStartOffset);

@@ -1,25 +1,32 @@
 import { hash } from "node:crypto";
 
-/** Four words of a key's digest and an offset. */
+/** Size of a slot: a 16-byte key digest and an 8-byte offset. */
 const SLOT_BYTES = 24;
 const DIGEST_WORDS = 4;
-/** Fuller than this the chains of an open table grow long (log.cleaner.io.buffer.load.factor). */
+/**
+ * Max fill ratio of the table, above which probe sequences get long
+ * (log.cleaner.io.buffer.load.factor).
+ */
 const LOAD_FACTOR = 0.9;
 const MIN_SLOT_COUNT = 16;
 
 /**
- * Newest offset by key, in memory that is bounded however long the keys are: an open-addressing table
- * of digests. Two keys with the same 128 bits of SHA-256 would be taken for one; nobody can make them.
+ * Maps record keys to their latest offset, for compaction. It is an open-addressing hash table that
+ * stores only 128 bits of each key's SHA-256, so its memory does not depend on key size. Keys with
+ * equal digests would be confused, but finding such a pair is impractical.
  */
 export class OffsetMap {
   readonly #slotCount: number;
   readonly #maxKeyCount: number;
   readonly #digests: Uint32Array;
-  /** Offset + 1; 0: the slot is free. Doubles hold every offset that there can be. */
+  /**
+   * The offset plus 1 for each slot, so that 0 means empty. A double holds any safe integer offset
+   * exactly.
+   */
   readonly #offsets: Float64Array;
   #keyCount = 0;
 
-  /** Large enough for so many keys, and no larger than so many bytes. */
+  /** Sizes the table for `keyCount` keys, but to at most `maxBytes`. */
   constructor(options: { readonly keyCount: number; readonly maxBytes: number }) {
     const wantedSlots = Math.max(MIN_SLOT_COUNT, Math.ceil(options.keyCount / LOAD_FACTOR) + 1);
     const maxSlots = Math.max(MIN_SLOT_COUNT, Math.floor(options.maxBytes / SLOT_BYTES));
@@ -33,7 +40,10 @@ export class OffsetMap {
     return this.#keyCount;
   }
 
-  /** Notes the key's offset, which is above all noted before; false: there is no room for a new key. */
+  /**
+   * Sets the latest offset of a key. Offsets must be put in ascending order. Returns false if the
+   * key is new and the map is full.
+   */
   put(key: Buffer, offset: number): boolean {
     const slot = this.#find(key);
     if (this.#offsets[slot] === 0) {
@@ -45,18 +55,21 @@ export class OffsetMap {
     return true;
   }
 
-  /** null: the key was not noted. */
+  /** Returns the latest offset of the key, or null if it is not in the map. */
   get(key: Buffer): number | null {
     const found = this.#offsets[this.#find(key)] ?? 0;
     return found === 0 ? null : found - 1;
   }
 
-  /** The key's slot, or the free one where it would go; leaves its digest in `digest`. */
+  /**
+   * Returns the key's slot, or the empty slot where it belongs. Leaves the key's digest in
+   * `digest`.
+   */
   #find(key: Buffer): number {
     const bytes = hash("sha256", key, "buffer");
     for (let word = 0; word < DIGEST_WORDS; word += 1) digest[word] = bytes.readUInt32LE(4 * word);
     const [first = 0, second = 0, third = 0, fourth = 0] = digest;
-    // Two words, as a table may have more slots than one word can tell apart evenly.
+    // Use bits from two words, because 32 bits would be distributed unevenly over a large table.
     let slot = (first + (second % 2 ** 20) * 2 ** 32) % this.#slotCount;
     while (this.#offsets[slot] !== 0) {
       const at = slot * DIGEST_WORDS;
@@ -72,5 +85,5 @@ export class OffsetMap {
   }
 }
 
-/** Of the key that was looked for last: reused, as a log has many keys. */
+/** Scratch space for the digest of the last key looked up, to avoid an allocation per key. */
 const digest = new Uint32Array(DIGEST_WORDS);

@@ -28,14 +28,14 @@ export interface SegmentCleanerDependencies {
   readonly clock: Clock;
   readonly offload: Offload;
   readonly pace: CleaningPace;
-  /** Throws CleaningAbortedError when the cleaning has lost its sense. */
+  /** Throws CleaningAbortedError if the log has changed so that the round must stop. */
   readonly checkWanted: () => void;
 }
 
 /**
- * Notes the newest offset of every key from `startOffset` on, as far as the map has room; returns the
- * offset up to which that went. Aborted data do not count. Throws KafkaError CORRUPT_MESSAGE,
- * CleaningAbortedError, DiskError.
+ * Fills the offset map with the latest offset of each key from `startOffset` on, ignoring aborted
+ * records. Stops when the map is full, and returns the offset up to which the map is complete.
+ * Throws KafkaError CORRUPT_MESSAGE, CleaningAbortedError or DiskError.
  */
 export async function mapKeys(
   dependencies: SegmentCleanerDependencies,
@@ -76,25 +76,25 @@ export async function mapKeys(
   return mappedOffset;
 }
 
-/** What was written under the names of a cleaned segment. */
+/** The result of writing a group of segments to `.cleaned` files. */
 export interface CleanedSegment {
   readonly baseOffset: number;
   readonly sizeBytes: number;
   readonly oldSizeBytes: number;
-  /** Whether every batch is as it was: then nothing needs to be replaced. */
+  /** Whether compaction changed nothing, so that the swap can be skipped. */
   readonly isUnchanged: boolean;
 }
 
 /**
- * Writes what compaction leaves of segments that follow each other into one segment of files that end
- * in ".cleaned", and syncs them. The last batch always stays, be it empty, so that the segment goes on
- * to say how far it reaches. Throws as `mapKeys` does.
+ * Compacts consecutive segments into one set of `.cleaned` files and fsyncs them. The last batch is
+ * always kept, even if empty, so that the new segment still records its end offset. Throws
+ * KafkaError CORRUPT_MESSAGE, CleaningAbortedError or DiskError.
  */
 export async function cleanGroup(
   dependencies: SegmentCleanerDependencies,
   directory: string,
   options: {
-    /** Ascending. */
+    /** Base offsets of the segments to compact, ascending. */
     readonly baseOffsets: readonly number[];
     readonly rules: CompactionRules;
     readonly transactions: CleanedTransactions;
@@ -123,7 +123,8 @@ export async function cleanGroup(
           const left = await compactBatch(bytes, at, { rules, transactions, offload, keepsPlace });
           if (left === null) isUnchanged = false;
           else {
-            // What is kept as it was is the very slice of what was read; others may lie in the same memory (Buffer.poolSize).
+            // An unchanged batch is a slice of the input. Compare the byte offset too, because
+            // small buffers can share one pooled ArrayBuffer.
             const isSame =
               left.buffer === bytes.buffer && left.byteOffset === bytes.byteOffset + at;
             if (!isSame || left.length !== batchSizeBytes(bytes, at)) isUnchanged = false;
@@ -144,7 +145,7 @@ export async function cleanGroup(
   }
 }
 
-/** A segment while it is written. */
+/** A `.cleaned` segment that is being written, with its indexes. */
 class CleanedFile {
   readonly #dependencies: SegmentCleanerDependencies;
   readonly #file: DiskFile;
@@ -195,8 +196,8 @@ class CleanedFile {
 }
 
 /**
- * Makes a segment durable whose batches were written under the name of a cleaned one, with its indexes under
- * theirs: it may be swapped in then. Throws DiskError.
+ * Fsyncs a `.log.cleaned` file, then writes and fsyncs its `.cleaned` indexes, so that the segment
+ * can be swapped in. Throws DiskError.
  */
 export async function finishSegment(
   disk: Disk,
@@ -214,7 +215,8 @@ export async function finishSegment(
     cleanedPath(directory, baseOffset, suffix);
   const paths = { offsets: pathOf(".index"), times: pathOf(".timeindex") };
   await indexes.store(disk, paths, true, true);
-  // Also when it is empty: a swap that finds none knows that it is in place already.
+  // Create the file even if it is empty: to the swap, a missing file means that it has already been
+  // renamed.
   const file = await disk.open(pathOf(".txnindex"), { create: true, truncate: true });
   try {
     if (txnIndex.length > 0) await file.writev([txnIndex], 0);
@@ -227,9 +229,9 @@ export async function finishSegment(
 type AsyncBatchVisitor = (bytes: Buffer, at: number, isLast: boolean) => Promise<"go on" | "stop">;
 
 /**
- * Reads a segment that is complete, batch by batch, each with its checksum right: a rewritten batch
- * gets a new checksum, which must never hide damage (S2). `afterChunk` is called before the memory of
- * the batches is used again. Returns the size of the segment.
+ * Visits each batch of an inactive segment after verifying its CRC. A rewritten batch gets a new
+ * CRC, which must never mask corruption (invariant `batch-checksum-valid`). `afterChunk` is called
+ * before the read buffer is reused. Returns the size of the segment.
  */
 async function visitBatches(
   dependencies: SegmentCleanerDependencies,
@@ -277,7 +279,10 @@ async function openSource(disk: Disk, path: string): Promise<DiskFile> {
   }
 }
 
-/** What cannot be read cannot be cleaned; it does not stop anybody from writing (R10). */
+/**
+ * Reads from the segment being cleaned. A read error is reported as corruption, so that it stops
+ * the cleaning without failing the log.
+ */
 async function readSource(file: DiskFile, target: Buffer, position: number): Promise<number> {
   try {
     return await file.read(target, position);
@@ -293,7 +298,10 @@ function isBatchWhole(bytes: Buffer, at: number): boolean {
   return sizeBytes >= BATCH_OVERHEAD && sizeBytes <= bytes.length - at;
 }
 
-/** How large a chunk must be to hold the batch at its start, which is larger than the chunk was. */
+/**
+ * Returns the chunk size needed for a batch that did not fit in the current chunk. Throws
+ * KafkaError CORRUPT_MESSAGE if its header is invalid.
+ */
 function largerChunk(bytes: Buffer, endPosition: number, position: number, path: string): number {
   const sizeBytes = bytes.length < BATCH_OVERHEAD ? 0 : batchSizeBytes(bytes);
   const isPossible = sizeBytes > bytes.length && sizeBytes <= endPosition - position;

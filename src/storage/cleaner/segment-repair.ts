@@ -13,71 +13,78 @@ import type { DamagedStretch } from "../segment/corruption.ts";
 import { scanIndexes } from "../segment/indexes.ts";
 import { cleanedPath, makeRoomAgain, removeCleaned } from "../segment/swap.ts";
 
-/** Offsets whose batches are to be had from another replica. */
+/** A range of offsets whose batches must be fetched from another replica. */
 export interface MissingRange {
   readonly offset: number;
-  /** Exclusive. */
+  /** End of the range (exclusive). */
   readonly endOffset: number;
-  /** Whoever has a record there of this epoch has the same log before it (R-1). */
+  /**
+   * An offset and its leader epoch. A replica that has the same epoch at that offset has the same
+   * log up to it (invariant `replica-log-matching`).
+   */
   readonly anchor: { readonly offset: number; readonly leaderEpoch: number };
 }
 
-/** Whole batches with right checksums. */
+/** Complete batches fetched from another replica, with their CRCs verified. */
 export interface FetchedBatches {
   readonly records: Buffer;
-  /** The offset after them; without records the one that was asked for. */
+  /** The offset after the last batch, or the requested offset if there are no batches. */
   readonly nextOffset: number;
 }
 
 /**
- * Batches of the range from the offset on, from one replica, of which the first holds the offset; without
- * records: its log has none (any more) up to the range's end. null: it does not have them, or cannot say.
+ * Fetches batches of a missing range from one replica, starting with the batch that contains
+ * `offset`. Empty records mean that the replica's log has no more batches in the range. Null means
+ * that the replica cannot supply the range.
  */
 export type FetchMissing = (range: MissingRange, offset: number) => Promise<FetchedBatches | null>;
 
-/** A part of a segment's file that others' batches are to take the place of. */
+/** A part of a segment file that is to be replaced with batches from another replica. */
 export interface Gap extends DamagedStretch {
   readonly range: MissingRange;
 }
 
 interface FilledGap extends Gap {
   readonly first: FetchedBatches;
-  /** Whether `first` is all that there is. */
+  /** Whether `first` fills the whole gap, so that no further fetch is needed. */
   readonly isWhole: boolean;
 }
 
 /**
- * What may take the place of a gap.
- * - "gapless": batches that follow each other from its one end to the other.
- * - "same batch": the very one that is damaged, by its header with the checksum. In a compacted log another
- *   replica's batch of the same offsets may have records that are gone here for good.
- * - "whole segment": all that a replica has of a compacted log there, which may be nothing.
+ * The condition that fetched batches must meet to replace a gap:
+ * - "gapless": consecutive batches that cover all offsets of the gap.
+ * - "same batch": exactly the corrupt batch, identified by its header including the CRC. In a
+ *   compacted log, another replica's batch at the same offsets may still contain records that were
+ *   removed here.
+ * - "whole segment": whatever the replica has for those offsets of a compacted log, possibly
+ *   nothing.
  */
 export type RepairRule = "gapless" | "same batch" | "whole segment";
 
 export interface SegmentRepairOptions {
   readonly directory: string;
-  /** Ascending. */
+  /** The gaps to fill, ascending. */
   readonly gaps: readonly Gap[];
   readonly rule: RepairRule;
-  /** Where the next segment begins. */
+  /** The next segment's base offset. */
   readonly endOffset: number;
   readonly epochAt: (offset: number) => number;
 }
 
-/** What was written under the names of a cleaned segment. */
+/** The result of writing a repaired segment to `.cleaned` files. */
 export interface RepairedSegment {
   readonly repaired: readonly Gap[];
-  /** Damage that is as it was. */
+  /** The ranges that are still corrupt in the new file. */
   readonly left: readonly DamagedStretch[];
 }
 
 const CHUNK_BYTES = 1024 * 1024;
 
 /**
- * Writes the inactive segment anew, durably, beside itself: with fetched batches in the gaps that a replica
- * can fill, and as it is around them, other damage included. null: nothing could be filled. The caller swaps
- * it in, and keeps others from writing under these names. Throws DiskError, and what `fetch` throws.
+ * Writes a repaired copy of an inactive segment to `.cleaned` files and fsyncs it. Gaps that the
+ * replica can fill get the fetched batches, and everything else is copied as is, including other
+ * corruption. Returns null if no gap could be filled. The caller must hold `Log.rewrites`, and
+ * swaps the copy in. Throws DiskError, or any error from `fetch`.
  */
 export async function repairSegment(
   dependencies: { readonly disk: Disk; readonly clock: Clock },
@@ -116,7 +123,10 @@ export async function repairSegment(
   return null;
 }
 
-/** null: this is not what may take the gap's place. */
+/**
+ * Checks the first fetched batches against the repair rule. Returns null if they must not replace
+ * the gap.
+ */
 async function judge(
   segment: Segment,
   gap: Gap,
@@ -127,7 +137,8 @@ async function judge(
   const header = Buffer.alloc(BATCH_OVERHEAD);
   await segment.use(({ file }) => file.read(header, gap.position));
   const sizeBytes = batchSizeBytes(header);
-  // What follows it there, up to the gap's end, may have been compacted away here.
+  // Take only the first batch. The replica's later batches in this range may have been compacted
+  // away here.
   const records = first.records.subarray(0, sizeBytes);
   const isSame =
     sizeBytes === gap.endPosition - gap.position &&
@@ -136,7 +147,10 @@ async function judge(
   return isSame ? { ...gap, first: { ...first, records }, isWhole: true } : null;
 }
 
-/** Checks all of it as a recovery would, and makes it durable with its indexes. Returns what is damaged in it. */
+/**
+ * Validates the repaired file as recovery would, and fsyncs it with new indexes. Returns the ranges
+ * that are still corrupt.
+ */
 async function finish(
   { disk, clock }: { readonly disk: Disk; readonly clock: Clock },
   segment: Segment,
@@ -156,7 +170,7 @@ async function finish(
       durableOffset: Infinity,
     },
   );
-  // Derived anew by who reads it next (segment-transactions.ts).
+  // Copy the old transaction index as is. `loadTxnIndex` rebuilds its entries on the next read.
   const txnIndex = (await readUnlessMissing(disk, segment.path(".txnindex"))) ?? Buffer.alloc(0);
   await finishSegment(disk, directory, baseOffset, { file, indexes, txnIndex });
   return scan.stretches;
@@ -168,7 +182,7 @@ function isDamagedIn(stretches: readonly DamagedStretch[], { range }: Gap): bool
   );
 }
 
-/** A segment's file while it is written anew. */
+/** The repaired copy of a segment file while it is being written. */
 class RepairedFile {
   readonly file: DiskFile;
   readonly #segment: Segment;
@@ -185,7 +199,10 @@ class RepairedFile {
     return this.#sizeBytes;
   }
 
-  /** false: the replica has not given all that it had begun with. */
+  /**
+   * Writes the whole file, with fetched batches in the gaps. Returns false if the replica failed to
+   * supply a complete gap.
+   */
   async fill(gaps: readonly FilledGap[], rule: RepairRule): Promise<boolean> {
     let position = 0;
     for (const gap of gaps) {
@@ -210,14 +227,17 @@ class RepairedFile {
     return found !== null && rule !== "gapless";
   }
 
-  /** The segment is lent for a chunk at a time: nobody who wants it gone waits for another node. */
+  /**
+   * Copies a byte range of the old segment. The segment is held for one chunk at a time, so that
+   * deleting or truncating it never waits for a remote fetch.
+   */
   async #copy(position: number, endPosition: number): Promise<void> {
     const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, endPosition - position));
     for (let at = position; at < endPosition;) {
       const from = at;
       const wanted = chunk.subarray(0, Math.min(chunk.length, endPosition - from));
       const readBytes = await this.#segment.use(({ file }) => file.read(wanted, from));
-      // What the file has lost since is for the check of the whole to find.
+      // The file has shrunk. The final validation detects the missing data.
       if (readBytes === 0) return;
       await this.#write(wanted.subarray(0, readBytes));
       at += readBytes;
@@ -230,7 +250,7 @@ class RepairedFile {
   }
 }
 
-/** The first holds the offset, and each of the others begins where the one before ends. */
+/** Whether the batches cover consecutive offsets from `offset` on, with no gaps. */
 function isGapless(records: Buffer, offset: number): boolean {
   let nextOffset = offset;
   for (let at = 0; at < records.length; at += batchSizeBytes(records, at)) {

@@ -1,22 +1,25 @@
 import type { Clock, Timer } from "../../base/clock.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
 
-/** What ends a cleaning from outside: its log was truncated, deleted or has failed, or the node stops. */
+/**
+ * Thrown to abort a cleaning round because its log was truncated, deleted or failed, or because the
+ * broker is shutting down.
+ */
 export class CleaningAbortedError extends Error {
   override readonly name = "CleaningAbortedError";
 }
 
-/** Keeps the cleaner from taking more than its share of the event loop and of the disk. */
+/** Limits the cleaner's disk bandwidth and makes it yield to the event loop regularly. */
 export class CleaningPace {
   readonly #clock: Clock;
   readonly #options: { readonly maxBytesPerSecond: number };
   #slice: TimeSlice;
-  /** When the bytes that were taken so far are paid for. */
+  /** The time at which the I/O done so far is back within the rate limit. */
   #paidAtMs = 0;
   #waiting: { readonly timer: Timer; readonly resolve: () => void } | null = null;
   #isStopped = false;
 
-  /** `options` is read at each use. */
+  /** `options` is read on each use, so the limit can change at runtime. */
   constructor(clock: Clock, options: { readonly maxBytesPerSecond: number }) {
     this.#clock = clock;
     this.#options = options;
@@ -27,7 +30,7 @@ export class CleaningPace {
     return this.#isStopped;
   }
 
-  /** Whoever waits goes on at once, and nobody waits any more. */
+  /** Ends the current wait, and makes all later waits return at once. */
   stop(): void {
     this.#isStopped = true;
     this.#waiting?.timer.cancel();
@@ -35,13 +38,16 @@ export class CleaningPace {
     this.#waiting = null;
   }
 
-  /** To be called often; gives the loop a turn once a slice is over. Throws CleaningAbortedError. */
+  /**
+   * Yields to the event loop if the time slice is used up. Call it often. Throws
+   * CleaningAbortedError after `stop`.
+   */
   async breathe(): Promise<void> {
     if (this.#isStopped) throw new CleaningAbortedError("the cleaner stops");
     if (this.#slice.isOver) await this.#slice.next();
   }
 
-  /** So many bytes were read or written; waits until that is within the limit. */
+  /** Accounts for bytes read or written, and sleeps as long as the rate limit requires. */
   async spend(byteCount: number): Promise<void> {
     const { maxBytesPerSecond } = this.#options;
     if (maxBytesPerSecond === Infinity || this.#isStopped) return;
@@ -51,7 +57,7 @@ export class CleaningPace {
     this.#slice = new TimeSlice(this.#clock);
   }
 
-  /** Resolves after so long, or when the cleaner stops. One waits at a time. */
+  /** Sleeps for `delayMs`, or until `stop` is called. Only one wait may be pending at a time. */
   async wait(delayMs: number): Promise<void> {
     if (this.#isStopped) return;
     await new Promise<void>((resolve) => {

@@ -1,13 +1,16 @@
-/** Frames that lead to a Disk and are not the call itself. */
+/** Files whose stack frames belong to the fault injection layer, and so are never the call site. */
 const DECORATORS: ReadonlySet<string> = new Set(["call-site", "faulty-disk"]);
-/** `at async Segment.#writeSnapshot (file:///…/src/storage/segment.ts:301:5)`, from `dist` as well. */
+/**
+ * Matches a frame such as `at async Segment.#writeSnapshot
+ * (file:///…/src/storage/segment.ts:301:5)`, in `src` or `dist`.
+ */
 const FRAME =
   /^\s+at (?:async )?(?:new )?(?:(.+?) )?\(?[^()]*\/(?:src|dist)\/\w[^()]*?\/([\w-]+)\.[jt]s(?:\?[^:]*)?:\d+:\d+\)?$/;
 
 /**
- * The place in our sources that calls the disk, as "segment.ts datasync": its file and function, so
- * that it is the same in `src` and in `dist`. A function without a name is "(anonymous)". "unknown"
- * when the caller is not of this program.
+ * Identifies the code that called the disk, as "<file> <function>", for example "segment.ts
+ * datasync". It omits line numbers so that it is the same in `src` and `dist`. An unnamed function
+ * is "(anonymous)", and a caller outside this program is "unknown".
  */
 export function callSite(stack: string | undefined = new Error().stack): string {
   for (const line of (stack ?? "").split("\n")) {
@@ -19,7 +22,10 @@ export function callSite(stack: string | undefined = new Error().stack): string 
   return "unknown";
 }
 
-/** "Segment.#writeSnapshot" and "async Segment.#writeSnapshot [as x]" are "#writeSnapshot". */
+/**
+ * Strips the class and alias from a frame's function name: "Segment.#writeSnapshot [as x]" becomes
+ * "#writeSnapshot".
+ */
 function functionName(qualified: string | undefined): string {
   const name =
     qualified

@@ -2,42 +2,49 @@ import net from "node:net";
 import { DiskError, type DiskLock, isNotFound } from "../../base/disk.ts";
 import type { Random } from "../../base/random.ts";
 
-/** The owner's socket. A connect that succeeds means a live owner. */
+/** Name of the lock owner's socket. If connecting to it succeeds, the owner is alive. */
 const LOCK_NAME = ".lock";
-/** Sockets of those that want to become the owner, each with a name that is never used again. */
+/**
+ * Matches the sockets of processes that are contending for the lock. These names are never reused.
+ */
 const CONTENDER = /^\.lock-[0-9a-f]{16}$/;
-/** A contender's socket before it listens. */
+/** Matches the temporary name of a contender's socket, used until it is listening. */
 const UNBORN = /^\.lock-[0-9a-f]{16}\.new$/;
-/** `sun_path` without its final zero byte; libuv cuts what is longer without a word. */
+/** Size of `sun_path` without the terminating NUL. libuv silently truncates longer paths. */
 const MAX_SOCKET_PATH_BYTES = 107;
-/** How long we wait for another contender that neither wins, yields nor dies (it is stopped). */
+/**
+ * How long to wait for another contender that neither wins, yields nor exits, for example because
+ * it is suspended.
+ */
 const CONTENDER_PATIENCE_MS = 5_000;
 
-/** The file system as the lock needs it; every call is atomic. */
+/** The file system calls that the lock protocol uses. Each one is atomic. */
 export interface LockFiles {
   list(directory: string): readonly string[];
   rename(from: string, to: string): void;
-  /** A missing file is no error. */
+  /** Removes the file, and succeeds if it is already missing. */
   unlink(path: string): void;
   openDirectory(directory: string): number;
   closeDirectory(descriptor: number): void;
 }
 
 /**
- * Takes the lock of a directory: a Unix socket, so that it frees itself when its process dies,
- * however it dies, and that it is seen from other containers that mount the directory.
+ * Locks a directory. The lock is a listening Unix socket, so it is released however the process
+ * dies, and it is visible to other containers that mount the directory.
  *
- * A dead owner leaves a stale `.lock`, and replacing it must not let two starters win. So:
- * 1. Each contender listens on a socket of its own and only then gives it a visible name.
- * 2. It looks at all other contenders. If one with a smaller name is alive, it yields; for those
- *    with a greater name that are alive it waits until they have yielded, won or died.
- * 3. It looks at `.lock`. If that is alive, it yields; if not, it renames its own socket over it.
- * Of two contenders at least one sees the other in step 2, since both became visible before they
- * looked, so never two are past step 2 at once; a later one finds the winner in step 3. Waiting goes
- * from smaller to greater names only, so there is no cycle, and the smallest never yields to another
- * contender, so somebody wins. The names of the dead may be removed at any time: none is used twice.
+ * A dead owner leaves a stale `.lock`, and two starting processes must not both replace it:
+ * 1. Each contender listens on its own socket, and only then renames it to a visible name.
+ * 2. It probes all other contenders. It yields to a live one with a smaller name. For a live one
+ *    with a larger name, it waits until that one has yielded, won or died.
+ * 3. It probes `.lock`. If that is alive it yields; otherwise it renames its own socket to `.lock`.
  *
- * Throws DiskError EBUSY while another live process owns the directory, or is taking it.
+ * Safety: of two contenders, at least one sees the other in step 2, because both became visible
+ * before probing. So two are never past step 2 together, and a later one finds the winner in step
+ * 3. Liveness: waits only go from smaller to larger names, so they cannot form a cycle, and the
+ * smallest name never yields to another contender. Dead sockets can be removed at any time, since
+ * names are never reused.
+ *
+ * Throws DiskError EBUSY if another live process holds the lock or is acquiring it.
  */
 export async function takeDirectoryLock(
   dependencies: { readonly files: LockFiles; readonly random: Random },
@@ -66,7 +73,7 @@ export async function takeDirectoryLock(
 
 interface Place {
   readonly directory: string;
-  /** A name in the directory as a socket path that is short enough. */
+  /** Returns a path to `name` in the directory that is short enough for a Unix socket. */
   socketPath(name: string): string;
   close(): void;
 }
@@ -95,7 +102,10 @@ function socketPlace(
   };
 }
 
-/** Our own listening socket: first unseen, then a contender's, then the owner's. */
+/**
+ * This process's listening socket. It is renamed from a temporary name to a contender's name, and
+ * then to `.lock`.
+ */
 class ContenderSocket implements DiskLock {
   readonly #server: net.Server;
   readonly #connections: Set<net.Socket>;
@@ -126,7 +136,8 @@ class ContenderSocket implements DiskLock {
       connection.on("close", () => connections.delete(connection));
       connection.resume();
     });
-    // The name appears at bind, before listen: whoever connected in between would think us dead.
+    // The file appears at bind(), before listen(). A probe in between would take this contender for
+    // dead.
     const unborn = `${name}.new`;
     await listening(server, place.socketPath(unborn), place.directory);
     const own = new ContenderSocket(server, connections, files, place.directory, unborn);
@@ -134,7 +145,7 @@ class ContenderSocket implements DiskLock {
       own.#moveTo(name);
     } catch (error) {
       await own.release();
-      // A winner sweeps the sockets of those that were not yet visible.
+      // A process that won the lock has removed our socket while it still had its temporary name.
       throw isNotFound(error) ? busy(place.directory) : error;
     }
     return own;
@@ -142,7 +153,7 @@ class ContenderSocket implements DiskLock {
 
   becomeOwner(): void {
     this.#moveTo(LOCK_NAME);
-    // Those that wait for us look at the owner next.
+    // Disconnect the contenders that are waiting for this one. They probe `.lock` next.
     for (const connection of this.#connections) connection.destroy();
     this.#server.removeAllListeners("connection");
     this.#server.on("connection", (connection) => {
@@ -155,7 +166,7 @@ class ContenderSocket implements DiskLock {
   async release(): Promise<void> {
     if (this.#isReleased) return;
     this.#isReleased = true;
-    // The name goes first, while it is still certainly ours.
+    // Unlink before closing: once the socket is closed, another process may take over the name.
     this.#files.unlink(`${this.#directory}/${this.#name}`);
     for (const connection of this.#connections) connection.destroy();
     await new Promise<void>((resolve) => {
@@ -171,7 +182,8 @@ class ContenderSocket implements DiskLock {
 
 function listening(server: net.Server, path: string, directory: string): Promise<void> {
   return new Promise((resolve, reject) => {
-    // Once we listen, a failed accept (EMFILE) changes nothing: the kernel has answered the connect.
+    // Once listening, a failed accept (EMFILE) is harmless: the kernel has already completed the
+    // connect.
     server.on("error", (error: NodeJS.ErrnoException) => {
       reject(new DiskError(error.code ?? "EIO", directory, "lock", { cause: error }));
     });
@@ -194,7 +206,10 @@ async function passContenders(place: Place, files: LockFiles, ownName: string): 
 
 type Liveness = "alive" | "dead" | "absent";
 
-/** Whether somebody listens on the socket. In doubt (any other error) it is alive. */
+/**
+ * Checks whether a process is listening on the socket. An unexpected error counts as alive, to be
+ * safe.
+ */
 function probe(place: Place, name: string): Promise<Liveness> {
   return new Promise((resolve) => {
     const socket = net.connect({ path: place.socketPath(name) });
@@ -206,7 +221,10 @@ function probe(place: Place, name: string): Promise<Liveness> {
   });
 }
 
-/** Waits until the listener has gone; "alive" if it has not in good time. */
+/**
+ * Waits for the socket's listener to go away. Returns "alive" if it is still there after the
+ * timeout.
+ */
 function outlive(place: Place, name: string): Promise<Liveness> {
   return new Promise((resolve) => {
     const socket = net.connect({ path: place.socketPath(name) });
@@ -215,7 +233,7 @@ function outlive(place: Place, name: string): Promise<Liveness> {
       isConnected = true;
     });
     socket.on("error", (error: NodeJS.ErrnoException) => {
-      // A reset is the end that we wait for, also where it is heard before the connect.
+      // A reset means that the listener has gone, even if it is reported before the connect event.
       if (!isConnected && error.code !== "ECONNRESET") resolve(livenessAfter(error));
     });
     socket.once("close", () => resolve("absent"));
@@ -232,7 +250,7 @@ function livenessAfter(error: NodeJS.ErrnoException): Liveness {
   return error.code === "ECONNREFUSED" ? "dead" : "alive";
 }
 
-/** Sweeps what killed contenders left before they were visible. */
+/** Removes the temporary sockets of contenders that were killed before they became visible. */
 function removeDead(files: LockFiles, directory: string, ownName: string): void {
   for (const name of files.list(directory)) {
     if (UNBORN.test(name) && !name.startsWith(ownName)) files.unlink(`${directory}/${name}`);

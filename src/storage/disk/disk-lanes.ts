@@ -1,12 +1,12 @@
 import { DiskError } from "../../base/disk.ts";
 
-/** Operations and, of them, syncs that may be in flight per log directory (design.md, section 8). */
+/** Max number of operations in flight per log directory. Fsyncs have their own limit. */
 const MAX_OPERATIONS = 8;
 const MAX_SYNCS = 4;
 
 export type Callback<T> = (error: NodeJS.ErrnoException | null, result: T) => void;
 
-/** What waits its turn in one directory: first come, first served, so nobody starves. */
+/** A FIFO queue that limits how many disk calls are in flight. */
 class Lane {
   readonly #limit: number;
   readonly #waiting: (() => void)[] = [];
@@ -32,11 +32,14 @@ class Lane {
   }
 }
 
-/** The turns of one directory's operations and syncs. */
+/** The I/O queues of one log directory: one for fsyncs, and one for all other operations. */
 export class Lanes {
   readonly operations = new Lane(MAX_OPERATIONS);
   readonly syncs = new Lane(MAX_SYNCS);
-  /** Before this time a synchronous write would risk to block the event loop. */
+  /**
+   * Until this time, writes use the thread pool, because a recent synchronous write blocked the
+   * event loop.
+   */
   asyncUntilMs = 0;
 
   async sync(
@@ -50,7 +53,7 @@ export class Lanes {
   }
 }
 
-/** Runs one call of the operating system in its lane; an interrupted one is started again. */
+/** Runs one system call through the queue, retrying on EINTR. Rejects with DiskError. */
 export function perform<T>(
   lane: Lane,
   operation: string,
@@ -70,7 +73,7 @@ export function perform<T>(
           else settle(result);
         });
       } catch (error) {
-        // Refused arguments (a zero byte in a path) are thrown, not called back.
+        // Node throws synchronously for invalid arguments, such as a NUL byte in a path.
         lane.leave();
         reject(translated(error, operation, path));
       }
@@ -79,7 +82,7 @@ export function perform<T>(
   });
 }
 
-/** The operating system's name for the reason. */
+/** Returns the error's errno name, or EIO if it has none. */
 export function codeOf(error: unknown): string {
   if (error instanceof Error && "code" in error && typeof error.code === "string") {
     return error.code;

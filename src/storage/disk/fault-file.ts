@@ -6,7 +6,10 @@ import {
   faultRule,
 } from "./fault-rules.ts";
 
-/** The rules cannot be used; the message names the place, what is wrong there and what would be right. */
+/**
+ * An invalid fault rule. The message names the rule and field, the bad value and the allowed
+ * values.
+ */
 export class FaultRuleError extends Error {
   override readonly name = "FaultRuleError";
 }
@@ -23,7 +26,10 @@ const RULE_KEYS: readonly string[] = [
   "fault",
 ];
 
-/** An object of the file, with where it stands for messages. */
+/**
+ * Typed access to one JSON object in the rules file. `where` identifies the object in error
+ * messages.
+ */
 class Item {
   readonly where: string;
   readonly #values: ReadonlyMap<string, unknown>;
@@ -80,8 +86,9 @@ class Item {
 }
 
 /**
- * The rules of a `holdfast.disk.faults` file: a JSON list of objects as `FaultRule` says, but with
- * `operation` (a name or a list of them) and `sticky: true` for always. Throws FaultRuleError.
+ * Parses a `holdfast.disk.faults` file. It is a JSON array of objects with the fields of
+ * `FaultRule`, except that `operation` is a name or a list of names, and `sticky: true` makes the
+ * fault permanent. Throws FaultRuleError.
  */
 export function parseFaultRules(text: string): readonly FaultRule[] {
   let rules: unknown;

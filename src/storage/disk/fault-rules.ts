@@ -1,6 +1,9 @@
 import { resolve } from "node:path";
 
-/** The calls of Disk and DiskFile. "create" is an `open` that may make the file. */
+/**
+ * The Disk and DiskFile operations that a rule can match. "create" is an `open` with the `create`
+ * option.
+ */
 export const FAULT_OPERATIONS = [
   "open",
   "create",
@@ -21,46 +24,53 @@ export const FAULT_OPERATIONS = [
 
 export type FaultOperation = (typeof FAULT_OPERATIONS)[number];
 
-/** What goes wrong. Delays are milliseconds. */
+/** The failure that a rule injects into a disk call. */
 export type Fault =
-  /** The call has no effect and is refused. */
+  /** The call fails with `code` and has no effect. */
   | { readonly kind: "error"; readonly code: string }
-  /** The call takes so much longer. */
+  /** The call takes `ms` milliseconds longer. */
   | { readonly kind: "delay"; readonly ms: number }
-  /** The first bytes of a write arrive, then it is refused. */
+  /** Only the first `bytes` of a write reach the disk, and then it fails with `code`. */
   | { readonly kind: "shortWrite"; readonly bytes: number; readonly code: string }
   /**
-   * One bit of what is read or written is wrong. `position` is in the file, and calls that do not
-   * cover it do not match; null: in the middle of each.
+   * One bit is flipped in the data read or written. `position` is a file position, and only calls
+   * that cover it match. If it is null, the middle byte of each call is affected.
    */
   | { readonly kind: "flipBit"; readonly position: number | null; readonly bit: number };
 
-/** One rule of a FaultyDisk. All that it says must hold for a call to match. */
+/**
+ * A fault injection rule for FaultyDisk. A call matches if it meets all of the rule's conditions.
+ */
 export interface FaultRule {
-  /** How the log calls it. */
+  /** The rule's name in log messages. */
   readonly name: string;
   /**
-   * "call": what the broker asks for. "platter": what the process's own page cache
-   * (holdfast.disk.page.cache=process) asks of the disk below it.
+   * The layer at which the fault is injected. `"call"`: the broker's own disk calls. `"platter"`:
+   * the writeback and reads that the emulated page cache (holdfast.disk.page.cache=process) issues
+   * to the device below it.
    */
   readonly at: "call" | "platter";
-  /** Empty: any. */
+  /** The operations to match. Empty matches all. */
   readonly operations: readonly FaultOperation[];
   /**
-   * An absolute path is compared whole, any other with the end of the path. `*` and `?` stand for
-   * characters but `/`, `**` for any; `/**` at the end for the directory and all below it.
+   * A glob for the paths to match. An absolute pattern must match the whole path, and a relative
+   * one its suffix. `*` and `?` do not match `/`, but `**` does. A trailing `/**` matches the
+   * directory and everything below it.
    */
   readonly path: string;
-  /** As `callSite` names it; null: any. */
+  /** The calling code to match, in the format returned by `callSite`. Null matches all. */
   readonly callSite: string | null;
-  /** So many calls that match go well first. */
+  /** Number of matching calls that succeed before the fault starts. */
   readonly after: number;
-  /** Then so many go wrong; Infinity: all. */
+  /** Number of matching calls that then get the fault. Infinity makes it permanent. */
   readonly times: number;
   readonly fault: Fault;
 }
 
-/** A rule as a program writes it: what is left out means "any", "at once" and "once". */
+/**
+ * A FaultRule with optional fields. By default it matches any call, starts immediately and fires
+ * once.
+ */
 export type NewFaultRule = Pick<FaultRule, "fault"> & Partial<FaultRule>;
 
 export function faultRule(rule: NewFaultRule): FaultRule {
@@ -76,7 +86,7 @@ export function faultRule(rule: NewFaultRule): FaultRule {
   };
 }
 
-/** One line for a person: what the rule does, where and how often. */
+/** Describes in one line what the rule injects, where and how often. */
 export function describeRule(rule: FaultRule): string {
   const times = rule.times === Infinity ? "always" : rule.times === 1 ? "once" : `${rule.times}x`;
   const after = rule.after === 0 ? "" : ` after ${rule.after} calls`;
@@ -98,7 +108,7 @@ function describeFault(fault: Fault): string {
   }
 }
 
-/** A test of paths for a rule's `path`. */
+/** Compiles a rule's `path` glob into a predicate. */
 export function pathMatcher(pattern: string): (path: string) => boolean {
   const isWhole = pattern.startsWith("/");
   if (!/[*?]/.test(pattern)) {

@@ -17,10 +17,10 @@ import {
   pathMatcher,
 } from "./fault-rules.ts";
 
-/** One call that reached a FaultyDisk. */
+/** A description of one call to a FaultyDisk. */
 export interface DiskCall {
   readonly operation: FaultOperation;
-  /** Of a rename, where from; `target` is where to. */
+  /** The path operated on. For a rename it is the source, and `target` is the destination. */
   readonly path: string;
   readonly target: string | null;
   readonly callSite: string;
@@ -31,28 +31,28 @@ export interface FaultyDiskDependencies {
   readonly clock: Clock;
 }
 
-/** A rule and how often it has applied. */
+/** An installed rule and the number of calls that have matched it. */
 interface ActiveRule {
   readonly rule: FaultRule;
   readonly matchesPath: (path: string) => boolean;
   matchedCount: number;
 }
 
-/** The bytes of a read or write, as far as rules ask for them. */
+/** The byte range of a read or write. */
 interface Range {
   readonly position: number;
   readonly length: number;
 }
 
 /**
- * A disk on which calls go wrong as rules say: errors, delays, short writes, flipped bits, chosen by
- * operation, path, call site and count. Rules may change at any time and hold for files that are open
- * as well. Without rules and recorder it adds nothing.
+ * A Disk decorator that injects errors, delays, short writes and bit flips, selected by operation,
+ * path, call site and count. Rules can change at any time and also apply to open files. With no
+ * rules and no recorder, calls pass straight through.
  *
- * It lies over the page cache (VolatileDisk), where call sites are those of the broker, and where a
- * full disk is noticed as with a kernel: by the write, not by the sync. An error of the platter itself
- * comes from a second one below the cache, and reaches the broker by its next sync, as a kernel's
- * failed writeback does.
+ * It normally sits above the emulated page cache (VolatileDisk). Call sites are then the broker's,
+ * and a full disk fails the write rather than the fsync, as with a real kernel. Device errors are
+ * injected by a second FaultyDisk below the cache, and reach the broker at its next fsync, like a
+ * failed kernel writeback.
  */
 export class FaultyDisk implements Disk {
   readonly #inner: Disk;
@@ -68,12 +68,15 @@ export class FaultyDisk implements Disk {
     this.setRules(rules);
   }
 
-  /** A delay that has begun outlasts its rule. */
+  /**
+   * Whether any call is currently being delayed. A delay that has started continues after its rule
+   * is removed.
+   */
   get isDelaying(): boolean {
     return this.#delayedCount > 0;
   }
 
-  /** These and no other from now on; all counts begin anew. */
+  /** Replaces all rules and resets their match counts. */
   setRules(rules: readonly NewFaultRule[]): void {
     this.#rules = rules.map((given) => {
       const rule = faultRule(given);
@@ -81,12 +84,12 @@ export class FaultyDisk implements Disk {
     });
   }
 
-  /** Is told of every call before it is made; null: nobody. */
+  /** Sets a callback that sees every call before it is made, or removes it if null. */
   setRecorder(recorder: ((call: DiskCall) => void) | null): void {
     this.#recorder = recorder;
   }
 
-  /** Is told of every fault, before the caller meets it. */
+  /** Sets a callback that is notified of every injected fault before the caller sees it. */
   setFaultListener(onFault: (rule: FaultRule, call: DiskCall) => void): void {
     this.#onFault = onFault;
   }
@@ -155,7 +158,7 @@ export class FaultyDisk implements Disk {
     const faults = this.#faults("writev", inner.path, null, { position, length });
     if (faults.length === 0) return inner.writev(buffers, position);
     return this.#applying(faults, "writev", inner.path, async () => {
-      // A copy: the caller's bytes are as they were, whatever reaches the disk.
+      // Work on a copy, so that a bit flip does not modify the caller's buffers.
       const bytes = Buffer.concat(buffers);
       for (const fault of faults) if (fault.kind === "flipBit") flip(bytes, position, fault);
       const cut = faults.find((fault) => fault.kind === "shortWrite");
@@ -164,7 +167,7 @@ export class FaultyDisk implements Disk {
     });
   }
 
-  /** Any other call: it can be late, or refused. */
+  /** Runs a call other than a read or write. Only delays and errors apply to it. */
   #call<T>(
     operation: FaultOperation,
     path: string,
@@ -184,7 +187,7 @@ export class FaultyDisk implements Disk {
     const refusal = faults.find((fault) => fault.kind === "error");
     let delayMs = 0;
     for (const fault of faults) if (fault.kind === "delay") delayMs += fault.ms;
-    // A sync covers what was written before it was asked for, and no more: it starts now.
+    // Start a delayed fsync now, so that it does not cover writes made during the delay.
     const isSync = operation === "datasync" || operation === "syncDir";
     const early = isSync && refusal === undefined ? settled(call()) : null;
     if (delayMs > 0) {
@@ -196,7 +199,9 @@ export class FaultyDisk implements Disk {
     return await (early === null ? call() : early());
   }
 
-  /** Where writes are always refused for want of room, there is none. */
+  /**
+   * Whether a permanent ENOSPC rule is active for the path. `statfs` then reports no usable space.
+   */
   #isFull(path: string): boolean {
     return this.#rules.some(({ rule, matchesPath, matchedCount }) => {
       const { fault } = rule;
@@ -207,7 +212,10 @@ export class FaultyDisk implements Disk {
     });
   }
 
-  /** What shall go wrong with this call. Counts it, so it is asked once for each. */
+  /**
+   * Returns the faults to inject into this call. It updates the match counts, so call it once per
+   * call.
+   */
   #faults(
     operation: FaultOperation,
     path: string,
@@ -256,7 +264,7 @@ function matches(
   return position >= range.position && position < range.position + range.length;
 }
 
-/** Turns one bit over; nothing where a read came to the file's end before it. */
+/** Flips one bit, unless the read hit the end of the file before that position. */
 function flip(
   bytes: Uint8Array,
   position: number,
@@ -267,7 +275,9 @@ function flip(
   if (byte !== undefined) bytes[index] = byte ^ (1 << fault.bit);
 }
 
-/** Keeps the outcome of a call until it is asked for, so that nobody finds it unhandled. */
+/**
+ * Holds a promise's outcome for later, without triggering an unhandled rejection in the meantime.
+ */
 function settled<T>(promise: Promise<T>): () => Promise<T> {
   promise.catch(() => undefined);
   return () => promise;

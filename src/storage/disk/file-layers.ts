@@ -1,8 +1,8 @@
 import { assert } from "../../base/assert.ts";
 
-/** What the page cache writes back at once. */
+/** Page size of the emulated page cache, which is its unit of writeback. */
 export const PAGE_BYTES = 4096;
-/** Appended bytes are gathered in buffers that double up to this. */
+/** Max size of the buffers that collect appended bytes. They double in size up to this limit. */
 const MAX_SLAB_BYTES = 1024 * 1024;
 
 export interface Extent {
@@ -12,12 +12,18 @@ export interface Extent {
 
 interface Slab {
   position: number;
-  /** May be longer than what is used, so that the next append finds room. */
+  /**
+   * The backing buffer. It may be longer than `usedBytes`, leaving spare capacity for the next
+   * append.
+   */
   buffer: Buffer;
   usedBytes: number;
 }
 
-/** Bytes written over a file, by position: sorted, not overlapping. Copies what it is given. */
+/**
+ * The dirty byte ranges of a file, sorted by position and non-overlapping. Written bytes are
+ * copied.
+ */
 export class DirtyExtents {
   #slabs: Slab[] = [];
   #bytes = 0;
@@ -26,7 +32,7 @@ export class DirtyExtents {
     return this.#bytes;
   }
 
-  /** In ascending order of position. */
+  /** Yields the dirty ranges in ascending order of position. */
   *extents(): IterableIterator<Extent> {
     for (const { position, buffer, usedBytes } of this.#slabs) {
       yield { position, bytes: buffer.subarray(0, usedBytes) };
@@ -53,12 +59,14 @@ export class DirtyExtents {
     this.#bytes += source.length;
   }
 
-  /** Forgets what lies at or beyond `length`. */
+  /** Drops all dirty bytes at or beyond `length`. */
   cut(length: number): void {
     this.#clear(length, Infinity);
   }
 
-  /** Copies into `target`, which shows the file from `position`, what is written here. */
+  /**
+   * Copies the dirty bytes over `target`, which holds the file's contents starting at `position`.
+   */
   overlay(target: Uint8Array, position: number): void {
     const end = position + target.length;
     for (let index = this.#indexEndingAfter(position); index < this.#slabs.length; index += 1) {
@@ -71,7 +79,7 @@ export class DirtyExtents {
     }
   }
 
-  /** First slab that starts at or after `position`. */
+  /** Returns the index of the first slab that starts at or after `position`. */
   #indexFrom(position: number): number {
     return this.#search((slab) => slab.position >= position);
   }
@@ -117,30 +125,33 @@ function hasRoom(slab: Slab, bytes: number): boolean {
   return slab.buffer.length - slab.usedBytes >= bytes;
 }
 
-/** The view of a slab from one position of the file to another; without spare room. */
+/** Returns a view of the slab between two file positions, with no spare capacity. */
 function part(slab: Slab, from: number, to: number): Slab {
   const buffer = slab.buffer.subarray(from - slab.position, to - slab.position);
   return { position: from, buffer, usedBytes: buffer.length };
 }
 
-/** Changes between two syncs: first the file is cut, then written over, then it has its length. */
+/**
+ * The changes to a file between two fsyncs. To apply them: truncate to `cutTo`, write the dirty
+ * ranges, then set the length.
+ */
 export interface Layer {
-  /** What was below survives up to here only. */
+  /** The length to which the contents below this layer are truncated. */
   cutTo: number;
   readonly dirty: DirtyExtents;
-  /** Length of the file with this layer. */
+  /** The file's length once this layer is applied. */
   length: number;
 }
 
 /**
- * A file whose newest changes are in memory: a base, which is on the inner disk, and layers over
- * it. A sync seals the open layer, so that it covers exactly what was written before it was called.
+ * The unsynced changes to a file, as in-memory layers over a base file on the inner disk. An fsync
+ * seals the newest layer, so that it covers exactly the writes that preceded it.
  */
 export class FileLayers {
   #baseLength: number;
-  /** Oldest first. */
+  /** The unsynced layers, oldest first. */
   #layers: Layer[] = [];
-  /** Whether the newest layer still takes changes. */
+  /** Whether the newest layer still accepts changes. */
   #isOpen = false;
 
   constructor(baseLength: number) {
@@ -187,13 +198,13 @@ export class FileLayers {
     layer.length = length;
   }
 
-  /** Ends the open layer. Returns the newest sealed one, or null when nothing is dirty. */
+  /** Seals the open layer. Returns the newest layer, or null if nothing is dirty. */
   seal(): Layer | null {
     this.#isOpen = false;
     return this.#layers.at(-1) ?? null;
   }
 
-  /** The oldest layer has reached the base. */
+  /** Drops the oldest layer once it has been written to the base file. */
   settleOldest(): void {
     const layer = this.#layers.shift();
     assert(layer !== undefined, "a layer is there to be settled");
@@ -201,13 +212,16 @@ export class FileLayers {
     this.#baseLength = layer.length;
   }
 
-  /** Forgets all layers. */
+  /** Drops all layers without writing them. */
   discard(): void {
     this.#layers = [];
     this.#isOpen = false;
   }
 
-  /** A consistent look at the file as it is now, to be used over a base that is read later. */
+  /**
+   * Captures the current layers, so that a read can combine them with base bytes that it fetches
+   * later.
+   */
   snapshot(): FileSnapshot {
     return { layers: [...this.#layers], baseLength: this.#baseLength, length: this.length };
   }
@@ -228,12 +242,15 @@ export interface FileSnapshot {
   readonly length: number;
 }
 
-/** Up to which position bytes of the base show through the layers. */
+/** Returns the length of the base file's prefix that no layer has truncated away. */
 export function visibleBaseLength(snapshot: FileSnapshot): number {
   return snapshot.layers.reduce((end, { cutTo }) => Math.min(end, cutTo), snapshot.baseLength);
 }
 
-/** Completes `target`, which holds the visible bytes of the base and zeros, with the layers. */
+/**
+ * Applies the layers to `target`, which must hold the visible bytes of the base file followed by
+ * zeros.
+ */
 export function overlayLayers(snapshot: FileSnapshot, target: Uint8Array, position: number): void {
   for (const [index, layer] of snapshot.layers.entries()) {
     if (index > 0) zeroFrom(target, layer.cutTo - position);
@@ -245,7 +262,7 @@ function zeroFrom(target: Uint8Array, from: number): void {
   if (from < target.length) target.fill(0, Math.max(0, from));
 }
 
-/** The dirty bytes of a layer, cut where pages of the file begin. */
+/** Splits a layer's dirty ranges at page boundaries. */
 export function pagesOf(layer: Layer): Extent[] {
   const pages: Extent[] = [];
   for (const { position, bytes } of layer.dirty.extents()) {

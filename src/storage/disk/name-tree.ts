@@ -1,38 +1,55 @@
 import { assert, must } from "../../base/assert.ts";
 
-/** Where a node lies on the inner disk. Without a directory: in the root of the tree. */
+/**
+ * The location of a node on the inner disk: its parent directory and name. `directory` is null for
+ * the root itself.
+ */
 export interface Place {
   readonly directory: TreeNode | null;
   readonly name: string;
 }
 
-/** A file or directory by identity, as an inode is. `T` is what a file carries. */
+/**
+ * A file or directory, independent of its name, like an inode. `T` is the state attached to a file.
+ */
 export interface TreeNode<T = unknown> {
-  /** Unknown: seen in a list of the inner disk, not yet used. */
+  /**
+   * The node's type. It is "unknown" if the node was only seen in a directory listing and has not
+   * been used yet.
+   */
   kind: "unknown" | "file" | "directory";
-  /** Null: nowhere on the inner disk yet (or no more). */
+  /** The node's location on the inner disk, or null if it does not exist there. */
   place: Place | null;
-  /** Entries as the process sees them; null until they are read from the inner disk. */
+  /**
+   * The directory's entries as the process sees them, or null until they are loaded from the inner
+   * disk.
+   */
   entries: Map<string, TreeNode<T>> | null;
-  /** Whether the process still sees a name for it. */
+  /** Whether the node still has a name that the process can see. */
   isLinked: boolean;
   payload: T | null;
 }
 
-/** One change of names that the inner disk does not know yet. Times are of the owner's clock. */
+/**
+ * A creation, rename or removal that has not reached the inner disk yet. `atMs` is on the owner's
+ * clock.
+ */
 export type NameChange<T> = { readonly atMs: number; readonly node: TreeNode<T> } & (
   | { readonly kind: "link"; readonly to: Slot<T> }
   | {
       readonly kind: "move";
       readonly from: Slot<T>;
       readonly to: Slot<T>;
-      /** Who had the name before. */
+      /** The node that previously had the destination name, if any. */
       readonly replaced: TreeNode<T> | null;
     }
   | {
       readonly kind: "unlink";
       readonly from: Slot<T>;
-      /** Directories that went with it: what was changed in them is older than the removal. */
+      /**
+       * The directories removed by this change. Earlier changes inside them must be committed
+       * first.
+       */
       readonly below: readonly TreeNode<T>[];
     }
 );
@@ -42,20 +59,25 @@ export interface Slot<T> {
   readonly name: string;
 }
 
-/** What the inner disk is told to do for one change; each step is atomic there. */
+/** The atomic operation that applies one NameChange to the inner disk. */
 export type NameStep =
   | { readonly kind: "create-file"; readonly path: string }
   | { readonly kind: "create-directory"; readonly path: string }
   | { readonly kind: "rename"; readonly from: string; readonly to: string }
   | { readonly kind: "remove"; readonly path: string };
 
-/** Names of nodes that have bytes on the inner disk, but no durable name yet. */
+/**
+ * Prefix of the temporary names for nodes that have data on the inner disk but no durable directory
+ * entry yet.
+ */
 export const UNLINKED_PREFIX = ".unlinked-";
 
 /**
- * The names under one root as the process sees them, and the journal of changes that the inner disk
- * does not know. A name is durable only when its change was committed; the changes of one directory
- * are committed in the order in which they were made. Pure: who owns it talks to the disk.
+ * The directory tree under one root as the process sees it, plus a journal of the changes that have
+ * not reached the inner disk.
+ *
+ * A directory entry is durable only once its change is committed, and the changes to one directory
+ * are committed in order. This class does no I/O: its owner applies the changes to the disk.
  */
 export class NameTree<T> {
   readonly root: TreeNode<T>;
@@ -78,7 +100,7 @@ export class NameTree<T> {
     return this.#journal;
   }
 
-  /** Makes a file or directory; the name must be free. */
+  /** Creates a file or directory. The name must not exist yet. */
   link(kind: "file" | "directory", to: Slot<T>, atMs: number): TreeNode<T> {
     const node: TreeNode<T> = {
       kind,
@@ -94,7 +116,7 @@ export class NameTree<T> {
     return node;
   }
 
-  /** Gives the node a new name. Returns the node that had it before, now without a name. */
+  /** Renames a node. Returns the node that it replaced, which is now unlinked, or null. */
   move(from: Slot<T>, to: Slot<T>, atMs: number): TreeNode<T> | null {
     const node = must(entriesOf(from.directory).get(from.name), "the moved name exists");
     const replaced = entriesOf(to.directory).get(to.name) ?? null;
@@ -106,7 +128,7 @@ export class NameTree<T> {
     return replaced;
   }
 
-  /** Takes the name away. Returns all nodes that have none now. */
+  /** Removes a directory entry. Returns the removed node and all its loaded descendants. */
   unlink(from: Slot<T>, atMs: number): TreeNode<T>[] {
     const node = must(entriesOf(from.directory).get(from.name), "the removed name exists");
     entriesOf(from.directory).delete(from.name);
@@ -118,8 +140,8 @@ export class NameTree<T> {
   }
 
   /**
-   * The changes that must be committed for the names in `directory` to be durable, oldest first:
-   * its own, and those in other directories that came before a change that touches both.
+   * Returns, oldest first, the changes that an fsync of `directory` must commit: its own changes,
+   * plus earlier changes in any other directory that shares a change with it, such as a rename.
    */
   changesFor(directory: TreeNode<T>): NameChange<T>[] {
     const touched = new Set<TreeNode<T>>([directory]);
@@ -133,7 +155,10 @@ export class NameTree<T> {
     return changes.reverse();
   }
 
-  /** The step for a change whose predecessors were settled, in directories that have a place. */
+  /**
+   * Returns the disk operation for a change. All changes that it depends on must be settled, and
+   * its directories must exist on the inner disk.
+   */
   stepFor(change: NameChange<T>): NameStep {
     switch (change.kind) {
       case "link": {
@@ -156,7 +181,7 @@ export class NameTree<T> {
     }
   }
 
-  /** The inner disk has done the step. */
+  /** Removes a change from the journal once it has been applied to the inner disk. */
   settle(change: NameChange<T>): void {
     const index = this.#journal.indexOf(change);
     assert(index >= 0, "a change is settled once");
@@ -165,13 +190,16 @@ export class NameTree<T> {
     change.node.place = change.kind === "unlink" ? null : change.to;
   }
 
-  /** A place for a node that needs one before it has a durable name. */
+  /**
+   * Allocates a temporary location for a node that must be written before its directory entry is
+   * durable.
+   */
   unlinkedPlace(): Place {
     this.#unlinkedCount += 1;
     return { directory: this.root, name: `${UNLINKED_PREFIX}${this.#unlinkedCount}` };
   }
 
-  /** Where the node lies on the inner disk; null when it has no place there. */
+  /** Returns the node's path on the inner disk, or null if it does not exist there. */
   findPath(node: TreeNode): string | null {
     if (node.place === null) return null;
     return this.placePath(node.place);
@@ -192,7 +220,7 @@ export class NameTree<T> {
   }
 }
 
-/** The directories whose entries a change alters. */
+/** Returns the directories whose entries the change modifies. */
 export function directoriesOf<T>(change: NameChange<T>): TreeNode<T>[] {
   switch (change.kind) {
     case "link":
@@ -204,25 +232,28 @@ export function directoriesOf<T>(change: NameChange<T>): TreeNode<T>[] {
   }
 }
 
-/** The directories whose earlier changes must be committed before this one. */
+/** Returns the directories whose earlier changes must be committed before this one. */
 export function dependenciesOf<T>(change: NameChange<T>): TreeNode<T>[] {
   return change.kind === "unlink"
     ? [change.from.directory, ...change.below]
     : directoriesOf(change);
 }
 
-/** Loaded entries of a directory. */
+/** Returns the entries of a directory, which must already be loaded. */
 export function entriesOf<T>(node: TreeNode<T>): Map<string, TreeNode<T>> {
   return must(node.entries, "the directory was read");
 }
 
-/** All loaded nodes below. */
+/** Returns all loaded descendants of the node. */
 function descendants<T>(node: TreeNode<T>): TreeNode<T>[] {
   if (node.entries === null) return [];
   return [...node.entries.values()].flatMap((child) => [child, ...descendants(child)]);
 }
 
-/** The names that lead from the root to the path; null when it is elsewhere. Both are absolute. */
+/**
+ * Returns the path components from `root` to `path`, or null if `path` is outside `root`. Both must
+ * be absolute.
+ */
 export function namesBelow(root: string, path: string): string[] | null {
   if (path === root) return [];
   return path.startsWith(`${root}/`) ? path.slice(root.length + 1).split("/") : null;

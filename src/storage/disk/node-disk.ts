@@ -16,35 +16,38 @@ import { type LockFiles, takeDirectoryLock } from "./directory-lock.ts";
 import { type Callback, codeOf, Lanes, perform, translated } from "./disk-lanes.ts";
 import { SyncDescriptors } from "./sync-descriptors.ts";
 
-/** The kernel refuses a longer vector (IOV_MAX). */
+/** Max number of buffers that the kernel accepts in one writev (IOV_MAX). */
 const MAX_VECTORS = 1024;
 /**
- * So much may be written synchronously before the event loop goes on: 5 µs against 41 for 16 KiB, and for
- * 1 MiB two thirds of the processor time. The loop waits for 2 MiB about a millisecond.
+ * Max bytes written synchronously before yielding to the event loop. Synchronous writes are cheaper
+ * than the thread pool: 5 µs against 41 µs for 16 KiB, and two thirds of the CPU time for 1 MiB.
+ * Writing 2 MiB blocks the loop for about a millisecond.
  */
 const SYNCHRONOUS_WRITE_BYTES = 2 * 1024 * 1024;
 /**
- * A synchronous write that takes longer has met writeback, and blocks the event loop. (A busy
- * processor makes up to 10 ms of it, and then the thread pool would be no faster.)
+ * A synchronous write slower than this is assumed to be blocked by kernel writeback. CPU contention
+ * alone can add up to 10 ms, and the thread pool would be no faster then.
  */
 const SLOW_WRITE_MS = 10;
-/** After one, all writes of that directory go through the thread pool for so long. */
+/**
+ * After a slow synchronous write, all writes to that directory use the thread pool for this long.
+ */
 const SLOW_PAUSE_MS = 500;
 
 export interface NodeDiskDependencies {
-  /** Times synchronous writes. */
+  /** Used to detect slow synchronous writes. */
   readonly clock?: Clock;
-  /** Makes the unique names of contenders for a lock. */
+  /** Used to generate unique socket names for the directory lock. */
   readonly random?: Random;
 }
 
-/** The operating system's disk. Each directory that is locked gets lanes of its own. */
+/** The production Disk, backed by `node:fs`. Each locked directory gets its own I/O queues. */
 export class NodeDisk implements Disk {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #lanes = new Map<string, Lanes>();
   readonly #commonLanes = new Lanes();
-  /** The true paths of the directories that this process holds the locks of. */
+  /** Real paths of the directories that this process has locked. */
   readonly #locked = new Set<string>();
 
   constructor({
@@ -74,11 +77,11 @@ export class NodeDisk implements Disk {
     try {
       await this.#run("remove", path, (done) => fs.unlink(path, done));
     } catch (error) {
-      // What Linux and macOS say of a directory.
+      // Unlinking a directory fails with EISDIR on Linux and EPERM on macOS.
       const mayBeDirectory =
         error instanceof DiskError && (error.code === "EISDIR" || error.code === "EPERM");
       if (!mayBeDirectory) throw error;
-      // One after the other: the pool of threads is shared, and a huge directory would fill it.
+      // Remove entries one at a time, or a huge directory would fill the shared thread pool.
       for (const name of await this.list(path)) await this.remove(`${path}/${name}`);
       await this.#run("remove", path, (done) => fs.rmdir(path, done));
     }
@@ -90,7 +93,7 @@ export class NodeDisk implements Disk {
     } catch (error) {
       const parent = dirname(path);
       if (!isNotFound(error) || parent === path) throw error;
-      // Each parent once: Node's own recursion goes round for ever below /proc.
+      // Create each parent exactly once. Node's own recursive mkdir loops forever under /proc.
       await this.mkdir(parent);
       await this.#mkdirOne(path);
     }
@@ -101,7 +104,7 @@ export class NodeDisk implements Disk {
       await this.#run("mkdir", path, (done) => fs.mkdir(path, done));
     } catch (error) {
       if (!(error instanceof DiskError) || error.code !== "EEXIST") throw error;
-      // ENOTDIR when it is a file.
+      // Fails with ENOTDIR if the existing path is a file.
       await this.list(path);
     }
   }
@@ -181,7 +184,10 @@ class NodeFile implements DiskFile {
   readonly #descriptor: number;
   readonly #syncDescriptors: SyncDescriptors;
   #isClosed = false;
-  /** Operations that still use the descriptor; a number closed too early could be another file's. */
+  /**
+   * Number of operations using the descriptor. `close` waits for them, because the number could be
+   * reused for another file.
+   */
   #inUseCount = 0;
   #whenUnused: (() => void) | null = null;
 
@@ -221,10 +227,11 @@ class NodeFile implements DiskFile {
         const first = this.#maySynchronously() ? firstOf(rest, SYNCHRONOUS_WRITE_BYTES) : [];
         const writtenBytes =
           first.length > 0 ? this.#writeNow(first, at) : await this.#writeInPool(rest, at);
-        // A short write is no error: it is continued, and the reason for it, if it lasts, comes then.
+        // Continue after a short write. If its cause persists, the next write reports the error.
         rest = withoutFirst(rest, writtenBytes);
         at += writtenBytes;
-        // What has gathered meanwhile is read in between; the thread pool would let more gather still.
+        // Yield, so that pending input is read between chunks. Using the thread pool would let even
+        // more queue up.
         if (first.length > 0 && rest.length > 0) await afterPoll(this.#clock);
       }
     } finally {
@@ -232,7 +239,7 @@ class NodeFile implements DiskFile {
     }
   }
 
-  /** Writes some of the buffers, the first ones; returns how many bytes. */
+  /** Writes a prefix of the buffers on the thread pool, and returns the number of bytes written. */
   #writeInPool(buffers: readonly Uint8Array[], position: number): Promise<number> {
     const all = buffers.slice(0, MAX_VECTORS);
     return perform<number>(this.#lanes.operations, "write", this.path, (done) =>
@@ -253,9 +260,12 @@ class NodeFile implements DiskFile {
     }
   }
 
-  /** Where the system has no such names, syncs of the file wait for each other. */
+  /**
+   * Opens a second descriptor for concurrent fsyncs. Returns null if that fails, as it does without
+   * /proc; fsyncs of the file are then serialized.
+   */
   async #reopen(): Promise<number | null> {
-    // Its path may be another file's by now.
+    // Reopen through /proc, because the original path may refer to another file by now.
     const path = `/proc/self/fd/${this.#descriptor}`;
     try {
       return await perform<number>(this.#lanes.operations, "open", path, (done) =>
@@ -333,7 +343,7 @@ async function closeDescriptor(lanes: Lanes, path: string, descriptor: number): 
     lanes.operations.enter(() =>
       fs.close(descriptor, (error) => {
         lanes.operations.leave();
-        // After EINTR the descriptor is closed all the same; closing again could hit another file.
+        // The descriptor is closed even after EINTR. Retrying could close another file.
         if (error && error.code !== "EINTR") reject(translated(error, "close", path));
         else settle();
       }),
@@ -341,7 +351,7 @@ async function closeDescriptor(lanes: Lanes, path: string, descriptor: number): 
   });
 }
 
-/** The first buffers that have no more than so many bytes together; perhaps none. */
+/** Returns the longest prefix of the buffers that fits in `maxBytes`, which may be empty. */
 function firstOf(buffers: readonly Uint8Array[], maxBytes: number): readonly Uint8Array[] {
   let bytes = 0;
   const count = buffers.findIndex((buffer, index) => {
@@ -357,7 +367,7 @@ function afterPoll(clock: Clock): Promise<void> {
   });
 }
 
-/** The calls that the lock's protocol is made of; each is atomic in the file system. */
+/** The real file system calls for the directory lock protocol. Each one is atomic. */
 export const LOCK_FILES: LockFiles = {
   list: (directory) => attemptSync("lock", directory, () => fs.readdirSync(directory)),
   rename: (from, to) => attemptSync("lock", from, () => fs.renameSync(from, to)),

@@ -3,31 +3,42 @@ import { asDirectoryError, DirectoryError } from "../format/directory-error.ts";
 import type { NameStep } from "./name-tree.ts";
 import type { VolatileRoot } from "./volatile-root.ts";
 
-/** Where a process that is killed leaves the page cache of a directory (decision 0013). */
+/**
+ * Name of the file in which a killed process saves a directory's emulated page cache (decision
+ * 0013).
+ */
 export const PAGE_CACHE_FILE = ".page-cache";
 
-/** So many steps are done: the name says it, since renaming is atomic. */
+/**
+ * Matches an image that is being restored. The suffix counts the completed steps, and is updated by
+ * an atomic rename.
+ */
 const IN_WORK = /^\.page-cache-(\d+)$/;
 
-/** One layer of a file: cut first, then written over, then of this length. */
+/**
+ * One layer of a file in the image: truncate to `cutTo`, write the extents, then extend to
+ * `length`.
+ */
 interface LayerHeader {
   readonly cutTo: number;
   readonly length: number;
   readonly extents: readonly { readonly position: number; readonly lengthBytes: number }[];
 }
 
-/** Paths are below the directory. */
+/** The JSON header of an image. Paths are relative to the log directory. */
 interface ImageHeader {
   readonly steps: readonly NameStep[];
   readonly files: readonly { readonly path: string; readonly layers: readonly LayerHeader[] }[];
 }
 
 /**
- * All that the directory's page cache holds and its disk does not, as the bytes of a PAGE_CACHE_FILE; none
- * when there is nothing. For a process that dies in this very turn: its names count as settled afterwards.
+ * Serializes a directory's unsynced changes as the contents of a PAGE_CACHE_FILE. Returns no
+ * buffers if nothing is dirty. Call it only immediately before the process dies, because it marks
+ * the pending directory changes as settled.
  */
 export function pageCacheImage(root: VolatileRoot): readonly Buffer[] {
-  // What a disk has refused is gone, and its directory is offline (R9).
+  // After a disk failure the dirty data is lost and the directory is offline (rule
+  // `fsync-failure-is-final`).
   if (root.hasFailed) return [];
   const { tree } = root;
   const below = (path: string): string => path.slice(tree.rootPath.length + 1);
@@ -54,11 +65,12 @@ export function pageCacheImage(root: VolatileRoot): readonly Buffer[] {
 }
 
 /**
- * Brings to the files what a killed process has left of its page cache, whatever the page cache of the next
- * one is. May be killed itself at any moment, and goes on then where it was. Throws DirectoryError.
+ * Applies the page cache image saved by a killed process to the directory's files, whether or not
+ * this process emulates a page cache itself. It can be interrupted at any point, and resumes at the
+ * next start. Returns whether there was an image. Throws DirectoryError.
  */
 export async function restorePageCache(disk: Disk, directory: string): Promise<boolean> {
-  // Before it is looked for: who is being killed holds the lock until all that it leaves is there.
+  // Lock before looking for the image: a dying process holds the lock until its image is complete.
   const lock = await maybeLock(disk, directory);
   if (lock === null) return false;
   try {
@@ -66,7 +78,8 @@ export async function restorePageCache(disk: Disk, directory: string): Promise<b
     if (image !== null) await restore(disk, directory, image);
     return image !== null;
   } catch (error) {
-    // A header that is cut off, or zeros: the image itself was not synced.
+    // A SyntaxError means a truncated or zeroed header, which is possible because the image is not
+    // fsynced.
     if (!(error instanceof DiskError || error instanceof SyntaxError)) throw error;
     throw new DirectoryError(
       "PAGE_CACHE",
@@ -80,7 +93,10 @@ export async function restorePageCache(disk: Disk, directory: string): Promise<b
   }
 }
 
-/** null: it cannot be locked, and there is nothing to restore. */
+/**
+ * Locks the directory. Returns null if that fails for a reason other than contention and there is
+ * no image to restore.
+ */
 async function maybeLock(disk: Disk, directory: string): Promise<DiskLock | null> {
   try {
     return await disk.lock(directory);
@@ -88,7 +104,7 @@ async function maybeLock(disk: Disk, directory: string): Promise<DiskLock | null
     const refusal = asDirectoryError(directory, error);
     const isLocked = refusal instanceof DirectoryError && refusal.code === "LOCKED";
     if (isLocked || (await imageIn(disk, directory)) !== null) throw refusal;
-    // What is wrong with it is told by whoever opens the logs in it.
+    // The error is reported later, when the logs in this directory are opened.
     return null;
   }
 }
@@ -133,8 +149,8 @@ async function restore(disk: Disk, directory: string, name: string): Promise<voi
 }
 
 /**
- * The one step that was under way when somebody was killed may have been done already: then what it takes away
- * is gone, and what it makes is there.
+ * Applies a step idempotently. An interrupted restore may already have applied it, in which case
+ * its source is gone or its target exists.
  */
 async function redo(disk: Disk, step: NameStep): Promise<void> {
   try {

@@ -1,18 +1,21 @@
 /**
- * The descriptors by which one file is synced, lent to one sync at a time; there are two at most.
+ * A pool of at most two file descriptors for fsyncing one file, each used by one fsync at a time.
  *
- * Linux tells each open file description once of a write that it has lost (errseq_t): of two syncs that
- * run on one description, one would not hear of it, and count as a success. And a description hears only
- * of what nobody had been told before it was opened. So syncs that overlap have a description each, and
- * the second is opened while none runs.
+ * Linux reports a writeback error only once per open file description (errseq_t). If two concurrent
+ * fsyncs shared a description, one could miss the error and report success. A new description also
+ * misses errors that were reported before it was opened. So overlapping fsyncs each use their own
+ * description, and the second one is opened while no fsync is running.
  */
 export class SyncDescriptors {
-  /** Every one that there is, to be closed in the end. */
+  /** All descriptors in the pool. The owner closes them when it closes the file. */
   readonly all: number[];
 
   readonly #idle: number[];
   readonly #waiting: ((descriptor: number) => void)[] = [];
-  /** Opens another description of the same file, or says null, as there is no way to; asked once. */
+  /**
+   * Opens a second description of the file, or resolves to null if that is impossible. Called at
+   * most once.
+   */
   #reopen: (() => Promise<number | null>) | null;
 
   constructor(first: number, reopen: () => Promise<number | null>) {
@@ -21,7 +24,7 @@ export class SyncDescriptors {
     this.#reopen = reopen;
   }
 
-  /** First come, first served. */
+  /** Borrows a descriptor, waiting in FIFO order if all are in use. */
   take(): Promise<number> {
     const descriptor = this.#idle.pop();
     if (descriptor !== undefined) return Promise.resolve(descriptor);
@@ -29,7 +32,7 @@ export class SyncDescriptors {
   }
 
   giveBack(descriptor: number): void {
-    // Only one was ever lent, so nothing is synced until it is lent again.
+    // This is the only descriptor so far, so no fsync can run while the second one is being opened.
     if (this.#waiting.length > 0 && this.#reopen !== null)
       void this.#addOne(descriptor, this.#reopen);
     else this.#lend(descriptor);

@@ -16,27 +16,31 @@ import { VolatileRoot } from "./volatile-root.ts";
 export interface VolatileDiskDependencies {
   readonly disk: Disk;
   readonly clock: Clock;
-  /** Orders the pages of writeback. */
+  /** Used to shuffle the order in which pages are written back. */
   readonly random: Random;
 }
 
 export interface VolatileDiskOptions {
-  /** Log directories: what is below them is cached. Everything else goes straight through. */
+  /** The log directories to cache. Paths outside them go straight to the inner disk. */
   readonly directories: readonly string[];
-  /** `holdfast.disk.page.cache.age.ms`: what is dirty for longer is written back. */
+  /** `holdfast.disk.page.cache.age.ms`: data that has been dirty for longer is written back. */
   readonly ageMs: number;
-  /** `holdfast.disk.page.cache.bytes`: above half of it writeback begins, above it writers wait. */
+  /**
+   * `holdfast.disk.page.cache.bytes`: writers block above this many dirty bytes. Writeback starts
+   * at half of it.
+   */
   readonly capacityBytes: number;
 }
 
-/** How often it is tried to write back to a disk without room. */
+/** Retry interval for writeback while the inner disk is full. */
 const FULL_MS = 1_000;
 
 /**
- * A page cache in our own memory, so that `kill -9` of the process is a power cut: bytes,
- * truncations, creations, renames and removals that were not synced are then gone, as the rules of
- * Disk say, except for what writeback happened to bring to the inner disk. Every other way to end
- * calls `flushAll`, as a kernel would write back after an exit.
+ * A Disk that emulates the page cache in process memory, so that `kill -9` acts as a power loss.
+ *
+ * Unsynced writes, truncations, creations, renames and removals are then lost, unless background
+ * writeback happened to reach the inner disk first. An orderly exit calls `flushAll`, because a
+ * real kernel keeps writing back after a process exits.
  */
 export class VolatileDisk implements Disk {
   readonly #inner: Disk;
@@ -64,12 +68,12 @@ export class VolatileDisk implements Disk {
     );
   }
 
-  /** Bytes that a power cut would lose. */
+  /** Number of dirty bytes, which a power loss would lose. */
   get dirtyBytes(): number {
     return this.#dirtyBytes;
   }
 
-  /** The cached directories, for those that decide what survives a simulated power cut. */
+  /** The cached directories. Exposed for code that decides what survives a simulated power loss. */
   get roots(): readonly VolatileRoot[] {
     return this.#roots;
   }
@@ -121,7 +125,10 @@ export class VolatileDisk implements Disk {
     return this.#inner.lock(directory);
   }
 
-  /** Brings all that is dirty to the inner disk and ends the writeback. For every orderly exit. */
+  /**
+   * Flushes all dirty state to the inner disk and stops background writeback. Called on every
+   * orderly exit.
+   */
   async flushAll(): Promise<void> {
     this.#isClosed = true;
     this.#writebackTimer?.cancel();
@@ -130,7 +137,7 @@ export class VolatileDisk implements Disk {
   }
 
   #locate(path: string): { root: VolatileRoot; names: string[] } | null {
-    // Other spellings of a path ("./data", "data") must not slip past the cache.
+    // Normalize the path, so that other spellings ("./data", "data") cannot bypass the cache.
     const absolute = resolve(path);
     for (const root of this.#roots) {
       const names = namesBelow(root.path, absolute);
@@ -145,7 +152,10 @@ export class VolatileDisk implements Disk {
     if (change < 0) this.#wakeWriters();
   }
 
-  /** Runs `write` at once, or in turn when what is dirty has become less. */
+  /**
+   * Runs `write` immediately if the cache has capacity, and otherwise queues it until writeback
+   * frees some.
+   */
   #admit(write: () => void): Promise<void> {
     const { capacityBytes } = this.#options;
     return new Promise((settle, reject) => {
@@ -164,7 +174,8 @@ export class VolatileDisk implements Disk {
   }
 
   #wakeWriters(): void {
-    // Where writeback fails room may never come; the writers learn of it from their next sync.
+    // If writeback is failing, capacity may never free up. Let the writers through; their next
+    // fsync reports the error.
     while (this.#dirtyBytes < this.#options.capacityBytes || this.#isStuck()) {
       const write = this.#waitingWriters.shift();
       if (write === undefined) return;
@@ -177,7 +188,7 @@ export class VolatileDisk implements Disk {
   }
 
   #armWriteback(): void {
-    // What becomes dirty now is no older than what the running timer waits for.
+    // An armed timer already covers older data, so newly dirtied data cannot be due before it.
     if (this.#isClosed || this.#isWritingBack || this.#writebackTimer !== null) return;
     const oldestMs = Math.min(...this.#roots.map((root) => root.dirtySinceMs()));
     if (oldestMs === Infinity || this.#options.ageMs === Infinity) return;
@@ -188,7 +199,10 @@ export class VolatileDisk implements Disk {
     });
   }
 
-  /** Writes back what is old, and while more than half of the room is dirty also what is newer. */
+  /**
+   * Writes back data older than `ageMs`, and also newer data while more than half of the cache is
+   * dirty.
+   */
   async #writeBack(): Promise<void> {
     if (this.#isWritingBack) return;
     this.#isWritingBack = true;
@@ -197,7 +211,7 @@ export class VolatileDisk implements Disk {
     while (hasMore && !this.#isClosed) {
       const isTight = this.#dirtyBytes > capacityBytes / 2;
       const nowMs = this.#clock.nowMs();
-      // The same sum as when the timer was armed, or rounding could arm it again for no time at all.
+      // Use the same sum as when the timer was armed, or rounding could re-arm it with no delay.
       const isOld = (sinceMs: number): boolean => isTight || sinceMs + ageMs <= nowMs;
       hasMore = false;
       for (const root of this.#roots) {

@@ -10,31 +10,37 @@ import {
   visibleBaseLength,
 } from "./file-layers.ts";
 
-/** What a cached file needs from the disk that it belongs to. */
+/** The callbacks through which a CachedFile reaches the VolatileRoot that owns it. */
 export interface CachedFileOwner {
-  /** Opens the file on the inner disk, giving it a place there if it has none. */
+  /** Opens the file on the inner disk, creating it there under a temporary name if necessary. */
   openInner(): Promise<DiskFile>;
-  /** The file has no name any more: what was written to it need not survive. */
+  /** Whether the file has been removed, in which case its data need not be written back. */
   isUnlinked(): boolean;
-  /** The number of dirty bytes has changed by so much. */
+  /** Reports a positive or negative change in the number of dirty bytes. */
   onDirtyBytes(change: number): void;
 }
 
-/** How dirty bytes go to the inner disk: in order and synced, or page by page by chance. */
+/**
+ * How dirty bytes are written to the inner disk: in order and then fsynced, or page by page in
+ * random order.
+ */
 export type FlushOrder = { readonly kind: "sync" } | { kind: "writeback"; random: Random };
 
-/** One file of a VolatileDisk: layers in memory over the inner file. */
+/** One file of a VolatileDisk: dirty layers in memory on top of the file on the inner disk. */
 export class CachedFile {
   readonly layers: FileLayers;
-  /** When the oldest dirty byte was written; null when nothing is dirty. */
+  /** When the oldest dirty byte was written, or null if the file is clean. */
   dirtySinceMs: number | null = null;
   openCount = 0;
   readonly #owner: CachedFileOwner;
   readonly #flushes = new Mailbox();
   #inner: DiskFile | null;
-  /** Whether our dirty bytes count against the bound. */
+  /** Whether this file's dirty bytes count towards the cache's capacity. */
   #isCounted = true;
-  /** R9: after a failed sync nothing more becomes durable here. */
+  /**
+   * The error of a failed flush. All later flushes fail with it too (rule
+   * `fsync-failure-is-final`).
+   */
   #failure: DiskError | null = null;
 
   constructor(owner: CachedFileOwner, inner: DiskFile | null, baseLength: number) {
@@ -70,22 +76,22 @@ export class CachedFile {
   }
 
   /**
-   * Resolves when all that was changed before the call is on the inner disk. Where there is no room for it, all
-   * of it is still here, for the next call. Throws DiskError.
+   * Writes all changes made before the call to the inner disk. If the disk is full, they stay
+   * cached for the next call. Throws DiskError.
    */
   async flush(order: FlushOrder): Promise<void> {
     const target = this.layers.seal();
     await this.#flushes.run(() => this.#flushTo(target, order));
   }
 
-  /** The file has lost its last name: what is dirty is never written back, nor waited for. */
+  /** Stops counting the dirty bytes of a removed file, since they will never be written back. */
   stopCounting(): void {
     this.#count(-this.layers.dirtyBytes);
     this.#isCounted = false;
     this.dirtySinceMs = null;
   }
 
-  /** Forgets what is dirty: nobody can ever see it. */
+  /** Drops the dirty data of a file that is removed and no longer open. */
   discard(): void {
     this.#count(-this.layers.dirtyBytes);
     this.layers.discard();
@@ -118,9 +124,10 @@ export class CachedFile {
       }
       if (order.kind === "sync") await this.#inner?.datasync();
     } catch (error) {
-      // Nothing was promised yet, and nothing is lost: room heals it.
+      // Running out of space or descriptors is recoverable: the data is still cached and was never
+      // reported as durable.
       if (!(error instanceof DiskError) || isShortage(error)) throw error;
-      // Whatever the inner disk refused: here it is a sync that failed.
+      // Report any other error of the inner disk as a failed fsync.
       this.#failure = new DiskError(error.code, error.path, "datasync", { cause: error });
       throw this.#failure;
     }
@@ -141,7 +148,7 @@ export class CachedFile {
       innerLength = Math.max(innerLength, run.end);
     }
     if (innerLength < layer.length) await inner.truncate(layer.length);
-    // Discarded meanwhile: the file has lost its last name and its last user.
+    // The layer was discarded in the meantime, because the file was removed and closed.
     if (this.layers.layers[0] !== layer) return;
     this.layers.settleOldest();
     if (!this.layers.isDirty) this.dirtySinceMs = null;
@@ -155,7 +162,7 @@ interface Run {
   readonly buffers: Buffer[];
 }
 
-/** The writes that bring a layer to the inner disk. */
+/** Returns the writes that apply a layer to the inner disk. */
 function runsOf(layer: Layer, order: FlushOrder): Run[] {
   if (order.kind === "writeback") return shuffled(pagesOf(layer), order.random).map(asRun);
   const runs: Run[] = [];

@@ -29,39 +29,51 @@ export interface VolatileRootDependencies {
   readonly owner: {
     dirtyBytes(): number;
     onDirtyBytes(change: number): void;
-    /** Something became dirty, by name or by bytes. */
+    /** Reports that file data or a directory entry has become dirty. */
     onDirty(): void;
-    /** Runs `write` when there is room for more that is dirty. */
+    /** Runs `write` once the cache has capacity for more dirty data. */
     admit(write: () => void): Promise<void>;
   };
 }
 
 type Node = TreeNode<CachedFile>;
 
-/** Nodes of one cluster may share a disk, and what one of them has not written yet the others have not either. */
+/**
+ * Assumed number of nodes that share the device. Each of them may hold as much unwritten data as
+ * this one.
+ */
 const SHARERS = 4;
-/** For names, and for what others write at this moment. */
+/** Disk space reserved for directory entries and for concurrent writes by other processes. */
 const KEPT_BYTES = 2 * 1024 * 1024;
-/** A disk that was full has room again when there is some for more than one batch. */
+/**
+ * Free space that `statfs` hides, so that a full disk counts as recovered only when more than one
+ * batch fits.
+ */
 const SLACK_BYTES = 2 * 1024 * 1024;
-/** How often the disk is asked while there seems to be enough. */
+/** Interval between free space checks while there appears to be enough. */
 const ROOM_MS = 1_000;
 
-/** One cached directory of a VolatileDisk: its names and files. */
+/** The cached directory entries and files of one log directory in a VolatileDisk. */
 export class VolatileRoot {
   readonly path: string;
   readonly tree: NameTree<CachedFile>;
   readonly #dependencies: VolatileRootDependencies;
-  /** Whoever uses paths of the inner disk: they change with every commit. */
+  /**
+   * Serializes operations that use paths on the inner disk, because every commit can change those
+   * paths.
+   */
   readonly #innerNames = new Mailbox();
-  /** Directories whose names on the inner disk have changed since they were synced there. */
+  /** Directories on the inner disk whose entries have changed since their last fsync. */
   readonly #unsynced = new Set<Node>();
   readonly #loads = new Map<Node, Promise<void>>();
-  /** Files in use or dirty, in the order in which they came. */
+  /** The files that are open or dirty, in insertion order. */
   readonly #files = new Map<CachedFile, Node>();
   #failure: DiskError | null = null;
   #isFull = false;
-  /** So much can be written before the disk is asked again, and waited for; from `untilMs` on it is asked beside the writes. */
+  /**
+   * The write allowance from the last free space check. Once `bytes` is used up, writes wait for a
+   * new check. After `untilMs`, a write starts one in the background.
+   */
   readonly #found = { bytes: Infinity, untilMs: -Infinity };
 
   constructor(dependencies: VolatileRootDependencies, path: string) {
@@ -76,12 +88,12 @@ export class VolatileRoot {
     return false;
   }
 
-  /** Whether the last writeback has found no room. */
+  /** Whether the last writeback ran out of disk space or file descriptors. */
   get isFull(): boolean {
     return this.#isFull;
   }
 
-  /** When the oldest unsynced change was made; Infinity without one. */
+  /** Returns the time of the oldest unsynced change, or Infinity if there is none. */
   dirtySinceMs(): number {
     let sinceMs = this.tree.journal[0]?.atMs ?? Infinity;
     for (const file of this.#files.keys()) {
@@ -154,13 +166,13 @@ export class VolatileRoot {
     await this.#innerNames.run(() => this.#commit(changes, directory));
   }
 
-  /** What can still be written: all that was, has its place. */
+  /** Returns the disk space that is still writable after reserving space for all cached data. */
   async statfs(): Promise<DiskSpace> {
     const { totalBytes, usableBytes } = await this.#room();
     return { totalBytes, usableBytes: Math.max(0, usableBytes - SLACK_BYTES) };
   }
 
-  /** Writes back what has been dirty since a time that is old. Returns whether there was any. */
+  /** Writes back the changes whose dirty time satisfies `isOld`. Returns whether there were any. */
   async maybeWriteBack(isOld: (sinceMs: number) => boolean): Promise<boolean> {
     const files = [...this.#files.keys()].filter(
       ({ hasFailed, dirtySinceMs }) => !hasFailed && dirtySinceMs !== null && isOld(dirtySinceMs),
@@ -174,7 +186,8 @@ export class VolatileRoot {
       for (const file of files) await this.#flush(file, order);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      // Any other failure stays with the file or the directory, and its next sync tells of it (R9).
+      // Any other error is recorded on the file or directory, and its next fsync reports it (rule
+      // `fsync-failure-is-final`).
       this.#isFull = isShortage(error);
     }
     return true;
@@ -185,7 +198,9 @@ export class VolatileRoot {
     for (const file of [...this.#files.keys()]) await this.#flush(file, { kind: "sync" });
   }
 
-  /** Files that may be dirty and have a place on the inner disk; for a simulated power cut. */
+  /**
+   * Yields the possibly dirty files that exist on the inner disk. Used to simulate a power loss.
+   */
   *cachedFiles(): IterableIterator<{ readonly path: string; readonly layers: FileLayers }> {
     for (const [{ layers }, node] of this.#files) {
       const path = this.tree.findPath(node);
@@ -198,15 +213,18 @@ export class VolatileRoot {
   }
 
   async #flush(file: CachedFile, order: FlushOrder): Promise<void> {
-    // Its last user has closed it while others were flushed.
+    // The file was closed and dropped while other files were being flushed.
     if (!this.#files.has(file)) return;
     await file.flush(order);
     if (file.openCount === 0 && !file.layers.isDirty) await this.#drop(file);
   }
 
   /**
-   * As a kernel, it takes no write for which there is no room: only a sync could tell of it then, and one that fails is
-   * final (R9). Throws DiskError ENOSPC. Null: there is room, and nothing to wait for.
+   * Checks that the disk has space for a write, as a kernel does. Otherwise the error would surface
+   * only at the fsync, which is fatal for the directory (rule `fsync-failure-is-final`).
+   *
+   * Returns null if the write can proceed immediately, or else a promise that may reject with
+   * DiskError ENOSPC.
    */
   #admitBytes(path: string, bytes: number): Promise<void> | null {
     if (this.#found.untilMs < this.#nowMs()) void this.#findRoom();
@@ -221,12 +239,12 @@ export class VolatileRoot {
     this.#found.untilMs = this.#nowMs() + ROOM_MS;
     try {
       const { totalBytes, usableBytes } = await this.#room();
-      // Some file systems do not tell, those in user space above all.
+      // Some file systems, notably FUSE ones, do not report their size.
       const bytes = totalBytes === 0 ? Infinity : usableBytes;
       this.#found.bytes = bytes / SHARERS;
       return bytes;
     } catch (error) {
-      // What is wrong with the disk is told by the writes.
+      // Ignore the error: the writes themselves will report a broken disk.
       if (!(error instanceof DiskError)) throw error;
       return Infinity;
     }
@@ -238,7 +256,7 @@ export class VolatileRoot {
     return { totalBytes, usableBytes: usableBytes - SHARERS * owner.dirtyBytes() - KEPT_BYTES };
   }
 
-  // --- names ---
+  // --- Directory entries ---
 
   async #slot(path: string, names: string[], operation: string) {
     const name = names.at(-1);
@@ -246,7 +264,7 @@ export class VolatileRoot {
     return { directory: await this.#directory(path, names.slice(0, -1), operation), name };
   }
 
-  /** The directory with that path, with its entries loaded. */
+  /** Resolves the path to a directory node and loads its entries. */
   async #directory(path: string, names: readonly string[], operation: string): Promise<Node> {
     let node: Node = this.tree.root;
     await this.#load(node, path, operation);
@@ -259,7 +277,7 @@ export class VolatileRoot {
     return node;
   }
 
-  /** Reads the entries from the inner disk at the first use of a directory. */
+  /** Loads a directory's entries from the inner disk on first use. */
   async #load(node: Node, path: string, operation: string): Promise<void> {
     if (node.kind === "file") throw new DiskError("ENOTDIR", path, operation);
     if (node.entries !== null) return;
@@ -281,7 +299,7 @@ export class VolatileRoot {
     const entries = new Map<string, Node>();
     for (const name of await disk.list(path)) {
       if (node === this.tree.root && name.startsWith(UNLINKED_PREFIX)) {
-        // Left by a process that was killed: bytes that never had a durable name.
+        // Left behind by a killed process: data that never had a durable directory entry.
         await disk.remove(`${path}/${name}`);
         continue;
       }
@@ -292,13 +310,15 @@ export class VolatileRoot {
     node.entries = entries;
   }
 
-  /** Brings changes of names to the inner disk, one after the other; then they are durable. */
+  /**
+   * Applies directory changes to the inner disk in order, and then fsyncs the affected directories.
+   */
   async #commit(changes: readonly NameChange<CachedFile>[], synced: Node | null): Promise<void> {
     if (this.#failure !== null) throw this.#failure;
     try {
       if (synced !== null) this.#unsynced.add(synced);
       for (const change of changes) {
-        // Another commit may have been faster.
+        // Another commit may already have applied this change.
         if (!this.tree.journal.includes(change)) continue;
         for (const directory of directoriesOf(change)) {
           await this.#givePlace(directory);
@@ -313,9 +333,9 @@ export class VolatileRoot {
         this.#unsynced.delete(directory);
       }
     } catch (error) {
-      // What is not done yet is still in the journal, and done when there is room.
+      // Recoverable: the remaining changes stay in the journal and are retried later.
       if (!(error instanceof DiskError) || isShortage(error)) throw error;
-      // Whatever the inner disk refused: here it is a sync that failed.
+      // Report any other error of the inner disk as a failed fsync.
       this.#failure = new DiskError(error.code, error.path, "syncDir", { cause: error });
       throw this.#failure;
     }
@@ -330,9 +350,9 @@ export class VolatileRoot {
     node.place = place;
   }
 
-  // --- files ---
+  // --- Files ---
 
-  /** The cached file of a node, counted as open once more. */
+  /** Returns the node's cached file and increments its open count. */
   async #acquire(node: Node, path: string): Promise<CachedFile> {
     let inner: DiskFile | null = null;
     let baseLength = 0;
@@ -350,7 +370,7 @@ export class VolatileRoot {
     const existing = node.payload;
     const file = existing ?? this.#addFile(node, inner, baseLength);
     file.openCount += 1;
-    // Another open of the same file may have been faster.
+    // A concurrent open may already have cached the file.
     if (existing !== null) await inner?.close();
     return file;
   }
@@ -378,7 +398,7 @@ export class VolatileRoot {
 
   #innerPath(node: Node, path: string, operation: string): string {
     const innerPath = this.tree.findPath(node);
-    // Its removal was committed while we waited for our turn.
+    // The node's removal was committed while this operation was queued.
     if (innerPath === null) throw new DiskError("ENOENT", path, operation);
     return innerPath;
   }
@@ -425,7 +445,7 @@ export class VolatileRoot {
     };
   }
 
-  /** A node that has lost its last name. */
+  /** Releases the cached state of a node that has been unlinked. */
   #forget(node: Node): void {
     const file = node.payload;
     if (file === null) return;
@@ -436,7 +456,7 @@ export class VolatileRoot {
     }
   }
 
-  /** Nobody uses the file and nothing of it is dirty. */
+  /** Evicts and closes a file that is neither open nor dirty. */
   async #drop(file: CachedFile): Promise<void> {
     const node = this.#files.get(file);
     if (node === undefined) return;

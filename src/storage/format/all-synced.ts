@@ -1,8 +1,10 @@
 import { DiskError, isShortage } from "../../base/disk.ts";
 
 /**
- * Resolves when all parts of a sync have. A failure that is final is thrown at once; one for want of room
- * only when no other part can fail any more: it would hide that what was written is lost (R9).
+ * Waits for all parts of a flush. A fatal error is thrown at once. A resource shortage (disk full,
+ * too many open files) is thrown only after every other part has finished, because it is
+ * recoverable and would otherwise hide a failed fsync, which means that written data is lost (rule
+ * `fsync-failure-is-final`).
  */
 export async function allSynced(parts: readonly Promise<unknown>[]): Promise<void> {
   const shortages: DiskError[] = [];

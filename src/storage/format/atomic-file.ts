@@ -1,22 +1,23 @@
 import type { Disk, DiskFile } from "../../base/disk.ts";
 
-/** Suffix of a file that is not yet what its name says; left ones are removed when the log opens. */
+/** Suffix of a file that is still being written. Leftovers are deleted when the log is opened. */
 export const TEMPORARY_SUFFIX = ".tmp";
 
-/** Small files (checkpoints, properties) are read up to this size; a longer one is not one of ours. */
+/** Max number of bytes read from a small file such as a checkpoint or a properties file. */
 const MAX_SMALL_FILE_BYTES = 64 * 1024 * 1024;
 const FIRST_READ_BYTES = 4096;
 
 /**
- * Replaces the file so that a crash leaves the old or the new content, whole. The new content itself
- * is durable when this resolves; that the name points to it is only after a `syncDir` of the directory.
+ * Replaces a file atomically: a crash leaves either the old or the new content. The new content is
+ * durable when this resolves, but the rename is durable only after a `syncDir` of the directory.
  */
 export async function replaceFile(disk: Disk, path: string, content: Buffer): Promise<void> {
   const temporaryPath = `${path}${TEMPORARY_SUFFIX}`;
   const file = await disk.open(temporaryPath, { create: true, truncate: true });
   try {
     await file.writev([content], 0);
-    // Without it the rename may outlive the bytes: a file of zeros under the final name.
+    // Without this fsync, a power loss could keep the rename but not the data, leaving a file of
+    // zeros under the final name.
     await file.datasync();
   } finally {
     await file.close();
@@ -25,8 +26,9 @@ export async function replaceFile(disk: Disk, path: string, content: Buffer): Pr
 }
 
 /**
- * Makes the file with that content, durable when this resolves; its name is after a `syncDir` of the
- * directory. A crash may leave any part of it: for files that are checked when they are read.
+ * Creates or overwrites a file and fsyncs it. Its directory entry is durable only after a
+ * `syncDir`. The write is not atomic, so use this only for files that are validated when they are
+ * read.
  */
 export async function writeSynced(disk: Disk, path: string, content: Buffer): Promise<void> {
   const file = await disk.open(path, { create: true, truncate: true });
@@ -38,7 +40,10 @@ export async function writeSynced(disk: Disk, path: string, content: Buffer): Pr
   }
 }
 
-/** The whole of a small file. Throws DiskError ENOENT, or EFBIG for a file that cannot be one of ours. */
+/**
+ * Reads a whole small file (at most 64 MiB of it). Throws DiskError, with ENOENT if the file is
+ * missing.
+ */
 export async function readSmallFile(disk: Disk, path: string): Promise<Buffer> {
   const file = await disk.open(path);
   try {
@@ -51,7 +56,7 @@ export async function readSmallFile(disk: Disk, path: string): Promise<Buffer> {
   }
 }
 
-/** The content of an open file, at most 64 MiB of it. */
+/** Reads the content of an open file, up to 64 MiB. */
 export async function readWhole(file: DiskFile): Promise<Buffer> {
   const sizeBytes = Math.min(await file.size(), MAX_SMALL_FILE_BYTES);
   const content = Buffer.allocUnsafe(sizeBytes);

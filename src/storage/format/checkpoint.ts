@@ -1,16 +1,21 @@
 import { crc32c } from "../../base/crc32c.ts";
 
-/** A checkpoint or snapshot file that is not what it should be. What it held is found out anew. */
+/**
+ * Thrown when a checkpoint, snapshot, index or properties file fails to decode. Most callers
+ * rebuild the content from the log.
+ */
 export class DamagedFileError extends Error {
   override readonly name = "DamagedFileError";
 }
 
+/** One entry of an offset checkpoint file. */
 export interface PartitionOffset {
   readonly topic: string;
   readonly partitionIndex: number;
   readonly offset: number;
 }
 
+/** One entry of `leader-epoch-checkpoint`: a leader epoch and the first offset written in it. */
 export interface EpochStart {
   readonly epoch: number;
   readonly startOffset: number;
@@ -18,14 +23,17 @@ export interface EpochStart {
 
 const VERSION = "0";
 
-/** recovery-point-, log-start- and replication-offset-checkpoint: text, one line a partition. */
+/**
+ * Encodes an offset checkpoint such as `recovery-point-offset-checkpoint` in Kafka's text format,
+ * one line per partition.
+ */
 export function encodeOffsetCheckpoint(entries: readonly PartitionOffset[]): Buffer {
   return encodeCheckpoint(
     entries.map((entry) => `${entry.topic} ${entry.partitionIndex} ${entry.offset}`),
   );
 }
 
-/** Throws DamagedFileError. */
+/** Decodes an offset checkpoint file. Throws CorruptFileError. */
 export function decodeOffsetCheckpoint(bytes: Buffer): PartitionOffset[] {
   return decodeCheckpoint(bytes, 3).map(([topic = "", partition = "", offset = ""]) => ({
     topic,
@@ -34,12 +42,15 @@ export function decodeOffsetCheckpoint(bytes: Buffer): PartitionOffset[] {
   }));
 }
 
-/** leader-epoch-checkpoint: where each leader epoch begins. */
+/** Encodes `leader-epoch-checkpoint`, which lists the start offset of each leader epoch. */
 export function encodeEpochCheckpoint(entries: readonly EpochStart[]): Buffer {
   return encodeCheckpoint(entries.map((entry) => `${entry.epoch} ${entry.startOffset}`));
 }
 
-/** Throws DamagedFileError, also where epochs or offsets do not rise (S10). */
+/**
+ * Decodes `leader-epoch-checkpoint`. Throws CorruptFileError if the file is malformed, or if epochs
+ * and offsets do not strictly increase (invariant `epoch-cache-matches-log`).
+ */
 export function decodeEpochCheckpoint(bytes: Buffer): EpochStart[] {
   const entries = decodeCheckpoint(bytes, 2).map(([epoch = "", startOffset = ""]) => ({
     epoch: wholeNumber(epoch),
@@ -55,33 +66,36 @@ export function decodeEpochCheckpoint(bytes: Buffer): EpochStart[] {
   return entries;
 }
 
-/** A bit of the checksum each: Kafka splits lines at white space, so it sees neither. */
+/**
+ * The characters that encode the checksum bits. Kafka splits lines on whitespace, so it ignores
+ * both.
+ */
 const ZERO_BIT = " ";
 const ONE_BIT = "\t";
 const CHECKSUM_BITS = 32;
 
 function encodeCheckpoint(lines: readonly string[]): Buffer {
   const text = [VERSION, String(lines.length), ...lines].join("\n");
-  // Without an entry every byte has one possible value.
+  // An empty checkpoint needs no checksum: it has only one valid encoding.
   return Buffer.from(`${text}${lines.length === 0 ? "" : checksumOf(text)}\n`, "utf8");
 }
 
 /**
- * The CRC-32C of the file before it, as blanks and tabs at the end of the last line. A flipped digit
- * in a checkpoint is a number like any other, and there is nothing else that could contradict it
- * (E14; docs/decisions/0004-checksums-in-blanks.md).
+ * Returns the CRC-32C of `text`, encoded as spaces and tabs to be appended to the last line.
+ * Kafka's format has no checksum, so a bit flip in a digit would otherwise yield another valid
+ * number and go undetected (decision 0004).
  */
 function checksumOf(text: string): string {
   const bits = crc32c(Buffer.from(text, "utf8")).toString(2).padStart(CHECKSUM_BITS, "0");
   return bits.replaceAll("0", ZERO_BIT).replaceAll("1", ONE_BIT);
 }
 
-/** Whether a checkpoint that was decoded had a checksum. */
+/** Whether a checkpoint file ends with a checksum. Files written by Kafka do not. */
 export function hasChecksum(bytes: Buffer): boolean {
   return /[ \t]\n$/.test(bytes.toString("utf8"));
 }
 
-/** The text without its checksum. A file that Kafka has written, without one, is taken as it is. */
+/** Verifies and strips the checksum. A file without one, as written by Kafka, is accepted as is. */
 function checked(bytes: Buffer): string {
   const text = bytes.toString("utf8");
   const content = text.replace(/[ \t]+\n$/, "");
@@ -95,7 +109,7 @@ function checked(bytes: Buffer): string {
 function decodeCheckpoint(bytes: Buffer, fieldCount: number): string[][] {
   const [version, count, ...lines] = checked(bytes).split("\n");
   if (version !== VERSION) throw new DamagedFileError("the version is not 0");
-  // The last line ends as well, so that a file that was cut off is seen.
+  // Every line ends with a newline, including the last, so a truncated file is detected.
   if (lines.pop() !== "" || wholeNumber(count ?? "") !== lines.length) {
     throw new DamagedFileError("the number of entries is not as stated");
   }

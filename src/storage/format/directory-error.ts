@@ -1,5 +1,6 @@
 import { DiskError, isOutOfSpace } from "../../base/disk.ts";
 
+/** The reason why a log directory cannot be used. */
 export type DirectoryErrorCode =
   | "LOCKED"
   | "NAMED_TWICE"
@@ -12,7 +13,10 @@ export type DirectoryErrorCode =
   | "DAMAGED_META"
   | "PAGE_CACHE";
 
-/** A log directory that cannot be used as it is; the message names it and the way out. */
+/**
+ * Thrown when a log directory cannot be used. The message names the directory, the cause and the
+ * remedy.
+ */
 export class DirectoryError extends Error {
   override readonly name = "DirectoryError";
   readonly code: DirectoryErrorCode;
@@ -23,7 +27,10 @@ export class DirectoryError extends Error {
   }
 }
 
-/** What the disk's refusal means for a directory that is being opened. */
+/**
+ * Converts a DiskError raised while opening a log directory to a DirectoryError. Returns other
+ * errors unchanged.
+ */
 export function asDirectoryError(directory: string, error: unknown): unknown {
   if (!(error instanceof DiskError)) return error;
   if (error.code === "EBUSY") {

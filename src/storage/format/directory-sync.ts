@@ -1,15 +1,18 @@
 import { type Disk, DiskError, isShortage } from "../../base/disk.ts";
 
 /**
- * Syncs of one directory, shared: who asks while a sync runs waits for the next one, together with
- * all that asked meanwhile. So hundreds of partitions created at once cost two syncs of their parent.
+ * Coalesces fsyncs of one directory. Callers that arrive while an fsync is running share the next
+ * one, so creating hundreds of partitions at once costs two fsyncs of the log directory.
  */
 export class DirectorySync {
   readonly #disk: Pick<Disk, "syncDir">;
   readonly #path: string;
   #running: Promise<void> | null = null;
   #next: Promise<void> | null = null;
-  /** R9: a failed sync is not tried again, nor is any after it. */
+  /**
+   * The first fatal error. A failed fsync is never retried, and all later calls fail too (rule
+   * `fsync-failure-is-final`).
+   */
   #failure: { readonly error: unknown } | null = null;
 
   constructor(disk: Pick<Disk, "syncDir">, path: string) {
@@ -17,10 +20,13 @@ export class DirectorySync {
     this.#path = path;
   }
 
-  /** Resolves when all names made, changed or removed before the call are durable. Throws DiskError. */
+  /**
+   * Resolves once all directory entries created, renamed or removed before the call are durable.
+   * Throws DiskError.
+   */
   sync(): Promise<void> {
     if (this.#running === null) return this.#start();
-    // Also after one that failed: of a shortage the next one may know nothing.
+    // Start the next fsync even if this one fails: a resource shortage may be over by then.
     const startNext = (): Promise<void> => this.#startNext();
     this.#next ??= this.#running.then(startNext, startNext);
     return this.#next;
@@ -41,7 +47,8 @@ export class DirectorySync {
       if (this.#failure !== null) throw this.#failure.error;
       await this.#disk.syncDir(this.#path);
     } catch (error) {
-      // Of a directory that could not even be opened, no sync has failed.
+      // A resource shortage means that the directory could not be opened. No fsync failed, so a
+      // retry is safe.
       if (!(error instanceof DiskError && isShortage(error))) this.#failure = { error };
       throw error;
     } finally {

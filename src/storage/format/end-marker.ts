@@ -2,18 +2,24 @@ import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { batchBaseOffset, batchRecordCount } from "../../protocol/records/batch.ts";
 import { batchBody, iterateRecords, type Record } from "../../protocol/records/record.ts";
 
-/** Kafka's ControlRecordType. */
+/** Values of Kafka's ControlRecordType. */
 const ABORT = 0;
 const COMMIT = 1;
 
-/** The end of a producer's transaction in one partition, as its coordinator has decided it (X8). */
+/**
+ * A transaction marker: the control record that commits or aborts a producer's transaction in one
+ * partition.
+ */
 export interface EndMarker {
   readonly offset: number;
   readonly isAbort: boolean;
   readonly coordinatorEpoch: number;
 }
 
-/** The marker in the whole control batch at `position`; null: it holds, or has left, something else. */
+/**
+ * Parses the transaction marker in the control batch at `position`. Returns null if the batch is
+ * empty, malformed or holds another type of control record.
+ */
 export function readEndMarker(bytes: Buffer, position: number): EndMarker | null {
   const record = firstRecord(bytes, position);
   if (record === null) return null;
@@ -30,7 +36,7 @@ export function readEndMarker(bytes: Buffer, position: number): EndMarker | null
 }
 
 function firstRecord(bytes: Buffer, position: number): Record | null {
-  // Compaction leaves a marker's batch, for its producer's sake, without the marker.
+  // Compaction may remove the marker but keep the empty batch, to preserve the producer's state.
   if (batchRecordCount(bytes, position) === 0) return null;
   try {
     const { type, body } = batchBody(bytes, position);
@@ -38,7 +44,8 @@ function firstRecord(bytes: Buffer, position: number): Record | null {
     const [record = null] = iterateRecords(body, batchRecordCount(bytes, position));
     return record;
   } catch (error) {
-    // A start that skims headers meets damage here that a reader will be told of.
+    // A scan that checks only headers can reach a corrupt batch here. Reads report the corruption
+    // later.
     if (error instanceof KafkaError) return null;
     throw error;
   }

@@ -1,7 +1,10 @@
 const OFFSET_DIGITS = 20;
 const MAX_NAME_BYTES = 255;
 
-/** Kafka's names of what lies beside a segment, each after the segment's base offset. */
+/**
+ * Suffixes of the files that belong to a segment. As in Kafka, each file is named after the
+ * segment's base offset.
+ */
 export type SegmentSuffix = ".log" | ".index" | ".timeindex" | ".txnindex" | ".snapshot";
 
 export const SEGMENT_SUFFIXES: readonly SegmentSuffix[] = [
@@ -15,11 +18,17 @@ export const SEGMENT_SUFFIXES: readonly SegmentSuffix[] = [
 export const EPOCH_CHECKPOINT = "leader-epoch-checkpoint";
 export const PARTITION_METADATA = "partition.metadata";
 
+/**
+ * Returns the name of a segment file: the offset, zero-padded to 20 digits, followed by the suffix.
+ */
 export function offsetFileName(offset: number, suffix: SegmentSuffix): string {
   return `${String(offset).padStart(OFFSET_DIGITS, "0")}${suffix}`;
 }
 
-/** The offset in a file's name, if it is the name of such a file. */
+/**
+ * Parses the offset from a segment file name. Returns null if the name is malformed or has another
+ * suffix.
+ */
 export function offsetOfFileName(name: string, suffix: SegmentSuffix): number | null {
   if (!name.endsWith(suffix) || name.length !== OFFSET_DIGITS + suffix.length) return null;
   const digits = name.slice(0, OFFSET_DIGITS);
@@ -27,12 +36,12 @@ export function offsetOfFileName(name: string, suffix: SegmentSuffix): number | 
   return /^\d+$/.test(digits) && Number.isSafeInteger(offset) ? offset : null;
 }
 
-/** The directory that holds the file or directory. */
+/** Returns the parent directory of a path. */
 export function parentDirectory(path: string): string {
   return path.slice(0, path.lastIndexOf("/")) || "/";
 }
 
-/** The directory's path without a slash at its end. */
+/** Strips trailing slashes from a directory path. */
 export function withoutSlash(path: string): string {
   return path.length > 1 ? path.replace(/\/+$/, "") : path;
 }
@@ -41,7 +50,10 @@ export function partitionDirectoryName(topic: string, partitionIndex: number): s
   return `${topic}-${partitionIndex}`;
 }
 
-/** The partition whose directory bears the name; null for other names, marked ones among them. */
+/**
+ * Parses a `topic-partition` directory name. Returns null for any other name, including `-delete`,
+ * `-stray` and `-future` directories.
+ */
 export function parsePartitionDirectoryName(
   name: string,
 ): { readonly topic: string; readonly partitionIndex: number } | null {
@@ -51,11 +63,13 @@ export function parsePartitionDirectoryName(
   return /^[A-Za-z0-9._-]{1,249}$/.test(topic) ? { topic, partitionIndex: Number(index) } : null;
 }
 
+/** The suffixes that Kafka gives to partition directories that are not being served. */
 export type DirectoryMark = "delete" | "stray" | "future";
 
 /**
- * The name of a partition's directory that is deleted, moved aside, or on its way to another one: unique, as in Kafka.
- * Cut to what a file system takes, except for a future one, which has to be read again: see `fitsFutureName`.
+ * Returns the unique name of a deleted, stray or future partition directory, in Kafka's format.
+ * Deleted and stray names are shortened to the file name limit. Future names are not, because they
+ * are parsed again after a restart (see `fitsFutureName`).
  */
 export function markedDirectoryName(name: string, uniqueId: string, mark: DirectoryMark): string {
   const suffix = `.${uniqueId}-${mark}`;
@@ -71,13 +85,13 @@ export function isSetAside(name: string): boolean {
   return /\.[0-9a-f]{32}-stray$/.test(name);
 }
 
-/** Whether the partition's directory can have the name of a future one. */
+/** Whether the name of the partition's future directory fits in the 255-byte file name limit. */
 export function fitsFutureName(topic: string, partitionIndex: number): boolean {
   const name = partitionDirectoryName(topic, partitionIndex);
   return markedDirectoryName(name, "0".repeat(32), "future").length <= MAX_NAME_BYTES;
 }
 
-/** The partition whose future directory bears the name; null for other names. */
+/** Parses the partition from the name of a `-future` directory. Returns null for any other name. */
 export function parseFutureDirectoryName(
   name: string,
 ): { readonly topic: string; readonly partitionIndex: number } | null {

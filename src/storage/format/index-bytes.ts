@@ -3,10 +3,15 @@ import { DamagedFileError } from "./checkpoint.ts";
 const FIRST_ENTRY_COUNT = 64;
 const NO_BYTES = Buffer.alloc(0);
 
-/** The entries of an index as they lie in its file, growing, and how many of them the file has. */
+/**
+ * A growable buffer of fixed-size index entries in their on-disk format. It tracks how many entries
+ * have been written to the index file.
+ */
 export class IndexBytes {
   readonly entryBytes: number;
-  /** At least `sizeBytes` long; what follows is room. Replaced when it grows. */
+  /**
+   * The entries (`sizeBytes` bytes), followed by spare capacity. Replaced when the buffer grows.
+   */
   content: Buffer;
   #entryCount: number;
   #storedCount: number;
@@ -22,7 +27,9 @@ export class IndexBytes {
     return new IndexBytes(entryBytes, NO_BYTES, 0);
   }
 
-  /** A file's content, taken to be stored. Throws DamagedFileError when an entry is cut off. */
+  /**
+   * Wraps the content of an index file. Throws CorruptFileError if the last entry is incomplete.
+   */
   static decode(entryBytes: number, content: Buffer): IndexBytes {
     if (content.length % entryBytes !== 0) {
       throw new DamagedFileError("the last entry of the index is cut off");
@@ -38,12 +45,12 @@ export class IndexBytes {
     return this.#entryCount * this.entryBytes;
   }
 
-  /** How many bytes of entries the file does not have yet. */
+  /** Size of the entries that have not been written to the file yet. */
   get unstoredBytes(): number {
     return (this.#entryCount - this.#storedCount) * this.entryBytes;
   }
 
-  /** Makes room for one entry and says where it lies. */
+  /** Adds space for one entry and returns its position in `content`. */
   grow(): number {
     const at = this.sizeBytes;
     if (at + this.entryBytes > this.content.length) {
@@ -55,14 +62,14 @@ export class IndexBytes {
     return at;
   }
 
-  /** What the file lacks and where it goes; from now on it counts as stored. */
+  /** Returns the unwritten entries and their file position, and marks them as written. */
   takeUnstored(): { readonly bytes: Buffer; readonly position: number } {
     const position = this.#storedCount * this.entryBytes;
     this.#storedCount = this.#entryCount;
     return { bytes: this.content.subarray(position, this.sizeBytes), position };
   }
 
-  /** The file has none of it (it was cut, or was never written). */
+  /** Marks all entries as unwritten, so that the next store rewrites the whole file. */
   forgetStored(): void {
     this.#storedCount = 0;
   }

@@ -1,15 +1,16 @@
 import { assert } from "../../base/assert.ts";
 import type { EpochStart } from "./checkpoint.ts";
 
-/** Kafka's "no such epoch" and "no such offset". */
+/** Kafka's UNDEFINED_EPOCH and UNDEFINED_EPOCH_OFFSET. */
 const UNDEFINED = { leaderEpoch: -1, endOffset: -1 } as const;
 
 /**
- * Which leader epoch wrote which offsets (KIP-101). The truth is in the batches; the file holds what
- * is below the recovery point, so that only the rest must be scanned after a crash.
+ * The leader epoch cache: the start offset of each leader epoch in a log (KIP-101). The batches are
+ * the source of truth. The checkpoint file covers everything below the recovery point, so that only
+ * the rest has to be scanned after a crash.
  */
 export class LeaderEpochs {
-  /** Invariant: epochs and start offsets strictly increase (S10). */
+  /** Invariant: epochs and start offsets strictly increase. */
   readonly #entries: EpochStart[];
   #isDirty = false;
 
@@ -21,12 +22,12 @@ export class LeaderEpochs {
     return this.#entries;
   }
 
-  /** -1: nothing was ever written. */
+  /** The latest leader epoch in the log, or -1 if there is none. */
   get latestEpoch(): number {
     return this.#entries.at(-1)?.epoch ?? -1;
   }
 
-  /** Whether the file does not hold what is known here. */
+  /** Whether the entries have changed since the checkpoint file was last written. */
   get isDirty(): boolean {
     return this.#isDirty;
   }
@@ -39,7 +40,9 @@ export class LeaderEpochs {
     this.#isDirty = true;
   }
 
-  /** A batch of the epoch begins at the offset. */
+  /**
+   * Records that a batch of `epoch` starts at `startOffset`. Does nothing unless the epoch is new.
+   */
   assign(epoch: number, startOffset: number): void {
     if (epoch === this.latestEpoch || epoch < 0) return;
     assert(epoch > this.latestEpoch, "leader epochs never fall", () => ({
@@ -50,7 +53,7 @@ export class LeaderEpochs {
     this.#isDirty = true;
   }
 
-  /** Forgets what begins at or beyond the end of the log. */
+  /** Removes the entries that start at or after `endOffset`. */
   truncateFromEnd(endOffset: number): void {
     while ((this.#entries.at(-1)?.startOffset ?? -1) >= endOffset) {
       this.#entries.pop();
@@ -58,7 +61,10 @@ export class LeaderEpochs {
     }
   }
 
-  /** Forgets what ends below the log's start; the epoch that wrote the start begins there. */
+  /**
+   * Removes the epochs that end at or before `startOffset`, and moves the start of the first
+   * remaining one up to it.
+   */
   truncateFromStart(startOffset: number): void {
     const index = this.#entries.findLastIndex((entry) => entry.startOffset <= startOffset);
     const first = this.#entries[index];
@@ -67,15 +73,15 @@ export class LeaderEpochs {
     this.#isDirty = true;
   }
 
-  /** The epoch that wrote the offset; -1 when it is not known. */
+  /** Returns the leader epoch that contains the offset, or -1 if it is unknown. */
   epochAt(offset: number): number {
     return this.#entries.findLast((entry) => entry.startOffset <= offset)?.epoch ?? -1;
   }
 
   /**
-   * Kafka's answer to OffsetForLeaderEpoch: the greatest epoch at or below `epoch` that has batches,
-   * and where the next one begins. For the latest epoch that is the log's end; for one that is newer
-   * than all, or when nothing is known, both are -1.
+   * Computes the OffsetForLeaderEpoch result: the largest epoch at or below `epoch` that has
+   * batches, and the start offset of the following epoch (the log end offset for the latest epoch).
+   * Both are -1 if `epoch` is newer than all known epochs or the cache is empty.
    */
   endOffsetFor(epoch: number, logEndOffset: number): { leaderEpoch: number; endOffset: number } {
     if (epoch < 0 || epoch > this.latestEpoch) return UNDEFINED;

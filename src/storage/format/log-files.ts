@@ -13,27 +13,30 @@ import { LeaderEpochs } from "./leader-epochs.ts";
 import { decodeProducerSnapshot } from "./producer-snapshot.ts";
 import { ProducerState } from "./producer-state.ts";
 
-/** What lies in a partition's directory, by name. */
+/** The files in a partition directory, classified by name. */
 export interface LogFiles {
-  /** Ascending. */
+  /** Base offsets of the segments, ascending. */
   readonly segmentBases: readonly number[];
   /** Offsets of the producer snapshots, newest first. */
   readonly snapshotOffsets: readonly number[];
-  /** Left by a crash: temporary files, and indexes without their segment. */
+  /** Files left behind by a crash: temporary files, and indexes whose segment is missing. */
   readonly strayNames: readonly string[];
-  /** Where the segments began whose indexes are stray. */
+  /** Base offsets of the offset indexes whose segment is missing. */
   readonly strayIndexBases: readonly number[];
 }
 
 const INDEX_SUFFIXES: readonly SegmentSuffix[] = [".index", ".timeindex", ".txnindex"];
 
-/** null: there is no such directory. Throws DiskError. */
+/**
+ * Lists and classifies the files in a partition directory. Returns null if it does not exist.
+ * Throws DiskError.
+ */
 export async function listLogFiles(disk: Disk, directory: string): Promise<LogFiles | null> {
   const names = await listUnlessMissing(disk, directory);
   return names === null ? null : classify(names);
 }
 
-/** null: the directory does not exist. Throws DiskError. */
+/** Lists a directory, or returns null if it does not exist. Throws DiskError. */
 export async function listUnlessMissing(
   disk: Disk,
   directory: string,
@@ -68,7 +71,7 @@ function offsetsOf(names: readonly string[], suffix: SegmentSuffix): number[] {
   return names.flatMap((name) => offsetOfFileName(name, suffix) ?? []);
 }
 
-/** Removes a file that may be missing. Throws DiskError. */
+/** Deletes a file if it exists. Throws DiskError. */
 export async function removeFile(disk: Disk, path: string): Promise<void> {
   try {
     await disk.remove(path);
@@ -77,26 +80,36 @@ export async function removeFile(disk: Disk, path: string): Promise<void> {
   }
 }
 
-/** Removes a segment and all that belongs to it, the log first: the rest is stray without it. */
+/**
+ * Deletes a segment's `.log` file and then its indexes. If a crash interrupts this, recovery
+ * deletes the orphaned indexes.
+ */
 export async function removeSegmentFiles(
   disk: Disk,
   directory: string,
   baseOffset: number,
 ): Promise<void> {
   for (const suffix of SEGMENT_SUFFIXES) {
-    // The snapshot of that name holds the producers *before* the segment.
+    // Keep the snapshot: it holds the producer state from before this segment.
     if (suffix === ".snapshot") continue;
     await removeFile(disk, `${directory}/${offsetFileName(baseOffset, suffix)}`);
   }
 }
 
+/** The leader epoch cache as loaded from `leader-epoch-checkpoint`. */
 export interface StoredEpochs {
   readonly epochs: LeaderEpochs;
-  /** The file's checksum is right, so a batch that says otherwise is damaged. Kafka's have none. */
+  /**
+   * Whether the file had a valid checksum. If so, a batch that contradicts it is corrupt. Files
+   * written by Kafka have no checksum.
+   */
   readonly isCertain: boolean;
 }
 
-/** The stored leader epochs, or null when the file is missing or damaged. Throws DiskError. */
+/**
+ * Loads the leader epoch checkpoint. Returns null if the file is missing or corrupt. Throws
+ * DiskError.
+ */
 export async function loadLeaderEpochs(
   disk: Disk,
   directory: string,
@@ -112,13 +125,17 @@ export async function loadLeaderEpochs(
   }
 }
 
+/** Producer state as loaded from a snapshot file. */
 export interface StoredProducers {
-  /** The batches from this offset on are not in it. */
+  /** The offset of the snapshot. The state covers all batches below it. */
   readonly offset: number;
   readonly state: ProducerState;
 }
 
-/** Removes the producer snapshots of the offsets; returns whether there were any. Throws DiskError. */
+/**
+ * Deletes the producer snapshots at the given offsets. Returns whether the list was non-empty.
+ * Throws DiskError.
+ */
 export async function removeSnapshots(
   disk: Disk,
   directory: string,
@@ -130,7 +147,10 @@ export async function removeSnapshots(
   return offsets.length > 0;
 }
 
-/** The newest whole snapshot at or below the offset, or nothing at all, from the log's start. */
+/**
+ * Loads the newest valid producer snapshot at or below `maxOffset`. Returns an empty state at
+ * offset 0 if there is none.
+ */
 export async function loadProducers(
   disk: Disk,
   directory: string,
@@ -148,14 +168,14 @@ export async function loadProducers(
       const entries = decodeProducerSnapshot(bytes);
       return { offset, state: ProducerState.restore(entries, options.nowMs) };
     } catch (error) {
-      // A damaged snapshot costs a longer scan, from the one before.
+      // Fall back to the previous snapshot. That only makes the replay longer.
       if (!(error instanceof DamagedFileError)) throw error;
     }
   }
   return { offset: 0, state: new ProducerState() };
 }
 
-/** The content of a small file, or null when it is missing. Throws DiskError. */
+/** Reads a small file, or returns null if it does not exist. Throws DiskError. */
 export async function readUnlessMissing(disk: Disk, path: string): Promise<Buffer | null> {
   try {
     return await readSmallFile(disk, path);

@@ -4,14 +4,20 @@ import { DamagedFileError } from "./checkpoint.ts";
 
 export const META_PROPERTIES = "meta.properties";
 
-/** Whose directory this is (KIP-631, KIP-858). */
+/**
+ * The content of `meta.properties`: the node and cluster that own a log directory, and the
+ * directory's id (KIP-631, KIP-858).
+ */
 export interface MetaProperties {
   readonly nodeId: number;
   readonly directoryId: Uuid;
   readonly clusterId: string;
 }
 
-/** A comment to Kafka: without it a flipped cluster or directory id would be one like any other. */
+/**
+ * Prefix of the checksum line, which Kafka reads as a comment. The checksum detects bit flips in
+ * the cluster id and directory id.
+ */
 const CHECKSUM = "#crc32c=";
 
 export function encodeMetaProperties(meta: MetaProperties): Buffer {
@@ -29,7 +35,7 @@ function checksumOf(text: string): string {
   return crc32c(Buffer.from(text, "utf8")).toString(16).padStart(8, "0");
 }
 
-/** Throws DamagedFileError that says what is wrong. */
+/** Decodes `meta.properties`. Throws CorruptFileError with the reason. */
 export function decodeMetaProperties(bytes: Buffer): MetaProperties {
   const text = bytes.toString("utf8");
   checkChecksum(text);
@@ -43,7 +49,10 @@ export function decodeMetaProperties(bytes: Buffer): MetaProperties {
   return { nodeId: Number(nodeId), directoryId, clusterId: required(values, "cluster.id") };
 }
 
-/** Files of Kafka's, and of the first release, have none. */
+/**
+ * Verifies the checksum line, if any. Files written by Kafka or by Holdfast's first release have
+ * none.
+ */
 function checkChecksum(text: string): void {
   const at = text.indexOf(CHECKSUM);
   if (at < 0) return;

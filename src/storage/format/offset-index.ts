@@ -4,14 +4,19 @@ import { IndexBytes } from "./index-bytes.ts";
 
 const ENTRY_BYTES = 8;
 
+/**
+ * An offset index entry: the last offset of a batch and the file position at which the batch
+ * starts.
+ */
 export interface OffsetPosition {
   readonly offset: number;
   readonly position: number;
 }
 
 /**
- * `.index`: where to look for an offset, sparse. An entry holds the *last* offset of a batch and the
- * position at which that batch begins, as Kafka writes it: int32 offset - base, int32 position.
+ * A segment's sparse offset index (`.index`), which maps offsets to file positions. As in Kafka, an
+ * entry holds the last offset of a batch and the position at which that batch starts: int32
+ * relative offset, int32 position.
  */
 export class OffsetIndex {
   readonly baseOffset: number;
@@ -27,8 +32,8 @@ export class OffsetIndex {
   }
 
   /**
-   * From a file's content. Throws DamagedFileError unless entries rise and lie below `endPosition`;
-   * an index that Kafka had preallocated with zeros when it was killed is refused as well.
+   * Decodes an index file. Throws CorruptFileError unless the entries increase and point below
+   * `endPosition`. This also rejects the zero-padded index that Kafka leaves when it is killed.
    */
   static decode(baseOffset: number, content: Buffer, endPosition: number): OffsetIndex {
     const bytes = IndexBytes.decode(ENTRY_BYTES, content);
@@ -81,7 +86,10 @@ export class OffsetIndex {
     return this.entryCount >= Math.max(1, Math.floor(maxBytes / ENTRY_BYTES));
   }
 
-  /** The last entry at or below the offset: the search for it begins there. null: at the start. */
+  /**
+   * Returns the last entry at or below `offset`, or null if the search must start at the beginning
+   * of the segment.
+   */
   floor(offset: number): OffsetPosition | null {
     const relativeOffset = offset - this.baseOffset;
     const { content } = this.#bytes;

@@ -1,12 +1,15 @@
 import { isUuid, type Uuid } from "../../base/ids.ts";
 import { DamagedFileError } from "./checkpoint.ts";
 
-/** partition.metadata: which topic the directory belongs to. Two lines, the second without an end. */
+/**
+ * Encodes `partition.metadata`, which records the topic id of a partition directory. As in Kafka,
+ * there is no trailing newline.
+ */
 export function encodePartitionMetadata(topicId: Uuid): Buffer {
   return Buffer.from(`version: 0\ntopic_id: ${topicId}`, "utf8");
 }
 
-/** Throws DamagedFileError. */
+/** Decodes the topic id from `partition.metadata`. Throws CorruptFileError. */
 export function decodePartitionMetadata(bytes: Buffer): Uuid {
   const match = /^version: 0\ntopic_id: ([A-Za-z0-9_-]{22})\n?$/.exec(bytes.toString("utf8"));
   const topicId = match?.[1] ?? "";
@@ -15,8 +18,10 @@ export function decodePartitionMetadata(bytes: Buffer): Uuid {
 }
 
 /**
- * Whether the bytes are the topic's file with at most one bit flipped: it may also have been misread before. Two topics'
- * ids differ in some sixty bits, so it is no other's; to take it for a stray would lead the partition empty.
+ * Whether `bytes` is this topic's `partition.metadata` with at most one flipped bit (zero flips
+ * covers an earlier misread). Two topic ids differ in about sixty bits, so such a file cannot
+ * belong to another topic. Treating it as a stray would make the broker lead the partition with an
+ * empty log.
  */
 export function isDamagedMetadataOf(topicId: Uuid, bytes: Buffer): boolean {
   const expected = encodePartitionMetadata(topicId);

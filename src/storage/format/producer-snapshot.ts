@@ -7,15 +7,21 @@ import {
 } from "../../protocol/messages/internal/producer-state.ts";
 import { DamagedFileError } from "./checkpoint.ts";
 
-/** One batch of a producer; see `ProducerState.snapshot`. */
+/**
+ * One entry of a producer snapshot, which describes one retained batch of a producer (see
+ * `ProducerState.snapshot`).
+ */
 export type ProducerSnapshotEntry = ProducerSnapshot["producerEntries"][number];
 
 const VERSION = 1;
 const BODY_OFFSET = 2;
-/** The checksum covers all that follows it. */
+/** Position just after the CRC field. The CRC covers everything from here on. */
 const CRC_END = BODY_OFFSET + 4;
 
-/** `.snapshot`: int16 version, uint32 CRC-32C of the rest, the producers. Named after the next offset. */
+/**
+ * Encodes a `.snapshot` file: int16 version, uint32 CRC-32C of the rest, producer entries. The file
+ * is named after the first offset that it does not cover.
+ */
 export function encodeProducerSnapshot(producerEntries: readonly ProducerSnapshotEntry[]): Buffer {
   const body = codecFor(producerSnapshot, VERSION).encode({ crc: 0, producerEntries });
   const bytes = Buffer.allocUnsafe(BODY_OFFSET + body.length);
@@ -25,7 +31,7 @@ export function encodeProducerSnapshot(producerEntries: readonly ProducerSnapsho
   return bytes;
 }
 
-/** Throws DamagedFileError. */
+/** Decodes a producer snapshot file. Throws CorruptFileError. */
 export function decodeProducerSnapshot(bytes: Buffer): readonly ProducerSnapshotEntry[] {
   if (bytes.length < CRC_END || bytes.readInt16BE(0) !== VERSION) {
     throw new DamagedFileError("this is no producer snapshot of version 1");

@@ -15,11 +15,17 @@ import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { type EndMarker, readEndMarker } from "./end-marker.ts";
 import type { ProducerSnapshotEntry } from "./producer-snapshot.ts";
 
-/** How many batches of a producer are kept: a client has at most so many requests in flight. */
+/**
+ * Batches retained per producer for duplicate detection. Equals the max number of in-flight
+ * requests of an idempotent producer.
+ */
 const RETAINED_BATCH_COUNT = 5;
 const INT32_MAX = 0x7fffffff;
 const NO_SEQUENCE = -1;
-/** No cluster has given out so many ids: a client that names one of these has invented it. */
+/**
+ * No cluster allocates this many producer ids, so an id at or above this value was made up by the
+ * client.
+ */
 const MIN_IMPLAUSIBLE_PRODUCER_ID = 2 ** 52;
 
 interface StoredBatch {
@@ -38,42 +44,56 @@ const NO_BATCH: StoredBatch = {
 
 interface Producer {
   epoch: number;
-  /** Of this epoch, oldest first; empty when only a control batch was seen. */
+  /**
+   * The latest batches of the current epoch, oldest first. Empty if only a control batch has been
+   * seen.
+   */
   batches: StoredBatch[];
   lastTimestampMs: number;
   coordinatorEpoch: number;
   currentTxnFirstOffset: number;
-  /** By our own monotonic clock: a client's timestamps may not make us forget it. */
+  /**
+   * When the producer last wrote, on the broker's monotonic clock, so that client timestamps cannot
+   * expire it.
+   */
   seenAtMs: number;
 }
 
+/** The offsets and timestamp of the original batch, returned when a producer retries it. */
 export interface DuplicateBatch {
   readonly baseOffset: number;
   readonly lastOffset: number;
   readonly timestampMs: number;
 }
 
-/** A transaction whose marker is in the log; one that wrote nothing here is none. */
+/** A transaction that wrote records to this partition and whose marker has been appended. */
 export interface CompletedTransaction {
   readonly producerId: number;
   readonly firstOffset: number;
-  /** Of the marker. */
+  /** Offset of the transaction marker. */
   readonly lastOffset: number;
-  /** Where the oldest of the others begins that were open then; after the marker, if none was. */
+  /**
+   * First offset of the oldest other transaction that was open at the marker, or the offset after
+   * the marker if there was none.
+   */
   readonly lastStableOffset: number;
   readonly isAborted: boolean;
 }
 
 /**
- * What the log knows of each idempotent producer (X1, X2) and of open transactions (X7): derived from its batches alone, so that
- * snapshot and scan of the rest equal a scan of all (S11). It is ahead of the disk by what is queued.
+ * The idempotent producers and open transactions of one log, like Kafka's ProducerStateManager. The
+ * state is derived from the batches alone, so a snapshot plus a replay of the later batches equals
+ * a full replay (invariant `producer-state-matches-log`). It includes batches that are queued but
+ * not yet written.
  */
 export class ProducerState {
   readonly #producers = new Map<number, Producer>();
   #greatestProducerId = -1;
-  /** First offsets of the transactions that are open, ascending, with their producers. */
+  /**
+   * Maps the first offset of each open transaction to its producer id, in ascending offset order.
+   */
   readonly #open = new Map<number, number>();
-  /** Transactions that have ended, by their markers, ascending: until the high watermark is above. */
+  /** Completed transactions whose marker is not yet below the high watermark, in marker order. */
   #ended: CompletedTransaction[] = [];
 
   get producerCount(): number {
@@ -81,18 +101,20 @@ export class ProducerState {
   }
 
   /**
-   * The greatest id that was ever known here, or -1. Invented ones do not count: ids are given out
-   * above it, and one batch could leave none.
+   * The largest producer id seen in this log, or -1. Implausibly large ids are ignored: new ids are
+   * allocated above this value, so a single forged batch could exhaust them.
    */
   get greatestProducerId(): number {
     return this.#greatestProducerId;
   }
 
   /**
-   * Whether the client's batch may come next. Returns the old batch when it is an exact repeat of one
-   * of the last five. An unknown producer may begin with any sequence: it may be one that has expired.
-   * Throws KafkaError INVALID_PRODUCER_EPOCH, OUT_OF_ORDER_SEQUENCE_NUMBER or INVALID_TXN_STATE; of a
-   * marker INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED.
+   * Validates a batch against its producer's state before it is appended. Returns the original
+   * batch if this is a retry of one of the last five, otherwise null. An unknown producer may start
+   * at any sequence, because its state may have expired.
+   *
+   * Throws KafkaError INVALID_PRODUCER_EPOCH, OUT_OF_ORDER_SEQUENCE_NUMBER or INVALID_TXN_STATE for
+   * a data batch, and INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED for a marker.
    */
   check(batch: Buffer): DuplicateBatch | null {
     const producerId = batchProducerId(batch);
@@ -110,7 +132,7 @@ export class ProducerState {
       return null;
     }
     const duplicate = checkSequence(producerId, producer, batch);
-    // A repeat is answered as the first was, whatever has begun since.
+    // A retry gets the same response as the original, even if a transaction has started since.
     if (duplicate !== null) return duplicate;
     if (producer.currentTxnFirstOffset >= 0 && !isTransactional(batch)) {
       throw new KafkaError(
@@ -122,8 +144,8 @@ export class ProducerState {
   }
 
   /**
-   * Takes over a batch that is in the log: one that passed `check`, or one that recovery found. Returns
-   * the transaction that it ends.
+   * Applies a batch that is in the log, whether just appended or found by recovery. Returns the
+   * transaction that the batch completes, if any.
    */
   update(bytes: Buffer, position: number, nowMs: number): CompletedTransaction | null {
     const producerId = batchProducerId(bytes, position);
@@ -149,8 +171,9 @@ export class ProducerState {
   }
 
   /**
-   * Where the oldest transaction begins that is open, or whose marker lies at or above the high
-   * watermark (X7); null: there is none. The high watermark never falls from call to call.
+   * Returns the first offset of the oldest transaction that is open or whose marker is at or above
+   * the high watermark, or null if there is none. The high watermark must not decrease between
+   * calls.
    */
   firstUnstableOffset(highWatermark: number): number | null {
     this.forgetEndedBelow(highWatermark);
@@ -159,13 +182,13 @@ export class ProducerState {
     return first === Infinity ? null : first;
   }
 
-  /** Forgets the transactions whose markers lie below the high watermark: they are stable. */
+  /** Drops the completed transactions whose markers are below the high watermark. */
   forgetEndedBelow(highWatermark: number): void {
     const keptIndex = this.#ended.findIndex(({ lastOffset }) => lastOffset >= highWatermark);
     this.#ended = keptIndex === -1 ? [] : this.#ended.slice(keptIndex);
   }
 
-  /** Forgets producers that have not been seen since then. */
+  /** Expires the producers that have no open transaction and have not written since `limitMs`. */
   removeSeenBefore(limitMs: number): void {
     for (const [producerId, producer] of this.#producers) {
       if (producer.currentTxnFirstOffset < 0 && producer.seenAtMs < limitMs) {
@@ -175,10 +198,12 @@ export class ProducerState {
   }
 
   /**
-   * What a snapshot holds: an entry for each batch that is kept, of each producer the oldest first.
-   * Kafka writes the last one only, so after a restart it refuses the repeat of an older batch whose
-   * answer was lost, though the batch is in the log (X2, S11). Reading ours, it keeps the last entry
-   * of each producer, which is what it would have written.
+   * Returns the entries for a snapshot: one per retained batch, oldest first for each producer.
+   *
+   * Kafka writes only the last batch, so after a restart it rejects the retry of an earlier batch
+   * whose response was lost, although that batch is in the log. Writing all five avoids this
+   * (invariant `retry-returns-same-offset`). Kafka can still read these snapshots: it keeps the
+   * last entry of each producer.
    */
   snapshot(): ProducerSnapshotEntry[] {
     return [...this.#producers].flatMap(([producerId, producer]) => {
@@ -189,7 +214,8 @@ export class ProducerState {
         lastSequence: batch.lastSequence,
         lastOffset: batch.lastOffset,
         offsetDelta: batch.offsetDelta,
-        // The last one's time is the producer's: a control batch may have come after it.
+        // The last entry carries the producer's latest timestamp, which may come from a later
+        // control batch.
         timestamp: BigInt(
           index === batches.length - 1 ? producer.lastTimestampMs : batch.timestampMs,
         ),
@@ -257,7 +283,10 @@ export class ProducerState {
   }
 }
 
-/** Throws KafkaError OUT_OF_ORDER_SEQUENCE_NUMBER; the batch is not of an older epoch. */
+/**
+ * Validates the sequence of a batch whose epoch is current or newer, and returns the original if it
+ * is a retry. Throws KafkaError OUT_OF_ORDER_SEQUENCE_NUMBER.
+ */
 function checkSequence(
   producerId: number,
   producer: Producer,
@@ -278,7 +307,10 @@ function checkSequence(
   return null;
 }
 
-/** A coordinator that was replaced must not end a transaction of its successor's. */
+/**
+ * Rejects a marker from an older coordinator epoch: a fenced coordinator must not end its
+ * successor's transactions.
+ */
 function checkCoordinator(producerId: number, producer: Producer, marker: EndMarker | null): void {
   if (marker === null || marker.coordinatorEpoch >= producer.coordinatorEpoch) return;
   throw new KafkaError(

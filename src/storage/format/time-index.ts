@@ -5,14 +5,15 @@ import { IndexBytes } from "./index-bytes.ts";
 
 const ENTRY_BYTES = 12;
 
+/** A time index entry: a timestamp and the offset at which it was reached. */
 export interface TimestampOffset {
   readonly timestampMs: number;
   readonly offset: number;
 }
 
 /**
- * `.timeindex`: the greatest timestamp up to an offset, sparse. An entry holds a timestamp and the
- * last offset of the batch that brought it: int64 timestamp, int32 offset - base.
+ * A segment's sparse time index (`.timeindex`). An entry holds the max timestamp so far and the
+ * last offset of the batch that contains it: int64 timestamp, int32 relative offset.
  */
 export class TimeIndex {
   readonly baseOffset: number;
@@ -28,8 +29,8 @@ export class TimeIndex {
   }
 
   /**
-   * From a file's content. Throws DamagedFileError unless timestamps and offsets rise; so zeros, which
-   * a power cut or Kafka's preallocation may leave, are refused.
+   * Decodes a time index file. Throws CorruptFileError unless timestamps and offsets increase. This
+   * also rejects the zeros that a power loss or Kafka's index preallocation can leave.
    */
   static decode(baseOffset: number, content: Buffer): TimeIndex {
     const bytes = IndexBytes.decode(ENTRY_BYTES, content);
@@ -67,7 +68,10 @@ export class TimeIndex {
     return this.entryCount === 0 ? null : this.entry(this.entryCount - 1);
   }
 
-  /** Adds the entry unless its timestamp is no greater than the last one's; returns whether it did. */
+  /**
+   * Appends the entry if its timestamp is greater than the last one. Returns whether it was
+   * appended.
+   */
   maybeAppend({ timestampMs, offset }: TimestampOffset): boolean {
     const last = this.last();
     if (timestampMs <= (last?.timestampMs ?? -1)) return false;
@@ -78,17 +82,20 @@ export class TimeIndex {
     return true;
   }
 
-  /** One place is kept for the entry that is written when the segment ends. */
+  /**
+   * Whether the index has reached `maxBytes`. One slot is reserved for the entry written when the
+   * segment rolls.
+   */
   isFull(maxBytes: number): boolean {
     return this.entryCount >= Math.max(1, Math.floor(maxBytes / ENTRY_BYTES) - 1);
   }
 
-  /** The last entry with a timestamp below the given one; null: the search begins at the start. */
+  /** Returns the last entry with a timestamp below `timestampMs`, or null if there is none. */
   lastBefore(timestampMs: number): TimestampOffset | null {
     return this.#lastWhere((entry) => entry.timestampMs < timestampMs);
   }
 
-  /** The last entry whose offset lies below the given one. */
+  /** Returns the last entry with an offset below `endOffset`, or null if there is none. */
   lastBelowOffset(endOffset: number): TimestampOffset | null {
     return this.#lastWhere((entry) => entry.offset < endOffset);
   }

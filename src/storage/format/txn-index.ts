@@ -5,28 +5,37 @@ import { removeFile } from "./log-files.ts";
 const ENTRY_BYTES = 34;
 const VERSION = 0;
 
-/** An aborted transaction of one producer: the offsets that read_committed must skip. */
+/**
+ * An aborted transaction: the offset range in which read_committed consumers skip this producer's
+ * records.
+ */
 export interface AbortedTransaction {
   readonly producerId: number;
   readonly firstOffset: number;
-  /** Of the marker. */
+  /** Offset of the abort marker. */
   readonly lastOffset: number;
-  /** No transaction that ends after this one begins below it. */
+  /**
+   * The last stable offset at the time of the abort. No transaction that ends later starts below
+   * it.
+   */
   readonly lastStableOffset: number;
 }
 
 /**
- * The `.txnindex` of a segment: the transactions whose abort marker lies in it, in the order of the
- * markers. Derived from the batches, as the other indexes are (S9); the file has no checksum, so what
- * it says is believed of no segment that this process has not written.
+ * A segment's transaction index (`.txnindex`): the transactions whose abort marker is in the
+ * segment, in marker order. The file has no checksum, so for segments written by an earlier process
+ * the entries are rebuilt from the batches where possible (see `loadTxnIndex`).
  */
 export class TxnIndex {
   readonly #entries: AbortedTransaction[];
   #storedCount = 0;
-  /** Whether a file of an earlier life may be there. */
+  /** Whether an earlier process may have left an index file for this segment. */
   readonly #mayHaveFile: boolean;
 
-  /** With the entries that a scan has found, or for a segment that begins. */
+  /**
+   * Creates the index of an existing segment from the `scanned` entries, or an empty index for a
+   * new segment.
+   */
   constructor(scanned?: readonly AbortedTransaction[]) {
     this.#entries = [...(scanned ?? [])];
     this.#mayHaveFile = scanned !== undefined;
@@ -44,7 +53,10 @@ export class TxnIndex {
     this.#entries.push(entry);
   }
 
-  /** Writes what the file lacks; there is none where there is no entry. Throws DiskError. */
+  /**
+   * Appends the unwritten entries to the file. An index without entries has no file. Throws
+   * DiskError.
+   */
   async store(disk: Disk, path: string, isFinal: boolean, isSynced: boolean): Promise<void> {
     if (this.#entries.length === 0) {
       if (isFinal && this.#mayHaveFile) await removeFile(disk, path);
@@ -64,7 +76,7 @@ export class TxnIndex {
   }
 }
 
-/** `.txnindex`: int16 version, then the four as int64. The file exists only where there is one. */
+/** Encodes `.txnindex` entries: an int16 version followed by the four fields as int64. */
 export function encodeTxnIndex(entries: readonly AbortedTransaction[]): Buffer {
   const bytes = Buffer.alloc(entries.length * ENTRY_BYTES);
   entries.forEach((entry, index) => {
@@ -78,7 +90,7 @@ export function encodeTxnIndex(entries: readonly AbortedTransaction[]): Buffer {
   return bytes;
 }
 
-/** Throws DamagedFileError. */
+/** Decodes a `.txnindex` file. Throws CorruptFileError. */
 export function decodeTxnIndex(bytes: Buffer): AbortedTransaction[] {
   if (bytes.length % ENTRY_BYTES !== 0) throw new DamagedFileError("the last entry is cut off");
   const entries: AbortedTransaction[] = [];

@@ -13,20 +13,23 @@ import { type RecoveredLog, recoverLog } from "./recovery.ts";
 import { Segment, type SegmentDependencies } from "../segment/segment.ts";
 import type { DamagedStretch } from "../segment/corruption.ts";
 
-/** The log whose segments are changed. */
+/** The view of a Log that LogChanges needs in order to modify its segments. */
 export interface ChangeableLog {
   readonly options: LogOptions;
   state(): LogState;
   config(): LogConfig;
-  /** Throws KafkaError KAFKA_STORAGE_ERROR, NOT_LEADER_OR_FOLLOWER. */
+  /**
+   * Throws KafkaError KAFKA_STORAGE_ERROR if the log has failed, or NOT_LEADER_OR_FOLLOWER if it is
+   * closed.
+   */
   refuseUnlessUsable(): void;
   newState(
     recovered: RecoveredLog,
     options: { readonly logStartOffset: number; readonly isDirectoryDurable: boolean },
   ): LogState;
-  /** The state takes the place of the one before. What is cached of that is dropped. */
+  /** Replaces the log's state and clears its tail cache. */
   adopt(state: LogState): void;
-  /** What lies below the offset was compacted: what is cached of it is dropped. */
+  /** Invalidates the cached batches below `offset`, which have been rewritten. */
   forgetCachedBelow(offset: number): void;
 }
 
@@ -36,13 +39,14 @@ export interface LogChangesDependencies extends SegmentDependencies {
 }
 
 interface ReopeningOptions extends TruncationLimits {
-  /** Default: nothing is scanned that is durable. */
+  /** Offset from which recovery scans the log. Default: durable data is not scanned. */
   readonly scanOffset?: number;
 }
 
 /**
- * Changes to the set of a log's segments, one at a time; `Log` says what each promises. A disk that
- * refuses in the middle of one fails the log, and the next recovery finds a log that is whole.
+ * Serializes the operations that change a log's set of segments: deletion, replacement, truncation,
+ * and recovery from a full disk. See the Log methods of the same names for their contracts. A disk
+ * error during a change fails the log, and the next recovery finds it consistent.
  */
 export class LogChanges {
   readonly #dependencies: LogChangesDependencies;
@@ -57,7 +61,7 @@ export class LogChanges {
     this.#deleted = new DeletedFiles(dependencies);
   }
 
-  /** Nothing may be appended meanwhile. */
+  /** Whether a truncation or repair is in progress. Appends are not allowed meanwhile. */
   get isCutting(): boolean {
     return this.#isCutting;
   }
@@ -77,9 +81,11 @@ export class LogChanges {
       const { directory } = this.#log.options;
       const bases = gone.map(({ baseOffset }) => baseOffset);
       this.#dependencies.logger.info({ directory, segments: bases, reason }, "removing segments");
-      // Else a power cut could leave an empty directory, and the log would begin at 0 again.
+      // The first remaining segment must be durable first. Otherwise a power loss could leave an
+      // empty directory, and offsets would restart at 0.
       await state.writer.nameDurably(first);
-      // One at a time: names become durable in any order, and a log must have no gap.
+      // Delete one at a time, oldest first: renames become durable in any order, and the log must
+      // not have a gap.
       for (const segment of gone) await this.#removeOldest(state, segment);
       if (first.baseOffset < state.logEndOffset) state.epochs.truncateFromStart(first.baseOffset);
       return gone.length;
@@ -126,7 +132,8 @@ export class LogChanges {
       const { directory } = this.#log.options;
       await state.settle();
       const [segment] = segments.from(endOffset);
-      // Checkpoints fall to where the log ends then: a batch that reaches the offset goes whole.
+      // A batch that spans `endOffset` is removed whole, so the checkpoints must drop to the actual
+      // new end of the log.
       const place = await findCut(clock, must(segment, "there is a segment"), endOffset);
       const limits = {
         endOffset: place.endOffset,
@@ -144,12 +151,15 @@ export class LogChanges {
     return this.#run((state) => this.#startAnew(state, offset));
   }
 
-  /** Runs the task while nobody changes the segments. */
+  /** Runs `task` while no segment change is in progress. */
   undisturbed<T>(task: () => Promise<T>): Promise<T> {
     return this.#run(task);
   }
 
-  /** Whether the log had failed, and goes on now. Throws DiskError. */
+  /**
+   * Reopens a log that failed because of a resource shortage. Returns false if the log had not
+   * failed. Throws DiskError.
+   */
   heal(): Promise<boolean> {
     return this.#mailbox.run(async () => {
       const state = this.#log.state();
@@ -173,7 +183,7 @@ export class LogChanges {
     const { segments } = state;
     const first = must(old[0], "a segment is replaced");
     const at = segments.list.indexOf(first);
-    // The very same: after a truncation others may have come in their places.
+    // Compare by identity: after a truncation, other segments may have the same base offsets.
     const areThere = old.every(
       (each, i) => segments.list[at + i] === each && each.state === "inactive",
     );
@@ -198,7 +208,10 @@ export class LogChanges {
     return true;
   }
 
-  /** They were made over the damage. That is durable before the swap is decided, by its first sync. */
+  /**
+   * Deletes the producer snapshots above `offset`, which were built without the corrupt batches.
+   * The swap's first directory fsync makes this durable before the swap commits.
+   */
   async #removeSnapshotsAbove(offset: number): Promise<void> {
     const { disk } = this.#dependencies;
     const { directory } = this.#log.options;
@@ -207,13 +220,16 @@ export class LogChanges {
     await removeSnapshots(disk, directory, wrong);
   }
 
-  /** Takes no more changes and resolves when those that were begun are over. */
+  /** Rejects further changes, and resolves when those already started have finished. */
   async close(): Promise<void> {
     await this.#mailbox.close();
     await this.#deleted.close();
   }
 
-  /** Runs a change when those before are over; a disk that fails then fails the log. */
+  /**
+   * Runs a change after all earlier ones. A DiskError fails the log and is rethrown as
+   * KAFKA_STORAGE_ERROR.
+   */
   #run<T>(task: (state: LogState) => Promise<T>): Promise<T> {
     return this.#mailbox.run(async () => {
       this.#log.refuseUnlessUsable();
@@ -253,8 +269,8 @@ export class LogChanges {
   }
 
   /**
-   * The order of a truncation: what is known durable falls first, then nobody writes or reads any more,
-   * then the files are cut, and what is left is recovered as after a crash.
+   * Performs a truncation in a crash-safe order: lower the flushed offset and the checkpoints, stop
+   * the writer and readers, truncate the files, then recover what is left as after a crash.
    */
   async #cut(
     state: LogState,
@@ -272,7 +288,7 @@ export class LogChanges {
         await state.writer.quiet();
         await this.#reopen(state, await cutFiles());
       } finally {
-        // Who waits to read one of the old segments looks anew, or is refused.
+        // Reads that are waiting on an old segment now retry on the new ones, or fail.
         await state.release();
       }
     } finally {
@@ -296,7 +312,7 @@ export class LogChanges {
     try {
       await state.measure();
       await state.settle();
-      // Its directory may have gone offline meanwhile (R9).
+      // The log directory may have gone offline in the meantime.
       if (old.failure !== null && !isShortage(old.failure)) throw old.failure;
     } catch (error) {
       await state.release();

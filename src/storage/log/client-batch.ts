@@ -2,7 +2,10 @@ import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { batchMaxTimestamp } from "../../protocol/records/batch.ts";
 import type { LogConfig } from "../segment/log-config.ts";
 
-/** What the topic's settings say to a client's batch. Throws KafkaError RECORD_LIST_TOO_LARGE, INVALID_TIMESTAMP. */
+/**
+ * Validates a client's batch against the topic's segment size and timestamp limits. Throws
+ * KafkaError RECORD_LIST_TOO_LARGE or INVALID_TIMESTAMP.
+ */
 export function checkClientBatch(batch: Buffer, config: LogConfig, nowMs: number): void {
   const { segmentBytes, timestampType, timestampBeforeMaxMs, timestampAfterMaxMs } = config;
   if (batch.length > segmentBytes) {

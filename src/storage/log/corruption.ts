@@ -9,42 +9,51 @@ import type { SegmentIndexes } from "../segment/indexes.ts";
 import type { TxnIndex } from "../format/txn-index.ts";
 import { findZeroTail } from "../segment/zero-tail.ts";
 
-/** Where a log ends before its files do, at or above its durable point. */
+/**
+ * The point at which recovery truncates a log: the first invalid or missing batch at or above the
+ * recovery point.
+ */
 export interface Cut {
-  /** The offset that should have come next. */
+  /** The offset that was expected next, which becomes the log end offset. */
   readonly offset: number;
   readonly reason: string;
-  /** The file in which it is, and up to where that is good; null: a whole segment is missing. */
+  /**
+   * The segment to truncate, or null if the log ends at a segment boundary because the next segment
+   * is missing.
+   */
   readonly segment: ScannedSegment | null;
-  /** The first of the segments that lie wholly behind it. */
+  /** Index of the first segment that is entirely after the truncation point. */
   readonly nextIndex: number;
 }
 
-/** How far behind a damaged batch another one is looked for. */
+/** Max number of bytes read after an invalid batch to check whether a valid one follows. */
 const MAX_LOOK_BYTES = 8 * 1024 * 1024;
-/** How many damaged stretches one line of the log names. */
+/** Max number of corrupt ranges listed in one log message. */
 const MAX_NAMED = 20;
 
+/** A segment that recovery has scanned, with its open file and rebuilt indexes. */
 export interface ScannedSegment {
   readonly baseOffset: number;
   readonly file: DiskFile;
   readonly indexes: SegmentIndexes;
   readonly txns: TxnIndex;
-  /** Up to where the file is kept. */
+  /** Number of bytes of the file to keep. */
   readonly sizeBytes: number;
   readonly fileBytes: number;
   nextOffset: number;
-  /** Damage below the durable point, ascending; kept as it is (R10). */
+  /** Corrupt ranges below the recovery point, ascending. They are kept on disk for repair. */
   readonly stretches: DamagedStretch[];
-  /** The producers where the segment ends. */
+  /** Encoded producer snapshot as of the end of the segment. */
   readonly producers: Buffer;
 }
 
+/** A corrupt range together with its file, for logging. */
 export interface FoundDamage extends DamagedStretch {
-  /** The segment's path. */
+  /** Path of the segment file. */
   readonly file: string;
 }
 
+/** Fields common to the log messages about one log's recovery. */
 export interface RecoveryFacts {
   readonly directory: string;
   readonly logEndOffset: number;
@@ -52,8 +61,9 @@ export interface RecoveryFacts {
 }
 
 /**
- * Says what is cut off and why, before it is. A torn tail is usual; data behind it is not. Zeros alone are
- * nobody's: where log.preallocate is on there are always some. Returns how many bytes are cut off but for those.
+ * Logs what recovery is about to truncate, and why. A torn tail is normal after a crash, whereas
+ * valid data after it gets a distinct warning. Returns the number of bytes truncated, or 0 if they
+ * are all zeros.
  */
 export async function reportCut(
   { logger, clock }: { readonly logger: Logger; readonly clock: Clock },
@@ -77,7 +87,7 @@ export async function reportCut(
   return cutBytes;
 }
 
-/** At the end of what is cut off. */
+/** Counts the trailing zeros in the part of the file that will be truncated. */
 async function countZeros(
   clock: Clock,
   { file, sizeBytes, fileBytes }: ScannedSegment,
@@ -85,7 +95,10 @@ async function countZeros(
   return fileBytes - (await findZeroTail({ file, clock }, sizeBytes, fileBytes));
 }
 
-/** Damage below the durable point is nobody's torn tail (S4, S16): it is kept, and said. */
+/**
+ * Logs the corruption found below the recovery point. That data was durable, so it is not a torn
+ * write and is never truncated (invariant `corruption-is-not-torn-tail`).
+ */
 export function reportDamage(
   logger: Logger,
   damaged: readonly FoundDamage[],
@@ -100,7 +113,10 @@ export function reportDamage(
   );
 }
 
-/** Indexes without their log below the durable point: the log is missing, which only they can tell. */
+/**
+ * Logs segments that are missing below the recovery point. An orphaned index file is the only
+ * evidence that a segment existed.
+ */
 export function reportMissing(
   logger: Logger,
   { directory, recoveryPoint = 0, logStartOffset = 0 }: LogOptions,
@@ -122,7 +138,10 @@ export function reportMissing(
   }
 }
 
-/** Whether a good batch lies behind the first bad one: then it was no torn tail, or a very odd one. */
+/**
+ * Whether a valid batch directly follows the first invalid one, which suggests corruption rather
+ * than a torn write.
+ */
 async function isFollowedByBatch({ file, sizeBytes, fileBytes }: ScannedSegment): Promise<boolean> {
   const rest = Buffer.alloc(Math.min(fileBytes - sizeBytes, MAX_LOOK_BYTES));
   const bytes = rest.subarray(0, await file.read(rest, sizeBytes));

@@ -11,16 +11,16 @@ import type { RecoveredLog } from "./recovery.ts";
 import type { SegmentDependencies } from "../segment/segment.ts";
 import { SegmentCache } from "../segment/cache.ts";
 
-/** Open inactive segments of a log that shares no cache with others. */
+/** Max number of open inactive segments for a log that has no shared SegmentCache. */
 const OWN_CACHE_COUNT = 16;
 
-/** Whose the directory is, and the syncs of the one that it lies in. */
+/** The topic that owns a partition directory, and the shared fsync of its parent directory. */
 export interface LogOwner {
   readonly topicId: Uuid | undefined;
   readonly parentSync: DirectorySync;
 }
 
-/** What the segments of such a log are given. */
+/** Derives the dependencies of a log's segments from those of the log. */
 export function segmentDependenciesOf(
   { disk, clock, logger, segmentCache, recoveryReport: report }: LogDependencies,
   { onDamage }: LogOptions,
@@ -29,17 +29,18 @@ export function segmentDependenciesOf(
   return { disk, clock, logger, cache, report, onDamage };
 }
 
-/** For a log that shares the syncs of the directory that it lies in with no other. */
+/** Creates a private DirectorySync for the parent of a partition directory. */
 export function parentSyncOf(disk: Disk, directory: string): DirectorySync {
   return new DirectorySync(disk, directory.slice(0, directory.lastIndexOf("/")) || "/");
 }
 
 /**
- * A log that has no segment. Its directory is made with its first write, so that a thousand empty
- * partitions cost the disk nothing, and a power cut before leaves nothing that is missed.
+ * Returns the initial state of a log without segments. Its directory is created by the first write,
+ * so empty partitions cost no I/O, and a power loss before then loses nothing.
  */
 export function emptyLog(options: LogOptions): RecoveredLog {
-  // Offsets below the recovery point were given out once, even if nothing is left of them.
+  // Offsets below the recovery point were already assigned and must not be reused, even if their
+  // records are gone.
   const startOffset = Math.max(options.logStartOffset ?? 0, options.recoveryPoint ?? 0);
   return {
     segments: [],
@@ -51,8 +52,9 @@ export function emptyLog(options: LogOptions): RecoveredLog {
 }
 
 /**
- * Makes the directory of a log, durably, or goes on with what a crash has left of that: one that cannot
- * say whose it is would be taken for a stray, with all that is in it. Throws DiskError.
+ * Durably creates a partition directory with its `partition.metadata`, or completes one that a
+ * crash left unfinished. This must precede the first segment, because a directory without a topic
+ * id cannot be matched to its partition. Throws DiskError.
  */
 export async function makeLogDirectory(
   disk: Disk,

@@ -7,9 +7,10 @@ import { removeFile } from "../format/log-files.ts";
 import { DELETED_SUFFIX } from "../segment/swap.ts";
 
 /**
- * Takes a segment out of the log, durably: its files get names that no log has. The `.log` goes first, and
- * for certain, as the rest is stray without it: one that a power cut brought back without its `.txnindex`
- * would have no aborted transactions (X6). Returns the new paths. Throws DiskError.
+ * Durably removes a segment from the log by renaming its files to `.deleted`, and returns the new
+ * paths. The rename of the `.log` file is fsynced first. Otherwise a power loss could bring the
+ * segment back without its `.txnindex`, which would expose aborted records (invariant
+ * `no-aborted-reads`). Throws DiskError.
  */
 export async function markDeleted(
   disk: Disk,
@@ -23,7 +24,7 @@ export async function markDeleted(
       await disk.rename(path, `${path}${DELETED_SUFFIX}`);
       paths.push(`${path}${DELETED_SUFFIX}`);
     } catch (error) {
-      // Not every segment has a transaction index, and the first one no snapshot.
+      // Not every segment has a transaction index, and the first one has no snapshot.
       if (!isNotFound(error)) throw error;
     }
     if (suffix === ".log") await disk.syncDir(directory);
@@ -31,7 +32,7 @@ export async function markDeleted(
   return paths;
 }
 
-/** Files of a log that are marked as deleted and wait for file.delete.delay.ms. */
+/** Deletes a log's `.deleted` files once file.delete.delay.ms has passed. */
 export class DeletedFiles {
   readonly #disk: Disk;
   readonly #timers: TimerQueue;
@@ -59,7 +60,10 @@ export class DeletedFiles {
     this.#waiting.add(timer);
   }
 
-  /** What still waits is removed when the log is opened the next time. */
+  /**
+   * Cancels the pending deletions and waits for those in progress. Recovery deletes the remaining
+   * files when the log is next opened.
+   */
   async close(): Promise<void> {
     for (const timer of this.#waiting) timer.cancel();
     this.#waiting.clear();
@@ -71,7 +75,7 @@ export class DeletedFiles {
       for (const path of paths) await removeFile(this.#disk, path);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      // Nothing hangs on it but the room: the next start tries again.
+      // This only wastes disk space. The next startup retries.
       this.#logger.warn({ error }, "a deleted segment's file could not be removed");
     }
   }

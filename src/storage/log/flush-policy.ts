@@ -1,25 +1,33 @@
 import { assert } from "../../base/assert.ts";
 import type { LogConfig } from "../segment/log-config.ts";
 
-/** Data unsynced for more than this many flush intervals counts for nothing (R4). */
+/**
+ * Once data has been unsynced for this many flush.ms intervals, only flushed data may be
+ * acknowledged.
+ */
 const STALE_INTERVALS = 2;
 
 /**
- * What a flush policy makes of the written and flushed marks (R4): which of them an ack may rely on,
- * and when a sync is due. Pure; the log writer tells it what happens.
+ * Applies flush.messages and flush.ms to a log's written and flushed offsets. It decides when an
+ * fsync is due and up to which offset writes may be acknowledged (rule `flush-on-followers`). It
+ * performs no I/O: the LogWriter reports writes and fsyncs to it.
  */
 export class FlushPolicy {
   #flushMessages: number;
   #flushMs: number;
   #writtenEndOffset: number;
   #flushedEndOffset: number;
-  /** Ends of the batches that are written and not flushed; kept only where a count asks for borders. */
+  /**
+   * End offsets of the written but unflushed batches. Tracked only if flush.messages is finite and
+   * greater than 1.
+   */
   #unflushedEnds: number[] = [];
-  /** What is flushed, or will be by a sync that is under way. */
+  /** End offset of the data that is flushed or covered by an fsync in flight. */
   #coveredEndOffset: number;
   /**
-   * When the first byte was written of what each sync under way covers that none before it does, oldest
-   * first; the last is of what none covers. null: there is none.
+   * Time of the oldest write covered by each fsync in flight (and by no earlier one), oldest first.
+   * The last element is for the writes that no fsync covers yet. Null means that there is no such
+   * write.
    */
   #oldestMs: (number | null)[] = [null];
 
@@ -43,24 +51,28 @@ export class FlushPolicy {
     return this.#flushMs;
   }
 
-  /** Whether a count of messages asks for syncs. */
+  /** Whether flush.messages is set. */
   get isCounting(): boolean {
     return this.#flushMessages !== Infinity;
   }
 
-  /** When the first byte that is not flushed was written; null: all is flushed. */
+  /** Time of the oldest unflushed write, or null if everything is flushed. */
   get oldestUnflushedMs(): number | null {
     return this.#oldestMs.find((ms) => ms !== null) ?? null;
   }
 
-  /** The same of what no sync covers, ended or under way. */
+  /**
+   * Time of the oldest write that is neither flushed nor covered by an fsync in flight, or null if
+   * there is none.
+   */
   get oldestUncoveredMs(): number | null {
     return this.#oldestMs.at(-1) ?? null;
   }
 
   /**
-   * The borders of what is unflushed now are not known for a new count: flushed counts until a sync. False: it is the
-   * same policy.
+   * Applies a new config and returns whether the policy changed. The boundaries of the currently
+   * unflushed batches may be unknown, so under a new flush.messages only flushed data may count as
+   * safe until the next fsync.
    */
   maybeUpdate({ flushMessages, flushMs }: Pick<LogConfig, "flushMessages" | "flushMs">): boolean {
     if (flushMessages === this.#flushMessages && flushMs === this.#flushMs) return false;
@@ -70,7 +82,7 @@ export class FlushPolicy {
     return true;
   }
 
-  /** The batches that end there are in the page cache. */
+  /** Records that the batches ending at the given offsets have been written to the page cache. */
   wrote(batchEnds: readonly number[], nowMs: number): void {
     if (this.#keepsEnds()) for (const end of batchEnds) this.#unflushedEnds.push(end);
     this.#writtenEndOffset = batchEnds.at(-1) ?? this.#writtenEndOffset;
@@ -78,8 +90,8 @@ export class FlushPolicy {
   }
 
   /**
-   * A sync starts, perhaps beside others; it covers what is written now. Returns the offset to give to
-   * `flushed`.
+   * Records the start of an fsync that covers everything written so far. Others may be in flight.
+   * Returns the offset to pass to `flushed`.
    */
   startFlush(): number {
     this.#oldestMs.push(null);
@@ -87,7 +99,10 @@ export class FlushPolicy {
     return this.#writtenEndOffset;
   }
 
-  /** The sync that has started first of those under way has succeeded; it covers all below the offset. */
+  /**
+   * Records that the oldest fsync in flight has succeeded, making everything below `endOffset`
+   * durable.
+   */
   flushed(endOffset: number): void {
     assert(this.#oldestMs.length > 1, "what is flushed has started to be");
     this.#flushedEndOffset = endOffset;
@@ -96,21 +111,29 @@ export class FlushPolicy {
     this.#unflushedEnds = keptIndex === -1 ? [] : this.#unflushedEnds.slice(keptIndex);
   }
 
-  /** Nothing is known to be durable from the offset on (what recovery found after the checkpoint). */
+  /**
+   * Treats everything from `endOffset` on as unflushed, such as the data that recovery found above
+   * the recovery point.
+   */
   distrustFrom(endOffset: number, nowMs: number): void {
     this.#flushedEndOffset = Math.min(this.#flushedEndOffset, endOffset);
     this.#coveredEndOffset = Math.min(this.#coveredEndOffset, endOffset);
     if (this.#flushedEndOffset < this.#writtenEndOffset) this.#oldestMs[0] = nowMs;
   }
 
-  /** Whether the count of messages that no sync covers, ended or under way, asks for one. */
+  /**
+   * Whether at least flush.messages written messages are not covered by any fsync, completed or in
+   * flight.
+   */
   isFlushDue(): boolean {
     return this.#writtenEndOffset - this.#coveredEndOffset >= this.#flushMessages;
   }
 
   /**
-   * What an ack may rely on: min(written, flushed + N - 1) cut down to a batch border; only what is
-   * flushed once data is overdue. So it can step back; a high watermark must not follow it then.
+   * Returns the offset up to which writes may be acknowledged: min(written, flushed +
+   * flush.messages - 1), rounded down to a batch boundary. It falls back to the flushed offset
+   * while an fsync is overdue under flush.ms. The value can therefore decrease, and the high
+   * watermark must not follow it down.
    */
   safeEndOffset(nowMs: number): number {
     const { oldestUnflushedMs } = this;

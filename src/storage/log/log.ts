@@ -52,17 +52,28 @@ export type {
 } from "../segment/log-config.ts";
 
 /**
- * One partition's log: Kafka's segment files, one writer, many readers.
+ * The log of one partition, stored in Kafka's segment format. It has one writer and any number of
+ * readers.
  *
- * Three marks: what was appended (`logEndOffset`), what is in the page cache (`writtenEndOffset`: it
- * survives the process) and what survives the power (`flushedEndOffset`). `safeEndOffset` is the one
- * that acknowledgements and high watermarks may rely on: R4.
+ * Data passes three offsets:
+ * - `logEndOffset`: appended in memory.
+ * - `writtenEndOffset`: in the page cache, so it survives a process crash.
+ * - `flushedEndOffset`: fsynced, so it survives a power loss.
+ *
+ * Acknowledgements and the high watermark use `safeEndOffset`, which the flush policy derives from
+ * the last two (rule `flush-on-followers`).
  */
 export class Log {
   readonly directory: string;
-  /** Who writes segments anew, beside the log, does it here: one at a time. */
+  /**
+   * Serializes the jobs that rewrite segments (compaction and repair), because they use the same
+   * temporary file names.
+   */
   readonly rewrites = new Mailbox();
-  /** Whether what is damaged is being fetched: who reads it is told to ask again. */
+  /**
+   * Whether corrupt ranges are being fetched from another replica. While true, reading them fails
+   * with a retriable error.
+   */
   awaitsRepair = false;
   readonly #dependencies: LogDependencies;
   readonly #segmentDependencies: SegmentDependencies;
@@ -70,7 +81,7 @@ export class Log {
   readonly #options: LogOptions;
   readonly #reads: LogReads;
   readonly #tail: LogTail;
-  /** Made when it is first wanted: most logs of a wide topic never change but by appends. */
+  /** Created on first use, because most logs are only ever appended to. */
   #madeChanges: LogChanges | null = null;
   #config: LogConfig;
   #listener: LogListener | null = null;
@@ -101,9 +112,9 @@ export class Log {
   }
 
   /**
-   * Opens the log in the directory, or makes it, and recovers what a crash has left: afterwards all
-   * that is below `logEndOffset` is durable. What is damaged where it was durable is left alone, and
-   * reads of it are refused (R10). Throws DiskError.
+   * Opens the log in `options.directory` and recovers it after a crash. Afterwards everything below
+   * `logEndOffset` is durable. Corruption below the recovery point is left in place, and reads of
+   * it fail until it is repaired. Throws DiskError.
    */
   static async open(dependencies: LogDependencies, options: LogOptions): Promise<Log> {
     const segmentDependencies = segmentDependenciesOf(dependencies, options);
@@ -119,13 +130,16 @@ export class Log {
     return log;
   }
 
-  /** The log of a directory that is known not to exist. No I/O: that is made with the first write. */
+  /**
+   * Creates a log whose directory is known not to exist. Performs no I/O: the first write creates
+   * the directory.
+   */
   static create(dependencies: LogDependencies, options: LogOptions): Log {
     const segmentDependencies = segmentDependenciesOf(dependencies, options);
     return new Log(dependencies, segmentDependencies, options, emptyLog(options));
   }
 
-  /** For those who read and maintain the log; it changes by the log's own methods. */
+  /** The log's segments, for reads and maintenance. Modify them only through the methods of Log. */
   get segments(): LogSegments {
     return this.#state.segments;
   }
@@ -138,84 +152,88 @@ export class Log {
     return this.#state.logStartOffset;
   }
 
-  /** The offset that the next record gets. */
+  /** The offset that the next appended record gets. */
   get logEndOffset(): number {
     return this.#state.logEndOffset;
   }
 
-  /** All below it is in the page cache: it survives the death of the process (R1). */
+  /** Everything below this offset is in the page cache and survives a process crash. */
   get writtenEndOffset(): number {
     return this.#state.writer.writtenEndOffset;
   }
 
-  /** All below it is synced: it survives a power cut. */
+  /** Everything below this offset is fsynced and survives a power loss. */
   get flushedEndOffset(): number {
     return this.#state.writer.flushedEndOffset;
   }
 
-  /** Of batches that were appended and that no sync has covered: a power cut takes them. */
+  /** Size of the appended batches that are not fsynced yet and could be lost in a power loss. */
   get unsyncedBytes(): number {
     return this.#state.writer.unsyncedBytes;
   }
 
   /**
-   * What the flush policy counts as safe now (R4). It steps back when data has waited too long for
-   * its sync (flush.ms), so a high watermark takes the greatest value it has seen.
+   * The offset up to which the flush policy allows acknowledgements (rule `flush-on-followers`). It
+   * decreases while an fsync is overdue under flush.ms, so the high watermark must use the largest
+   * value seen.
    */
   get safeEndOffset(): number {
     return this.#state.writer.safeEndOffset;
   }
 
-  /** -1: nothing was ever appended. */
+  /** The latest leader epoch in the log, or -1 if there is none. */
   get latestLeaderEpoch(): number {
     return this.#state.epochs.latestEpoch;
   }
 
   /**
-   * Set once a write or sync has failed, or when the log was found damaged: for ever (R9), unless there
-   * was no room and `heal` finds that there is again.
+   * The disk error that failed the log, or null. A failure is permanent (rule
+   * `fsync-failure-is-final`), unless it was a resource shortage and `recover` succeeds.
    */
   get failure(): DiskError | null {
     return this.#state.failure;
   }
 
-  /** What cannot be read of it, as far as that is known, oldest first (R10). */
+  /** The known corrupt ranges that end above the log start offset, oldest first. */
   get damage(): readonly DamagedStretch[] {
     const all = this.segments.list.flatMap(({ damage }) => damage.all);
     return all.filter(({ endOffset }) => endOffset > this.logStartOffset);
   }
 
-  /** Whether its files are being cut or repaired: it takes no batches then. */
+  /** Whether a truncation or repair is modifying the files. Appends are rejected meanwhile. */
   get isCutting(): boolean {
     return this.#madeChanges?.isCutting === true;
   }
 
-  /** Whether replicas may have different batches of it, each as it was compacted. */
+  /**
+   * Whether the log is or was compacted, so that replicas may hold different batches for the same
+   * offsets.
+   */
   get isCompacted(): boolean {
     return this.#config.cleanupPolicy.compacts || (this.#options.cleanedOffset ?? 0) > 0;
   }
 
-  /** Where its segments begin, oldest first. */
+  /** Base offsets of the segments, ascending. */
   get segmentBaseOffsets(): readonly number[] {
     return this.segments.list.map((segment) => segment.baseOffset);
   }
 
-  /** Of all segments, with what is not written yet. */
+  /** Total size of all segments, including batches that are not written yet. */
   get sizeBytes(): number {
     return this.segments.list.reduce((sum, segment) => sum + segment.sizeBytes, 0);
   }
 
-  /** Oldest first. Throws as `read` does. */
+  /** Returns a summary of each segment, oldest first. Throws the same errors as `read`. */
   async segmentSummaries(): Promise<readonly SegmentSummary[]> {
     return await this.#reads.segmentSummaries();
   }
 
-  /** What a snapshot taken now holds. */
+  /** Returns the current producer state as snapshot entries. */
   producerEntries(): readonly ProducerSnapshotEntry[] {
     return this.#state.producers.snapshot();
   }
 
-  /** One listener; a new one replaces it. */
+  /** Sets the log's only listener, replacing any previous one. */
   setListener(listener: LogListener): void {
     this.#listener = listener;
   }
@@ -226,15 +244,19 @@ export class Log {
   }
 
   /**
-   * Appends one whole batch, synchronously: checks it against its producer's last batches, gives it
-   * offsets and stamps them into `batch`, and copies it: its memory is the caller's again.
-   * A client's batch has passed `validateClientBatch`; the leader epoch never falls.
+   * Appends one batch as the leader, synchronously. It validates the batch against the producer
+   * state, writes the assigned offsets and leader epoch into `batch`, and queues a copy, so the
+   * caller may reuse the buffer. A client's batch must have passed `validateClientBatch`, and the
+   * leader epoch must not decrease.
+   *
    * Throws KafkaError OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TIMESTAMP,
-   * RECORD_LIST_TOO_LARGE, KAFKA_STORAGE_ERROR, NOT_LEADER_OR_FOLLOWER (closed, or being repaired).
+   * RECORD_LIST_TOO_LARGE, KAFKA_STORAGE_ERROR, or NOT_LEADER_OR_FOLLOWER if the log is closed or
+   * being repaired.
    */
   append(batch: Buffer, options: LogAppendOptions): LogAppendResult {
     this.refuseUnlessUsable();
-    // What is damaged may be a producer's last batch: its repeat would be taken for a new one (X2).
+    // A corrupt range may hold a producer's last batch, so a retry of it would be appended as a
+    // duplicate.
     const hidesProducers = this.awaitsRepair && this.#state.hasPassedDamage;
     if (this.isCutting || (hidesProducers && batchProducerId(batch) >= 0)) {
       throw new KafkaError("NOT_LEADER_OR_FOLLOWER", "the log is being repaired");
@@ -268,10 +290,10 @@ export class Log {
   }
 
   /**
-   * Appends one whole batch as the leader's log has it, synchronously, with the offsets and the leader epoch
-   * that are in it, and copies it. Its CRC was checked. It begins at the log's end, or above it where the
-   * leader's log was compacted, and no epoch falls. Throws KafkaError KAFKA_STORAGE_ERROR,
-   * NOT_LEADER_OR_FOLLOWER (closed).
+   * Appends a copy of one batch fetched from the leader, synchronously, keeping its offsets and
+   * leader epoch. The caller has verified the CRC. The batch must start at the log end offset (or
+   * above it, if the leader's log is compacted), and its epoch must not decrease. Throws KafkaError
+   * KAFKA_STORAGE_ERROR, or NOT_LEADER_OR_FOLLOWER if the log is closed.
    */
   appendReplicated(batch: Buffer): void {
     this.refuseUnlessUsable();
@@ -283,16 +305,22 @@ export class Log {
   }
 
   /**
-   * Whole batches from the one that contains `offset` on, all below `endOffset`, and of them only what
-   * is written; at most `maxBytes`, but one batch at least with `minOneBatch`. Comes to an end at the
-   * end of a segment: an empty answer means that there is nothing (yet) below `endOffset`.
-   * Throws KafkaError OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR, NOT_LEADER_OR_FOLLOWER.
+   * Reads complete batches, starting with the one that contains `offset` and staying below both
+   * `endOffset` and `writtenEndOffset`. Returns at most `maxBytes`, except that `minOneBatch`
+   * forces at least one batch. A read never crosses a segment boundary. An empty result means that
+   * no more data is available (or that the first batch is too large).
+   *
+   * Throws KafkaError OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR or
+   * NOT_LEADER_OR_FOLLOWER.
    */
   read(options: LogReadOptions): Promise<LogReadResult> {
     return this.#reads.read(options);
   }
 
-  /** The first record below `endOffset` with that timestamp or a later one. Throws as `read` does. */
+  /**
+   * Returns the first record below `endOffset` with a timestamp at or after `timestampMs`, or null.
+   * Throws the same errors as `read`.
+   */
   async findByTimestamp(
     timestampMs: bigint,
     endOffset: number,
@@ -301,37 +329,50 @@ export class Log {
     return await this.#reads.findByTimestamp(timestampMs, endOffset, offload);
   }
 
-  /** The first record below `endOffset` with the greatest timestamp (KIP-734). Throws as `read` does. */
+  /**
+   * Returns the first record below `endOffset` that has the max timestamp (KIP-734), or null.
+   * Throws the same errors as `read`.
+   */
   async findMaxTimestamp(endOffset: number, offload: Offload): Promise<TimestampedOffset | null> {
     return await this.#reads.findMaxTimestamp(endOffset, offload);
   }
 
-  /** The leader epoch that wrote, or will write, the offset; -1 when it is not known. */
+  /**
+   * Returns the leader epoch that contains the offset (the latest epoch for offsets past the end),
+   * or -1 if it is unknown.
+   */
   leaderEpochAt(offset: number): number {
     return this.#state.epochs.epochAt(offset);
   }
 
-  /** Kafka's answer to OffsetForLeaderEpoch (KIP-101, KIP-279); both -1 when there is none. */
+  /**
+   * Computes the OffsetForLeaderEpoch result (KIP-101, KIP-279). Both fields are -1 if the epoch is
+   * unknown.
+   */
   endOffsetForEpoch(epoch: number): { leaderEpoch: number; endOffset: number } {
     return this.#state.epochs.endOffsetFor(epoch, this.logEndOffset);
   }
 
   /**
-   * Where the oldest transaction begins that is open, or whose marker lies at or above the high
-   * watermark; null: there is none, all below the high watermark is stable (X7).
+   * Returns the first offset of the oldest transaction that is open or whose marker is at or above
+   * the high watermark. Returns null if there is none, in which case the last stable offset equals
+   * the high watermark.
    */
   firstUnstableOffset(highWatermark: number): number | null {
     return this.#state.producers.firstUnstableOffset(highWatermark);
   }
 
-  /** Forgets what `firstUnstableOffset` needs no more: it may be that nobody ever asks. */
+  /**
+   * Drops the completed transactions below the high watermark, so that they do not pile up if
+   * `firstUnstableOffset` is never called.
+   */
   forgetTransactionsBelow(highWatermark: number): void {
     this.#state.producers.forgetEndedBelow(highWatermark);
   }
 
   /**
-   * The transactions with records in the range that were aborted (X6), in the order of their markers.
-   * Throws as `read` does.
+   * Returns the aborted transactions that overlap the offset range, in marker order. Throws the
+   * same errors as `read`.
    */
   async abortedTransactions(
     startOffset: number,
@@ -340,25 +381,32 @@ export class Log {
     return await this.#reads.abortedTransactions(startOffset, endOffset);
   }
 
-  /** The greatest producer id that any of its batches since the oldest producer snapshot has, or -1. */
+  /** The largest producer id that the log's producer state has seen since it was loaded, or -1. */
   get greatestProducerId(): number {
     return this.#state.producers.greatestProducerId;
   }
 
-  /** Forgets idempotent producers that have not been heard of for so long. */
+  /**
+   * Expires the idempotent producers that have not written for `idleMs`
+   * (producer.id.expiration.ms).
+   */
   expireProducers(idleMs: number): void {
     this.#state.producers.removeSeenBefore(this.#dependencies.clock.nowMs() - idleMs);
   }
 
-  /** Resolves when all that was appended before is durable. Throws KafkaError KAFKA_STORAGE_ERROR. */
+  /**
+   * Resolves once everything appended before the call is durable. Throws KafkaError
+   * KAFKA_STORAGE_ERROR.
+   */
   async flush(): Promise<void> {
     this.refuseUnlessUsable();
     await this.#state.writer.flush(this.logEndOffset);
   }
 
   /**
-   * Takes no more batches, writes and syncs what there is, and leaves the directory so that the next
-   * start with `isClean` need not scan it. After a failure it only closes the files. Idempotent.
+   * Shuts the log down cleanly: rejects further appends, flushes, and writes the indexes and a
+   * producer snapshot, so that the next open with `isClean` needs no scan. A failed log only closes
+   * its files. Idempotent.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close(true);
@@ -366,26 +414,35 @@ export class Log {
   }
 
   /**
-   * Closes the files and leaves the rest as it is: the log is deleted, or moved aside. Who waits for a
-   * flush is refused with NOT_LEADER_OR_FOLLOWER.
+   * Closes the files without flushing, for a log that is about to be deleted or set aside. Pending
+   * flushes fail with NOT_LEADER_OR_FOLLOWER.
    */
   abandon(): Promise<void> {
     this.#closing ??= this.#close(false);
     return this.#closing;
   }
 
-  /** Its directory is offline because another file in it has failed (R9). */
+  /**
+   * Fails the log because of a disk error elsewhere, for example one that took its log directory
+   * offline.
+   */
   fail(error: DiskError): void {
     this.#state.writer.fail(error);
   }
 
-  /** Begins a new segment now, whose file is made at once; false when the active one is empty. */
+  /**
+   * Rolls a new segment and starts creating its file. Returns false, and does nothing, if the
+   * active segment is empty or a truncation is in progress.
+   */
   rollSegment(): boolean {
     this.refuseUnlessUsable();
     return !this.isCutting && this.#state.maybeRoll();
   }
 
-  /** Resolves when the segment takes no more and is durable as a whole; false: not now. Throws KafkaError. */
+  /**
+   * Makes the segment inactive, rolling it if necessary, and resolves once it is fully durable.
+   * Returns false if it cannot be rolled now. Throws KafkaError.
+   */
   async retireSegment(segment: Segment): Promise<boolean> {
     if (segment === this.segments.active && !this.rollSegment()) return false;
     await this.#state.writer.whenFinished(segment);
@@ -393,9 +450,10 @@ export class Log {
   }
 
   /**
-   * Moves the log's start up to the offset: readers see it at once. Whole inactive segments below it go;
-   * their files are removed after file.delete.delay.ms. When it resolves no crash brings those back; the
-   * manager's checkpoint does so for the rest. The caller has checked it against the high watermark (S13).
+   * Advances the log start offset, which takes effect for reads at once, and deletes the inactive
+   * segments that are entirely below it. Once this resolves, a crash cannot bring those segments
+   * back. The exact offset is durable only after the LogManager has checkpointed it. The caller
+   * must ensure that `offset` is at most the high watermark (invariant `delete-only-committed`).
    * Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   async advanceLogStartOffset(offset: number): Promise<void> {
@@ -407,8 +465,9 @@ export class Log {
   }
 
   /**
-   * Retention: removes the inactive segments that end at or below the offset, and moves the log's start
-   * behind them. Returns how many. The rest is as with `advanceLogStartOffset`.
+   * Deletes the inactive segments that end at or below `offset`, advances the log start offset past
+   * them, and returns their number. The files are removed after file.delete.delay.ms. `reason` is
+   * for the log message. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   async removeSegmentsBelow(offset: number, reason: string): Promise<number> {
     this.refuseUnlessUsable();
@@ -418,9 +477,9 @@ export class Log {
   }
 
   /**
-   * Takes what a compaction has made of some segments for them (S14, S15). `putInPlace` moves the files,
-   * while nobody reads the old ones, and returns those that wait for their removal. false: one of the
-   * segments is no longer there. Throws KafkaError KAFKA_STORAGE_ERROR.
+   * Replaces consecutive inactive segments with their compacted version. `swapFiles` runs while no
+   * read uses the old segments. It renames the files and returns the paths to delete later. Returns
+   * false if one of the segments is no longer in the log. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   replaceSegments(
     old: readonly Segment[],
@@ -430,8 +489,9 @@ export class Log {
   }
 
   /**
-   * The same for one segment, some of whose damage is repaired; what is left is damaged still. What producers
-   * and transactions it has hidden from a recovery is found out, and nothing is appended meanwhile.
+   * Replaces a segment with its repaired version, like `replaceSegments`. `remaining` lists the
+   * ranges that are still corrupt. If recovery had to skip corrupt batches, the producer state is
+   * rebuilt, and appends are rejected meanwhile.
    */
   async replaceDamaged(
     old: Segment,
@@ -443,39 +503,46 @@ export class Log {
     return isReplaced;
   }
 
-  /** Its segments from the offset on become others', compacted or not. Throws DiskError. */
+  /**
+   * Durably lowers the cleaner checkpoint to `offset`, before repair replaces the segments from
+   * there on with another replica's. Throws DiskError.
+   */
   async forgetCleaning(offset: number): Promise<void> {
     await this.#options.forgetCleaning?.(offset);
   }
 
   /**
-   * Runs the task when no change of the segments goes on, and lets none begin before it is over: no
-   * truncation above all. Throws what the task throws, and KafkaError KAFKA_STORAGE_ERROR.
+   * Runs `task` while no truncation, segment deletion or segment replacement can run. Throws the
+   * task's error, or KafkaError KAFKA_STORAGE_ERROR.
    */
   undisturbed<T>(task: () => Promise<T>): Promise<T> {
     return this.#changes().undisturbed(task);
   }
 
   /**
-   * Cuts off all batches that reach the offset or lie beyond it, durably, so that no power cut brings
-   * them back. Afterwards the log's end is where the last batch that stays ends, and producers and leader
-   * epochs are as they were there (S10, S11). The partition's one writer calls it and appends nothing
-   * meanwhile. Throws KafkaError KAFKA_STORAGE_ERROR.
+   * Durably removes all batches that contain offsets at or above `endOffset`. Afterwards the log
+   * ends after the last remaining batch, and the producer state and leader epoch cache match that
+   * point. The caller must not append until this resolves. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   truncateTo(endOffset: number): Promise<void> {
     return this.#changes().truncateTo(endOffset);
   }
 
-  /** Removes all there is, durably; the log is empty and goes on at the offset. Else as `truncateTo`. */
+  /**
+   * Durably removes all batches and restarts the empty log at `offset`. The caller must not append
+   * until this resolves. Throws KafkaError KAFKA_STORAGE_ERROR.
+   */
   truncateFullyAndStartAt(offset: number): Promise<void> {
     return this.#changes().truncateFullyAndStartAt(offset);
   }
 
   /**
-   * After a failure for want of room: forgets what is in memory, recovers the directory in place, and
-   * the log takes batches again. Whoever waited for what was not written has been refused. Does nothing
-   * unless the log has failed. Throws DiskError, and the log stays failed: the failure itself when it is
-   * final (R9), or what went wrong now.
+   * Brings the log back after a resource shortage such as a full disk: discards the in-memory state
+   * and recovers from the files. Callers that were waiting for the unwritten batches have already
+   * received errors. Does nothing if the log has not failed.
+   *
+   * Throws DiskError, leaving the log failed, if the original failure is permanent or the recovery
+   * fails.
    */
   async heal(): Promise<void> {
     if (this.failure === null || this.#isClosed) return;
@@ -511,7 +578,7 @@ export class Log {
       timers: this.#dependencies.timers,
       parentSync: this.#parentSync,
       random: this.#dependencies.random,
-      // Of one that has been replaced, or is not in its place yet, nobody needs to hear.
+      // Ignore events from a state that has been replaced or is not installed yet.
       onAdvance: () => {
         if (this.#state === state) this.#listener?.onAdvance();
       },
@@ -531,7 +598,8 @@ export class Log {
 
   async #close(isOrderly: boolean): Promise<void> {
     this.#isClosed = true;
-    // Whoever is in the middle of a change must not wait for a sync that we no longer want.
+    // Stop the writer first, so that a change in progress does not wait for an fsync that is no
+    // longer needed.
     if (!isOrderly) this.#state.writer.stop();
     await this.#changes().close();
     try {
@@ -560,7 +628,10 @@ export class Log {
     this.#listener?.onFailure(error);
   }
 
-  /** Throws KafkaError KAFKA_STORAGE_ERROR, NOT_LEADER_OR_FOLLOWER (closed). */
+  /**
+   * Throws KafkaError KAFKA_STORAGE_ERROR if the log has failed, or NOT_LEADER_OR_FOLLOWER if it is
+   * closed.
+   */
   refuseUnlessUsable(): void {
     if (this.failure !== null) {
       throw new KafkaError("KAFKA_STORAGE_ERROR", this.failure.message, { cause: this.failure });

@@ -16,7 +16,7 @@ import type { AbortedTransaction } from "../format/txn-index.ts";
 
 const NO_BYTES = Buffer.alloc(0);
 
-/** What a log's readers see of it: looked up anew for each read. */
+/** The view of a Log that reads need. Its values change, so each read fetches them again. */
 export interface ReadableLog {
   readonly segments: LogSegments;
   readonly logStartOffset: number;
@@ -24,11 +24,17 @@ export interface ReadableLog {
   readonly writtenEndOffset: number;
   readonly awaitsRepair: boolean;
   leaderEpochAt(offset: number): number;
-  /** Throws KafkaError KAFKA_STORAGE_ERROR, NOT_LEADER_OR_FOLLOWER. */
+  /**
+   * Throws KafkaError KAFKA_STORAGE_ERROR if the log has failed, or NOT_LEADER_OR_FOLLOWER if it is
+   * closed.
+   */
   refuseUnlessUsable(): void;
 }
 
-/** Reading and searching a log; `Log` says what each promises. */
+/**
+ * The read path of a log: fetches, timestamp lookups and aborted transaction lookups. See the Log
+ * methods of the same names for their contracts.
+ */
 export class LogReads {
   readonly #clock: Clock;
   readonly #log: ReadableLog;
@@ -78,7 +84,7 @@ export class LogReads {
     endOffset: number,
     offload: Offload,
   ): Promise<TimestampedOffset | null> {
-    // Record timestamps are clamped to the safe range as well.
+    // Record timestamps are clamped to the safe integer range too.
     const target = Math.min(Math.max(Number(timestampMs), -1), Number.MAX_SAFE_INTEGER);
     const dependencies = { clock: this.#clock, offload };
     return await this.#reading(() =>
@@ -103,7 +109,7 @@ export class LogReads {
         for (const aborted of await segment.abortedTransactions()) {
           const { firstOffset, lastOffset, lastStableOffset } = aborted;
           if (lastOffset >= startOffset && firstOffset < endOffset) found.push(aborted);
-          // No later marker ends a transaction that began before the end of the range.
+          // No later marker can end a transaction that started before `endOffset`.
           if (lastStableOffset >= endOffset) return found;
         }
       }
@@ -147,11 +153,12 @@ export class LogReads {
         return await task();
       } catch (error) {
         if (isDamage(error) && this.#log.awaitsRepair) {
-          // Clients look for the leader then, and ask again.
+          // This error is retriable: clients refresh their metadata and fetch again.
           throw new KafkaError("NOT_LEADER_OR_FOLLOWER", error.message, { cause: error });
         }
         if (!(error instanceof DiskError)) throw error;
-        // A segment may have left the log while it was read: what is there now has the answer.
+        // A segment may have been removed or replaced during the read. Retry on the current
+        // segments.
         if (list !== this.#log.segments.list) continue;
         this.#log.refuseUnlessUsable();
         throw new KafkaError("KAFKA_STORAGE_ERROR", `cannot read: ${error.message}`, {

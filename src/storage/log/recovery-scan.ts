@@ -12,28 +12,37 @@ import type { SegmentDependencies } from "../segment/segment.ts";
 import { scanIndexes } from "../segment/indexes.ts";
 import { TxnIndex } from "../format/txn-index.ts";
 
+/** The segment at which a recovery scan starts, and the state known up to that point. */
 export interface ScanStart {
-  /** Opens a segment's file, for who has to close it. Throws DiskError. */
+  /**
+   * Opens a segment's `.log` file. The caller of the scan is responsible for closing it. Throws
+   * DiskError.
+   */
   readonly open: (baseOffset: number) => Promise<DiskFile>;
   readonly segmentBases: readonly number[];
   readonly firstIndex: number;
-  /** Completed by the scan, as are the producers. */
+  /** The leader epoch cache so far. The scan updates it in place, and `producers` too. */
   readonly epochs: LeaderEpochs;
-  /** A batch below the durable point that says otherwise than the epochs is damaged. */
+  /**
+   * Whether `epochs` passed its checksum. If so, a batch below the recovery point that contradicts
+   * it is corrupt.
+   */
   readonly areEpochsCertain: boolean;
   readonly producers: StoredProducers;
 }
 
+/** The result of a recovery scan. */
 export interface LogScan {
   readonly segments: readonly ScannedSegment[];
-  /** null: the files end where the log ends. */
+  /** The point at which to truncate the log, or null if the files are valid to their end. */
   readonly cut: Cut | null;
 }
 
 /**
- * Checks all batches from a segment on. Below the durable point nothing ends the log: what is damaged
- * there, or missing, is noted and gone over (R10, S16). Above it the first batch that is not whole does,
- * even if good ones follow: a power cut leaves such holes (S3). The files stay open. Throws DiskError.
+ * Validates all batches from a given segment to the end of the log. Below the recovery point,
+ * corrupt or missing data is recorded and skipped (invariant `corruption-is-not-torn-tail`). Above
+ * it, the first invalid batch ends the log even if valid ones follow, because a power loss can
+ * leave such holes (invariant `recovery-yields-prefix`). Leaves the files open. Throws DiskError.
  */
 export async function scanSegments(
   dependencies: SegmentDependencies,
@@ -67,9 +76,11 @@ function promisesSyncs({ flushMessages, flushMs }: LogConfig): boolean {
 }
 
 /**
- * What a failed sync has lost is still shown by Linux, and counts as written: the next sync would succeed
- * and keep nothing of it (R9). So all that may not be durable is written once more, in large portions: the
- * very bytes that were checked, as a second read could bring others.
+ * Rewrites the batches above the recovery point in place, so that the next fsync really persists
+ * them. After a failed fsync, Linux keeps the lost pages in the page cache but marks them clean, so
+ * a later fsync would succeed without writing them (rule `fsync-failure-is-final`). It writes the
+ * exact bytes that were validated, in large chunks, because a second read could return different
+ * data.
  */
 class Rewriting {
   readonly #file: DiskFile;
@@ -81,7 +92,10 @@ class Rewriting {
     this.#file = file;
   }
 
-  /** Takes the next batch, which begins at `at` in `bytes`. */
+  /**
+   * Buffers the batch at index `at` of `bytes`. Returns a promise if the buffer is full and is
+   * being written.
+   */
   add(bytes: Buffer, at: number, position: number): "go on" | Promise<void> {
     const sizeBytes = batchSizeBytes(bytes, at);
     const endBytes = this.#byteCount + sizeBytes;
@@ -96,7 +110,7 @@ class Rewriting {
     return endBytes < CHUNK_BYTES ? "go on" : this.write();
   }
 
-  /** Writes what was taken; nothing is taken meanwhile. Throws DiskError. */
+  /** Writes the buffered batches. Do not call `add` until it resolves. Throws DiskError. */
   async write(): Promise<void> {
     const bytes = this.#portion.subarray(0, this.#byteCount);
     this.#byteCount = 0;
@@ -104,7 +118,11 @@ class Rewriting {
   }
 }
 
-/** A segment does not begin where the one before ends: because of compaction, or something is missing. */
+/**
+ * Handles an offset gap between two segments. Gaps left by compaction are accepted, and missing
+ * offsets below the recovery point are recorded as corrupt. Returns a truncation if the gap extends
+ * above the recovery point.
+ */
 function goOverGap(
   before: ScannedSegment,
   baseOffset: number,
@@ -121,7 +139,10 @@ function goOverGap(
   return { offset: before.nextOffset, reason, segment: null, nextIndex: index };
 }
 
-/** No bytes are left of these offsets, but they must not be passed over in silence, or used again. */
+/**
+ * Records offsets whose bytes are missing as a corrupt range, so that they are neither silently
+ * skipped nor reused.
+ */
 function addMissing(segment: ScannedSegment, endOffset: number, what: string): void {
   const { sizeBytes: position, nextOffset: offset } = segment;
   const reason = `${what} is missing`;
@@ -154,7 +175,8 @@ async function scanSegment(
       minLeaderEpoch: areEpochsCertain && baseOffset < durableOffset ? -1 : epochs.latestEpoch,
       epochAt: (offset) =>
         areEpochsCertain && offset < durableOffset ? epochs.epochAt(offset) : -1,
-      // The active segment is never compacted; the others may be, before that is known here.
+      // The active segment is never compacted. Older ones may be, even if the cleaner checkpoint
+      // does not show it yet.
       gaplessFrom:
         config.cleanupPolicy.compacts && nextBase !== undefined ? Infinity : durableOffset,
       borderOffset: durableOffset,

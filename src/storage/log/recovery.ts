@@ -40,24 +40,28 @@ import { loadIndexes, type SegmentIndexes } from "../segment/indexes.ts";
 import { completeSwaps } from "../segment/swap.ts";
 import { loadTxnIndex } from "../segment/transactions.ts";
 
-/** What a log begins its life with. */
+/** The state with which a log starts after recovery. */
 export interface RecoveredLog {
-  /** Ascending; the last one is active. Empty when nothing was ever written, or nothing is left. */
+  /**
+   * The segments in offset order. The last one is active. Empty if the directory has no segments.
+   */
   readonly segments: Segment[];
   readonly epochs: LeaderEpochs;
   readonly producers: ProducerState;
   readonly logEndOffset: number;
-  /** What is durable for certain. */
+  /** The offset below which the log is known to be durable. */
   readonly flushedEndOffset: number;
 }
 
 /**
- * Finds out what the log's directory holds, if it is there, and puts it in order (S3, S4, S6, S11, S16,
- * S17). After a clean stop only the end of the last segment is looked at. Otherwise
- * every batch from the segment with the recovery point on is checked, and the log is cut where the first
- * one at or above that point is not whole. What is damaged below it is kept and said (R10). No log ends
- * below its start. Every step may be repeated: a crash in between leaves a directory that the next
- * recovery brings to the same state. Throws DiskError when the disk fails.
+ * Loads a log from its directory, which may not exist, and repairs the effects of a crash.
+ *
+ * After a clean shutdown, only the tail of the last segment is checked. Otherwise all batches are
+ * validated, starting at the segment that contains the recovery point. The log is truncated at the
+ * first invalid batch at or above that point. Corruption below it is kept and logged (rule
+ * `repair-from-replica`). The log never ends below its log start offset.
+ *
+ * Recovery is idempotent: if it crashes, the next run reaches the same state. Throws DiskError.
  */
 export async function recoverLog(
   dependencies: SegmentDependencies,
@@ -66,7 +70,7 @@ export async function recoverLog(
   const found = await findLog(dependencies, options);
   if (found.logEndOffset >= (options.logStartOffset ?? 0)) return found;
   await beginAtStart(dependencies, options, found);
-  // It has been counted.
+  // The report has already counted this log.
   return await recoverLog({ ...dependencies, report: undefined }, { ...options, isClean: false });
 }
 
@@ -82,9 +86,9 @@ async function findLog(
   reportMissing(logger, options, files);
   for (const name of files.strayNames) await removeFile(disk, `${directory}/${name}`);
   if (files.segmentBases.length === 0) {
-    // Snapshots of a log that is not there must not be taken for those of its successor.
+    // Delete leftover snapshots, so that they are not applied to a new log in this directory.
     await removeSnapshots(disk, directory, files.snapshotOffsets);
-    // A process that was killed while it removed them has not made that durable.
+    // An earlier process may have deleted files here and crashed before making that durable.
     await disk.syncDir(directory);
     return emptyLog(options);
   }
@@ -107,8 +111,8 @@ async function findLog(
 }
 
 /**
- * Where no checkpoint says how far the log is durable: an orderly stop has synced all segments, so where one does
- * not follow the one before, no tail was torn.
+ * Infers a recovery point if none was checkpointed. A clean shutdown fsyncs all segments, so
+ * everything before the last segment is durable, and a gap there is not a torn tail.
  */
 function withSafePoint(options: LogOptions, { segmentBases }: LogFiles): LogOptions {
   const { isClean = false, recoveryPoint = 0 } = options;
@@ -116,14 +120,15 @@ function withSafePoint(options: LogOptions, { segmentBases }: LogFiles): LogOpti
   return isClean && recoveryPoint === 0 ? { ...options, recoveryPoint: lastBase } : options;
 }
 
+/** One recovery run over the files of a log. */
 class Recovery {
   readonly #dependencies: SegmentDependencies;
   readonly #options: LogOptions;
   readonly #files: LogFiles;
   readonly #recoveryPoint: number;
-  /** By segment: what hides producers from those that are worked out without it. */
+  /** Corrupt ranges skipped while replaying the producer state, by segment base offset. */
   readonly #passedDamage = new Map<number, readonly DamagedStretch[]>();
-  /** For the log that is found, some of them closed already. */
+  /** All files opened for the recovered log. Some may already be closed. */
   readonly #openFiles: DiskFile[] = [];
   #areEpochsWrong = false;
 
@@ -134,17 +139,20 @@ class Recovery {
     this.#recoveryPoint = options.recoveryPoint ?? 0;
   }
 
-  /** Whether the stored leader epochs were seen to contradict the batches. */
+  /** Whether the leader epoch checkpoint was found to contradict the batches. */
   get areEpochsWrong(): boolean {
     return this.#areEpochsWrong;
   }
 
-  /** After a failure: nobody gets the log, so nobody else closes its files. */
+  /** Closes all opened files after a failed recovery, since no Log takes ownership of them. */
   async release(): Promise<void> {
     await Promise.allSettled(this.#openFiles.map((file) => file.close()));
   }
 
-  /** null: this is not what a clean stop leaves, or its indexes or epochs cannot be trusted. */
+  /**
+   * Opens a cleanly shut down log without a full scan. Returns null if its tail, indexes or leader
+   * epochs fail validation.
+   */
   async openClean(stored: StoredEpochs): Promise<RecoveredLog | null> {
     const { epochs } = stored;
     const baseOffset = must(this.#files.segmentBases.at(-1), "there is a segment");
@@ -155,7 +163,7 @@ class Recovery {
       return null;
     }
     epochs.truncateFromEnd(end.logEndOffset);
-    // From now on it has a checksum.
+    // Rewrite the checkpoint, so that it gets a checksum.
     if (!stored.isCertain && epochs.entries.length > 0) epochs.markDirty();
     const producers = await this.#replayProducers(end.logEndOffset, Infinity);
     if (this.#passedDamage.size > 0) {
@@ -181,7 +189,10 @@ class Recovery {
     };
   }
 
-  /** Goes from the last index entry to the end of the last segment. */
+  /**
+   * Finds the log end offset by scanning the last segment from its last index entry. Returns null
+   * if validation fails.
+   */
   async #findEnd(
     file: DiskFile,
     baseOffset: number,
@@ -197,7 +208,8 @@ class Recovery {
     });
     if (indexes === null) return null;
     const entry = indexes.offsets.last();
-    // Without a checkpoint nobody knows whether a compaction has left the gap before the last batch.
+    // Without a checkpointed recovery point, a gap before the last batch of a compacted log may be
+    // legitimate.
     const isGapKnown =
       this.#recoveryPoint > baseOffset || !this.#options.config.cleanupPolicy.compacts;
     let leaderEpoch = epochs.epochAt(baseOffset - 1);
@@ -217,7 +229,8 @@ class Recovery {
       },
     );
     if (scan.damage !== null) return null;
-    // Not the latest of all: a Kafka leader notes its epoch when it is elected, before any batch of it.
+    // Do not compare with the latest epoch: a Kafka leader records its epoch on election, before it
+    // has any batches.
     if (leaderEpoch !== epochs.epochAt(scan.nextOffset - 1)) {
       this.#areEpochsWrong = !isCertain;
       return null;
@@ -230,7 +243,10 @@ class Recovery {
     return { logEndOffset: scan.nextOffset, indexes, sizeBytes };
   }
 
-  /** Checks all that may not have been flushed; without stored epochs, all there is. */
+  /**
+   * Recovers the log by validating everything that may be unflushed, or the whole log if there is
+   * no leader epoch checkpoint.
+   */
   async scan(stored: StoredEpochs | null): Promise<RecoveredLog> {
     const { segmentBases } = this.#files;
     const { firstIndex, epochs, isCertain } = await this.#chooseStart(stored);
@@ -259,7 +275,7 @@ class Recovery {
     };
   }
 
-  /** The segments of the log, the scanned ones with what is known of their damage. */
+  /** Builds the log's Segment objects, and attaches the corrupt ranges to the scanned ones. */
   async #reopen(
     firstIndex: number,
     scanned: readonly ScannedSegment[],
@@ -270,7 +286,8 @@ class Recovery {
     let snapshotOffset = -1;
     for (const [index, each] of scanned.entries()) {
       const options = this.#segmentOptions(each.baseOffset);
-      // Nothing is appended behind damage: where a batch begins there could not be told again.
+      // Never append directly after a corrupt range: a later scan could not reliably find where the
+      // new batches start.
       const isActive = each === last && each.stretches.at(-1)?.endPosition !== each.sizeBytes;
       const endOffset = scanned[index + 1]?.baseOffset ?? logEndOffset;
       if (!isActive) {
@@ -288,12 +305,16 @@ class Recovery {
         segments.push(Segment.active(this.#dependencies, next));
       }
     }
-    // Only now: until the borders have theirs, an older one is what the producers are known from.
+    // Delete old snapshots last. Until the segment boundaries have theirs, the producer state
+    // depends on an older one.
     await this.#removeOldSnapshots(logEndOffset, snapshotOffset);
     return segments;
   }
 
-  /** The segment that holds the recovery point, and the leader epochs that are known before the scan. */
+  /**
+   * Chooses the segment at which the scan starts, normally the one that contains the recovery
+   * point, and the leader epochs to trust before it.
+   */
   async #chooseStart(stored: StoredEpochs | null): Promise<{
     readonly firstIndex: number;
     readonly epochs: LeaderEpochs;
@@ -312,7 +333,7 @@ class Recovery {
     const file = await this.#dependencies.disk.open(this.#logPath(firstBase));
     try {
       const first = await readFirstHeader(file);
-      // A wrong digit in the file must not make good batches look damaged (E14).
+      // This checkpoint has no checksum. A bit flip in it must not make valid batches look corrupt.
       const isBelow = first !== null && batchLeaderEpoch(first) < epochs.latestEpoch;
       return isBelow && isBatchStart(first) ? fromStart : { firstIndex, epochs, isCertain };
     } finally {
@@ -344,12 +365,15 @@ class Recovery {
     report?.opened(parentDirectory(directory), outcome);
   }
 
-  /** Removes what cannot be kept, so that no later power cut brings it back. */
+  /**
+   * Deletes the segments and snapshots after the truncation point, and truncates the last remaining
+   * segment.
+   */
   async #cut(cut: Cut | null, logEndOffset: number): Promise<void> {
     const { disk } = this.#dependencies;
     const { directory } = this.#options;
     const gone = cut === null ? [] : this.#files.segmentBases.slice(cut.nextIndex);
-    // Newest first: a crash in between leaves no gap that a later start would take for the end.
+    // Delete newest first, so that a crash in between leaves no gap in the log.
     for (const baseOffset of gone.toReversed()) {
       await removeSegmentFiles(disk, directory, baseOffset);
     }
@@ -360,9 +384,9 @@ class Recovery {
   }
 
   /**
-   * Makes durable what the log is found to be, and what was cut, now, by a truncation or by a process that
-   * was killed in the middle of one: before anything is appended, as a power cut could put the old tail
-   * behind new batches.
+   * Fsyncs the last segment and the directory. This makes any truncation durable, whether done by
+   * this recovery, by `truncateTo` or by a process that crashed midway. It must precede the first
+   * append, or a power loss could bring the old tail back after the new batches.
    */
   async #settle({ file }: ScannedSegment): Promise<void> {
     await file.datasync();
@@ -370,8 +394,8 @@ class Recovery {
   }
 
   /**
-   * Makes a scanned segment durable that takes no more, with its new indexes and the producers as they
-   * are where the next one begins: the recovery point may pass it then. Closes it.
+   * Fsyncs and closes a scanned segment that becomes inactive, after writing its rebuilt indexes
+   * and the producer snapshot at its end. The recovery point may then pass it.
    */
   async #finish({ baseOffset, file, indexes, txns, producers }: ScannedSegment, endOffset: number) {
     const { disk } = this.#dependencies;
@@ -386,8 +410,8 @@ class Recovery {
   }
 
   /**
-   * The producers as they were at the offset, from a snapshot and the batches after it (S11). A damaged
-   * batch tells nothing of its producer, as in any other scan: it is noted, and repaired.
+   * Rebuilds the producer state at `endOffset` from the latest snapshot and the batches after it.
+   * Corrupt batches are skipped and recorded for repair.
    */
   async #replayProducers(endOffset: number, endIndex: number): Promise<StoredProducers> {
     const { disk, clock } = this.#dependencies;
@@ -430,12 +454,15 @@ class Recovery {
     return producers;
   }
 
-  /** Returns whether there were any. */
+  /** Deletes the producer snapshots above the log end offset. Returns whether there were any. */
   #removeSnapshotsAbove(logEndOffset: number): Promise<boolean> {
     return this.#removeSnapshots((offset) => offset > logEndOffset);
   }
 
-  /** Keeps the snapshots of the segments' borders and the newest, which may be one that we wrote. */
+  /**
+   * Deletes all producer snapshots except those at segment boundaries and the newest one, which may
+   * be the one just written at `writtenOffset`.
+   */
   async #removeOldSnapshots(logEndOffset: number, writtenOffset: number): Promise<void> {
     const bases = new Set(this.#files.segmentBases);
     const found = this.#files.snapshotOffsets.find((offset) => offset <= logEndOffset) ?? -1;

@@ -2,11 +2,11 @@ import { assert, must } from "../../base/assert.ts";
 import type { Segment } from "../segment/segment.ts";
 
 /**
- * The segments of a log, oldest first. Every change makes a new list, so a reader that took one sees
- * it through: a segment that left the log meanwhile stays open for those who hold it.
+ * The segments of a log, oldest first. The list is copy-on-write, so a read keeps a consistent view
+ * even if segments are added or removed meanwhile.
  */
 export class LogSegments {
-  /** Invariant: base offsets strictly increase; only the last one is active. */
+  /** Invariant: base offsets strictly increase, and only the last segment is active. */
   #list: readonly Segment[];
 
   constructor(list: readonly Segment[]) {
@@ -26,13 +26,13 @@ export class LogSegments {
     return must(this.#list[0], "there is a segment").baseOffset;
   }
 
-  /** From the segment that holds the offset on. */
+  /** Returns the segment that contains `offset` and all later ones. */
   from(offset: number): readonly Segment[] {
     const index = this.#list.findLastIndex((segment) => segment.baseOffset <= offset);
     return this.#list.slice(Math.max(0, index));
   }
 
-  /** Where the segment ends: where the next one begins, or the log ends. */
+  /** Returns the end offset of a segment: the next segment's base offset, or the log end offset. */
   endOffsetOf(segment: Segment, logEndOffset: number): number {
     const index = this.#list.indexOf(segment);
     assert(index !== -1, "the segment is one of the log's");

@@ -26,7 +26,7 @@ import { Segment, type SegmentDependencies } from "../segment/segment.ts";
 export interface LogStateDependencies extends SegmentDependencies {
   readonly timers: TimerQueue;
   readonly parentSync: DirectorySync;
-  /** For segment.jitter.ms; undefined: none. */
+  /** Source of randomness for segment.jitter.ms. Undefined disables jitter. */
   readonly random: Random | undefined;
   readonly onAdvance: () => void;
   readonly onFailure: (error: DiskError) => void;
@@ -37,22 +37,29 @@ export interface LogStateOptions {
   readonly topicId: Uuid | undefined;
   readonly config: LogConfig;
   readonly logStartOffset: number;
-  /** Whether the directory and its partition.metadata are known to be there, and durable. */
+  /** Whether the partition directory and its `partition.metadata` are known to exist durably. */
   readonly isDirectoryDurable: boolean;
 }
 
 /**
- * What a log is in memory from one recovery to the next: its segments, what is derived from their
- * batches, and the writer. A truncation and the healing after a full disk make a new one from the files.
+ * The in-memory state of a log between two recoveries: its segments, leader epoch cache, producer
+ * state and writer. A truncation, or recovery from a full disk, builds a new LogState from the
+ * files.
  */
 export class LogState {
   readonly segments: LogSegments;
   readonly epochs: LeaderEpochs;
   readonly producers: ProducerState;
   readonly writer: LogWriter;
-  /** Whether producers and transactions are known from batches some of which could not be read. */
+  /**
+   * Whether recovery skipped corrupt batches, so that the producer and transaction state may be
+   * incomplete.
+   */
   readonly hasPassedDamage: boolean;
-  /** Invariant: logStartOffset <= flushedEndOffset <= writtenEndOffset <= logEndOffset (S12). */
+  /**
+   * Invariant: logStartOffset <= flushedEndOffset <= writtenEndOffset <= logEndOffset
+   * (`log-offsets-ordered`).
+   */
   logStartOffset: number;
   logEndOffset: number;
 
@@ -117,7 +124,10 @@ export class LogState {
     this.writer.updateConfig(config);
   }
 
-  /** Takes a stamped batch at the log's end. `bytes` are the same, in memory that stays. */
+  /**
+   * Appends a batch whose offsets are already assigned, rolling the segment if necessary. `bytes`
+   * is a copy of `batch` that stays valid until it has been written.
+   */
   append(batch: Buffer, bytes: Buffer, leaderEpoch: number): void {
     const lastOffset = batchLastOffset(batch);
     assert(lastOffset >= this.logEndOffset, "a batch has an offset at least");
@@ -133,7 +143,10 @@ export class LogState {
     this.writer.write(active, bytes, lastOffset + 1);
   }
 
-  /** Begins a new segment, whose file is made at once, unless the active one is empty. */
+  /**
+   * Rolls a new segment and starts creating its file, unless the active segment is empty. Returns
+   * whether it rolled.
+   */
   maybeRoll(): boolean {
     if (this.segments.active.sizeBytes === 0) return false;
     this.#roll();
@@ -142,8 +155,9 @@ export class LogState {
   }
 
   /**
-   * Writes, syncs and finishes all that was appended; nothing may be appended meanwhile. Throws DiskError,
-   * and KafkaError NOT_LEADER_OR_FOLLOWER when the log is closed before.
+   * Writes and fsyncs everything appended so far, and finishes the rolled segments. The caller must
+   * not append meanwhile. Throws DiskError, or KafkaError NOT_LEADER_OR_FOLLOWER if the log is
+   * closed first.
    */
   async settle(): Promise<void> {
     await this.writer.settle();
@@ -153,14 +167,18 @@ export class LogState {
     }
   }
 
-  /** Leaves the files so that a clean start need not scan them. Throws DiskError. */
+  /**
+   * Writes the active segment's indexes and a producer snapshot, so that a start after a clean
+   * shutdown needs no scan. Throws DiskError.
+   */
   async storeEnd(): Promise<void> {
     const { active } = this.segments;
     if (!active.isCreated) return;
     // Kafka believes the mark of a clean stop, and would append behind the zeros.
     if (await active.trim()) await active.datasync();
     if (active.sizeBytes > 0) await active.storeIndexes(true, true);
-    // Not synced: if a power cut after the stop damages it, the next start scans more, no harm done.
+    // The snapshot is not fsynced. If a power loss corrupts it, the next start just replays more
+    // batches.
     if (this.#snapshotOffset === this.logEndOffset) return;
     const path = `${this.#directory}/${offsetFileName(this.logEndOffset, ".snapshot")}`;
     const file = await this.#dependencies.disk.open(path, { create: true, truncate: true });
@@ -171,23 +189,23 @@ export class LogState {
     }
   }
 
-  /** Finds out the sizes of segments that were not scanned. Throws DiskError. */
+  /** Reads the file sizes of the segments that recovery did not scan. Throws DiskError. */
   async measure(): Promise<void> {
     await Promise.all(this.segments.list.map((segment) => segment.measure()));
   }
 
-  /** Resolves when nothing of it reaches the disk any more and its files are closed. */
+  /** Stops the writer, waits for its I/O in flight, and closes all segments. */
   async release(): Promise<void> {
     this.writer.stop();
     await this.writer.quiet();
     await Promise.all(this.segments.list.map((segment) => segment.close()));
   }
 
-  /** Makes the directory, if it is not there, and the names of the files in it durable. Throws DiskError. */
+  /** Fsyncs the partition directory, creating it first if necessary. Throws DiskError. */
   async syncNames(): Promise<void> {
     const { disk, parentSync } = this.#dependencies;
     const directory = this.#directory;
-    // No segment was ever made in a directory that was not durable.
+    // Segments are only created in a durable directory, so an existing segment implies one.
     if (this.#isDirectoryDurable || this.#hasFiles) await disk.syncDir(directory);
     else await makeLogDirectory(disk, directory, { topicId: this.#topicId, parentSync });
     this.#isDirectoryDurable = true;
@@ -232,7 +250,10 @@ export class LogState {
   }
 }
 
-/** A compacted topic rolls in time for its greatest compaction lag (KIP-354). */
+/**
+ * Returns the roll limits of a log. For a compacted topic, max.compaction.lag.ms caps segment.ms
+ * (KIP-354).
+ */
 function rollLimits(config: LogConfig): LogConfig {
   const { cleanupPolicy, segmentMs, maxCompactionLagMs } = config;
   if (!cleanupPolicy.compacts || maxCompactionLagMs >= segmentMs) return config;

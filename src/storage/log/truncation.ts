@@ -9,28 +9,38 @@ import type { OffsetPosition } from "../format/offset-index.ts";
 import { scanOverDamage } from "../segment/resync.ts";
 import type { Segment, SegmentDependencies } from "../segment/segment.ts";
 
-/** Where a log is cut: before the first batch that reaches the offset. */
+/**
+ * The position at which a log is truncated: just before the first batch that contains offsets at or
+ * above the target.
+ */
 export interface CutPlace {
   readonly segment: Segment;
   readonly position: number;
-  /** The offset after the last batch that stays. */
+  /** The offset after the last remaining batch. */
   readonly endOffset: number;
 }
 
-/** Finds the place in the segment, by the batches from an index entry on. Throws DiskError. */
+/**
+ * Finds the truncation point for `endOffset` in a segment, by scanning from the nearest index
+ * entry. Throws DiskError.
+ */
 export function findCut(clock: Clock, segment: Segment, endOffset: number): Promise<CutPlace> {
   return segment.use(async ({ file, indexes }) => {
     const entry = indexes.offsets.floor(endOffset - 1);
     const found =
       entry === null ? null : await scanToCut({ file, clock }, segment, endOffset, entry);
-    // An entry that does not lead to its batch is a bit flip: then the batches say it all (S9).
+    // If the index entry does not match its batch, the index is corrupt. Scan from the start of the
+    // segment instead.
     return (
       found ?? must(await scanToCut({ file, clock }, segment, endOffset, null), "it begins at 0")
     );
   });
 }
 
-/** null: the index entry does not lead to its batch, which stays. */
+/**
+ * Scans for the truncation point from an index entry, or from the start if `entry` is null. Returns
+ * null if the entry does not match its batch.
+ */
 async function scanToCut(
   dependencies: { readonly file: DiskFile; readonly clock: Clock },
   segment: Segment,
@@ -45,7 +55,7 @@ async function scanToCut(
       startPosition,
       endPosition: segment.writtenBytes,
       minOffset: segment.baseOffset,
-      // A wrong offset in a header would have too much cut off, or too little.
+      // A corrupt header could make the truncation remove too much or too little.
       checksCrc: true,
       durableOffset: endOffset,
     },
@@ -58,7 +68,7 @@ async function scanToCut(
         cut.endOffset = lastOffset + 1;
         return "go on";
       }
-      // What is damaged right before the offset stays: it can be repaired.
+      // Keep a corrupt range that ends exactly at the target offset, since it can be repaired.
       if (position > cut.position && batchBaseOffset(bytes, at) === endOffset) {
         cut.position = position;
         cut.endOffset = endOffset;
@@ -70,9 +80,9 @@ async function scanToCut(
 }
 
 /**
- * Removes all from the place on: whole segments first, newest first, so that a crash leaves no gap. The
- * recovery that follows makes it durable, so that no power cut brings it back behind new batches (S3, S15).
- * Nobody uses the segments. Throws DiskError.
+ * Removes everything after the truncation point. Whole segments are deleted first, newest first, so
+ * that a crash leaves no gap. The caller must freeze the segments before, and run recovery
+ * afterwards, which makes the truncation durable. Throws DiskError.
  */
 export async function cutSegments(
   disk: Disk,
@@ -94,9 +104,9 @@ export async function cutSegments(
 }
 
 /**
- * Removes all there is and leaves an empty log that begins at the offset. A power cut on the way leaves
- * some of the old log's segments, of which recovery keeps those without a gap; the one that follows makes
- * it durable. Throws DiskError.
+ * Deletes all segments, snapshots and leader epochs, and creates an empty segment at `offset`. The
+ * caller runs recovery afterwards, which makes this durable. A power loss before then can leave
+ * some old segments, of which recovery keeps a gap-free prefix. Throws DiskError.
  */
 export async function startAnew(
   disk: Disk,
@@ -118,8 +128,10 @@ export async function startAnew(
 }
 
 /**
- * A power cut took records that were deleted, and not their start. The offsets below it were given out:
- * consumers that have passed them would never see what comes there. Throws DiskError.
+ * Restarts a log that ends below its log start offset as an empty log at that offset. This happens
+ * when a power loss drops deleted, unflushed records but keeps the checkpointed start offset. The
+ * offsets must not be reused, because consumers that have passed them would miss the new records.
+ * Throws DiskError.
  */
 export async function beginAtStart(
   { disk, logger }: SegmentDependencies,

@@ -11,29 +11,34 @@ import type { Segment } from "../segment/segment.ts";
 export interface LogWriterDependencies {
   readonly clock: Clock;
   readonly timers: TimerQueue;
-  /** Whether the log's other files lag behind what is in memory. */
+  /** Whether the log's auxiliary files (the leader epoch checkpoint) have unwritten changes. */
   readonly hasDirtyFiles: () => boolean;
-  /** Makes them durable; resolves to whether names have changed by it. */
+  /**
+   * Writes and fsyncs the auxiliary files. Resolves to whether that changed any directory entries.
+   */
   readonly syncFiles: () => Promise<boolean>;
-  /** Makes the names of the log's files durable. */
+  /** Fsyncs the partition directory, creating it first if necessary. */
   readonly syncNames: () => Promise<void>;
   readonly onAdvance: () => void;
   readonly onFailure: (error: DiskError) => void;
 }
 
 /**
- * Syncs of batches alone that may be under way at once. With one, a producer whose requests wait for it
- * would have only every other sync work for it.
+ * Max number of concurrent data-only fsyncs. With only one, a write that arrives during an fsync
+ * would wait for that one to finish before its own could start.
  */
 const MAX_SYNCS = 2;
 
 /** A sync of more than that takes so long that zeros would cost what they save. */
 const MAX_RUN_OVER_ZEROS = 128 * 1024;
 
-/** So much is worth a write of its own, where no sync waits behind it: waiting for more costs more than the call. */
+/**
+ * A batch of at least this size is written without waiting for the rest of the event loop tick,
+ * unless flush.messages is set. At this size, the delay costs more than the extra system call.
+ */
 const MIN_PROMPT_BYTES = 8 * 1024;
 
-/** Batches that go to one segment, one after the other: one `writev`. */
+/** Consecutive batches for one segment, written with a single `writev`. */
 interface Run {
   readonly segment: Segment;
   readonly buffers: Buffer[];
@@ -48,40 +53,45 @@ interface FlushWaiter {
 }
 
 /**
- * The one writer of a log's files. Batches that were queued in one turn of the event loop (large ones: in one
- * event), or while a write was running, leave in one `writev`; syncs run beside the writes and beside each other, and one
- * sync covers all that was written before it began (group commit). It counts when those that began
- * before it have succeeded, too. A failed write or sync is final (R9, S8).
+ * Performs all writes and fsyncs of one log.
+ *
+ * Batches queued in the same event loop tick, or while a write is running, go out in one `writev`.
+ * Fsyncs run concurrently with writes and with each other, and each covers everything written
+ * before it started (group commit). An fsync counts only once all earlier ones have succeeded too.
+ * A failed write or fsync stops the writer permanently (rule `fsync-failure-is-final`).
  */
 export class LogWriter {
   readonly #dependencies: LogWriterDependencies;
   readonly #policy: FlushPolicy;
   /** Up to where a segment has zeros ahead of its batches; 0: none are written. */
   #preallocatedBytes: number;
-  /** Segments that are not finished, oldest first; the last one is active. */
+  /** The segments that are not inactive yet, oldest first. The last one is active. */
   readonly #segments: Segment[];
   #queue: Run[] = [];
-  /** Taken, written and made durable since this writer began. */
+  /**
+   * Bytes queued since this writer was created. The next two fields count the bytes written and
+   * fsynced.
+   */
   #takenBytes = 0;
   #writtenBytes = 0;
   #flushedBytes = 0;
   #isPumping = false;
   #isFlushWanted = false;
-  /** Flushes under way; more than one only of batches alone. */
+  /** Number of flushes in flight. Only data-only flushes run concurrently. */
   #flushCount = 0;
   #isFlushOfBatches = false;
-  /** The flush that was begun last. */
+  /** The most recently started flush. */
   #lastFlush: Promise<void> = Promise.resolve();
   #flushTimer: Timer | null = null;
   #waiters: FlushWaiter[] = [];
   #idleWaiters: (() => void)[] = [];
   #failure: DiskError | null = null;
-  /** What went wrong that no disk is to blame for: nothing that was begun can be trusted after it. */
+  /** An unexpected error other than a DiskError. Work in progress cannot be trusted after it. */
   #bug: { readonly error: unknown } | null = null;
   #isStopped = false;
-  /** Files were made whose names no sync has covered. */
+  /** Whether files have been created since the last directory fsync started. */
   #hasNewNames: boolean;
-  /** The segments among them. */
+  /** The segments whose directory entry is not durable yet. */
   readonly #unnamed = new Set<Segment>();
 
   constructor(
@@ -89,9 +99,11 @@ export class LogWriter {
     options: {
       readonly segment: Segment;
       readonly endOffset: number;
-      /** Durable for certain: what lies above it must be synced before it counts. */
+      /**
+       * The offset below which the log is known to be durable. Data above it needs an fsync first.
+       */
       readonly flushedEndOffset: number;
-      /** Files exist whose names may not be durable. */
+      /** Whether the directory may have entries that are not durable. */
       readonly hasNewNames: boolean;
       readonly config: LogConfig;
     },
@@ -114,12 +126,12 @@ export class LogWriter {
   }
 
   get safeEndOffset(): number {
-    // Asked several times for each batch; without flush.ms it is the same at any time.
+    // This is called several times per batch. Skip the clock read unless flush.ms is set.
     const isTimed = this.#policy.flushMs !== Infinity;
     return this.#policy.safeEndOffset(isTimed ? this.#dependencies.clock.nowMs() : 0);
   }
 
-  /** Of the batches that were taken and that no sync has covered yet. */
+  /** Size of the batches that have been queued but not fsynced yet. */
   get unsyncedBytes(): number {
     return this.#takenBytes - this.#flushedBytes;
   }
@@ -134,15 +146,19 @@ export class LogWriter {
 
   updateConfig(config: LogConfig): void {
     this.#preallocatedBytes = preallocatedBytes(config);
-    // Most calls come with a change of leaders or ISR, and cost no sync.
+    // Most calls come from leader or ISR changes that leave the flush policy unchanged, and need no
+    // fsync.
     if (!this.#policy.maybeUpdate(config)) return;
     this.#flushTimer?.cancel();
     this.#flushTimer = null;
-    // The new policy may be stricter than what is written now; the borders are known after a sync.
+    // The new policy may be stricter. Flush now, so that it starts with no unflushed data.
     if (this.writtenEndOffset > this.flushedEndOffset) this.#requestFlush();
   }
 
-  /** Queues the batch; it is written, as it lies, after all that were queued before. */
+  /**
+   * Queues a batch to be written after all earlier ones. The buffer must not change until it has
+   * been written.
+   */
   write(segment: Segment, batch: Buffer, endOffset: number): void {
     assert(!this.#isStopped, "a writer that was stopped takes no batches");
     let run = this.#queue.at(-1);
@@ -158,25 +174,30 @@ export class LogWriter {
     this.#startPump(batch.length >= MIN_PROMPT_BYTES && !this.#policy.isCounting);
   }
 
-  /** Begins a segment that has no batches yet: its file is made at once. */
+  /** Registers a new, empty segment and queues the creation of its file. */
   begin(segment: Segment): void {
     this.#segments.push(segment);
     this.#makeFile(segment);
   }
 
-  /** Resolves when the segment's file exists under a durable name. Throws KafkaError. */
+  /**
+   * Resolves once the segment's file exists and its directory entry is durable. Throws KafkaError.
+   */
   nameDurably(segment: Segment): Promise<void> {
-    // Behind damage a log goes on with a segment that only the next batch would make a file for.
+    // After trailing corruption, recovery starts a new segment whose file would only be created by
+    // the next append.
     if (!segment.isCreated) this.#makeFile(segment);
     return this.#waitFor(() => segment.isCreated && !this.#unnamed.has(segment));
   }
 
-  /** Resolves when the segment, which was rolled, is durable as a whole. Throws KafkaError. */
+  /** Resolves once the rolled segment is fully durable and inactive. Throws KafkaError. */
   whenFinished(segment: Segment): Promise<void> {
     return this.#waitFor(() => segment.state === "inactive");
   }
 
-  /** Resolves when all below the offset is durable. Throws KafkaError KAFKA_STORAGE_ERROR. */
+  /**
+   * Resolves once everything below `endOffset` is durable. Throws KafkaError KAFKA_STORAGE_ERROR.
+   */
   flush(endOffset: number): Promise<void> {
     return this.#waitFor(() => this.flushedEndOffset >= endOffset);
   }
@@ -192,15 +213,15 @@ export class LogWriter {
     });
   }
 
-  /** What lies from the offset on is about to be cut off: it no longer counts as durable. */
+  /** Treats everything from `endOffset` on as unflushed, because it is about to be truncated. */
   distrustFrom(endOffset: number): void {
     this.#policy.distrustFrom(endOffset, this.#dependencies.clock.nowMs());
   }
 
   /**
-   * Resolves when all that was queued is written, synced and finished, and nothing runs any more; or
-   * when the writer has failed. Nothing may be queued meanwhile. Throws the bug that has stopped it:
-   * what it left half done must not be called an orderly end.
+   * Resolves once everything queued is written and fsynced and no I/O is in flight, or once the
+   * writer has stopped. The caller must not queue batches meanwhile. Rethrows an unexpected error
+   * that stopped the writer, so that a half-finished state is never recorded as a clean shutdown.
    */
   async settle(): Promise<void> {
     while (!this.#isStopped && !this.#isSettled()) {
@@ -211,9 +232,9 @@ export class LogWriter {
     if (this.#bug !== null) throw this.#bug.error;
   }
 
-  /** Nothing more is written: the log is closed, its directory is offline, or its disk has failed. */
+  /** Stops the writer because of a disk error, rejects the pending flushes and notifies the log. */
   fail(error: DiskError): void {
-    // A failure that could have healed gives way to one that cannot.
+    // A permanent failure replaces a recoverable one.
     const isWorse = this.#failure !== null && isShortage(this.#failure) && !isShortage(error);
     if (this.#failure !== null && !isWorse) return;
     this.#failure = error;
@@ -222,7 +243,7 @@ export class LogWriter {
     this.#dependencies.onFailure(error);
   }
 
-  /** Nothing more is written or synced; who waits for a flush is refused. */
+  /** Stops all further writes and fsyncs, and rejects the pending flushes. */
   stop(): void {
     this.#isStopped = true;
     this.#refuseWaiters(closedError());
@@ -232,14 +253,17 @@ export class LogWriter {
     this.#flushTimer = null;
   }
 
-  /** After `stop`: resolves when no write or sync of ours can reach the disk any more. */
+  /** Resolves once no write or fsync is in flight. Call it after `stop`. */
   async quiet(): Promise<void> {
     while (this.#isPumping || this.#flushCount > 0) {
       await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
     }
   }
 
-  /** After all that was queued before; nothing, if a batch has made it by then. */
+  /**
+   * Queues the creation of the segment's file. Has no effect if an earlier write creates the file
+   * first.
+   */
   #makeFile(segment: Segment): void {
     assert(!this.#isStopped, "a writer that was stopped makes no files");
     this.#queue.push({ segment, buffers: [], batchEnds: [], byteCount: 0 });
@@ -250,7 +274,8 @@ export class LogWriter {
     if (this.#isPumping) return;
     this.#isPumping = true;
     const pump = (): void => void this.#pump();
-    // When its event is over all that came with the batch is in the queue; after the poll, all that has arrived in this turn.
+    // A microtask collects the batches of the current I/O event. `afterPoll` collects those of the
+    // whole tick.
     if (isPrompt) void Promise.resolve().then(pump);
     else this.#dependencies.clock.afterPoll(pump);
   }
@@ -280,8 +305,8 @@ export class LogWriter {
   }
 
   async #createSegment(segment: Segment): Promise<void> {
-    // Names become durable in any order: a log must not begin in its middle after a power cut, nor lie
-    // in a directory that is not known to be its own.
+    // Directory entries become durable in any order. Sync the earlier ones first, so that a power
+    // loss cannot keep this segment while losing its predecessor or `partition.metadata`.
     if (this.#hasNewNames || this.#unnamed.size > 0) await this.#nameAll();
     // What ends in zeros is not followed: the death of the process would leave a log with a hole (R1).
     for (const before of this.#segments) if (before !== segment) await before.trim();
@@ -289,7 +314,7 @@ export class LogWriter {
     await segment.create();
     this.#hasNewNames = true;
     this.#unnamed.add(segment);
-    // The one before takes no more: it is finished beside the writes to this one.
+    // The previous segment is complete. Finish it concurrently with the writes to this one.
     if (this.#segments.length > 1 || this.#waiters.length > 0) this.#requestFlush();
   }
 
@@ -313,7 +338,10 @@ export class LogWriter {
     this.#dependencies.onAdvance();
   }
 
-  /** A sync does not cancel the timer, which looks again when it fires: there may be thousands of them before. */
+  /**
+   * Arms the flush.ms timer. An fsync does not cancel it, since thousands may happen per interval.
+   * Instead, the timer rechecks the deadline when it fires.
+   */
   #armTimer(): void {
     const { clock, timers } = this.#dependencies;
     const { oldestUncoveredMs, flushMs } = this.#policy;
@@ -331,7 +359,7 @@ export class LogWriter {
     this.#startFlush();
   }
 
-  /** Begins the flush that is wanted, if there is one and it may run beside those under way. */
+  /** Starts the requested flush, if there is one and it may run alongside those in flight. */
   #startFlush(): void {
     if (!this.#isFlushWanted || this.#isStopped) return;
     const isOfBatches = this.#isOfBatches();
@@ -343,7 +371,10 @@ export class LogWriter {
     this.#lastFlush = this.#flush(this.#lastFlush);
   }
 
-  /** Makes durable what is written now. It counts when what began before it has ended well. */
+  /**
+   * Fsyncs everything written so far. The flushed offset advances only after the previous flush
+   * (`before`) has succeeded too.
+   */
   async #flush(before: Promise<void>): Promise<void> {
     const endOffset = this.#policy.startFlush();
     const flushedBytes = this.#writtenBytes;
@@ -354,7 +385,7 @@ export class LogWriter {
     } catch (error) {
       this.#failed(error);
     } finally {
-      // The first failure is told at once, but what runs beside it can still reach the disk.
+      // The first error is reported at once, but the other parts may still be doing I/O.
       if (this.#hasEnded()) await Promise.allSettled(parts);
       this.#flushCount -= 1;
       this.#startFlush();
@@ -371,9 +402,12 @@ export class LogWriter {
     this.#dependencies.onAdvance();
   }
 
-  /** Makes durable what is written now, and with it the names without which it would not be found. */
+  /**
+   * Fsyncs the dirty segments and auxiliary files, then the directory if it has new entries. Adds
+   * each started operation to `parts`.
+   */
   async #sync(parts: Promise<unknown>[]): Promise<void> {
-    // There is no file yet, nor the directory: the first write makes it.
+    // Neither the file nor the directory exists yet. The first write creates them.
     if (!this.#segments.some((segment) => segment.isCreated)) return;
     const dirty = this.#segments.filter((segment) => segment.needsFlush);
     const hasFinished = dirty.some((segment) => segment.isFinishable);
@@ -392,7 +426,10 @@ export class LogWriter {
     }
   }
 
-  /** Whether a flush would sync the batches of one segment and nothing else. */
+  /**
+   * Whether a flush would only fsync one segment's data, with no indexes, checkpoints or directory
+   * entries.
+   */
   #isOfBatches(): boolean {
     const hasNames = this.#hasNewNames || this.#unnamed.size > 0;
     return this.#segments.length === 1 && !hasNames && !this.#dependencies.hasDirtyFiles();
@@ -407,14 +444,17 @@ export class LogWriter {
     return this.#segments.some((segment) => segment.needsFlush);
   }
 
-  /** Something has come to its end: whoever waits for quiet looks again. */
+  /** Wakes the callers of `drain` and `waitUntilIdle`, so that they recheck their condition. */
   #wake(): void {
     const waiters = this.#idleWaiters;
     this.#idleWaiters = [];
     for (const resolve of waiters) resolve();
   }
 
-  /** Looked up anew after every wait. */
+  /**
+   * Whether the writer has stopped. This is a method so that TypeScript does not narrow the value
+   * across an `await`.
+   */
   #hasEnded(): boolean {
     return this.#isStopped;
   }
@@ -432,10 +472,13 @@ export class LogWriter {
     for (const waiter of waiters) waiter.reject(error);
   }
 
-  /** Throws what is no disk's failure but a bug: nobody waits for that throw, so the process ends. */
+  /**
+   * Fails the writer on a DiskError. Any other error is a bug and is rethrown, which crashes the
+   * process as an unhandled rejection.
+   */
   #failed(error: unknown): void {
     if (error instanceof DiskError) {
-      // A sync that was under way when there was no room may fail for good.
+      // An fsync that was in flight during a recoverable failure may still fail permanently.
       if (!this.#isStopped || this.#failure !== null) this.fail(error);
       return;
     }

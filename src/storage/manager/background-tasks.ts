@@ -1,7 +1,7 @@
 import type { Timer } from "../../base/clock.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 
-/** What runs beside the requests, now and then or once, until `close`. */
+/** Runs one-off and periodic background tasks, and waits for them on `close`. */
 export class BackgroundTasks {
   readonly #timers: TimerQueue;
   readonly #armed = new Set<Timer>();
@@ -16,7 +16,7 @@ export class BackgroundTasks {
     return this.#isClosed;
   }
 
-  /** Runs the task again and again, so long after it has ended; the first time after `delayMs`. */
+  /** Runs `task` first after `delayMs`, and then `intervalMs` after each run has finished. */
   every(intervalMs: number, task: () => Promise<void>, delayMs = intervalMs): void {
     if (this.#isClosed) return;
     const timer = this.#timers.after(delayMs, () => {
@@ -34,7 +34,7 @@ export class BackgroundTasks {
     this.#running.add(running);
   }
 
-  /** Starts nothing more; resolves when nothing runs. */
+  /** Cancels the scheduled runs, and resolves once no task is running. */
   async close(): Promise<void> {
     this.#isClosed = true;
     for (const timer of this.#armed) timer.cancel();

@@ -2,17 +2,20 @@ import type { Disk } from "../../base/disk.ts";
 import { replaceFile } from "../format/atomic-file.ts";
 import { readUnlessMissing, removeFile } from "../format/log-files.ts";
 
-/** Left by an orderly stop, and only until the next start. */
+/** Name of the marker file that a clean shutdown writes and the next startup deletes. */
 const CLEAN_SHUTDOWN = ".kafka_cleanshutdown";
 
-/** What an orderly stop has said; the epoch is null where the node was not registered. */
+/**
+ * The content of the clean shutdown marker. `brokerEpoch` is null if the broker was not registered.
+ */
 export interface CleanShutdown {
   readonly brokerEpoch: number | null;
 }
 
 /**
- * Reads the mark and takes it away; null: there was none. The directory must be synced before
- * anything is appended: a mark that came back after a power cut would hide an unclean stop (R5).
+ * Reads and deletes the clean shutdown marker. Returns null if there is none. The caller must fsync
+ * the directory before any append, or a power loss could bring the marker back and hide an unclean
+ * shutdown (rule `restart-fencing`).
  */
 export async function takeCleanShutdown(
   disk: Disk,
@@ -22,12 +25,12 @@ export async function takeCleanShutdown(
   const bytes = await readUnlessMissing(disk, path);
   if (bytes === null) return null;
   await removeFile(disk, path);
-  // Kafka takes a mark that it cannot read for a stop without an epoch, as well.
+  // As in Kafka, an unparsable marker counts as a clean shutdown without a broker epoch.
   const match = /^\{"version":0,"brokerEpoch":(\d{1,15})\}$/.exec(bytes.toString("utf8").trim());
   return { brokerEpoch: match === null ? null : Number(match[1]) };
 }
 
-/** Leaves the mark; durable with the next sync of the directory. */
+/** Writes the clean shutdown marker. It is durable after the next fsync of the directory. */
 export async function putCleanShutdown(
   disk: Disk,
   directory: string,

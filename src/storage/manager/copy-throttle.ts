@@ -1,21 +1,23 @@
 import type { Clock } from "../../base/clock.ts";
 import { RateLimit } from "../../base/rate-limit.ts";
 
-/** Whoever waits looks again after so long: the copy may not be wanted any more, or the rate be another. */
+/** Max length of one sleep, so that a canceled copy or a changed rate is noticed promptly. */
 const MAX_WAIT_MS = 200;
 
-/** Keeps all copies that move between the directories of a node within one rate together (KIP-113). */
+/** Limits the combined rate of all log copies between the broker's log directories (KIP-113). */
 export class CopyPace {
   readonly #clock: Clock;
   readonly #limit: RateLimit;
 
-  /** `bytesPerSecond` is read at each use. */
+  /** `bytesPerSecond` is called on each use, so the limit can change at runtime. */
   constructor(clock: Clock, bytesPerSecond: () => number) {
     this.#clock = clock;
     this.#limit = new RateLimit(clock, bytesPerSecond);
   }
 
-  /** So much was copied; waits until there may be more, or it is not wanted. */
+  /**
+   * Accounts for copied bytes, and sleeps until the rate allows more or `isWanted` returns false.
+   */
   async spend(byteCount: number, isWanted: () => boolean): Promise<void> {
     this.#limit.take(byteCount);
     for (let { waitMs } = this.#limit; waitMs > 0 && isWanted(); { waitMs } = this.#limit) {

@@ -15,7 +15,7 @@ import type { Log } from "../log/log.ts";
 import type { TruncationLimits } from "../segment/log-config.ts";
 import { readUnlessMissing } from "../format/log-files.ts";
 
-/** Kafka's names of the offset checkpoints. */
+/** File names of Kafka's offset checkpoints. */
 const CHECKPOINTS = [
   "recovery-point-offset-checkpoint",
   "log-start-offset-checkpoint",
@@ -27,13 +27,16 @@ export type CheckpointName = (typeof CHECKPOINTS)[number];
 
 type Partition = Omit<PartitionOffset, "offset">;
 
-/** null: nothing is to be noted of the log. */
+/** Returns the offset to checkpoint for a log, or null to omit the log from the file. */
 type OffsetOf = (log: Log, partition: Partition) => number | null;
 
-/** undefined: the log's safe end. */
+/** Returns a partition's high watermark, or undefined to use the log's safe end offset. */
 type HighWatermarkOf = (topic: string, partitionIndex: number) => number | undefined;
 
-/** The log directory that the checkpoints are of. Its maps are by the names of the partitions' directories. */
+/**
+ * The view of a log directory that its checkpoints need. The maps are keyed by partition directory
+ * name.
+ */
 export interface CheckpointedDirectory {
   readonly path: string;
   readonly sync: DirectorySync;
@@ -47,20 +50,29 @@ export interface CheckpointsDependencies {
 }
 
 /**
- * The offset checkpoints of one log directory. Writes run one after the other, are durable when they resolve, and throw
- * DiskError; a file that is as it was written last is left alone.
+ * The offset checkpoint files of one log directory. Writes are serialized, are durable when they
+ * resolve, and throw DiskError. A file whose content has not changed is not rewritten.
  */
 export class DirectoryCheckpoints {
   readonly #dependencies: CheckpointsDependencies;
   readonly #directory: CheckpointedDirectory;
-  /** Of partitions whose logs are open the last value that was written, of others the one found. */
+  /**
+   * The entries of each checkpoint: the last value written for open logs, and the value loaded at
+   * startup for the others.
+   */
   readonly #noted = new Map(CHECKPOINTS.map((name) => [name, new Map<string, PartitionOffset>()]));
-  /** Partitions that are gone and still stand in a file. */
+  /** Partitions that no longer exist here but are still listed in a checkpoint file. */
   readonly #staleKeys = new Set<string>();
   readonly #mailbox = new Mailbox();
-  /** null: a write was refused, and may be there all the same. */
+  /**
+   * The last content written to each file. Null after a failed write, when the content on disk is
+   * unknown.
+   */
   readonly #written = new Map<CheckpointName, Buffer | null>();
-  /** How often log starts were to be noted, and how many of those calls are met. */
+  /**
+   * Number of calls to `writeStartOffsets`. The next field counts those that a completed write has
+   * covered.
+   */
   #startsAskedCount = 0;
   #startsNotedCount = 0;
 
@@ -69,7 +81,10 @@ export class DirectoryCheckpoints {
     this.#directory = directory;
   }
 
-  /** Reads the files, once the directory knows its partitions. Returns the logs that are noted with records, and are not there. */
+  /**
+   * Loads the checkpoint files. Call it after the directory's partitions have been listed. Returns
+   * the partitions that have a nonzero recovery point but no directory.
+   */
   async load(): Promise<readonly string[]> {
     const gone: string[] = [];
     for (const name of CHECKPOINTS) {
@@ -93,7 +108,7 @@ export class DirectoryCheckpoints {
     return this.#valuesOf(name).get(keyOf(partition))?.offset;
   }
 
-  /** What a log is opened with. */
+  /** Returns the checkpointed offsets with which to open the partition's log. */
   forOpening(partition: Partition): {
     readonly recoveryPoint: number;
     readonly logStartOffset: number;
@@ -106,7 +121,10 @@ export class DirectoryCheckpoints {
     };
   }
 
-  /** The partition's log is about to be cut: nothing that is noted of it lies beyond the limits when this resolves. */
+  /**
+   * Durably lowers all of a partition's checkpointed offsets to the limits, before its log is
+   * truncated.
+   */
   async lower(partition: Partition, limits: TruncationLimits): Promise<void> {
     const key = keyOf(partition);
     await this.#mailbox.run(async () => {
@@ -124,12 +142,15 @@ export class DirectoryCheckpoints {
     });
   }
 
-  /** Writes one checkpoint, with the values that open logs give now. */
+  /** Writes one checkpoint file with the current offsets of the open logs. */
   async write(name: CheckpointName, offsetOf: OffsetOf): Promise<void> {
     await this.#mailbox.run(() => this.#noteOffsets(name, offsetOf));
   }
 
-  /** Notes the offsets of a partition that is about to appear here. */
+  /**
+   * Durably sets the given checkpointed offsets of one partition, for example before it is moved
+   * into this directory.
+   */
   async note(
     { topic, partitionIndex }: Partition,
     offsets: ReadonlyMap<CheckpointName, number>,
@@ -145,25 +166,26 @@ export class DirectoryCheckpoints {
     });
   }
 
-  /** Notes that no compaction of the partition's log has been beyond the offset. */
+  /** Durably lowers the partition's cleaner checkpoint to `offset`, if it is higher. */
   async forgetCleaning(partition: Partition, offset: number): Promise<void> {
     if ((this.offsetOf("cleaner-offset-checkpoint", partition) ?? 0) <= offset) return;
     await this.note(partition, new Map([["cleaner-offset-checkpoint", offset]]));
   }
 
-  /** The partition is gone; the files say so after `dropStale`. */
+  /** Removes a partition's entries from memory. `dropStale` removes them from the files. */
   forget(key: string): void {
     for (const values of this.#noted.values()) if (values.delete(key)) this.#staleKeys.add(key);
   }
 
-  /** Whether a file still speaks of an earlier log of that name. */
+  /** Whether a checkpoint file still has an entry for an earlier log with this directory name. */
   isStale(key: string): boolean {
     return this.#staleKeys.has(key);
   }
 
   /**
-   * Takes what is gone out of the files. Before a log is made it must have succeeded: the recovery point of an older log must
-   * not be taken for one of a new log under the same name.
+   * Rewrites the files without the entries of removed partitions. This must succeed before a log is
+   * created, so that a new log does not inherit the recovery point of an old one with the same
+   * name.
    */
   async dropStale(): Promise<void> {
     if (this.#staleKeys.size === 0) return;
@@ -174,7 +196,10 @@ export class DirectoryCheckpoints {
     });
   }
 
-  /** High watermarks and recovery points, which go together (R10). The logs forget the transactions that are committed. */
+  /**
+   * Checkpoints the high watermarks and recovery points. Also prunes each log's completed
+   * transactions below its high watermark.
+   */
   async writeEnds(highWatermarkOf: HighWatermarkOf): Promise<void> {
     await this.write("replication-offset-checkpoint", (log, { topic, partitionIndex }) => {
       const highWatermark = highWatermarkOf(topic, partitionIndex) ?? log.safeEndOffset;
@@ -185,8 +210,8 @@ export class DirectoryCheckpoints {
   }
 
   /**
-   * Where logs start that do not start at 0. One writing is for all who ask before it begins: a leader's retention moves the
-   * starts of many logs that follow.
+   * Checkpoints the nonzero log start offsets. Concurrent calls share one write, because retention
+   * on a leader advances the start offsets of many follower logs at once.
    */
   async writeStarts(): Promise<void> {
     this.#startsAskedCount += 1;
@@ -201,14 +226,14 @@ export class DirectoryCheckpoints {
     });
   }
 
-  /** All that may not have fitted while there was no room. */
+  /** Rewrites the checkpoints that may have failed to be written while the disk was full. */
   async rewrite(highWatermarkOf: HighWatermarkOf): Promise<void> {
     await this.dropStale();
     await this.writeEnds(highWatermarkOf);
     await this.writeStarts();
   }
 
-  /** Takes no more writes, and resolves when those that were begun are over. */
+  /** Rejects further writes, and resolves when those already started have finished. */
   close(): Promise<void> {
     return this.#mailbox.close();
   }
@@ -218,7 +243,7 @@ export class DirectoryCheckpoints {
       return decodeOffsetCheckpoint(bytes);
     } catch (error) {
       if (!(error instanceof DamagedFileError)) throw error;
-      // Without it more is scanned; nothing else depends on it.
+      // Losing a checkpoint only makes recovery scan more.
       this.#dependencies.logger.warn(
         { file: this.#pathOf(name), reason: error.message },
         "the checkpoint is damaged and starts anew",
@@ -231,7 +256,8 @@ export class DirectoryCheckpoints {
     const values = this.#valuesOf(name);
     for (const [key, log] of this.#directory.logs) {
       const partition = this.#directory.partitions.get(key);
-      // What is noted of a log that is being cut was lowered for that; whoever is asked may not know of it yet.
+      // Skip a log that is being truncated. Its entries were just lowered, and `offsetOf` may still
+      // return the old value.
       if (partition === undefined || log.failure !== null || log.isCutting) continue;
       const { topic, partitionIndex } = partition;
       const offset = offsetOf(log, partition);

@@ -10,11 +10,17 @@ interface Directories {
   readonly directories: readonly LogDirectory[];
   readonly health: DirectoryHealth;
   readonly logsOnline: () => Iterable<Log>;
-  /** undefined: the log has no replicas that say (one replica): what is safe is committed. */
+  /**
+   * Returns a partition's high watermark, or undefined to use the log's safe end offset (a single
+   * replica).
+   */
   readonly highWatermarkOf: (topic: string, partitionIndex: number) => number | undefined;
 }
 
-/** A cleaner for the logs in the directories; null: it is off, or there is nothing to inflate with. */
+/**
+ * Creates the log cleaner for the given directories. Returns null if cleaning is disabled or there
+ * is no Offload to decompress batches with.
+ */
 export function cleanerOf(
   dependencies: LogManagerDependencies,
   options: LogCleanerOptions | undefined,
@@ -25,7 +31,7 @@ export function cleanerOf(
   return new LogCleaner({ ...dependencies, offload }, cleanableLogs(directories), options);
 }
 
-/** What the cleaner must know of logs that lie in directories, and where it notes what it has done. */
+/** Adapts the log directories and their checkpoints to the interface that the cleaner needs. */
 function cleanableLogs({
   directories,
   health,
@@ -40,7 +46,7 @@ function cleanableLogs({
         return { directory, partition };
       }
     }
-    // It was deleted meanwhile, which the cleaner finds out before it touches anything.
+    // The log was deleted in the meantime.
     throw new CleaningAbortedError(`${log.directory} is not open any more`);
   };
   const write = async (

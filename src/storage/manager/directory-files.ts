@@ -3,14 +3,15 @@ import { removeFile } from "../format/log-files.ts";
 
 const FOREIGN_CODES: ReadonlySet<string> = new Set(["EACCES", "EPERM", "EINVAL", "ENOTSUP"]);
 
-/** Makes the names of a directory and of all that it lies in durable. Throws DiskError. */
+/** Fsyncs all ancestors of a directory, so that its whole path is durable. Throws DiskError. */
 export async function syncParents(disk: Disk, path: string): Promise<void> {
   let at = path;
   for (let parent = parentOf(at); parent !== at; parent = parentOf(at)) {
     try {
       await disk.syncDir(parent);
     } catch (error) {
-      // One that may not be opened, or that its file system does not sync, was not made by us.
+      // An ancestor that cannot be opened or fsynced was not created by this broker, so it is
+      // already durable.
       if (!(error instanceof DiskError) || !FOREIGN_CODES.has(error.code)) throw error;
     }
     at = parent;
@@ -18,8 +19,8 @@ export async function syncParents(disk: Disk, path: string): Promise<void> {
 }
 
 /**
- * Removes a directory of files one by one, so that a huge one is no long call that others wait for;
- * it is left, to be gone on with at the next start, when `isWanted` says so. Throws DiskError.
+ * Deletes a directory file by file, so that no single call blocks other I/O for long. Stops early
+ * if `isWanted` returns false, leaving the rest for the next startup. Throws DiskError.
  */
 export async function removeDirectory(
   disk: Disk,
@@ -37,7 +38,10 @@ export async function removeDirectory(
   await removeFile(disk, path);
 }
 
-/** Of the files in the directory, as far as they can be opened: it is only told. */
+/**
+ * Returns the total size of the files in a directory, for logging. On a disk error, returns the
+ * size counted so far.
+ */
 export async function sizeOf(disk: Disk, path: string): Promise<number> {
   let sizeBytes = 0;
   try {
@@ -55,7 +59,7 @@ export async function sizeOf(disk: Disk, path: string): Promise<number> {
   return sizeBytes;
 }
 
-/** "." for a path relative to the process with a single name. */
+/** Returns the parent of a path, or "." for a relative path with one component. */
 function parentOf(path: string): string {
   const slash = path.lastIndexOf("/");
   if (slash < 0) return ".";

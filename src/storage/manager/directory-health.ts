@@ -5,14 +5,14 @@ import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { LogDirectory } from "./log-directory.ts";
 
-/** How often a full directory is asked for room. */
+/** Interval at which a full log directory is checked for free space. */
 export const PROBE_INTERVAL_MS = 1_000;
-/** Less is not worth a try: a segment's next write would fail again. */
+/** Min free space at which recovery is attempted. With less, the next write would fail again. */
 const MIN_USABLE_BYTES = 64 * 1024;
-/** Refusals that say nothing about the health of the directory's disk. */
+/** Error codes that do not indicate a faulty disk. */
 const HARMLESS_CODES: ReadonlySet<string> = new Set(["EUCLEAN", "EMFILE", "ENFILE"]);
 
-/** A log as far as the health of its directory is concerned. */
+/** The part of a log that takes part in its log directory's failure and recovery. */
 export interface DirectoryLog {
   readonly failure: DiskError | null;
   fail(error: DiskError): void;
@@ -23,17 +23,19 @@ export interface DirectoryHealthDependencies {
   readonly disk: Pick<Disk, "statfs">;
   readonly logger: Logger;
   readonly timers: TimerQueue;
-  /** All logs that lie in the directory. */
+  /** Returns all logs in the directory. */
   readonly logsOf: (directory: LogDirectory) => Iterable<DirectoryLog>;
-  /** Writes what the directory keeps beside its logs; there is room again. Throws DiskError. */
+  /** Rewrites the directory's checkpoint files once space is available again. Throws DiskError. */
   readonly rewrite: (directory: LogDirectory) => Promise<void>;
   readonly onHealed: () => void;
 }
 
 /**
- * What a failed call means for a directory. No room, or too many open files: it is *full*, what was refused
- * stays refused, and it is asked every second whether there is room; then its logs heal. Anything else: it is
- * *offline* with all its logs, for ever (R9), since what a failed sync was to keep may be gone.
+ * Tracks the health of log directories based on disk errors.
+ * - A resource shortage (no space, too many open files) marks the directory as full. It is probed
+ *   every second, and its logs recover once space is available. Writes that failed are not retried.
+ * - Any other error takes the directory and all its logs offline until restart, because a failed
+ *   fsync may have lost data (rule `fsync-failure-is-final`).
  */
 export class DirectoryHealth {
   readonly #dependencies: DirectoryHealthDependencies;
@@ -45,7 +47,10 @@ export class DirectoryHealth {
     this.#dependencies = dependencies;
   }
 
-  /** What the task gives, or null when the disk has failed it, or had done so before. */
+  /**
+   * Runs an I/O task in the directory and records any DiskError. Returns null if the task failed
+   * with one or the directory is already offline.
+   */
   async guard<T>(directory: LogDirectory, task: () => Promise<T>): Promise<T | null> {
     if (directory.failure !== null) return null;
     try {
@@ -57,14 +62,16 @@ export class DirectoryHealth {
     }
   }
 
-  /** A call in the directory has failed, of its own files or of a log's. */
+  /**
+   * Records a disk error in the directory, and marks the directory as full or offline accordingly.
+   */
   failed(directory: LogDirectory, error: DiskError): void {
     if (directory.failure !== null) return;
     if (isShortage(error)) this.#becomeFull(directory, error);
     else if (!HARMLESS_CODES.has(error.code)) this.#becomeOffline(directory, error);
   }
 
-  /** Asks no more. Resolves when no probe runs. */
+  /** Stops probing, and resolves once no probe is running. */
   async close(): Promise<void> {
     this.#isClosed = true;
     for (const timer of this.#timers.values()) timer.cancel();
@@ -116,8 +123,8 @@ export class DirectoryHealth {
   async #probe(directory: LogDirectory): Promise<void> {
     const { disk, logger, logsOf, rewrite, onHealed } = this.#dependencies;
     const { fullness } = directory;
-    // A quota or the number of files may be the limit, which statfs does not tell: then the first
-    // that does not fit says so again.
+    // statfs does not show quotas or the open file limit. If one of those is the cause, the next
+    // write fails again.
     if (!(await hasRoom(disk, directory.path))) return;
     const isHealed = await this.guard(directory, async () => {
       for (const log of logsOf(directory)) {
@@ -127,7 +134,7 @@ export class DirectoryHealth {
       await rewrite(directory);
       return true;
     });
-    // Meanwhile another call may have found no room.
+    // Another operation may have hit a shortage in the meantime.
     if (isHealed !== true || this.#isClosed || directory.fullness !== fullness) return;
     directory.fullness = null;
     logger.warn({ directory: directory.path }, "there is room again in the log directory");
@@ -135,18 +142,18 @@ export class DirectoryHealth {
   }
 }
 
-/** What a client hears of a directory that has refused something. */
+/** Builds the KAFKA_STORAGE_ERROR that clients receive for a full or offline log directory. */
 export function storageError({ path, failure, fullness }: LogDirectory): KafkaError {
   const reason = failure?.message ?? fullness?.message ?? "it was refused";
   return new KafkaError("KAFKA_STORAGE_ERROR", `log directory ${path} cannot be used: ${reason}`);
 }
 
-/** Whether there may be room in the directory: it is worth a try. */
+/** Whether the directory has enough free space to be worth a write attempt. */
 export async function hasRoom(disk: Pick<Disk, "statfs">, path: string): Promise<boolean> {
   try {
     return (await disk.statfs(path)).usableBytes >= MIN_USABLE_BYTES;
   } catch (error) {
-    // Nothing was to be kept by this call: it only leaves the question open.
+    // A failed statfs loses no data and proves nothing, so let the write decide.
     if (!(error instanceof DiskError)) throw error;
     return true;
   }

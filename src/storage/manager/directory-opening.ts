@@ -5,15 +5,16 @@ import { withoutSlash } from "../format/file-names.ts";
 import type { Limiter } from "../../base/limiter.ts";
 import { LogDirectory, type LogDirectoryDependencies } from "./log-directory.ts";
 
-/** One of log.dirs that could not be used at the start: nothing in it is served. */
+/** A log directory that could not be opened at startup. Its partitions are not served. */
 export interface UnusableDirectory {
   readonly path: string;
   readonly error: DirectoryError;
 }
 
+/** The result of opening all of log.dirs. */
 export interface OpenedDirectories {
   readonly clusterId: string;
-  /** Locked, this node's, and read. In the order of log.dirs. */
+  /** The directories that are locked, verified and loaded, in log.dirs order. */
   readonly usable: readonly LogDirectory[];
   readonly unusable: readonly UnusableDirectory[];
 }
@@ -22,7 +23,9 @@ export interface DirectoryOpeningOptions {
   readonly logDirs: readonly string[];
   readonly nodeId: number;
   readonly clusterId: string | null;
-  /** Whether a cluster may begin here, with an id of its own making; default: it may. */
+  /**
+   * Whether a random cluster id may be generated if none is configured or stored. Default: true.
+   */
   readonly mayMakeClusterId?: boolean;
 }
 
@@ -32,9 +35,10 @@ export interface DirectoryOpeningDependencies extends LogDirectoryDependencies {
 }
 
 /**
- * Locks the directories, makes new ones this node's, and reads what is in them. One that the disk
- * refuses is left out and named, as in Kafka, except for the first: the metadata lies there. One that
- * is another's is a mistake of the settings. Throws DirectoryError; nothing stays locked then.
+ * Locks, formats (if new) and loads all log directories. As in Kafka, a directory that fails with a
+ * disk error is logged and skipped, except for the first, which holds the metadata log. A directory
+ * that belongs to another node or cluster is a configuration error. Throws DirectoryError, after
+ * releasing all locks.
  */
 export async function openDirectories(
   dependencies: DirectoryOpeningDependencies,
@@ -44,7 +48,7 @@ export async function openDirectories(
   const unusable: UnusableDirectory[] = [];
   const logDirs = options.logDirs.map(withoutSlash);
   const first = must(logDirs[0], "there is a log directory");
-  /** Runs one step of a directory's opening; false: the directory cannot be used. */
+  /** Runs one step of opening a directory. Returns false if the directory is unusable. */
   const attempt = async (path: string, step: () => Promise<void>): Promise<boolean> => {
     try {
       await step();
@@ -96,7 +100,10 @@ export async function openDirectories(
   }
 }
 
-/** R14: nodes that each made up an id of their own would never find each other. */
+/**
+ * Builds the error message for a new node of a multi-node cluster that has no cluster id. Nodes
+ * that each generated their own id could never form a quorum (rule `quorum-bootstrap`).
+ */
 function noClusterId(directory: string): string {
   return (
     `log directory ${directory} is new, and a node of several needs the cluster's id: set ` +
@@ -105,7 +112,7 @@ function noClusterId(directory: string): string {
   );
 }
 
-/** Opens one of the directories that `openDirectories` has left out. Throws DirectoryError. */
+/** Retries opening a directory that `openDirectories` skipped. Throws DirectoryError. */
 export async function openLeftOut(
   dependencies: DirectoryOpeningDependencies,
   path: string,

@@ -1,7 +1,7 @@
 import type { LogDirectory } from "./log-directory.ts";
 import type { LogDirectoryState } from "./options.ts";
 
-/** Of all log.dirs: those that were opened, and those that could not be. */
+/** Returns the state of every directory in log.dirs, including those that could not be opened. */
 export function directoryStates(
   opened: readonly LogDirectory[],
   unusablePaths: readonly string[],

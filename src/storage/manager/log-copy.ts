@@ -11,35 +11,38 @@ import type { Log } from "../log/log.ts";
 import { listUnlessMissing } from "../format/log-files.ts";
 import type { Segment } from "../segment/segment.ts";
 
-/** What one read and one write of a copy carry: some milliseconds of a disk. */
+/** Size of each read and write of a copy, which takes the disk a few milliseconds. */
 const CHUNK_BYTES = 1024 * 1024;
 
-/** The copy is not wanted any more. */
+/** Thrown when a log copy has been canceled. */
 export class CopyAbortedError extends Error {
   override readonly name = "CopyAbortedError";
 }
 
 interface CopiedFile {
   readonly sizeBytes: number;
-  /** Whose file it is. After a truncation another one has its name, and maybe its size. */
+  /**
+   * The segment that the file was copied from. After a truncation, another segment may have the
+   * same name and size.
+   */
   readonly segment: Segment | null;
 }
 
 /**
- * A copy of a log's files in another directory. While the log takes batches, its inactive segments are
- * copied, which only a truncation changes; the rest when it is closed. Every file is durable when it has
- * been copied, its name when `finish` is over. Throws DiskError, CopyAbortedError.
+ * Copies a log's files to another directory. The inactive segments are copied while the log is in
+ * use, and the rest after it is closed. Each file is fsynced when it has been copied, and `finish`
+ * fsyncs the directory. Its methods throw DiskError or CopyAbortedError.
  */
 export class LogCopy {
   readonly #disk: Disk;
   readonly #from: string;
   readonly #to: string;
-  /** Looked at before each chunk. */
+  /** Checked before each chunk. The copy aborts if it returns false. */
   readonly #isWanted: () => boolean;
   readonly #pace: CopyPace | undefined;
-  /** Nobody can append meanwhile: it waits for no rate. */
+  /** Set during the final phase, which blocks appends and is therefore not throttled. */
   #isFinishing = false;
-  /** By the name of a file that has been copied whole. */
+  /** The files that have been copied completely, by name. */
   readonly #copied = new Map<string, CopiedFile>();
   #endOffset = 0;
 
@@ -56,19 +59,19 @@ export class LogCopy {
     this.#isWanted = isWanted;
   }
 
-  /** Of the segments that are copied. */
+  /** Total size of the `.log` files copied so far. */
   get sizeBytes(): number {
     let sizeBytes = 0;
     for (const [name, file] of this.#copied) if (name.endsWith(".log")) sizeBytes += file.sizeBytes;
     return sizeBytes;
   }
 
-  /** Up to where it holds the log. */
+  /** The offset up to which the log has been copied. */
   get endOffset(): number {
     return this.#endOffset;
   }
 
-  /** Copies the inactive segments that are not copied yet. */
+  /** Copies the inactive segments that have not been copied yet. */
   async copyInactive(log: Log): Promise<void> {
     this.#forgetCut(log);
     const { list } = log.segments;
@@ -82,17 +85,17 @@ export class LogCopy {
     }
   }
 
-  /** The log is closed: makes the copy what the log is. */
+  /** Completes the copy so that it matches the log, which must be closed. */
   async finish(log: Log): Promise<void> {
     this.#isFinishing = true;
     this.#forgetCut(log);
-    // Nothing was ever written to a log without a directory.
+    // A log that was never written to has no directory.
     const names = ((await listUnlessMissing(this.#disk, this.#from)) ?? []).filter(isOfALog);
     for (const name of names) {
       const sizeBytes = await this.#sizeOf(name);
       if (this.#copied.get(name)?.sizeBytes !== sizeBytes) await this.#copyUnlessGone(name, null);
     }
-    // What retention has removed from the log while it was copied.
+    // Delete the files that retention removed from the source during the copy.
     const wanted = new Set([...names, PARTITION_METADATA]);
     for (const name of await this.#disk.list(this.#to)) {
       if (!wanted.has(name)) await this.#disk.remove(`${this.#to}/${name}`);
@@ -100,7 +103,10 @@ export class LogCopy {
     await this.#disk.syncDir(this.#to);
   }
 
-  /** A follower's log may be cut while it is copied, and grow again. */
+  /**
+   * Discards the record of copied files whose segment has left the log. A follower's log may be
+   * truncated and grow again during the copy.
+   */
   #forgetCut({ segments }: Log): void {
     const there = new Set<Segment | null>(segments.list);
     for (const [name, { segment }] of this.#copied) {
@@ -117,7 +123,10 @@ export class LogCopy {
     }
   }
 
-  /** Retention may have renamed it, and not every segment has files of all kinds. */
+  /**
+   * Copies a file if it exists. Retention may have renamed it, and not every segment has every type
+   * of file.
+   */
   async #copyUnlessGone(name: string, segment: Segment | null): Promise<void> {
     try {
       this.#copied.set(name, { sizeBytes: await this.#copyFile(name), segment });
@@ -154,8 +163,9 @@ export class LogCopy {
 }
 
 /**
- * Not what waits for its removal, nor what a crash has left; nor partition.metadata, which the copy has
- * from its beginning: written anew it could be torn, and nobody would know whose the copy is.
+ * Whether a file must be copied: segment files and the leader epoch checkpoint, but no temporary or
+ * deleted files. `partition.metadata` is excluded because the copy already has it, and a crash
+ * while rewriting it would lose the topic id.
  */
 function isOfALog(name: string): boolean {
   return (

@@ -29,10 +29,10 @@ import {
 } from "../format/meta-properties.ts";
 import { decodePartitionMetadata } from "../format/partition-metadata.ts";
 
-/** Logs that one line names. */
+/** Max number of partitions listed in one log message. */
 const MAX_NAMED = 20;
 
-/** The metadata log's directory: the raft driver opens it. */
+/** Topic name of the metadata log, which the Raft driver opens rather than the LogManager. */
 const METADATA_LOG = "__cluster_metadata";
 
 export interface LogDirectoryDependencies {
@@ -41,28 +41,37 @@ export interface LogDirectoryDependencies {
   readonly logger: Logger;
 }
 
-/** A partition's directory; without an id its partition.metadata is missing or damaged. */
+/**
+ * A partition directory found on disk. `topicId` is null if its `partition.metadata` is missing or
+ * corrupt.
+ */
 export interface StoredPartition {
   readonly topic: string;
   readonly partitionIndex: number;
   readonly topicId: Uuid | null;
 }
 
-/** One of log.dirs: its lock, its identity, its checkpoints and the partitions in it. */
+/** One directory of log.dirs, with its lock, identity, checkpoints and partitions. */
 export class LogDirectory {
   readonly path: string;
   readonly sync: DirectorySync;
   readonly checkpoints: DirectoryCheckpoints;
-  /** By directory name. */
+  /** The partitions stored here, keyed by partition directory name. */
   readonly partitions = new Map<string, StoredPartition>();
   readonly logs = new Map<string, Log>();
-  /** Logs that were on their way here when the last run ended: they are to begin anew. */
+  /**
+   * Partitions that were being moved into this directory at the last shutdown. Those moves start
+   * over.
+   */
   readonly futures: StoredPartition[] = [];
-  /** Of partitions whose logs were closed in this run: whether in order. */
+  /** For each partition whose log was closed since startup, whether it was closed cleanly. */
   readonly closedInOrder = new Map<string, boolean>();
-  /** Set for ever when a write or sync in it has failed (R9). */
+  /**
+   * The disk error that took the directory offline. It stays set until restart (rule
+   * `fsync-failure-is-final`).
+   */
   failure: DiskError | null = null;
-  /** Set while there is no room in it. */
+  /** The error that marked the directory as full. Null while it has space. */
   fullness: DiskError | null = null;
 
   readonly #dependencies: LogDirectoryDependencies;
@@ -89,8 +98,8 @@ export class LogDirectory {
   }
 
   /**
-   * Makes the directory if need be, locks it and reads whose it is. `isFirst`: the metadata log lies in it, and in no
-   * other. Throws DirectoryError.
+   * Creates the directory if necessary, locks it and reads `meta.properties`. `isFirst` is true for
+   * the first of log.dirs, the only one that may contain the metadata log. Throws DirectoryError.
    */
   static async open(
     dependencies: LogDirectoryDependencies,
@@ -123,17 +132,17 @@ export class LogDirectory {
     return must(this.#meta, "the directory is formatted").directoryId;
   }
 
-  /** null: the directory is new. */
+  /** The cluster id from `meta.properties`, or null if the directory is not formatted yet. */
   get clusterId(): string | null {
     return this.#meta?.clusterId ?? null;
   }
 
-  /** Whether nothing in it needs recovery: it was left by an orderly stop, or is new. */
+  /** Whether the directory needs no recovery, because it was shut down cleanly or is new. */
   get isClean(): boolean {
     return this.#cleanShutdown !== null || this.#wasEmpty;
   }
 
-  /** Whether the partition's log, which is closed, needs no recovery. */
+  /** Whether the partition's closed log can be opened without recovery. */
   isInOrder(key: string): boolean {
     return this.closedInOrder.get(key) ?? this.isClean;
   }
@@ -142,7 +151,7 @@ export class LogDirectory {
     return this.#cleanShutdown;
   }
 
-  /** Throws DirectoryError when the directory belongs to somebody else. */
+  /** Throws DirectoryError if the directory belongs to another node or cluster. */
   checkOwner(nodeId: number, clusterId: string | null): void {
     if (this.#meta === null) return;
     if (this.#meta.nodeId !== nodeId) {
@@ -161,25 +170,31 @@ export class LogDirectory {
     }
   }
 
-  /** Makes a new directory this node's; `load` makes that durable. Throws DiskError. */
+  /**
+   * Writes `meta.properties` if the directory is new. The fsync in `load` makes it durable. Throws
+   * DiskError.
+   */
   async format(nodeId: number, clusterId: string): Promise<void> {
     if (this.#meta !== null) return;
     const { disk, random, logger } = this.#dependencies;
     const meta = { nodeId, clusterId, directoryId: randomUuid(random) };
-    // Whoever made the directory, or one that it lies in, may have died before the name was durable;
-    // once meta.properties is there, nobody looks again.
+    // The process that created this directory or an ancestor may have crashed before fsyncing it.
+    // This is the last chance, because the step is skipped once `meta.properties` exists.
     await syncParents(disk, this.path);
     await replaceFile(disk, `${this.path}/${META_PROPERTIES}`, encodeMetaProperties(meta));
     this.#meta = meta;
     logger.info({ directory: this.path, clusterId }, "formatted a new log directory");
   }
 
-  /** Reads what is there, and takes the clean-shutdown mark away for good (R5). Throws DiskError. */
+  /**
+   * Loads the partition list and the checkpoints, and durably deletes the clean shutdown marker
+   * (rule `restart-fencing`). Throws DiskError.
+   */
   async load(limiter: Limiter): Promise<void> {
     const { disk } = this.#dependencies;
     this.#cleanShutdown = await takeCleanShutdown(disk, this.path);
-    // That mark's removal, and the name of meta.properties: who made it may have died before it was
-    // durable, and a power cut must not leave logs without it.
+    // Make the marker's deletion durable, and also `meta.properties`, whose writer may have crashed
+    // before the fsync. A power loss must not leave logs without that file.
     await this.sync.sync();
     const names = await disk.list(this.path);
     this.#namesSetAside = names.filter(isSetAside);
@@ -201,7 +216,8 @@ export class LogDirectory {
     );
     const gone = await this.checkpoints.load();
     if (this.#cleanShutdown === null || gone.length === 0) return;
-    // Somebody has taken them away. What is there is in order, but the node has less than its cluster believes (R5).
+    // Partition directories were removed while the broker was down. The remaining logs are clean,
+    // but the broker has less data than the controller assumes, so it must register as unclean.
     this.#cleanShutdown = { brokerEpoch: null };
     this.#dependencies.logger.warn(
       { directory: this.path, count: gone.length, logs: gone.slice(0, MAX_NAMED) },
@@ -209,14 +225,17 @@ export class LogDirectory {
     );
   }
 
-  /** The log is this directory's from now on. */
+  /** Registers an open log in this directory. */
   addLog(key: string, log: Log): void {
-    // The directory went offline while the log was on its way (R9).
+    // The directory may have gone offline while the log was being opened.
     if (this.failure !== null) log.fail(this.failure);
     this.logs.set(key, log);
   }
 
-  /** Forgets a partition whose directory was renamed, durably. Throws DiskError. */
+  /**
+   * Unregisters a partition whose directory was just renamed, and makes the rename durable. Throws
+   * DiskError.
+   */
   async forget(key: string): Promise<void> {
     this.partitions.delete(key);
     this.logs.delete(key);
@@ -224,7 +243,10 @@ export class LogDirectory {
     await this.sync.sync();
   }
 
-  /** Removes what an earlier run had marked for deletion, and what is noted of it. Throws DiskError. */
+  /**
+   * Deletes the `-delete` and `-future` directories left by an earlier run, and stale checkpoint
+   * entries. Throws DiskError.
+   */
   async removeLeftovers(isWanted: () => boolean): Promise<void> {
     const names = this.#namesToRemove;
     this.#namesToRemove = [];
@@ -233,7 +255,10 @@ export class LogDirectory {
     await this.checkpoints.dropStale();
   }
 
-  /** Says what room is taken by logs that an earlier run has set aside: nobody else looks at them. */
+  /**
+   * Logs a warning with the disk usage of `-stray` directories, which are never deleted
+   * automatically.
+   */
   async nameSetAside(): Promise<void> {
     const count = this.#namesSetAside.length;
     if (count === 0) return;
@@ -246,7 +271,7 @@ export class LogDirectory {
     );
   }
 
-  /** Says that everything was closed in order. Throws DiskError. */
+  /** Durably writes the clean shutdown marker. Throws DiskError. */
   async markClean(brokerEpoch: number | null): Promise<void> {
     await putCleanShutdown(this.#dependencies.disk, this.path, { brokerEpoch });
     await this.sync.sync();
@@ -269,7 +294,10 @@ export class LogDirectory {
   }
 }
 
-/** Under an empty metadata log in the first directory all topics would be unknown, and be made anew. */
+/**
+ * Throws DirectoryError if a directory other than the first contains a metadata log. The broker
+ * would otherwise start with empty metadata and know none of its topics.
+ */
 async function refuseMetadataLog(disk: Disk, path: string): Promise<void> {
   const metadataPath = `${path}/${partitionDirectoryName(METADATA_LOG, 0)}`;
   if ((await listUnlessMissing(disk, metadataPath)) === null) return;

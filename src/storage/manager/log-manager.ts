@@ -42,22 +42,32 @@ export type {
 
 type HighWatermarkSource = (topic: string, partitionIndex: number) => number | undefined;
 
-/** Logs that are opened, recovered or closed at a time. */
+/** Max number of logs that are opened, recovered or closed concurrently. */
 const MAX_CONCURRENT_LOGS = 16;
-/** Inactive segments that are kept open, over all logs, and their share of the files. */
+/**
+ * Max number of open inactive segments across all logs. The next constant caps it at a share of the
+ * open file limit.
+ */
 const MAX_OPEN_SEGMENTS = 256;
 const OPEN_SEGMENTS_SHARE = 1 / 8;
 /** producer.id.expiration.check.interval.ms. */
 const PRODUCER_CHECK_INTERVAL_MS = 600_000;
 /**
- * The logs of this node's partitions in all its log directories. A directory in which a write or
- * sync has failed is offline with all its logs, for ever (R9); one that is full heals by itself. The
- * process and the other directories go on, even when there is no other; only a node among others ends with
- * the first one, which holds its metadata.
+ * Manages the broker's partition logs across all log directories: opening, placement, deletion,
+ * checkpoints, retention and compaction.
+ *
+ * A failed write or fsync takes its directory and all logs in it offline until restart (rule
+ * `fsync-failure-is-final`), whereas a full directory recovers automatically. Other directories are
+ * unaffected, and the process keeps running even if none is left. The exception is a node of a
+ * multi-node cluster, which exits if the first directory fails, because that one holds the metadata
+ * log.
  */
 export class LogManager {
   readonly clusterId: string;
-  /** Of the run before, if that ended in order in all directories; otherwise null (R5). */
+  /**
+   * The broker epoch of the previous run if it shut down cleanly in all directories, otherwise null
+   * (rule `restart-fencing`).
+   */
   readonly previousBrokerEpoch: number | null;
 
   readonly #dependencies: LogManagerDependencies;
@@ -70,7 +80,7 @@ export class LogManager {
   readonly #turnTime: TurnTime;
   readonly #segmentCache: SegmentCache;
   readonly #tailCache: TailCache;
-  /** What is going on with a partition, by directory name: one thing at a time. */
+  /** Serializes the operations on each partition, keyed by partition directory name. */
   readonly #turns = new Turns();
   readonly #background: BackgroundTasks;
   readonly #cleaner: LogCleaner | null;
@@ -79,7 +89,7 @@ export class LogManager {
   #highWatermarks: HighWatermarkSource = () => undefined;
   #onHealed: () => void = () => undefined;
   #onDamage: (id: PartitionId) => void = () => undefined;
-  /** Logs in the directories that others have opened: the metadata log. */
+  /** Logs in these directories that another component opened, namely the metadata log. */
   readonly #adopted = new Map<LogDirectory, DirectoryLog>();
   readonly #recoveryReport: RecoveryReport;
   #closing: Promise<void> | null = null;
@@ -144,10 +154,10 @@ export class LogManager {
   }
 
   /**
-   * Locks the directories, makes new ones this node's, reads checkpoints and takes the clean-shutdown
-   * marks away, durably (R5). Opens no log. One that the disk refuses is offline, and the others are
-   * served; not so the first. One that has no room is opened when it has. Throws DirectoryError; nothing
-   * stays locked then.
+   * Locks and formats the log directories, loads their checkpoints and durably deletes the clean
+   * shutdown markers. Opens no logs. A directory with a disk error stays offline while the others
+   * are served, and a full one is opened once it has space. Throws DirectoryError, after releasing
+   * all locks, if the first directory fails or the configuration is wrong.
    */
   static async open(
     dependencies: LogManagerDependencies,
@@ -164,30 +174,35 @@ export class LogManager {
     return directoryStates(this.#directories, this.#unusable.paths);
   }
 
-  /** The logs that are open in the directory of that path, and those that are being copied there. */
+  /**
+   * Returns the open logs in the log directory at `path`, and the future logs being copied into it.
+   */
   storedLogs(path: string): readonly StoredLog[] {
     const directories = this.#directories.filter((each) => each.path === path);
     return directories.flatMap((each) => [...storedLogsOf(each), ...this.#moves.storedIn(each)]);
   }
 
-  /** The path of the directory that holds the partition. */
+  /** Returns the path of the log directory that holds the partition. */
   pathOf(topic: string, partitionIndex: number): string | undefined {
     return this.#placement.find(partitionDirectoryName(topic, partitionIndex))?.path;
   }
 
-  /** The id of the directory that holds the partition's log; null when that is not open. */
+  /**
+   * Returns the id of the log directory that holds the partition's log, or null if the log is not
+   * open.
+   */
   directoryIdOf(topic: string, partitionIndex: number): Uuid | null {
     const key = partitionDirectoryName(topic, partitionIndex);
     const directory = this.#placement.find(key);
     return directory?.logs.has(key) === true ? directory.directoryId : null;
   }
 
-  /** The partition's log, when it is made, is to lie in the directory of that path. */
+  /** Sets the log directory in which the partition's log should be created. */
   preferPath(topic: string, partitionIndex: number, path: string): void {
     this.#placement.prefer(topic, partitionIndex, path);
   }
 
-  /** Moves that the last run had begun and not completed. */
+  /** The moves between log directories that were in progress at the last shutdown. */
   get interruptedMoves(): readonly InterruptedMove[] {
     return this.#directories.flatMap(({ path, futures }) =>
       futures.map((future) => ({ ...future, path })),
@@ -195,8 +210,8 @@ export class LogManager {
   }
 
   /**
-   * Begins to move the open log to the online directory of that path, which is not its own. The caller
-   * sees the move through, or gives it up. Throws KafkaError KAFKA_STORAGE_ERROR.
+   * Starts moving an open log to another online log directory. The caller must complete or abort
+   * the move. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   beginMove(id: PartitionId, path: string): Promise<LogMove> {
     const from = this.#placement.find(partitionDirectoryName(id.topic, id.partitionIndex));
@@ -205,17 +220,23 @@ export class LogManager {
     return this.#moves.begin(id, from, to);
   }
 
-  /** Called when a full directory has room and its logs go on: what could not be opened may be now. */
+  /**
+   * Sets the callback for when a full directory has space again, so that logs that failed to open
+   * can be retried.
+   */
   setHealListener(onHealed: () => void): void {
     this.#onHealed = onHealed;
   }
 
-  /** Called when something is damaged in a partition's log that was not known to be (R10). */
+  /** Sets the callback for when new corruption is found in a partition's log. */
   setDamageListener(onDamage: (id: PartitionId) => void): void {
     this.#onDamage = onDamage;
   }
 
-  /** A log that somebody else has opened in one of the directories: it fails and heals with it. */
+  /**
+   * Registers a log that another component opened in one of the directories, so that it fails and
+   * recovers with that directory.
+   */
   adopt(log: DirectoryLog & { readonly directory: string }): void {
     const found = this.#directories.find(({ path }) => log.directory.startsWith(`${path}/`));
     if (found === undefined) return;
@@ -223,28 +244,30 @@ export class LogManager {
     if (found.failure !== null) log.fail(found.failure);
   }
 
-  /** What a failed call in one of the directories means for it. */
+  /** Reports a disk error in the log directory at `path`, which may mark it as full or offline. */
   onDiskFailure(path: string, error: DiskError): void {
     const directory = this.#directories.find((each) => each.path === path);
     if (directory !== undefined) this.#health.failed(directory, error);
   }
 
   /**
-   * All partitions that this node had when it started are open, as far as they can be. From now on one
-   * without a directory is new, and is made also while a directory is offline. Those that nobody has
-   * opened are recovered, so that they do not keep the next stop from being clean.
+   * Signals that the broker has tried to open all partitions that it had at startup. From now on, a
+   * partition without a directory counts as new and is created even while a log directory is
+   * offline. Logs that were not opened are recovered in the background, so that the next shutdown
+   * can be clean.
    */
   finishStart(): void {
     this.#recoveryReport.summarize();
     this.#placement.finishStart();
     this.#background.start(async () => {
-      // All that was recovered is durable now: the next start shall not go over it again, however soon it is.
+      // Checkpoint the recovered data right away, so that another crash does not repeat the
+      // recovery.
       await this.#checkpointAll(false);
       await this.#recoverUnopened([...this.#directories]);
     });
   }
 
-  /** The logs that are open and have not failed. */
+  /** Yields the logs that are open and have not failed. */
   *logsOnline(): IterableIterator<Log> {
     for (const { logs } of this.#directories) {
       for (const log of logs.values()) if (log.failure === null) yield log;
@@ -252,48 +275,51 @@ export class LogManager {
   }
 
   /**
-   * Notes the log's start offset, durably: after it, no crash brings the records below it back into
-   * view. Throws KafkaError KAFKA_STORAGE_ERROR.
+   * Durably checkpoints the log start offset, so that deleted records cannot reappear after a
+   * crash. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   checkpointLogStart(log: Log): Promise<void> {
     return this.#note(log, (directory) => directory.checkpoints.writeStarts());
   }
 
   /**
-   * Notes how far the log is durable, durably: up to there recovery takes a gap in the offsets for what a
-   * compaction has left. Throws KafkaError KAFKA_STORAGE_ERROR.
+   * Durably checkpoints the log's recovery point. Recovery accepts offset gaps left by compaction
+   * only below that point. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   checkpointRecoveryPoint(log: Log): Promise<void> {
     return this.#note(log, (directory) => directory.checkpoints.writeEnds(this.#highWatermarks));
   }
 
-  /** What replication-offset-checkpoint holds; without one, each log's safe end (one replica). */
+  /**
+   * Sets the source of the high watermarks for `replication-offset-checkpoint`. Without one, each
+   * log's safe end offset is used.
+   */
   setHighWatermarkSource(source: HighWatermarkSource): void {
     this.#highWatermarks = source;
   }
 
-  /** The high watermark that was checkpointed before this start. */
+  /** Returns the partition's checkpointed high watermark, if there is one. */
   checkpointedHighWatermark(topic: string, partitionIndex: number): number | undefined {
     return this.#placement
       .find(partitionDirectoryName(topic, partitionIndex))
       ?.checkpoints.offsetOf("replication-offset-checkpoint", { topic, partitionIndex });
   }
 
-  /** Partitions with a directory here whose topic is known, opened or not. */
+  /** Returns all partitions on disk that have a readable topic id, whether open or not. */
   partitionsOnDisk(): readonly PartitionId[] {
     return this.#directories.flatMap(partitionsOf);
   }
 
-  /** The log, if it is open. */
+  /** Returns the partition's log if it is open. */
   log(topic: string, partitionIndex: number): Log | undefined {
     const key = partitionDirectoryName(topic, partitionIndex);
     return this.#placement.find(key)?.logs.get(key);
   }
 
   /**
-   * Opens the partition's log, recovering what was not flushed, or makes it in the directory with the
-   * fewest. A directory of that name that is of another topic id, or of none that can be read, is a
-   * stray: it is moved aside. Throws KafkaError KAFKA_STORAGE_ERROR.
+   * Opens and recovers the partition's log, or creates it in the log directory with the fewest
+   * partitions. An existing directory with the same name but another topic id is renamed to
+   * `-stray`. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   openLog(id: PartitionId, config: LogConfig): Promise<Log> {
     const key = partitionDirectoryName(id.topic, id.partitionIndex);
@@ -301,8 +327,9 @@ export class LogManager {
   }
 
   /**
-   * What makes the partition's log at once, now or later, in the place of `openLog`; nothing else is asked for the partition
-   * in between. null: the disk has to be looked at, or written to, first; or where the log is to lie is not decided.
+   * Returns a function that creates the partition's log synchronously, as a fast alternative to
+   * `openLog`. The caller may defer the call, but must not use the partition in any other way
+   * first. Returns null if creating the log needs disk I/O or its directory is not assigned yet.
    */
   creatorOf(id: PartitionId): ((config: LogConfig) => Log) | null {
     const key = partitionDirectoryName(id.topic, id.partitionIndex);
@@ -317,21 +344,22 @@ export class LogManager {
   }
 
   /**
-   * Deletes the partition's log, open or not. The name is free when it resolves. With an id that topic's alone:
-   * two directories may hold the name.
+   * Deletes the partition's log, whether open or not. The directory name can be reused once this
+   * resolves. Pass `topicId` to delete only that topic's log, since two log directories may contain
+   * the same name.
    */
   deleteLog(topic: string, partitionIndex: number, topicId?: Uuid): Promise<void> {
     return this.#takeAway("remove", partitionDirectoryName(topic, partitionIndex), topicId);
   }
 
-  /** The same, but the log is kept, under a name that no partition has. */
+  /** Closes the partition's log and renames its directory to `-stray`, keeping the data on disk. */
   setAside(topic: string, partitionIndex: number, topicId: Uuid): Promise<void> {
     return this.#takeAway("setAside", partitionDirectoryName(topic, partitionIndex), topicId);
   }
 
   /**
-   * Closes all logs and leaves each directory marked as clean in which everything was in order, with
-   * the broker epoch that the next registration names. Releases the locks. Idempotent.
+   * Closes all logs, writes the clean shutdown marker with `brokerEpoch` to each healthy directory,
+   * and releases the locks. The broker sends that epoch in its next registration. Idempotent.
    */
   close(brokerEpoch: number | null): Promise<void> {
     this.#closing ??= this.#close(brokerEpoch);
@@ -346,7 +374,7 @@ export class LogManager {
     for (const directory of this.#directories) {
       await this.#checkpoint(directory, true);
       const isInOrder = [...directory.logs.values()].every((log) => log.failure === null);
-      // A partition that nobody opened since an unclean start still has to be recovered.
+      // A partition that has not been opened since an unclean shutdown still needs recovery.
       const isAllRecovered = [...directory.partitions.keys()].every(
         (key) => directory.logs.has(key) || directory.isInOrder(key),
       );
@@ -358,7 +386,8 @@ export class LogManager {
   }
 
   async #openLog(key: string, id: PartitionId, config: LogConfig): Promise<Log> {
-    // A new log needs no disk, so thousands of them would be made in one turn.
+    // Creating a log does no I/O, so thousands of them could otherwise block the event loop in one
+    // tick.
     if (this.#turnTime.isOver) await this.#turnTime.next();
     const repair = { health: this.#health, ...this.#dependencies };
     const directory =
@@ -369,7 +398,8 @@ export class LogManager {
     const isNew = this.#placement.find(key) === undefined;
     await this.#removal.makeWay(this.#directories, directory, key, id);
     const chosen = directory ?? this.#placement.place(id);
-    // At once, so that many partitions that are made together are spread.
+    // Register the partition before awaiting, so that partitions created together are spread across
+    // directories.
     chosen.partitions.set(key, id);
     const log = await this.#health.guard(chosen, async () => {
       await chosen.checkpoints.dropStale();
@@ -428,7 +458,10 @@ export class LogManager {
     if (adopted !== undefined) yield adopted;
   }
 
-  /** Recovers the partitions whose topic nobody knows, where an unclean stop has left them. */
+  /**
+   * Recovers the logs that were not opened after an unclean shutdown, because their topic is not in
+   * the cluster metadata.
+   */
   async #recoverUnopened(directories: readonly LogDirectory[]): Promise<void> {
     const { disk, clock, logger, timers } = this.#dependencies;
     for (const directory of directories) {
@@ -466,14 +499,14 @@ export class LogManager {
     this.#unusable.start();
   }
 
-  /** A directory that had no room at the start is there now: its partitions can be opened. */
+  /** Adds a directory that was full at startup and has now been opened. */
   #onOpenedLate(directory: LogDirectory): void {
     this.#placement.addLate(directory);
     this.#directories.push(directory);
     this.#recoveryReport.expect(directory.path, directory.partitions.size);
     this.#tidy(directory);
     this.#onHealed();
-    // Before the end of the start, that sees to it.
+    // During startup, `finishStart` takes care of this.
     if (this.#placement.hasStarted)
       this.#background.start(() => this.#recoverUnopened([directory]));
   }
@@ -505,8 +538,9 @@ export class LogManager {
   }
 
   /**
-   * Recovery points go with the high watermarks, not with the log starts: damage below them is told
-   * from a torn tail (R10), so each moment that they are late is one in which it would be cut.
+   * Writes a directory's checkpoints. Recovery points are written as often as high watermarks,
+   * rather than on the slower schedule of log start offsets. They distinguish corruption from a
+   * torn tail, so a stale one could make recovery truncate durable data.
    */
   async #checkpoint(directory: LogDirectory, hasStarts: boolean): Promise<void> {
     await this.#health.guard(directory, async () => {
@@ -515,7 +549,7 @@ export class LogManager {
     });
   }
 
-  /** Runs the task when what goes on with the partition is over. */
+  /** Runs `task` after all earlier operations on the partition have finished. */
   #inTurn<T>(key: string, task: () => Promise<T>): Promise<T> {
     assert(this.#closing === null, "a closed manager opens and deletes no logs");
     return this.#turns.run(key, task);

@@ -17,16 +17,25 @@ import type { PartitionId } from "./options.ts";
 import type { LogRemoval } from "./log-removal.ts";
 import type { StoredLog } from "./stored-logs.ts";
 
-/** Below it, the rest of a log is copied while nothing is appended: some milliseconds. */
+/**
+ * Once at most this much is left to copy, appends are blocked to copy the rest, which takes a few
+ * milliseconds.
+ */
 const SMALL_REST_BYTES = 1024 * 1024;
-/** Segments that are begun so that the rest gets small; a log that grows faster than a disk copies is given up on. */
+/**
+ * Max number of segment rolls while the copy catches up. The move fails if the log keeps growing
+ * faster than it is copied.
+ */
 const MAX_ROLLS = 8;
 
-/** What a moved log must be told by those who serve it. */
+/** The callbacks that the replica layer provides to complete a log move. */
 export interface MovedLog {
-  /** Of the partition when nothing is appended any more. */
+  /** Returns the partition's high watermark. Called after appends have stopped. */
   readonly highWatermark: () => number;
-  /** Makes the cluster know that the replica lies in the directory of that id from now on. Throws KafkaError. */
+  /**
+   * Reports to the controller that the replica is now in the given log directory. Throws
+   * KafkaError.
+   */
   readonly assign: (directoryId: Uuid) => Promise<void>;
 }
 
@@ -36,9 +45,9 @@ export interface LogMovesDependencies {
   readonly logger: Logger;
   readonly health: DirectoryHealth;
   readonly copyPace?: CopyPace;
-  /** Runs the task when what goes on with the partition is over. */
+  /** Runs `task` after all earlier operations on the partition have finished. */
   readonly inTurn: <T>(key: string, task: () => Promise<T>) => Promise<T>;
-  /** Opens the log that lies in the directory. Throws DiskError. */
+  /** Opens the partition's existing log in the given directory. Throws DiskError. */
   readonly open: (
     directory: LogDirectory,
     key: string,
@@ -49,10 +58,12 @@ export interface LogMovesDependencies {
 }
 
 /**
- * Moves logs from one directory of this node to another (KIP-113). The copy grows in
- * `topic-partition.<unique>-future`; when little is left, the log is closed, the rest is copied, and the
- * copy takes its name. Until the cluster knows of the new place the old one counts, and until the old one
- * is gone nothing is appended, so that after a crash either of the two is the whole log (S4, S15).
+ * Moves logs between the broker's log directories (KIP-113).
+ *
+ * The log is copied to `topic-partition.<id>-future`. When little is left, the log is closed, the
+ * rest is copied, and the copy is renamed. The source stays authoritative until the controller has
+ * recorded the new directory, and nothing is appended until the source is deleted. After a crash,
+ * whichever log is chosen is therefore complete.
  */
 export class LogMoves {
   readonly #dependencies: LogMovesDependencies;
@@ -62,18 +73,21 @@ export class LogMoves {
     this.#dependencies = dependencies;
   }
 
-  /** Whether the log is being copied: nobody may rewrite its segments meanwhile. */
+  /** Whether the log is being moved. Its segments must not be rewritten meanwhile. */
   isMoving(log: Log): boolean {
     for (const move of this.#moves) if (move.log === log) return true;
     return false;
   }
 
-  /** The copies that grow in the directory. */
+  /** Returns the future logs that are being copied into the directory. */
   storedIn(directory: LogDirectory): StoredLog[] {
     return [...this.#moves].filter(({ to }) => to === directory).map((move) => move.stored);
   }
 
-  /** Begins a move, durably: it is begun anew after a restart. Throws KafkaError KAFKA_STORAGE_ERROR. */
+  /**
+   * Starts a move by durably creating its future directory, so that the move restarts after a
+   * crash. Throws KafkaError KAFKA_STORAGE_ERROR.
+   */
   async begin(id: PartitionId, from: LogDirectory, to: LogDirectory): Promise<LogMove> {
     const key = partitionDirectoryName(id.topic, id.partitionIndex);
     const log = from.logs.get(key);
@@ -100,7 +114,10 @@ interface Route {
   readonly to: LogDirectory;
 }
 
-/** One log on its way. `copy`, then `complete`; `giveUp` at any time before that has begun. */
+/**
+ * A move of one log to another log directory. Call `copy` and then `complete`, or `abort` at any
+ * time before `complete`.
+ */
 export class LogMove {
   readonly log: Log;
   readonly from: LogDirectory;
@@ -111,9 +128,9 @@ export class LogMove {
   readonly #copy: LogCopy;
   readonly #onEnd: () => void;
   #isStopped = false;
-  /** The copy bears the log's name. */
+  /** Whether the copy has been renamed from its `-future` name to the partition's name. */
   #isNamed = false;
-  /** The cluster knows of the new place. */
+  /** Whether the controller has recorded the new directory. */
   #isAssigned = false;
 
   constructor(dependencies: LogMovesDependencies, route: Route, onEnd: () => void) {
@@ -130,39 +147,45 @@ export class LogMove {
     this.#copy = new LogCopy(dependencies.disk, directories, isWanted, dependencies.copyPace);
   }
 
-  /** How it stands, as clients are told. */
+  /** The progress of the copy, as reported by DescribeLogDirs. */
   get stored(): StoredLog {
     const { topic, partitionIndex } = this.#route.id;
     const { sizeBytes, endOffset } = this.#copy;
-    // The one that is served is always to be seen, also while the old one goes.
+    // Exactly one log must be reported as current at all times, including while the source is being
+    // deleted.
     const isFuture = !this.#isAssigned || this.#route.from.logs.has(this.#route.key);
     const offsetLag = isFuture ? Math.max(0, this.log.logEndOffset - endOffset) : 0;
     return { topic, partitionIndex, sizeBytes, offsetLag, isFuture };
   }
 
-  /** Not after `stop`, nor after its topic was deleted, or its directory has failed. */
+  /**
+   * Whether the move should continue. False after `stop`, or once the source log has been deleted
+   * or has failed.
+   */
   get isWanted(): boolean {
     const { key, log, from } = this.#route;
     return !this.#isStopped && from.logs.get(key) === log && log.failure === null;
   }
 
-  /** Makes the directory of the copy. */
+  /** Creates the future directory. */
   async begin(): Promise<void> {
     const { key, id } = this.#route;
-    // Its name may be taken yet by what an earlier move had no room to take away.
+    // An earlier move may have left a directory with this name, if the disk was too full to remove
+    // it.
     await this.#dependencies.removal.makeWay([this.to], undefined, key, id);
     await this.#inDestination(async () => {
-      // It says whose the copy is, so that it is begun anew for the same topic only.
+      // Record the topic id, so that the move is resumed after a restart only for the same topic.
       const owner = { topicId: id.topicId, parentSync: this.to.sync };
       await makeLogDirectory(this.#dependencies.disk, this.#futurePath, owner);
     });
-    // A compaction that is in the middle of a swap comes to its end, and no other begins.
+    // Wait for a segment swap in progress. The cleaner starts no new one on a log that is being
+    // moved.
     await this.log.removeSegmentsBelow(0, "the log moves without them");
   }
 
   /**
-   * Copies until little is left. Throws KafkaError KAFKA_STORAGE_ERROR, or NOT_LEADER_OR_FOLLOWER when the
-   * log was closed meanwhile; CopyAbortedError after `stop`.
+   * Copies segments until little is left. Throws KafkaError KAFKA_STORAGE_ERROR, KafkaError
+   * NOT_LEADER_OR_FOLLOWER if the log is closed meanwhile, or CopyAbortedError after `stop`.
    */
   async copy(): Promise<void> {
     for (let rolls = 0; ; rolls += 1) {
@@ -176,33 +199,34 @@ export class LogMove {
     }
   }
 
-  /** The copy is not wanted any more: what runs ends with CopyAbortedError. */
+  /** Cancels the move. A copy in progress fails with CopyAbortedError. */
   stop(): void {
     this.#isStopped = true;
   }
 
-  /** Removes what was copied. */
+  /** Ends the move and deletes the partial copy. */
   async giveUp(): Promise<void> {
     this.#onEnd();
     const { disk, health } = this.#dependencies;
     await health.guard(this.to, async () => {
       await removeDirectory(disk, this.#futurePath, () => true);
-      // What was noted of it must not be taken for a later log's of that name.
+      // Drop its checkpoint entries, so that a later log with the same name does not inherit them.
       if (!this.to.partitions.has(this.#route.key)) await this.to.forget(this.#route.key);
     });
   }
 
   /**
-   * Closes the log, and opens it in its new place. Nothing may be appended from the call on. When it
-   * fails, the log is closed, and `LogManager.openLog` finds it where it was. Throws KafkaError, DiskError,
-   * CopyAbortedError.
+   * Closes the log, finishes the copy and opens it in the destination. The caller must not append
+   * from this call on. On failure the log stays closed, and `LogManager.openLog` reopens it in the
+   * source directory. Throws KafkaError, DiskError or CopyAbortedError.
    */
   complete(served: MovedLog): Promise<Log> {
     const { key, from } = this.#route;
     return this.#dependencies.inTurn(key, async () => {
       if (!this.isWanted) throw new CopyAbortedError("the log is not there any more");
       await this.log.close();
-      // It is opened like that if it has to stay: what a full disk has refused is not synced either.
+      // Needed if the move fails and the source is reopened. A log that hit a full disk was not
+      // fsynced and needs recovery.
       from.closedInOrder.set(key, this.log.failure === null);
       try {
         if (this.log.failure !== null) throw this.log.failure;
@@ -222,10 +246,11 @@ export class LogMove {
       await this.#inDestination(() => this.#rename(served.highWatermark()));
       log = await this.#inDestination(() => open(this.to, key, id, this.log.config));
       await served.assign(this.to.directoryId);
-      // A disk that has just failed must not have the only copy.
+      // Do not leave the only copy on a disk that has just failed.
       this.#refuseFailed();
     } catch (error) {
-      // Whatever the cluster knows now, this node has it where it was, and says so.
+      // Keep the source, even if the controller has recorded the destination. The broker reports
+      // the actual directory again.
       await log?.abandon();
       if (this.#isNamed) await removal.remove(this.to, key);
       throw error;
@@ -242,7 +267,10 @@ export class LogMove {
     return log;
   }
 
-  /** The rest of the log, then what is noted of it, then its name: it is never there without them (S13). */
+  /**
+   * Copies the rest of the log, writes its checkpoints, and only then renames the copy, so that it
+   * never appears under the partition's name without them.
+   */
   async #rename(highWatermark: number): Promise<void> {
     const { key, id } = this.#route;
     await this.#copy.finish(this.log);
@@ -264,14 +292,17 @@ export class LogMove {
     ]);
   }
 
-  /** A disk that refuses is the business of the directory that it lies under. */
+  /**
+   * Runs I/O for the move. A DiskError is rethrown as KAFKA_STORAGE_ERROR, and counts against the
+   * destination directory if it occurred there.
+   */
   async #inDestination<T>(task: () => Promise<T>): Promise<T> {
     this.#refuseFailed();
     try {
       return await task();
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      // The log itself cannot be read there: that is for its readers to find out.
+      // A read error in the source is left for that log's own readers to detect.
       const isOurs = error.path.startsWith(`${this.to.path}/`) || error.path === this.to.path;
       if (isOurs) this.#dependencies.health.failed(this.to, error);
       throw storageError(error);

@@ -4,31 +4,49 @@ import { partitionDirectoryName } from "../format/file-names.ts";
 import type { LogDirectory } from "./log-directory.ts";
 import type { PartitionId } from "./options.ts";
 
-/** Where logs lie, where those of new partitions go, and which partitions are not known to be new. */
+/**
+ * Locates existing logs among the log directories and chooses the directory for new ones. It does
+ * not create a log that might already exist in an offline directory.
+ */
 export class LogPlacement {
   readonly #directories: readonly LogDirectory[];
   readonly #unusablePaths: () => readonly string[];
-  /** Opened after the start. They take no new log: the cluster does not know them before the next one. */
+  /**
+   * Directories opened after startup. They get no new logs, because the controller learns of them
+   * only at the next startup.
+   */
   readonly #late = new Set<LogDirectory>();
-  /** Partitions that may lie where nothing could be read at the start: in this run, found or refused. */
+  /**
+   * Partitions that may be in a directory that was unreadable at startup. They are never created
+   * empty in this run.
+   */
   readonly #outOfSight = new Set<string>();
-  /** Where clients want logs that are not there yet, by partition. */
+  /** The log directory requested by AlterReplicaLogDirs for each partition that has no log yet. */
   readonly #preferredPaths = new Map<string, string>();
   #mayMakeAll: boolean;
 
-  /** Both lists may change; `unusablePaths` are of log.dirs that could not be opened. */
+  /**
+   * Both arguments are live views. `unusablePaths` returns the log directories that could not be
+   * opened.
+   */
   constructor(directories: readonly LogDirectory[], unusablePaths: () => readonly string[]) {
     this.#directories = directories;
     this.#unusablePaths = unusablePaths;
     this.#mayMakeAll = unusablePaths().length === 0;
   }
 
-  /** Whether the partitions that the node had when it started have been asked for. */
+  /**
+   * Whether an unknown partition can be treated as new: startup has finished, or no directory was
+   * unreadable.
+   */
   get hasStarted(): boolean {
     return this.#mayMakeAll;
   }
 
-  /** From now on a partition that was not asked for before is new. */
+  /**
+   * Marks the end of startup. From now on, a partition that was not requested earlier counts as
+   * new.
+   */
   finishStart(): void {
     this.#mayMakeAll = true;
   }
@@ -37,18 +55,24 @@ export class LogPlacement {
     this.#late.add(directory);
   }
 
-  /** The partition's log, when it is made, is to lie in the directory of that path, if it takes anything. */
+  /**
+   * Sets the log directory in which to create the partition's log, provided that it is online at
+   * that time.
+   */
   prefer(topic: string, partitionIndex: number, path: string): void {
     this.#preferredPaths.set(partitionDirectoryName(topic, partitionIndex), path);
   }
 
-  /** The directory that has a partition's directory of that name; with an id, of that topic alone. */
+  /**
+   * Returns the log directory that contains a partition directory named `key`, optionally only for
+   * the given topic id.
+   */
   find(key: string, topicId?: Uuid): LogDirectory | undefined {
     let first: LogDirectory | undefined;
     for (const directory of this.#directories) {
       const found = directory.partitions.get(key);
       if (found === undefined || (topicId !== undefined && found.topicId !== topicId)) continue;
-      // Another one may have what a move had no room to take away.
+      // Prefer the directory with the open log. Another one may hold a leftover from a move.
       if (directory.logs.has(key)) return directory;
       first ??= directory;
     }
@@ -56,9 +80,10 @@ export class LogPlacement {
   }
 
   /**
-   * The directory that holds the partition's log. Several may hold the name: one that was offline when its topic was
-   * deleted, or the two ends of a move that a crash has cut short; the one that the cluster knows counts. Throws
-   * KafkaError KAFKA_STORAGE_ERROR where that one may be out of sight: what another has then, a move has left.
+   * Returns the log directory that holds the partition's log. If several do, for example after an
+   * interrupted move, the one recorded in the cluster metadata wins. Throws KafkaError
+   * KAFKA_STORAGE_ERROR if that one may be offline, because any other copy would be a stale
+   * leftover.
    */
   holderOf({ topic, topicId, partitionIndex, directoryId }: PartitionId): LogDirectory | undefined {
     const key = partitionDirectoryName(topic, partitionIndex);
@@ -75,8 +100,8 @@ export class LogPlacement {
   }
 
   /**
-   * The directory that the cluster has the partition in, if no directory knows of that name, nor may its checkpoints: a log
-   * can begin there without the disk.
+   * Returns the partition's assigned log directory if the log can be created there without I/O: no
+   * directory has a partition of that name, and the checkpoints have no stale entry for it.
    */
   placeAtOnce(key: string, { directoryId }: PartitionId): LogDirectory | undefined {
     const assigned = this.#directories.find((each) => each.directoryId === directoryId);
@@ -85,8 +110,8 @@ export class LogPlacement {
   }
 
   /**
-   * The directory for a partition that has none: nothing was ever written to it, if the cluster knows it
-   * to be in one that can be read. Throws KafkaError KAFKA_STORAGE_ERROR.
+   * Chooses the log directory for a partition that has no log: the assigned one if it is online,
+   * then the preferred one, then the least loaded one. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   place({ topic, topicId, partitionIndex, directoryId }: PartitionId): LogDirectory {
     const assigned = this.#directories.find((each) => each.directoryId === directoryId);
@@ -99,8 +124,8 @@ export class LogPlacement {
       const preferred = candidates.find(({ path, failure }) => path === wanted && failure === null);
       return preferred ?? leastFilled(candidates);
     }
-    // Its log may lie in the directory that could not be opened: an empty one must not take its place,
-    // not even when that has been opened and the log is not in it (R5).
+    // The log may have been in a directory that could not be opened. Do not replace it with an
+    // empty one, even if that directory has since been opened without it (rule `restart-fencing`).
     const paths = this.#unusablePaths();
     if (paths.length > 0) throw outOfSight(paths);
     throw new KafkaError(
@@ -116,8 +141,8 @@ function outOfSight(paths: readonly string[]): KafkaError {
 }
 
 /**
- * Of those that take anything, one that is not full if there is one, the one with the fewest
- * partitions. Throws KafkaError KAFKA_STORAGE_ERROR.
+ * Returns the online directory with the fewest partitions, preferring those that are not full.
+ * Throws KafkaError KAFKA_STORAGE_ERROR.
  */
 function leastFilled(directories: readonly LogDirectory[]): LogDirectory {
   const online = directories.filter(({ failure }) => failure === null);

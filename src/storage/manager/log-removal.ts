@@ -20,11 +20,11 @@ export interface LogRemovalDependencies {
   readonly logger: Logger;
   readonly health: DirectoryHealth;
   readonly background: BackgroundTasks;
-  /** A directory that is not removed to its end is gone on with at the next start. */
+  /** Whether the broker is shutting down. An unfinished deletion resumes at the next startup. */
   readonly isClosing: () => boolean;
 }
 
-/** Takes partitions' directories out of the way. Their logs are closed, or are closed here. */
+/** Closes logs and deletes their partition directories, or renames them to `-stray`. */
 export class LogRemoval {
   readonly #dependencies: LogRemovalDependencies;
 
@@ -32,7 +32,10 @@ export class LogRemoval {
     this.#dependencies = dependencies;
   }
 
-  /** The name is free when it resolves, and what a crash leaves is removed at the next start. */
+  /**
+   * Renames the partition directory to `-delete` and deletes it in the background. The name can be
+   * reused once this resolves. The next startup finishes an interrupted deletion.
+   */
   async remove(directory: LogDirectory, key: string): Promise<void> {
     const { disk, health, background, isClosing } = this.#dependencies;
     const path = await this.#moveAside(directory, key, "delete");
@@ -42,7 +45,7 @@ export class LogRemoval {
     });
   }
 
-  /** The name is free when it resolves, and the log is kept until somebody removes it. */
+  /** Renames the partition directory to `-stray`, where it stays until an operator deletes it. */
   async setAside(directory: LogDirectory, key: string): Promise<void> {
     const movedTo = await this.#moveAside(directory, key, "stray");
     if (movedTo === null) return;
@@ -54,9 +57,10 @@ export class LogRemoval {
   }
 
   /**
-   * Takes whatever else has the name out of the way of the log that `id` says. It lies in `home`, or is to be made in one
-   * of the directories: then it throws KafkaError KAFKA_STORAGE_ERROR where the disk refuses that, as the name must not be
-   * used (E16).
+   * Clears away all directories named `key` except the one in `home`, the log directory that holds
+   * the partition. If `home` is undefined, the log is about to be created, and a directory that
+   * cannot be cleared throws KafkaError KAFKA_STORAGE_ERROR: a deleted topic's data must not
+   * reappear in a new topic (invariant `deleted-topic-stays-deleted`).
    */
   async makeWay(
     directories: readonly LogDirectory[],
@@ -84,15 +88,16 @@ export class LogRemoval {
       const files = await health.guard(directory, () => listLogFiles(disk, path));
       if (files === null) return;
       if (files.segmentBases.length === 0) {
-        // A crash came before its first file: there is nothing in it.
+        // A crash interrupted the directory's creation, so it holds no data.
         directory.partitions.delete(key);
         return;
       }
-      // It may be the very log: led empty, it would have all followers throw theirs away (E14).
+      // This may be the partition's own log. Leading with an empty one instead would make all
+      // followers truncate theirs.
       if (!isFound) throw unnamed(path, id);
     }
     if (stored?.topicId === id.topicId) {
-      // A crash or a full disk came between the two ends of a move, and the other log counts.
+      // A crash or a full disk interrupted a move, and the other copy is authoritative.
       logger.info(
         { directory: path },
         "removing the log that a move to another directory has left",
@@ -108,7 +113,10 @@ export class LogRemoval {
     );
   }
 
-  /** null: the directory is offline, and the log only forgotten. */
+  /**
+   * Closes the log and renames its directory with the given suffix. Returns the new path, or null
+   * if the log directory is full or offline.
+   */
   async #moveAside(
     directory: LogDirectory,
     key: string,
@@ -122,14 +130,15 @@ export class LogRemoval {
       try {
         await disk.rename(`${directory.path}/${key}`, path);
       } catch (error) {
-        // Nothing was ever written to it: there is nothing to move.
+        // A log that was never written to has no directory to rename.
         if (!isNotFound(error)) throw error;
       }
       await directory.forget(key);
       return path;
     });
     if (moved === null) directory.logs.delete(key);
-    // Where there only was no room the name is still taken, and whoever wants it tries again (E16).
+    // If the disk was only full, the name is still taken, and the next attempt to use it retries
+    // the rename.
     if (directory.failure !== null) directory.partitions.delete(key);
     return moved;
   }

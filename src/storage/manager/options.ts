@@ -14,46 +14,53 @@ export interface LogManagerDependencies {
   readonly random: Random;
   readonly logger: Logger;
   readonly timers: TimerQueue;
-  /** For compaction; without it nothing is compacted. */
+  /** Compresses and decompresses batches for the cleaner. Compaction is disabled without it. */
   readonly offload?: Offload;
-  /** For logs that move between directories; default: as fast as they can. */
+  /** Throttles moves between log directories. Default: no limit. */
   readonly copyPace?: CopyPace;
 }
 
+/** The broker configs of the LogManager. */
 export interface LogManagerOptions {
   readonly logDirs: readonly string[];
   readonly nodeId: number;
-  /** null: keep the directories' own, or make one. */
+  /** The expected cluster id, or null to use the stored one or generate a new one. */
   readonly clusterId: string | null;
-  /** Whether a cluster may begin here, with an id of its own making (R14); default: it may. */
+  /**
+   * Whether a random cluster id may be generated if none is configured or stored. Default: true.
+   */
   readonly mayMakeClusterId?: boolean;
-  /** log.flush.offset.checkpoint.interval.ms; default 60000. */
+  /** log.flush.offset.checkpoint.interval.ms. Default: 60000. */
   readonly checkpointIntervalMs?: number;
-  /** replica.high.watermark.checkpoint.interval.ms; default 5000. */
+  /** replica.high.watermark.checkpoint.interval.ms. Default: 5000. */
   readonly highWatermarkCheckpointIntervalMs?: number;
-  /** producer.id.expiration.ms, asked for at each use; default 86400000. */
+  /** Returns the current producer.id.expiration.ms. Default: 86400000. */
   readonly producerIdExpirationMs?: () => number;
-  /** holdfast.tail.cache.bytes; default 0: none. */
+  /** holdfast.tail.cache.bytes. Default: 0, which disables the cache. */
   readonly tailCacheBytes?: number;
-  /** log.retention.check.interval.ms; default 300000. */
+  /** log.retention.check.interval.ms. Default: 300000. */
   readonly retentionCheckIntervalMs?: number;
-  /** log.initial.task.delay.ms; default 30000. */
+  /** log.initial.task.delay.ms. Default: 30000. */
   readonly initialTaskDelayMs?: number;
-  /** Default: nothing is compacted (log.cleaner.enable). */
+  /** The log cleaner's config. Omit it to disable compaction (log.cleaner.enable=false). */
   readonly cleaner?: LogCleanerOptions;
-  /** How many files this process may open; default: enough. */
+  /** The process's open file limit. Default: unlimited. */
   readonly maxOpenFiles?: number;
 }
 
+/** Identifies a partition by topic name, topic id and index. */
 export interface PartitionId {
   readonly topic: string;
   readonly partitionIndex: number;
   readonly topicId: Uuid;
-  /** Where the cluster knows it to lie: that one counts when a crash has left two. */
+  /**
+   * The log directory that the cluster metadata assigns to this replica. It breaks the tie if a
+   * crash has left two copies.
+   */
   readonly directoryId?: Uuid;
 }
 
-/** A log that was to be moved to the directory of that path when the last run ended. */
+/** A move to the log directory at `path` that was in progress at the last shutdown. */
 export interface InterruptedMove {
   readonly topic: string;
   readonly partitionIndex: number;
@@ -61,10 +68,11 @@ export interface InterruptedMove {
   readonly path: string;
 }
 
+/** The id and availability of one directory of log.dirs. */
 export interface LogDirectoryState {
   readonly path: string;
-  /** null: it could not be read at the start. */
+  /** The directory id, or null if the directory could not be read at startup. */
   readonly directoryId: Uuid | null;
-  /** Whether its partitions are served. A full one is online: what fits is served. */
+  /** Whether the directory's partitions are served. A full directory counts as online. */
   readonly isOnline: boolean;
 }

@@ -14,7 +14,10 @@ export interface PartitionRepairDependencies {
   readonly health: Pick<DirectoryHealth, "guard">;
 }
 
-/** The partition's directory whose topic id could not be read as what it was. */
+/**
+ * Looks for a partition directory whose `partition.metadata` holds `topicId` with one flipped bit,
+ * and repairs the file. Returns the log directory that contains it, if any.
+ */
 export async function findDamagedPartition(
   dependencies: PartitionRepairDependencies,
   directories: readonly LogDirectory[],
@@ -33,9 +36,9 @@ export async function findDamagedPartition(
 }
 
 /**
- * Whether the partition's directory is the topic's, with a bit of its partition.metadata flipped: then
- * that is put right. Otherwise the directory would be moved aside as another topic's, and the partition
- * led empty (E14). Throws DiskError.
+ * Rewrites `partition.metadata` if it is within one bit of the expected content, and returns
+ * whether it did. Without this, the directory would be set aside as another topic's, and the broker
+ * would lead with an empty log. Throws DiskError.
  */
 async function repairPartitionMetadata(
   { disk, logger }: { readonly disk: Disk; readonly logger: Logger },
@@ -45,7 +48,7 @@ async function repairPartitionMetadata(
   const path = `${directory}/${PARTITION_METADATA}`;
   const bytes = await readUnlessMissing(disk, path);
   if (bytes === null || !isDamagedMetadataOf(topicId, bytes)) return false;
-  // No sync of the name: a power cut that brings the old file back has it put right again.
+  // No directory fsync is needed. If a power loss brings the old file back, it is repaired again.
   await replaceFile(disk, path, encodePartitionMetadata(topicId));
   logger.error({ file: path, topicId }, "a bit of the topic's id was flipped: put right");
   return true;

@@ -5,34 +5,36 @@ import type { Log } from "../log/log.ts";
 import type { LogDirectory, StoredPartition } from "./log-directory.ts";
 import type { LogConfig, SegmentSummary } from "../segment/log-config.ts";
 
-/** What retention must know of a log beside its segments and settings. */
+/** The offsets and times that retention needs in addition to a log's segments and config. */
 export interface RetentionMarks {
-  /** By the wall: the clock of record timestamps. */
+  /** The current wall clock time, which is compared with record timestamps. */
   readonly nowMs: number;
   readonly logStartOffset: number;
   readonly highWatermark: number;
-  /** For how long we have seen the segment as it is now. */
+  /** Returns how long this process has observed the segment without a change. */
   readonly unchangedForMs: (segment: SegmentSummary) => number;
 }
 
-/** Segments that may go: all below `endOffset`. */
+/** The segments that retention may delete: all those below `endOffset`. */
 export interface RetentionCut {
   readonly endOffset: number;
-  /** All have expired, so that the active one must be rolled first. */
+  /** Whether the active segment is included, in which case it must be rolled first. */
   readonly hasActive: boolean;
-  /** For people: why the last of them goes. */
+  /** The reason for deleting the last of the segments, for the log message. */
   readonly reason: string;
 }
 
 type RetentionConfig = Pick<LogConfig, "cleanupPolicy" | "retentionBytes" | "retentionMs">;
 
 /**
- * Which of the oldest segments go, as Kafka decides it: those below the log's start; with
- * cleanup.policy=delete also those without which the log still has retention.bytes, and those whose newest
- * record is older than retention.ms. Never one that reaches beyond the high watermark (S13). null: none.
+ * Selects the oldest segments to delete, or returns null if there are none. As in Kafka, these are
+ * the segments below the log start offset and, with cleanup.policy=delete, those in excess of
+ * retention.bytes or older than retention.ms. A segment that extends past the high watermark is
+ * never selected (invariant `delete-only-committed`).
  *
- * A stamp from the future says nothing about a segment's age (E8), nor does none at all: such a segment is as
- * old as the time for which we have seen it unchanged. Kafka keeps it until that future has passed.
+ * If a segment's max timestamp is missing or in the future, its age is the time for which it has
+ * been observed unchanged. Kafka instead keeps such a segment until the future timestamp has
+ * expired.
  */
 export function retentionCut(
   segments: readonly SegmentSummary[],
@@ -77,20 +79,25 @@ function reasonToGo(
   return `${what}, retention.ms=${config.retentionMs}`;
 }
 
-/** How a segment looked when it was first seen so, by the monotonic clock. */
+/**
+ * The end offset and size of a segment, and the monotonic time at which they were first observed.
+ */
 interface Sighting {
   readonly endOffset: number;
   readonly sizeBytes: number;
   readonly sinceMs: number;
 }
 
-/** A log, and the end of what is committed in it. */
+/** A log and its high watermark, as input to retention. */
 export interface RetainedLog {
   readonly log: Log;
   readonly highWatermark: number;
 }
 
-/** The logs in the directories that have not failed, each looked up when its turn comes. */
+/**
+ * Yields the open logs that have not failed. Each high watermark is looked up lazily, when its log
+ * is reached.
+ */
 export function* retainedLogs(
   directories: readonly LogDirectory[],
   highWatermarkOf: (log: Log, partition: StoredPartition) => number,
@@ -104,10 +111,16 @@ export function* retainedLogs(
   }
 }
 
-/** Applies retention to logs; whoever owns them calls `apply` every log.retention.check.interval.ms. */
+/**
+ * Applies time-based and size-based retention to logs. The LogManager calls `apply` every
+ * log.retention.check.interval.ms.
+ */
 export class Retention {
   readonly #clock: Clock;
-  /** By base offset. The next start forgets them: a future stamp may protect once more for retention.ms. */
+  /**
+   * The observations of each log's segments, by base offset. A restart loses them, so a segment
+   * with a future timestamp may be kept for another retention.ms.
+   */
   readonly #sightings = new WeakMap<Log, ReadonlyMap<number, Sighting>>();
 
   constructor(clock: Clock) {
@@ -115,8 +128,7 @@ export class Retention {
   }
 
   /**
-   * Removes what may go from all these logs, one after the other. A log that has failed or is closed
-   * meanwhile is left alone.
+   * Deletes the expired segments of each log in turn. Skips logs that fail or are closed meanwhile.
    */
   async apply(logs: Iterable<RetainedLog>): Promise<void> {
     const slices = new Slices(this.#clock);
@@ -125,7 +137,7 @@ export class Retention {
       try {
         await this.#applyTo(each);
       } catch (error) {
-        // The log, and the directory that it lies in, have said what is wrong (R9).
+        // The log and its directory have already reported the failure.
         if (!(error instanceof KafkaError)) throw error;
       }
     }
@@ -142,7 +154,8 @@ export class Retention {
       unchangedForMs: ({ baseOffset }) => nowMs - (sightings.get(baseOffset)?.sinceMs ?? nowMs),
     });
     if (cut === null) return;
-    // What is rolled now may need a sync before it can go; then it goes with the next look.
+    // A rolled segment can be deleted only once it is durable. If it is not yet, the next check
+    // deletes it.
     if (cut.hasActive && log.rollSegment()) await log.flush();
     await log.removeSegmentsBelow(cut.endOffset, cut.reason);
   }

@@ -1,18 +1,18 @@
 import type { LogDirectory } from "./log-directory.ts";
 import type { PartitionId } from "./options.ts";
 
-/** A log in a directory, for those who ask what takes the room. */
+/** The size and status of a log in a log directory, as reported by DescribeLogDirs. */
 export interface StoredLog {
   readonly topic: string;
   readonly partitionIndex: number;
   readonly sizeBytes: number;
-  /** How many offsets it is behind the log that is served. */
+  /** For a future log, the number of offsets by which it trails the current log. Otherwise 0. */
   readonly offsetLag: number;
-  /** It is being copied here, and takes the place of the one that is served when it is whole. */
+  /** Whether this is a copy in progress that will replace the current log once it is complete. */
   readonly isFuture: boolean;
 }
 
-/** The logs that are open in the directory. */
+/** Describes the open logs in a log directory. */
 export function storedLogsOf({ logs, partitions }: LogDirectory): StoredLog[] {
   const stored: StoredLog[] = [];
   for (const [key, { sizeBytes }] of logs) {
@@ -24,7 +24,7 @@ export function storedLogsOf({ logs, partitions }: LogDirectory): StoredLog[] {
   return stored;
 }
 
-/** Those in the directory whose topic is known, opened or not. */
+/** Returns the partitions in a log directory that have a readable topic id, whether open or not. */
 export function partitionsOf({ partitions }: LogDirectory): PartitionId[] {
   return [...partitions.values()].flatMap(({ topic, partitionIndex, topicId }) =>
     topicId === null ? [] : [{ topic, partitionIndex, topicId }],

@@ -3,8 +3,8 @@ import type { LogDirectory } from "./log-directory.ts";
 import { Log } from "../log/log.ts";
 
 /**
- * Recovers a partition of a directory that nobody has opened, since nobody knows its topic, and leaves
- * it closed in order: it keeps the next stop from being clean no more. Throws DiskError.
+ * Recovers and cleanly closes a log that the broker has not opened because its topic is unknown, so
+ * that it does not prevent the next clean shutdown. Throws DiskError.
  */
 export async function recoverUnopened(
   dependencies: LogDependencies,

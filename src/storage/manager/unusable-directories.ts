@@ -10,14 +10,14 @@ export interface UnusableDirectoriesDependencies {
   readonly disk: Pick<Disk, "statfs">;
   readonly logger: Logger;
   readonly background: BackgroundTasks;
-  /** Tries once more. Throws DirectoryError. */
+  /** Tries to open the directory again. Throws DirectoryError. */
   readonly open: (path: string) => Promise<LogDirectory>;
   readonly onOpened: (directory: LogDirectory) => void;
 }
 
 /**
- * Those of log.dirs that could not be opened at the start. One that had no room is tried every second
- * and opened when it has; any other failure is final until the next start (R9).
+ * The log directories that could not be opened at startup. A full one is retried every second and
+ * opened once it has space. Any other stays offline until restart.
  */
 export class UnusableDirectories {
   readonly #dependencies: UnusableDirectoriesDependencies;

@@ -16,18 +16,28 @@ import type { LogReadResult } from "./log-config.ts";
 
 const NO_BYTES = Buffer.alloc(0);
 
-/** A part of a segment's file without known damage: whole batches and nothing else, if all is well. */
+/**
+ * A byte range of a segment file that has no known corruption and should contain only complete
+ * batches.
+ */
 export interface BatchRange {
   readonly position: number;
   readonly endPosition: number;
-  /** No batch in it begins below `offset`, none reaches `endOffset`. */
+  /**
+   * Lower bound (inclusive) of the offsets in the range. `endOffset` is the exclusive upper bound.
+   */
   readonly offset: number;
   readonly endOffset: number;
-  /** Of the batch that begins at the offset; -1: not known. */
+  /**
+   * Returns the expected leader epoch of the batch that starts at `offset`, or -1 if it is unknown.
+   */
   readonly leaderEpochAt: (offset: number) => number;
 }
 
-/** What lies at the position cannot be the batch that belongs there. */
+/**
+ * Thrown when the bytes at a file position are not the expected batch: either the batch is corrupt
+ * or the index that led there is wrong.
+ */
 export class MisplacedError extends Error {
   override readonly name = "MisplacedError";
   readonly position: number;
@@ -39,27 +49,33 @@ export class MisplacedError extends Error {
 }
 
 /**
- * Goes from header to header through a range of a file that is read in large pieces, and gives out
- * only batches that have passed every check (R10, S1, S2): the checksum, and for the two fields that it
- * does not cover, the base offset against the batches on both sides, the leader epoch against the
- * log's. So a batch needs the header of its successor: one more is read than is asked for.
+ * Iterates over the batches in a range of a segment file, using large reads, and returns only
+ * batches that pass validation. The CRC does not cover the base offset or the leader epoch, so the
+ * base offset is checked against the neighboring batches and the epoch against the leader epoch
+ * cache. For that reason, each read also includes the header of the following batch.
  */
 export class BatchReader {
   readonly #file: DiskFile;
   readonly #pool: BufferPool;
   readonly #range: BatchRange;
-  /** From the pool. */
+  /** The pooled buffer that backs `#bytes`. */
   #memory: Buffer | null;
   #bytes: Buffer;
-  /** Where `#bytes` begins in the file, and where in it the current batch begins. */
+  /** File position of `#bytes`. `#at` is the index of the current batch within it. */
   #start: number;
   #at = 0;
-  /** No batch from here on begins below it; the next one begins there, unless compaction left a gap. */
+  /**
+   * Lowest valid base offset for the current batch. The batch starts exactly there unless
+   * compaction left a gap.
+   */
   #minOffset: number;
-  /** Whether the current batch's offsets are known from elsewhere. */
+  /** Whether an index entry has confirmed the offsets of the current batch. */
   #isExpected = false;
 
-  /** `first`: what lies at the range's position, where that was read before; from the pool, and the reader's now. */
+  /**
+   * `first` is an optional pooled buffer already read from the start of the range. The reader takes
+   * ownership of it.
+   */
   constructor(file: DiskFile, pool: BufferPool, range: BatchRange, first: Buffer | null = null) {
     this.#file = file;
     this.#pool = pool;
@@ -70,7 +86,7 @@ export class BatchReader {
     this.#minOffset = range.offset;
   }
 
-  /** Of the current batch. */
+  /** File position of the current batch. */
   get position(): number {
     return this.#start + this.#at;
   }
@@ -88,8 +104,8 @@ export class BatchReader {
   }
 
   /**
-   * Makes sure that so many bytes from the current batch on, and a header behind them, are in memory, if
-   * the range has them.
+   * Ensures that `byteCount` bytes from the current batch on, plus one more header, are in memory
+   * (or the rest of the range, if that is less).
    */
   async fill(byteCount: number): Promise<void> {
     const restBytes = this.#range.endPosition - this.position;
@@ -106,14 +122,20 @@ export class BatchReader {
     if (this.hasBatch) this.#check();
   }
 
-  /** The current batch is the one that an index entry speaks of. */
+  /**
+   * Checks that the current batch ends at `lastOffset`, as an index entry claims. Throws
+   * UnexpectedBatchError otherwise.
+   */
   expect(lastOffset: number): void {
     this.#isExpected = this.hasBatch && this.lastOffset === lastOffset;
     if (this.#isExpected) return;
     throw new MisplacedError(this.position, "an index entry does not lead to its batch");
   }
 
-  /** Goes to the batch that holds the offset, or the first one after it; false: there is none. */
+  /**
+   * Advances to the batch that contains `offset`, or the first one after it. Returns false if there
+   * is none.
+   */
   async findOffset(offset: number, byteCount: number): Promise<boolean> {
     while (this.hasBatch && this.lastOffset < offset) {
       this.#passBatch();
@@ -123,9 +145,9 @@ export class BatchReader {
   }
 
   /**
-   * The good batches in memory from the current one on, the first in any case; stands after them then.
-   * What is wrong behind them is the next read's matter. Throws MisplacedError when the first is not
-   * good.
+   * Returns the consecutive valid batches in memory, starting with the current one, and advances
+   * past them. It stops before an invalid batch and leaves that to the next read. Throws
+   * UnexpectedBatchError if the first batch is invalid.
    */
   take(limitOffset: number, maxBytes: number): LogReadResult {
     const from = this.#at;
@@ -148,19 +170,19 @@ export class BatchReader {
     };
   }
 
-  /** Throws MisplacedError when the current batch, which is in memory, is not good. */
+  /** Validates the current batch, which must be fully in memory. Throws UnexpectedBatchError. */
   checkWhole(): void {
     const damage = this.#damage();
     if (damage !== null) throw new MisplacedError(this.position, damage);
   }
 
-  /** Gives the memory back, unless it was taken. */
+  /** Returns the buffer to the pool, unless `take` has passed it on to the caller. */
   release(): void {
     if (this.#memory !== null) this.#pool.release(this.#memory);
     this.#memory = null;
   }
 
-  /** The current batch's header is in memory, and could be one. */
+  /** Ensures that the header of the current batch is in memory, and validates it. */
   async #reach(byteCount: number): Promise<void> {
     if (this.#bytes.length - this.#at < BATCH_OVERHEAD) await this.fill(byteCount);
     else if (this.hasBatch) this.#check();
@@ -177,7 +199,7 @@ export class BatchReader {
     if (damage !== null) throw new MisplacedError(this.position, damage);
   }
 
-  /** By the current batch's header alone. */
+  /** Returns what is wrong with the header of the current batch, or null if it is plausible. */
   #headerDamage(): string | null {
     const bytes = this.#bytes;
     const at = this.#at;
@@ -192,7 +214,10 @@ export class BatchReader {
     return null;
   }
 
-  /** The same for all of it, which is in memory. */
+  /**
+   * Returns what is wrong with the current batch, which must be fully in memory, or null if it is
+   * valid.
+   */
   #damage(): string | null {
     const bytes = this.#bytes;
     const at = this.#at;
@@ -201,7 +226,7 @@ export class BatchReader {
     if (leaderEpoch >= 0 && batchLeaderEpoch(bytes, at) !== leaderEpoch) {
       return "the leader epoch of a batch is not the log's";
     }
-    // It begins where it must; if it does not fit its successor, that one is wrong.
+    // The base offset is confirmed. If this batch overlaps the next one, the next one is corrupt.
     if (this.#isExpected || batchBaseOffset(bytes, at) === this.#minOffset) return null;
     const end = at + batchSizeBytes(bytes, at);
     const isLast = this.#start + end === this.#range.endPosition;

@@ -16,56 +16,85 @@ import {
 } from "../../protocol/records/batch.ts";
 import { BatchSource, CHUNK_BYTES } from "./batch-source.ts";
 
-/** How far indexes can reach. */
+/** Largest offset, relative to the segment's base offset, that an index entry can hold. */
 const MAX_RELATIVE_OFFSET = 0x7fffffff;
-/** The clock is looked at once in so many batches. */
+/** Number of batches processed between clock reads. */
 const BATCHES_PER_LOOK = 64;
 
+/** The byte range that `scanBatches` reads and the constraints that its batches must satisfy. */
 export interface ScanOptions {
   readonly startPosition: number;
   readonly endPosition: number;
-  /** The segment's base offset; no batch may begin below it, nor below the end of its predecessor. */
+  /** Lowest valid base offset of the first batch, usually the segment's base offset. */
   readonly minOffset: number;
-  /** The same for leader epochs, which never fall in a log; default: any. */
+  /**
+   * Lowest valid leader epoch of the first batch. Epochs never decrease within a log. Default: no
+   * limit.
+   */
   readonly minLeaderEpoch?: number;
-  /** Whether checksums are verified, not only headers. */
+  /** Whether to verify batch CRCs in addition to the headers. */
   readonly checksCrc: boolean;
-  /** No batch reaches this offset: the next segment's. It guards the base offset, as do the next two. */
+  /**
+   * Exclusive upper bound of the offsets, usually the next segment's base offset. This and the next
+   * two options detect a corrupt base offset, which the CRC does not cover.
+   */
   readonly endOffset?: number;
-  /** A batch that begins below this offset ends below it: the durable point is the end of a batch. */
+  /**
+   * An offset known to be a batch boundary, such as the recovery point. A batch that spans it is
+   * corrupt.
+   */
   readonly borderOffset?: number;
-  /** A gap before the last batch of the file is damage if it reaches beyond this offset. */
+  /**
+   * An offset gap before the last batch of the file counts as corruption if that batch starts above
+   * this offset.
+   */
   readonly gaplessFrom?: number;
-  /** The leader epoch of a batch that begins there, for certain; -1: not known. */
+  /**
+   * Returns the verified leader epoch of the batch that starts at `baseOffset`, or -1 if it is
+   * unknown.
+   */
   readonly epochAt?: (baseOffset: number) => number;
-  /** How much is read at a time; default 1 MiB. Less where the scan is expected to end soon. */
+  /** Size of each read. Default: 1 MiB. Use less if the scan is expected to stop early. */
   readonly chunkBytes?: number;
-  /** Whether the next chunk is read while one is checked: where all of the file will be. */
+  /**
+   * Whether to prefetch the next chunk while the current one is validated. Useful for whole-file
+   * scans.
+   */
   readonly readsAhead?: boolean;
 }
 
+/** The point at which a scan stopped, and the reason. */
 export interface ScanResult {
-  /** Where the first byte lies that was not part of a good batch. */
+  /** File position just after the last valid batch visited. */
   readonly endPosition: number;
-  /** The offset after the last good batch; `minOffset` when there was none. */
+  /** The offset after the last valid batch, or `minOffset` if there was none. */
   readonly nextOffset: number;
-  /** Why the scan ended before `endPosition`; null when it did not, or when the visitor ended it. */
+  /**
+   * Description of the corruption that stopped the scan. Null if the scan reached the end or the
+   * visitor stopped it.
+   */
   readonly damage: string | null;
 }
 
-/** Called for each good batch: it begins at `at` in `bytes` (valid during the call only). */
+/**
+ * Callback for each valid batch of a scan. The batch starts at index `at` of `bytes`, which is
+ * valid only during the call, and at `position` in the file.
+ */
 export type BatchVisitor = (bytes: Buffer, at: number, position: number) => "go on" | "stop";
 
-/** The same; the scan goes on when the promise resolves. */
+/** A BatchVisitor that may return a promise. The scan continues when the promise resolves. */
 export type SlowBatchVisitor = (
   ...batch: Parameters<BatchVisitor>
 ) => "go on" | "stop" | Promise<void>;
 
 /**
- * Goes through the batches of a segment file in large reads, checking lengths, format and order (S1,
- * S2), and gives the event loop a turn after every 5 ms of work. Zeros never pass as a batch (S17):
- * their length is too short. What looks damaged is read a second time before it is believed: a bit may
- * have changed on its way from the disk, and no good batch is cut off for that. Throws DiskError.
+ * Scans the batches of a segment file in large reads and validates their length, magic and offset
+ * order. Stops at the first invalid batch. Zeros never parse as a batch, because a length of zero
+ * is invalid (invariant `torn-writes-never-parse`).
+ *
+ * A batch that looks corrupt is read a second time before it is reported, so that a transient read
+ * error cannot cause valid data to be truncated. The scan yields to the event loop every 5 ms.
+ * Throws DiskError.
  */
 export async function scanBatches(
   { file, clock }: { readonly file: DiskFile; readonly clock: Clock },
@@ -99,14 +128,17 @@ export async function scanBatches(
   }
 }
 
-/** How far a scan has come: all before is good. */
+/** The current position of a scan. Everything before it is valid. */
 interface Reached {
   position: number;
   nextOffset: number;
   leaderEpoch: number;
 }
 
-/** Goes on from where it has come to. Returns what is wrong with the batch there, or null at the end. */
+/**
+ * Continues the scan from the cursor. Returns a description of the first corruption, or null if
+ * there is none.
+ */
 async function scan(
   source: BatchSource,
   slices: Slices,
@@ -129,7 +161,7 @@ async function scan(
       damage = await gapDamage(source, position, options);
     }
     if (damage !== null) return damage;
-    // The look at the next batch may have moved the window.
+    // Checking the next batch may have moved the read window.
     const { bytes, start } = source;
     reached.nextOffset = batchNextOffset(bytes, position - start);
     reached.leaderEpoch = batchLeaderEpoch(bytes, position - start);
@@ -142,7 +174,7 @@ async function scan(
   return null;
 }
 
-/** What is wrong with a whole batch that lies in `bytes`, or null. */
+/** Returns what is wrong with a batch that is fully in `bytes`, or null if it is valid. */
 function batchDamage(
   bytes: Buffer,
   at: number,
@@ -181,8 +213,8 @@ function isBeyond(baseOffset: number, lastOffset: number, options: ScanOptions):
 }
 
 /**
- * Only compaction leaves a gap before a batch. Otherwise its base offset has been changed, which no
- * checksum covers: the next batch contradicts it.
+ * Checks a batch that follows an offset gap. Only compaction leaves legitimate gaps. Otherwise the
+ * base offset, which the CRC does not cover, is corrupt, and the next batch contradicts it.
  */
 async function gapDamage(
   source: BatchSource,
@@ -196,7 +228,7 @@ async function gapDamage(
   const { bytes } = source;
   const at = position - source.start;
   const nextAt = at + sizeBytes;
-  // Behind the last batch there may be zeros, which are none.
+  // Zeros after the last batch do not count as a following batch.
   if (!isRead || isZero(bytes, nextAt)) {
     return batchBaseOffset(bytes, at) > gaplessFrom ? "offsets are missing" : null;
   }
@@ -215,7 +247,10 @@ type Fit =
   | { readonly kind: "more"; readonly neededBytes: number }
   | { readonly kind: "damaged"; readonly reason: string };
 
-/** Whether the batch at `at` lies whole in `bytes`, or would in the `restBytes` of the file. */
+/**
+ * Classifies the batch at `at`: it is fully in `bytes`, needs more bytes, or cannot fit in the
+ * `restBytes` left in the file.
+ */
 function batchFit(bytes: Buffer, at: number, restBytes: number): Fit {
   if (restBytes < BATCH_OVERHEAD) return { kind: "damaged", reason: "a batch is cut off" };
   if (bytes.length - at < LOG_OVERHEAD) return { kind: "more", neededBytes: BATCH_OVERHEAD };
@@ -228,7 +263,10 @@ function batchFit(bytes: Buffer, at: number, restBytes: number): Fit {
   return isWhole ? { kind: "whole", sizeBytes } : { kind: "more", neededBytes: sizeBytes };
 }
 
-/** A time slice for work of which a batch is so small a part that looking at the clock would show. */
+/**
+ * A TimeSlice for per-batch loops. It reads the clock only every 64 batches, because a clock read
+ * per batch would be a measurable cost.
+ */
 export class Slices {
   readonly #slice: TimeSlice;
   #batchCount = 0;
@@ -237,7 +275,7 @@ export class Slices {
     this.#slice = new TimeSlice(clock);
   }
 
-  /** To be asked once a batch. */
+  /** Whether it is time to yield to the event loop. Call once per batch. */
   isOver(): boolean {
     this.#batchCount += 1;
     return this.#batchCount % BATCHES_PER_LOOK === 0 && this.#slice.isOver;

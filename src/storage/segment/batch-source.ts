@@ -7,15 +7,18 @@ import {
 } from "../../protocol/records/batch.ts";
 
 export const CHUNK_BYTES = 1024 * 1024;
-/** Room before a chunk that is read ahead, for the beginning of a batch that the last one cut off. */
+/** Space reserved before a prefetched chunk, for the start of a batch that spans two chunks. */
 const HEAD_BYTES = 256 * 1024;
 
 export interface SourceOptions {
-  /** Nothing is read from here on. */
+  /** File position at which reading stops (exclusive). */
   readonly endPosition: number;
-  /** How much is read at a time, unless a batch is larger. */
+  /** Size of each read, unless a single batch is larger. */
   readonly chunkBytes: number;
-  /** Whether the next chunk is read while this one is worked on: for scans of whole files. */
+  /**
+   * Whether to prefetch the next chunk while the current one is processed. Useful for whole-file
+   * scans.
+   */
   readonly readsAhead: boolean;
 }
 
@@ -25,16 +28,16 @@ interface Ahead {
   readonly reading: Promise<number>;
 }
 
-/** A window that goes through a file in large reads, one of them ahead of the reader. */
+/** A sliding window over a segment file. It reads in large chunks and can prefetch the next one. */
 export class BatchSource {
-  /** Valid until the next `moveTo`. */
+  /** The content of the window. Valid until the next `moveTo`. */
   bytes: Buffer = Buffer.alloc(0);
-  /** Where `bytes` begins in the file. */
+  /** File position of `bytes`. */
   start = 0;
   readonly #file: DiskFile;
   readonly #options: SourceOptions;
   readonly #headBytes: number;
-  /** What `bytes` is a part of, and one that is free. */
+  /** The buffer that backs `bytes`. `#spare` is reused for the next prefetch. */
   #buffer: Buffer = Buffer.alloc(0);
   #spare: Buffer = Buffer.alloc(0);
   #ahead: Ahead | null = null;
@@ -45,7 +48,10 @@ export class BatchSource {
     this.#headBytes = options.readsAhead ? HEAD_BYTES : 0;
   }
 
-  /** Has the bytes from `position` on in the window, so many at least; false: the file is shorter. */
+  /**
+   * Moves the window so that it holds at least `byteCount` bytes from `position`. Returns false if
+   * the file is too short.
+   */
   async moveTo(position: number, byteCount: number): Promise<boolean> {
     if (this.#holds(position, byteCount)) return true;
     if (!(await this.#takeAhead(position)) || !this.#holds(position, byteCount)) {
@@ -55,12 +61,12 @@ export class BatchSource {
     return this.#holds(position, byteCount);
   }
 
-  /** What is in the window is not believed: it is read once more when it is asked for. */
+  /** Discards the window, so that the next `moveTo` reads the bytes from the file again. */
   forget(): void {
     this.bytes = this.bytes.subarray(0, 0);
   }
 
-  /** Waits for what was read ahead: the file may be closed then. */
+  /** Waits for a prefetch in flight, so that the caller can close the file. */
   async close(): Promise<void> {
     await this.#ahead?.reading.catch(() => undefined);
   }
@@ -80,7 +86,9 @@ export class BatchSource {
     this.start = position;
   }
 
-  /** Makes the chunk that was read ahead the window, if it goes on where this one ends. */
+  /**
+   * Makes the prefetched chunk the window if it continues the current one. Returns whether it did.
+   */
   async #takeAhead(position: number): Promise<boolean> {
     const ahead = this.#ahead;
     if (ahead === null) return false;
@@ -110,7 +118,7 @@ export class BatchSource {
     const buffer = withRoom(this.#spare, this.#headBytes + wantedBytes);
     const target = buffer.subarray(this.#headBytes, this.#headBytes + wantedBytes);
     const reading = this.#file.read(target, position);
-    // Awaited when the window gets there; a failure must not count as unhandled until then.
+    // The promise is awaited later. Until then, a failure must not count as an unhandled rejection.
     reading.catch(() => undefined);
     this.#ahead = { buffer, position, reading };
   }
@@ -120,13 +128,16 @@ function withRoom(buffer: Buffer, byteCount: number): Buffer {
   return buffer.length >= byteCount ? buffer : Buffer.allocUnsafe(byteCount);
 }
 
-/** The header of the batch with which the file begins; null: there is none. Throws DiskError. */
+/**
+ * Reads the header of the first batch in a file. Returns null if the file is too short. Throws
+ * DiskError.
+ */
 export async function readFirstHeader(file: DiskFile): Promise<Buffer | null> {
   const header = Buffer.alloc(BATCH_OVERHEAD);
   return (await file.read(header, 0)) === BATCH_OVERHEAD ? header : null;
 }
 
-/** Whether the header at `at` may be a batch's; the rest of it is not looked at. */
+/** Whether the magic and length at `at` are plausible for a batch. Checks nothing else. */
 export function isBatchStart(bytes: Buffer, at = 0): boolean {
   return batchMagic(bytes, at) === MAGIC_V2 && batchSizeBytes(bytes, at) >= BATCH_OVERHEAD;
 }

@@ -1,23 +1,23 @@
-/** What the cache may close: an inactive segment with an open file and loaded indexes. */
+/** An inactive segment whose open file and loaded indexes can be evicted by the SegmentCache. */
 export interface Unloadable {
-  /** Closes the file and forgets the indexes; they are loaded again when needed. */
+  /** Closes the file and drops the indexes from memory. They are loaded again on demand. */
   unload(): void;
 }
 
 /**
- * Bounds how many inactive segments are open, over all logs: the least recently read is unloaded
- * first. A segment that is being read stays open until the read is over (`Segment.use`).
+ * An LRU cache that limits the number of open inactive segments across all logs. An evicted segment
+ * stays open until the reads in progress have finished (see `Segment.use`).
  */
 export class SegmentCache {
   readonly #maxCount: number;
-  /** In order of use, oldest first. */
+  /** The open segments, least recently used first. */
   readonly #open = new Set<Unloadable>();
 
   constructor(maxCount: number) {
     this.#maxCount = maxCount;
   }
 
-  /** The segment was opened or read. */
+  /** Marks the segment as most recently used, and evicts others if the cache is over its limit. */
   touch(segment: Unloadable): void {
     this.#open.delete(segment);
     this.#open.add(segment);
@@ -28,7 +28,7 @@ export class SegmentCache {
     }
   }
 
-  /** The segment is closed for good. */
+  /** Removes a permanently closed segment from the cache. */
   forget(segment: Unloadable): void {
     this.#open.delete(segment);
   }

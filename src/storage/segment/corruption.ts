@@ -1,28 +1,37 @@
 import { assert } from "../../base/assert.ts";
 
-/** A part of a segment's file where no good batch lies (R10). It is kept as it is. */
+/**
+ * A byte range of a segment file that holds no valid batch, with the offsets that it should hold.
+ * The bytes stay on disk until they are repaired from another replica (rule `repair-from-replica`).
+ */
 export interface DamagedStretch {
   readonly position: number;
-  /** Exclusive: a good batch begins there, or the file ends. */
+  /**
+   * End of the corrupt bytes (exclusive): the start of the next valid batch, or the end of the
+   * file.
+   */
   readonly endPosition: number;
-  /** The offset after the good batch before. */
+  /** The first unreadable offset, which follows the preceding valid batch. */
   readonly offset: number;
-  /** Exclusive: where the good batch after it begins, or the segment ends. */
+  /**
+   * End of the unreadable offsets (exclusive): the base offset of the next valid batch, or the end
+   * of the segment.
+   */
   readonly endOffset: number;
   readonly reason: string;
 }
 
 /**
- * What is known to be damaged in one segment: recovery notes what it finds below the durable point,
- * rebuilt indexes and readers what they meet later. Offsets inside answer CORRUPT_MESSAGE, the batches
- * before and after are served.
+ * The known corrupt ranges of one segment. Recovery adds those that it finds below the recovery
+ * point. Reads and index rebuilds add more later. Reading an offset inside a range fails with
+ * CORRUPT_MESSAGE, while the batches around it are still served.
  */
 export class DamagedStretches {
   readonly #onFound: () => void;
-  /** Ascending, apart from each other. */
+  /** Sorted by position, and disjoint. */
   #stretches: readonly DamagedStretch[] = [];
 
-  /** `onFound` is told, synchronously, when there is more than before. */
+  /** `onFound` is called synchronously whenever new corruption is added. */
   constructor(onFound: () => void = () => undefined) {
     this.#onFound = onFound;
   }
@@ -31,9 +40,9 @@ export class DamagedStretches {
     return this.#stretches;
   }
 
-  /** One that overlaps or touches others takes them in. */
+  /** Adds a range, merging it with any ranges that it overlaps or touches. */
   add(stretch: DamagedStretch): void {
-    // One without bytes: its batches are missing.
+    // A range may have zero bytes, which means that its batches are missing from the file.
     assert(
       stretch.position <= stretch.endPosition,
       "a damaged stretch does not end before it begins",
@@ -57,12 +66,12 @@ export class DamagedStretches {
     if (!isKnown) this.#onFound();
   }
 
-  /** The stretch in whose range of offsets it lies. */
+  /** Returns the corrupt range that contains the offset, or null. */
   at(offset: number): DamagedStretch | null {
     return this.#stretches.find((one) => one.offset <= offset && offset < one.endOffset) ?? null;
   }
 
-  /** The stretch that holds the byte at the position. */
+  /** Returns the corrupt range that contains the file position, or null. */
   atPosition(position: number): DamagedStretch | null {
     const holds = (one: DamagedStretch): boolean =>
       one.position <= position && position < one.endPosition;

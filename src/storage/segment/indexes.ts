@@ -14,25 +14,29 @@ import { OffsetIndex } from "../format/offset-index.ts";
 import { type KeepingScan, scanOverDamage } from "./resync.ts";
 import { TimeIndex, type TimestampOffset } from "../format/time-index.ts";
 
-/** How batches are looked at to check an index: few of them, by their headers. */
+/** Scan options for validating an index, which needs only the headers of a few batches. */
 const CHECKING = { checksCrc: false, chunkBytes: 16 * 1024 } as const;
 
-/** Where the two index files of a segment are. */
+/** Paths of a segment's offset index and time index. */
 export interface IndexPaths {
   readonly offsets: string;
   readonly times: string;
 }
 
 /**
- * The two indexes of a segment and what goes with filling them. Both can be derived from the batches
- * (S9): `scanIndexes` gives what `note` gave when they were appended.
+ * The offset index and time index of a segment, with the state needed to append to them. Both can
+ * be rebuilt from the batches: `scanIndexes` produces the same entries as `addBatch` did at append
+ * time (invariant `indexes-match-log`).
  */
 export class SegmentIndexes {
   readonly offsets: OffsetIndex;
   readonly times: TimeIndex;
-  /** The greatest timestamp so far, and the last offset of the batch that brought it; -1: none. */
+  /** The max timestamp so far (-1 if none), and the last offset of the batch that contains it. */
   maxTimestamp: TimestampOffset;
-  /** Of the first batch; null: there is none, or it has no timestamp. The segment's age counts from it. */
+  /**
+   * Max timestamp of the first batch, from which the segment's age is measured. Null if the segment
+   * is empty or that batch has no timestamp.
+   */
   firstTimestampMs: number | null = null;
   #bytesSinceEntry = 0;
 
@@ -46,7 +50,10 @@ export class SegmentIndexes {
     return new SegmentIndexes(OffsetIndex.empty(baseOffset), TimeIndex.empty(baseOffset));
   }
 
-  /** Takes note of a batch that begins at `position` of the segment, as Kafka does when it appends. */
+  /**
+   * Indexes the batch at `position` of the segment. As in Kafka, an entry is added once more than
+   * `intervalBytes` have been appended since the last one.
+   */
   note(bytes: Buffer, at: number, position: number, intervalBytes: number): void {
     const timestampMs = batchMaxTimestamp(bytes, at);
     const lastOffset = batchLastOffset(bytes, at);
@@ -62,18 +69,27 @@ export class SegmentIndexes {
     this.#bytesSinceEntry += batchSizeBytes(bytes, at);
   }
 
-  /** The segment ends, or pauses: its greatest timestamp must be found without reading it. */
+  /**
+   * Appends the max timestamp to the time index, so that it can be found without a scan. Called
+   * when the segment is rolled or closed.
+   */
   noteEnd(): void {
     this.times.maybeAppend(this.maxTimestamp);
   }
 
-  /** Goes on after the last entry, which a clean stop has left so far from the end. */
+  /**
+   * Restores the append state after a clean shutdown. `bytesSinceEntry` is the distance from the
+   * last index entry to the end of the segment.
+   */
   resume(bytesSinceEntry: number, firstTimestampMs: number | null): void {
     this.#bytesSinceEntry = bytesSinceEntry;
     this.firstTimestampMs = firstTimestampMs;
   }
 
-  /** Adds what `older` knows of the batches from that position and offset on. */
+  /**
+   * Copies the entries of `older` that are at or after the given position and offset. A rebuild
+   * uses this for batches appended during its scan.
+   */
   addTail(older: SegmentIndexes, endPosition: number, endOffset: number): void {
     for (let i = 0; i < older.offsets.entryCount; i += 1) {
       const entry = older.offsets.entry(i);
@@ -83,7 +99,8 @@ export class SegmentIndexes {
       const entry = older.times.entry(i);
       if (entry.offset >= endOffset) this.times.maybeAppend(entry);
     }
-    // Below the offset the batches have spoken: one that is damaged no longer has the greatest time.
+    // Below `endOffset` the scan is authoritative: the old max timestamp may belong to a batch that
+    // is now corrupt.
     const { timestampMs, offset } = older.maxTimestamp;
     if (offset >= endOffset && timestampMs > this.maxTimestamp.timestampMs) {
       this.maxTimestamp = older.maxTimestamp;
@@ -96,8 +113,9 @@ export class SegmentIndexes {
   }
 
   /**
-   * Writes what the files lack. With `isFinal` they are made even if empty, cut to size, and synced:
-   * a recovery point may only move past a segment whose indexes are durable.
+   * Writes the unwritten entries to the index files. With `isFinal`, the files are created even if
+   * empty and are truncated to size. With `isSynced`, they are fsynced: the recovery point may pass
+   * a segment only once its indexes are durable.
    */
   async store(disk: Disk, paths: IndexPaths, isFinal: boolean, isSynced: boolean): Promise<void> {
     const pairs = [
@@ -121,7 +139,7 @@ export class SegmentIndexes {
 
 interface IndexDependencies {
   readonly disk: Disk;
-  /** The segment's. */
+  /** The segment's `.log` file. */
   readonly file: DiskFile;
   readonly clock: Clock;
 }
@@ -133,9 +151,10 @@ interface IndexedSegment {
 }
 
 /**
- * The stored indexes, or null when they are missing or wrong: then they are made anew. Beside the
- * files' own order it is checked that the last entries fit their batches, and that no entry lacks at
- * the end; what is wrong before is found out when it is used (S9). Throws DiskError.
+ * Loads a segment's indexes, or returns null if they are missing or invalid and must be rebuilt. It
+ * checks that the entries are ordered, that the last ones match their batches and that none are
+ * missing at the end. A wrong entry earlier in the file is detected when it is used. Throws
+ * DiskError.
  */
 export async function loadIndexes(
   dependencies: IndexDependencies,
@@ -144,7 +163,7 @@ export async function loadIndexes(
 ): Promise<SegmentIndexes | null> {
   const { disk } = dependencies;
   const { baseOffset, logBytes } = segment;
-  // Its index files are made with the first entry.
+  // An empty segment may have no index files yet.
   if (logBytes === 0) return SegmentIndexes.empty(baseOffset);
   try {
     const offsets = OffsetIndex.decode(
@@ -163,7 +182,10 @@ export async function loadIndexes(
   }
 }
 
-/** The indexes of a segment that takes no more; where none can be loaded, made anew and stored. Throws DiskError. */
+/**
+ * Loads the indexes of an inactive segment. If that fails, rebuilds them from the batches and
+ * writes them to disk. Throws DiskError.
+ */
 export async function loadOrScanIndexes(
   { logger, ...dependencies }: IndexDependencies & { readonly logger: Logger },
   paths: IndexPaths,
@@ -180,7 +202,10 @@ export async function loadOrScanIndexes(
   return indexes;
 }
 
-/** From the last entry on: it leads to its batch, and none is due before the end. */
+/**
+ * Checks that the last offset index entry matches its batch, and that the batches after it needed
+ * no further index entry.
+ */
 async function isTailRight(
   dependencies: { readonly file: DiskFile; readonly clock: Clock },
   offsets: OffsetIndex,
@@ -206,7 +231,7 @@ async function isTailRight(
   return found.isRight && scan.damage === null;
 }
 
-/** The last entry of the time index holds the greatest timestamp of the very batch that it names. */
+/** Checks that the last time index entry holds the max timestamp of the batch that it points to. */
 async function isLastTimeRight(
   dependencies: { readonly file: DiskFile; readonly clock: Clock },
   offsets: OffsetIndex,
@@ -236,13 +261,17 @@ export interface IndexScanOptions extends Partial<ScanOptions> {
   readonly endPosition: number;
   readonly intervalBytes: number;
   readonly checksCrc: boolean;
-  /** Damage below it is gone over, not the end (R10). Default: none is. */
+  /**
+   * Corruption below this offset is skipped and recorded instead of ending the scan. Default: any
+   * corruption ends it.
+   */
   readonly durableOffset?: number;
 }
 
 /**
- * Makes the indexes from the batches; `visit` sees each as well. They end where the good batches end.
- * The first batch behind a damaged stretch has an entry, so that readers find it. Throws DiskError.
+ * Builds a segment's indexes by scanning its batches, and passes each batch to `visit`. The first
+ * batch after a corrupt range always gets an index entry, so that reads can find it. Throws
+ * DiskError.
  */
 export async function scanIndexes(
   dependencies: { readonly file: DiskFile; readonly clock: Clock },

@@ -9,44 +9,53 @@ import type { RecoveryReport } from "./recovery-report.ts";
 import type { SegmentCache } from "./cache.ts";
 import type { TailCache } from "./tail-cache.ts";
 
-/** What a topic's settings say to its logs. Kafka's topic keys, in camel case. */
+/** The per-log configuration: Kafka's topic configs, in camel case. */
 export interface LogConfig {
   readonly segmentBytes: number;
-  /** Roll when the segment's first batch is older than this, by the batches' own times. */
+  /**
+   * segment.ms: roll when a new batch's timestamp is this much later than that of the segment's
+   * first batch.
+   */
   readonly segmentMs: number;
-  /** Each segment's age limit is shortened by a random part of this: not all roll at once. */
+  /**
+   * segment.jitter.ms: max random amount subtracted from `segmentMs`, so that segments do not all
+   * roll at once.
+   */
   readonly segmentJitterMs: number;
   readonly indexIntervalBytes: number;
   readonly segmentIndexBytes: number;
-  /** A sync after so many messages; Infinity: off. */
+  /** flush.messages: fsync after this many messages. Infinity disables it. */
   readonly flushMessages: number;
-  /** A sync so long after the first byte that was not synced; Infinity: off. */
+  /** flush.ms: fsync this long after the oldest unsynced write. Infinity disables it. */
   readonly flushMs: number;
-  /** Write zeros ahead of the log's end, so that syncs by count cost less. */
+  /** Whether to write zeros ahead of the log end to make fsyncs cheaper. */
   readonly preallocate: boolean;
   readonly maxMessageBytes: number;
   readonly timestampType: "CreateTime" | "LogAppendTime";
   readonly timestampBeforeMaxMs: number;
   readonly timestampAfterMaxMs: number;
   readonly compressionType: "producer" | "uncompressed" | "gzip" | "snappy" | "lz4" | "zstd";
-  /** null: the codec's own default. */
+  /** The compression level, or null for the codec's default. */
   readonly compressionLevel: number | null;
   readonly cleanupPolicy: { readonly compacts: boolean; readonly deletes: boolean };
-  /** Infinity: for ever. */
+  /** retention.ms. Infinity means no time limit. */
   readonly retentionMs: number;
-  /** Infinity: any size. */
+  /** retention.bytes. Infinity means no size limit. */
   readonly retentionBytes: number;
-  /** How long compaction leaves a tombstone. */
+  /** delete.retention.ms: how long compaction retains a tombstone. */
   readonly deleteRetentionMs: number;
-  /** A file that is no longer wanted lies renamed for so long: somebody may still be reading it. */
+  /**
+   * file.delete.delay.ms: how long a deleted segment's renamed files stay on disk, since reads may
+   * still be using them.
+   */
   readonly fileDeleteDelayMs: number;
   readonly minCleanableDirtyRatio: number;
   readonly minCompactionLagMs: number;
-  /** Infinity: none. */
+  /** max.compaction.lag.ms. Infinity means no limit. */
   readonly maxCompactionLagMs: number;
 }
 
-/** Kafka's defaults. */
+/** Kafka's default topic configuration. */
 export const DEFAULT_LOG_CONFIG: LogConfig = {
   segmentBytes: 1024 ** 3,
   segmentMs: 604_800_000,
@@ -72,124 +81,171 @@ export const DEFAULT_LOG_CONFIG: LogConfig = {
   maxCompactionLagMs: Infinity,
 };
 
-/** Who wants to know when the marks of a log move. Called synchronously; must not throw. */
+/**
+ * Callbacks for changes in a log's offsets and health. They are called synchronously and must not
+ * throw.
+ */
 export interface LogListener {
-  /** The written, flushed or safe mark has moved, or the log's start. */
+  /** Called when the written, flushed or safe end offset, or the log start offset, has advanced. */
   onAdvance(): void;
-  /** A write or sync has failed (R9): nothing is written any more, for ever. Called once. */
+  /**
+   * Called when a write or fsync has failed. The log accepts no more writes unless `onRecovered`
+   * follows.
+   */
   onFailure(error: DiskError): void;
-  /** What `onFailure` has told is over: there was no room, and there is again. Or what was damaged is repaired. */
+  /**
+   * Called when the log is usable again after a full disk, or when corruption has been repaired.
+   */
   onHealed?(): void;
 }
 
-/** Where batches come from: a client's are checked against the topic's timestamp settings. */
+/**
+ * The source of an appended batch. Only client batches are validated against the topic's timestamp
+ * and size configs.
+ */
 export type AppendOrigin = "client" | "coordinator" | "raft";
 
+/** Options of `Log.append`. */
 export interface LogAppendOptions {
   readonly leaderEpoch: number;
   readonly origin: AppendOrigin;
 }
 
+/** The offsets that `Log.append` assigned to a batch. */
 export interface LogAppendResult {
-  /** "duplicate": one of its producer's last five batches came again; the offsets are the old ones. */
+  /**
+   * "duplicate" means that the batch is a retry of one of its producer's last five. The offsets are
+   * then those of the original.
+   */
   readonly kind: "appended" | "duplicate";
   readonly baseOffset: number;
   readonly lastOffset: number;
-  /** -1 unless the topic's type is LogAppendTime. */
+  /** The broker's timestamp for the batch, or -1 unless message.timestamp.type is LogAppendTime. */
   readonly logAppendTimeMs: number;
   readonly logStartOffset: number;
 }
 
+/** Options of `Log.read`. */
 export interface LogReadOptions {
   readonly offset: number;
-  /** Exclusive; batches that reach beyond it are not returned. */
+  /** Exclusive upper bound of the read. Batches that extend past it are not returned. */
   readonly endOffset: number;
   readonly maxBytes: number;
-  /** Return the first batch whole even when it is larger than `maxBytes`. */
+  /** Whether to return the first batch even if it is larger than `maxBytes`. */
   readonly minOneBatch: boolean;
   /**
-   * Whether the records may be lent from the cache instead of copied: then `release` must be called, as they
-   * take their room in it until then. Default: no.
+   * Whether the result may point into the tail cache instead of being a copy. If so, the caller
+   * must call `release`, because the cache memory stays pinned until then. Default: false.
    */
   readonly mayLend?: boolean;
 }
 
+/** The batches returned by `Log.read`. */
 export interface LogReadResult {
-  /** Whole batches; the first contains the offset that was asked for. */
+  /** Complete record batches. The first one contains the requested offset. */
   readonly records: Buffer;
-  /** The offset after the last batch, or the one that was asked for when there is none. */
+  /** The offset after the last batch, or the requested offset if no batch was returned. */
   readonly nextOffset: number;
   /**
-   * Gives the memory of `records` back for other reads. Called once, when nothing reads them any more;
-   * who never calls it leaves them to the garbage collector, unless they may be lent.
+   * Returns the memory of `records` for reuse. Call it at most once, when nothing uses them any
+   * more. It is required if the read set `mayLend`. Otherwise the memory may be left to the garbage
+   * collector.
    */
   readonly release?: () => void;
 }
 
+/** The record found by a timestamp lookup. */
 export interface TimestampedOffset {
   readonly offset: number;
   readonly timestampMs: number;
   readonly leaderEpoch: number;
 }
 
+/** The services and shared caches that a log uses. */
 export interface LogDependencies {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** For flush.ms. The log cancels its own timers when it closes. */
+  /**
+   * Timers for flush.ms and delayed file deletion. The log cancels its own timers when it closes.
+   */
   readonly timers: TimerQueue;
-  /** Open files of inactive segments, bounded for all logs together. Default: one of its own. */
+  /** Limits the open inactive segments across all logs. Default: a cache private to this log. */
   readonly segmentCache?: SegmentCache;
-  /** Memory for the newest batches, bounded for all logs together. Default: none. */
+  /** Caches the newest batches, within one memory budget for all logs. Default: no caching. */
   readonly tailCache?: TailCache;
-  /** Told of what recovery does, for all logs together. */
+  /** Collects recovery progress across all logs. */
   readonly recoveryReport?: RecoveryReport;
-  /** For segment.jitter.ms. Default: no jitter. */
+  /** Source of randomness for segment.jitter.ms. Default: no jitter. */
   readonly random?: Random;
-  /** Syncs of the directory above, shared with the other partitions in it. Default: its own. */
+  /**
+   * Coalesces fsyncs of the parent log directory with the other partitions in it. Default: not
+   * shared.
+   */
   readonly parentSync?: DirectorySync;
 }
 
+/** The location, config, checkpointed offsets and callbacks with which a log is opened. */
 export interface LogOptions {
-  /** The partition's own directory, e.g. /data/topic-0. Created when missing. */
+  /** The partition directory, for example /data/topic-0. Created if it is missing. */
   readonly directory: string;
   readonly config: LogConfig;
-  /** Whether the log was closed by `close()`; otherwise what was not flushed is scanned (default). */
+  /**
+   * Whether the log was shut down cleanly by `close()`. If not (the default), the unflushed part is
+   * scanned.
+   */
   readonly isClean?: boolean;
-  /** What is known to be durable: everything below this offset. Default 0. */
+  /** The checkpointed recovery point: everything below it is known to be durable. Default: 0. */
   readonly recoveryPoint?: number;
-  /** All from here on is scanned, however durable it is. Default: from the recovery point on. */
+  /**
+   * Forces recovery to scan from this offset, even if it is below the recovery point. Default: the
+   * recovery point.
+   */
   readonly scanOffset?: number;
-  /** The cleaner has been up to here: segments below it may end before the next one begins. Default 0. */
+  /**
+   * The offset up to which the log has been compacted. Offset gaps between segments are expected
+   * below it. Default: 0.
+   */
   readonly cleanedOffset?: number;
-  /** The log start offset that was checkpointed. Default 0. */
+  /** The checkpointed log start offset. Default: 0. */
   readonly logStartOffset?: number;
-  /** Written to partition.metadata when the directory is made, which the first write does. */
+  /** The topic id, written to `partition.metadata` when the first write creates the directory. */
   readonly topicId?: Uuid;
-  /** Told before the listener when the log fails (R9): the whole directory goes offline. */
+  /**
+   * Called before the listener when a write or fsync fails, so that the owner can take the whole
+   * log directory offline.
+   */
   readonly onFailure?: (error: DiskError) => void;
   /**
-   * The log is about to be cut. When it resolves, no checkpoint holds a recovery point above
-   * `endOffset` or a log start above `logStartOffset`: else a crash would leave a log that looks damaged.
+   * Called before a truncation. It must lower the checkpointed recovery point to `endOffset` and
+   * the log start offset to `logStartOffset`. Otherwise a crash would leave a log that looks
+   * corrupt.
    */
   readonly beforeTruncation?: (limits: TruncationLimits) => Promise<void>;
-  /** Told when damage is found that was not known (R10): by a recovery, before the log is open, or by a reader. */
+  /**
+   * Called when new corruption is found, either by a read or by recovery (before the log is open).
+   */
   readonly onDamage?: () => void;
-  /** Notes, durably, that no compaction has been beyond the offset. */
+  /**
+   * Durably lowers the cleaner checkpoint to `offset`, so that the rest of the log is compacted
+   * again.
+   */
   readonly forgetCleaning?: (offset: number) => Promise<void>;
 }
 
+/** The upper bounds that checkpointed offsets must respect before a log is truncated. */
 export interface TruncationLimits {
   readonly endOffset: number;
   readonly logStartOffset: number;
 }
 
+/** The offsets, size and max timestamp of a segment, as needed by retention and compaction. */
 export interface SegmentSummary {
   readonly baseOffset: number;
-  /** Where the next segment begins, or the log ends. */
+  /** The next segment's base offset, or the log end offset for the last segment. */
   readonly endOffset: number;
   readonly sizeBytes: number;
-  /** -1: no batch has one. */
+  /** The max timestamp in the segment, or -1 if no batch has one. */
   readonly maxTimestampMs: number;
   readonly isActive: boolean;
 }

@@ -1,14 +1,15 @@
 const MAX_COUNT = 16;
 
 /**
- * Where the last reads of a segment ended: a consumer goes on there, so its next read needs neither
- * the index nor the batches before. Positions in a segment do not change while it only grows.
+ * Remembers the file positions at which recent reads of a segment ended. A consumer's next fetch
+ * continues there, so it needs no index lookup and no scan. The positions stay valid because a
+ * segment only grows.
  */
 export class ReadHints {
-  /** In order of use, oldest first. */
+  /** Maps an offset to its file position, least recently added first. */
   readonly #positions = new Map<number, number>();
 
-  /** A batch that contains or follows `offset` begins at `position`, and none before it does. */
+  /** Records that the first batch that contains or follows `offset` starts at `position`. */
   put(offset: number, position: number): void {
     this.#positions.delete(offset);
     this.#positions.set(offset, position);

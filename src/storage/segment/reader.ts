@@ -7,37 +7,49 @@ import type { LogReadResult } from "./log-config.ts";
 import type { ReadAhead, Stretch } from "./read-ahead.ts";
 import type { Segment, SegmentView } from "./segment.ts";
 
-/** How much may lie between an index entry and the batch that is looked for, beside its interval. */
+/**
+ * Extra bytes to read, on top of the index interval, so that one read usually reaches from the
+ * index entry to the target batch.
+ */
 const SLACK_BYTES = 16 * 1024;
 
-/** A read of more takes the event loop too long: every checksum is computed. */
+/**
+ * Max size of one read. Every CRC is verified, so a larger read would block the event loop for too
+ * long.
+ */
 const MAX_READ_BYTES = 4 * 1024 * 1024;
 
+/** The offset range and size limit of a read from one segment. */
 export interface SegmentReadOptions {
   readonly offset: number;
-  /** Exclusive, and written: all batches below it are in the file. */
+  /**
+   * Exclusive upper bound of the read. All batches below it must already be written to the file.
+   */
   readonly limitOffset: number;
   readonly maxBytes: number;
   readonly minOneBatch: boolean;
 }
 
-/** What a reader must know of the log around the segment. */
+/** The resources and log-level state that a segment read needs. */
 export interface SegmentReadContext {
   readonly clock: Clock;
   readonly pool: BufferPool;
   readonly readAhead: ReadAhead;
-  /** Where the next segment begins, or the log ends now. */
+  /** Returns the next segment's base offset, or the current log end offset. */
   readonly endOffset: () => number;
-  /** Of the batch that begins at the offset; -1: not known. */
+  /**
+   * Returns the expected leader epoch of the batch that starts at `offset`, or -1 if it is unknown.
+   */
   readonly leaderEpochAt: (offset: number) => number;
 }
 
 /**
- * Whole batches of one segment from the one that holds `offset` on (or the first after it), in one
- * large read where the index is right; null: the segment ends before. Every batch has passed its checks
- * (R10). Where something is wrong, the indexes are made anew, once: that tells damaged batches from
- * misleading entries, and the segment remembers what is damaged.
- * Throws KafkaError CORRUPT_MESSAGE for what is, with the batches before and after it served; DiskError.
+ * Reads validated batches from one segment, starting with the batch that contains `offset` (or the
+ * first one after it). Returns null if the segment ends before that offset.
+ *
+ * If validation fails, the indexes are rebuilt and the read is retried once. That distinguishes a
+ * wrong index entry from a corrupt batch, and records the corrupt ranges in the segment. Throws
+ * KafkaError CORRUPT_MESSAGE if the offset is in a corrupt range, or DiskError.
  */
 export async function readSegment(
   segment: Segment,
@@ -59,7 +71,7 @@ export async function readSegment(
   } catch (error) {
     if (!(error instanceof MisplacedError)) throw error;
     const { position, message: reason } = error;
-    // So that the next read of it does not look through the whole segment again.
+    // Record the corruption, so that the next read of this offset does not rescan the segment.
     const { offset } = options;
     segment.damage.add({
       position,
@@ -124,7 +136,7 @@ async function locateAndRead(
   });
 }
 
-/** Who went on where a read had ended will do so again. Not before he has it: until then sending needs the processor. */
+/** Starts reading the next range once the caller has released this result. */
 function thenReadAhead(
   result: LogReadResult,
   next: Stretch,
@@ -143,10 +155,11 @@ async function takeBatches(
 ): Promise<LogReadResult> {
   const nothing = { records: Buffer.alloc(0), nextOffset: options.offset };
   if (reader.sizeBytes > options.maxBytes && !options.minOneBatch) return nothing;
-  // A batch that is larger than what was asked for is read whole, alone.
+  // A first batch that is larger than `maxBytes` is returned whole, on its own.
   await reader.fill(reader.sizeBytes);
   if (reader.lastOffset >= options.limitOffset) {
-    // A reader who is told of nothing comes again; a damaged offset would keep him here for ever.
+    // A consumer retries after an empty response, so a corrupt offset in this header would stall it
+    // forever.
     reader.checkWhole();
     return nothing;
   }
@@ -155,13 +168,16 @@ async function takeBatches(
 
 interface Location {
   readonly range: BatchRange;
-  /** Last offset of the batch at the range's position, by the index; null: not known. */
+  /**
+   * Last offset of the first batch in the range according to the index, or null if no index entry
+   * was used.
+   */
   readonly entryOffset: number | null;
-  /** Bytes that may lie between there and the batch that is looked for. */
+  /** Number of bytes that may lie between the start of the range and the target batch. */
   readonly slackBytes: number;
 }
 
-/** Where in the range to begin to read, by the index. */
+/** Uses the offset index to find the position in `range` at which to start reading. */
 function locate(
   segment: Segment,
   { indexes }: SegmentView,
@@ -177,7 +193,9 @@ function locate(
   return { range: { ...range, position }, entryOffset, slackBytes };
 }
 
-/** What lies between the damaged stretches before and behind the offset. */
+/**
+ * Returns the part of the segment between the nearest corrupt ranges before and after the offset.
+ */
 function goodRange(
   segment: Segment,
   offset: number,

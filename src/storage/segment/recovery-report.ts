@@ -1,7 +1,7 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 
-/** What one log's recovery did. */
+/** Statistics of one log's recovery. */
 export interface RecoveryOutcome {
   readonly scannedBytes: number;
   readonly cutBytes: number;
@@ -9,10 +9,13 @@ export interface RecoveryOutcome {
 }
 
 const PROGRESS_INTERVAL_MS = 5_000;
-/** The clock is looked at once in so many batches. */
+/** Number of batches scanned between clock reads. */
 const BATCHES_PER_LOOK = 256;
 
-/** What the recoveries of one start do, all logs together: progress while they last, and a summary. */
+/**
+ * Aggregates the recovery of all logs during startup. Logs progress periodically, and a summary at
+ * the end.
+ */
 export class RecoveryReport {
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -25,7 +28,7 @@ export class RecoveryReport {
   #damagedLogs = 0;
   #recoveredLogs = 0;
   #cutLogs = 0;
-  /** Logs that are still to be opened, by log directory. */
+  /** Number of logs still to be opened, per log directory. */
   readonly #logsLeft = new Map<string, number>();
 
   constructor(dependencies: { readonly clock: Clock; readonly logger: Logger }) {
@@ -35,12 +38,12 @@ export class RecoveryReport {
     this.#saidMs = this.#startMs;
   }
 
-  /** So many logs lie in the directory. */
+  /** Sets the number of logs to be opened in a log directory. */
   expect(logDirectory: string, logCount: number): void {
     this.#logsLeft.set(logDirectory, logCount);
   }
 
-  /** A batch was checked. */
+  /** Counts a scanned batch, and logs progress every five seconds. */
   scanned(logDirectory: string, byteCount: number): void {
     this.#scannedBytes += byteCount;
     this.#batchCount += 1;
@@ -59,7 +62,7 @@ export class RecoveryReport {
     );
   }
 
-  /** The log is open; null: nothing had to be recovered. */
+  /** Counts a log as opened. `outcome` is null if it needed no recovery. */
   opened(logDirectory: string, outcome: RecoveryOutcome | null): void {
     this.#logsLeft.set(logDirectory, Math.max(0, (this.#logsLeft.get(logDirectory) ?? 0) - 1));
     if (outcome === null) return;
@@ -70,7 +73,7 @@ export class RecoveryReport {
     if (outcome.damagedStretches > 0) this.#damagedLogs += 1;
   }
 
-  /** All that this start opens is open: says what was recovered, if anything was. */
+  /** Logs a summary if any log was recovered. Call it once all logs are open. */
   summarize(): void {
     if (this.#recoveredLogs === 0) return;
     const facts = {

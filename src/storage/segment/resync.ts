@@ -15,25 +15,29 @@ import { BatchSource, CHUNK_BYTES, isBatchStart } from "./batch-source.ts";
 import type { DamagedStretch } from "./corruption.ts";
 import { findZeroTail } from "./zero-tail.ts";
 
+/**
+ * The byte range that `findNextBatch` searches and the constraints that a candidate batch must
+ * satisfy.
+ */
 export interface ResyncOptions {
-  /** Of the first byte that is not part of a good batch. */
+  /** File position of the first corrupt byte. */
   readonly position: number;
   readonly endPosition: number;
-  /** The batch that is looked for begins at this offset or later. */
+  /** Lowest acceptable base offset of the batch to find. */
   readonly minOffset: number;
-  /** … and ends below this one. */
+  /** Exclusive upper bound of the offsets of the batch to find. */
   readonly endOffset?: number;
   readonly epochAt?: (baseOffset: number) => number;
 }
 
-/** Where the magic byte lies in a batch. */
+/** Position of the magic byte within a batch. */
 const MAGIC_AT = 16;
 
 /**
- * The first good batch behind damage: where the damaged one says that it ends, or else found by looking
- * at every byte. It is whole, its checksum is right, its offsets lie in the range, and where it ends
- * another batch begins, or the file ends: so a batch inside a record's value is not taken for one. null:
- * there is none. Throws DiskError.
+ * Finds the first valid batch after a corrupt one, or returns null. It first tries the end position
+ * that the corrupt batch's length field gives, then searches byte by byte. A candidate must have a
+ * valid CRC and offsets in range. It must also be followed by another batch or the end of the file,
+ * so that a batch embedded in a record's value is not accepted. Throws DiskError.
  */
 export async function findNextBatch(
   { file, clock }: { readonly file: DiskFile; readonly clock: Clock },
@@ -44,7 +48,8 @@ export async function findNextBatch(
   const slices = new Slices(clock);
   const stated = await statedEnd(source, options);
   if (stated !== null) {
-    // The zeros at the file's end are an end too, but only here: those in a record's value look the same.
+    // Trailing zeros count as the end of the file only here. In the byte search they could be part
+    // of a record's value.
     const zerosFrom = await findZeroTail({ file, clock }, stated, endPosition);
     if (await isGoodBatch(source, stated, options, zerosFrom)) return found(source, stated);
   }
@@ -68,7 +73,10 @@ function found(source: BatchSource, position: number) {
   return { position, baseOffset: batchBaseOffset(source.bytes, position - source.start) };
 }
 
-/** Where the damaged batch ends, if its length is to be believed. */
+/**
+ * Returns the end position of the corrupt batch according to its length field, or null if that is
+ * implausible.
+ */
 async function statedEnd(
   source: BatchSource,
   { position, endPosition }: ResyncOptions,
@@ -79,7 +87,7 @@ async function statedEnd(
   return sizeBytes >= BATCH_OVERHEAD && end < endPosition ? end : null;
 }
 
-/** The window holds the batch at `position` afterwards, when it is one. */
+/** Whether a valid batch starts at `position`. If so, the source's window holds it afterwards. */
 async function isGoodBatch(
   source: BatchSource,
   position: number,
@@ -104,7 +112,10 @@ async function isGoodBatch(
   return isPossible(bytes, end - start, { ...options, minOffset });
 }
 
-/** Whether a header lies there that might be a batch's. */
+/**
+ * Whether the bytes at `at` are a plausible batch header with offsets and leader epoch in the
+ * expected range.
+ */
 function isPossible(
   bytes: Buffer,
   at: number,
@@ -118,23 +129,29 @@ function isPossible(
   return knownEpoch < 0 || knownEpoch === batchLeaderEpoch(bytes, at);
 }
 
+/** Options of `scanSkippingCorruption`. */
 export interface KeepingScanOptions extends ScanOptions {
-  /** Damage below this offset is gone over, as it was durable (R10); at or above it the scan ends. */
+  /**
+   * Data below this offset was durable, so corruption there is skipped and recorded. At or above
+   * it, corruption ends the scan.
+   */
   readonly durableOffset: number;
 }
 
+/** A scan result together with the corrupt ranges that the scan skipped. */
 export interface KeepingScan {
   readonly endPosition: number;
   readonly nextOffset: number;
   readonly damage: string | null;
-  /** What was gone over, ascending. */
+  /** The corrupt ranges that were skipped, in ascending order. */
   readonly stretches: readonly DamagedStretch[];
 }
 
 /**
- * As `scanBatches`, but damage below the durable point does not end it: the stretch is noted, and the
- * scan goes on with the next good batch. Where there is none in the file, the stretch reaches to its
- * end, and to the durable point or the next segment. Throws DiskError.
+ * Like `scanBatches`, but corruption below `durableOffset` does not end the scan: the range is
+ * recorded and the scan resumes at the next valid batch. If the file has no further valid batch,
+ * the range extends to the end of the file, and its offsets extend to `durableOffset` or the next
+ * segment, whichever comes first. Throws DiskError.
  */
 export async function scanOverDamage(
   dependencies: { readonly file: DiskFile; readonly clock: Clock },
@@ -154,7 +171,8 @@ export async function scanOverDamage(
       minOffset: offset,
       endOffset,
     });
-    // What begins beyond the durable point has lost what lay before it: it is tail.
+    // A batch that starts above `durableOffset` follows lost unflushed data, so it is part of the
+    // torn tail.
     if (next === null || next.baseOffset > durableOffset) {
       const end = Math.min(durableOffset, endOffset);
       const tailPosition = next?.position ?? endPosition;

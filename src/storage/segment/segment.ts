@@ -16,7 +16,10 @@ import { type IndexPaths, loadOrScanIndexes, scanIndexes, SegmentIndexes } from 
 import { type AbortedTransaction, TxnIndex } from "../format/txn-index.ts";
 
 const MAX_RELATIVE_OFFSET = 0x7fffffff;
-/** Entries go to the index files in portions; after a crash they are made anew from the log. */
+/**
+ * Index entries are written in chunks of this size. Entries lost in a crash are rebuilt from the
+ * log.
+ */
 const INDEX_PORTION_BYTES = 4096;
 
 export interface SegmentDependencies {
@@ -24,45 +27,57 @@ export interface SegmentDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly cache: SegmentCache;
-  /** Told of what recovery does. */
+  /** Collects recovery progress. */
   readonly report?: RecoveryReport | undefined;
-  /** Something is damaged that was not known to be (R10). */
+  /** Called when new corruption is found. */
   readonly onDamage?: (() => void) | undefined;
 }
 
 export interface SegmentOptions {
-  /** The partition's directory. */
+  /** The partition directory. */
   readonly directory: string;
   readonly baseOffset: number;
   readonly indexIntervalBytes: number;
 }
 
-/** What the log's settings say about segments. */
+/** The log configs that determine when a segment rolls. */
 export interface RollLimits {
   readonly segmentBytes: number;
   readonly segmentMs: number;
   readonly segmentIndexBytes: number;
 }
 
-/** What the log knows of a segment's batches that no checksum covers. */
+/**
+ * Log-level information used to validate the batch fields that the CRC does not cover: base offset
+ * and leader epoch.
+ */
 export interface SegmentLimits {
-  /** Where the next segment begins, or what is written ends. */
+  /**
+   * Exclusive upper bound of the segment's offsets: the next segment's base offset, or the end of
+   * the log.
+   */
   readonly endOffset?: number;
-  /** Of a batch that begins at the offset; -1: not known. */
+  /**
+   * Returns the expected leader epoch of the batch that starts at `baseOffset`, or -1 if it is
+   * unknown.
+   */
   readonly epochAt?: (baseOffset: number) => number;
 }
 
-/** An open segment, as `use` lends it. */
+/**
+ * The open file and loaded indexes of a segment, valid for the duration of a `Segment.use`
+ * callback.
+ */
 export interface SegmentView {
   readonly file: DiskFile;
   readonly indexes: SegmentIndexes;
 }
 
 /**
- * One segment: a `.log` file and its indexes.
- * - "active": open, takes batches; its indexes in memory are the truth.
- * - "rolled": takes no more, but is not flushed and finished yet.
- * - "inactive": all on disk. Opened when it is read, and closed by the cache.
+ * A log segment: a `.log` file and its indexes. It moves through three states:
+ * - "active": accepts batches. The in-memory indexes are authoritative.
+ * - "rolled": accepts no more batches, but is not fully written and fsynced yet.
+ * - "inactive": fully on disk. It is opened on demand and closed by the SegmentCache.
  */
 export class Segment implements Unloadable {
   readonly baseOffset: number;
@@ -70,7 +85,7 @@ export class Segment implements Unloadable {
   readonly hints = new ReadHints();
   readonly damage: DamagedStretches;
   indexIntervalBytes: number;
-  /** By so much this segment's age limit is shorter than the topic's (segment.jitter.ms). */
+  /** The random amount subtracted from segment.ms for this segment (segment.jitter.ms). */
   rollJitterMs = 0;
 
   readonly #dependencies: SegmentDependencies;
@@ -78,9 +93,12 @@ export class Segment implements Unloadable {
   #state: "active" | "rolled" | "inactive";
   #file: DiskFile | null = null;
   #indexes: SegmentIndexes | null;
-  /** null: not looked for yet. */
+  /** The transaction index, or null if it has not been loaded yet. */
   #txns: TxnIndex | null;
-  /** Invariant: flushedBytes <= writtenBytes <= sizeBytes; all equal once inactive and loaded. */
+  /**
+   * Invariant: flushedBytes <= writtenBytes <= sizeBytes. All are equal once the segment is
+   * inactive and loaded.
+   */
   #sizeBytes = 0;
   #writtenBytes = 0;
   #flushedBytes = 0;
@@ -90,16 +108,19 @@ export class Segment implements Unloadable {
   #loading: Promise<SegmentView> | null = null;
   #rebuilding: Promise<void> | null = null;
   #storing: Promise<void> | null = null;
-  /** The parts of `finish`, which outlive it when one of them fails. */
+  /**
+   * Settles when all I/O started by `finish` is done. If one part fails, `finish` rejects before
+   * the others have ended.
+   */
   #finishing: Promise<unknown> | null = null;
   #useCount = 0;
   #isUnloadWanted = false;
   #isClosed = false;
-  /** Called when a use has come to its end. */
+  /** Callbacks to run when the use count drops to zero. */
   #whenUnused: (() => void)[] = [];
-  /** Nobody enters before it is opened. */
+  /** Set while the segment is frozen. New users wait for `opened`. */
   #gate: { readonly opened: Promise<void>; readonly open: () => void } | null = null;
-  /** Of an inactive segment, which does not change. */
+  /** Cached max timestamp. Set only for an inactive segment, which no longer changes. */
   #maxTimestampMs: number | null = null;
 
   private constructor(
@@ -118,17 +139,20 @@ export class Segment implements Unloadable {
     this.#txns = state === "active" ? new TxnIndex() : null;
   }
 
-  /** A new segment that takes batches at once; its file is made by `create`, before the first write. */
+  /**
+   * Creates a new active segment in memory. It accepts batches at once. `create` must create its
+   * file before the first write.
+   */
   static active(dependencies: SegmentDependencies, options: SegmentOptions): Segment {
     return new Segment(dependencies, options, "active");
   }
 
-  /** One that lies on disk as a whole. No I/O. */
+  /** Creates the object for a complete segment that exists on disk. Performs no I/O. */
   static inactive(dependencies: SegmentDependencies, options: SegmentOptions): Segment {
     return new Segment(dependencies, options, "inactive");
   }
 
-  /** An existing file, whole and scanned, that takes batches again (recovery). */
+  /** Creates an active segment from an existing file that recovery has validated. */
   static reopened(
     dependencies: SegmentDependencies,
     options: SegmentOptions,
@@ -152,7 +176,7 @@ export class Segment implements Unloadable {
     return this.#state;
   }
 
-  /** Bytes of the batches that were added, written or not. */
+  /** Total size of the batches added, including those not written yet. */
   get sizeBytes(): number {
     return this.#sizeBytes;
   }
@@ -161,7 +185,10 @@ export class Segment implements Unloadable {
     return this.#writtenBytes;
   }
 
-  /** Whether its file was made; that of an inactive one may be closed. */
+  /**
+   * Whether the `.log` file has been created. An inactive segment's file exists even while it is
+   * closed.
+   */
   get isCreated(): boolean {
     return this.#file !== null || this.#state === "inactive";
   }
@@ -170,7 +197,7 @@ export class Segment implements Unloadable {
     return this.#writtenBytes > this.#flushedBytes || this.isFinishable;
   }
 
-  /** Whether it was rolled and all of it is written. */
+  /** Whether the segment is rolled and fully written, so that `finish` can be called. */
   get isFinishable(): boolean {
     return this.#state === "rolled" && this.#writtenBytes === this.#sizeBytes;
   }
@@ -194,7 +221,8 @@ export class Segment implements Unloadable {
   ): boolean {
     if (this.#sizeBytes === 0) return false;
     const { offsets, times, firstTimestampMs } = this.#activeIndexes();
-    // By the batches' own times, so that replaying old data rolls as it did.
+    // Age is measured by batch timestamps, so that replayed old data rolls at the same points as
+    // the original.
     const ageMs =
       firstTimestampMs === null
         ? this.#dependencies.clock.wallMs() - this.#createdMs
@@ -208,14 +236,20 @@ export class Segment implements Unloadable {
     );
   }
 
-  /** Adds a whole batch at the end: it is indexed here, and written by `write`, in the same order. */
+  /**
+   * Indexes a batch and counts it toward the segment's size. The caller writes the batches later
+   * with `write`, in the same order.
+   */
   add(batch: Buffer): void {
     assert(this.#state === "active", "only the active segment takes batches");
     this.#activeIndexes().note(batch, 0, this.#sizeBytes, this.indexIntervalBytes);
     this.#sizeBytes += batchSizeBytes(batch);
   }
 
-  /** Takes no more batches. The snapshot is the producers' state here; `finish` writes it. */
+  /**
+   * Stops accepting batches. `snapshot` is the producer state at the end of the segment, which
+   * `finish` writes to disk.
+   */
   roll(snapshot: { readonly offset: number; readonly bytes: Buffer }): void {
     assert(this.#state === "active", "only the active segment rolls");
     this.#state = "rolled";
@@ -223,13 +257,16 @@ export class Segment implements Unloadable {
     this.#closingSnapshot = { path: `${this.directory}/${name}`, bytes: snapshot.bytes };
   }
 
-  /** Makes the file; one that a crash has left under the name is cut. Throws DiskError. */
+  /**
+   * Creates the `.log` file, truncating any file that a crash left under that name. Throws
+   * DiskError.
+   */
   async create(): Promise<void> {
     const { disk } = this.#dependencies;
     this.#file = await disk.open(this.path(".log"), { create: true, truncate: true });
   }
 
-  /** Writes batches that were added, after those written before. Throws DiskError. */
+  /** Appends previously added batches to the file. Throws DiskError. */
   async write(buffers: readonly Uint8Array[], byteCount: number): Promise<void> {
     const file = must(this.#file, "the segment's file is open while it is written");
     await file.writev(buffers, this.#writtenBytes);
@@ -253,21 +290,24 @@ export class Segment implements Unloadable {
     return await this.#preallocation.trim(this.#file, this.#writtenBytes);
   }
 
-  /** What is written when this is called is durable when it resolves. Throws DiskError. */
+  /** Fsyncs everything written before the call. Throws DiskError. */
   async datasync(): Promise<void> {
     const { writtenBytes } = this;
     await must(this.#file, "the segment's file is open while it is synced").datasync();
     this.#flushedBytes = Math.max(this.#flushedBytes, writtenBytes);
   }
 
-  /** Whether enough new index entries have come together to be worth a write. */
+  /**
+   * Whether enough index entries have accumulated to be worth writing, and no index write is in
+   * progress.
+   */
   get hasIndexPortion(): boolean {
     if (this.#storing !== null) return false;
     const unstoredBytes = this.#indexes?.offsets.bytes.unstoredBytes ?? 0;
     return unstoredBytes >= INDEX_PORTION_BYTES || this.#txns?.hasUnstored === true;
   }
 
-  /** Writes the index entries that the files lack. Throws DiskError. */
+  /** Writes the unwritten index entries to the index files. Throws DiskError. */
   async storeIndexes(isFinal: boolean, isSynced = false): Promise<void> {
     await this.#storing;
     const indexes = this.#activeIndexes();
@@ -278,7 +318,10 @@ export class Segment implements Unloadable {
     await this.#storing;
   }
 
-  /** Makes all of a rolled segment durable: batches, indexes, snapshot. Throws DiskError. */
+  /**
+   * Fsyncs a rolled segment's batches, indexes and producer snapshot, then marks it inactive.
+   * Throws DiskError.
+   */
   async finish(): Promise<void> {
     assert(this.isFinishable, "only a rolled segment is finished, when all of it is written");
     // An inactive segment is as long as its file, so that must not become longer again.
@@ -290,12 +333,18 @@ export class Segment implements Unloadable {
     this.#dependencies.cache.touch(this);
   }
 
-  /** Lends the open file and the indexes to `task`. Throws DiskError EBADF once closed. */
+  /**
+   * Runs `task` with the segment's file and indexes, loading them if necessary and keeping them
+   * open until it ends. Throws DiskError EBADF if the segment is closed.
+   */
   async use<T>(task: (view: SegmentView) => Promise<T>): Promise<T> {
     return await this.#hold(async () => task(await this.#opened()));
   }
 
-  /** Runs the task while nobody changes the segment's files. */
+  /**
+   * Runs `task` while holding a use count, which keeps the segment from being frozen, unloaded or
+   * closed.
+   */
   async #hold<T>(task: () => Promise<T>): Promise<T> {
     while (this.#gate !== null) await this.#gate.opened;
     this.#useCount += 1;
@@ -313,8 +362,8 @@ export class Segment implements Unloadable {
   }
 
   /**
-   * Makes the indexes anew from the batches: what they said did not agree with what lies there (S9).
-   * Throws DiskError.
+   * Rebuilds the indexes from the batches and records any corruption found. Called when an index
+   * entry does not match the file. Throws DiskError.
    */
   rebuildIndexes(limits: SegmentLimits = {}): Promise<void> {
     this.#rebuilding ??= this.#rebuild(limits).finally(() => {
@@ -333,7 +382,7 @@ export class Segment implements Unloadable {
     void this.#closeFile();
   }
 
-  /** Waits for readers, then closes the file. What is not written or synced is left as it is. */
+  /** Waits for reads in progress, then closes the file. Does not write or fsync pending data. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.thaw();
@@ -345,8 +394,8 @@ export class Segment implements Unloadable {
   }
 
   /**
-   * Resolves when nobody uses the segment; whoever wants to then waits for `thaw`, or for `close`, which
-   * refuses them. For who changes its files.
+   * Gives the caller exclusive access to the segment's files. Resolves once all current users are
+   * done. New users wait until `thaw`, or fail after `close`.
    */
   async freeze(): Promise<void> {
     assert(this.#gate === null, "a segment is frozen once");
@@ -365,7 +414,7 @@ export class Segment implements Unloadable {
     gate?.open();
   }
 
-  /** Finds out the size of a segment that was not loaded yet. Throws DiskError. */
+  /** Reads the file size of an inactive segment that has not been loaded yet. Throws DiskError. */
   async measure(): Promise<void> {
     if (this.#sizeBytes > 0 || this.#state !== "inactive") return;
     const file = await this.#dependencies.disk.open(this.path(".log"));
@@ -376,10 +425,12 @@ export class Segment implements Unloadable {
     }
   }
 
-  /** The greatest timestamp of its batches; -1: none has one. Throws DiskError. */
+  /**
+   * Returns the max timestamp of the segment's batches, or -1 if none has one. Throws DiskError.
+   */
   async maxTimestampMs(): Promise<number> {
     if (this.#maxTimestampMs !== null) return this.#maxTimestampMs;
-    // Its file may not be made yet, and its indexes are in memory.
+    // The file may not exist yet, but the indexes are in memory.
     if (this.#state !== "inactive") return this.#activeIndexes().maxTimestamp.timestampMs;
     const maxTimestampMs = await this.use(({ indexes }) =>
       Promise.resolve(indexes.maxTimestamp.timestampMs),
@@ -388,12 +439,14 @@ export class Segment implements Unloadable {
     return maxTimestampMs;
   }
 
-  /** A transaction's abort marker was added. */
+  /**
+   * Adds a transaction to the transaction index after its abort marker was added to this segment.
+   */
   noteAborted(aborted: AbortedTransaction): void {
     must(this.#txns, "the segment takes batches").add(aborted);
   }
 
-  /** The transactions whose abort marker lies in it. Throws DiskError. */
+  /** Returns the transactions whose abort marker is in this segment. Throws DiskError. */
   async abortedTransactions(): Promise<readonly AbortedTransaction[]> {
     this.#txns ??= await this.#hold(() => {
       this.#refuseIfClosed();
@@ -491,7 +544,7 @@ export class Segment implements Unloadable {
     try {
       await file?.close();
     } catch (error) {
-      // Nothing hangs on it: what had to be durable was synced before.
+      // Harmless: everything that had to be durable was fsynced earlier.
       this.#dependencies.logger.warn({ segment: this.path(".log"), error }, "could not close");
     }
   }

@@ -10,27 +10,39 @@ import {
 } from "../format/file-names.ts";
 import { removeFile } from "../format/log-files.ts";
 
-/** A file that a cleaner is still writing, or had written when it was killed. */
+/** Suffix of a file that the cleaner is writing, or was writing when the process crashed. */
 const CLEANED_SUFFIX = ".cleaned";
-/** A file that takes the place of others: from its log's renaming on the swap is decided. */
+/**
+ * Suffix of a file that is about to replace old segments. The swap is committed once the `.log`
+ * file has this suffix.
+ */
 const SWAP_SUFFIX = ".swap";
-/** A file that nobody may open any more; whoever has it open reads on. */
+/** Suffix of a file that is waiting to be deleted. Reads that already have it open can continue. */
 export const DELETED_SUFFIX = ".deleted";
 
 const INDEX_SUFFIXES: readonly SegmentSuffix[] = [".index", ".timeindex", ".txnindex"];
 
-/** The names under which a cleaner writes a segment. All four files must be written, and synced. */
+/**
+ * Returns the temporary `.cleaned` path of a segment file. The `.log` file and all three indexes
+ * must be written and fsynced before the swap.
+ */
 export function cleanedPath(directory: string, baseOffset: number, suffix: SegmentSuffix): string {
   return `${directory}/${offsetFileName(baseOffset, suffix)}${CLEANED_SUFFIX}`;
 }
 
 /**
- * Puts a cleaned segment in the place of segments that follow each other, the first of which has its
- * base offset, so that a crash at any moment leaves the one or the others (S15). A sync of the directory
- * stands between any two steps whose order matters, as names may become durable in any order:
- * indexes renamed | log renamed: decided | others out of the way, indexes in place | log in place.
- * Nobody may open the files by their names meanwhile. Returns the files that wait for their removal.
- * Throws DiskError.
+ * Atomically replaces consecutive segments with the cleaned segment that has the first one's base
+ * offset. A crash at any point leaves either the old segments or the new one (invariant
+ * `atomic-segment-changes`).
+ *
+ * Renames can become durable in any order, so the directory is fsynced between these steps:
+ * 1. Rename the indexes from `.cleaned` to `.swap`.
+ * 2. Rename the `.log` file from `.cleaned` to `.swap`. This commits the swap.
+ * 3. Rename the other old segments to `.deleted`, and give the new indexes their final names.
+ * 4. Give the new `.log` file its final name.
+ *
+ * The caller must keep the files from being opened meanwhile. Returns the `.deleted` paths, for
+ * later removal. Throws DiskError.
  */
 export async function swapSegments(
   disk: Disk,
@@ -39,7 +51,8 @@ export async function swapSegments(
 ): Promise<readonly string[]> {
   const baseOffset = must(oldBaseOffsets[0], "a segment is replaced");
   for (const suffix of INDEX_SUFFIXES) await renameToSwap(disk, directory, baseOffset, suffix);
-  // A segment without a .txnindex is believed to have no aborted transactions (X6).
+  // The indexes must be durable first: a segment without a `.txnindex` is assumed to have no
+  // aborted transactions.
   await disk.syncDir(directory);
   await renameToSwap(disk, directory, baseOffset, ".log");
   await keepDecision(disk, directory);
@@ -51,10 +64,10 @@ export async function swapSegments(
       const deletedPath = `${path}${DELETED_SUFFIX}`;
       if (await renameIfThere(disk, path, deletedPath)) deletedPaths.push(deletedPath);
     });
-    // Snapshots stand at the borders of segments, and this is no border any more.
+    // Snapshots are kept at segment boundaries, and this offset is no longer one.
     const snapshot = removeFile(disk, `${directory}/${offsetFileName(other, ".snapshot")}`);
     const done = [...renames, snapshot];
-    // A refusal is told when nothing runs any more.
+    // Let all operations finish before reporting a failure.
     await Promise.allSettled(done);
     await Promise.all(done);
   }
@@ -62,7 +75,10 @@ export async function swapSegments(
   return deletedPaths;
 }
 
-/** A cleaned segment could not be written: if it was for want of room, what there is of it goes. */
+/**
+ * Deletes the partial `.cleaned` files of a segment if writing them failed because of a resource
+ * shortage, to free the disk space.
+ */
 export async function makeRoomAgain(
   disk: Disk,
   directory: string,
@@ -73,12 +89,12 @@ export async function makeRoomAgain(
   try {
     await removeCleaned(disk, directory, baseOffset);
   } catch (second) {
-    // The first error is the one to be told.
+    // The caller reports the original error.
     if (!(second instanceof DiskError)) throw second;
   }
 }
 
-/** Removes what a cleaner has left that stopped half-way. Throws DiskError. */
+/** Deletes the `.cleaned` files of a segment that will not be swapped in. Throws DiskError. */
 export async function removeCleaned(
   disk: Disk,
   directory: string,
@@ -90,9 +106,10 @@ export async function removeCleaned(
 }
 
 /**
- * First step of a recovery: completes the swap that a crash has interrupted, if it was decided, and
- * removes all that is left of it otherwise, and of segments that retention has removed. May be interrupted itself (S6). Afterwards no file
- * ends in .cleaned, .swap or .deleted. Throws DiskError.
+ * Completes or rolls back segment swaps that a crash interrupted. This is the first step of
+ * recovery. A committed swap is completed, the files of an uncommitted one are deleted, and so are
+ * segments that were waiting for deletion. Afterwards no file ends in `.cleaned`, `.swap` or
+ * `.deleted`. It is safe to crash and repeat this at any point. Throws DiskError.
  */
 export async function completeSwaps(
   { disk, clock }: { readonly disk: Disk; readonly clock: Clock },
@@ -103,7 +120,8 @@ export async function completeSwaps(
     for (const name of names.filter(isGone)) await removeFile(disk, `${directory}/${name}`);
   };
   const decided = names.flatMap((name) => offsetOfLog(name, SWAP_SUFFIX) ?? []);
-  // Nor may a segment come back whose removal is gone on with here: it would lack what went first.
+  // Also make renames to `.deleted` durable. Otherwise a power loss could bring a segment back
+  // without the files deleted below.
   const isRemoving = names.some((name) => offsetOfLog(name, DELETED_SUFFIX) !== null);
   if (decided.length > 0 || isRemoving) await keepDecision(disk, directory);
   await remove((name) => name.endsWith(CLEANED_SUFFIX) || name.endsWith(DELETED_SUFFIX));
@@ -111,21 +129,28 @@ export async function completeSwaps(
     const endOffset = await findEnd({ disk, clock }, directory, baseOffset);
     await remove((name) => {
       const other = offsetOfName(name);
-      // Those of the cleaned segment itself are replaced, not removed: some may be in place already.
+      // Files at the swap's own base offset are replaced, not deleted: some may already be the new
+      // ones.
       return other !== null && other > baseOffset && other < endOffset;
     });
     await putInPlace(disk, directory, baseOffset);
   }
-  // An undecided swap's indexes, or those of a decided one, which are in place now.
+  // Delete the indexes of uncommitted swaps. Those of committed swaps have already been renamed.
   await remove((name) => name.endsWith(SWAP_SUFFIX));
 }
 
-/** Makes the decision durable, also that of a process that was killed right after it: the rest builds on it. */
+/**
+ * Makes the rename that commits a swap durable, even if a crashed process performed it. All later
+ * steps depend on it.
+ */
 async function keepDecision(disk: Disk, directory: string): Promise<void> {
   await disk.syncDir(directory);
 }
 
-/** Indexes first: while the log has its old name they are known to belong to a swap. */
+/**
+ * Renames a segment's `.swap` files to their final names. The indexes go first, because the
+ * `.log.swap` file is what tells recovery that the swap is unfinished.
+ */
 async function putInPlace(disk: Disk, directory: string, baseOffset: number): Promise<void> {
   for (const suffix of INDEX_SUFFIXES) {
     const path = `${directory}/${offsetFileName(baseOffset, suffix)}`;
@@ -133,8 +158,8 @@ async function putInPlace(disk: Disk, directory: string, baseOffset: number): Pr
   }
   await disk.syncDir(directory);
   const path = `${directory}/${offsetFileName(baseOffset, ".log")}`;
-  // Not synced: a power cut that takes it back leaves a swap to complete again, and who removes or cuts
-  // the log's files afterwards syncs the directory before anything builds upon that.
+  // No fsync is needed. If a power loss undoes this rename, recovery completes the swap again. Any
+  // later deletion or truncation fsyncs the directory before relying on it.
   await disk.rename(`${path}${SWAP_SUFFIX}`, path);
 }
 
@@ -148,7 +173,7 @@ async function renameToSwap(
   await disk.rename(`${path}${CLEANED_SUFFIX}`, `${path}${SWAP_SUFFIX}`);
 }
 
-/** Returns whether there was one. */
+/** Renames a file if it exists. Returns whether it did. */
 async function renameIfThere(disk: Disk, from: string, to: string): Promise<boolean> {
   try {
     await disk.rename(from, to);
@@ -159,7 +184,7 @@ async function renameIfThere(disk: Disk, from: string, to: string): Promise<bool
   }
 }
 
-/** The offset after the last batch of a segment that waits to be put in place. */
+/** Returns the offset after the last batch of a `.log.swap` file. */
 async function findEnd(
   { disk, clock }: { readonly disk: Disk; readonly clock: Clock },
   directory: string,
@@ -184,7 +209,10 @@ async function findEnd(
   }
 }
 
-/** Of a segment's `.log` that has the suffix behind its name. */
+/**
+ * Parses the base offset from a name that ends in `.log` plus `suffix`. Returns null for other
+ * names.
+ */
 function offsetOfLog(name: string, suffix: string): number | null {
   if (!name.endsWith(suffix)) return null;
   return offsetOfFileName(name.slice(0, -suffix.length), ".log");

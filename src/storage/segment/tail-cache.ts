@@ -5,74 +5,85 @@ import type { LogReadResult } from "./log-config.ts";
 import { ReadAhead } from "./read-ahead.ts";
 import type { SegmentReadOptions } from "./reader.ts";
 
-/** The unit that partitions take and give up; a larger batch gets one of its own size. */
+/**
+ * Size of a slab, the unit in which the tail cache allocates memory to logs. A larger batch gets a
+ * slab of its own size.
+ */
 export const SLAB_BYTES = 1024 * 1024;
 
-/** Memory of reads that waits for the next ones. */
+/** Max size of the idle read buffers kept for reuse. */
 const MAX_FREE_READ_BYTES = 16 * 1024 * 1024;
 
-/** Less is copied: lent, it would keep a whole slab from being used again. */
+/** Reads smaller than this are copied rather than lent, because lending would pin a whole slab. */
 const MIN_LENT_BYTES = 16 * 1024;
 
-/** Partitions that are asked to give up a slab before a batch is left out of the cache. */
+/** Max number of eviction attempts before a batch is left uncached. */
 const MAX_ASKED = 8;
 
-/** As for a segment. `mayLend`: see LogReadOptions. */
+/** Options of a read from the tail cache. For `mayLend`, see LogReadOptions. */
 export type TailReadOptions = SegmentReadOptions & { readonly mayLend: boolean };
 
-/** A piece of one log: whole batches, one behind the other, without a gap. */
+/** A block of cache memory that holds consecutive batches of one log, with no offset gaps. */
 interface Slab {
   readonly bytes: Buffer;
   readonly baseOffset: number;
-  /** Of each batch in it, ascending: the offset after it, and the position after it. */
+  /** The offset after each batch, ascending. `endPositions` holds the matching byte positions. */
   readonly endOffsets: number[];
   readonly endPositions: number[];
-  /** Answers that are on their way to a socket: until they are, the bytes must not change. */
+  /**
+   * Number of responses in flight that point into the slab. Its bytes must not change until this is
+   * zero.
+   */
   readerCount: number;
-  /** No tail's any more. */
+  /** Whether the slab has been removed from its log's tail. */
   isGivenUp: boolean;
-  /** Whether the memory may be used again once nobody reads it. */
+  /** Whether the memory can be reused once the slab has no readers. */
   isReusable: boolean;
 }
 
 /**
- * Memory of the node for the newest batches of its logs, so that consumers and followers at the end of
- * a log are served without a read. Batches are copied into slabs (a slice would pin the request that
- * it came from), and are both written to the file and sent to readers from there. The tail that was
- * least recently used gives up its oldest slab first, of those that nobody reads: the others would not
- * give their memory back. Clients can hold on to half of the slabs; from then on they get copies.
+ * A broker-wide cache of the newest batches of each log, which serves caught-up consumers and
+ * followers without disk reads.
+ *
+ * Batches are copied into slabs, because a slice would pin the whole produce request. File writes
+ * and fetch responses both use the slab's memory. Eviction takes the oldest slab without readers
+ * from the least recently used log. Responses in flight may pin up to half of the capacity. Beyond
+ * that, reads return copies.
  */
 export class TailCache {
-  /** For what is not in the cache and is read from files. */
+  /** Buffers for reads that miss the cache or are copied out of it. */
   readonly readPool = new BufferPool({ maxFreeBytes: MAX_FREE_READ_BYTES });
   readonly readAhead = new ReadAhead(this.readPool);
   readonly #capacityBytes: number;
-  /** Slabs of the tails, free ones, and those that were given up and are still read. */
+  /** Total size of all slabs: in use, free, or evicted but still being read. */
   #heldBytes = 0;
-  /** Of the slabs that somebody reads. */
+  /** Total size of the slabs that have readers. */
   #lentBytes = 0;
   readonly #free: Buffer[] = [];
-  /** Those with slabs, in order of use, the least recent first. */
+  /** The tails that own slabs, least recently used first. */
   readonly #tails = new Set<LogTail>();
-  /** The last of them; null: not known. */
+  /** The most recently used tail, or null if unknown. */
   #newest: LogTail | null = null;
 
-  /** 0: nothing is cached. */
+  /** A capacity of 0 disables caching. */
   constructor(options: { readonly capacityBytes: number }) {
     this.#capacityBytes = options.capacityBytes;
   }
 
-  /** Never above the capacity. */
+  /** Memory currently allocated to slabs. Never exceeds the capacity. */
   get heldBytes(): number {
     return this.#heldBytes;
   }
 
-  /** The tail of a log; `writtenEndOffset` says below which offset no write reads its slabs any more. */
+  /**
+   * Creates the cache handle for one log. `writtenEndOffset` returns the offset below which no file
+   * write still needs the slabs.
+   */
   open(writtenEndOffset: () => number): LogTail {
     return new LogTail(this, writtenEndOffset);
   }
 
-  /** Only tails call it, as they do the others. */
+  /** Marks a tail as most recently used. Only LogTail calls this and the methods below. */
   touch(tail: LogTail): void {
     if (tail === this.#newest) return;
     this.#newest = tail;
@@ -85,7 +96,9 @@ export class TailCache {
     this.#tails.delete(tail);
   }
 
-  /** Memory for a slab, or null when all is in use. */
+  /**
+   * Allocates memory for a slab, evicting others if necessary. Returns null if none can be freed.
+   */
   take(byteCount: number): Buffer | null {
     const slabBytes = Math.max(SLAB_BYTES, byteCount);
     if (slabBytes > this.#capacityBytes) return null;
@@ -102,14 +115,17 @@ export class TailCache {
     return Buffer.allocUnsafeSlow(slabBytes);
   }
 
-  /** The slab is no tail's any more. */
+  /** Takes back a slab that a tail has dropped. Its memory is reclaimed once it has no readers. */
   giveUp(slab: Slab, isReusable: boolean): void {
     slab.isGivenUp = true;
     slab.isReusable = isReusable && slab.bytes.length === SLAB_BYTES;
     this.#maybeTakeBack(slab);
   }
 
-  /** What lies in the slab, to be released; a copy where it is little, or clients hold on to half of the cache. */
+  /**
+   * Returns `records` as a read result that pins the slab until it is released. Returns a copy
+   * instead if the records are small or half of the cache is already pinned.
+   */
   lend(slab: Slab, records: Buffer, nextOffset: number): LogReadResult {
     if (records.length < MIN_LENT_BYTES || 2 * this.#lentBytes >= this.#capacityBytes) {
       const copy = this.readPool.take(records.length);
@@ -130,7 +146,7 @@ export class TailCache {
     return { records, nextOffset, release };
   }
 
-  /** It may have become the cache's own again: no tail has it, and nobody reads it. */
+  /** Reuses or frees the slab's memory if it has been evicted and has no readers. */
   #maybeTakeBack(slab: Slab): void {
     if (!slab.isGivenUp || slab.readerCount > 0) return;
     if (slab.isReusable) this.#free.push(slab.bytes);
@@ -146,7 +162,7 @@ export class TailCache {
     for (const tail of this.#tails) {
       if (left === 0) break;
       if (tail.maybeGiveUp()) return true;
-      // All of it is in use. Those that have some to give would not be asked while it is.
+      // This tail has nothing to evict. Move it to the back, so that it does not block the others.
       this.touch(tail);
       left -= 1;
     }
@@ -154,13 +170,19 @@ export class TailCache {
   }
 }
 
-/** The newest batches of one log, as far as they are cached: some of them, not always the last. */
+/**
+ * One log's share of the TailCache: some of its recent batches, not necessarily including the very
+ * last ones.
+ */
 export class LogTail {
   readonly #cache: TailCache;
   readonly #writtenEndOffset: () => number;
-  /** Ascending offsets; gaps between slabs were not cached. The last one is filled. */
+  /**
+   * Slabs in ascending offset order, possibly with uncached gaps between them. New batches go to
+   * the last one.
+   */
   #slabs: Slab[] = [];
-  /** What is cached below it is not what lies in the log. */
+  /** Cached batches below this offset are stale and are not served. */
   #validFrom = 0;
 
   constructor(cache: TailCache, writtenEndOffset: () => number) {
@@ -169,8 +191,9 @@ export class LogTail {
   }
 
   /**
-   * Copies the stamped batch, which ends before `endOffset`; returns the copy, which stays as it is
-   * until `writtenEndOffset` has passed it. The caller's bytes are free.
+   * Copies a batch, with its offsets already assigned, into the cache and returns the copy.
+   * `endOffset` is the offset after the batch. The copy stays unchanged until `writtenEndOffset`
+   * has passed it, and the caller may reuse `batch`.
    */
   add(batch: Buffer, endOffset: number): Buffer {
     const slab = this.#slabFor(batch);
@@ -185,8 +208,9 @@ export class LogTail {
   }
 
   /**
-   * Batches from the one that holds the offset on, all below the limit, out of one slab; null: it is not
-   * cached. What is lent takes its room in the cache until `release` is called.
+   * Reads batches from one slab, starting with the one that contains `offset` and ending below
+   * `limitOffset`. Returns null on a cache miss. A lent result pins the slab until `release` is
+   * called.
    */
   read(options: TailReadOptions): LogReadResult | null {
     const { offset, limitOffset, maxBytes, minOneBatch, mayLend } = options;
@@ -217,19 +241,22 @@ export class LogTail {
     return this.#cache.readAhead;
   }
 
-  /** Forgets all: what is cached may not be the log's any more, or the log is closed. */
+  /** Drops all cached batches, for example after a truncation or when the log is closed. */
   clear(): void {
     this.#validFrom = 0;
     while (this.#slabs.length > 0) this.#giveUp(0);
   }
 
-  /** Serves nothing below the offset any more: it was compacted. */
+  /** Stops serving batches below `offset`, because compaction or repair has rewritten them. */
   forgetBelow(offset: number): void {
     this.#validFrom = Math.max(this.#validFrom, offset);
     while ((this.#slabs[0]?.endOffsets.at(-1) ?? Infinity) <= offset) this.#giveUp(0);
   }
 
-  /** Whether a slab was given up: the oldest that nobody reads, unless it is still being written. */
+  /**
+   * Evicts the oldest slab without readers, unless it is still being written to the file. Returns
+   * whether it did.
+   */
   maybeGiveUp(): boolean {
     const index = this.#slabs.findIndex(({ readerCount }) => readerCount === 0);
     const slab = this.#slabs[index];
@@ -245,7 +272,7 @@ export class LogTail {
     if (this.#slabs.length === 0) this.#cache.forget(this);
   }
 
-  /** The slab that takes the batch, null: there is no room for it. */
+  /** Returns the slab to which the batch should be added, or null if the cache has no space. */
   #slabFor(batch: Buffer): Slab | null {
     const baseOffset = batchBaseOffset(batch);
     const last = this.#slabs.at(-1);
@@ -273,7 +300,7 @@ function endOffsetOf(slab: Slab): number {
   return slab.endOffsets.at(-1) ?? slab.baseOffset;
 }
 
-/** How many of the ascending values are not above the limit. */
+/** Counts the values in a sorted array that are at or below `limit`. */
 function countUpTo(ascending: readonly number[], limit: number): number {
   let low = 0;
   let high = ascending.length;

@@ -15,7 +15,7 @@ import type { TimestampedOffset } from "./log-config.ts";
 import type { Segment, SegmentView } from "./segment.ts";
 import type { TimestampOffset } from "../format/time-index.ts";
 
-/** A batch is inflated to at most this much to look for a timestamp in it. */
+/** Max decompressed size of a batch during a timestamp lookup. */
 const MAX_INFLATED_BYTES = 64 * 1024 * 1024;
 
 export interface SearchDependencies {
@@ -23,21 +23,25 @@ export interface SearchDependencies {
   readonly offload: Offload;
 }
 
+/** The offsets that a timestamp lookup considers. */
 export interface SearchRange {
-  /** Inclusive. */
+  /** First offset to consider (inclusive). */
   readonly startOffset: number;
-  /** Exclusive, and written. */
+  /** End of the range (exclusive). All batches below it must already be written. */
   readonly endOffset: number;
 }
 
-/** The time index contradicts the batches, or leads to where none begins. */
+/**
+ * Thrown when an index entry contradicts the batches, or a scan hits unknown corruption. The caller
+ * rebuilds the indexes and retries.
+ */
 class MisleadError extends Error {
   override readonly name = "MisleadError";
 }
 
 /**
- * The first record in the range whose timestamp is at least the given one, or null. The time index
- * says where to begin; batches before cannot have it. Throws KafkaError CORRUPT_MESSAGE, DiskError.
+ * Returns the first record in the range with a timestamp at or after `timestampMs`, or null. The
+ * time index determines where the scan starts. Throws KafkaError CORRUPT_MESSAGE or DiskError.
  */
 export async function findFirstAtOrAfter(
   dependencies: SearchDependencies,
@@ -54,14 +58,18 @@ export async function findFirstAtOrAfter(
   return null;
 }
 
-/** The first record in the range with the greatest timestamp, or null. Throws as the other does. */
+/**
+ * Returns the first record in the range that has the max timestamp, or null. Throws KafkaError
+ * CORRUPT_MESSAGE or DiskError.
+ */
 export async function findGreatest(
   dependencies: SearchDependencies,
   segments: readonly Segment[],
   range: SearchRange,
 ): Promise<TimestampedOffset | null> {
   let best: TimestampedOffset | null = null;
-  // From the end on: the greatest is mostly there, and indexes tell that the others have none.
+  // Search newest first. The max is usually there, and the indexes then rule out the older
+  // segments.
   for (const segment of segmentsIn(segments, range).reverse()) {
     const leastMs: number = best?.timestampMs ?? 0;
     const found = await withRebuild(segment, (view) =>
@@ -110,7 +118,7 @@ async function searchSegment(
   const { times, offsets } = view.indexes;
   if (view.indexes.maxTimestamp.timestampMs < timestampMs) return null;
   const before = times.lastBefore(timestampMs);
-  // An entry beyond the range cannot be held against its batch, which may not be written yet.
+  // An entry past the range cannot be validated, because its batch may not be written yet.
   const isInRange = before === null || before.offset < range.endOffset;
   let entry = isInRange ? before : times.lastBelowOffset(range.endOffset);
   let position = offsets.floor(entry?.offset ?? segment.baseOffset)?.position ?? 0;
@@ -133,8 +141,9 @@ async function searchSegment(
 }
 
 /**
- * The batch's records within the range. One that cannot be opened, within the bound or at all, has its
- * greatest time from its first offset on: who reads from there starts early, and misses nothing.
+ * Yields the offset and timestamp of each of the batch's records within the range. If the batch is
+ * malformed or too large to decompress, yields its first offset with its max timestamp: a consumer
+ * that seeks there starts early but misses nothing.
  */
 async function* recordsIn(
   { clock, offload }: SearchDependencies,
@@ -156,8 +165,8 @@ async function* recordsIn(
 }
 
 /**
- * The next batch from the position on that may hold such a record. If an entry of the time index led
- * here, its batch must come first, and be as the entry says.
+ * Returns the next batch from `position` that may contain a matching record. If a time index entry
+ * led here, it is validated against its batch on the way.
  */
 async function nextCandidate(
   dependencies: SearchDependencies,
@@ -170,7 +179,7 @@ async function nextCandidate(
     readonly timestampMs: number;
   },
 ): Promise<{ readonly batch: Buffer | null; readonly endPosition: number }> {
-  // In an object, as the compiler does not see assignments that a callback makes.
+  // Wrapped in an object because TypeScript's narrowing ignores assignments in callbacks.
   const found: { batch: Buffer | null } = { batch: null };
   const claim = new Claim(from.entry);
   const endPosition = await visitGoodBatches(
@@ -195,7 +204,10 @@ function copyOf(bytes: Buffer, at: number): Buffer {
   return Buffer.from(bytes.subarray(at, at + batchSizeBytes(bytes, at)));
 }
 
-/** The first record in the range with the segment's greatest timestamp, if that is no less than `leastMs`. */
+/**
+ * Returns the first record in the range with the segment's max timestamp, or null if that is below
+ * `minMs`.
+ */
 async function searchGreatest(
   dependencies: SearchDependencies,
   segment: Segment,
@@ -210,13 +222,16 @@ async function searchGreatest(
     const found = await searchSegment(dependencies, segment, view, timestampMs, range);
     if (found !== null) return found;
   }
-  // The record that brought it was deleted, or compacted away.
+  // The record with the max timestamp was deleted or compacted away.
   const leftMs = await greatestLeftMs(dependencies, segment, view, range);
   if (leftMs < leastMs) return null;
   return await searchSegment(dependencies, segment, view, leftMs, range);
 }
 
-/** The greatest timestamp of the records that are left, by their batches: no index tells. -1: none. */
+/**
+ * Scans the segment for the max timestamp of the records that remain in the range, which no index
+ * provides. Returns -1 if there is none.
+ */
 async function greatestLeftMs(
   dependencies: SearchDependencies,
   segment: Segment,
@@ -243,7 +258,9 @@ async function greatestLeftMs(
   return greatestMs;
 }
 
-/** The greatest timestamp of the segment's batches below the end of the range. */
+/**
+ * Returns the max timestamp, with its offset, of the segment's batches below the end of the range.
+ */
 async function greatestBatch(
   dependencies: SearchDependencies,
   segment: Segment,
@@ -267,7 +284,9 @@ async function greatestBatch(
   return best;
 }
 
-/** What an entry of the time index says of a batch: no checksum covers the index. */
+/**
+ * Validates a time index entry against the batches of a scan, because the index has no checksum.
+ */
 class Claim {
   #entry: TimestampOffset | null;
 
@@ -275,7 +294,7 @@ class Claim {
     this.#entry = entry;
   }
 
-  /** Holds it against the next batch. */
+  /** Checks the entry against the next batch of the scan. Throws IndexMismatchError. */
   check(bytes: Buffer, at: number): void {
     if (this.#entry === null) return;
     const timestampMs = batchMaxTimestamp(bytes, at);
@@ -287,7 +306,7 @@ class Claim {
     this.#entry = null;
   }
 
-  /** There are no more batches. */
+  /** Throws IndexMismatchError if the scan ended without reaching the entry's batch. */
   checkEnd(): void {
     if (this.#entry !== null) contradicted("time");
   }
@@ -298,8 +317,9 @@ function contradicted(index: "time" | "offset"): never {
 }
 
 /**
- * Goes over the batches from the position on, checksums and all, and past what is known to be damaged.
- * Returns where it stopped. Throws MisleadError for damage that is not known.
+ * Visits the batches from `startPosition` on, verifying CRCs and skipping known corrupt ranges.
+ * Returns the position at which it stopped. Throws IndexMismatchError for corruption that was not
+ * known yet.
  */
 async function visitGoodBatches(
   { clock }: SearchDependencies,

@@ -7,17 +7,17 @@ import { decodeProducerSnapshot } from "../format/producer-snapshot.ts";
 import { ProducerState } from "../format/producer-state.ts";
 import { type AbortedTransaction, decodeTxnIndex, TxnIndex } from "../format/txn-index.ts";
 
-/** What is asked of a segment to find its transactions. */
+/** The part of a Segment that `loadTxnIndex` needs. */
 interface SegmentFiles {
   readonly baseOffset: number;
   path(suffix: ".txnindex" | ".snapshot"): string;
 }
 
 /**
- * The aborted transactions of a segment that an earlier process has written. Where there is a file, it
- * is derived from the batches and from the producers as they were before them, which have checksums.
- * Only where these are damaged is the file believed. Most segments have none: those are not opened. Throws
- * DiskError.
+ * Loads the transaction index of a segment written by an earlier process. The `.txnindex` file has
+ * no checksum, so the entries are rebuilt from the batches and the preceding producer snapshot,
+ * which do. The file's content is used only if those are corrupt or missing. A segment without the
+ * file has no aborted transactions and is not opened. Throws DiskError.
  */
 export async function loadTxnIndex(
   { disk, clock }: { readonly disk: Disk; readonly clock: Clock },
@@ -32,7 +32,10 @@ export async function loadTxnIndex(
   return new TxnIndex(derived ?? storedEntries(stored));
 }
 
-/** null: the producers before the segment, or its batches, cannot be read. */
+/**
+ * Replays the segment on top of the producer snapshot to find its aborted transactions. Returns
+ * null if the snapshot or a batch is unreadable.
+ */
 async function derive(
   { file, clock }: { readonly file: DiskFile; readonly clock: Clock },
   baseOffset: number,

@@ -5,9 +5,9 @@ import { TimeSlice } from "../../base/time-slice.ts";
 const CHUNK_BYTES = 1024 * 1024;
 
 /**
- * Where the zeros begin in which the file ends, not before `from`; its end, if it does not end in zeros.
- * They were written ahead of the log's end (`Preallocation`), or the file system has kept the length
- * and lost the bytes (E18). Throws DiskError.
+ * Returns the position at which the file's trailing zeros start (at least `from`), or the file size
+ * if there are none. Such zeros come from preallocation, or from a file system that kept the file
+ * length but lost the data in a power loss. Throws DiskError.
  */
 export async function findZeroTail(
   { file, clock }: { readonly file: DiskFile; readonly clock: Clock },

@@ -76,7 +76,7 @@ export const consumerGroupMemberMetadataValue = message(
     subscribedTopicNames: array(string()),
     subscribedTopicRegex: string({ nullable: true }),
     rebalanceTimeoutMs: int32({ default: -1 }),
-    serverAssignor: string({ nullable: true }), // Left out, it is a struct of defaults, as in Kafka's own classes: say null for none.
+    serverAssignor: string({ nullable: true }), // If omitted, this encodes as a struct of defaults, as in Kafka's generated classes. Pass null for no value.
     classicMemberMetadata: struct(
       {
         sessionTimeoutMs: int32(),

@@ -29,18 +29,24 @@ import {
 import { isInternalTopic } from "../../metadata/topic-names.ts";
 import { LeaderHints, type LeaderLookup } from "./leader-hints.ts";
 
-// Produce, versions 3-13 (advertised from 0 on, see ApiVersions; KAFKA-18659). Every partition is
-// appended, or has its place in the order of arrival, before the handler first waits, and fails or
-// succeeds alone. 5 added logStartOffset, 7 zstd, 8 error messages and the records that are to blame
-// (KIP-467), 9 is flexible, 10 tells who leads instead (KIP-951), 13 names topics by id.
+// Produce, versions 3-13 (advertised from version 0; see ApiVersions and KAFKA-18659).
 //
-// The request's bytes are ours until its outcome has settled, and not a moment longer: no outcome comes,
-// not even at the deadline, before every batch was appended or refused.
+// Each partition succeeds or fails on its own. Every batch is appended, or queued for appending in
+// arrival order, before the handler first awaits.
 //
-// Transactions are not served yet. A transactional batch, or any batch under a transactional id, is
-// refused with TRANSACTIONAL_ID_AUTHORIZATION_FAILED: it is what Kafka itself answers to a transactional
-// batch that it may not take, so that every stock client knows it here, as fatal and not to be retried.
-// The message (8+) says why.
+// The request's buffer is reused as soon as the handler completes. So the handler never completes,
+// even on timeout, until every batch has been appended or rejected.
+//
+// Transactions are not supported yet. A transactional batch, or any batch with a transactional id,
+// gets TRANSACTIONAL_ID_AUTHORIZATION_FAILED. Kafka returns the same error for a transactional
+// batch it may not accept, so stock clients treat it as fatal and do not retry.
+//
+// - v5: log start offset
+// - v7: zstd
+// - v8: error messages and per-record errors (KIP-467)
+// - v9: flexible encoding
+// - v10: current leader hints (KIP-951)
+// - v13: topic ids
 
 type TopicRequest = ProduceRequest["topicData"][number];
 type PartitionRequest = TopicRequest["partitionData"][number];
@@ -66,7 +72,7 @@ interface AwaitedAnswer {
   readonly ack: PendingAck;
 }
 
-/** Kafka lets its own admin client write to internal topics, and nobody else. */
+/** The only client id that may write to internal topics, as in Kafka. */
 const ADMIN_CLIENT_ID = "__admin_client";
 
 const FIRST_VERSION_WITH_ZSTD = 7;
@@ -81,7 +87,7 @@ export interface ProduceDependencies {
   readonly leaderOf: LeaderLookup;
 }
 
-/** The handler of Produce. */
+/** Creates the Produce handler. */
 export function produceHandler(
   dependencies: ProduceDependencies,
 ): TypedApiHandler<typeof APIS.produce.request, typeof APIS.produce.response> {
@@ -102,7 +108,10 @@ export function produceHandler(
   });
 }
 
-/** Fills in who leads the partitions that are not led here; returns where clients reach those. */
+/**
+ * Adds the current leader to each partition that failed with NOT_LEADER_OR_FOLLOWER, and returns
+ * those leaders' endpoints (KIP-951).
+ */
 function nameLeaders(
   responses: readonly TopicAnswer[],
   { replicas, leaderOf }: ProduceDependencies,
@@ -119,13 +128,16 @@ function nameLeaders(
   return hints.nodeEndpoints;
 }
 
-/** One Produce request on its way through the partitions. */
+/** The state of one Produce request: its appends and the acknowledgements it waits for. */
 class ProduceAppend {
   readonly #replicas: ReplicaManager;
   readonly #clientBatches: ClientBatches;
   readonly #request: ProduceRequest;
   readonly #context: RequestContext;
-  /** Appends that wait for their batch, or for one before it. None of them rejects. */
+  /**
+   * Appends that are waiting for their own batch, or an earlier one, to be prepared. These promises
+   * never reject.
+   */
   readonly #appending: Promise<void>[] = [];
   readonly #acks = new AckGroup();
   readonly #awaited: AwaitedAnswer[] = [];
@@ -142,7 +154,7 @@ class ProduceAppend {
     this.#context = context;
   }
 
-  /** Whether any partition was refused so far. */
+  /** Whether any partition has failed so far. */
   get hasError(): boolean {
     return this.#hasError;
   }
@@ -158,12 +170,17 @@ class ProduceAppend {
     return { name: request.name, topicId: request.topicId, partitionResponses };
   }
 
-  /** Goes on when every batch was appended or refused. */
+  /**
+   * Calls `next` once every batch has been appended or rejected; synchronously if none is pending.
+   */
   whenAppended<T>(next: () => T | Promise<T>): T | Promise<T> {
     return this.#appending.length === 0 ? next() : Promise.all(this.#appending).then(next);
   }
 
-  /** acks of 1 and -1: answers when the records are as safe as asked, or written and the time is over. */
+  /**
+   * Completes an acks=1 or acks=all request: builds the response when every partition is
+   * acknowledged, or when the batches are written and the timeout has expired.
+   */
   finish<T>(timeoutMs: number, response: () => T): T | Promise<T> {
     if (this.#awaited.length === 0) return response();
     return this.#replicas.waitForAcks(this.#acks, timeoutMs).then(() => {
@@ -173,8 +190,10 @@ class ProduceAppend {
   }
 
   /**
-   * acks=0: the client hears nothing, of an error only that the connection closes. The request still
-   * counts as in work until its bytes are safe, or a fast client would fill the memory of a slow disk.
+   * Completes an acks=0 request. The client gets no response; an error closes the connection.
+   *
+   * The request stays in flight until its batches are written. Otherwise a fast producer and a slow
+   * disk would exhaust memory.
    */
   finishWithoutAnswer():
     | typeof NO_RESPONSE
@@ -248,7 +267,8 @@ class ProduceAppend {
     answer.baseOffset = result.baseOffset;
     answer.logAppendTimeMs = result.logAppendTimeMs;
     answer.logStartOffset = result.logStartOffset;
-    // A repeat waits like the first did: "already appended" is not "already safe" (X2).
+    // A duplicate batch waits like the original: it may be appended but not yet replicated or
+    // fsynced (invariant `retry-returns-same-offset`).
     const requiredAcks = requiredAcksOf(this.#request.acks);
     const ack = this.#acks.add(partition, result.lastOffset + 1, requiredAcks);
     this.#awaited.push({ answer, traffic: partition.traffic, ack });

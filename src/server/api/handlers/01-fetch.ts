@@ -9,20 +9,29 @@ import type { FetchSessions } from "../../../replica/fetch/sessions.ts";
 import { type ConsumerPlace, DEBUGGING_REPLICA_ID, type FollowerChoice } from "../read-replicas.ts";
 import { LeaderHints, type LeaderLookup } from "./leader-hints.ts";
 
-// Fetch, versions 4-18. 5 added logStartOffset, 7 sessions (KIP-227), 9 leader epochs (KIP-320), 11 racks
-// (KIP-392), 12 is flexible and takes the last fetched epoch (KIP-595), 13 names topics by id, 15 moved
-// the replica id, 16 tells who leads instead (KIP-951), 18 takes a replica's high watermark.
+// Fetch, versions 4-18.
 //
-// Everybody here is a consumer and sees committed records only (S18), whatever replica id it claims:
-// replicas fetch from each other elsewhere (design.md, section 5). Who knows of racks may read from a
-// follower that is in sync; replica id -2, which kafka-replica-verification has, from any.
+// Every caller is treated as a consumer and sees only committed records, whatever replica id it
+// sends (invariant `read-only-committed`). Followers replicate over gRPC instead. From v11 a
+// consumer may read from an in-sync follower. Replica id -2, which kafka-replica-verification uses,
+// may read from any replica.
+//
+// - v5: log start offset
+// - v7: fetch sessions (KIP-227)
+// - v9: leader epochs (KIP-320)
+// - v11: rack id (KIP-392)
+// - v12: flexible encoding, last fetched epoch (KIP-595)
+// - v13: topic ids
+// - v15: replica id moved into the replica state
+// - v16: current leader hints (KIP-951)
+// - v18: the replica's high watermark
 
 const FIRST_VERSION_WITH_RACKS = 11;
 const FIRST_VERSION_WITH_TOPIC_IDS = 13;
 const FIRST_VERSION_WITH_REPLICA_STATE = 15;
 const FIRST_VERSION_WITH_LEADERS = 16;
 
-/** Errors that end when the client goes to the partition's leader. */
+/** Errors that the client resolves by going to the partition's current leader. */
 const ELSEWHERE: ReadonlySet<number> = new Set([
   errorCode("NOT_LEADER_OR_FOLLOWER"),
   errorCode("FENCED_LEADER_EPOCH"),
@@ -32,15 +41,18 @@ export interface FetchDependencies {
   readonly replicas: ReplicaManager;
   readonly sessions: FetchSessions;
   readonly leaderOf: LeaderLookup;
-  /** Which followers a consumer is sent to; undefined: none. */
+  /**
+   * Returns the selector of a preferred read replica for a consumer, or undefined if it should read
+   * from the leader.
+   */
   readonly followerChoice: (consumer: ConsumerPlace) => FollowerChoice | undefined;
 }
 
-/** The handler of Fetch. */
+/** Creates the Fetch handler. */
 export function fetchHandler(
   dependencies: FetchDependencies,
   options: {
-    /** `fetch.max.bytes`: bounds a response, whatever the client asks for. */
+    /** `fetch.max.bytes`: the broker's limit on the response size, whatever the client requests. */
     readonly fetchMaxBytes: number;
   },
 ): TypedApiHandler<typeof APIS.fetch.request, typeof APIS.fetch.response> {
@@ -58,7 +70,7 @@ export function fetchHandler(
       minBytes: Math.min(request.minBytes, maxBytes),
       maxBytes,
       maxWaitMs: request.maxWaitMs,
-      // A level that we do not know is the stricter one.
+      // Treat an unknown isolation level as read_committed, the stricter one.
       isReadCommitted: request.isolationLevel !== 0,
       scope,
       ...(chooseFollower === undefined ? {} : { chooseFollower }),
@@ -84,7 +96,10 @@ function scopeOf({ replicaId, replicaState }: FetchRequest, apiVersion: number):
   return claimedId === DEBUGGING_REPLICA_ID ? "any" : "in-sync";
 }
 
-/** Fills in who leads the partitions that are not led here; returns where clients reach those. */
+/**
+ * Adds the current leader to each partition with a leadership error, and returns those leaders'
+ * endpoints (KIP-951).
+ */
 function nameLeaders(
   targets: readonly FetchTarget[],
   answers: FetchAnswer,

@@ -20,10 +20,21 @@ import { refusalOf } from "../../../replica/partition/rejection.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { DEBUGGING_REPLICA_ID } from "../read-replicas.ts";
 
-// ListOffsets, versions 1-11: the offset of a time, or of a place in the log. 2 added the isolation level,
-// 4 leader epochs, 5 OFFSET_NOT_AVAILABLE (KIP-207), 6 is flexible, 7 -3 (KIP-734), 8 -4 (KIP-405),
-// 9 -5 (KIP-1005), 10 a timeout for tiered storage (which is not here), 11 -6 (KIP-1023). Leaders answer, and
-// as in Fetch everybody is a consumer; but replica id -2 asks for what just this replica has, leader or not.
+// ListOffsets, versions 1-11: looks up an offset by timestamp, or a special position such as
+// earliest or latest.
+//
+// Only the leader responds and, as in Fetch, every caller is treated as a consumer. The exception
+// is replica id -2, which reads the local replica whether or not it is the leader.
+//
+// - v2: isolation level
+// - v4: leader epochs
+// - v5: OFFSET_NOT_AVAILABLE (KIP-207)
+// - v6: flexible encoding
+// - v7: timestamp -3, max timestamp (KIP-734)
+// - v8: timestamp -4, earliest local offset (KIP-405)
+// - v9: timestamp -5, latest tiered offset (KIP-1005)
+// - v10: timeout for tiered storage (unused)
+// - v11: timestamp -6, earliest offset pending upload (KIP-1023)
 
 type PartitionRequest = ListOffsetsRequest["topics"][number]["partitions"][number];
 
@@ -35,7 +46,7 @@ interface PartitionAnswer {
   readonly leaderEpoch?: number;
 }
 
-/** The version from which on a client may send a timestamp below zero. */
+/** The first API version that allows each special (negative) timestamp. */
 const FIRST_VERSION_BY_TIMESTAMP: ReadonlyMap<bigint, number> = new Map([
   [LATEST_TIMESTAMP, 1],
   [EARLIEST_TIMESTAMP, 1],
@@ -53,7 +64,7 @@ interface Dependencies {
   readonly offload: Offload;
 }
 
-/** The handler of ListOffsets. */
+/** Creates the ListOffsets handler. */
 export function listOffsetsHandler(
   dependencies: Dependencies,
 ): TypedApiHandler<typeof APIS.listOffsets.request, typeof APIS.listOffsets.response> {
@@ -75,7 +86,8 @@ export function listOffsetsHandler(
           if (repeated.has(`${name}-${partition.partitionIndex}`)) {
             throw new KafkaError("INVALID_REQUEST", "the partition is asked for twice");
           }
-          // Looked up for each partition: the topic may end while an earlier one is searched.
+          // Look the topic up again each time: it may be deleted while an earlier partition is
+          // searched.
           const topic = dependencies.replicas.topicByName(name);
           answers.push(await answer(dependencies, topic, partition, query));
         } catch (error) {
@@ -113,7 +125,7 @@ async function answer(
   if (refusal !== null) throw new KafkaError(refusal);
   const { readEnd } = query;
   const found: FoundOffset = await findOffset(partition, { timestamp, readEnd }, offload);
-  // What was found in a log that is not ours any more is nobody's answer.
+  // Leadership may have been lost during the search, which makes the result stale.
   const end = partition.refusal(-1);
   if (end !== null) throw new KafkaError(end);
   const hasEpoch = query.apiVersion >= FIRST_VERSION_WITH_LEADER_EPOCH;
@@ -140,7 +152,9 @@ function refusedAnswer(
   };
 }
 
-/** Kafka refuses a partition that is named twice in one request, both times. */
+/**
+ * Finds the partitions that appear more than once in the request. Kafka rejects every occurrence.
+ */
 function repeatedPartitions(request: ListOffsetsRequest): ReadonlySet<string> {
   const seen = new Set<string>();
   const repeated = new Set<string>();

@@ -28,10 +28,18 @@ import {
   NOT_ASKED,
 } from "../authorized-operations.ts";
 
-// Metadata, versions 0-13: brokers, topics, who leads. 1 added the controller, internal topics, and an
-// empty list for "no topics" (null: all; in 0 an empty one means all), 2 the cluster id, 4 that the
-// client decides about auto-creation, 5 offline replicas, 7 leader epochs, 8-10 authorized operations,
-// 10 topic ids in answers, 12 in requests, 13 an error of the whole answer. 10 and 11 ignore ids.
+// Metadata, versions 0-13: lists brokers, topics and partition leaders.
+//
+// - v1: controller id and internal flag; null requests all topics and an empty list none (in v0,
+//   empty means all)
+// - v2: cluster id
+// - v4: the client chooses whether topics are auto-created
+// - v5: offline replicas
+// - v7: leader epochs
+// - v8: authorized operations (the cluster's only up to v10)
+// - v10: topic ids in the response
+// - v12: topic ids in the request (ignored in v10 and v11)
+// - v13: top-level error code
 
 type Topic = MetadataResponse["topics"][number];
 type Partition = Topic["partitions"][number];
@@ -39,13 +47,13 @@ type Partition = Topic["partitions"][number];
 export interface MetadataHandlerDependencies {
   readonly metadata: { readonly image: MetadataImage };
   readonly latelyFenced: Pick<LatelyFenced, "has">;
-  /** null: asking for a topic makes none. */
+  /** Creates missing topics on request. Null if `auto.create.topics.enable` is false. */
   readonly autoCreation: Pick<AutoCreation, "create"> | null;
   readonly clusterId: string;
   readonly nodeId: number;
 }
 
-/** What one entry of the request comes to. */
+/** The result of looking up one requested topic. */
 type Wanted =
   | { readonly kind: "topic"; readonly topic: TopicImage }
   | { readonly kind: "missing"; readonly name: string }
@@ -56,6 +64,7 @@ type Wanted =
       readonly error: ErrorName;
     };
 
+/** Creates the Metadata handler. */
 export function metadataHandler(
   dependencies: MetadataHandlerDependencies,
 ): TypedApiHandler<typeof APIS.metadata.request, typeof APIS.metadata.response> {
@@ -67,7 +76,7 @@ export function metadataHandler(
     const creatable = missing.filter(isCreatable);
     const errors =
       autoCreation === null || creatable.length === 0 ? null : await autoCreation.create(creatable);
-    // After the wait: what was created is led by now, and other things may have changed.
+    // Read the image again after the wait: it now has the new topics, and may have other changes.
     const { image } = metadata;
     const wanted = errors === null ? first : wantedTopics(image, request, apiVersion);
     const view: View = {
@@ -90,7 +99,7 @@ export function metadataHandler(
   });
 }
 
-/** What the answer is made of. */
+/** The inputs from which one Metadata response is built. */
 interface View {
   readonly image: MetadataImage;
   readonly listenerName: string;
@@ -99,7 +108,10 @@ interface View {
   readonly topicOperations: number;
 }
 
-/** The topics asked for, each once, in the request's order; all of them by name. */
+/**
+ * Looks up the requested topics, without duplicates and in request order. A request for all topics
+ * lists them sorted by name.
+ */
 function wantedTopics(
   image: MetadataImage,
   { topics }: MetadataRequest,
@@ -137,7 +149,10 @@ function wantByName(image: MetadataImage, name: string | null): Wanted {
   return { kind: "refused", name, topicId: ZERO_UUID, error: "INVALID_TOPIC_EXCEPTION" };
 }
 
-/** Internal topics that nothing uses yet are not for clients to make. */
+/**
+ * Whether a topic may be auto-created. Of the internal topics only `__consumer_offsets` may; the
+ * others are not used yet.
+ */
 function isCreatable(name: string): boolean {
   return !isInternalTopic(name) || name === GROUP_METADATA_TOPIC;
 }
@@ -170,7 +185,7 @@ function withoutPartitions(
 ): Topic {
   return {
     errorCode: errorCode(error),
-    // Nullable only since 12.
+    // The name is nullable only from v12.
     name: name ?? (view.apiVersion >= 12 ? null : ""),
     topicId,
     isInternal: name !== null && isInternalTopic(name),
@@ -200,7 +215,10 @@ function describe({ image, listenerName, apiVersion }: View, partition: Partitio
   };
 }
 
-/** The brokers that clients of this listener can reach, or could until a moment ago, by id. */
+/**
+ * Lists, sorted by id, the brokers that have an endpoint for this listener and are unfenced or were
+ * fenced only recently.
+ */
 function reachableBrokers(
   { image, listenerName }: View,
   latelyFenced: Pick<LatelyFenced, "has">,

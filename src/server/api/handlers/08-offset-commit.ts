@@ -14,10 +14,16 @@ type RequestTopic = OffsetCommitRequest["topics"][number];
 type ResponseTopic = OffsetCommitResponse["topics"][number];
 
 /**
- * OffsetCommit 2-10: keeps offsets of a group, each partition with its own error.
- * 2-4 carry a retention time (-1: the broker's), 6 the leader epoch, 7 the instance id, 9 member epochs of
- * the newer protocol and GROUP_ID_NOT_FOUND, 10 topic ids instead of names. Partitions that do not exist
- * answer UNKNOWN_TOPIC_OR_PARTITION (UNKNOWN_TOPIC_ID from 10); the rest is committed all the same.
+ * OffsetCommit, versions 2-10: stores a group's offsets, with an error code per partition.
+ *
+ * A partition that does not exist gets UNKNOWN_TOPIC_OR_PARTITION (UNKNOWN_TOPIC_ID for an unknown
+ * id); the others are still committed.
+ *
+ * - v2-4: retention time (-1 for the broker's default)
+ * - v6: leader epoch
+ * - v7: group instance id
+ * - v9: member epoch of the consumer protocol, GROUP_ID_NOT_FOUND
+ * - v10: topic ids instead of names
  */
 export function offsetCommitHandler(deps: {
   readonly coordinator: GroupCoordinator;
@@ -26,7 +32,7 @@ export function offsetCommitHandler(deps: {
   return handlerFor(APIS.offsetCommit, async (request, { apiVersion }) => {
     const plan = request.topics.map((topic) => planTopic(deps.topics, topic, apiVersion));
     const offsets = plan.flatMap(({ offsets }) => offsets);
-    // A request without a valid partition never asks the coordinator, as in Kafka.
+    // As in Kafka, a request with no valid partition never reaches the coordinator.
     const answer =
       offsets.length === 0
         ? { error: null, value: [] }
@@ -54,7 +60,10 @@ export function offsetCommitHandler(deps: {
 
 interface TopicPlan {
   readonly response: { readonly name: string; readonly topicId: Uuid };
-  /** In the request's order; null: the coordinator decides. */
+  /**
+   * The validation error of each partition, in request order. Null if the partition exists, so that
+   * the coordinator's result applies.
+   */
   readonly errors: readonly { readonly partitionIndex: number; readonly error: ErrorName | null }[];
   readonly offsets: readonly OffsetToCommit[];
 }

@@ -21,10 +21,15 @@ interface Deps {
 }
 
 /**
- * OffsetFetch 1-10: what groups have committed. No group, topic or partition is unknown: offset -1 without
- * an error. 2 asks for all by null topics and has an error for the whole, 5 the leader epoch, 7
- * requireStable, 8 many groups, 9 member epochs of the newer protocol (not looked at for classic groups),
- * 10 topic ids: UNKNOWN_TOPIC_ID for those that are not known.
+ * OffsetFetch, versions 1-10: returns committed offsets. An unknown group, topic name or partition
+ * yields offset -1, not an error.
+ *
+ * - v2: null topics requests all of them; top-level error code
+ * - v5: leader epoch
+ * - v7: requireStable
+ * - v8: several groups per request
+ * - v9: member epoch of the consumer protocol (ignored for classic groups)
+ * - v10: topic ids; an unknown id gets UNKNOWN_TOPIC_ID
  */
 export function offsetFetchHandler(
   deps: Deps,
@@ -40,7 +45,7 @@ export function offsetFetchHandler(
     const topics = request.topics?.map((topic) => ({ ...topic, topicId: ZERO_UUID })) ?? null;
     const single = { groupId, memberId: null, memberEpoch: -1, topics };
     const group = await fetchGroup(deps, single, requireStable, apiVersion);
-    // Version 1 has no error of its own: every partition carries it.
+    // Version 1 has no top-level error code, so every partition carries the error.
     const isPerPartition = apiVersion < 2 && group.errorCode !== 0;
     return {
       throttleTimeMs: 0,
@@ -82,8 +87,11 @@ async function fetchGroup(
 }
 
 /**
- * Null: no topic has this id. Also by name the topic of now is asked for: what was committed for an earlier one may still
- * be there, as no coordinator may have been up when that was deleted (G3).
+ * Builds the coordinator query for one topic, or returns null if its topic id is unknown.
+ *
+ * The query carries the current topic id even when the client used a name. Offsets of a deleted
+ * topic with the same name may still be stored, because no coordinator may have been running when
+ * it was deleted.
  */
 function queryOf(topics: TopicLookup, topic: RequestTopic, usesIds: boolean): TopicQuery | null {
   const { partitionIndexes } = topic;
@@ -92,7 +100,10 @@ function queryOf(topics: TopicLookup, topic: RequestTopic, usesIds: boolean): To
   return { topic: name, topicId: topics.topicId(name) ?? ZERO_UUID, partitionIndexes };
 }
 
-/** All that the group has. What has no id any more cannot be told to who asks by id. */
+/**
+ * Converts all of a group's offsets to response topics. If the response uses topic ids, deleted
+ * topics are omitted because they no longer have one.
+ */
 function allTopics(
   topics: TopicLookup,
   found: readonly TopicOffsets[],

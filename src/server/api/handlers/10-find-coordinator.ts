@@ -11,7 +11,7 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
 type Coordinator = FindCoordinatorResponse["coordinators"][number];
 
-/** Where a client reaches a broker, on the listener that it came by. */
+/** A coordinator's advertised address on the listener that the client used. */
 export interface CoordinatorEndpoint {
   readonly nodeId: number;
   readonly host: string;
@@ -20,9 +20,12 @@ export interface CoordinatorEndpoint {
 
 export interface FindCoordinatorDeps {
   readonly coordinator: GroupCoordinator;
-  /** Creates the internal topic unless it exists; resolves when its partitions are led. Throws KafkaError. */
+  /**
+   * Creates the internal topic if it does not exist, and resolves once its partitions have leaders.
+   * Rejects with KafkaError.
+   */
   readonly ensureInternalTopic: (name: string) => Promise<void>;
-  /** The partition's leader; null while there is none. */
+  /** Returns the endpoint of a partition's leader, or null if it has no leader. */
   readonly leaderEndpoint: (
     topic: string,
     partitionIndex: number,
@@ -32,20 +35,26 @@ export interface FindCoordinatorDeps {
 
 const GROUP_KEY_TYPE = 0;
 const TRANSACTION_KEY_TYPE = 1;
-/** What versions from 4 on do not carry. */
+/** Placeholder values for the single-coordinator fields, which v4 and later do not encode. */
 const NO_SINGLE = { errorCode: 0, errorMessage: null, nodeId: 0, host: "", port: 0 };
-/** Keys of one request; each costs a look-up. */
+/** Max keys per request, to bound the work that one request causes. */
 const MAX_KEYS = 10_000;
 
 const NO_TRANSACTIONS =
   "Transactions are not supported by this broker yet: leave transactional.id unset. Idempotent producers work.";
 
 /**
- * FindCoordinator 0-6: which broker coordinates a group. 1 adds key types and a message, 4 many keys,
- * 5 a new error for transactions, 6 share groups. The first group creates __consumer_offsets.
- * Until transactions are served, transactional ids (key type 1) are refused with
- * TRANSACTIONAL_ID_AUTHORIZATION_FAILED: the one error that librdkafka, too, takes as final here (and shows
- * with its message); any other it would ask again for ever. Share groups (2), unknown types: INVALID_REQUEST.
+ * FindCoordinator, versions 0-6: returns the broker that coordinates a group. The first lookup
+ * creates `__consumer_offsets`.
+ *
+ * Transactions are not supported yet, so key type 1 gets TRANSACTIONAL_ID_AUTHORIZATION_FAILED. It
+ * is the only error here that librdkafka treats as fatal and reports with its message; it retries
+ * any other forever. Share groups (key type 2) and unknown types get INVALID_REQUEST.
+ *
+ * - v1: key type, error message
+ * - v4: several keys per request
+ * - v5: a new error code for transactions
+ * - v6: share groups
  */
 export function findCoordinatorHandler(
   deps: FindCoordinatorDeps,
@@ -70,7 +79,10 @@ interface Refusal {
   readonly message: string;
 }
 
-/** What stands against all keys; null when they can be looked up. */
+/**
+ * Validates the request and ensures that `__consumer_offsets` exists. Returns an error that applies
+ * to every key, or null.
+ */
 async function prepare(
   deps: FindCoordinatorDeps,
   keyType: number,
@@ -91,7 +103,7 @@ async function prepare(
     return null;
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
-    // Clients ask again, and the message says why it takes so long.
+    // Clients retry this error, and the message tells the user what is wrong.
     return { name: "COORDINATOR_NOT_AVAILABLE", message: error.message };
   }
 }

@@ -3,9 +3,14 @@ import type { GroupCoordinator } from "../../group/coordinator.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
 /**
- * JoinGroup 0-9: becomes a member of a group and waits for its next generation. 1 adds the rebalance
- * timeout, 4 MEMBER_ID_REQUIRED (KIP-394), 5 static members (KIP-345), 7 a nullable protocol name and the
- * protocol type, 8 the reason, 9 skipAssignment for a static leader that came back.
+ * JoinGroup, versions 0-9: adds a member to a group and waits for the next generation.
+ *
+ * - v1: rebalance timeout
+ * - v4: MEMBER_ID_REQUIRED (KIP-394)
+ * - v5: static membership (KIP-345)
+ * - v7: nullable protocol name, protocol type
+ * - v8: reason
+ * - v9: skipAssignment, for a static leader that rejoins
  */
 export function joinGroupHandler(deps: {
   readonly coordinator: GroupCoordinator;
@@ -14,7 +19,8 @@ export function joinGroupHandler(deps: {
     const response = await deps.coordinator.joinGroup(request, {
       apiVersion,
       clientId: clientId ?? "",
-      // As Java prints an address: what kafka-consumer-groups shows, and finds in the records.
+      // Java's InetAddress format, which Kafka stores in group records and kafka-consumer-groups
+      // prints.
       clientHost: `/${clientHost}`,
     });
     const isNullable = apiVersion >= 7;

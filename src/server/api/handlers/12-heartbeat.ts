@@ -3,8 +3,8 @@ import type { GroupCoordinator } from "../../group/coordinator.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
 /**
- * Heartbeat 0-4: keeps a member's session alive, and tells it of a rebalance by REBALANCE_IN_PROGRESS.
- * 3 adds the instance id.
+ * Heartbeat, versions 0-4: keeps a member's session alive, and signals a rebalance with
+ * REBALANCE_IN_PROGRESS. v3 adds the group instance id.
  */
 export function heartbeatHandler(deps: {
   readonly coordinator: GroupCoordinator;

@@ -4,8 +4,11 @@ import type { GroupCoordinator } from "../../group/coordinator.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
 /**
- * LeaveGroup 0-5: members leave, and the group rebalances without waiting for their sessions. 3 takes many
- * members, each with its own error, static ones also by instance id alone; 5 adds reasons.
+ * LeaveGroup, versions 0-5: removes members, so that the group rebalances without waiting for their
+ * sessions to expire.
+ *
+ * - v3: several members, each with its own error; a static member may be named by instance id alone
+ * - v5: reason
  */
 export function leaveGroupHandler(deps: {
   readonly coordinator: GroupCoordinator;

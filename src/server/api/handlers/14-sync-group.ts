@@ -4,8 +4,11 @@ import { syncError } from "../../group/command-context.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
 /**
- * SyncGroup 0-5: a member of the generation waits for its assignment; the leader brings all of them.
- * 3 adds the instance id, 5 protocol type and name, which must be given and the group's.
+ * SyncGroup, versions 0-5: the group leader submits the assignments, and each member waits for its
+ * own.
+ *
+ * - v3: group instance id
+ * - v5: protocol type and name, which are required and must match the group's
  */
 export function syncGroupHandler(deps: {
   readonly coordinator: GroupCoordinator;

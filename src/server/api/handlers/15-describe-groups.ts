@@ -8,13 +8,16 @@ import { ALL_GROUP_OPERATIONS, NOT_ASKED } from "../authorized-operations.ts";
 
 type Described = DescribeGroupsResponse["groups"][number];
 
-/** Kafka's word for a group that is not there. */
+/** The state that Kafka reports for a group that does not exist. */
 const DEAD = "Dead";
 
 /**
- * DescribeGroups 0-6: state and members of groups. 3 adds the operations that the caller may do, 4 the
- * instance ids, 6 GROUP_ID_NOT_FOUND with a message; below, a group that is not there is "Dead" and no error.
- * A group that is asked for twice is answered once: that bounds the answer by what there is.
+ * DescribeGroups, versions 0-6: returns the state and members of groups. Duplicate group ids are
+ * described once, which bounds the response size.
+ *
+ * - v3: authorized operations
+ * - v4: group instance ids
+ * - v6: GROUP_ID_NOT_FOUND for an unknown group; earlier versions report state "Dead" with no error
  */
 export function describeGroupsHandler(deps: {
   readonly coordinator: GroupCoordinator;

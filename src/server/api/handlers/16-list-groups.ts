@@ -4,8 +4,11 @@ import type { GroupCoordinator } from "../../group/coordinator.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
 /**
- * ListGroups 0-5: the groups that this broker coordinates. 4 adds their states and a filter by state, 5
- * the same by type; all of ours are "classic". No group is listed while one coordinator still loads.
+ * ListGroups, versions 0-5: lists the groups that this broker coordinates. Returns an error and no
+ * groups while any coordinator shard is loading.
+ *
+ * - v4: group state, and a filter by state
+ * - v5: group type (always "classic" here), and a filter by type
  */
 export function listGroupsHandler(deps: {
   readonly coordinator: GroupCoordinator;

@@ -3,26 +3,31 @@ import { APIS } from "../../../protocol/apis.ts";
 import type { ApiVersionsRequest } from "../../../protocol/messages/18-api-versions.ts";
 import { type ApiHandler, handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
-// ApiVersions, versions 0-5: what this broker serves, and which features the cluster has. 3 added the
-// client's software name and the features (KIP-511, KIP-584), 4 lets a supported feature start at 0
-// (KAFKA-17011), 5 says whom the client believes to talk to (KIP-1242). A version above 5 never comes
-// here: dispatch answers it in version 0.
+// ApiVersions, versions 0-5: lists the supported APIs and the cluster's features. The dispatcher
+// responds to newer versions itself, in version 0.
+//
+// - v3: client software name and version (KIP-511), features (KIP-584)
+// - v4: a supported feature's min level may be 0 (KAFKA-17011)
+// - v5: the cluster id and node id that the client expects (KIP-1242)
 
-/** Levels of a feature: what this software can do, and what the cluster has agreed on. */
+/** The range of levels that this software supports for one feature. */
 export interface FeatureRange {
   readonly name: string;
   readonly minVersion: number;
   readonly maxVersion: number;
 }
 
-/** The features of the cluster at one offset of the metadata log. */
+/**
+ * The cluster's finalized feature levels. `epoch` is the metadata log offset at which they were
+ * read.
+ */
 export interface FinalizedFeatures {
   readonly epoch: number;
   readonly levels: ReadonlyMap<string, number>;
 }
 
 export interface ApiVersionsDependencies {
-  /** All handlers but this one. */
+  /** The handlers of all other APIs, whose version ranges are advertised. */
   readonly handlers: readonly ApiHandler[];
   readonly supportedFeatures: readonly FeatureRange[];
   finalizedFeatures(): FinalizedFeatures;
@@ -30,9 +35,10 @@ export interface ApiVersionsDependencies {
   readonly nodeId: number;
 }
 
-/** Kafka's pattern for the name and the version of client software. */
+/** Kafka's pattern for a valid client software name or version. */
 const SOFTWARE_PATTERN = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 
+/** Creates the ApiVersions handler. */
 export function apiVersionsHandler(
   dependencies: ApiVersionsDependencies,
 ): TypedApiHandler<typeof APIS.apiVersions.request, typeof APIS.apiVersions.response> {
@@ -54,7 +60,7 @@ export function apiVersionsHandler(
       errorCode: errorCode("NONE"),
       apiKeys,
       supportedFeatures: dependencies.supportedFeatures.filter(
-        // A Java client below 3.9 refuses a feature whose lowest level is 0.
+        // Java clients before 3.9 reject a feature whose min level is 0.
         ({ minVersion }) => apiVersion >= 4 || minVersion > 0,
       ),
       finalizedFeaturesEpoch: epoch,
@@ -70,8 +76,8 @@ function advertise({
   minVersion,
   maxVersion,
 }: Pick<ApiHandler, "api" | "minVersion" | "maxVersion">) {
-  // Produce is advertised from 0 and served from 3: librdkafka up to 2.11.0 takes a missing version 0
-  // for "no compression here" and sends everything uncompressed, silently (KAFKA-18659).
+  // Produce is advertised from v0 although only v3 and later are served. If v0 is missing,
+  // librdkafka up to 2.11.0 silently disables compression (KAFKA-18659).
   return { apiKey: api.key, minVersion: api.key === APIS.produce.key ? 0 : minVersion, maxVersion };
 }
 
@@ -82,7 +88,10 @@ function namesItsSoftware(request: ApiVersionsRequest): boolean {
   );
 }
 
-/** The address has come to belong to another cluster or node since the client learned it. */
+/**
+ * Whether the client expected another cluster or node, because this address was reassigned after
+ * the client learned it.
+ */
 function isMisrouted(request: ApiVersionsRequest, own: ApiVersionsDependencies): boolean {
   return (
     (request.clusterId !== null && request.clusterId !== own.clusterId) ||

@@ -3,9 +3,13 @@ import { CREATE_TOPICS } from "../../controller/commands.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
-// CreateTopics, versions 2-7: 4 added -1 for the broker's default of partitions and replicas (taken
-// from 2 on, as Kafka does), 5 the settings of what was made, 6 quotas, 7 the topic id. Answered when
-// the partitions are led here, so that the client's next request finds them.
+// CreateTopics, versions 2-7. Responds once this broker has applied the change, so that the
+// client's next request finds the partitions.
+//
+// - v4: -1 for the default partition count and replication factor (accepted from v2, as in Kafka)
+// - v5: the new topic's config in the response
+// - v6: quota errors
+// - v7: topic id
 
 export function createTopicsHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;

@@ -6,8 +6,11 @@ import { refusedDeletion } from "../../controller/delete-topics.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
-// DeleteTopics, versions 1-6: 3 added an error of its own for delete.topic.enable=false, 5 messages,
-// 6 deletion by id. Answered when the partitions are gone from this node.
+// DeleteTopics, versions 1-6. Responds once the partitions have been removed from this broker.
+//
+// - v3: TOPIC_DELETION_DISABLED when delete.topic.enable=false
+// - v5: error messages
+// - v6: deletion by topic id
 
 export function deleteTopicsHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;

@@ -6,9 +6,11 @@ import { refusalOf } from "../../../replica/partition/rejection.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { isInternalTopic } from "../../metadata/topic-names.ts";
 
-// DeleteRecords, versions 0-2 (KIP-107); 2 is flexible. The records are out of sight at once. The answer waits, within the
-// request's timeout, until they are gone on all replicas that are up, and until no crash brings them back there, which Kafka
-// does not: it notes a log's start once a minute.
+// DeleteRecords, versions 0-2 (KIP-107); v2 is flexible.
+//
+// The records become unreadable immediately. The response waits, up to the request's timeout, until
+// every live replica has durably advanced its log start offset, so that a crash cannot bring the
+// records back. Kafka does not wait for that: it checkpoints the log start offset once a minute.
 
 type PartitionRequest = DeleteRecordsRequest["topics"][number]["partitions"][number];
 
@@ -18,13 +20,13 @@ interface PartitionAnswer {
   readonly errorCode: number;
 }
 
-/** The handler of DeleteRecords. */
+/** Creates the DeleteRecords handler. */
 export function deleteRecordsHandler(dependencies: {
   readonly replicas: ReplicaManager;
 }): TypedApiHandler<typeof APIS.deleteRecords.request, typeof APIS.deleteRecords.response> {
   const { replicas } = dependencies;
   return handlerFor(APIS.deleteRecords, async ({ topics, timeoutMs }) => {
-    // All begin before one is waited for: their partitions' starts are noted together.
+    // Start all deletions before awaiting any, so that one checkpoint covers them all.
     const answers = topics.map(async ({ name, partitions }) => ({
       name,
       partitions: await Promise.all(

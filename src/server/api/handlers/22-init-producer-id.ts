@@ -6,13 +6,16 @@ import type { ProducerIds } from "../../lifecycle/producer-ids.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
 /**
- * InitProducerId 0-5: an id for an idempotent producer, epoch 0, that nobody ever had (X4). 3 lets a
- * producer say which id and epoch it has (KIP-360): without a transactional id it gets a fresh one all
- * the same, as in Kafka. 4 and 5 only add errors of transactions.
+ * InitProducerId, versions 0-5: gives an idempotent producer a never-used producer id with epoch 0
+ * (invariant `unique-producer-ids`).
  *
- * With a transactional id, until transactions are served: TRANSACTIONAL_ID_AUTHORIZATION_FAILED. It is
- * the one error that the Java client, librdkafka and kafkajs all take as final; UNSUPPORTED_VERSION
- * makes librdkafka ask for ever. The broker's log says what it means.
+ * Transactions are not supported yet, so a request with a transactional id is logged and gets
+ * TRANSACTIONAL_ID_AUTHORIZATION_FAILED. It is the only error that the Java client, librdkafka and
+ * kafkajs all treat as fatal; librdkafka retries UNSUPPORTED_VERSION forever.
+ *
+ * - v3: the producer's current id and epoch (KIP-360); without a transactional id it still gets a
+ *   new id, as in Kafka
+ * - v4, v5: new error codes for transactions
  */
 export function initProducerIdHandler(dependencies: {
   readonly producerIds: Pick<ProducerIds, "next">;
@@ -33,13 +36,16 @@ export function initProducerIdHandler(dependencies: {
       return { errorCode: errorCode("NONE"), producerId, producerEpoch: 0 };
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
-      // Clients ask again on this one; what went wrong here is in the broker's log.
+      // Clients retry this error. The underlying cause is in the broker's log.
       return refusal("COORDINATOR_LOAD_IN_PROGRESS");
     }
   });
 }
 
-/** An empty id is no id, and a producer has both, its id and its epoch, or neither. */
+/**
+ * Checks that the transactional id is not empty, and that producer id and epoch are either both set
+ * or both -1.
+ */
 function isWellFormed({
   transactionalId,
   producerId,

@@ -6,9 +6,11 @@ import type { ReplicaManager } from "../../../replica/manager.ts";
 import type { Partition } from "../../../replica/partition/partition.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
-// OffsetForLeaderEpoch, versions 2-4 (KIP-101, KIP-320): where a leader epoch ended, by which consumers
-// find out that the log was cut behind their back. 3 added the replica id: everybody is a consumer here,
-// whatever it claims. 4 is flexible.
+// OffsetForLeaderEpoch, versions 2-4 (KIP-101, KIP-320): returns the end offset of a leader epoch.
+// Consumers use it to detect log truncation.
+//
+// - v3: replica id (ignored: every caller is treated as a consumer)
+// - v4: flexible encoding
 
 type PartitionAnswer = OffsetForLeaderEpochResponse["topics"][number]["partitions"][number];
 
@@ -44,7 +46,13 @@ export function offsetForLeaderEpochHandler({
   }));
 }
 
-/** Without a lease a later epoch may be the next leader's: told that there is none, a consumer would begin anew (R15, R-19). */
+/**
+ * Returns the leadership error for a lookup, or null if it may proceed.
+ *
+ * Once the leader lease has expired, a higher epoch may belong to a newly elected leader. Reporting
+ * that epoch as unknown would make the consumer reset its position (rule `leader-lease`, invariant
+ * `no-consumer-rewind`).
+ */
 function refusalOf(
   partition: Partition,
   wanted: { readonly currentLeaderEpoch: number; readonly leaderEpoch: number },

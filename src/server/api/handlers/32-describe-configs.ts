@@ -2,9 +2,9 @@ import { APIS } from "../../../protocol/apis.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import type { ConfigAdmin } from "../../admin/config-admin.ts";
 
-// DescribeConfigs, versions 1-4: 3 added each key's type and its documentation. For topics, this broker (by
-// its id) and the cluster's defaults (by no id), its loggers, groups and metrics subscriptions. No keys
-// (null, or none) asks for all.
+// DescribeConfigs, versions 1-4. Describes topics, this broker (by its id), the cluster-wide
+// defaults (empty name), loggers, groups and client metrics subscriptions. A null or empty key list
+// requests every key. v3 adds each key's type and documentation.
 
 export function describeConfigsHandler(dependencies: {
   readonly configAdmin: Pick<ConfigAdmin, "describe">;

@@ -2,8 +2,8 @@ import { APIS } from "../../../protocol/apis.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import type { ConfigAdmin } from "../../admin/config-admin.ts";
 
-// AlterConfigs, versions 0-2: the whole of a resource's settings, so that what is not named goes. Clients
-// use IncrementalAlterConfigs where they can. Answered when it holds on this node.
+// AlterConfigs, versions 0-2: replaces all of a resource's overrides, removing keys that are not
+// listed. Superseded by IncrementalAlterConfigs. Responds once this node has applied the change.
 
 export function alterConfigsHandler(dependencies: {
   readonly configAdmin: Pick<ConfigAdmin, "replace">;

@@ -6,8 +6,8 @@ import type { ReplicaMoves } from "../../../replica/replica-moves.ts";
 import type { LogManager } from "../../../storage/manager/log-manager.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
-// AlterReplicaLogDirs, versions 1-2 (KIP-113): moves replicas between the log directories of this node; 2
-// is flexible. Answered when the move has begun: DescribeLogDirs tells how it goes.
+// AlterReplicaLogDirs, versions 1-2 (KIP-113); v2 is flexible. Moves replicas between this broker's
+// log directories. Responds once the move has started; DescribeLogDirs reports its progress.
 
 type TopicAnswer = AlterReplicaLogDirsResponse["results"][number];
 
@@ -38,7 +38,10 @@ export function alterReplicaLogDirsHandler(
   });
 }
 
-/** Clients name a directory as they were told it: by its absolute path. */
+/**
+ * Starts moving one replica. Clients identify the target directory by its absolute path, as
+ * DescribeLogDirs reports it.
+ */
 async function alter(
   { moves, logs }: AlterReplicaLogDirsDependencies,
   absolutePath: string,

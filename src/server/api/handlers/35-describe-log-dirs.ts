@@ -10,9 +10,12 @@ import type { LogManager } from "../../../storage/manager/log-manager.ts";
 import type { StoredLog } from "../../../storage/manager/stored-logs.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
-// DescribeLogDirs, versions 1-5 (KIP-113): what lies in which of this node's log directories. 3 added an
-// error of the whole answer, 4 the size of the directory's disk (KIP-827), 5 whether new replicas are
-// kept away from it (KIP-1066), which nothing does here.
+// DescribeLogDirs, versions 1-5 (KIP-113): lists the replicas in each of this broker's log
+// directories.
+//
+// - v3: top-level error code
+// - v4: total and usable bytes of the volume (KIP-827)
+// - v5: whether the directory is cordoned (KIP-1066); always false here
 
 type Directory = DescribeLogDirsResponse["results"][number];
 type Topic = Directory["topics"][number];
@@ -32,7 +35,7 @@ export function describeLogDirsHandler(
     for (const { path, isOnline } of logs.directories) {
       if (isOnline) spaces.set(path, await spaceOf(dependencies.disk, path));
     }
-    // All in one moment: a log that changes its place is in one of them, and not in two.
+    // List all directories synchronously, so that a log being moved is not counted twice.
     const results = logs.directories.map(({ path }) => {
       const space = spaces.get(path) ?? null;
       return space === null
@@ -43,7 +46,7 @@ export function describeLogDirsHandler(
   });
 }
 
-/** No list: all partitions. */
+/** Returns a filter for the requested partitions. A null topic list matches every partition. */
 function wantedBy({ topics }: DescribeLogDirsRequest): (log: StoredLog) => boolean {
   if (topics === null) return () => true;
   const wanted = new Map<string, Set<number>>();
@@ -60,7 +63,7 @@ interface Space {
   readonly usableBytes: number;
 }
 
-/** null: the disk refuses even that. */
+/** Returns the size and free space of a directory's volume, or null if statfs fails. */
 async function spaceOf(disk: Pick<Disk, "statfs">, path: string): Promise<Space | null> {
   try {
     return await disk.statfs(path);

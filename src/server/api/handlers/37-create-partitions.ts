@@ -3,8 +3,11 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { CREATE_PARTITIONS } from "../../controller/commands.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 
-// CreatePartitions, versions 0-3 (KIP-195): 2 is flexible, 3 may be throttled, which it is not here.
-// Answered when the new partitions are led here, so that the client's next request finds them.
+// CreatePartitions, versions 0-3 (KIP-195). Responds once this broker has applied the change, so
+// that the client's next request finds the new partitions.
+//
+// - v2: flexible encoding
+// - v3: quota errors (never returned here)
 
 export function createPartitionsHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;

@@ -5,14 +5,14 @@ import type { GroupCoordinator } from "../../group/coordinator.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
 /**
- * DeleteGroups 0-3: removes groups without members, with all that they have committed, each with its own
- * error. 3 adds a message. Answered when it is committed.
+ * DeleteGroups, versions 0-3: deletes empty groups and their committed offsets, with an error code
+ * per group. Responds once the deletion is committed. v3 adds an error message.
  */
 export function deleteGroupsHandler(deps: {
   readonly coordinator: GroupCoordinator;
 }): TypedApiHandler<typeof APIS.deleteGroups.request, typeof APIS.deleteGroups.response> {
   return handlerFor(APIS.deleteGroups, async ({ groupsNames }) => {
-    // Named twice it would be unknown the second time.
+    // Deduplicate: a second deletion of the same group would report it as not found.
     const results = [...new Set(groupsNames)].map((groupId) =>
       deleteGroup(deps.coordinator, groupId),
     );

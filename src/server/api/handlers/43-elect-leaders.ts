@@ -3,8 +3,9 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { ELECT_LEADERS } from "../../controller/commands.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 
-// ElectLeaders, versions 0-2 (KIP-183, KIP-460): 1 added the kind of election, 0 knows preferred ones
-// only. No list means all partitions, of which only those are answered that were elected or could not be.
+// ElectLeaders, versions 0-2 (KIP-183, KIP-460). A null partition list means all partitions; the
+// response then omits those that needed no election. v0 supports only preferred elections; v1 adds
+// the election type.
 
 export function electLeadersHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;

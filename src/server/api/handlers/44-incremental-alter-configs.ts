@@ -2,8 +2,8 @@ import { APIS } from "../../../protocol/apis.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import type { ConfigAdmin } from "../../admin/config-admin.ts";
 
-// IncrementalAlterConfigs, versions 0-1 (KIP-339): sets, deletes, appends to or subtracts from single
-// settings; a resource's changes are made all or not at all. Answered when they hold on this node.
+// IncrementalAlterConfigs, versions 0-1 (KIP-339): sets, deletes, appends to or subtracts from
+// individual configs, atomically per resource. Responds once this node has applied the change.
 
 export function incrementalAlterConfigsHandler(dependencies: {
   readonly configAdmin: Pick<ConfigAdmin, "alterIncrementally">;

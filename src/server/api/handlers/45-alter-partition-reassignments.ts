@@ -3,8 +3,8 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import { ALTER_PARTITION_REASSIGNMENTS } from "../../controller/partition-commands.ts";
 
-// AlterPartitionReassignments, versions 0-1 (KIP-455): where replicas are to lie, or (null) to stay. 1 added
-// that the client may forbid another number of them (KIP-860).
+// AlterPartitionReassignments, versions 0-1 (KIP-455): starts a reassignment, or cancels one if the
+// replica list is null. v1 lets the client forbid a change of replication factor (KIP-860).
 
 export function alterPartitionReassignmentsHandler({
   metadata,

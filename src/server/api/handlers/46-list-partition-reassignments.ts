@@ -3,7 +3,8 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import { LIST_PARTITION_REASSIGNMENTS } from "../../controller/partition-commands.ts";
 
-// ListPartitionReassignments, version 0 (KIP-455): those that are under way, as the active controller has them.
+// ListPartitionReassignments, version 0 (KIP-455): asks the active controller for the reassignments
+// in progress.
 
 export function listPartitionReassignmentsHandler({
   metadata,

@@ -5,8 +5,9 @@ import type { TopicLookup } from "../../group/topic-lookup.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
 /**
- * OffsetDelete 0: removes what a group has committed, each partition with its own error. Partitions that
- * do not exist answer UNKNOWN_TOPIC_OR_PARTITION; an error of the group stands alone, without partitions.
+ * OffsetDelete, version 0: deletes a group's committed offsets, with an error code per partition. A
+ * partition that does not exist gets UNKNOWN_TOPIC_OR_PARTITION. A group-level error is returned
+ * without any partitions.
  */
 export function offsetDeleteHandler(deps: {
   readonly coordinator: GroupCoordinator;

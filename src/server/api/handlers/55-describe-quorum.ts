@@ -11,8 +11,11 @@ import { DESCRIBE_QUORUM } from "../../controller/quorum-commands.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../metadata/topic-names.ts";
 import { QUORUM_TIMEOUT_MS } from "./raft-voters.ts";
 
-// DescribeQuorum, versions 0-2 (KIP-595): 1 added times (KIP-836), 2 messages, directory ids and where
-// the voters listen (KIP-853). Any node answers: it asks the active controller.
+// DescribeQuorum, versions 0-2 (KIP-595). Any broker accepts the request and forwards it to the
+// active controller.
+//
+// - v1: last fetch and last caught-up timestamps (KIP-836)
+// - v2: error messages, directory ids and voter endpoints (KIP-853)
 
 type Partition = DescribeQuorumResponse["topics"][number]["partitions"][number];
 

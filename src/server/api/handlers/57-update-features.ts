@@ -5,12 +5,16 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { UPDATE_FEATURES } from "../../controller/commands.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 
-// UpdateFeatures, versions 0-2 (KIP-584): 1 added the kind of downgrade and dry runs (KIP-778), 2 took
-// the results of single features away: all are moved, or none (KIP-1022).
+// UpdateFeatures, versions 0-2 (KIP-584).
+//
+// - v1: upgrade type and validateOnly (KIP-778)
+// - v2: no per-feature results; the update is all or nothing (KIP-1022)
 
 type Update = UpdateFeaturesRequest["featureUpdates"][number];
 
-/** The kind that version 0 knows by another name. */
+/**
+ * Kafka's UpgradeType ids. Version 0 has only an `allowDowngrade` flag, which maps to these two.
+ */
 const UPGRADE = 1;
 const SAFE_DOWNGRADE = 2;
 

@@ -11,8 +11,11 @@ import type { MetadataImage } from "../../metadata/image.ts";
 import { controllerForClients, endPointOf, isReachableBy } from "../../metadata/image-queries.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 
-// DescribeCluster, versions 0-2 (KIP-700): 1 added the kind of endpoint that the client believes to talk
-// to (KIP-919), 2 fenced brokers (KIP-1073). Controllers have no port of their own here.
+// DescribeCluster, versions 0-2 (KIP-700). Only the broker endpoint type is served: controllers
+// have no Kafka-protocol listener.
+//
+// - v1: the endpoint type that the client expects (KIP-919)
+// - v2: fenced brokers (KIP-1073)
 
 export interface DescribeClusterDependencies {
   readonly metadata: Pick<MetadataManager, "image">;

@@ -6,8 +6,8 @@ import type { Partition } from "../../../replica/partition/partition.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { topicNameProblem } from "../../metadata/topic-names.ts";
 
-// DescribeProducers, version 0 (KIP-664): the idempotent and transactional producers that a partition
-// knows, as its leader does.
+// DescribeProducers, version 0 (KIP-664): returns the producer state that a partition's leader
+// holds.
 
 type PartitionAnswer = DescribeProducersResponse["topics"][number]["partitions"][number];
 type ActiveProducer = PartitionAnswer["activeProducers"][number];
@@ -45,7 +45,10 @@ function answerOf(
   };
 }
 
-/** Of each producer the newest batch: its entries come oldest first. */
+/**
+ * Describes each producer by its latest batch. Entries are ordered oldest first, so later ones
+ * overwrite earlier ones.
+ */
 function activeProducers({ log }: Partition): ActiveProducer[] {
   const newest = new Map<number, ActiveProducer>();
   for (const entry of log.producerEntries()) {

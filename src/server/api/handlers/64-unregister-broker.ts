@@ -4,7 +4,7 @@ import { UNREGISTER_BROKER } from "../../controller/broker-commands.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import { QUORUM_TIMEOUT_MS } from "./raft-voters.ts";
 
-// UnregisterBroker, version 0 (KIP-500): the cluster forgets a broker that will not come back.
+// UnregisterBroker, version 0 (KIP-500): removes the registration of a decommissioned broker.
 
 export function unregisterBrokerHandler({
   metadata,

@@ -11,11 +11,13 @@ import {
   TOPIC_RESOURCE,
 } from "../../metadata/image.ts";
 
-// ListConfigResources, versions 0-1 (KIP-1142): 0 lists the subscriptions of client metrics; 1 what has or
-// may have settings, of the types that are asked for, or of all: groups and subscriptions that have some,
-// every broker and every topic.
+// ListConfigResources, versions 0-1 (KIP-1142).
+//
+// - v0: lists client metrics subscriptions only
+// - v1: lists the requested resource types, or all types: every topic and broker, and the groups
+//   and subscriptions that have config overrides
 
-/** In Kafka's order. */
+/** The supported resource types, in the order in which Kafka lists them. */
 const TYPES = [
   GROUP_RESOURCE,
   CLIENT_METRICS_RESOURCE,

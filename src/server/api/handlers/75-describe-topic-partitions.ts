@@ -12,8 +12,8 @@ import { isReachableBy, offlineReplicas } from "../../metadata/image-queries.ts"
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import { isInternalTopic, topicNameProblem } from "../../metadata/topic-names.ts";
 
-// DescribeTopicPartitions, version 0 (KIP-966): topics by name, in the order of their names, so many
-// partitions at a time; the cursor says where to go on. No names mean all topics.
+// DescribeTopicPartitions, version 0 (KIP-966): describes topics in name order, paginated by
+// partition count with a cursor. An empty topic list means all topics.
 
 type Topic = DescribeTopicPartitionsResponse["topics"][number];
 type Partition = Topic["partitions"][number];
@@ -21,7 +21,10 @@ type Cursor = NonNullable<DescribeTopicPartitionsRequest["cursor"]>;
 
 export interface DescribeTopicPartitionsDependencies {
   readonly metadata: Pick<MetadataManager, "image">;
-  /** max.request.partition.size.limit: of one answer, whatever the client asks for. */
+  /**
+   * `max.request.partition.size.limit`: the max partitions per response, whatever limit the client
+   * requests.
+   */
   readonly maxPartitions: number;
 }
 
@@ -44,14 +47,17 @@ export function describeTopicPartitionsHandler(
   });
 }
 
-/** The topic that the cursor names must be among those asked for. */
+/** Checks that the cursor, if any, names a requested topic and a non-negative partition. */
 function isWellFormed({ topics, cursor }: DescribeTopicPartitionsRequest): boolean {
   if (cursor === null) return true;
   const isListed = topics.length === 0 || topics.some(({ name }) => name === cursor.topicName);
   return isListed && cursor.partitionIndex >= 0;
 }
 
-/** So many partitions from the cursor on, and where the next page begins. */
+/**
+ * Returns up to `limit` partitions starting at the cursor, and the cursor of the next page (null
+ * after the last).
+ */
 function page(
   image: MetadataImage,
   { topics: asked, cursor }: DescribeTopicPartitionsRequest,

@@ -5,8 +5,8 @@ import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import { ADD_RAFT_VOTER } from "../../controller/quorum-commands.ts";
 import { voterProblem, voterRefusal } from "./raft-voters.ts";
 
-// AddRaftVoter, versions 0-1 (KIP-853): a controller that follows the metadata log gets a vote. 1 added
-// that the client may do without the commit (KIP-1186): it is always waited for.
+// AddRaftVoter, versions 0-1 (KIP-853): promotes a controller from observer to voter. v1 lets the
+// client skip waiting for the commit (KIP-1186), but this handler always waits.
 
 export function addRaftVoterHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;

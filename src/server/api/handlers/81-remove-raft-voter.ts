@@ -4,7 +4,8 @@ import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import { REMOVE_RAFT_VOTER } from "../../controller/quorum-commands.ts";
 import { QUORUM_TIMEOUT_MS, voterProblem } from "./raft-voters.ts";
 
-// RemoveRaftVoter, version 0 (KIP-853): a controller loses its vote; it goes on following the log.
+// RemoveRaftVoter, version 0 (KIP-853): removes a controller from the voter set. It keeps
+// replicating the metadata log as an observer.
 
 export function removeRaftVoterHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;

@@ -17,10 +17,13 @@ import { describeTopicPartitionsHandler } from "./75-describe-topic-partitions.t
 import { addRaftVoterHandler } from "./80-add-raft-voter.ts";
 import { removeRaftVoterHandler } from "./81-remove-raft-voter.ts";
 
-/** max.request.partition.size.limit. */
+/** Kafka's default for `max.request.partition.size.limit`. */
 const MAX_PARTITIONS_OF_A_REQUEST = 2000;
 
-/** What administrators ask of a cluster and its nodes, besides topics, settings and groups. */
+/**
+ * Creates the handlers for cluster administration: partitions, log directories, features and the
+ * quorum.
+ */
 export function adminHandlers(
   { replicas, moves, metadata, logs, disk, clusterId }: HandlerDependencies,
   config: BrokerConfig,

@@ -1,7 +1,10 @@
 import { errorCode } from "../../../protocol/errors/kafka-error.ts";
 import type { BrokerEndPoint } from "../../metadata/image-queries.ts";
 
-/** Who leads the partition, and where clients of the listener reach it; null: nobody does. */
+/**
+ * Looks up a partition's leader epoch and the leader's endpoint on a listener. Returns null if
+ * there is no reachable leader.
+ */
 export type LeaderLookup = (
   partition: { readonly topic: string; readonly partitionIndex: number },
   listenerName: string,
@@ -9,7 +12,10 @@ export type LeaderLookup = (
 
 const NOT_LEADER = errorCode("NOT_LEADER_OR_FOLLOWER");
 
-/** Tells a client that came to the wrong node who leads instead, so that it need not ask (KIP-951). */
+/**
+ * Adds the current leader to the errors in one Produce or Fetch response, which saves the client a
+ * Metadata request (KIP-951).
+ */
 export class LeaderHints {
   readonly #leaderOf: LeaderLookup;
   readonly #nodeId: number;
@@ -25,7 +31,7 @@ export class LeaderHints {
     this.#listenerName = asked.listenerName;
   }
 
-  /** Notes the leader in the answer, if there is one. */
+  /** Sets `currentLeader` on a partition response, if the leader is known. */
   fillIn(
     answer: {
       readonly errorCode: number;
@@ -36,13 +42,14 @@ export class LeaderHints {
     const leader = this.#leaderOf(partition, this.#listenerName);
     if (leader === null) return;
     const { leaderEpoch, endPoint } = leader;
-    // It leads here soon, or did until now. Clients come back to whom they are sent without a pause.
+    // This broker is about to become the leader or has just resigned. Clients follow hints without
+    // backoff, so naming ourselves would cause a busy retry loop.
     if (answer.errorCode === NOT_LEADER && endPoint.nodeId === this.#nodeId) return;
     answer.currentLeader = { leaderId: endPoint.nodeId, leaderEpoch };
     this.#endPoints.set(endPoint.nodeId, endPoint);
   }
 
-  /** Where clients reach those that were named. */
+  /** The endpoints of the leaders named so far, for the response's `nodeEndpoints` field. */
   get nodeEndpoints(): BrokerEndPoint[] {
     return [...this.#endPoints.values()];
   }

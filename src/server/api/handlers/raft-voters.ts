@@ -1,6 +1,9 @@
 import { errorCode, errorMessage, type ErrorName } from "../../../protocol/errors/kafka-error.ts";
 
-/** For what names no time of its own: less than clients wait. */
+/**
+ * Controller timeout for requests that carry none. It is shorter than the clients' default request
+ * timeout.
+ */
 export const QUORUM_TIMEOUT_MS = 20_000;
 
 interface VoterRefusal {
@@ -9,7 +12,10 @@ interface VoterRefusal {
   readonly errorMessage: string;
 }
 
-/** What stands against a change of the voters, whatever the quorum is; null: nothing. */
+/**
+ * Validates the cluster id and voter id of an AddRaftVoter or RemoveRaftVoter request. Returns the
+ * error response, or null if both are valid.
+ */
 export function voterProblem(
   request: { readonly clusterId: string | null; readonly voterId: number },
   clusterId: string,

@@ -49,7 +49,7 @@ import { RACK_AWARE_SELECTOR } from "../../config/keys-node.ts";
 import { type ConsumerPlace, type FollowerChoice, rackAwareChoice } from "../read-replicas.ts";
 
 export interface HandlerDependencies {
-  /** Of all that the logs of this node know, or -1. */
+  /** Returns the highest producer id in any local log, or -1 if there is none. */
   readonly greatestProducerId: () => number;
   readonly replicas: ReplicaManager;
   readonly moves: ReplicaMoves;
@@ -66,7 +66,7 @@ export interface HandlerDependencies {
   readonly configAdmin: ConfigAdmin;
 }
 
-/** Every API that this broker serves. What is here is advertised, and nothing else. */
+/** Creates the handlers of all supported APIs. ApiVersions advertises exactly this list. */
 export function createHandlers(
   dependencies: HandlerDependencies,
   config: BrokerConfig,
@@ -122,7 +122,8 @@ function dataHandlers(
 }
 
 function groupHandlers({ metadata, coordinator }: HandlerDependencies): readonly ApiHandler[] {
-  // A coordinator may begin before `image` moves, and must not take a topic's offsets for those of an earlier one.
+  // A coordinator shard may start serving before `image` advances. Use the newer image, so that
+  // offsets are not attributed to a deleted topic of the same name.
   const topics = topicLookup(() => metadata.begunImage);
   return [
     offsetCommitHandler({ coordinator, topics }),
