@@ -1,6 +1,6 @@
 import { type Logger, SILENT_LOGGER } from "./base/logger.ts";
 import { createBroker as composeBroker } from "./server/broker.ts";
-import { EMBEDDED_SETTINGS, resolveConfig } from "./server/config/config.ts";
+import { BUILT_IN_CONFIG, resolveConfig } from "./server/config/config.ts";
 import { nodePorts } from "./server/process/node-ports.ts";
 
 export { KafkaError } from "./protocol/errors/kafka-error.ts";
@@ -42,7 +42,7 @@ export async function createBroker(options: BrokerOptions = {}): Promise<Embedde
     value: String(value),
     where: "createBroker",
   }));
-  const { config, notices } = resolveConfig([...EMBEDDED_SETTINGS, ...own]);
+  const { config, notices } = resolveConfig([...BUILT_IN_CONFIG, ...own]);
   for (const { level, message } of notices) logger[level]({}, message);
   const { ports, volatileDisk } = await nodePorts(config, logger);
   const broker = await composeBroker(ports, config);

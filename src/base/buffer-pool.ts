@@ -81,21 +81,21 @@ export class BufferPool {
     pooled.isLent = false;
     this.#free[index]?.push(pooled);
     this.#freeBytes += byteLength;
-    while (this.#freeBytes > this.#maxFreeBytes) this.#forgetOne();
+    while (this.#freeBytes > this.#maxFreeBytes) this.#evictOne();
   }
 
   /**
    * Evicts one idle buffer of the least recently used size class, since request sizes change over
    * time.
    */
-  #forgetOne(): void {
+  #evictOne(): void {
     let oldest = -1;
     for (const [index, { length }] of this.#free.entries()) {
       if (length === 0) continue;
       if (oldest === -1 || this.#takenAt(index) < this.#takenAt(oldest)) oldest = index;
     }
-    const forgotten = must(this.#free[oldest]?.pop(), "bytes that are free are in some buffer");
-    this.#freeBytes -= forgotten.whole.length;
+    const evicted = must(this.#free[oldest]?.pop(), "bytes that are free are in some buffer");
+    this.#freeBytes -= evicted.whole.length;
   }
 
   #takenAt(index: number): number {

@@ -41,7 +41,7 @@ const STALL_MS = 100;
  * for I/O first. The callback must re-check its state, and may find that the timeout no longer
  * applies.
  */
-export function afterForPeer(clock: Clock, delayMs: number, callback: () => void): Timer {
+export function schedulePeerTimeout(clock: Clock, delayMs: number, callback: () => void): Timer {
   const dueMs = clock.nowMs() + delayMs;
   let isCancelled = false;
   const timer = clock.after(delayMs, () => {
@@ -73,40 +73,40 @@ const systemSetImmediate = setImmediate;
  * Resolves after one real event loop tick, by which time all pending promise callbacks have run.
  * Only for code that drives a simulation or a test, never for code that runs inside a simulation.
  */
-export function loopTurn(): Promise<void> {
+export function eventLoopTick(): Promise<void> {
   return new Promise((resolve) => systemSetImmediate(resolve));
 }
 
 /**
  * Number of ticks scheduled together, so that Node does not poll for I/O between every two steps.
  */
-const TURNS_AT_ONCE = 200;
+const TICKS_PER_BATCH = 200;
 
 /**
  * Runs an iterator to completion for a simulation driver: the first step immediately, and each
  * later step in its own real event loop tick. Between steps, all pending promise callbacks run and
  * unhandled rejections are reported. Resolves with the iterator's return value.
  */
-export function takeInTurns<T>(steps: Iterator<void, T>): Promise<T> {
+export function runOneStepPerTick<T>(steps: Iterator<void, T>): Promise<T> {
   return new Promise((resolve, reject) => {
-    let askedCount = 0;
-    let isOver = false;
+    let scheduledCount = 0;
+    let isDone = false;
     const take = (): void => {
       const step = steps.next();
       if (step.done === true) {
-        isOver = true;
+        isDone = true;
         resolve(step.value);
-      } else if (askedCount === 0) {
-        for (; askedCount < TURNS_AT_ONCE; askedCount += 1) systemSetImmediate(onTurn);
+      } else if (scheduledCount === 0) {
+        for (; scheduledCount < TICKS_PER_BATCH; scheduledCount += 1) systemSetImmediate(onTick);
       }
     };
-    const onTurn = (): void => {
-      askedCount -= 1;
-      if (isOver) return;
+    const onTick = (): void => {
+      scheduledCount -= 1;
+      if (isDone) return;
       try {
         take();
       } catch (error) {
-        isOver = true;
+        isDone = true;
         reject(error instanceof Error ? error : new Error(String(error)));
       }
     };

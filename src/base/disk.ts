@@ -25,14 +25,14 @@ const NO_SPACE: readonly string[] = ["ENOSPC", "EDQUOT", "EFBIG"];
  * `fsync-failure-is-final`).
  */
 export function isOutOfSpace(error: DiskError): boolean {
-  return isShortage(error) && NO_SPACE.includes(error.code);
+  return isResourceExhausted(error) && NO_SPACE.includes(error.code);
 }
 
 /**
  * Whether the error is a temporary lack of disk space or file descriptors. A failed fsync never
  * qualifies.
  */
-export function isShortage({ operation, code }: DiskError): boolean {
+export function isResourceExhausted({ operation, code }: DiskError): boolean {
   const isSync = operation === "datasync" || operation === "syncDir";
   return !isSync && [...NO_SPACE, "EMFILE", "ENFILE"].includes(code);
 }

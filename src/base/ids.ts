@@ -31,7 +31,7 @@ const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789
 export function uuidAt(bytes: Buffer, position: number): Uuid {
   const index = (bytes[position] ?? 0) >> 2;
   const known = recent[index];
-  if (known !== undefined && standsAt(known.bytes, bytes, position)) return known.uuid;
+  if (known !== undefined && matchesAt(known.bytes, bytes, position)) return known.uuid;
   const own = Buffer.alloc(UUID_BYTES);
   bytes.copy(own, 0, position);
   const uuid = uuidFromBytes(own);
@@ -66,7 +66,7 @@ export function isUuid(text: string): text is Uuid {
   );
 }
 
-function standsAt(part: Buffer, bytes: Buffer, position: number): boolean {
+function matchesAt(part: Buffer, bytes: Buffer, position: number): boolean {
   for (let index = 0; index < UUID_BYTES; index += 1) {
     if (bytes[position + index] !== part[index]) return false;
   }

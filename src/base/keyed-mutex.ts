@@ -2,7 +2,7 @@
  * A mutex per key. Tasks with the same key run one at a time in call order; tasks with different
  * keys run concurrently.
  */
-export class Turns {
+export class KeyedMutex {
   readonly #pending = new Map<string, Promise<unknown>>();
 
   /**

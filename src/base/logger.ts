@@ -1,11 +1,11 @@
 /** A structured logger with pino's calling convention: log fields first, then the message. */
 export interface Logger {
-  debug(facts: object, message: string): void;
-  info(facts: object, message: string): void;
-  warn(facts: object, message: string): void;
-  error(facts: object, message: string): void;
-  fatal(facts: object, message: string): void;
-  child(facts: object): Logger;
+  debug(fields: object, message: string): void;
+  info(fields: object, message: string): void;
+  warn(fields: object, message: string): void;
+  error(fields: object, message: string): void;
+  fatal(fields: object, message: string): void;
+  child(fields: object): Logger;
 }
 
 /** A logger that discards everything. */

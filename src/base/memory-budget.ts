@@ -2,12 +2,12 @@
  * Fraction of the available memory that one response may use, so that many clients can be served at
  * once.
  */
-const SHARE_OF_ROOM = 1 / 8;
+const MAX_SHARE_OF_AVAILABLE = 1 / 8;
 /**
  * Min share per response, as a fraction of the whole budget. A smaller read would not be
  * worthwhile.
  */
-const SMALLEST_SHARE = 1 / 256;
+const MIN_SHARE_OF_LIMIT = 1 / 256;
 
 /**
  * Tracks the memory that this node holds for clients: requests being read or processed, and
@@ -35,39 +35,42 @@ export class MemoryBudget {
     return this.#usedBytes;
   }
 
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.#usedBytes < this.#limitBytes;
   }
 
   /** Bytes left in the budget, or 0 if usage exceeds the limit. */
-  get roomBytes(): number {
+  get availableBytes(): number {
     return Math.max(0, this.#limitBytes - this.#usedBytes);
   }
 
   /** Max bytes that one response may use right now, or 0 if the budget is exhausted. */
   get shareBytes(): number {
-    const { roomBytes } = this;
-    const share = Math.max(roomBytes * SHARE_OF_ROOM, this.#limitBytes * SMALLEST_SHARE);
-    return Math.min(roomBytes, Math.ceil(share));
+    const { availableBytes } = this;
+    const share = Math.max(
+      availableBytes * MAX_SHARE_OF_AVAILABLE,
+      this.#limitBytes * MIN_SHARE_OF_LIMIT,
+    );
+    return Math.min(availableBytes, Math.ceil(share));
   }
 
   /**
    * Whether more than half of the budget is in use. Callers should then free memory that they do
    * not need.
    */
-  get isTight(): boolean {
+  get isUnderPressure(): boolean {
     return this.#usedBytes > this.#limitBytes / 2;
   }
 
   /** Whether any caller is waiting for memory. */
-  get isShort(): boolean {
+  get hasWaiters(): boolean {
     return this.#waiters.size > 0;
   }
 
   take(bytes: number): void {
-    const wasTight: boolean = this.isTight;
+    const wasUnderPressure: boolean = this.isUnderPressure;
     this.#usedBytes += bytes;
-    if (!wasTight && this.isTight) this.#onPressure();
+    if (!wasUnderPressure && this.isUnderPressure) this.#onPressure();
   }
 
   release(bytes: number): void {
@@ -81,12 +84,12 @@ export class MemoryBudget {
    * `hasCapacity`. It returns true if it will take memory, because its later release then wakes the
    * next waiters.
    */
-  whenRoom(callback: () => boolean): void {
+  whenAvailable(callback: () => boolean): void {
     this.#waiters.add(callback);
   }
 
   /** Cancels a callback registered with `whenAvailable`. */
-  forget(callback: () => boolean): void {
+  removeWaiter(callback: () => boolean): void {
     this.#waiters.delete(callback);
   }
 
@@ -110,7 +113,7 @@ export class MemoryBudget {
       do {
         seenCount = this.#releaseCount;
         for (const wake of [...this.#waiters]) {
-          if (!this.hasRoom || takerCount * this.shareBytes >= this.roomBytes) return;
+          if (!this.hasCapacity || takerCount * this.shareBytes >= this.availableBytes) return;
           if (this.#waiters.delete(wake) && wake()) takerCount += 1;
         }
         // A waiter may have re-registered before a later callback released memory, so go round

@@ -10,7 +10,7 @@ export interface Offload {
    * Decompresses the records section of a batch. Throws KafkaError CORRUPT_MESSAGE if the data is
    * corrupt or would exceed `maxBytes`.
    */
-  inflate(type: CompressionType, bytes: Buffer, maxBytes: number): Promise<Buffer>;
+  decompress(type: CompressionType, bytes: Buffer, maxBytes: number): Promise<Buffer>;
   /** Compresses the records section of a batch. A null `level` selects the codec's default. */
-  deflate(type: CompressionType, bytes: Buffer, level: number | null): Promise<Buffer>;
+  compress(type: CompressionType, bytes: Buffer, level: number | null): Promise<Buffer>;
 }

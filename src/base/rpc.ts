@@ -32,7 +32,7 @@ export const PING_MS = 2_000;
 
 export const ENDED: RpcEnd = { kind: "ended", message: "ended" };
 export const LOST: RpcEnd = { kind: "lost", message: "the connection is lost" };
-export const UNANSWERED: RpcEnd = {
+export const OPEN_TIMED_OUT: RpcEnd = {
   kind: "timedOut",
   message: `no answer in ${OPEN_TIMEOUT_MS} ms`,
 };
@@ -45,7 +45,7 @@ export interface RpcStreamListener {
    * Called first, with the handshake response, once the peer has accepted the stream. Not called on
    * the accepting side.
    */
-  onOpen?(answer: Buffer): void;
+  onOpen?(response: Buffer): void;
   onMessage(message: Buffer): void;
   /** Called when `queuedBytes` has dropped to 0. */
   onDrain?(): void;
@@ -95,7 +95,7 @@ export type RpcAdmission =
   | {
       readonly kind: "admitted";
       /** The handshake response to send to the opener. */
-      readonly answer: Buffer;
+      readonly response: Buffer;
       /** Called synchronously with the accepted stream. Returns the listener for it. */
       readonly onStream: (stream: RpcStream) => RpcStreamListener;
     }
@@ -172,10 +172,10 @@ export function callOnce(
       reject(new RpcError({ kind: "timedOut", message: "the answer is not waited for" }));
     };
     const stream = rpc.open(address, call.service, call.opening, {
-      onMessage: (answer) => {
+      onMessage: (response) => {
         signal?.removeEventListener("abort", abort);
         stream.end();
-        resolve(answer);
+        resolve(response);
       },
       onEnd: (end) => {
         signal?.removeEventListener("abort", abort);

@@ -32,7 +32,7 @@ export class TimeSlice {
  * A time budget that many short tasks share within one event loop tick. It starts at the first
  * `isOver` check in the tick.
  */
-export class TurnTime {
+export class TickBudget {
   readonly #clock: SliceClock;
   /** When the budget was first checked in this tick, or null if it has not been. */
   #startMs: number | null = null;

@@ -6,7 +6,7 @@ interface Entry {
   readonly order: number;
   readonly callback: () => void;
   /** Whether the entry has already run or was cancelled. */
-  isOver: boolean;
+  isDone: boolean;
 }
 
 /**
@@ -41,14 +41,14 @@ export class TimerQueue {
       dueMs: this.#clock.nowMs() + Math.max(0, delayMs),
       order: this.#nextOrder++,
       callback,
-      isOver: false,
+      isDone: false,
     };
     push(this.#heap, entry);
     this.#arm();
     return {
       cancel: () => {
-        if (entry.isOver) return;
-        entry.isOver = true;
+        if (entry.isDone) return;
+        entry.isDone = true;
         this.#cancelledCount += 1;
         this.#dropCancelled();
       },
@@ -65,11 +65,11 @@ export class TimerQueue {
   }
 
   #dropCancelled(): void {
-    while (this.#heap[0]?.isOver === true) this.#pop();
+    while (this.#heap[0]?.isDone === true) this.#pop();
     // Compact the heap. Every heartbeat reschedules a session timeout, and the cancelled entries
     // would otherwise stay until they are due.
     if (2 * this.#cancelledCount > this.#heap.length) {
-      for (const entry of this.#heap.splice(0)) if (!entry.isOver) push(this.#heap, entry);
+      for (const entry of this.#heap.splice(0)) if (!entry.isDone) push(this.#heap, entry);
       this.#cancelledCount = 0;
     }
     if (this.#heap.length === 0) {
@@ -79,7 +79,7 @@ export class TimerQueue {
   }
 
   #pop(): void {
-    if (pop(this.#heap).isOver) this.#cancelledCount -= 1;
+    if (pop(this.#heap).isDone) this.#cancelledCount -= 1;
   }
 
   #arm(): void {
@@ -101,10 +101,10 @@ export class TimerQueue {
     try {
       while (this.#heap.length > 0) {
         const first = must(this.#heap[0], "the heap is not empty");
-        if (!first.isOver && first.dueMs > nowMs) break;
+        if (!first.isDone && first.dueMs > nowMs) break;
         this.#pop();
-        if (!first.isOver) {
-          first.isOver = true;
+        if (!first.isDone) {
+          first.isDone = true;
           first.callback();
         }
       }

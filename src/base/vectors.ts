@@ -2,7 +2,7 @@
  * Returns the buffers without their first `byteCount` bytes: the remainder after a short vectored
  * write.
  */
-export function withoutFirst(buffers: readonly Uint8Array[], byteCount: number): Uint8Array[] {
+export function skipBytes(buffers: readonly Uint8Array[], byteCount: number): Uint8Array[] {
   const left: Uint8Array[] = [];
   let takenBytes = byteCount;
   for (const buffer of buffers) {

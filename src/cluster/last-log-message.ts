@@ -2,7 +2,7 @@
  * Returns the last message in a node's output as plain text, followed by the error's message if one
  * was logged.
  */
-export function lastWords(output: string): string {
+export function lastLogMessage(output: string): string {
   const line = output.trimEnd().split("\n").at(-1) ?? "";
   if (!line.startsWith("{")) return line === "" ? "it has said nothing" : line;
   const { msg, error } = JSON.parse(line) as {
@@ -16,15 +16,15 @@ export function lastWords(output: string): string {
  * Returns the reason that a node exited: its last fatal message or, if it logged none, its last
  * message.
  */
-export function dyingWords(output: string): string {
+export function exitReason(output: string): string {
   const fatal = output.split("\n").findLast((line) => line.startsWith('{"level":"fatal"'));
-  return lastWords(fatal ?? output);
+  return lastLogMessage(fatal ?? output);
 }
 
 /** Returns the warnings and errors in a node's output as plain text. */
-export function complaintsIn(output: string): readonly string[] {
+export function warningsIn(output: string): readonly string[] {
   return output
     .split("\n")
     .filter((line) => /^\{"level":"(warn|error)"/.test(line))
-    .map(lastWords);
+    .map(lastLogMessage);
 }

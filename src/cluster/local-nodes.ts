@@ -22,15 +22,15 @@ export interface NodeOptions {
  * The reason that a node's process is no longer running. "crashed" means that it exited without
  * being asked to.
  */
-export type NodeEnd = "killed" | "without power" | "stopped" | "crashed";
+export type NodeExit = "killed" | "without power" | "stopped" | "crashed";
 
-export type NodeState = "up" | "starting" | "paused" | NodeEnd | "not started";
+export type NodeState = "up" | "starting" | "paused" | NodeExit | "not started";
 
 /**
  * One blocked direction of a network partition: traffic from node `from` does not reach node `to`.
  * Same format as the entries of the `holdfast.peer.faults` file.
  */
-export interface Cut {
+export interface BlockedLink {
   readonly from: number;
   readonly to: number;
 }
@@ -45,11 +45,11 @@ export class LocalNodes {
   readonly #running = new Map<number, NodeProcess>();
   readonly #serving = new Set<NodeProcess>();
   /** Processes that have been signaled to exit and have not exited yet, by node id. */
-  readonly #ending = new Map<number, NodeProcess>();
-  readonly #ends = new Map<number, NodeEnd>();
+  readonly #exiting = new Map<number, NodeProcess>();
+  readonly #exits = new Map<number, NodeExit>();
   /** The accumulated output of each node's earlier processes. */
-  readonly #past = new Map<number, string>();
-  #cuts: readonly Cut[] = [];
+  readonly #pastOutput = new Map<number, string>();
+  #blockedLinks: readonly BlockedLink[] = [];
   onSpawn: (process: NodeProcess, dataDirectory: string) => void = () => undefined;
   /**
    * Called when a node's process exits without having been stopped or killed through this class.
@@ -69,8 +69,8 @@ export class LocalNodes {
     return [...this.#running.keys()];
   }
 
-  get cuts(): readonly Cut[] {
-    return this.#cuts;
+  get blockedLinks(): readonly BlockedLink[] {
+    return this.#blockedLinks;
   }
 
   optionsOf(nodeId: number): NodeOptions {
@@ -87,7 +87,7 @@ export class LocalNodes {
 
   stateOf(nodeId: number): NodeState {
     const process = this.#running.get(nodeId);
-    if (process === undefined) return this.#ends.get(nodeId) ?? "not started";
+    if (process === undefined) return this.#exits.get(nodeId) ?? "not started";
     if (process.isPaused) return "paused";
     return this.#serving.has(process) ? "up" : "starting";
   }
@@ -104,7 +104,7 @@ export class LocalNodes {
 
   /** Returns everything that the node has logged, across restarts. */
   outputOf(nodeId: number): string {
-    return (this.#past.get(nodeId) ?? "") + (this.#running.get(nodeId)?.output ?? "");
+    return (this.#pastOutput.get(nodeId) ?? "") + (this.#running.get(nodeId)?.output ?? "");
   }
 
   /**
@@ -123,7 +123,7 @@ export class LocalNodes {
     this.onSpawn(process, dataDirectory);
     void process.exited.then((code) => {
       if (this.#running.get(nodeId) !== process) return;
-      this.#bury(nodeId, process, "crashed");
+      this.#recordExit(nodeId, process, "crashed");
       this.onCrash(nodeId, code, process.output);
     });
     return process;
@@ -137,14 +137,14 @@ export class LocalNodes {
     await Promise.all(
       nodeIds.map(async (nodeId) => {
         // The previous process holds the data directory lock until it has exited.
-        const before = this.#ending.get(nodeId);
+        const before = this.#exiting.get(nodeId);
         if (before !== undefined) await before.exited;
         const process = this.#running.get(nodeId) ?? this.spawn(nodeId);
         try {
           await process.listening();
           this.#serving.add(process);
         } catch (error) {
-          if (this.#ends.get(nodeId) === "crashed") throw error;
+          if (this.#exits.get(nodeId) === "crashed") throw error;
         }
       }),
     );
@@ -155,7 +155,7 @@ export class LocalNodes {
    * page cache, and a process crash otherwise.
    */
   async kill9(nodeIds: readonly number[]): Promise<void> {
-    await this.#end(nodeIds, "killed", (process) => process.kill9());
+    await this.#terminate(nodeIds, "killed", (process) => process.kill9());
   }
 
   /**
@@ -164,9 +164,9 @@ export class LocalNodes {
    */
   async kill(nodeIds: readonly number[]): Promise<void> {
     const failed: number[] = [];
-    await this.#end(nodeIds, "killed", async (process, nodeId) => {
-      if (!this.#hasOwnPageCache(nodeId)) await process.kill9();
-      else if (!(await process.killLeavingPageCache())) failed.push(nodeId);
+    await this.#terminate(nodeIds, "killed", async (process, nodeId) => {
+      if (!this.#emulatesPageCache(nodeId)) await process.kill9();
+      else if (!(await process.killPreservingPageCache())) failed.push(nodeId);
     });
     if (failed.length === 0) return;
     throw new Error(
@@ -178,44 +178,44 @@ export class LocalNodes {
    * Simulates a simultaneous power loss on the given nodes: writes that were not fsynced are lost.
    * Rejects unless all of them run with `holdfast.disk.page.cache=process`.
    */
-  async cutPower(nodeIds: readonly number[]): Promise<void> {
-    if (!nodeIds.every((nodeId) => this.#hasOwnPageCache(nodeId))) {
+  async powerOff(nodeIds: readonly number[]): Promise<void> {
+    if (!nodeIds.every((nodeId) => this.#emulatesPageCache(nodeId))) {
       throw new Error(
         "the system's page cache survives its processes: power cuts need holdfast.disk.page.cache=process",
       );
     }
-    await this.#end(nodeIds, "without power", (process) => process.kill9());
+    await this.#terminate(nodeIds, "without power", (process) => process.kill9());
   }
 
   /** Shuts the node down cleanly with SIGTERM. Resolves with the exit code or signal name. */
   async stop(nodeId: number): Promise<number | string> {
     const process = this.node(nodeId);
-    await this.#end([nodeId], "stopped", () => process.stop());
+    await this.#terminate([nodeId], "stopped", () => process.stop());
     return process.exited;
   }
 
   /** Shuts all running nodes down cleanly. Resolves when every process has exited. */
   async close(): Promise<void> {
-    const ending = [...this.#ending.values()].map(({ exited }) => exited);
-    await Promise.all([...ending, ...this.runningIds.map((nodeId) => this.stop(nodeId))]);
+    const exiting = [...this.#exiting.values()].map(({ exited }) => exited);
+    await Promise.all([...exiting, ...this.runningIds.map((nodeId) => this.stop(nodeId))]);
   }
 
   /**
    * Sends a second SIGTERM to the nodes that are shutting down, so that they exit immediately.
    * Written data is kept, and the next start runs log recovery.
    */
-  hurry(): void {
-    for (const process of this.#ending.values()) void process.stop();
+  forceStop(): void {
+    for (const process of this.#exiting.values()) void process.stop();
   }
 
   /**
    * Replaces the current network partitions: blocks traffic between nodes in exactly these
    * directions.
    */
-  setCuts(cuts: readonly Cut[]): void {
-    this.#cuts = cuts;
+  setBlockedLinks(blockedLinks: readonly BlockedLink[]): void {
+    this.#blockedLinks = blockedLinks;
     const files = new Set(this.ids.map((nodeId) => this.#peerFaultsOf(nodeId)));
-    for (const file of files) writeFileSync(file, JSON.stringify(cuts));
+    for (const file of files) writeFileSync(file, JSON.stringify(blockedLinks));
     for (const process of this.#running.values()) {
       // A node that has exited reads the file when it next starts.
       process.reloadFaults().catch(() => undefined);
@@ -227,33 +227,33 @@ export class LocalNodes {
     return String(must(overrides["holdfast.peer.faults"], "a node that can be cut off has a file"));
   }
 
-  #hasOwnPageCache(nodeId: number): boolean {
+  #emulatesPageCache(nodeId: number): boolean {
     return this.optionsOf(nodeId).overrides["holdfast.disk.page.cache"] === "process";
   }
 
-  async #end(
+  async #terminate(
     nodeIds: readonly number[],
-    end: NodeEnd,
-    how: (process: NodeProcess, nodeId: number) => Promise<unknown>,
+    exit: NodeExit,
+    sendSignal: (process: NodeProcess, nodeId: number) => Promise<unknown>,
   ): Promise<void> {
-    const ending = nodeIds.map((nodeId) => ({ nodeId, process: this.node(nodeId) }));
-    for (const { nodeId, process } of ending) this.#bury(nodeId, process, end);
+    const exiting = nodeIds.map((nodeId) => ({ nodeId, process: this.node(nodeId) }));
+    for (const { nodeId, process } of exiting) this.#recordExit(nodeId, process, exit);
     await Promise.all(
-      ending.map(async ({ nodeId, process }) => {
+      exiting.map(async ({ nodeId, process }) => {
         const before = process.output.length;
-        this.#ending.set(nodeId, process);
-        await how(process, nodeId);
-        this.#ending.delete(nodeId);
+        this.#exiting.set(nodeId, process);
+        await sendSignal(process, nodeId);
+        this.#exiting.delete(nodeId);
         const last = process.output.slice(before);
-        this.#past.set(nodeId, (this.#past.get(nodeId) ?? "") + last);
+        this.#pastOutput.set(nodeId, (this.#pastOutput.get(nodeId) ?? "") + last);
       }),
     );
   }
 
-  #bury(nodeId: number, process: NodeProcess, end: NodeEnd): void {
+  #recordExit(nodeId: number, process: NodeProcess, exit: NodeExit): void {
     this.#running.delete(nodeId);
     this.#serving.delete(process);
-    this.#ends.set(nodeId, end);
-    this.#past.set(nodeId, (this.#past.get(nodeId) ?? "") + process.output);
+    this.#exits.set(nodeId, exit);
+    this.#pastOutput.set(nodeId, (this.#pastOutput.get(nodeId) ?? "") + process.output);
   }
 }

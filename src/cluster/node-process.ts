@@ -33,25 +33,25 @@ export class NodeProcess {
   #log: WriteStream | null = null;
   #output = "";
   #port: number | null = null;
-  #followsFaults = false;
-  #waker: ChildProcess | null = null;
+  #reloadsFaultsOnSighup = false;
+  #resumeWatchdog: ChildProcess | null = null;
 
   /** Spawns the process. It may need other nodes to start before it listens; see `listening()`. */
   constructor({ file, overrides, logFile, program = BROKER }: NodeProcessOptions) {
-    const settings = Object.entries(overrides).flatMap(([key, value]) => [
+    const overrideArgs = Object.entries(overrides).flatMap(([key, value]) => [
       "--override",
       `${key}=${value}`,
     ]);
     // Detach into a new session, so that Ctrl-C in the terminal reaches only the parent.
     this.child = spawn(
       process.execPath,
-      [program, ...(file === undefined ? [] : [file]), ...settings],
+      [program, ...(file === undefined ? [] : [file]), ...overrideArgs],
       { stdio: ["ignore", "pipe", "pipe", "ipc"], detached: true },
     );
     this.#logFile = logFile ?? null;
     this.#openLog();
     this.exited = once(this.child, "exit").then(([code, signal]) => {
-      this.#waker?.kill("SIGKILL");
+      this.#resumeWatchdog?.kill("SIGKILL");
       return (signal as string | null) ?? (code as number);
     });
     const { stdout, stderr } = this.child;
@@ -85,20 +85,20 @@ export class NodeProcess {
   }
 
   get isPaused(): boolean {
-    return this.#waker !== null;
+    return this.#resumeWatchdog !== null;
   }
 
   /** Resolves when the node is listening. Rejects with NodeExitedError if it exits first. */
   async listening(): Promise<void> {
-    await this.#said(() => this.#port !== null, "it listened");
+    await this.#waitUntil(() => this.#port !== null, "it listened");
   }
 
   /**
    * Resolves when the node's output contains `text`. Rejects with NodeExitedError if it exits
    * first.
    */
-  async printed(text: string): Promise<void> {
-    await this.#said(() => this.output.includes(text), `"${text}"`);
+  async waitForOutput(text: string): Promise<void> {
+    await this.#waitUntil(() => this.output.includes(text), `"${text}"`);
   }
 
   /** Sends SIGKILL and resolves when the process has exited. */
@@ -112,7 +112,7 @@ export class NodeProcess {
    * itself (decision 0013). Resolves with false if saving failed, in which case unsynced writes are
    * lost.
    */
-  async killLeavingPageCache(): Promise<boolean> {
+  async killPreservingPageCache(): Promise<boolean> {
     this.child.kill("SIGUSR2");
     this.resume();
     return (await this.exited) === "SIGKILL";
@@ -133,7 +133,7 @@ export class NodeProcess {
    * handler, because an earlier SIGHUP would terminate it. Rejects if the node exits first.
    */
   async reloadFaults(): Promise<void> {
-    await this.#said(() => this.#followsFaults, "it followed files of faults");
+    await this.#waitUntil(() => this.#reloadsFaultsOnSighup, "it followed files of faults");
     this.child.kill("SIGHUP");
   }
 
@@ -144,7 +144,7 @@ export class NodeProcess {
   pause(): void {
     if (this.isPaused) return;
     const script = `trap "" INT TERM HUP; read line; kill -CONT ${this.pid}`;
-    this.#waker = spawn("/bin/sh", ["-c", script], {
+    this.#resumeWatchdog = spawn("/bin/sh", ["-c", script], {
       stdio: ["pipe", "ignore", "ignore"],
       detached: true,
     });
@@ -153,8 +153,8 @@ export class NodeProcess {
 
   /** Resumes a paused node with SIGCONT. */
   resume(): void {
-    this.#waker?.kill("SIGKILL");
-    this.#waker = null;
+    this.#resumeWatchdog?.kill("SIGKILL");
+    this.#resumeWatchdog = null;
     this.child.kill("SIGCONT");
   }
 
@@ -174,16 +174,16 @@ export class NodeProcess {
 
   #onMessage(message: BrokerMessage): void {
     if (message.kind === "listening") this.#port = message.listeners[0]?.port ?? null;
-    else this.#followsFaults = true;
+    else this.#reloadsFaultsOnSighup = true;
     this.child.emit("said");
   }
 
-  async #said(isSo: () => boolean, what: string): Promise<void> {
+  async #waitUntil(condition: () => boolean, description: string): Promise<void> {
     const ended = this.exited.then((code) => {
-      throw new NodeEndedError(code, what, this.output);
+      throw new NodeExitedError(code, description, this.output);
     });
     ended.catch(() => undefined);
-    while (!isSo()) await Promise.race([ended, once(this.child, "said")]);
+    while (!condition()) await Promise.race([ended, once(this.child, "said")]);
   }
 }
 
@@ -191,13 +191,13 @@ export class NodeProcess {
  * A node exited before it reached the state that the caller was waiting for. Carries its exit code
  * and output.
  */
-export class NodeEndedError extends Error {
+export class NodeExitedError extends Error {
   override readonly name = "NodeEndedError";
   readonly code: number | string;
   readonly output: string;
 
-  constructor(code: number | string, what: string, output: string) {
-    super(`the broker ended with ${code} before ${what}:\n${output}`);
+  constructor(code: number | string, description: string, output: string) {
+    super(`the broker ended with ${code} before ${description}:\n${output}`);
     this.code = code;
     this.output = output;
   }

@@ -21,13 +21,13 @@ export interface ClusterOptions {
 const PORTS_PER_NODE = 100;
 
 /** The base properties file of every node. Per-node values override it. */
-const FILE = fileURLToPath(new URL("../../config/node-1.properties", import.meta.url));
+const BASE_CONFIG_FILE = fileURLToPath(new URL("../../config/node-1.properties", import.meta.url));
 
 /**
  * Config keys that are set per node and cannot be overridden, each with the `bin/cluster` option or
  * command that controls it.
  */
-export const OWN_SETTINGS: Readonly<Record<string, string>> = {
+export const PER_NODE_KEYS: Readonly<Record<string, string>> = {
   "node.id": "--nodes",
   "process.roles": "--nodes",
   "controller.quorum.voters": "--nodes",
@@ -61,7 +61,7 @@ export function nodeOptionsOf(options: ClusterOptions): readonly NodeOptions[] {
     const nodeId = index + 1;
     return {
       nodeId,
-      file: FILE,
+      file: BASE_CONFIG_FILE,
       dataDirectory: join(dataDirectory, `node-${nodeId}`),
       logFile: join(dataDirectory, `node-${nodeId}.log`),
       overrides: {

@@ -25,7 +25,7 @@ export async function freePorts(count: number): Promise<number[]> {
  * Returns the first of `ports` that is in use, or null if all are free. Rejects on any other bind
  * error, such as EACCES.
  */
-export async function firstBusy(ports: readonly number[]): Promise<number | null> {
+export async function firstPortInUse(ports: readonly number[]): Promise<number | null> {
   for (const port of ports) {
     const server = await listen(port);
     if (server === null) return port;

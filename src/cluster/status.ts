@@ -28,7 +28,7 @@ export interface PartitionStatus {
   /**
    * Committed bytes that the leader has not fsynced yet, or null if its metrics are unavailable.
    */
-  readonly exposedBytes: number | null;
+  readonly unsyncedBytes: number | null;
 }
 
 export interface ClusterStatus {
@@ -45,15 +45,15 @@ const MAX_PARTITIONS = 2_000;
  * Collects the cluster's status from all nodes that are up, using Kafka requests and their metrics
  * endpoints.
  */
-export async function statusOf(nodes: LocalNodes): Promise<ClusterStatus> {
+export async function fetchClusterStatus(nodes: LocalNodes): Promise<ClusterStatus> {
   const up = nodes.ids.filter((nodeId) => nodes.stateOf(nodeId) === "up");
   const metrics = new Map<number, Metrics>();
-  const views: View[] = [];
+  const views: MetadataView[] = [];
   await Promise.all(
     up.map(async (nodeId) => {
       const [text, view] = await Promise.all([
-        orNull(metricsOf(String(nodes.optionsOf(nodeId).overrides["holdfast.admin.address"]))),
-        orNull(viewOf(nodes.portOf(nodeId))),
+        orNull(fetchMetrics(String(nodes.optionsOf(nodeId).overrides["holdfast.admin.address"]))),
+        orNull(fetchMetadataView(nodes.portOf(nodeId))),
       ]);
       if (text !== null) metrics.set(nodeId, text);
       if (view !== null) views.push(view);
@@ -69,30 +69,30 @@ export async function statusOf(nodes: LocalNodes): Promise<ClusterStatus> {
     })),
     partitions: (newest?.partitions ?? []).map((partition) => {
       const { topic, partitionIndex, leaderId } = partition;
-      const of = (name: string): number | null =>
+      const leaderMetric = (name: string): number | null =>
         metrics.get(leaderId)?.get(`${name} ${topic} ${partitionIndex}`) ?? null;
       return {
         ...partition,
-        highWatermark: of("holdfast_partition_high_watermark"),
-        exposedBytes: of("holdfast_partition_acked_unsynced_bytes"),
+        highWatermark: leaderMetric("holdfast_partition_high_watermark"),
+        unsyncedBytes: leaderMetric("holdfast_partition_acked_unsynced_bytes"),
       };
     }),
   };
 }
 
 /** The quorum state and partition metadata reported by one node. */
-interface View {
+interface MetadataView {
   readonly controllerId: number;
   readonly epoch: number;
   readonly offset: number;
-  readonly partitions: readonly Omit<PartitionStatus, "highWatermark" | "exposedBytes">[];
+  readonly partitions: readonly Omit<PartitionStatus, "highWatermark" | "unsyncedBytes">[];
 }
 
-async function viewOf(port: number): Promise<View> {
+async function fetchMetadataView(port: number): Promise<MetadataView> {
   const client = await TcpClient.open(port);
-  const patience = setTimeout(() => client.close(), TIMEOUT_MS);
+  const timeout = setTimeout(() => client.close(), TIMEOUT_MS);
   try {
-    const partitions = await partitionsBy(client);
+    const partitions = await describePartitions(client);
     const quorum = await client.ask(APIS.describeQuorum, 2, {
       topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }],
     });
@@ -104,13 +104,13 @@ async function viewOf(port: number): Promise<View> {
       partitions,
     };
   } finally {
-    clearTimeout(patience);
+    clearTimeout(timeout);
     client.close();
   }
 }
 
-async function partitionsBy(client: TcpClient): Promise<View["partitions"]> {
-  const found: View["partitions"][number][] = [];
+async function describePartitions(client: TcpClient): Promise<MetadataView["partitions"]> {
+  const found: MetadataView["partitions"][number][] = [];
   let cursor: DescribeTopicPartitionsRequest["cursor"] = null;
   do {
     const { topics, nextCursor }: DescribeTopicPartitionsResponse = await client.ask(
@@ -140,7 +140,7 @@ type Metrics = ReadonlyMap<string, number>;
 
 const SAMPLE = /^(\w+)\{topic="([^"]*)",partition="(\d+)"\} (\S+)$/gm;
 
-async function metricsOf(address: string): Promise<Metrics> {
+async function fetchMetrics(address: string): Promise<Metrics> {
   const response = await fetch(`http://${address}/metrics`, {
     signal: AbortSignal.timeout(TIMEOUT_MS),
   });
@@ -157,9 +157,9 @@ async function metricsOf(address: string): Promise<Metrics> {
  * Resolves with null instead of rejecting. A node may be killed or partitioned while it is being
  * queried.
  */
-async function orNull<T>(answer: Promise<T>): Promise<T | null> {
+async function orNull<T>(promise: Promise<T>): Promise<T | null> {
   try {
-    return await answer;
+    return await promise;
   } catch {
     return null;
   }

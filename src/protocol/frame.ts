@@ -24,7 +24,7 @@ const HEAD_BYTES = 4;
 
 /** Max ratio of a partial frame's buffer size to the bytes received for it so far. */
 const MAX_AHEAD_FACTOR = 16;
-const MIN_PLACE_BYTES = 1024;
+const MIN_BUFFER_BYTES = 1024;
 
 /**
  * Splits a byte stream into size-prefixed frames. The caller reads from the socket into `target`,
@@ -44,8 +44,8 @@ export class FrameDecoder {
   /** Size of the partially received frame, excluding its prefix, or null if there is none. */
   #frameBytes: number | null = null;
   /** The buffer for the partially received frame. It may still be shorter than the frame. */
-  #place: Buffer | null = null;
-  #placedBytes = 0;
+  #buffer: Buffer | null = null;
+  #bufferedBytes = 0;
 
   /**
    * Creates a decoder whose frames are allocated from `pool`; the caller may release them when
@@ -64,12 +64,12 @@ export class FrameDecoder {
 
   /** Bytes received so far of the incomplete frame, including its size prefix. */
   get pendingBytes(): number {
-    return this.#frameBytes === null ? this.#prefixBytes : FRAME_SIZE_BYTES + this.#placedBytes;
+    return this.#frameBytes === null ? this.#prefixBytes : FRAME_SIZE_BYTES + this.#bufferedBytes;
   }
 
   /** Size of the buffer allocated for the incomplete frame. */
-  get placeBytes(): number {
-    return this.#place?.length ?? 0;
+  get allocatedBytes(): number {
+    return this.#buffer?.length ?? 0;
   }
 
   /**
@@ -77,7 +77,7 @@ export class FrameDecoder {
    * `received`.
    */
   get target(): Buffer {
-    return this.#place === null ? sharedScratch : this.#place.subarray(this.#placedBytes);
+    return this.#buffer === null ? sharedScratch : this.#buffer.subarray(this.#bufferedBytes);
   }
 
   /**
@@ -89,11 +89,11 @@ export class FrameDecoder {
    */
   received(byteCount: number): Buffer[] {
     const frames: Buffer[] = [];
-    if (this.#place === null) {
-      this.#cut(sharedScratch, byteCount, frames);
+    if (this.#buffer === null) {
+      this.#extractFrames(sharedScratch, byteCount, frames);
       return frames;
     }
-    this.#placedBytes += byteCount;
+    this.#bufferedBytes += byteCount;
     this.#completeOrGrow(frames);
     return frames;
   }
@@ -103,12 +103,12 @@ export class FrameDecoder {
     const frames: Buffer[] = [];
     let rest = chunk;
     while (rest.length > 0) {
-      if (this.#place === null) {
-        this.#cut(rest, rest.length, frames);
+      if (this.#buffer === null) {
+        this.#extractFrames(rest, rest.length, frames);
         break;
       }
       const copied = rest.copy(this.target);
-      this.#placedBytes += copied;
+      this.#bufferedBytes += copied;
       this.#completeOrGrow(frames);
       rest = rest.subarray(copied);
     }
@@ -117,8 +117,8 @@ export class FrameDecoder {
 
   /** Discards the incomplete frame and releases its buffer. */
   close(): void {
-    if (this.#place !== null) this.#pool.release(this.#place);
-    this.#place = null;
+    if (this.#buffer !== null) this.#pool.release(this.#buffer);
+    this.#buffer = null;
     this.#frameBytes = null;
     this.#prefixBytes = 0;
   }
@@ -127,7 +127,7 @@ export class FrameDecoder {
    * Copies the complete frames out of a borrowed buffer and keeps any trailing partial frame. No
    * frame body may be pending.
    */
-  #cut(bytes: Buffer, byteCount: number, frames: Buffer[]): void {
+  #extractFrames(bytes: Buffer, byteCount: number, frames: Buffer[]): void {
     let position = this.#completePrefix(bytes, 0, byteCount);
     while (this.#frameBytes !== null) {
       const frameBytes = this.#frameBytes;
@@ -160,24 +160,24 @@ export class FrameDecoder {
   }
 
   #keep(bytes: Buffer, frameBytes: number): void {
-    const place = this.#pool.take(placeBytesFor(bytes.length, frameBytes));
-    place.set(bytes);
-    this.#place = place;
-    this.#placedBytes = bytes.length;
+    const buffer = this.#pool.take(bufferSizeFor(bytes.length, frameBytes));
+    buffer.set(bytes);
+    this.#buffer = buffer;
+    this.#bufferedBytes = bytes.length;
   }
 
   #completeOrGrow(frames: Buffer[]): void {
-    const place = this.#place;
-    if (place === null || this.#frameBytes === null || this.#placedBytes < place.length) return;
-    this.#admit(place, this.#frameBytes);
-    this.#place = null;
-    if (place.length === this.#frameBytes) {
+    const buffer = this.#buffer;
+    if (buffer === null || this.#frameBytes === null || this.#bufferedBytes < buffer.length) return;
+    this.#admit(buffer, this.#frameBytes);
+    this.#buffer = null;
+    if (buffer.length === this.#frameBytes) {
       this.#frameBytes = null;
-      frames.push(place);
+      frames.push(buffer);
       return;
     }
-    this.#keep(place, this.#frameBytes);
-    this.#pool.release(place);
+    this.#keep(buffer, this.#frameBytes);
+    this.#pool.release(buffer);
   }
 
   #admit(head: Buffer, frameBytes: number): void {
@@ -201,6 +201,6 @@ export class FrameDecoder {
   }
 }
 
-function placeBytesFor(receivedBytes: number, frameBytes: number): number {
-  return Math.min(frameBytes, Math.max(MIN_PLACE_BYTES, MAX_AHEAD_FACTOR * receivedBytes));
+function bufferSizeFor(receivedBytes: number, frameBytes: number): number {
+  return Math.min(frameBytes, Math.max(MIN_BUFFER_BYTES, MAX_AHEAD_FACTOR * receivedBytes));
 }

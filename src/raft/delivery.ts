@@ -6,7 +6,7 @@ import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import { BATCH_OVERHEAD } from "../protocol/records/batch.ts";
 import type { LogReadOptions, LogReadResult } from "../storage/segment/log-config.ts";
 import { readCommittedBatches } from "./log/committed-batches.ts";
-import type { SnapshotHead } from "./log/control-records.ts";
+import type { SnapshotHeader } from "./log/control-records.ts";
 import type { SnapshotId } from "./core/messages.ts";
 import { SnapshotError } from "./log/snapshot-file.ts";
 import type { LeaderAndEpoch, RaftAppend, RaftListener } from "./raft-client.ts";
@@ -20,8 +20,8 @@ export interface DeliveryDependencies {
    */
   readonly readSnapshot: (
     id: SnapshotId,
-    visit: (head: SnapshotHead, values: Buffer[]) => void,
-  ) => Promise<SnapshotHead>;
+    visit: (head: SnapshotHeader, values: Buffer[]) => void,
+  ) => Promise<SnapshotHeader>;
   /**
    * Called when delivery has caught up with the high watermark, with the bytes delivered since the
    * last call.
@@ -66,9 +66,9 @@ export class Delivery {
   /** Bytes delivered since the last `onDelivered` call. */
   #newBytes = 0;
   /** The latest leader change that has not been reported to the listener yet. */
-  #leader: { readonly leader: LeaderAndEpoch; afterOffset: number } | null = null;
+  #pendingLeaderChange: { readonly leader: LeaderAndEpoch; afterOffset: number } | null = null;
   #failure: Error | null = null;
-  #isFailureTold = false;
+  #isFailureReported = false;
   #isRunning = false;
   #isClosed = false;
 
@@ -89,7 +89,7 @@ export class Delivery {
    * Registers a batch that this node is appending as the leader. The result's promise resolves when
    * it commits.
    */
-  expect(batch: CommittedBatch): RaftAppend {
+  trackAppend(batch: CommittedBatch): RaftAppend {
     const committed = new Promise<void>((resolve, reject) => {
       this.#uncommitted.push({ batch, resolve, reject });
     });
@@ -115,7 +115,7 @@ export class Delivery {
    * replaces any unreported one.
    */
   leaderChange(leader: LeaderAndEpoch, afterOffset: number): void {
-    this.#leader = { leader, afterOffset };
+    this.#pendingLeaderChange = { leader, afterOffset };
   }
 
   /**
@@ -137,8 +137,8 @@ export class Delivery {
    */
   fail(error: Error): void {
     this.#failure = error;
-    this.#rejectAll(logFailed(error));
-    this.#tellFailure();
+    this.#rejectAll(logFailedError(error));
+    this.#reportFailure();
   }
 
   resume(): void {
@@ -158,7 +158,7 @@ export class Delivery {
     } finally {
       this.#isRunning = false;
     }
-    this.#tellFailure();
+    this.#reportFailure();
     this.run();
   }
 
@@ -182,8 +182,8 @@ export class Delivery {
       return;
     }
     this.#isRunning = false;
-    this.#tellDelivered();
-    if (this.#maybeTellLeader(listener)) this.run();
+    this.#reportDelivered();
+    if (this.#maybeReportLeader(listener)) this.run();
   }
 
   close(): void {
@@ -244,8 +244,8 @@ export class Delivery {
     try {
       await this.#deliverFromDisk(listener);
     } catch (error) {
-      const isOfDisk = error instanceof KafkaError || error instanceof DiskError;
-      if (!isOfDisk && !(error instanceof SnapshotError)) throw error;
+      const isStorageError = error instanceof KafkaError || error instanceof DiskError;
+      if (!isStorageError && !(error instanceof SnapshotError)) throw error;
       if (!this.#isHalted) this.#dependencies.onUnreadable(error);
       return;
     } finally {
@@ -265,15 +265,21 @@ export class Delivery {
 
   async #deliverSnapshot(listener: RaftListener, id: SnapshotId): Promise<void> {
     const { endOffset, epoch: leaderEpoch } = id;
-    const given = { isFirst: true };
-    const give = ({ timestampMs }: SnapshotHead, records: Buffer[], isLast: boolean): void => {
+    const progress = { isFirst: true };
+    const deliverPart = (
+      { timestampMs }: SnapshotHeader,
+      records: Buffer[],
+      isLast: boolean,
+    ): void => {
       assert(listener.onSnapshot !== undefined, "a listener of a log with snapshots takes them");
-      const { isFirst } = given;
-      given.isFirst = false;
+      const { isFirst } = progress;
+      progress.isFirst = false;
       listener.onSnapshot({ endOffset, leaderEpoch, timestampMs, records, isFirst, isLast });
     };
-    const head = await this.#dependencies.readSnapshot(id, (...part) => give(...part, false));
-    give(head, [], true);
+    const head = await this.#dependencies.readSnapshot(id, (...part) =>
+      deliverPart(...part, false),
+    );
+    deliverPart(head, [], true);
     this.#deliveredOffset = endOffset;
     if (this.#snapshotId === id) this.#snapshotId = null;
   }
@@ -306,18 +312,18 @@ export class Delivery {
     }
   }
 
-  #tellDelivered(): void {
+  #reportDelivered(): void {
     if (this.#newBytes === 0) return;
     const sizeBytes = this.#newBytes;
     this.#newBytes = 0;
     this.#dependencies.onDelivered(sizeBytes);
   }
 
-  #maybeTellLeader(listener: RaftListener): boolean {
-    const change = this.#leader;
+  #maybeReportLeader(listener: RaftListener): boolean {
+    const change = this.#pendingLeaderChange;
     if (change === null || this.#deliveredOffset < change.afterOffset) return false;
-    this.#leader = null;
-    this.#isFailureTold = false;
+    this.#pendingLeaderChange = null;
+    this.#isFailureReported = false;
     listener.onLeaderChange(change.leader);
     return true;
   }
@@ -326,9 +332,9 @@ export class Delivery {
    * Reports the failure to the listener once. A log that has recovered can fail, and be reported,
    * again.
    */
-  #tellFailure(): void {
-    if (this.#listener === null || this.#failure === null || this.#isFailureTold) return;
-    this.#isFailureTold = true;
+  #reportFailure(): void {
+    if (this.#listener === null || this.#failure === null || this.#isFailureReported) return;
+    this.#isFailureReported = true;
     this.#listener.onFailure(this.#failure);
   }
 }
@@ -338,6 +344,6 @@ function sizeOf(records: readonly Buffer[]): number {
   return records.reduce((sum, { length }) => sum + length, BATCH_OVERHEAD);
 }
 
-export function logFailed(cause: Error): KafkaError {
+export function logFailedError(cause: Error): KafkaError {
   return new KafkaError("KAFKA_STORAGE_ERROR", "the metadata log has failed", { cause });
 }

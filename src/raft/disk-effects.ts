@@ -2,7 +2,7 @@ import { assert } from "../base/assert.ts";
 import { DiskError } from "../base/disk.ts";
 import { Mailbox } from "../base/mailbox.ts";
 import { batchRecordCount } from "../protocol/records/batch.ts";
-import { Answers } from "./responses.ts";
+import { FetchResponder } from "./responses.ts";
 import { epochStartBatch, votersBatch } from "./log/control-records.ts";
 import type { Effect, EpochStart, QuorumState, RaftEvent, VotersAppend } from "./core/events.ts";
 import type { SnapshotId } from "./core/messages.ts";
@@ -12,7 +12,7 @@ import type { RaftPeers } from "./driver-options.ts";
 import type { MetadataLog, MetadataLogPorts } from "./log/metadata-log.ts";
 import { writeQuorumState } from "./log/quorum-state.ts";
 import { ReplicaLog } from "./log/replica-log.ts";
-import { SnapshotKeeper, type SnapshotSettings } from "./log/snapshot-keeper.ts";
+import { SnapshotManager, type SnapshotConfig } from "./log/snapshot-keeper.ts";
 
 /** The effects of the Raft core that need disk I/O. */
 export type DiskEffect = Exclude<Effect, { kind: "send" | "commit" | "leaderChange" }>;
@@ -20,7 +20,7 @@ export type DiskEffect = Exclude<Effect, { kind: "send" | "commit" | "leaderChan
 export interface DiskEffectsOptions {
   readonly self: ReplicaKey;
   readonly peers: RaftPeers | null;
-  readonly snapshots: SnapshotSettings;
+  readonly snapshots: SnapshotConfig;
 }
 
 /** The callbacks through which DiskEffects reports results to the driver. */
@@ -38,42 +38,42 @@ export interface DiskEffectsListener {
 
 /** Executes the Raft core's disk effects in the order in which it emitted them. */
 export class DiskEffects {
-  readonly snapshots: SnapshotKeeper;
+  readonly snapshots: SnapshotManager;
   /** Serves fetches from other replicas. Null in a single-node cluster. */
-  readonly answers: Answers | null;
+  readonly responder: FetchResponder | null;
   /**
    * Resolves once the latest quorum-state write is durable and the core has processed it. Rejects
    * if the write fails.
    */
   persisted: Promise<void> = Promise.resolve();
-  readonly #found: MetadataLog & MetadataLogPorts;
+  readonly #metadataLog: MetadataLog & MetadataLogPorts;
   readonly #self: ReplicaKey;
   readonly #listener: DiskEffectsListener;
   /**
    * Serializes writes of small files in the log's directory with log truncations, whose recovery
    * step deletes temporary files.
    */
-  readonly #turns = new Mailbox();
+  readonly #directoryWrites = new Mailbox();
   readonly #replicaLog: ReplicaLog;
 
   constructor(
-    found: MetadataLog & MetadataLogPorts,
+    metadataLog: MetadataLog & MetadataLogPorts,
     options: DiskEffectsOptions,
     listener: DiskEffectsListener,
   ) {
-    const { log } = found;
+    const { log } = metadataLog;
     const { node, step } = listener;
-    this.#found = found;
+    this.#metadataLog = metadataLog;
     this.#self = options.self;
     this.#listener = listener;
-    const turns = this.#turns;
-    this.#replicaLog = new ReplicaLog(log, turns, listener.onLogAdvance);
+    const directoryWrites = this.#directoryWrites;
+    this.#replicaLog = new ReplicaLog(log, directoryWrites, listener.onLogAdvance);
     const onDiskFailure = (error: DiskError): void => log.fail(error);
-    this.snapshots = new SnapshotKeeper(
-      { ...found, turns, node, step, onDiskFailure },
+    this.snapshots = new SnapshotManager(
+      { ...metadataLog, directoryWrites, node, step, onDiskFailure },
       options.snapshots,
     );
-    this.answers = this.#answersOf(options.peers);
+    this.responder = this.#createResponder(options.peers);
   }
 
   /**
@@ -84,7 +84,7 @@ export class DiskEffects {
     return this.#replicaLog.isSettled;
   }
 
-  do(effect: DiskEffect): void {
+  apply(effect: DiskEffect): void {
     switch (effect.kind) {
       case "persist":
         this.#persist(effect.state);
@@ -111,7 +111,7 @@ export class DiskEffects {
         this.#resetLog(effect.id);
         break;
       default:
-        this.answers?.do(effect);
+        this.responder?.apply(effect);
     }
   }
 
@@ -123,9 +123,9 @@ export class DiskEffects {
   }
 
   #persist(state: QuorumState): void {
-    const { disk, directory, log } = this.#found;
+    const { disk, directory, log } = this.#metadataLog;
     const hasOthers = this.#listener.node()?.voters.isOnly(this.#self) === false;
-    this.persisted = this.#turns.run(async () => {
+    this.persisted = this.#directoryWrites.run(async () => {
       try {
         await writeQuorumState(disk, directory, { ...state, hasOthers });
       } catch (error) {
@@ -138,7 +138,7 @@ export class DiskEffects {
   }
 
   #appendEpochStart(epochStart: EpochStart): void {
-    const timestampMs = this.#found.clock.wallMs();
+    const timestampMs = this.#metadataLog.clock.wallMs();
     const bytes = epochStartBatch(this.#self.nodeId, epochStart, timestampMs);
     const recordCount = batchRecordCount(bytes);
     assert(recordCount === epochStart.recordCount, "the core knows what an epoch begins with");
@@ -148,8 +148,8 @@ export class DiskEffects {
 
   #appendVoters(append: VotersAppend): void {
     const { voters } = append;
-    this.#found.logger.info({ voters }, "the voters of the metadata log change");
-    this.#replicaLog.append(votersBatch(append, this.#found.clock.wallMs()), append);
+    this.#metadataLog.logger.info({ voters }, "the voters of the metadata log change");
+    this.#replicaLog.append(votersBatch(append, this.#metadataLog.clock.wallMs()), append);
   }
 
   #resetLog(id: SnapshotId): void {
@@ -157,14 +157,14 @@ export class DiskEffects {
     this.#replicaLog.startAt(id.endOffset, () => this.snapshots.install(id));
   }
 
-  #answersOf(peers: RaftPeers | null): Answers | null {
+  #createResponder(peers: RaftPeers | null): FetchResponder | null {
     if (peers === null) return null;
     const { node, onUnreadable } = this.#listener;
-    return new Answers(
+    return new FetchResponder(
       {
         transport: peers.transport,
         replicaLog: this.#replicaLog,
-        snapshots: this.#found.snapshots,
+        snapshots: this.#metadataLog.snapshots,
         isLeading: (epoch) => node()?.leadingEpoch === epoch,
         endOffset: () => node()?.endOffset ?? 0,
         onUnreadable,

@@ -4,7 +4,7 @@ import type { Random } from "../base/random.ts";
 import type { RaftTiming } from "./core/state.ts";
 import type { Voter } from "./core/voters.ts";
 import type { MetadataLogPorts } from "./log/metadata-log.ts";
-import type { SnapshotSettings } from "./log/snapshot-keeper.ts";
+import type { SnapshotConfig } from "./log/snapshot-keeper.ts";
 import type { RaftTransport } from "./transport/transport.ts";
 
 export interface RaftDriverPorts extends MetadataLogPorts {
@@ -24,7 +24,7 @@ export interface RaftDriverOptions {
   /** The connection to the rest of the quorum. Omitted in a single-node cluster. */
   readonly peers?: RaftPeers;
   /** The thresholds for taking snapshots. Defaults to Kafka's. */
-  readonly snapshots?: SnapshotSettings;
+  readonly snapshots?: SnapshotConfig;
 }
 
 /** The configuration that the driver needs when the cluster has other nodes. */

@@ -1,5 +1,5 @@
 import { must } from "../base/assert.ts";
-import { afterForPeer, type Timer } from "../base/clock.ts";
+import { schedulePeerTimeout, type Timer } from "../base/clock.ts";
 import { DiskError } from "../base/disk.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import { buildBatch } from "../protocol/records/batch-builder.ts";
@@ -14,9 +14,9 @@ import type { ReplicaKey, Voter, VoterChange } from "./core/voters.ts";
 import { Delivery } from "./delivery.ts";
 import { DiskEffects } from "./disk-effects.ts";
 import type { RaftDriverOptions, RaftDriverPorts, RaftPeers } from "./driver-options.ts";
-import { type MetadataLog, openMetadataLog, reachNewestSnapshot } from "./log/metadata-log.ts";
+import { type MetadataLog, openMetadataLog, alignLogWithSnapshot } from "./log/metadata-log.ts";
 import { checkQuorumState, readQuorumState } from "./log/quorum-state.ts";
-import { appendRefusal, voterChangeError } from "./rejections.ts";
+import { appendRejection, voterChangeError } from "./rejections.ts";
 import type {
   LeaderAndEpoch,
   QuorumDescription,
@@ -24,12 +24,12 @@ import type {
   RaftClient,
   RaftListener,
 } from "./raft-client.ts";
-import { recoveredLog, recoveredLoneLog } from "./log/recovered-log.ts";
-import { fetchedDamage } from "./log/replica-log.ts";
-import { DEFAULT_SNAPSHOT_SETTINGS } from "./log/snapshot-keeper.ts";
+import { recoveredLog, recoveredSingleNodeLog } from "./log/recovered-log.ts";
+import { findFetchCorruption } from "./log/replica-log.ts";
+import { DEFAULT_SNAPSHOT_CONFIG } from "./log/snapshot-keeper.ts";
 import type { RaftMessage } from "./transport/transport.ts";
 
-interface Start extends MetadataLog {
+interface StartupState extends MetadataLog {
   readonly self: ReplicaKey;
   readonly view: RecoveredLog;
   readonly quorumState: QuorumState | null;
@@ -47,7 +47,7 @@ export class RaftDriver implements RaftClient {
   /** The handle through which the log directory's monitor fails and recovers the metadata log. */
   readonly log: DirectoryLog & { readonly directory: string };
   readonly #log: Log;
-  readonly #found: MetadataLog;
+  readonly #metadataLog: MetadataLog;
   readonly #effects: DiskEffects;
   readonly #delivery: Delivery;
   readonly #ports: RaftDriverPorts;
@@ -68,11 +68,11 @@ export class RaftDriver implements RaftClient {
   /** Set during `close`, once the core must not process any more events. */
   #isStopped = false;
 
-  private constructor(ports: RaftDriverPorts, options: RaftDriverOptions, start: Start) {
+  private constructor(ports: RaftDriverPorts, options: RaftDriverOptions, start: StartupState) {
     const { log, snapshots } = start;
     this.#ports = ports;
     this.#log = log;
-    this.#found = start;
+    this.#metadataLog = start;
     this.#self = start.self;
     this.#peers = options.peers ?? null;
     this.log = {
@@ -81,11 +81,11 @@ export class RaftDriver implements RaftClient {
         return log.failure;
       },
       fail: (error) => log.fail(error),
-      heal: () => this.#heal(),
+      recover: () => this.#recover(),
     };
     this.#delivery = new Delivery({
       clock: ports.clock,
-      read: (given) => log.read(given),
+      read: (readOptions) => log.read(readOptions),
       readSnapshot: (id, visit) => snapshots.read(id, visit),
       onDelivered: (sizeBytes) => this.#effects.snapshots.onDelivered(sizeBytes),
       onUnreadable: (error) => this.#onUnreadable(error),
@@ -95,7 +95,7 @@ export class RaftDriver implements RaftClient {
       {
         self: this.#self,
         peers: this.#peers,
-        snapshots: options.snapshots ?? DEFAULT_SNAPSHOT_SETTINGS,
+        snapshots: options.snapshots ?? DEFAULT_SNAPSHOT_CONFIG,
       },
       {
         node: () => (this.#isHalted ? null : this.#node),
@@ -110,7 +110,7 @@ export class RaftDriver implements RaftClient {
     log.setListener({
       onAdvance: () => this.#onLogAdvance(),
       onFailure: (error) => this.#fail(error),
-      onHealed: () => void this.#goOn(),
+      onRecovered: () => void this.#restartCore(),
     });
     this.#peers?.transport.setListener({
       onMessage: (from, message) => this.#onMessage(from, message),
@@ -128,21 +128,27 @@ export class RaftDriver implements RaftClient {
   static async open(ports: RaftDriverPorts, options: RaftDriverOptions): Promise<RaftDriver> {
     const { nodeId, directoryId, logDirectory, onDiskFailure = ignore, peers } = options;
     const self = { nodeId, directoryId };
-    const isLone = peers === undefined;
-    const found = await openMetadataLog(ports, { logDirectory, isLone, onDiskFailure });
+    const isSingleNode = peers === undefined;
+    const metadataLog = await openMetadataLog(ports, { logDirectory, isSingleNode, onDiskFailure });
     try {
-      const quorumState = await readQuorumState(ports.disk, found.directory);
-      const isEmpty = found.log.logEndOffset === 0;
-      checkQuorumState(quorumState, { ...found, isEmpty, self, isLone, logger: ports.logger });
-      const view = await viewOf(found, ports, { self, peers });
-      const driver = new RaftDriver(ports, options, { ...found, self, view, quorumState });
+      const quorumState = await readQuorumState(ports.disk, metadataLog.directory);
+      const isEmpty = metadataLog.log.logEndOffset === 0;
+      checkQuorumState(quorumState, {
+        ...metadataLog,
+        isEmpty,
+        self,
+        isSingleNode,
+        logger: ports.logger,
+      });
+      const view = await readLogState(metadataLog, ports, { self, peers });
+      const driver = new RaftDriver(ports, options, { ...metadataLog, self, view, quorumState });
       driver.#step({ kind: "start" });
-      if (isLone) await driver.#leading();
+      if (isSingleNode) await driver.#waitUntilLeader();
       return driver;
     } catch (error) {
       // Stop all writes, so that none from this attempt lands after a retry has begun.
-      await found.durablePoint.stop();
-      await found.log.close();
+      await metadataLog.durablePoint.stop();
+      await metadataLog.log.close();
       throw error;
     }
   }
@@ -178,7 +184,7 @@ export class RaftDriver implements RaftClient {
   }
 
   append(leaderEpoch: number, values: readonly Buffer[]): RaftAppend {
-    this.#refuseUnlessLeading(leaderEpoch);
+    this.#assertCanAppend(leaderEpoch);
     const timestampMs = this.#ports.clock.wallMs();
     const bytes = buildBatch({
       records: values.map((value) => ({ key: null, value })),
@@ -187,7 +193,7 @@ export class RaftDriver implements RaftClient {
     });
     const baseOffset = this.nextOffset;
     const lastOffset = baseOffset + values.length - 1;
-    const append = this.#delivery.expect({
+    const append = this.#delivery.trackAppend({
       baseOffset,
       lastOffset,
       leaderEpoch,
@@ -199,13 +205,13 @@ export class RaftDriver implements RaftClient {
   }
 
   changeVoters(change: VoterChange): RaftAppend {
-    this.#refuseUnlessLeading(this.#ledEpoch);
-    const refusal = this.#node.voterChangeRefusal(change, this.#ports.clock.nowMs());
-    if (refusal !== null) throw voterChangeError(refusal);
+    this.#assertCanAppend(this.#ledEpoch);
+    const rejection = this.#node.validateVoterChange(change, this.#ports.clock.nowMs());
+    if (rejection !== null) throw voterChangeError(rejection);
     const leaderEpoch = must(this.#ledEpoch, "it leads");
     const timestampMs = this.#ports.clock.wallMs();
     const offset = this.nextOffset;
-    const append = this.#delivery.expect({
+    const append = this.#delivery.trackAppend({
       baseOffset: offset,
       lastOffset: offset,
       leaderEpoch,
@@ -232,14 +238,14 @@ export class RaftDriver implements RaftClient {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#effects.snapshots.close();
-    if (this.#hasOthers) {
+    if (this.#hasOtherVoters) {
       this.#step({ kind: "resign" });
       this.#stop();
     }
     await this.#effects.settle();
     await this.#log.close();
     this.#stop();
-    const { durablePoint } = this.#found;
+    const { durablePoint } = this.#metadataLog;
     durablePoint.advance(this.#log.flushedEndOffset);
     await durablePoint.stop();
     if (this.#log.failure === null) await durablePoint.write();
@@ -253,7 +259,7 @@ export class RaftDriver implements RaftClient {
     this.#armTick();
   }
 
-  get #hasOthers(): boolean {
+  get #hasOtherVoters(): boolean {
     return !this.#node.voters.isOnly(this.#self);
   }
 
@@ -261,19 +267,19 @@ export class RaftDriver implements RaftClient {
    * Throws unless this node can append in `leaderEpoch`. The core assumes that a proposed append
    * succeeds, so every check must come before the proposal.
    */
-  #refuseUnlessLeading(leaderEpoch: number | null): void {
+  #assertCanAppend(leaderEpoch: number | null): void {
     const isLeading = !this.#isClosed && leaderEpoch !== null && leaderEpoch === this.#ledEpoch;
     const { uncommittedCount } = this.#delivery;
-    const refusal = appendRefusal({ failure: this.#failure, isLeading, uncommittedCount });
-    if (refusal !== null) throw refusal;
-    this.#log.refuseUnlessUsable();
+    const rejection = appendRejection({ failure: this.#failure, isLeading, uncommittedCount });
+    if (rejection !== null) throw rejection;
+    this.#log.ensureUsable();
   }
 
   /**
    * Creates the Raft core from the state on disk. This also follows an in-place log recovery, which
    * the quorum sees as a restart.
    */
-  #newNode({ view, quorumState }: Pick<Start, "view" | "quorumState">): RaftNode {
+  #newNode({ view, quorumState }: Pick<StartupState, "view" | "quorumState">): RaftNode {
     this.#delivery.beginAt(view.newestSnapshot);
     this.#delivery.commit(view.newestSnapshot.endOffset);
     return new RaftNode({
@@ -291,7 +297,7 @@ export class RaftDriver implements RaftClient {
    * Waits until the only voter has committed its epoch's first record, which also commits all
    * earlier records (invariant `commit-own-epoch`).
    */
-  async #leading(): Promise<void> {
+  async #waitUntilLeader(): Promise<void> {
     await this.#effects.persisted;
     await must(this.#epochStart, "a lone voter leads when its epoch is durable").committed;
   }
@@ -300,16 +306,20 @@ export class RaftDriver implements RaftClient {
     switch (message.kind) {
       case "askPromise":
       case "askFormed":
-        this.#tellFormed(from);
+        this.#sendFormed(from);
         break;
       case "promised":
       case "formed":
         // Late formation responses: this node has already joined.
         break;
       case "fetchAnswer": {
-        const damage = fetchedDamage(message);
-        if (damage === null) this.#step({ kind: "message", from, message });
-        else this.#ports.logger.warn({ from, damage }, "records of the metadata log were damaged");
+        const corruption = findFetchCorruption(message);
+        if (corruption === null) this.#step({ kind: "message", from, message });
+        else
+          this.#ports.logger.warn(
+            { from, damage: corruption },
+            "records of the metadata log were damaged",
+          );
         break;
       }
       default:
@@ -321,7 +331,7 @@ export class RaftDriver implements RaftClient {
    * Responds to a formation request with the current voters, so that the sender joins this cluster
    * (rule `quorum-bootstrap`).
    */
-  #tellFormed(to: ReplicaKey): void {
+  #sendFormed(to: ReplicaKey): void {
     const { transport, clusterId } = must(this.#peers, "only peers send messages");
     transport.send(to.nodeId, { kind: "formed", clusterId, voters: this.#node.voters.all });
   }
@@ -336,10 +346,10 @@ export class RaftDriver implements RaftClient {
     this.#isStepping = true;
     for (let next = this.#events.shift(); next !== undefined; next = this.#events.shift()) {
       if (this.#isHalted && next.kind !== "resign") continue;
-      for (const effect of this.#node.step(next, this.#ports.clock.nowMs())) this.#do(effect);
+      for (const effect of this.#node.step(next, this.#ports.clock.nowMs())) this.#apply(effect);
     }
     this.#isStepping = false;
-    this.#noteLeadership();
+    this.#updateLeadership();
     this.#armTick();
     this.#delivery.run();
   }
@@ -352,7 +362,7 @@ export class RaftDriver implements RaftClient {
     return this.#failure !== null || this.#isStopped;
   }
 
-  #do(effect: Effect): void {
+  #apply(effect: Effect): void {
     switch (effect.kind) {
       case "send": {
         const { transport } = must(this.#peers, "a lone voter has nobody to talk to");
@@ -367,7 +377,7 @@ export class RaftDriver implements RaftClient {
         break;
       default:
         // If the disk failed earlier in this step, skip the remaining disk effects.
-        if (this.#failure === null) this.#effects.do(effect);
+        if (this.#failure === null) this.#effects.apply(effect);
     }
   }
 
@@ -378,7 +388,7 @@ export class RaftDriver implements RaftClient {
   #onEpochStart({ baseOffset, leaderEpoch, recordCount }: EpochStart, timestampMs: number): void {
     const lastOffset = baseOffset + recordCount - 1;
     const batch = { baseOffset, lastOffset, leaderEpoch, timestampMs, records: [] };
-    this.#epochStart = this.#delivery.expect(batch);
+    this.#epochStart = this.#delivery.trackAppend(batch);
     this.#epochStart.committed.catch(ignore);
     // The controller must not act as the leader until it has applied all earlier records (invariant
     // `state-machine-safety`).
@@ -392,7 +402,7 @@ export class RaftDriver implements RaftClient {
     this.#delivery.leaderChange({ leaderId, leaderEpoch }, this.highWatermark);
   }
 
-  #noteLeadership(): void {
+  #updateLeadership(): void {
     const { leadingEpoch } = this.#node;
     if (leadingEpoch === this.#ledEpoch) return;
     if (this.#ledEpoch !== null) this.#delivery.leadershipLost();
@@ -413,8 +423,8 @@ export class RaftDriver implements RaftClient {
     // During a truncation, the log's offsets may still refer to records that are being removed.
     if (!this.#effects.isLogSettled || this.#log.failure !== null) return;
     const { flushedEndOffset: endOffset } = this.#log;
-    this.#found.durablePoint.advance(endOffset);
-    this.#effects.answers?.retry();
+    this.#metadataLog.durablePoint.advance(endOffset);
+    this.#effects.responder?.retry();
     if (endOffset > this.#node.flushedEndOffset) this.#step({ kind: "flushed", endOffset });
     else if (!this.#isStepping) this.#delivery.run();
   }
@@ -426,18 +436,18 @@ export class RaftDriver implements RaftClient {
     this.#tick = null;
     if (deadlineMs === Infinity) return;
     const { clock } = this.#ports;
-    const timer = afterForPeer(clock, Math.max(0, deadlineMs - clock.nowMs()), () => {
+    const timer = schedulePeerTimeout(clock, Math.max(0, deadlineMs - clock.nowMs()), () => {
       this.#tick = null;
       this.#step({ kind: "tick" });
     });
     this.#tick = { deadlineMs, timer };
   }
 
-  async #heal(): Promise<void> {
+  async #recover(): Promise<void> {
     // Log recovery deletes temporary files, so wait for the writes that use them.
-    await this.#found.durablePoint.stop();
+    await this.#metadataLog.durablePoint.stop();
     await this.#effects.settle();
-    await this.#log.heal();
+    await this.#log.recover();
   }
 
   /**
@@ -448,12 +458,12 @@ export class RaftDriver implements RaftClient {
    * Whatever then commits is delivered as usual before the node acts on top of it (invariant
    * `state-machine-safety`).
    */
-  async #goOn(): Promise<void> {
+  async #restartCore(): Promise<void> {
     try {
       const quorumState = await readQuorumState(this.#ports.disk, this.log.directory);
-      await reachNewestSnapshot(this.#found);
-      const of = { self: this.#self, peers: this.#peers ?? undefined };
-      const view = await viewOf(this.#found, this.#ports, of);
+      await alignLogWithSnapshot(this.#metadataLog);
+      const quorum = { self: this.#self, peers: this.#peers ?? undefined };
+      const view = await readLogState(this.#metadataLog, this.#ports, quorum);
       if (this.#isClosed || this.#log.failure !== null) return;
       this.#failure = null;
       this.#delivery.resume();
@@ -478,19 +488,19 @@ export class RaftDriver implements RaftClient {
     );
     // Resign now, so that the other voters need not wait for a timeout (rule
     // `resign-on-disk-failure`).
-    if (this.#hasOthers) this.#step({ kind: "resign" });
+    if (this.#hasOtherVoters) this.#step({ kind: "resign" });
   }
 }
 
 /** Builds the core's view of the log from what is currently on disk. */
-async function viewOf(
-  found: MetadataLog,
+async function readLogState(
+  metadataLog: MetadataLog,
   { clock }: RaftDriverPorts,
-  of: { readonly self: ReplicaKey; readonly peers: RaftPeers | undefined },
+  quorum: { readonly self: ReplicaKey; readonly peers: RaftPeers | undefined },
 ): Promise<RecoveredLog> {
-  const self: Voter = { ...of.self, endpoints: [] };
-  if (of.peers === undefined) return recoveredLoneLog(found, [self]);
-  return recoveredLog(found, clock, of.peers.voters);
+  const self: Voter = { ...quorum.self, endpoints: [] };
+  if (quorum.peers === undefined) return recoveredSingleNodeLog(metadataLog, [self]);
+  return recoveredLog(metadataLog, clock, quorum.peers.voters);
 }
 
 function ignore(): void {

@@ -1,6 +1,6 @@
 import { KafkaError, type ErrorName } from "../protocol/errors/kafka-error.ts";
-import type { VoterChangeRefusal } from "./core/voters.ts";
-import { logFailed } from "./delivery.ts";
+import type { VoterChangeRejection } from "./core/voters.ts";
+import { logFailedError } from "./delivery.ts";
 
 /**
  * Max number of uncommitted appends, far above normal load. Beyond it, clients get a retriable
@@ -9,12 +9,12 @@ import { logFailed } from "./delivery.ts";
 const MAX_UNCOMMITTED = 10_000;
 
 /** Returns the error with which an append must be rejected right now, or null if it can proceed. */
-export function appendRefusal(state: {
+export function appendRejection(state: {
   readonly failure: Error | null;
   readonly isLeading: boolean;
   readonly uncommittedCount: number;
 }): KafkaError | null {
-  if (state.failure !== null) return logFailed(state.failure);
+  if (state.failure !== null) return logFailedError(state.failure);
   if (!state.isLeading) return new KafkaError("NOT_CONTROLLER");
   if (state.uncommittedCount < MAX_UNCOMMITTED) return null;
   return new KafkaError(
@@ -27,7 +27,7 @@ export function appendRefusal(state: {
  * The error for each rejected voter change, matching Kafka's responses to AddRaftVoter and
  * RemoveRaftVoter.
  */
-const VOTER_CHANGE_ERRORS: { readonly [kind in VoterChangeRefusal]: [ErrorName, string] } = {
+const VOTER_CHANGE_ERRORS: { readonly [kind in VoterChangeRejection]: [ErrorName, string] } = {
   notLeader: ["NOT_CONTROLLER", "this node does not lead the metadata log"],
   epochNotCommitted: [
     "REQUEST_TIMED_OUT",
@@ -40,7 +40,7 @@ const VOTER_CHANGE_ERRORS: { readonly [kind in VoterChangeRefusal]: [ErrorName, 
   lastVoter: ["INVALID_REQUEST", "the last voter cannot be removed"],
 };
 
-export function voterChangeError(refusal: VoterChangeRefusal): KafkaError {
-  const [name, message] = VOTER_CHANGE_ERRORS[refusal];
+export function voterChangeError(rejection: VoterChangeRejection): KafkaError {
+  const [name, message] = VOTER_CHANGE_ERRORS[rejection];
   return new KafkaError(name, message);
 }

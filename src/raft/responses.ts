@@ -2,13 +2,13 @@ import { DiskError } from "../base/disk.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import type { Effect, RecordsPosition, SnapshotPosition } from "./core/events.ts";
 import type { ReplicaLog } from "./log/replica-log.ts";
-import type { Snapshots } from "./log/snapshots.ts";
+import type { SnapshotStore } from "./log/snapshots.ts";
 import type { RaftTransport } from "./transport/transport.ts";
 
-export interface AnswersDependencies {
+export interface FetchResponderDependencies {
   readonly transport: RaftTransport;
   readonly replicaLog: ReplicaLog;
-  readonly snapshots: Snapshots;
+  readonly snapshots: SnapshotStore;
   /** Whether this node is still the leader in `epoch`. */
   readonly isLeading: (epoch: number) => boolean;
   /** Returns the log end offset in the core's view, which may be ahead of what is written. */
@@ -24,18 +24,18 @@ export interface AnswersDependencies {
  * Builds and sends the leader's responses that need a disk read: fetched records and snapshot
  * chunks.
  */
-export class Answers {
-  readonly #dependencies: AnswersDependencies;
+export class FetchResponder {
+  readonly #dependencies: FetchResponderDependencies;
   readonly #maxBytes: number;
   /** Fetches waiting for their records to be written, by the sender's node id. */
   readonly #unwritten = new Map<number, RecordsPosition>();
 
-  constructor(dependencies: AnswersDependencies, options: { readonly maxBytes: number }) {
+  constructor(dependencies: FetchResponderDependencies, options: { readonly maxBytes: number }) {
     this.#dependencies = dependencies;
     this.#maxBytes = options.maxBytes;
   }
 
-  do(effect: Extract<Effect, { kind: "sendRecords" | "sendSnapshotChunk" }>): void {
+  apply(effect: Extract<Effect, { kind: "sendRecords" | "sendSnapshotChunk" }>): void {
     if (effect.kind === "sendRecords") void this.#sendRecords(effect.to, effect.position);
     else void this.#sendSnapshotChunk(effect.to, effect.position);
   }
@@ -47,7 +47,7 @@ export class Answers {
   async #sendRecords(to: number, position: RecordsPosition): Promise<void> {
     const { transport, replicaLog, isLeading, endOffset } = this.#dependencies;
     const { epoch, fetchOffset } = position;
-    const batches = await this.#reading(() => replicaLog.read(fetchOffset, this.#maxBytes));
+    const batches = await this.#tryRead(() => replicaLog.read(fetchOffset, this.#maxBytes));
     if (batches === null || !isLeading(epoch)) return;
     if (batches.length === 0 && fetchOffset < endOffset()) {
       this.#unwritten.set(to, position);
@@ -67,7 +67,7 @@ export class Answers {
   async #sendSnapshotChunk(to: number, position: SnapshotPosition): Promise<void> {
     const { transport, snapshots, isLeading } = this.#dependencies;
     const { id, epoch } = position;
-    const chunk = await this.#reading(async () => ({
+    const chunk = await this.#tryRead(async () => ({
       read: await snapshots.readChunk(id, position.position, this.#maxBytes),
     }));
     if (chunk === null || !isLeading(epoch)) return;
@@ -79,7 +79,7 @@ export class Answers {
   /**
    * Runs a read, and returns null if it fails. No response is sent then, and the replica retries.
    */
-  async #reading<T>(read: () => Promise<T>): Promise<T | null> {
+  async #tryRead<T>(read: () => Promise<T>): Promise<T | null> {
     try {
       return await read();
     } catch (error) {

@@ -10,8 +10,8 @@ import {
 } from "../protocol/records/batch.ts";
 import { batchBody } from "../protocol/records/record.ts";
 import {
-  isWithin,
-  outsideOf,
+  isTimestampInWindow,
+  timestampErrorMessage,
   type RecordRules,
   validateRecords,
 } from "../protocol/records/validate-records.ts";
@@ -21,11 +21,11 @@ import type { LogConfig } from "../storage/segment/log-config.ts";
 /**
  * Max decompressed size of a batch, in bytes. Compaction and timestamp lookups use the same limit.
  */
-const MAX_INFLATED_BYTES = 64 * 1024 * 1024;
+const MAX_DECOMPRESSED_BYTES = 64 * 1024 * 1024;
 /**
  * Max number of batches decompressed at once. Matches the available threads and bounds memory use.
  */
-const MAX_CONCURRENT_OPENINGS = 4;
+const MAX_CONCURRENT_DECOMPRESSIONS = 4;
 
 /**
  * Validates produced batches against their topic's config and recompresses them if needed, like
@@ -38,7 +38,7 @@ const MAX_CONCURRENT_OPENINGS = 4;
 export class ClientBatches {
   readonly #clock: Clock;
   readonly #offload: Offload;
-  readonly #openings = new Limiter(MAX_CONCURRENT_OPENINGS);
+  readonly #decompressions = new Limiter(MAX_CONCURRENT_DECOMPRESSIONS);
 
   constructor(dependencies: { readonly clock: Clock; readonly offload: Offload }) {
     this.#clock = dependencies.clock;
@@ -55,27 +55,31 @@ export class ClientBatches {
    */
   prepare(batch: Buffer, config: LogConfig): Buffer | Promise<Buffer> {
     const from = batchCompression(batch);
-    const to = targetOf(config, from);
+    const to = targetCompression(config, from);
     if (from === "none" && to === "none") {
       const { body } = batchBody(batch, 0);
       return this.#validate(batch, body, config);
     }
-    if (from !== to || mustBeRead(batch, config)) {
-      return this.#openings.run(() => this.#open(batch, config, to));
+    if (from !== to || needsRecordValidation(batch, config)) {
+      return this.#decompressions.run(() => this.#validateAndRecompress(batch, config, to));
     }
     this.#checkHeader(batch, config);
     return batch;
   }
 
-  async #open(batch: Buffer, config: LogConfig, to: CompressionType): Promise<Buffer> {
+  async #validateAndRecompress(
+    batch: Buffer,
+    config: LogConfig,
+    to: CompressionType,
+  ): Promise<Buffer> {
     // Yield to the event loop: queued batches run back to back, and each may take milliseconds.
     await new Promise<void>((resolve) => this.#clock.afterPoll(resolve));
-    const { type: from, body: packed } = batchBody(batch, 0);
-    const body = from === "none" ? packed : await this.#inflate(from, packed);
+    const { type: from, body: compressed } = batchBody(batch, 0);
+    const body = from === "none" ? compressed : await this.#decompress(from, compressed);
     const validated = this.#validate(batch, body, config);
     if (from === to) return validated;
-    const repacked = await this.#offload.deflate(to, body, config.compressionLevel);
-    const result = withBody(validated, to, repacked);
+    const recompressed = await this.#offload.compress(to, body, config.compressionLevel);
+    const result = withBody(validated, to, recompressed);
     if (result.length > config.maxMessageBytes) {
       throw new KafkaError(
         "MESSAGE_TOO_LARGE",
@@ -90,9 +94,9 @@ export class ClientBatches {
    * a retry would fail too. The error is therefore the non-retriable INVALID_RECORD (invariant
    * `rejected-never-stored`).
    */
-  async #inflate(type: CompressionType, packed: Buffer): Promise<Buffer> {
+  async #decompress(type: CompressionType, compressed: Buffer): Promise<Buffer> {
     try {
-      return await this.#offload.inflate(type, packed, MAX_INFLATED_BYTES);
+      return await this.#offload.decompress(type, compressed, MAX_DECOMPRESSED_BYTES);
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
       throw new KafkaError("INVALID_RECORD", error.message, { cause: error });
@@ -114,8 +118,8 @@ export class ClientBatches {
     const { timestamps } = this.#rulesOf(config);
     if (timestamps === null) return;
     for (const timestamp of [batchMaxTimestamp(batch), batchBaseTimestamp(batch)]) {
-      if (isWithin(timestamp, timestamps)) continue;
-      throw new KafkaError("INVALID_TIMESTAMP", outsideOf(timestamp, timestamps));
+      if (isTimestampInWindow(timestamp, timestamps)) continue;
+      throw new KafkaError("INVALID_TIMESTAMP", timestampErrorMessage(timestamp, timestamps));
     }
   }
 
@@ -134,16 +138,16 @@ export class ClientBatches {
   }
 }
 
-function targetOf({ compressionType }: LogConfig, from: CompressionType): CompressionType {
+function targetCompression({ compressionType }: LogConfig, from: CompressionType): CompressionType {
   if (compressionType === "producer") return from;
   return compressionType === "uncompressed" ? "none" : compressionType;
 }
 
-function mustBeRead(batch: Buffer, config: LogConfig): boolean {
+function needsRecordValidation(batch: Buffer, config: LogConfig): boolean {
   if (config.cleanupPolicy.compacts) return true;
   if (config.timestampType !== "CreateTime") return false;
   // Older Sarama versions leave the max timestamp at -1, which would make retention delete the
   // records too early.
-  const hasGreatest = batchMaxTimestamp(batch) >= batchBaseTimestamp(batch);
-  return !hasGreatest || config.timestampBeforeMaxMs < Infinity;
+  const hasMaxTimestamp = batchMaxTimestamp(batch) >= batchBaseTimestamp(batch);
+  return !hasMaxTimestamp || config.timestampBeforeMaxMs < Infinity;
 }

@@ -73,7 +73,7 @@ export function trafficOf(partition: HostedPartition): Traffic {
 }
 
 /** Returns the partition if this broker is its leader and its log is open. */
-export function onlineOf(hosted: HostedPartition | undefined): Partition | undefined {
+export function leaderOf(hosted: HostedPartition | undefined): Partition | undefined {
   return hosted instanceof Partition ? hosted : undefined;
 }
 
@@ -94,7 +94,7 @@ export interface ClusterTopic {
 const NO_PARTITIONS: ReadonlyMap<number, HostedPartition> = new Map();
 
 /** Returns a HostedTopic without partitions, for a topic that has no replica on this broker. */
-export function elsewhere(topic: ClusterTopic | undefined): HostedTopic | undefined {
+export function remoteTopic(topic: ClusterTopic | undefined): HostedTopic | undefined {
   return topic && { name: topic.name, topicId: topic.topicId, partitions: NO_PARTITIONS };
 }
 
@@ -103,7 +103,7 @@ export function elsewhere(topic: ClusterTopic | undefined): HostedTopic | undefi
  * topic. Metadata keeps changing while logs are being opened, and a late replica must not replace
  * the newer topic's (invariant `deleted-topic-stays-deleted`).
  */
-export function refuseFormer(
+export function checkTopicNotRecreated(
   { topicsByName }: ClusterTopics,
   { topic, topicId }: { readonly topic: string; readonly topicId: Uuid },
 ): void {

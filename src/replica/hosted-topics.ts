@@ -5,7 +5,7 @@ import type { PartitionId } from "../storage/manager/options.ts";
 import type { HostedPartition, HostedTopic } from "./hosted-topic.ts";
 import { Partition } from "./partition/partition.ts";
 
-interface OwnTopic extends HostedTopic {
+interface MutableTopic extends HostedTopic {
   readonly partitions: Map<number, HostedPartition>;
 }
 
@@ -16,8 +16,8 @@ interface OwnTopic extends HostedTopic {
  * appears in its topic's `partitions` only from then on (decision 0016).
  */
 export class HostedTopics {
-  readonly #byName = new Map<string, OwnTopic>();
-  readonly #byId = new Map<Uuid, OwnTopic>();
+  readonly #byName = new Map<string, MutableTopic>();
+  readonly #byId = new Map<Uuid, MutableTopic>();
   readonly #deferred = new Map<Uuid, Map<number, () => void>>();
 
   /** The topics that have at least one partition on this broker. */
@@ -25,7 +25,7 @@ export class HostedTopics {
     return this.#byName.values();
   }
 
-  *led(): IterableIterator<Partition> {
+  *leaders(): IterableIterator<Partition> {
     for (const { partitions } of this.all) {
       for (const partition of partitions.values()) {
         if (partition instanceof Partition) yield partition;
@@ -43,9 +43,9 @@ export class HostedTopics {
 
   get(topicId: Uuid, partitionIndex: number): HostedPartition | undefined {
     const deferred = this.#deferred.get(topicId);
-    const make = deferred?.get(partitionIndex);
+    const create = deferred?.get(partitionIndex);
     deferred?.delete(partitionIndex);
-    make?.();
+    create?.();
     return this.#byId.get(topicId)?.partitions.get(partitionIndex);
   }
 
@@ -79,9 +79,9 @@ export class HostedTopics {
    * Registers a partition for lazy creation. `create` is called at most once and must `set` the
    * partition.
    */
-  defer({ topicId, partitionIndex }: PartitionId, make: () => void): void {
+  defer({ topicId, partitionIndex }: PartitionId, create: () => void): void {
     const deferred = this.#deferred.get(topicId) ?? new Map<number, () => void>();
-    this.#deferred.set(topicId, deferred.set(partitionIndex, make));
+    this.#deferred.set(topicId, deferred.set(partitionIndex, create));
   }
 
   isDeferred(topicId: Uuid, partitionIndex: number): boolean {
@@ -89,7 +89,7 @@ export class HostedTopics {
   }
 
   /** Creates all deferred partitions, yielding to the event loop between time slices. */
-  async makeDeferred(slice: TimeSlice): Promise<void> {
+  async createDeferred(slice: TimeSlice): Promise<void> {
     for (const [topicId, deferred] of this.#deferred) {
       // Yield first, so that requests waiting for the new topic get their responses.
       await slice.next();

@@ -10,10 +10,10 @@ import { type AckGroup, Deadlines } from "./partition/delayed.ts";
 import { DelayedFetch, type FetchOptions, type FetchTarget } from "./fetch/delayed-fetch.ts";
 import { FollowedPartition } from "./partition/followed-partition.ts";
 import type { ClusterTopics, HostedPartition, HostedTopic, Replica } from "./hosted-topic.ts";
-import { elsewhere, offlineFrom, OfflinePartition, onlineOf } from "./hosted-topic.ts";
-import { refuseFormer, replicaOf, trafficOf } from "./hosted-topic.ts";
+import { remoteTopic, offlineFrom, OfflinePartition, leaderOf } from "./hosted-topic.ts";
+import { checkTopicNotRecreated, replicaOf, trafficOf } from "./hosted-topic.ts";
 import {
-  type AssignedSettings,
+  type AssignedConfig,
   configOf,
   type FollowerAssignment,
   type LeaderAssignment,
@@ -26,12 +26,12 @@ import { LogStarts } from "./partition/log-starts.ts";
 import { Partition } from "./partition/partition.ts";
 import { PartitionChanges } from "./partition-changes.ts";
 import type { PartitionLog } from "./partition/partition-log.ts";
-import { type AskedLog, type LogEnd, logEndOf } from "./partition/log-ends.ts";
+import { type TopicIdPartition, type LogEnd, logEndOf } from "./partition/log-ends.ts";
 import type { LogStore } from "./partition/log-store.ts";
 import { RecordDeletions } from "./record-deletions.ts";
 import type { ReadablePartition, ReadScope } from "./partition/readable-partition.ts";
 import { isStorageError } from "./partition/rejection.ts";
-import { ALONE, type Replication } from "./replication.ts";
+import { SINGLE_NODE, type Replication } from "./replication.ts";
 import type { LedPartitions } from "./stream/replication-ports.ts";
 import { addTraffic, noTraffic, type Traffic } from "./partition/traffic.ts";
 
@@ -68,7 +68,7 @@ export class ReplicaManager implements LedPartitions {
    * Partitions with acks that are due but withheld until the leader lease is renewed (rule
    * `leader-lease`).
    */
-  readonly #heldBack = new Set<Partition>();
+  readonly #withheldAcks = new Set<Partition>();
   /** Accumulated traffic of replicas that have been removed or replaced. */
   readonly #pastTraffic = noTraffic();
   #isClosed = false;
@@ -100,17 +100,17 @@ export class ReplicaManager implements LedPartitions {
     this.#fetchDeadlines = new Deadlines(timing, { granularityMs: FETCH_GRANULARITY_MS });
     const waits = { logStarts: this.#logStarts, deadlines: this.#produceDeadlines };
     this.deletions = new RecordDeletions({ ...dependencies, ...waits });
-    this.#replication = dependencies.replication ?? ALONE;
+    this.#replication = dependencies.replication ?? SINGLE_NODE;
     this.#isrChanges = new IsrChanges({ ...this.#replication, ...timing, logger: this.#logger });
     this.#leaderContext = {
       nodeId: dependencies.nodeId,
       nowMs: () => dependencies.clock.nowMs(),
       brokers: this.#replication.brokers,
       holdsLease: this.#replication.holdsLease,
-      onHeldBack: (partition) => this.#heldBack.add(partition),
-      onIsrNews: (partition) => this.#isrChanges.consider(partition),
+      onAcksWithheld: (partition) => this.#withheldAcks.add(partition),
+      onIsrMayExpand: (partition) => this.#isrChanges.enqueue(partition),
     };
-    this.#watchLag();
+    this.#scheduleLagCheck();
   }
 
   get nodeId(): number {
@@ -118,7 +118,7 @@ export class ReplicaManager implements LedPartitions {
   }
 
   /** Replaces the known set of topics in the cluster, including those not hosted here. */
-  follow(cluster: ClusterTopics): void {
+  setClusterTopics(cluster: ClusterTopics): void {
     this.#cluster = cluster;
   }
 
@@ -127,7 +127,7 @@ export class ReplicaManager implements LedPartitions {
    * topic.
    */
   topicByName(name: string): HostedTopic | undefined {
-    return this.#topics.byName(name) ?? elsewhere(this.#cluster.topicsByName.get(name));
+    return this.#topics.byName(name) ?? remoteTopic(this.#cluster.topicsByName.get(name));
   }
 
   /**
@@ -135,7 +135,7 @@ export class ReplicaManager implements LedPartitions {
    * such topic.
    */
   topicById(topicId: Uuid): HostedTopic | undefined {
-    return this.#topics.byId(topicId) ?? elsewhere(this.#cluster.topicsById.get(topicId));
+    return this.#topics.byId(topicId) ?? remoteTopic(this.#cluster.topicsById.get(topicId));
   }
 
   /** The topics that have at least one partition on this broker. */
@@ -186,12 +186,12 @@ export class ReplicaManager implements LedPartitions {
    */
   isServed(topicId: Uuid, partitionIndex: number): boolean {
     if (this.#topics.isDeferred(topicId, partitionIndex)) return true;
-    return this.partitionById(topicId, partitionIndex)?.refusal(-1) === null;
+    return this.partitionById(topicId, partitionIndex)?.rejection(-1) === null;
   }
 
   /** Returns the partition with this topic id if this broker is its leader and its log is open. */
   partitionById(topicId: Uuid, partitionIndex: number): Partition | undefined {
-    return onlineOf(this.#topics.get(topicId, partitionIndex));
+    return leaderOf(this.#topics.get(topicId, partitionIndex));
   }
 
   /**
@@ -265,8 +265,8 @@ export class ReplicaManager implements LedPartitions {
    * Returns the log end of each requested partition whose log is open here (rule
    * `best-log-election`).
    */
-  logEnds(asked: readonly AskedLog[]): LogEnd[] {
-    return asked.flatMap((log) => {
+  logEnds(requested: readonly TopicIdPartition[]): LogEnd[] {
+    return requested.flatMap((log) => {
       const replica = this.replica(log.topicId, log.partitionIndex);
       return replica === undefined ? [] : [logEndOf(log, replica.log)];
     });
@@ -276,21 +276,21 @@ export class ReplicaManager implements LedPartitions {
    * Called when the leader lease is renewed. Releases the withheld acks and sends the waiting ISR
    * changes.
    */
-  onLease(): void {
-    const heldBack = [...this.#heldBack];
-    this.#heldBack.clear();
-    for (const partition of heldBack) partition.releaseAcks();
-    this.#isrChanges.onLease();
+  onLeaseRenewed(): void {
+    const withheld = [...this.#withheldAcks];
+    this.#withheldAcks.clear();
+    for (const partition of withheld) partition.releaseAcks();
+    this.#isrChanges.onLeaseRenewed();
   }
 
   /**
    * Called when other brokers register, unregister, or are fenced or unfenced. Rechecks waiting
    * acks, and ISRs that may now be able to expand.
    */
-  onBrokers(): void {
-    for (const partition of this.#topics.led()) {
+  onBrokersChanged(): void {
+    for (const partition of this.#topics.leaders()) {
       partition.releaseAcks();
-      if (partition.isr.length < partition.replicas.length) this.#isrChanges.consider(partition);
+      if (partition.isr.length < partition.replicas.length) this.#isrChanges.enqueue(partition);
     }
   }
 
@@ -305,16 +305,17 @@ export class ReplicaManager implements LedPartitions {
    */
   becomeLeader(assignment: LeaderAssignment): Promise<Partition> {
     return this.#changes.run(assignment.topic, assignment.partitionIndex, async () => {
-      await this.#makeWay(assignment);
+      await this.#removeOlderTopic(assignment);
       const hosted = this.#hosted(assignment);
       if (hosted instanceof Partition && hosted.isLeader) {
-        const beginsAnew = hosted.hasLostRecords && assignment.leaderEpoch > hosted.leaderEpoch;
-        if (!beginsAnew) {
+        const needsNewPartition =
+          hosted.hasLostRecords && assignment.leaderEpoch > hosted.leaderEpoch;
+        if (!needsNewPartition) {
           hosted.updateConfig(configOf(assignment));
           hosted.updateLeadership(assignment);
           return hosted;
         }
-        this.#endLed(hosted);
+        this.#stopLeader(hosted);
       }
       if (hosted instanceof FollowedPartition) await this.#unfollow(hosted);
       return await this.#lead(assignment, replicaOf(hosted)?.highWatermark ?? null);
@@ -334,7 +335,7 @@ export class ReplicaManager implements LedPartitions {
     if (this.#isClosed || this.#changes.has(topic, partitionIndex)) return false;
     const isNameFree = (this.#topics.byName(topic)?.topicId ?? topicId) === topicId;
     if (!isNameFree || this.#hosted(assignment) !== undefined) return false;
-    const create = this.#logs.creatorOf(assignment);
+    const create = this.#logs.syncLogFactory(assignment);
     if (create === null) return false;
     this.#topics.defer(assignment, () => this.#leadWith(create(config), assignment, 0));
     return true;
@@ -344,8 +345,8 @@ export class ReplicaManager implements LedPartitions {
    * Creates the deferred partitions that have not been looked up yet, yielding to the event loop in
    * between.
    */
-  makeDeferred(): Promise<void> {
-    return this.#topics.makeDeferred(new TimeSlice(this.#clock));
+  createDeferred(): Promise<void> {
+    return this.#topics.createDeferred(new TimeSlice(this.#clock));
   }
 
   /**
@@ -358,7 +359,7 @@ export class ReplicaManager implements LedPartitions {
     // During shutdown, leadership moves to other brokers and there is no need to follow them.
     if (this.#isClosed) return Promise.resolve();
     return this.#changes.run(topic, partitionIndex, async () => {
-      await this.#makeWay(assignment);
+      await this.#removeOlderTopic(assignment);
       const hosted = replicaOf(this.#hosted(assignment));
       if (hosted instanceof FollowedPartition) {
         if (hosted.leaderId === leaderId && hosted.leaderEpoch === leaderEpoch) {
@@ -367,7 +368,7 @@ export class ReplicaManager implements LedPartitions {
         }
         await this.#unfollow(hosted);
       }
-      if (hosted instanceof Partition) this.#endLed(hosted);
+      if (hosted instanceof Partition) this.#stopLeader(hosted);
       await this.#follow(assignment, hosted?.highWatermark ?? null);
     });
   }
@@ -377,10 +378,10 @@ export class ReplicaManager implements LedPartitions {
    * reassigned. The partition disappears synchronously, and requests waiting on it fail.
    */
   remove(topic: string, partitionIndex: number): Promise<void> {
-    this.#forget(topic, partitionIndex);
+    this.#removeReplica(topic, partitionIndex);
     return this.#changes.run(topic, partitionIndex, async () => {
       // Remove it again: an earlier queued change may have opened it since the call.
-      this.#forget(topic, partitionIndex);
+      this.#removeReplica(topic, partitionIndex);
       await this.#logs.deleteLog(topic, partitionIndex);
     });
   }
@@ -412,11 +413,11 @@ export class ReplicaManager implements LedPartitions {
   }
 
   /** Applies a changed topic config to all local replicas of the topic. */
-  updateConfig(topic: string, settings: AssignedSettings): void {
+  updateConfig(topic: string, config: AssignedConfig): void {
     const partitions = this.#topics.byName(topic)?.partitions.values() ?? [];
     for (const partition of partitions) {
-      if (partition instanceof FollowedPartition) partition.updateConfig(settings.config);
-      onlineOf(partition)?.updateConfig(configOf(settings));
+      if (partition instanceof FollowedPartition) partition.updateConfig(config.config);
+      leaderOf(partition)?.updateConfig(configOf(config));
     }
   }
 
@@ -433,7 +434,7 @@ export class ReplicaManager implements LedPartitions {
     const ends: Promise<void>[] = [];
     for (const topic of this.topics) {
       for (const partition of topic.partitions.values()) {
-        onlineOf(partition)?.resign();
+        leaderOf(partition)?.resign();
         if (partition instanceof FollowedPartition) ends.push(this.#unfollow(partition));
       }
     }
@@ -443,17 +444,21 @@ export class ReplicaManager implements LedPartitions {
   }
 
   /** Removes an older topic that has the same name but a different id. */
-  async #makeWay({ topic, topicId, partitionIndex }: ReplicaAssignment): Promise<void> {
-    refuseFormer(this.#cluster, { topic, topicId });
+  async #removeOlderTopic({ topic, topicId, partitionIndex }: ReplicaAssignment): Promise<void> {
+    checkTopicNotRecreated(this.#cluster, { topic, topicId });
     const present = this.#topics.byName(topic);
     if (present === undefined || present.topicId === topicId) return;
-    this.#forgetTopic(present);
+    this.#removeTopic(present);
     await this.#logs.deleteLog(topic, partitionIndex);
   }
 
-  async #lead(assignment: LeaderAssignment, knownMark: number | null): Promise<Partition> {
+  async #lead(assignment: LeaderAssignment, knownHighWatermark: number | null): Promise<Partition> {
     const log = await this.#openLog(assignment);
-    return this.#leadWith(log, assignment, knownMark ?? this.#checkpointed(assignment));
+    return this.#leadWith(
+      log,
+      assignment,
+      knownHighWatermark ?? this.#checkpointedHighWatermark(assignment),
+    );
   }
 
   #leadWith(log: PartitionLog, assignment: LeaderAssignment, highWatermark: number): Partition {
@@ -466,9 +471,9 @@ export class ReplicaManager implements LedPartitions {
     return partition;
   }
 
-  async #follow(assignment: FollowerAssignment, knownMark: number | null): Promise<void> {
+  async #follow(assignment: FollowerAssignment, knownHighWatermark: number | null): Promise<void> {
     const log = await this.#openLog(assignment);
-    const highWatermark = knownMark ?? this.#checkpointed(assignment);
+    const highWatermark = knownHighWatermark ?? this.#checkpointedHighWatermark(assignment);
     const followed = new FollowedPartition(log, assignment, highWatermark, {
       logger: this.#logger,
       logStarts: this.#logStarts,
@@ -495,7 +500,7 @@ export class ReplicaManager implements LedPartitions {
    * Returns the checkpointed high watermark. Call it after opening the log, which discards the
    * checkpoint of an older topic with the same name.
    */
-  #checkpointed({ topic, partitionIndex }: ReplicaAssignment): number {
+  #checkpointedHighWatermark({ topic, partitionIndex }: ReplicaAssignment): number {
     return this.#logs.checkpointedHighWatermark(topic, partitionIndex) ?? 0;
   }
 
@@ -504,7 +509,7 @@ export class ReplicaManager implements LedPartitions {
     try {
       return await this.#logs
         .openLog(assignment, assignment.config)
-        .finally(() => refuseFormer(this.#cluster, assignment));
+        .finally(() => checkTopicNotRecreated(this.#cluster, assignment));
     } catch (error) {
       if (isStorageError(error)) {
         this.#logger.error({ topic, partitionIndex, err: error }, "partition is offline");
@@ -515,41 +520,41 @@ export class ReplicaManager implements LedPartitions {
   }
 
   /** Checks for lagging followers every replica.lag.time.max.ms / 2. */
-  #watchLag(): void {
+  #scheduleLagCheck(): void {
     const lagMaxMs = this.#replication.lagMaxMs();
     if (lagMaxMs === Infinity) return;
     this.#timers.after(lagMaxMs / 2, () => {
-      for (const partition of this.#topics.led()) {
-        if (partition.isr.length > 1) this.#isrChanges.consider(partition);
+      for (const partition of this.#topics.leaders()) {
+        if (partition.isr.length > 1) this.#isrChanges.enqueue(partition);
       }
-      this.#watchLag();
+      this.#scheduleLagCheck();
     });
   }
 
-  #hosted({ topicId, partitionIndex }: AskedLog): HostedPartition | undefined {
+  #hosted({ topicId, partitionIndex }: TopicIdPartition): HostedPartition | undefined {
     return this.#topics.get(topicId, partitionIndex);
   }
 
-  #forgetTopic(topic: HostedTopic): void {
+  #removeTopic(topic: HostedTopic): void {
     for (const partitionIndex of [...topic.partitions.keys()]) {
-      this.#forget(topic.name, partitionIndex);
+      this.#removeReplica(topic.name, partitionIndex);
     }
   }
 
-  #forget(name: string, partitionIndex: number): void {
+  #removeReplica(name: string, partitionIndex: number): void {
     const partition = this.#topics.delete(name, partitionIndex);
     if (partition instanceof FollowedPartition) void this.#unfollow(partition);
-    const online = onlineOf(partition);
-    if (online !== undefined) this.#endLed(online);
+    const leader = leaderOf(partition);
+    if (leader !== undefined) this.#stopLeader(leader);
   }
 
   /**
    * Resigns a leader partition. Call it after removing the partition, so that the requests it wakes
    * find it gone.
    */
-  #endLed(partition: Partition): void {
+  #stopLeader(partition: Partition): void {
     addTraffic(this.#pastTraffic, partition.traffic);
-    this.#heldBack.delete(partition);
+    this.#withheldAcks.delete(partition);
     partition.resign();
   }
 }

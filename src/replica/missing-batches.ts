@@ -3,9 +3,9 @@ import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import { ProtobufError, ProtobufReader, ProtobufWriter } from "../rpc/protobuf.ts";
 import type { LogReadResult } from "../storage/segment/log-config.ts";
 import type { FetchedBatches, MissingRange } from "../storage/cleaner/segment-repair.ts";
-import type { AskedLog } from "./partition/log-ends.ts";
+import type { TopicIdPartition } from "./partition/log-ends.ts";
 import type { PartitionLog } from "./partition/partition-log.ts";
-import { batchesOf } from "./partition/replicated-batches.ts";
+import { parseReplicatedBatches } from "./partition/replicated-batches.ts";
 
 // The MissingBatches RPC, with which a replica fetches good copies of corrupt batches from another
 // replica (rule `repair-from-replica`, decision 0014).
@@ -14,14 +14,14 @@ import { batchesOf } from "./partition/replicated-batches.ts";
 export const MISSING_BATCHES_SERVICE = "holdfast.Replication/MissingBatches";
 
 /** A request for the batches in a corrupt range of the requester's log. */
-export interface AskedBatches extends AskedLog {
+export interface MissingBatchesRequest extends TopicIdPartition {
   readonly range: MissingRange;
   /** The offset within `range` to start reading at. */
   readonly offset: number;
 }
 
 /** Soft limit on the record bytes in one response. A single batch may exceed it. */
-const ANSWER_BYTES = 1024 * 1024;
+const MAX_RESPONSE_BYTES = 1024 * 1024;
 
 /**
  * Serves a MissingBatches request from the local log. Returns null if this log does not match the
@@ -29,20 +29,24 @@ const ANSWER_BYTES = 1024 * 1024;
  */
 export async function readMissing(
   log: PartitionLog,
-  { range, offset }: AskedBatches,
+  { range, offset }: MissingBatchesRequest,
 ): Promise<LogReadResult | null> {
   const { anchor, endOffset } = range;
   if (log.logEndOffset <= anchor.offset) return null;
   if (log.leaderEpochAt(anchor.offset) !== anchor.leaderEpoch) return null;
   try {
-    return await log.read({ offset, endOffset, maxBytes: ANSWER_BYTES, minOneBatch: true });
+    return await log.read({ offset, endOffset, maxBytes: MAX_RESPONSE_BYTES, minOneBatch: true });
   } catch (error) {
     if (error instanceof KafkaError) return null;
     throw error;
   }
 }
 
-export function encodeAskedBatches({ range, offset, ...log }: AskedBatches): Buffer {
+export function encodeMissingBatchesRequest({
+  range,
+  offset,
+  ...log
+}: MissingBatchesRequest): Buffer {
   const writer = new ProtobufWriter();
   writer.bytes(1, uuidToBytes(log.topicId));
   writer.uint(2, log.partitionIndex);
@@ -54,7 +58,7 @@ export function encodeAskedBatches({ range, offset, ...log }: AskedBatches): Buf
 }
 
 /** Decodes a MissingBatches request. Throws ProtobufError. */
-export function decodeAskedBatches(bytes: Buffer): AskedBatches {
+export function decodeMissingBatchesRequest(bytes: Buffer): MissingBatchesRequest {
   const reader = new ProtobufReader(bytes);
   const topicId = reader.bytes(1);
   if (topicId.length !== 16) throw new ProtobufError("a topic id has sixteen bytes");
@@ -82,6 +86,8 @@ export function encodeFetchedBatches(found: FetchedBatches | null): Buffer {
 export function decodeFetchedBatches(bytes: Buffer, offset: number): FetchedBatches | null {
   const reader = new ProtobufReader(bytes);
   const records = reader.bytes(2);
-  const batches = reader.bool(1) ? batchesOf(records, { leaderEpoch: Infinity }) : null;
+  const batches = reader.bool(1)
+    ? parseReplicatedBatches(records, { leaderEpoch: Infinity })
+    : null;
   return batches && { records, nextOffset: batches.at(-1)?.nextOffset ?? offset };
 }

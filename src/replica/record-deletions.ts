@@ -40,25 +40,25 @@ export class RecordDeletions {
     timeoutMs: number,
   ): Promise<DeletionOutcome> {
     const { logStarts, deadlines, logger } = this.#dependencies;
-    const startOffset = startAfter(partition, offset);
+    const startOffset = newLogStartOffset(partition, offset);
     const advanced = logStarts.advance(partition.log, startOffset);
-    partition.tellFollowers();
+    partition.notifyFollowers();
     await advanced;
     const { topic, partitionIndex } = partition;
     logger.info({ topic, partitionIndex, startOffset }, "records were deleted by a client");
     const acks = new AckGroup();
     const ack = acks.add(partition, startOffset, "deletion");
     await acks.wait(deadlines, timeoutMs);
-    const isTimedOut = ack.refusal?.errorName === "REQUEST_TIMED_OUT";
-    if (ack.refusal !== null && !isTimedOut) throw ack.refusal;
+    const isTimedOut = ack.rejection?.errorName === "REQUEST_TIMED_OUT";
+    if (ack.rejection !== null && !isTimedOut) throw ack.rejection;
     return { lowWatermark: partition.lowWatermark, isTimedOut };
   }
 }
 
 /** Validates a DeleteRecords offset and returns the new log start offset. Throws KafkaError. */
-function startAfter(partition: Partition, offset: number): number {
-  const refusal = partition.refusal(-1);
-  if (refusal !== null) throw new KafkaError(refusal);
+function newLogStartOffset(partition: Partition, offset: number): number {
+  const rejection = partition.rejection(-1);
+  if (rejection !== null) throw new KafkaError(rejection);
   if (!partition.config.log.cleanupPolicy.deletes) {
     throw new KafkaError("POLICY_VIOLATION", "the topic's cleanup.policy has no delete");
   }
@@ -66,7 +66,7 @@ function startAfter(partition: Partition, offset: number): number {
   // Uncommitted records must not be deleted (invariant `delete-only-committed`).
   if (offset < -1 || offset > highWatermark) {
     const range = `0 to ${highWatermark}`;
-    throw new KafkaError(partition.beyondEnd, `offset ${offset} is not within ${range}`);
+    throw new KafkaError(partition.beyondEndError, `offset ${offset} is not within ${range}`);
   }
   return offset === -1 ? highWatermark : offset;
 }

@@ -3,13 +3,13 @@ import { type Disk, DiskError } from "../base/disk.ts";
 import type { Logger } from "../base/logger.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import type { Log } from "../storage/log/log.ts";
-import { isOutrun } from "../storage/cleaner/log-cleaner.ts";
+import { isCleaningInterrupted } from "../storage/cleaner/log-cleaner.ts";
 import type { LogManager, PartitionId } from "../storage/manager/log-manager.ts";
 import { repairLog } from "../storage/cleaner/log-repair.ts";
-import type { DamagedStretch } from "../storage/segment/corruption.ts";
+import type { CorruptRange } from "../storage/segment/corruption.ts";
 import type { FetchedBatches, FetchMissing } from "../storage/cleaner/segment-repair.ts";
 import type { ReplicaManager } from "./manager.ts";
-import type { AskedBatches } from "./missing-batches.ts";
+import type { MissingBatchesRequest } from "./missing-batches.ts";
 import { Partition } from "./partition/partition.ts";
 
 /** The operations on other brokers that a log repair needs. */
@@ -23,7 +23,7 @@ export interface RepairPeers {
    * Fetches batches from another replica. Resolves with null if it does not have them or does not
    * respond.
    */
-  fetch(brokerId: number, asked: AskedBatches): Promise<FetchedBatches | null>;
+  fetch(brokerId: number, request: MissingBatchesRequest): Promise<FetchedBatches | null>;
   /**
    * Asks the controller to move leadership to another replica that has all committed records.
    * Resolves with false if there is none or the outcome is unknown.
@@ -34,27 +34,27 @@ export interface RepairPeers {
 /** The broker services that Repairs uses. */
 export interface RepairsDependencies {
   readonly replicas: Pick<ReplicaManager, "replica">;
-  readonly logs: Pick<LogManager, "log" | "setDamageListener">;
+  readonly logs: Pick<LogManager, "log" | "setCorruptionListener">;
   readonly peers: RepairPeers;
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-interface DamagedLog {
+interface CorruptLog {
   readonly id: PartitionId;
   timer: Timer | null;
   backoffMs: number;
   hasResigned: boolean;
   /** The log and its corrupt ranges as of the last repair attempt. */
-  known: { readonly log: Log; readonly damage: readonly DamagedStretch[] } | null;
+  known: { readonly log: Log; readonly corruptRanges: readonly CorruptRange[] } | null;
 }
 
 /**
  * Delay before the first repair attempt. It gives the partition time to come online and readers
  * time to find more corruption.
  */
-const FIRST_MS = 100;
+const INITIAL_DELAY_MS = 100;
 const MAX_BACKOFF_MS = 30_000;
 
 /**
@@ -65,101 +65,110 @@ const MAX_BACKOFF_MS = 30_000;
 export class Repairs {
   readonly #dependencies: RepairsDependencies;
   /** The corrupt logs, keyed by topic id and partition index. */
-  readonly #damaged = new Map<string, DamagedLog>();
-  readonly #rounds = new Set<Promise<void>>();
+  readonly #corruptLogs = new Map<string, CorruptLog>();
+  readonly #attempts = new Set<Promise<void>>();
   #isClosed = false;
 
   constructor(dependencies: RepairsDependencies) {
     this.#dependencies = dependencies;
-    dependencies.logs.setDamageListener((id) => this.#onDamage(id));
+    dependencies.logs.setCorruptionListener((id) => this.#onCorruption(id));
   }
 
   /**
    * Retries repairs early, because another replica may now be able to supply the batches or take
    * over leadership. `filter` selects the partitions; the default is all.
    */
-  retry(isMeant: (id: PartitionId) => boolean = () => true): void {
-    for (const damaged of this.#damaged.values()) {
+  retry(filter: (id: PartitionId) => boolean = () => true): void {
+    for (const corrupt of this.#corruptLogs.values()) {
       // Do not postpone an attempt that is already due soon.
-      const isLate = damaged.timer !== null && damaged.backoffMs > FIRST_MS;
-      if (isLate && isMeant(damaged.id)) this.#lookAfter(damaged, FIRST_MS);
+      const isBackingOff = corrupt.timer !== null && corrupt.backoffMs > INITIAL_DELAY_MS;
+      if (isBackingOff && filter(corrupt.id)) this.#scheduleAttempt(corrupt, INITIAL_DELAY_MS);
     }
   }
 
   /** Stops repairing, and resolves when the running attempts have finished. Idempotent. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    for (const { timer } of this.#damaged.values()) timer?.cancel();
-    this.#damaged.clear();
-    await Promise.all(this.#rounds);
+    for (const { timer } of this.#corruptLogs.values()) timer?.cancel();
+    this.#corruptLogs.clear();
+    await Promise.all(this.#attempts);
   }
 
-  #onDamage(id: PartitionId): void {
+  #onCorruption(id: PartitionId): void {
     const log = this.#dependencies.logs.log(id.topic, id.partitionIndex);
     // The log is undefined while it is being opened. Its corruption is reported again once it is
     // open.
     if (this.#isClosed || log === undefined) return;
     log.awaitsRepair = true;
     const key = `${id.topicId}-${id.partitionIndex}`;
-    const known = this.#damaged.get(key);
+    const known = this.#corruptLogs.get(key);
     if (known === undefined) {
-      const damaged = { id, timer: null, backoffMs: FIRST_MS, hasResigned: false, known: null };
-      this.#damaged.set(key, damaged);
-      this.#lookAfter(damaged, FIRST_MS);
+      const corrupt = {
+        id,
+        timer: null,
+        backoffMs: INITIAL_DELAY_MS,
+        hasResigned: false,
+        known: null,
+      };
+      this.#corruptLogs.set(key, corrupt);
+      this.#scheduleAttempt(corrupt, INITIAL_DELAY_MS);
     } else if (known.timer !== null) {
-      this.#lookAfter(known, FIRST_MS);
+      this.#scheduleAttempt(known, INITIAL_DELAY_MS);
     }
   }
 
-  #lookAfter(damaged: DamagedLog, delayMs: number): void {
+  #scheduleAttempt(corrupt: CorruptLog, delayMs: number): void {
     if (this.#isClosed) return;
-    damaged.timer?.cancel();
-    damaged.backoffMs = delayMs;
-    damaged.timer = this.#dependencies.clock.after(delayMs, () => {
-      damaged.timer = null;
-      const round = this.#look(damaged).finally(() => this.#rounds.delete(round));
-      this.#rounds.add(round);
+    corrupt.timer?.cancel();
+    corrupt.backoffMs = delayMs;
+    corrupt.timer = this.#dependencies.clock.after(delayMs, () => {
+      corrupt.timer = null;
+      const attempt = this.#attempt(corrupt).finally(() => this.#attempts.delete(attempt));
+      this.#attempts.add(attempt);
     });
   }
 
-  async #look(damaged: DamagedLog): Promise<void> {
-    const { id, backoffMs } = damaged;
-    const log = await this.#damagedLog(damaged);
+  async #attempt(corrupt: CorruptLog): Promise<void> {
+    const { id, backoffMs } = corrupt;
+    const log = await this.#logToRepair(corrupt);
     if (this.#isClosed) return;
     if (log === null) {
-      this.#damaged.delete(`${id.topicId}-${id.partitionIndex}`);
+      this.#corruptLogs.delete(`${id.topicId}-${id.partitionIndex}`);
       return;
     }
     const others = this.#dependencies.peers.othersOf(id);
     if (others === null) {
-      this.#lookAfter(damaged, FIRST_MS);
+      this.#scheduleAttempt(corrupt, INITIAL_DELAY_MS);
       return;
     }
-    const damage = log.damage.length;
-    await this.#maybeResign(damaged);
+    const corruptCount = log.corruptRanges.length;
+    await this.#maybeResign(corrupt);
     await this.#repair(id, log, others);
     // Every replica has been tried, so readers of the remaining corrupt ranges now get a corruption
     // error.
     log.awaitsRepair = false;
-    const hasHelped = log.damage.length < damage;
-    this.#lookAfter(damaged, hasHelped ? FIRST_MS : Math.min(2 * backoffMs, MAX_BACKOFF_MS));
+    const madeProgress = log.corruptRanges.length < corruptCount;
+    this.#scheduleAttempt(
+      corrupt,
+      madeProgress ? INITIAL_DELAY_MS : Math.min(2 * backoffMs, MAX_BACKOFF_MS),
+    );
   }
 
   /**
    * Returns the log if it still needs repair. Returns null if it is intact, has failed, or is no
    * longer hosted here; reopening it would find the corruption again.
    */
-  async #damagedLog(damaged: DamagedLog): Promise<Log | null> {
+  async #logToRepair(corrupt: CorruptLog): Promise<Log | null> {
     const { logs, replicas } = this.#dependencies;
-    const { id, known } = damaged;
+    const { id, known } = corrupt;
     const log = logs.log(id.topic, id.partitionIndex);
     const replica = replicas.replica(id.topicId, id.partitionIndex);
     if (log === undefined || replica === undefined) return null;
     // The log has moved to another directory, and the corruption was copied with it.
-    if (known !== null && known.log !== log) await readAgain(log, known.damage);
-    const { damage, failure } = log;
-    damaged.known = { log, damage };
-    if (failure === null && damage.length > 0) return log;
+    if (known !== null && known.log !== log) await rediscoverCorruption(log, known.corruptRanges);
+    const { corruptRanges, failure } = log;
+    corrupt.known = { log, corruptRanges };
+    if (failure === null && corruptRanges.length > 0) return log;
     // No repair is pending any more. A log that failed on a full disk may recover, and must not
     // keep readers waiting.
     log.awaitsRepair = false;
@@ -170,15 +179,15 @@ export class Repairs {
    * Hands over leadership, at most once until the log is repaired. The new leader may have
    * corruption too and hand it back.
    */
-  async #maybeResign(damaged: DamagedLog): Promise<void> {
+  async #maybeResign(corrupt: CorruptLog): Promise<void> {
     const { replicas, peers, logger } = this.#dependencies;
-    const { topic, topicId, partitionIndex } = damaged.id;
+    const { topic, topicId, partitionIndex } = corrupt.id;
     const replica = replicas.replica(topicId, partitionIndex);
-    if (damaged.hasResigned || !(replica instanceof Partition) || !replica.isLeader) return;
-    damaged.hasResigned = await peers.resign(damaged.id);
-    if (!damaged.hasResigned) return;
-    const facts = { topic, partitionIndex, leaderEpoch: replica.leaderEpoch };
-    logger.warn(facts, "gave up leadership: the log is damaged, and another replica can lead");
+    if (corrupt.hasResigned || !(replica instanceof Partition) || !replica.isLeader) return;
+    corrupt.hasResigned = await peers.resign(corrupt.id);
+    if (!corrupt.hasResigned) return;
+    const fields = { topic, partitionIndex, leaderEpoch: replica.leaderEpoch };
+    logger.warn(fields, "gave up leadership: the log is damaged, and another replica can lead");
   }
 
   async #repair(
@@ -188,17 +197,23 @@ export class Repairs {
   ): Promise<void> {
     const { peers, logger } = this.#dependencies;
     for (const brokerId of others) {
-      if (log.damage.length === 0 || this.#isClosed) return;
+      if (log.corruptRanges.length === 0 || this.#isClosed) return;
       const fetch: FetchMissing = (range, offset) =>
         peers.fetch(brokerId, { topicId, partitionIndex, range, offset });
       try {
         const repaired = await repairLog(this.#dependencies, log, fetch);
         if (repaired.length === 0) continue;
         const offsets = repaired.map(({ offset, endOffset }) => ({ offset, endOffset }));
-        const facts = { topic, partitionIndex, brokerId, offsets, damageLeft: log.damage.length };
-        logger.warn(facts, "damaged batches were repaired from another replica (R10)");
+        const fields = {
+          topic,
+          partitionIndex,
+          brokerId,
+          offsets,
+          damageLeft: log.corruptRanges.length,
+        };
+        logger.warn(fields, "damaged batches were repaired from another replica (R10)");
       } catch (error) {
-        this.#refused(log, error);
+        this.#onRepairFailed(log, error);
         return;
       }
     }
@@ -208,8 +223,9 @@ export class Repairs {
    * Logs a failed repair attempt, which will be retried unless the log itself has failed. Rethrows
    * unexpected errors.
    */
-  #refused(log: Log, error: unknown): void {
-    const isExpected = isOutrun(error) || error instanceof KafkaError || error instanceof DiskError;
+  #onRepairFailed(log: Log, error: unknown): void {
+    const isExpected =
+      isCleaningInterrupted(error) || error instanceof KafkaError || error instanceof DiskError;
     if (!isExpected) throw error;
     const { directory } = log;
     this.#dependencies.logger.warn({ directory, error }, "the log could not be repaired yet");
@@ -217,8 +233,11 @@ export class Repairs {
 }
 
 /** Reads each known corrupt range, so that a newly opened log detects the corruption itself. */
-async function readAgain(log: Log, damage: readonly DamagedStretch[]): Promise<void> {
-  for (const { offset } of damage) {
+async function rediscoverCorruption(
+  log: Log,
+  corruptRanges: readonly CorruptRange[],
+): Promise<void> {
+  for (const { offset } of corruptRanges) {
     const options = { offset, endOffset: log.logEndOffset, maxBytes: 1, minOneBatch: true };
     try {
       (await log.read(options)).release?.();

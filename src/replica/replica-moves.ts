@@ -11,7 +11,7 @@ import { fitsFutureName } from "../storage/format/file-names.ts";
 import type { ReplicaManager } from "./manager.ts";
 import { type Replica, replicaOf } from "./hosted-topic.ts";
 import type { PartitionLog } from "./partition/partition-log.ts";
-import { refusalOf } from "./partition/rejection.ts";
+import { toKafkaError } from "./partition/rejection.ts";
 
 /** The broker services that ReplicaMoves uses. */
 export interface ReplicaMovesDependencies {
@@ -96,8 +96,8 @@ export class ReplicaMoves {
   async #alter(topic: string, partitionIndex: number, path: string): Promise<ErrorName | null> {
     const { logs } = this.#dependencies;
     const key = `${topic}-${partitionIndex}`;
-    const refusal = this.#refusalOf(topic, partitionIndex, path);
-    if (refusal !== null) return refusal;
+    const rejection = this.#validate(topic, partitionIndex, path);
+    if (rejection !== null) return rejection;
     const running = this.#running.get(key);
     if (running?.path === path) return null;
     running?.move.stop();
@@ -118,7 +118,7 @@ export class ReplicaMoves {
       this.#running.set(key, { path, move, done });
       return null;
     } catch (error) {
-      return refusalOf(error).errorName;
+      return toKafkaError(error).errorName;
     }
   }
 
@@ -129,7 +129,7 @@ export class ReplicaMoves {
     return replica ?? replicas.find(hosts, partitionIndex, false);
   }
 
-  #refusalOf(topic: string, partitionIndex: number, path: string): ErrorName | null {
+  #validate(topic: string, partitionIndex: number, path: string): ErrorName | null {
     if (!fitsFutureName(topic, partitionIndex)) return "INVALID_TOPIC_EXCEPTION";
     const target = this.#dependencies.logs.directories.find((each) => each.path === path);
     if (target === undefined) return "LOG_DIR_NOT_FOUND";
@@ -141,18 +141,19 @@ export class ReplicaMoves {
     const id = { topic, topicId, partitionIndex };
     try {
       await move.copy();
-      await this.#whenControlled(id, move);
+      await this.#waitForController(id, move);
       // Copy the records appended in the meantime.
       await move.copy();
       await replicas.replaceLog(id, (replica) => this.#complete(replica, move));
     } catch (error) {
-      const reason = reasonOf(error);
-      const isMeant = this.#isClosed || reason instanceof CopyAbortedError;
-      if (!isMeant) logger.error({ topic, partitionIndex, error: reason }, "a move was given up");
+      const reason = expectedError(error);
+      const isIntended = this.#isClosed || reason instanceof CopyAbortedError;
+      if (!isIntended)
+        logger.error({ topic, partitionIndex, error: reason }, "a move was given up");
     }
     // Clean up the copy, if any is left; the topic may also have been deleted. On shutdown, keep it
     // so that the move restarts.
-    if (!this.#isClosed) await move.giveUp();
+    if (!this.#isClosed) await move.abort();
   }
 
   /**
@@ -160,7 +161,7 @@ export class ReplicaMoves {
    * directory. The controller must approve the new directory while the log is closed, so the log is
    * closed only right after a successful probe.
    */
-  async #whenControlled(id: PartitionId, move: LogMove): Promise<void> {
+  async #waitForController(id: PartitionId, move: LogMove): Promise<void> {
     const { assignDirectory, clock } = this.#dependencies;
     while (move.isWanted) {
       try {
@@ -187,9 +188,9 @@ export class ReplicaMoves {
         assign: (directoryId) => assignDirectory(replica, directoryId),
       });
     } catch (error) {
-      const reason = reasonOf(error);
+      const reason = expectedError(error);
       if (!this.#isClosed) {
-        await move.giveUp();
+        await move.abort();
         logger.error({ topic, partitionIndex, error: reason }, "a move was given up at its end");
       }
       const { directoryId } = move.from;
@@ -202,7 +203,7 @@ export class ReplicaMoves {
  * Returns the error if it is an expected reason for a move to fail. Anything else is a bug and is
  * rethrown.
  */
-function reasonOf(error: unknown): Error {
+function expectedError(error: unknown): Error {
   const isExpected =
     error instanceof KafkaError || error instanceof DiskError || error instanceof CopyAbortedError;
   if (isExpected) return error;

@@ -21,7 +21,7 @@ export interface Replication {
 }
 
 /** The Replication of a single-node cluster, which has no followers and needs no lease. */
-export const ALONE: Replication = {
+export const SINGLE_NODE: Replication = {
   streams: { follow: () => undefined, unfollow: () => undefined },
   alterIsr: () => Promise.reject(new KafkaError("NOT_CONTROLLER")),
   brokers: { brokerEpoch: () => null, isActive: () => false },

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from "../base/clock.ts";
-import { isShortage } from "../base/disk.ts";
+import { isResourceExhausted } from "../base/disk.ts";
 import type { Logger } from "../base/logger.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import type { Leadership } from "./partition/assignments.ts";
@@ -19,7 +19,7 @@ export interface StuckLeadersDependencies {
    * Whether the metadata log cannot be written for lack of disk space, so that this broker no
    * longer learns of leadership changes.
    */
-  readonly isDeaf: () => boolean;
+  readonly hasMetadataLogFailed: () => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -28,30 +28,30 @@ export interface StuckLeadersDependencies {
  * A partition that the controller has assigned this broker to lead, whether its log is open or
  * offline.
  */
-type Led = Partition | (OfflinePartition & { readonly leadership: Leadership });
+type AssignedLeader = Partition | (OfflinePartition & { readonly leadership: Leadership });
 
 /** Tracks a log that is waiting for its disk or cannot be opened. */
-interface Wait {
+interface Stall {
   readonly safeEndOffset: number;
   /**
    * Number of consecutive checks that found no progress. Checks are counted instead of time, so
    * that a paused process is not mistaken for a stalled disk.
    */
-  lookCount: number;
+  checkCount: number;
   resignedMs: number;
 }
 
-const LOOK_MS = 500;
+const CHECK_INTERVAL_MS = 500;
 /**
  * Number of checks without progress after which the disk counts as stalled. That is three seconds,
  * the same as for the Raft leader.
  */
-const MAX_LOOKS = 6;
+const MAX_STALLED_CHECKS = 6;
 /**
  * Min time between resignations of one partition. If leadership returns sooner, the other replicas
  * are no better off.
  */
-const AGAIN_MS = 30_000;
+const RESIGN_BACKOFF_MS = 30_000;
 /** Max partitions per AlterPartition request. The rest wait for the next request. */
 const MAX_CHANGES = 1_000;
 
@@ -70,19 +70,19 @@ const MAX_CHANGES = 1_000;
 export class StuckLeaders {
   readonly #dependencies: StuckLeadersDependencies;
   readonly #nodeId: number;
-  readonly #waits = new WeakMap<PartitionLog | OfflinePartition, Wait>();
+  readonly #stalls = new WeakMap<PartitionLog | OfflinePartition, Stall>();
   /**
    * Total resignations requested. Used to rotate through the partitions when they do not all fit in
    * one request.
    */
-  #askedCount = 0;
+  #requestedCount = 0;
   #timer: Timer;
   #isClosed = false;
 
   constructor(dependencies: StuckLeadersDependencies, nodeId: number) {
     this.#dependencies = dependencies;
     this.#nodeId = nodeId;
-    this.#timer = this.#lookLater();
+    this.#timer = this.#scheduleCheck();
   }
 
   /** Stops the periodic checks. Idempotent. */
@@ -91,75 +91,80 @@ export class StuckLeaders {
     this.#timer.cancel();
   }
 
-  #lookLater(): Timer {
-    return this.#dependencies.clock.after(LOOK_MS, () => void this.#look());
+  #scheduleCheck(): Timer {
+    return this.#dependencies.clock.after(CHECK_INTERVAL_MS, () => void this.#check());
   }
 
   /**
    * Finds the stuck partitions and asks the controller to move their leadership. The next check is
    * scheduled only after the request completes.
    */
-  async #look(): Promise<void> {
-    const stuck: Led[] = [];
+  async #check(): Promise<void> {
+    const stuck: AssignedLeader[] = [];
     for (const { partitions } of this.#dependencies.replicas.topics) {
       for (const partition of partitions.values()) {
-        if (isLedForOthers(partition) && this.#isStuck(partition)) stuck.push(partition);
+        if (isReplicatedLeader(partition) && this.#isStuck(partition)) stuck.push(partition);
       }
     }
-    const later = stuck.splice(0, this.#askedCount % Math.max(stuck.length, 1));
-    const asked = [...stuck, ...later].slice(0, MAX_CHANGES);
-    this.#askedCount += asked.length;
-    if (asked.length > 0) await this.#resign(asked);
-    if (!this.#isClosed) this.#timer = this.#lookLater();
+    const later = stuck.splice(0, this.#requestedCount % Math.max(stuck.length, 1));
+    const requested = [...stuck, ...later].slice(0, MAX_CHANGES);
+    this.#requestedCount += requested.length;
+    if (requested.length > 0) await this.#resign(requested);
+    if (!this.#isClosed) this.#timer = this.#scheduleCheck();
   }
 
-  #isStuck(partition: Led): boolean {
+  #isStuck(partition: AssignedLeader): boolean {
     const { log, hasLostRecords } = partition;
-    if (log === null) return this.#mayResign(this.#waitOf(partition, 0));
+    if (log === null) return this.#mayResign(this.#stallOf(partition, 0));
     const { failure, safeEndOffset, logEndOffset } = log;
     if (failure === null && hasLostRecords) return true;
-    const isDeaf = this.#dependencies.isDeaf();
-    if (failure === null && safeEndOffset >= logEndOffset && !isDeaf) {
-      this.#waits.delete(log);
+    const hasMetadataLogFailed = this.#dependencies.hasMetadataLogFailed();
+    if (failure === null && safeEndOffset >= logEndOffset && !hasMetadataLogFailed) {
+      this.#stalls.delete(log);
       return false;
     }
-    const wait = this.#waitOf(log, safeEndOffset);
-    wait.lookCount += 1;
-    if (!this.#mayResign(wait)) return false;
+    const stall = this.#stallOf(log, safeEndOffset);
+    stall.checkCount += 1;
+    if (!this.#mayResign(stall)) return false;
     // Other disk failures are reported in broker heartbeats instead, so that the controller treats
     // unsynced data as lost (rule `fsync-failure-is-final`).
-    return failure === null ? isDeaf || wait.lookCount > MAX_LOOKS : isShortage(failure);
+    return failure === null
+      ? hasMetadataLogFailed || stall.checkCount > MAX_STALLED_CHECKS
+      : isResourceExhausted(failure);
   }
 
-  #waitOf(log: PartitionLog | OfflinePartition, safeEndOffset: number): Wait {
-    let wait = this.#waits.get(log);
-    if (wait?.safeEndOffset !== safeEndOffset) {
-      wait = { safeEndOffset, lookCount: 0, resignedMs: -Infinity };
-      this.#waits.set(log, wait);
+  #stallOf(log: PartitionLog | OfflinePartition, safeEndOffset: number): Stall {
+    let stall = this.#stalls.get(log);
+    if (stall?.safeEndOffset !== safeEndOffset) {
+      stall = { safeEndOffset, checkCount: 0, resignedMs: -Infinity };
+      this.#stalls.set(log, stall);
     }
-    return wait;
+    return stall;
   }
 
-  #mayResign({ resignedMs }: Wait): boolean {
-    return this.#dependencies.clock.nowMs() - resignedMs >= AGAIN_MS;
+  #mayResign({ resignedMs }: Stall): boolean {
+    return this.#dependencies.clock.nowMs() - resignedMs >= RESIGN_BACKOFF_MS;
   }
 
-  async #resign(partitions: readonly Led[]): Promise<void> {
+  async #resign(partitions: readonly AssignedLeader[]): Promise<void> {
     const { replication, clock, logger } = this.#dependencies;
     try {
-      const asked = partitions.map((led) => ({ led, change: this.#withoutThis(led) }));
-      const outcomes = await replication.alterIsr(asked.map(({ change }) => change));
-      for (const [index, { led, change }] of asked.entries()) {
+      const requested = partitions.map((partition) => ({
+        led: partition,
+        change: this.#isrWithoutSelf(partition),
+      }));
+      const outcomes = await replication.alterIsr(requested.map(({ change }) => change));
+      for (const [index, { led: partition, change }] of requested.entries()) {
         // Any other result means that no other replica can take over now, or that the ISR has just
         // changed.
         if (outcomes[index] !== "NEW_LEADER_ELECTED") continue;
-        const { topic, partitionIndex, log } = led;
+        const { topic, partitionIndex, log } = partition;
         const { leaderEpoch } = change.proposal;
-        const wait = this.#waits.get(log ?? led);
-        if (wait !== undefined) wait.resignedMs = clock.nowMs();
+        const stall = this.#stalls.get(log ?? partition);
+        if (stall !== undefined) stall.resignedMs = clock.nowMs();
         logger.warn(
           { topic, partitionIndex, leaderEpoch },
-          `gave up leadership: ${whyOf(led, this.#dependencies.isDeaf())}`,
+          `gave up leadership: ${resignationReason(partition, this.#dependencies.hasMetadataLogFailed())}`,
         );
       }
     } catch (error) {
@@ -168,7 +173,12 @@ export class StuckLeaders {
     }
   }
 
-  #withoutThis({ topicId, partitionIndex, leadership, hasLostRecords }: Led): IsrChange {
+  #isrWithoutSelf({
+    topicId,
+    partitionIndex,
+    leadership,
+    hasLostRecords,
+  }: AssignedLeader): IsrChange {
     const { leaderEpoch, partitionEpoch, isr } = leadership;
     const { brokers } = this.#dependencies.replication;
     const members = isr.flatMap((brokerId) => {
@@ -180,14 +190,17 @@ export class StuckLeaders {
   }
 }
 
-function isLedForOthers(hosted: HostedPartition): hosted is Led {
+function isReplicatedLeader(hosted: HostedPartition): hosted is AssignedLeader {
   if (hosted instanceof FollowedPartition) return false;
   return hosted.leadership !== null && hosted.leadership.replicas.length > 1;
 }
 
-function whyOf({ log, hasLostRecords }: Led, isDeaf: boolean): string {
+function resignationReason(
+  { log, hasLostRecords }: AssignedLeader,
+  hasMetadataLogFailed: boolean,
+): string {
   if (log === null) return "the log cannot be opened, and another replica can lead";
   if (hasLostRecords) return "the disk was full, and records that followers may have are gone";
-  const isFull = isDeaf || log.failure !== null;
+  const isFull = hasMetadataLogFailed || log.failure !== null;
   return `the disk ${isFull ? "takes nothing" : "stands still"}, and another replica can lead`;
 }

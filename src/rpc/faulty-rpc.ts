@@ -11,7 +11,7 @@ import {
   type RpcService,
   type RpcStream,
   type RpcStreamListener,
-  UNANSWERED,
+  OPEN_TIMED_OUT,
 } from "../base/rpc.ts";
 import { nodeIdIn } from "./hello.ts";
 
@@ -258,7 +258,7 @@ class CutStream implements RpcStream {
 
   #giveUp(): void {
     this.#inner?.destroy();
-    this.#finish(this.#inner === null ? UNANSWERED : LOST);
+    this.#finish(this.#inner === null ? OPEN_TIMED_OUT : LOST);
   }
 
   #finish(end: RpcEnd | null): void {

@@ -160,7 +160,7 @@ export class GrpcListener implements Listener {
   #accept(
     guest: Guest,
     stream: ServerHttp2Stream,
-    { answer, onStream }: RpcAdmission & { readonly kind: "admitted" },
+    { response, onStream }: RpcAdmission & { readonly kind: "admitted" },
   ): void {
     const { remote, socket } = guest;
     guest.streamCount += 1;
@@ -169,7 +169,7 @@ export class GrpcListener implements Listener {
       guest.streamCount -= 1;
       if (guest.streamCount === 0 && !socket.destroyed) this.#expectStream(guest);
     };
-    const hello = { [HELLO_HEADER]: answer.toString("base64") };
+    const hello = { [HELLO_HEADER]: response.toString("base64") };
     stream.respond({ ...RESPONSE, ...hello }, { waitForTrailers: true });
     stream.once("wantTrailers", () => stream.sendTrailers(statusHeaders(STATUS.ok, "")));
     const call = new GrpcCall(

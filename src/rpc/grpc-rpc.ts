@@ -15,7 +15,7 @@ import {
   type RpcStream,
   type RpcStreamListener,
   type RpcTls,
-  UNANSWERED,
+  OPEN_TIMED_OUT,
 } from "../base/rpc.ts";
 import { GrpcCall } from "./grpc-call.ts";
 import { GrpcListener } from "./grpc-listener.ts";
@@ -73,7 +73,7 @@ export class GrpcRpc implements Rpc {
     // Before the session hears of it, which tells its streams only that they are cancelled.
     socket.on("error", (error) => call.abort(endOf(error)));
     const stream = request(socket, this.#tls === null ? "http" : "https", service, opening);
-    const openTimer = this.#clock.after(OPEN_TIMEOUT_MS, () => call.abort(UNANSWERED));
+    const openTimer = this.#clock.after(OPEN_TIMEOUT_MS, () => call.abort(OPEN_TIMED_OUT));
     const onOver = (): void => {
       openTimer.cancel();
       socket.destroy();

@@ -12,7 +12,7 @@ export function answering(
     if (verdict.kind === "stranger") return { kind: "rejected", message: verdict.message };
     return {
       kind: "admitted",
-      answer: encodeHello(hello()),
+      response: encodeHello(hello()),
       onStream: (stream) => ({
         onMessage: (question) => {
           const send = async (): Promise<void> => {

@@ -7,11 +7,11 @@ import {
   parseIpOverrides,
 } from "./config/connection-limits.ts";
 import type { BrokerConfig } from "./config/keys.ts";
-import { isLoneNode } from "./config/quorum.ts";
+import { isSingleNodeCluster } from "./config/quorum.ts";
 import { peerTlsOf } from "./config/tls.ts";
 import { listenersOf } from "./config/config.ts";
 import type { GroupCoordinatorOptions } from "./group/coordinator.ts";
-import type { ConfigRules } from "./controller/alter-configs.ts";
+import type { ConfigValidationContext } from "./controller/alter-configs.ts";
 import type { BrokerLifecycleOptions } from "./lifecycle/broker-lifecycle.ts";
 import type { MetadataManagerOptions } from "./lifecycle/metadata-manager.ts";
 import type { NodeMetadataOptions, QuorumOptions } from "./node-metadata.ts";
@@ -30,7 +30,7 @@ export function logManagerOptionsOf(config: BrokerConfig): LogManagerOptions {
     logDirs: config["log.dirs"],
     nodeId: config["node.id"],
     clusterId: config["holdfast.cluster.id"],
-    mayMakeClusterId: isLoneNode(config, config.hostName),
+    mayGenerateClusterId: isSingleNodeCluster(config, config.hostName),
     checkpointIntervalMs: config["log.flush.offset.checkpoint.interval.ms"],
     highWatermarkCheckpointIntervalMs:
       config["replica.high.watermark.checkpoint.interval.ms"].value,
@@ -112,7 +112,7 @@ function connectionLimitsOf(config: BrokerConfig, maxOpenFiles: number): Connect
     get maxCreationRate() {
       return config["max.connection.creation.rate"];
     },
-    ofListener: (name) => ({
+    forListener: (name) => ({
       maxConnections: ownLimit(name, "max.connections"),
       maxCreationRate: ownLimit(name, "max.connection.creation.rate"),
     }),
@@ -135,7 +135,7 @@ function lifecycleOptionsOf(config: BrokerConfig, clusterId: string): BrokerLife
 
 export function nodeMetadataOptionsOf(
   config: BrokerConfig,
-  configRules: ConfigRules,
+  configRules: ConfigValidationContext,
   clusterId: string,
 ): NodeMetadataOptions {
   const peers = peerOptionsOf(config);
@@ -171,14 +171,17 @@ function quorumOptionsOf(peers: PeerOptions, config: BrokerConfig): QuorumOption
   };
 }
 
-function metadataOptionsOf(config: BrokerConfig, configRules: ConfigRules): MetadataManagerOptions {
+function metadataOptionsOf(
+  config: BrokerConfig,
+  configRules: ConfigValidationContext,
+): MetadataManagerOptions {
   const { topicConfigs } = configRules;
   return {
     nodeId: config["node.id"],
     configRules,
     sessionTimeoutMs: config["broker.session.timeout.ms"],
-    balance: () => ({
-      isBalanced: config["auto.leader.rebalance.enable"],
+    electionConfig: () => ({
+      isAutoRebalanceEnabled: config["auto.leader.rebalance.enable"],
       balanceIntervalMs: config["leader.imbalance.check.interval.seconds"].value * 1000,
       electionIntervalMs: config["unclean.leader.election.interval.ms"].value,
       recoveryWaitMs: waitOf(config["holdfast.recovery.wait.ms"].value),

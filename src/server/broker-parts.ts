@@ -10,7 +10,7 @@ import type { PublisherDependencies } from "./lifecycle/publisher.ts";
  * Adapts the group coordinator to the metadata publisher, which reports leadership changes of
  * `__consumer_offsets` partitions.
  */
-export function shardsOf(
+export function coordinatorLeadershipListener(
   coordinator: GroupCoordinator,
 ): PublisherDependencies<Partition>["coordinator"] {
   return {
@@ -20,7 +20,7 @@ export function shardsOf(
         coordinator.onLeadership(partitionIndex, leaderEpoch, log);
       };
       // A shard stops when its log fails. Once the disk has recovered, reload it from the log.
-      partition.setHealListener(() => {
+      partition.setRecoveryListener(() => {
         coordinator.onResignation(partitionIndex);
         load();
       });
@@ -31,8 +31,8 @@ export function shardsOf(
 }
 
 /** Returns the highest producer id in any online log, or -1 if there is none. */
-export function greatestProducerId(logs: LogManager): number {
-  let greatest = -1;
-  for (const log of logs.logsOnline()) greatest = Math.max(greatest, log.greatestProducerId);
-  return greatest;
+export function maxProducerId(logs: LogManager): number {
+  let max = -1;
+  for (const log of logs.logsOnline()) max = Math.max(max, log.maxProducerId);
+  return max;
 }

@@ -16,11 +16,11 @@ import {
   nodeMetadataOptionsOf,
   topicConfigsOf,
 } from "./broker-options.ts";
-import { greatestProducerId, shardsOf } from "./broker-parts.ts";
+import { maxProducerId, coordinatorLeadershipListener } from "./broker-parts.ts";
 import { brokerListDefault, ConfigAdmin } from "./admin/config-admin.ts";
 import type { BrokerConfig } from "./config/keys.ts";
 import { LiveConfig } from "./config/layers.ts";
-import { overruledNotice } from "./config/notices.ts";
+import { overriddenConfigNotice } from "./config/notices.ts";
 import { GROUP_METADATA_TOPIC, GroupCoordinator } from "./group/coordinator.ts";
 import { Dispatcher } from "./api/dispatch.ts";
 import { FetchSessions } from "../replica/fetch/sessions.ts";
@@ -33,13 +33,13 @@ import type { MetadataManager } from "./lifecycle/metadata-manager.ts";
 import { type NodeMetadata, openNodeMetadata } from "./node-metadata.ts";
 import { peerOptionsOf } from "./config/peer-options.ts";
 import { NodeReplication } from "./peers/replication.ts";
-import { Publisher } from "./lifecycle/publisher.ts";
+import { BrokerMetadataPublisher } from "./lifecycle/publisher.ts";
 import type { TopicConfigs } from "./metadata/topic-configs.ts";
 import { BrokerMetrics } from "./http/metrics.ts";
 import { metadataMetrics, type MetadataMetricsParts } from "./http/metrics-metadata.ts";
 import { MetricsText } from "./http/metrics-text.ts";
 import { type BoundListener, Listeners } from "./network/listeners.ts";
-import { copyPaceOf, replicationThrottles } from "./peers/replication-throttles.ts";
+import { logDirMoveThrottle, replicationThrottles } from "./peers/replication-throttles.ts";
 import { UncleanElections } from "./http/unclean-elections.ts";
 
 /** One Holdfast node: a broker, a controller, or both. */
@@ -93,7 +93,7 @@ const CONTROLLED_SHUTDOWN_MS = 5_000;
 const MOVE_TIMEOUT_MS = 3_000;
 
 /** No-op metadata targets for a controller-only node, which hosts no replicas. */
-const NOTHING_HERE = {
+const CONTROLLER_ONLY_TARGETS = {
   publisher: { apply: () => Promise.resolve(), finish: () => Promise.resolve() },
   directoryOf: () => null,
   assignDirectories: () => Promise.resolve(),
@@ -201,7 +201,7 @@ class NodeBroker implements Broker {
     const node = await this.#openMetadata(logs, timers);
     const { metadata, lifecycle } = node;
     if (!this.#isBroker) {
-      await metadata.publish(NOTHING_HERE);
+      await metadata.publish(CONTROLLER_ONLY_TARGETS);
       this.#metrics = {
         text: () => {
           const text = new MetricsText();
@@ -277,7 +277,7 @@ class NodeBroker implements Broker {
         offload,
         logger,
         clusterId: logs.clusterId,
-        greatestProducerId: () => greatestProducerId(logs),
+        maxProducerId: () => maxProducerId(logs),
         configAdmin: new ConfigAdmin({
           metadata,
           clock,
@@ -323,9 +323,9 @@ class NodeBroker implements Broker {
 
   async #openLogs(timers: TimerQueue): Promise<LogManager> {
     const { clock, disk, logger, offload, random } = this.#ports;
-    const copyPace = copyPaceOf(clock, this.#config);
+    const copyPace = logDirMoveThrottle(clock, this.#config);
     const logs = await LogManager.open(
-      { disk, clock, random: random.fork("logs"), logger, timers, offload, copyPace },
+      { disk, clock, random: random.fork("logs"), logger, timers, offload, copyThrottle: copyPace },
       { ...logManagerOptionsOf(this.#config), ...this.#limits },
     );
     this.#logs = logs;
@@ -380,7 +380,7 @@ class NodeBroker implements Broker {
         throttles: replicationThrottles(clock, () => node.metadata.image, this.#config),
         lagMaxMs: this.#config["replica.lag.time.max.ms"].value,
         sessionTimeoutMs: this.#config["broker.session.timeout.ms"],
-        areFollowersRead: this.#config["replica.selector.class"] !== null,
+        isFollowerFetchEnabled: this.#config["replica.selector.class"] !== null,
       },
     );
     this.#onClose(() => streams.close());
@@ -406,10 +406,10 @@ class NodeBroker implements Broker {
       this.#live.update({ cluster, broker: brokerOverrides(image, this.#config["node.id"]) });
       coordinator.onTopicsDeleted(removedTopics);
     });
-    const publisher = new Publisher<Partition>(
+    const publisher = new BrokerMetadataPublisher<Partition>(
       {
         replicas,
-        coordinator: shardsOf(coordinator),
+        coordinator: coordinatorLeadershipListener(coordinator),
         topicConfigs: this.#topicConfigs,
         clock: this.#ports.clock,
         logger: this.#ports.logger,
@@ -433,9 +433,9 @@ class NodeBroker implements Broker {
       storedPartitions: logs,
     });
     await untilAborted(this.#stop.signal, registered);
-    const overruled = overruledNotice(this.#live.settings);
+    const overruled = overriddenConfigNotice(this.#live.settings);
     if (overruled !== null) this.#ports.logger.warn({}, overruled);
-    logs.setHealListener(() => void publisher.retry());
+    logs.setRecoveryListener(() => void publisher.retry());
     logs.finishStart();
   }
 

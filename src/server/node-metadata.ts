@@ -1,5 +1,5 @@
 import { must } from "../base/assert.ts";
-import { type DiskError, isShortage } from "../base/disk.ts";
+import { type DiskError, isResourceExhausted } from "../base/disk.ts";
 import type { Ports } from "../base/ports.ts";
 import type { RpcAddress } from "../base/rpc.ts";
 import type { TimerQueue } from "../base/timer-queue.ts";
@@ -9,9 +9,9 @@ import { RaftDriver } from "../raft/driver.ts";
 import type { RaftPeers } from "../raft/driver-options.ts";
 import { formQuorum } from "../raft/bootstrap/form-quorum.ts";
 import type { RaftClient } from "../raft/raft-client.ts";
-import type { SnapshotSettings } from "../raft/log/snapshot-keeper.ts";
+import type { SnapshotConfig } from "../raft/log/snapshot-keeper.ts";
 import type { LogManager } from "../storage/manager/log-manager.ts";
-import { keepVote } from "./lifecycle/auto-join.ts";
+import { autoJoinQuorum } from "./lifecycle/auto-join.ts";
 import { BrokerLifecycle, type BrokerLifecycleOptions } from "./lifecycle/broker-lifecycle.ts";
 import { activeBrokers } from "./metadata/image-queries.ts";
 import { MetadataManager, type MetadataManagerOptions } from "./lifecycle/metadata-manager.ts";
@@ -33,7 +33,7 @@ export interface NodeMetadataOptions {
   readonly nodeId: number;
   /** The quorum options, or null for a single-node cluster. */
   readonly quorum: QuorumOptions | null;
-  readonly snapshots: SnapshotSettings;
+  readonly snapshots: SnapshotConfig;
   readonly metadata: MetadataManagerOptions;
   readonly lifecycle: BrokerLifecycleOptions;
 }
@@ -74,7 +74,7 @@ export async function openNodeMetadata(
 ): Promise<NodeMetadata> {
   const { ports, logs, timers, onClose } = dependencies;
   const { clock, random, logger } = ports;
-  const node: Parts = { raft: null, metadata: null, lifecycle: null };
+  const node: LateComponents = { raft: null, metadata: null, lifecycle: null };
   const peers =
     options.quorum === null ? null : await openPeers(dependencies, options.quorum, node);
   const raft = await openRaft(dependencies, options, peers);
@@ -91,7 +91,7 @@ export async function openNodeMetadata(
       channel: peers?.channel ?? null,
       onLeaderChange: () => peers?.follow(raft.quorum.voters),
       onActive: (image) => peers?.expect(activeBrokers(image)),
-      askLogEnds: peers === null ? null : (broker, asked) => peers.askLogEnds(broker, asked),
+      fetchLogEnds: peers === null ? null : (broker, asked) => peers.fetchLogEnds(broker, asked),
     },
     options.metadata,
   );
@@ -105,7 +105,7 @@ export async function openNodeMetadata(
       directoryId: metadataDirectory(logs).directoryId,
       endpoints: [endpoint],
     };
-    void keepVote({ raft, metadata, timers, logger, signal: dependencies.signal }, self);
+    void autoJoinQuorum({ raft, metadata, timers, logger, signal: dependencies.signal }, self);
   }
   const lifecycle = new BrokerLifecycle(
     { metadata, clock, timers, logger, random: random.fork("broker") },
@@ -115,7 +115,7 @@ export async function openNodeMetadata(
   onClose(() => lifecycle.close());
   const hasQuorum = (): boolean => {
     const { voters } = raft.quorum;
-    const gone = voters.filter(({ nodeId }) => peers?.transport.isGone(nodeId) === true);
+    const gone = voters.filter(({ nodeId }) => peers?.transport.isUnreachable(nodeId) === true);
     return 2 * gone.length < voters.length;
   };
   return { metadata, lifecycle, peers, hasQuorum };
@@ -125,7 +125,7 @@ export async function openNodeMetadata(
  * Components that are created after the peer connections, which refer to them. Each is null until
  * it is open.
  */
-interface Parts {
+interface LateComponents {
   raft: RaftDriver | null;
   metadata: MetadataManager | null;
   lifecycle: BrokerLifecycle | null;
@@ -136,7 +136,7 @@ const NO_LEADER_KNOWN = { leaderId: null, leaderEpoch: 0 };
 async function openPeers(
   { ports, logs, timers, onClose }: NodeMetadataDependencies,
   options: QuorumOptions,
-  node: Parts,
+  node: LateComponents,
 ): Promise<NodePeers> {
   const { clock, random, logger, openRpc } = ports;
   const { clusterId } = logs;
@@ -188,7 +188,7 @@ async function openRaft(
     snapshots,
     onDiskFailure: (error: DiskError) => {
       logs.onDiskFailure(logDirectory, error);
-      if (quorum !== null && !isShortage(error)) onMetadataLost(error);
+      if (quorum !== null && !isResourceExhausted(error)) onMetadataLost(error);
     },
   };
   const raftPorts = { disk, clock, logger, timers, random: random.fork("raft") };

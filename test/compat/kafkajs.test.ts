@@ -1,7 +1,7 @@
 import kafkajs from "kafkajs";
 import { expect, test } from "vitest";
 import type { CompressionType } from "../../src/base/offload.ts";
-import { deflateSync, inflateSync, loadCodec } from "../../src/protocol/records/compression.ts";
+import { compressSync, decompressSync, loadCodec } from "../../src/protocol/records/compression.ts";
 import { BrokerProcess, withTemporaryFolder } from "../support/broker-process.ts";
 import { kafkaClient, readTopic } from "../support/kafkajs-log.ts";
 import { runPython } from "../support/python.ts";
@@ -19,11 +19,11 @@ function registerCodec(type: CompressionType, id: kafkajs.CompressionTypes): voi
   const codec = () => ({
     compress: async ({ buffer }: { buffer: Buffer }) => {
       await loadCodec(type);
-      return deflateSync(type, buffer);
+      return compressSync(type, buffer);
     },
     decompress: async (buffer: Buffer) => {
       await loadCodec(type);
-      return inflateSync(type, buffer, 64 * 1024 * 1024);
+      return decompressSync(type, buffer, 64 * 1024 * 1024);
     },
   });
   Object.assign(kafkajs.CompressionCodecs, { [id]: codec });

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import { KafkaError } from "../../src/protocol/errors/kafka-error.ts";
 import * as batch from "../../src/protocol/records/batch.ts";
-import { inflateSync, loadCodec } from "../../src/protocol/records/compression.ts";
+import { decompressSync, loadCodec } from "../../src/protocol/records/compression.ts";
 import { batchBody, iterateBatchRecords } from "../../src/protocol/records/record.ts";
 import { RecordCursor } from "../../src/protocol/records/varint.ts";
 import { type InvalidVector, readVectors, type RecordsVector } from "./records-vectors.ts";
@@ -41,7 +41,7 @@ function readAll(bytes: Buffer): Verdict {
 function areRecordsDamaged(bytes: Buffer, position: number): boolean {
   try {
     const { type, body } = batchBody(bytes, position);
-    const records = inflateSync(type, body, limits.maxMessageBytes);
+    const records = decompressSync(type, body, limits.maxMessageBytes);
     return [...iterateBatchRecords(bytes, position, records)].length < 0;
   } catch (error) {
     expect(error).toBeInstanceOf(KafkaError);
@@ -54,7 +54,7 @@ function areRecordsDamaged(bytes: Buffer, position: number): boolean {
 function reasonToBeStricter(bytes: Buffer): string | null {
   const { type, body } = batchBody(bytes, 0);
   const count = batch.batchRecordCount(bytes);
-  const cursor = new RecordCursor(inflateSync(type, body, limits.maxMessageBytes));
+  const cursor = new RecordCursor(decompressSync(type, body, limits.maxMessageBytes));
   if (count === 0 && cursor.remaining > 0) {
     return "Java reads no record and does not look at what follows";
   }

@@ -3,7 +3,7 @@ import { beforeAll, describe, expect, test } from "vitest";
 import type { CompressionType } from "../../src/base/offload.ts";
 import * as batch from "../../src/protocol/records/batch.ts";
 import { encodeBatch, encodeRecords } from "../../src/protocol/records/batch-builder.ts";
-import { deflateSync, inflateSync, loadCodec } from "../../src/protocol/records/compression.ts";
+import { compressSync, decompressSync, loadCodec } from "../../src/protocol/records/compression.ts";
 import {
   batchBody,
   iterateBatchRecords,
@@ -44,7 +44,7 @@ function asNumber(int64: string): number {
 function inflatedBody({ bytes, position }: Placed): Buffer {
   const { type, body } = batchBody(bytes, position);
   // No batch, whatever its compaction left of it, packs nothing.
-  return inflateSync(type, body, MAX_BYTES);
+  return decompressSync(type, body, MAX_BYTES);
 }
 
 describe("golden record batches", () => {
@@ -165,13 +165,13 @@ describe("golden record batches", () => {
       const type = placed.golden.compression as CompressionType;
       const body = inflatedBody(placed);
       const packed = batchBody(placed.bytes, placed.position).body;
-      expect(inflateSync(type, packed, body.length).equals(body)).toBe(true);
+      expect(decompressSync(type, packed, body.length).equals(body)).toBe(true);
       if (body.length > 1) {
-        expect(() => inflateSync(type, packed, body.length - 1)).toThrow(
+        expect(() => decompressSync(type, packed, body.length - 1)).toThrow(
           expect.objectContaining({ errorName: "CORRUPT_MESSAGE" }) as Error,
         );
       }
-      expect(inflateSync(type, deflateSync(type, body), body.length).equals(body)).toBe(true);
+      expect(decompressSync(type, compressSync(type, body), body.length).equals(body)).toBe(true);
     },
   );
 });

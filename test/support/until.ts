@@ -1,5 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { loopTurn } from "../../src/base/clock.ts";
+import { eventLoopTick } from "../../src/base/clock.ts";
 
 const LONG_MS = 180_000;
 const PAUSE_MS = 20;
@@ -24,7 +24,7 @@ export async function until(
 
 /** For what happens in this process, over real sockets. The test's own time limit ends what never comes. */
 export async function turnUntil(isSo: () => boolean): Promise<void> {
-  while (!isSo()) await loopTurn();
+  while (!isSo()) await eventLoopTick();
 }
 
 /**

@@ -1,9 +1,9 @@
 import { existsSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { ConfigError } from "../../server/config/error.ts";
-import { readSettingsFile } from "../../server/config/config.ts";
+import { readPropertiesFile } from "../../server/config/config.ts";
 import { COMMANDS, isCommand } from "./commands.ts";
-import { nodeCountIn, OWN_SETTINGS } from "../../cluster/node-settings.ts";
+import { nodeCountIn, PER_NODE_KEYS } from "../../cluster/node-settings.ts";
 
 /** The options for starting a cluster. */
 export interface ClusterRun {
@@ -64,16 +64,16 @@ export function clusterCommandLine(args: readonly string[]): ClusterCommandLine 
     if (first !== undefined && isCommand(first)) {
       return { kind: "command", data, words: positionals };
     }
-    if (positionals.length > 1) return wrongUsage(`one file at most, not ${positionals.join(" ")}`);
+    if (positionals.length > 1) return usageError(`one file at most, not ${positionals.join(" ")}`);
     return {
       kind: "run",
       data,
       nodeCount: nodeCountOf(values.nodes, data),
       basePort: numberOf("--base-port", values["base-port"], [0, 60_000]),
-      overrides: settingsOf(first, values.override),
+      overrides: readOverrides(first, values.override),
     };
   } catch (error) {
-    if (error instanceof TypeError) return wrongUsage(error.message.split(". To specify")[0] ?? "");
+    if (error instanceof TypeError) return usageError(error.message.split(". To specify")[0] ?? "");
     if (!(error instanceof ConfigError)) throw error;
     return {
       kind: "exit",
@@ -90,10 +90,10 @@ export function clusterCommandLine(args: readonly string[]): ClusterCommandLine 
 function nodeCountOf(text: string | undefined, data: string): number {
   const present = nodeCountIn(data);
   if (text === undefined) return present || DEFAULT_NODES;
-  const asked = numberOf("--nodes", text, [1, MAX_NODES]);
-  if (asked >= present) return asked;
+  const requested = numberOf("--nodes", text, [1, MAX_NODES]);
+  if (requested >= present) return requested;
   throw new TypeError(
-    `--nodes ${asked}: ${data} has a cluster of ${present}; choose another --data`,
+    `--nodes ${requested}: ${data} has a cluster of ${present}; choose another --data`,
   );
 }
 
@@ -101,21 +101,21 @@ function nodeCountOf(text: string | undefined, data: string): number {
  * Merges the properties file and the `--override` options into the config for all nodes. Throws
  * TypeError or ConfigError.
  */
-function settingsOf(
+function readOverrides(
   file: string | undefined,
   overrides: readonly string[],
 ): ClusterRun["overrides"] {
   if (file !== undefined && !existsSync(file)) {
     throw new TypeError(`${file} is no command, and no file of settings`);
   }
-  const fromFile = file === undefined ? [] : readSettingsFile(file);
-  const settings = [...fromFile, ...overrides.map(overrideOf)];
-  for (const { key, where } of settings) {
-    const way = OWN_SETTINGS[key];
-    if (way === undefined) continue;
-    throw new TypeError(`${key} (${where}): each node gets its own; use ${way}`);
+  const fromFile = file === undefined ? [] : readPropertiesFile(file);
+  const entries = [...fromFile, ...overrides.map(overrideOf)];
+  for (const { key, where } of entries) {
+    const alternative = PER_NODE_KEYS[key];
+    if (alternative === undefined) continue;
+    throw new TypeError(`${key} (${where}): each node gets its own; use ${alternative}`);
   }
-  return Object.fromEntries(settings.map(({ key, value }) => [key, value]));
+  return Object.fromEntries(entries.map(({ key, value }) => [key, value]));
 }
 
 function overrideOf(text: string): { key: string; value: string; where: string } {
@@ -125,13 +125,13 @@ function overrideOf(text: string): { key: string; value: string; where: string }
   return { key, value, where: "--override" };
 }
 
-function numberOf(option: string, text: string, [least, most]: readonly [number, number]): number {
+function numberOf(option: string, text: string, [min, max]: readonly [number, number]): number {
   const value = Number(text);
-  if (/^\d+$/.test(text) && value >= least && value <= most) return value;
-  throw new TypeError(`${option} ${text}: must be a number from ${least} to ${most}`);
+  if (/^\d+$/.test(text) && value >= min && value <= max) return value;
+  throw new TypeError(`${option} ${text}: must be a number from ${min} to ${max}`);
 }
 
-function wrongUsage(reason: string): ClusterCommandLine {
+function usageError(reason: string): ClusterCommandLine {
   return {
     kind: "exit",
     code: EXIT_CODES.usage,

@@ -1,7 +1,7 @@
-import type { Cut, LocalNodes } from "../../cluster/local-nodes.ts";
-import { dyingWords, lastWords } from "../../cluster/last-log-message.ts";
-import { NodeEndedError } from "../../cluster/node-process.ts";
-import { statusOf } from "../../cluster/status.ts";
+import type { BlockedLink, LocalNodes } from "../../cluster/local-nodes.ts";
+import { exitReason, lastLogMessage } from "../../cluster/last-log-message.ts";
+import { NodeExitedError } from "../../cluster/node-process.ts";
+import { fetchClusterStatus } from "../../cluster/status.ts";
 import { statusText } from "./status-text.ts";
 
 export const COMMANDS = `  status                nodes, active controller, and of each partition leader, ISR, ELR, high watermark, and
@@ -19,7 +19,7 @@ NODE is a number, or (but for cut) "all".`;
 /**
  * Time that `start` and `restart` wait for nodes to come up before reporting that they have not.
  */
-const START_PATIENCE_MS = 20_000;
+const START_TIMEOUT_MS = 20_000;
 
 /** A failure that is reported to the user as a one-line message, without a stack trace. */
 export class CommandError extends Error {
@@ -30,7 +30,7 @@ export class CommandError extends Error {
  * A command that acts on nodes: its precondition, its action, and the messages for a failed
  * precondition and for success.
  */
-interface Deed {
+interface NodeAction {
   readonly isPossible: (isRunning: boolean) => boolean;
   readonly otherwise: string;
   readonly run: (nodes: LocalNodes, nodeIds: readonly number[]) => Promise<unknown>;
@@ -42,7 +42,7 @@ const RUNNING = {
   otherwise: "does not run",
 };
 
-const DEEDS: Readonly<Record<string, Deed>> = {
+const NODE_ACTIONS: Readonly<Record<string, NodeAction>> = {
   kill: {
     ...RUNNING,
     run: (nodes, nodeIds) => nodes.kill(nodeIds),
@@ -50,7 +50,7 @@ const DEEDS: Readonly<Record<string, Deed>> = {
   },
   power: {
     ...RUNNING,
-    run: (nodes, nodeIds) => nodes.cutPower(nodeIds),
+    run: (nodes, nodeIds) => nodes.powerOff(nodeIds),
     done: "without power: what it had not synced is gone",
   },
   pause: {
@@ -90,24 +90,24 @@ const DEEDS: Readonly<Record<string, Deed>> = {
  * Whether a command-line argument is a command name, as opposed to the path of a properties file.
  */
 export function isCommand(word: string): boolean {
-  return word in DEEDS || ["status", "cut", "heal", "quit", "help"].includes(word);
+  return word in NODE_ACTIONS || ["status", "cut", "heal", "quit", "help"].includes(word);
 }
 
 /** Runs one command and resolves with the text to print. Rejects with CommandError. */
 export async function runCommand(nodes: LocalNodes, words: readonly string[]): Promise<string> {
   const [command = "", ...rest] = words;
-  const deed = Object.hasOwn(DEEDS, command) ? DEEDS[command] : undefined;
-  if (deed !== undefined) return act(nodes, command, deed, rest);
+  const action = Object.hasOwn(NODE_ACTIONS, command) ? NODE_ACTIONS[command] : undefined;
+  if (action !== undefined) return runNodeAction(nodes, command, action, rest);
   switch (command) {
     case "status":
-      return statusText(await statusOf(nodes), {
+      return statusText(await fetchClusterStatus(nodes), {
         addressOf: (nodeId) => `127.0.0.1:${nodes.portOf(nodeId)}`,
-        cuts: nodes.cuts,
+        blockedLinks: nodes.blockedLinks,
       });
     case "cut":
       return cut(nodes, rest);
     case "heal":
-      nodes.setCuts([]);
+      nodes.setBlockedLinks([]);
       return "no cut is left";
     case "help":
       return COMMANDS;
@@ -116,17 +116,19 @@ export async function runCommand(nodes: LocalNodes, words: readonly string[]): P
   }
 }
 
-async function act(
+async function runNodeAction(
   nodes: LocalNodes,
   command: string,
-  { isPossible, otherwise, run, done }: Deed,
+  { isPossible, otherwise, run, done }: NodeAction,
   words: readonly string[],
 ): Promise<string> {
   const isAll = words.length === 1 && words[0] === "all";
-  const asked = isAll ? nodes.ids : words.map((word) => nodeIn(nodes, word));
-  if (asked.length === 0) throw new CommandError(`which node? For example: ${command} 2`);
+  const requested = isAll ? nodes.ids : words.map((word) => parseNodeId(nodes, word));
+  if (requested.length === 0) throw new CommandError(`which node? For example: ${command} 2`);
   const isRunning = (nodeId: number): boolean => nodes.runningIds.includes(nodeId);
-  const nodeIds = [...new Set(asked)].filter((nodeId) => !isAll || isPossible(isRunning(nodeId)));
+  const nodeIds = [...new Set(requested)].filter(
+    (nodeId) => !isAll || isPossible(isRunning(nodeId)),
+  );
   const wrong = nodeIds.find((nodeId) => !isPossible(isRunning(nodeId)));
   if (wrong !== undefined) throw new CommandError(`node ${wrong} ${otherwise}`);
   await run(nodes, nodeIds);
@@ -137,8 +139,8 @@ async function stop(nodes: LocalNodes, nodeIds: readonly number[]): Promise<void
   const codes = await Promise.all(nodeIds.map((nodeId) => nodes.stop(nodeId)));
   for (const [index, nodeId] of nodeIds.entries()) {
     if (codes[index] === 0) continue;
-    const why = `(${codes[index]}): ${lastWords(nodes.outputOf(nodeId))}`;
-    throw new CommandError(`node ${nodeId} has ended, but not in order ${why}`);
+    const details = `(${codes[index]}): ${lastLogMessage(nodes.outputOf(nodeId))}`;
+    throw new CommandError(`node ${nodeId} has ended, but not in order ${details}`);
   }
 }
 
@@ -148,9 +150,9 @@ async function stop(nodes: LocalNodes, nodeIds: readonly number[]): Promise<void
  */
 async function start(nodes: LocalNodes, nodeIds: readonly number[]): Promise<void> {
   const isUp = nodes.start(nodeIds).then(() => true);
-  let patience: NodeJS.Timeout | undefined;
+  let timeout: NodeJS.Timeout | undefined;
   const isLate = new Promise<false>((resolve) => {
-    patience = setTimeout(() => resolve(false), START_PATIENCE_MS);
+    timeout = setTimeout(() => resolve(false), START_TIMEOUT_MS);
   });
   try {
     if (await Promise.race([isUp, isLate])) {
@@ -159,17 +161,17 @@ async function start(nodes: LocalNodes, nodeIds: readonly number[]): Promise<voi
       throw new CommandError(`node ${ended} has ended before it was up`);
     }
   } catch (error) {
-    if (!(error instanceof NodeEndedError)) throw error;
-    throw new CommandError(`a node did not start: ${dyingWords(error.output)}`);
+    if (!(error instanceof NodeExitedError)) throw error;
+    throw new CommandError(`a node did not start: ${exitReason(error.output)}`);
   } finally {
-    clearTimeout(patience);
+    clearTimeout(timeout);
   }
   // If the node exits later, the `onCrash` handler reports it.
   isUp.catch(() => undefined);
   const missing = nodeIds.filter((nodeId) => nodes.stateOf(nodeId) !== "up");
   throw new CommandError(
     `node ${missing.join(", ")} is not up yet, and goes on trying: ` +
-      missing.map((nodeId) => lastWords(nodes.outputOf(nodeId))).join("; "),
+      missing.map((nodeId) => lastLogMessage(nodes.outputOf(nodeId))).join("; "),
   );
 }
 
@@ -177,24 +179,24 @@ function cut(nodes: LocalNodes, words: readonly string[]): string {
   const isOneWay = words[1] === "to";
   const [one, other, ...more] = words
     .filter((_, index) => !isOneWay || index !== 1)
-    .map((word) => nodeIn(nodes, word));
+    .map((word) => parseNodeId(nodes, word));
   if (one === undefined || more.length > 0 || one === other || (isOneWay && other === undefined)) {
     throw new CommandError("between whom? For example: cut 1 2, cut 1 to 2, or cut 2 (from all)");
   }
   const others = other === undefined ? nodes.ids.filter((nodeId) => nodeId !== one) : [other];
-  const cuts = others.flatMap((nodeId): Cut[] => [
+  const links = others.flatMap((nodeId): BlockedLink[] => [
     { from: one, to: nodeId },
     ...(isOneWay ? [] : [{ from: nodeId, to: one }]),
   ]);
-  const isNew = (each: Cut): boolean =>
-    !nodes.cuts.some(({ from, to }) => from === each.from && to === each.to);
-  nodes.setCuts([...nodes.cuts, ...cuts.filter(isNew)]);
+  const isNew = (each: BlockedLink): boolean =>
+    !nodes.blockedLinks.some(({ from, to }) => from === each.from && to === each.to);
+  nodes.setBlockedLinks([...nodes.blockedLinks, ...links.filter(isNew)]);
   return isOneWay
     ? `node ${others.join()} does not hear node ${one} any more`
     : `node ${one} and node ${others.join(", ")} do not hear each other any more; clients reach them all`;
 }
 
-function nodeIn(nodes: LocalNodes, word: string): number {
+function parseNodeId(nodes: LocalNodes, word: string): number {
   const nodeId = Number(word);
   if (nodes.ids.includes(nodeId)) return nodeId;
   throw new CommandError(`there is no node ${word}; there are ${nodes.ids.join(", ")}`);

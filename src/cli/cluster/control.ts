@@ -11,14 +11,14 @@ const MAX_COMMAND_LENGTH = 4_096;
  * Time to wait for the greeting. A cluster process that has not sent it by then is probably
  * suspended (Ctrl-Z).
  */
-const GREETING_PATIENCE_MS = 5_000;
+const GREETING_TIMEOUT_MS = 5_000;
 /**
  * Sent as soon as a client connects, to show that the cluster process is alive even if the command
  * is slow. It is whitespace, so the JSON response that follows still parses.
  */
 const GREETING = "\n";
 
-interface Answer {
+interface CommandResponse {
   readonly isOk: boolean;
   readonly text: string;
 }
@@ -58,7 +58,7 @@ export class ControlSocket {
       });
       socket.on("error", () => undefined);
       socket.once("end", () => {
-        void answerTo(run, text).then((answer) => socket.end(JSON.stringify(answer)));
+        void respondTo(run, text).then((response) => socket.end(JSON.stringify(response)));
       });
     });
     server.listen(path);
@@ -71,10 +71,10 @@ export class ControlSocket {
   }
 }
 
-async function answerTo(
+async function respondTo(
   run: (words: readonly string[]) => Promise<string>,
   text: string,
-): Promise<Answer> {
+): Promise<CommandResponse> {
   try {
     return { isOk: true, text: await run(wordsOf(text)) };
   } catch (error) {
@@ -90,10 +90,10 @@ export function wordsOf(line: string): readonly string[] {
  * Sends a command to the cluster running in `dataDirectory` and resolves with its output. Rejects
  * with CommandError.
  */
-export async function command(
+export async function sendCommand(
   dataDirectory: string,
   words: readonly string[],
-  { patienceMs = GREETING_PATIENCE_MS }: { readonly patienceMs?: number } = {},
+  { timeoutMs = GREETING_TIMEOUT_MS }: { readonly timeoutMs?: number } = {},
 ): Promise<string> {
   const socket = connect(socketPath(dataDirectory));
   try {
@@ -104,23 +104,23 @@ export async function command(
     );
   }
   socket.end(words.join(" "));
-  const patience = setTimeout(() => {
-    const wayOut = "if it is suspended, fg in its terminal has it go on";
-    socket.destroy(new CommandError(`the cluster on ${dataDirectory} does not answer: ${wayOut}`));
-  }, patienceMs);
+  const timeout = setTimeout(() => {
+    const hint = "if it is suspended, fg in its terminal has it go on";
+    socket.destroy(new CommandError(`the cluster on ${dataDirectory} does not answer: ${hint}`));
+  }, timeoutMs);
   let text = "";
   try {
     for await (const part of socket.setEncoding("utf8")) {
-      clearTimeout(patience);
+      clearTimeout(timeout);
       text += String(part);
     }
   } finally {
-    clearTimeout(patience);
+    clearTimeout(timeout);
   }
   if (text.trim() === "") throw new CommandError("the cluster has ended before it could answer");
-  const answer = JSON.parse(text) as Answer;
-  if (!answer.isOk) throw new CommandError(answer.text);
-  return answer.text;
+  const response = JSON.parse(text) as CommandResponse;
+  if (!response.isOk) throw new CommandError(response.text);
+  return response.text;
 }
 
 async function isAlive(path: string): Promise<boolean> {

@@ -3,12 +3,12 @@ import { relative, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { clusterCommandLine, type ClusterRun } from "./command-line.ts";
 import { CommandError, runCommand } from "./commands.ts";
-import { command, ControlSocket, wordsOf } from "./control.ts";
-import { complaintsIn, dyingWords, lastWords } from "../../cluster/last-log-message.ts";
+import { sendCommand, ControlSocket, wordsOf } from "./control.ts";
+import { warningsIn, exitReason, lastLogMessage } from "../../cluster/last-log-message.ts";
 import { LocalNodes } from "../../cluster/local-nodes.ts";
-import { NodeEndedError } from "../../cluster/node-process.ts";
+import { NodeExitedError } from "../../cluster/node-process.ts";
 import { nodeOptionsOf, portsFrom } from "../../cluster/node-settings.ts";
-import { firstBusy, freePorts } from "../../cluster/ports.ts";
+import { firstPortInUse, freePorts } from "../../cluster/ports.ts";
 
 const EXIT_CODES = { clean: 0, failed: 1 } as const;
 
@@ -24,18 +24,18 @@ const SAME_SIGNAL_MS = 500;
  * Entry point of `bin/cluster`: starts a local cluster, or sends a command to one that is running.
  */
 export async function main(args: readonly string[]): Promise<void> {
-  const asked = clusterCommandLine(args);
+  const commandLine = clusterCommandLine(args);
   try {
-    switch (asked.kind) {
+    switch (commandLine.kind) {
       case "exit":
-        (asked.code === 0 ? process.stdout : process.stderr).write(`${asked.text}\n`);
-        process.exitCode = asked.code;
+        (commandLine.code === 0 ? process.stdout : process.stderr).write(`${commandLine.text}\n`);
+        process.exitCode = commandLine.code;
         return;
       case "command":
-        say(await command(resolve(asked.data), asked.words));
+        print(await sendCommand(resolve(commandLine.data), commandLine.words));
         return;
       case "run":
-        await new Run(asked).start();
+        await new ClusterRunner(commandLine).start();
     }
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
@@ -49,7 +49,7 @@ export async function main(args: readonly string[]): Promise<void> {
  * Starts a cluster, serves commands from stdin and the control socket, and exits the process when
  * the cluster stops.
  */
-class Run {
+class ClusterRunner {
   readonly #options: ClusterRun;
   readonly #data: string;
   #nodes = new LocalNodes([]);
@@ -64,21 +64,23 @@ class Run {
 
   async start(): Promise<void> {
     const { nodeCount, basePort, overrides } = this.#options;
-    await inData(() => mkdirSync(this.#data, { recursive: true }));
-    this.#control = await inData(() => ControlSocket.open(this.#data, (words) => this.#run(words)));
+    await withDataDirectory(() => mkdirSync(this.#data, { recursive: true }));
+    this.#control = await withDataDirectory(() =>
+      ControlSocket.open(this.#data, (words) => this.#run(words)),
+    );
     const ports = basePort === 0 ? await anyPorts(nodeCount) : portsFrom(basePort, nodeCount);
-    await refuseBusy(ports.flat());
+    await checkPortsFree(ports.flat());
     const options = { nodeCount, ports, overrides, dataDirectory: this.#data };
     this.#nodes = new LocalNodes(nodeOptionsOf(options));
-    await inData(() => this.#nodes.setCuts([]));
+    await withDataDirectory(() => this.#nodes.setBlockedLinks([]));
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
       process.on(signal, () => void this.#stop());
     }
     for (const [index, [port, , adminPort]] of ports.entries()) {
       const short = relative(process.cwd(), this.#data) || ".";
-      const place = short.startsWith("..") ? this.#data : short;
-      say(
-        `node ${index + 1}  127.0.0.1:${port}  ${place}/node-${index + 1}  ` +
+      const directory = short.startsWith("..") ? this.#data : short;
+      print(
+        `node ${index + 1}  127.0.0.1:${port}  ${directory}/node-${index + 1}  ` +
           `http://127.0.0.1:${adminPort}/metrics`,
       );
     }
@@ -87,36 +89,38 @@ class Run {
 
   async #startNodes(): Promise<void> {
     const startMs = performance.now();
-    const patience = setTimeout(() => this.#sayWhoIsMissing(), SLOW_START_MS);
+    const slowStartTimer = setTimeout(() => this.#reportSlowNodes(), SLOW_START_MS);
     try {
       await this.#nodes.start();
     } catch (error) {
-      if (!(error instanceof NodeEndedError)) throw error;
+      if (!(error instanceof NodeExitedError)) throw error;
       if (this.#stopping !== null) return;
-      process.stderr.write(`cluster: a node did not start: ${dyingWords(error.output)}\n`);
+      process.stderr.write(`cluster: a node did not start: ${exitReason(error.output)}\n`);
       await this.#stop(typeof error.code === "number" ? error.code : EXIT_CODES.failed);
       return;
     } finally {
-      clearTimeout(patience);
+      clearTimeout(slowStartTimer);
     }
     if (this.#stopping !== null) return;
     this.#nodes.onCrash = (nodeId, code, output) => {
       if (this.#stopping !== null) return;
       const isKilled = typeof code === "string";
-      const why = isKilled ? `was ended by ${code}` : `has ended by itself: ${dyingWords(output)}`;
-      say(`node ${nodeId} ${why}`);
+      const reason = isKilled
+        ? `was ended by ${code}`
+        : `has ended by itself: ${exitReason(output)}`;
+      print(`node ${nodeId} ${reason}`);
     };
     const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
     // Show startup warnings: a misspelled or ignored config key means that the user is not testing
     // the intended configuration.
-    const complaints = this.#nodes.runningIds.flatMap((nodeId) =>
-      complaintsIn(this.#nodes.node(nodeId).output),
+    const warnings = this.#nodes.runningIds.flatMap((nodeId) =>
+      warningsIn(this.#nodes.node(nodeId).output),
     );
-    for (const complaint of new Set(complaints)) say(`warning: ${complaint}`);
+    for (const warning of new Set(warnings)) print(`warning: ${warning}`);
     const { bootstrap } = this.#nodes;
-    say(`up in ${seconds} s; clients find it at ${bootstrap}`);
-    say(`next, in another terminal: node examples/acks.mjs --bootstrap ${bootstrap}`);
-    say(
+    print(`up in ${seconds} s; clients find it at ${bootstrap}`);
+    print(`next, in another terminal: node examples/acks.mjs --bootstrap ${bootstrap}`);
+    print(
       "and meanwhile here: status, kill 2, power all, start all, help (elsewhere: bin/cluster status)",
     );
     const lines = createInterface({ input: process.stdin, terminal: false });
@@ -126,9 +130,9 @@ class Run {
   async #onLine(words: readonly string[]): Promise<void> {
     if (words.length === 0) return;
     try {
-      say(await this.#run(words));
+      print(await this.#run(words));
     } catch (error) {
-      say(textOf(error));
+      print(errorMessage(error));
     }
   }
 
@@ -138,10 +142,10 @@ class Run {
     return "all nodes have ended";
   }
 
-  #sayWhoIsMissing(): void {
+  #reportSlowNodes(): void {
     for (const nodeId of this.#nodes.runningIds) {
       if (this.#nodes.stateOf(nodeId) === "up") continue;
-      say(`node ${nodeId} is not up yet: ${lastWords(this.#nodes.outputOf(nodeId))}`);
+      print(`node ${nodeId} is not up yet: ${lastLogMessage(this.#nodes.outputOf(nodeId))}`);
     }
   }
 
@@ -152,15 +156,15 @@ class Run {
   #stop(code: number = EXIT_CODES.clean): Promise<void> {
     if (this.#stopping === null) {
       this.#stoppingSinceMs = performance.now();
-      this.#stopping = this.#end(code);
+      this.#stopping = this.#shutDown(code);
     } else if (performance.now() - this.#stoppingSinceMs > SAME_SIGNAL_MS) {
-      this.#nodes.hurry();
+      this.#nodes.forceStop();
     }
     return this.#stopping;
   }
 
-  async #end(code: number): Promise<void> {
-    if (code === EXIT_CODES.clean) say("stopping all nodes");
+  async #shutDown(code: number): Promise<void> {
+    if (code === EXIT_CODES.clean) print("stopping all nodes");
     await this.#nodes.close();
     this.#control?.close();
     // Let the response to a `quit` command go out first.
@@ -169,19 +173,19 @@ class Run {
 }
 
 /** Runs an operation on the data directory, converting any failure to a CommandError. */
-async function inData<T>(run: () => T | Promise<T>): Promise<T> {
+async function withDataDirectory<T>(run: () => T | Promise<T>): Promise<T> {
   try {
     return await run();
   } catch (error) {
     if (error instanceof CommandError) throw error;
-    throw new CommandError(`no place for data: ${textOf(error)}; choose another with --data`);
+    throw new CommandError(`no place for data: ${errorMessage(error)}; choose another with --data`);
   }
 }
 
-async function refuseBusy(ports: readonly number[]): Promise<void> {
-  const problem = await firstBusy(ports).then(
+async function checkPortsFree(ports: readonly number[]): Promise<void> {
+  const problem = await firstPortInUse(ports).then(
     (port) => port && `port ${port} is in use: stop the process that has it, or`,
-    (error: unknown) => `${textOf(error)}:`,
+    (error: unknown) => `${errorMessage(error)}:`,
   );
   if (problem !== null) throw new CommandError(`${problem} choose others with --base-port`);
 }
@@ -191,10 +195,10 @@ async function anyPorts(nodeCount: number): Promise<[number, number, number][]> 
   return Array.from({ length: nodeCount }, () => ports.splice(0, 3) as [number, number, number]);
 }
 
-function say(text: string): void {
+function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-function textOf(error: unknown): string {
+function errorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

@@ -1,4 +1,4 @@
-import type { Cut } from "../../cluster/local-nodes.ts";
+import type { BlockedLink } from "../../cluster/local-nodes.ts";
 import type { ClusterStatus, NodeStatus, PartitionStatus } from "../../cluster/status.ts";
 
 /** A topic with more partitions than this is shown as one summary line. */
@@ -14,24 +14,28 @@ export function statusText(
   { nodes, partitions }: ClusterStatus,
   {
     addressOf,
-    cuts,
-  }: { readonly addressOf: (nodeId: number) => string; readonly cuts: readonly Cut[] },
+    blockedLinks,
+  }: {
+    readonly addressOf: (nodeId: number) => string;
+    readonly blockedLinks: readonly BlockedLink[];
+  },
 ): string {
   const nodeRows = nodes.map((node) => [
     ...[`node ${node.nodeId}`, addressOf(node.nodeId)],
     ...[node.pid === null ? "" : `pid ${node.pid}`, nodeText(node)],
   ]);
   const rows: string[][] = [];
-  const sums: string[] = [];
-  for (const [topic, those] of byTopic(partitions)) {
-    if (those.length > MAX_ROWS_PER_TOPIC) sums.push(sumText(topic, those));
-    else rows.push(...those.map(rowOf));
+  const summaries: string[] = [];
+  for (const [topic, topicPartitions] of byTopic(partitions)) {
+    if (topicPartitions.length > MAX_ROWS_PER_TOPIC)
+      summaries.push(summaryText(topic, topicPartitions));
+    else rows.push(...topicPartitions.map(rowOf));
   }
   return [
     ...table(nodeRows),
-    ...cuts.map(({ from, to }) => `cut: nothing that node ${from} says reaches node ${to}`),
+    ...blockedLinks.map(({ from, to }) => `cut: nothing that node ${from} says reaches node ${to}`),
     ...(rows.length > 0 ? ["", ...table([HEADINGS, ...rows])] : []),
-    ...(sums.length > 0 ? ["", ...sums] : []),
+    ...(summaries.length > 0 ? ["", ...summaries] : []),
   ].join("\n");
 }
 
@@ -50,24 +54,26 @@ function byTopic(partitions: readonly PartitionStatus[]): Map<string, PartitionS
 }
 
 function rowOf(partition: PartitionStatus): string[] {
-  const { topic, partitionIndex, leaderId, isr, elr, highWatermark, exposedBytes } = partition;
+  const { topic, partitionIndex, leaderId, isr, elr, highWatermark, unsyncedBytes } = partition;
   return [
     `${topic}-${partitionIndex}`,
     leaderId === -1 ? "none" : String(leaderId),
     isr.join(",") || "none",
     elr.join(",") || "-",
     String(highWatermark ?? "?"),
-    exposedBytes === null ? "?" : `${exposedBytes} bytes`,
+    unsyncedBytes === null ? "?" : `${unsyncedBytes} bytes`,
   ];
 }
 
-function sumText(topic: string, partitions: readonly PartitionStatus[]): string {
+function summaryText(topic: string, partitions: readonly PartitionStatus[]): string {
   const leaderless = partitions.filter(({ leaderId }) => leaderId === -1).length;
-  const lagging = partitions.filter(({ isr, replicas }) => isr.length < replicas.length).length;
-  const exposed = partitions.reduce((sum, { exposedBytes }) => sum + (exposedBytes ?? 0), 0);
+  const underReplicated = partitions.filter(
+    ({ isr, replicas }) => isr.length < replicas.length,
+  ).length;
+  const unsynced = partitions.reduce((sum, { unsyncedBytes }) => sum + (unsyncedBytes ?? 0), 0);
   return (
-    `${topic}: ${partitions.length} partitions, ${leaderless} without a leader, ${lagging} with replicas ` +
-    `out of sync, ${exposed} bytes committed and not synced`
+    `${topic}: ${partitions.length} partitions, ${leaderless} without a leader, ${underReplicated} with replicas ` +
+    `out of sync, ${unsynced} bytes committed and not synced`
   );
 }
 

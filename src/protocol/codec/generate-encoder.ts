@@ -80,14 +80,14 @@ function runText(run: readonly FieldPlan[]): string {
     writes.push(`v = o.${field.name};`, orDefault(field), primitiveText(kind, field.path, offset));
     offset += FIXED_BYTES[kind];
   }
-  return [roomText(String(offset)), ...writes].join("\n");
+  return [reserveText(String(offset)), ...writes].join("\n");
 }
 
 /**
  * Generates code that reserves `size` bytes in the writer. The reserved bytes start at index `p` of
  * buffer `b`.
  */
-function roomText(size: string): string {
+function reserveText(size: string): string {
   return `w.need(${size}); b = w.buffer; p = w.position; w.position = p + ${size};`;
 }
 
@@ -177,7 +177,7 @@ function presentText(field: FieldPlan, unit: Unit): string {
 
 function scalarText(type: Exclude<TypePlan, StructPlan | ArrayPlan>, path: string): string {
   if (!("isCompact" in type)) {
-    return `${roomText(String(FIXED_BYTES[type.kind]))}\n${primitiveText(type.kind, path, 0)}`;
+    return `${reserveText(String(FIXED_BYTES[type.kind]))}\n${primitiveText(type.kind, path, 0)}`;
   }
   const isBad = type.kind === "string" ? `typeof v !== "string"` : "!(v instanceof Uint8Array)";
   const check = `if (${isBad}) badValue(${JSON.stringify(path)}, v, "${type.kind}");`;
@@ -200,7 +200,7 @@ function arrayText(type: ArrayPlan, path: string, unit: Unit): string {
   const size = FIXED_BYTES[element.kind];
   const write = primitiveText(element.kind, path, 0);
   return (
-    `{ ${head}\n${roomText(`n * ${size}`)}\n` +
+    `{ ${head}\n${reserveText(`n * ${size}`)}\n` +
     `for (let i = 0; i < n; i++, p += ${size}) { v = a[i]; ${write} } }`
   );
 }

@@ -75,8 +75,8 @@ function decodeValue(
   switch (type.kind) {
     case "struct": {
       if (!isNullable) return decodeStruct(reader, type);
-      const isThere = isTagged ? reader.taggedStructPresence() : reader.structPresence();
-      return isThere ? decodeStruct(reader, type) : null;
+      const isPresent = isTagged ? reader.taggedStructPresence() : reader.structPresence();
+      return isPresent ? decodeStruct(reader, type) : null;
     }
     case "array": {
       const { elementWireBytes, elementHeapBytes, element } = type;

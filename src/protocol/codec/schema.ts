@@ -50,10 +50,10 @@ export interface FieldOptions<T> {
  * One field of a message schema. It is immutable and may be shared between structs. `decoded`,
  * `encodable` and `isOptional` exist only for type inference.
  */
-export class Field<Decoded = unknown, Encodable = unknown, MayBeLeftOut extends boolean = boolean> {
+export class Field<Decoded = unknown, Encodable = unknown, IsOptional extends boolean = boolean> {
   declare readonly decoded: Decoded;
   declare readonly encodable: Encodable;
-  declare readonly mayBeLeftOut: MayBeLeftOut;
+  declare readonly isOptional: IsOptional;
   readonly kind: FieldKind;
   readonly options: FieldOptions<unknown>;
   /** The members of a struct field. Null for other kinds. */
@@ -107,9 +107,9 @@ export type Encodable<M extends Message> = EncodableFields<M["fields"]>;
 export type DecodedFields<F extends Fields> = { readonly [K in keyof F]: F[K]["decoded"] };
 
 export type EncodableFields<F extends Fields> = {
-  readonly [K in keyof F as F[K]["mayBeLeftOut"] extends true ? never : K]: F[K]["encodable"];
+  readonly [K in keyof F as F[K]["isOptional"] extends true ? never : K]: F[K]["encodable"];
 } & {
-  readonly [K in keyof F as F[K]["mayBeLeftOut"] extends true ? K : never]?:
+  readonly [K in keyof F as F[K]["isOptional"] extends true ? K : never]?:
     | F[K]["encodable"]
     | undefined;
 };

@@ -10,8 +10,8 @@ const recent = Array.from({ length: MAX_RECENT_BYTES + 1 }, () => "");
 /** Decodes `length` bytes of UTF-8 at `position`, reusing a cached string if it matches. */
 export function textAt(bytes: Buffer, position: number, length: number): string {
   const isShort = length <= MAX_RECENT_BYTES;
-  const known = isShort ? recent[length] : undefined;
-  if (known?.length === length && standsAt(known, bytes, position)) return known;
+  const cached = isShort ? recent[length] : undefined;
+  if (cached?.length === length && matchesAt(cached, bytes, position)) return cached;
   const text = bytes.toString("utf8", position, position + length);
   if (isShort) recent[length] = text;
   return text;
@@ -21,7 +21,7 @@ export function textAt(bytes: Buffer, position: number, length: number): string 
  * Whether the bytes at `position` equal `text`. The string must have as many characters as it had
  * bytes, so that each is ASCII or U+FFFD, which matches no byte.
  */
-function standsAt(text: string, bytes: Buffer, position: number): boolean {
+function matchesAt(text: string, bytes: Buffer, position: number): boolean {
   for (let index = 0; index < text.length; index += 1) {
     if (bytes[position + index] !== text.charCodeAt(index)) return false;
   }

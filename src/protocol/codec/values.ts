@@ -121,8 +121,8 @@ export function unknownTagsOf(value: StructValue): readonly UnknownTag[] {
 
 const NO_TAGS: readonly UnknownTag[] = [];
 
-function isInteger(value: unknown, least: number, greatest: number): boolean {
-  return Number.isInteger(value) && (value as number) >= least && (value as number) <= greatest;
+function isInteger(value: unknown, min: number, max: number): boolean {
+  return Number.isInteger(value) && (value as number) >= min && (value as number) <= max;
 }
 
 const MAX_SHOWN_LENGTH = 60;

@@ -273,7 +273,7 @@ export class Writer {
 
   #takeOwn(): Buffer {
     const { buffer, position } = this;
-    this.buffer = USED_UP;
+    this.buffer = FINISHED;
     this.position = 0;
     if (position > MAX_COPIED_BYTES) return buffer.subarray(0, position);
     const own = Buffer.allocUnsafe(position);
@@ -320,4 +320,4 @@ export class Writer {
  */
 const SHORT_STRING_LENGTH = 64;
 
-const USED_UP: Buffer = Buffer.alloc(0);
+const FINISHED: Buffer = Buffer.alloc(0);

@@ -2,7 +2,7 @@ import type { CompressionType } from "../../base/offload.ts";
 import { assert } from "../../base/assert.ts";
 import { crc32c } from "../../base/crc32c.ts";
 import { BATCH_OVERHEAD, compressionBits, LOG_OVERHEAD, MAGIC_V2 } from "./batch.ts";
-import { deflateSync } from "./compression.ts";
+import { compressSync } from "./compression.ts";
 import { varintBytes, varlongBytes, writeVarint, writeVarlong } from "./varint.ts";
 
 /** A record to pass to `buildBatch`. */
@@ -89,7 +89,7 @@ export function buildBatch(batch: NewBatch): Buffer {
     baseSequence: batch.baseSequence ?? -1,
     recordCount: records.length,
   };
-  return encodeBatch(header, deflateSync(compression, encodeRecords(records)));
+  return encodeBatch(header, compressSync(compression, encodeRecords(records)));
 }
 
 /**

@@ -267,7 +267,7 @@ export function validateClientBatch(
   records: Buffer | null,
   limits: { readonly maxMessageBytes: number },
 ): asserts records is Buffer {
-  if (records === null || records.length < LOG_OVERHEAD) refuse("there is no record batch");
+  if (records === null || records.length < LOG_OVERHEAD) reject("there is no record batch");
   checkFraming(records);
   const sizeBytes = batchSizeBytes(records);
   if (sizeBytes > limits.maxMessageBytes) {
@@ -282,7 +282,7 @@ export function validateClientBatch(
   checkOffsets(records);
   checkProducer(records);
   if ((batchAttributes(records) & COMPRESSION_MASK) >= COMPRESSION_TYPES.length) {
-    refuse("the batch names an unknown compression type");
+    reject("the batch names an unknown compression type");
   }
   if (batchTimestampType(records) !== "CreateTime") {
     throw new KafkaError("INVALID_TIMESTAMP", "a client must not set the type LogAppendTime");
@@ -295,48 +295,48 @@ function checkFraming(records: Buffer): void {
   if (sizeBytes < MAGIC_OFFSET + 1 || sizeBytes > INT32_MAX) {
     throw new KafkaError("CORRUPT_MESSAGE", "the length of the record batch is impossible");
   }
-  if (sizeBytes > records.length) refuse("the record batch is incomplete");
+  if (sizeBytes > records.length) reject("the record batch is incomplete");
   const magic = batchMagic(records);
-  if (magic === 0 || magic === 1) refuse(`message format ${magic} is not supported, send 2`);
+  if (magic === 0 || magic === 1) reject(`message format ${magic} is not supported, send 2`);
   if (magic !== MAGIC_V2) {
     throw new KafkaError("CORRUPT_MESSAGE", `there is no message format ${magic}`);
   }
   if (sizeBytes < BATCH_OVERHEAD) {
     throw new KafkaError("CORRUPT_MESSAGE", "the record batch is shorter than its header");
   }
-  if (sizeBytes < records.length) refuse("there is more than one record batch");
+  if (sizeBytes < records.length) reject("there is more than one record batch");
 }
 
 function checkOffsets(records: Buffer): void {
   const baseOffset = batchBaseOffset(records);
   const recordCount = batchRecordCount(records);
   const lastOffsetDelta = batchLastOffsetDelta(records);
-  if (baseOffset !== 0) refuse(`the base offset must be 0, not ${baseOffset}`);
-  if (recordCount <= 0) refuse(`the record count is ${recordCount}`);
+  if (baseOffset !== 0) reject(`the base offset must be 0, not ${baseOffset}`);
+  if (recordCount <= 0) reject(`the record count is ${recordCount}`);
   if (lastOffsetDelta !== recordCount - 1) {
-    refuse(`the batch says ${recordCount} records, but its last offset is ${lastOffsetDelta}`);
+    reject(`the batch says ${recordCount} records, but its last offset is ${lastOffsetDelta}`);
   }
   // Kafka detects this while parsing the records. Checking here stops a false count from using up
   // offsets.
   const isCompressed = (batchAttributes(records) & COMPRESSION_MASK) !== 0;
   if (!isCompressed && recordCount > (records.length - BATCH_OVERHEAD) / MIN_RECORD_BYTES) {
-    refuse(`the batch says ${recordCount} records, more than it has room for`);
+    reject(`the batch says ${recordCount} records, more than it has room for`);
   }
 }
 
 function checkProducer(records: Buffer): void {
-  if (isControl(records)) refuse("clients must not write control records");
+  if (isControl(records)) reject("clients must not write control records");
   const producerId = batchProducerId(records);
   if (producerId >= 0) {
-    if (batchBaseSequence(records) < 0) refuse("a batch with a producer id needs a sequence");
-    if (batchProducerEpoch(records) < 0) refuse("a batch with a producer id needs an epoch");
-    if (producerId >= Number.MAX_SAFE_INTEGER) refuse("no such producer id was ever given out");
+    if (batchBaseSequence(records) < 0) reject("a batch with a producer id needs a sequence");
+    if (batchProducerEpoch(records) < 0) reject("a batch with a producer id needs an epoch");
+    if (producerId >= Number.MAX_SAFE_INTEGER) reject("no such producer id was ever given out");
   } else if (isTransactional(records)) {
-    refuse("a transactional batch needs a producer id");
+    reject("a transactional batch needs a producer id");
   }
 }
 
-function refuse(message: string): never {
+function reject(message: string): never {
   throw new KafkaError("INVALID_RECORD", message);
 }
 

@@ -39,7 +39,7 @@ interface Block {
  * Decompresses all LZ4 frames in `input`. Throws if the output would exceed `maxBytes`. The output
  * size is computed before allocating, so a decompression bomb uses no memory.
  */
-export function lz4Inflate(input: Buffer, maxBytes: number): Buffer {
+export function lz4Decompress(input: Buffer, maxBytes: number): Buffer {
   const blocks: Block[] = [];
   let position = 0;
   let outputBytes = 0;
@@ -65,7 +65,7 @@ export function lz4Inflate(input: Buffer, maxBytes: number): Buffer {
  * Compresses `input` into one LZ4 frame of independent 64 KiB blocks without checksums, as Kafka's
  * Java producer does.
  */
-export function lz4Deflate(input: Buffer): Buffer {
+export function lz4Compress(input: Buffer): Buffer {
   const header = Buffer.alloc(FRAME_HEADER_MIN_BYTES);
   header.writeUInt32LE(MAGIC, 0);
   header[4] = VERSION | BLOCK_INDEPENDENCE_FLAG;
@@ -75,10 +75,10 @@ export function lz4Deflate(input: Buffer): Buffer {
   for (let start = 0; start < input.length; start += BLOCK_BYTES) {
     const end = Math.min(start + BLOCK_BYTES, input.length);
     const size = Buffer.alloc(4);
-    const packed = deflateBlock(input, start, end);
-    const isStored = packed.length >= end - start;
-    size.writeUInt32LE(isStored ? (STORED_FLAG | (end - start)) >>> 0 : packed.length);
-    chunks.push(size, isStored ? input.subarray(start, end) : packed);
+    const compressed = compressBlock(input, start, end);
+    const isStored = compressed.length >= end - start;
+    size.writeUInt32LE(isStored ? (STORED_FLAG | (end - start)) >>> 0 : compressed.length);
+    chunks.push(size, isStored ? input.subarray(start, end) : compressed);
   }
   chunks.push(Buffer.alloc(4));
   return Buffer.concat(chunks);
@@ -223,7 +223,7 @@ function copyBlock(input: Buffer, start: number, end: number, output: Buffer, at
   }
 }
 
-function deflateBlock(input: Buffer, start: number, end: number): Buffer {
+function compressBlock(input: Buffer, start: number, end: number): Buffer {
   const output = Buffer.allocUnsafe(end - start + Math.ceil((end - start) / 255) + 16);
   let written = 0;
   let literalsStart = start;

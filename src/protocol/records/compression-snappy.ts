@@ -18,8 +18,8 @@ const MAX_COPY_BYTES = 64;
  * Decompresses xerial-framed or raw snappy data. Throws, before allocating, on a block that would
  * take the output beyond `maxBytes`.
  */
-export function snappyInflate(input: Buffer, maxBytes: number): Buffer {
-  if (!startsWithMagic(input, 0)) return inflateBlock(input, maxBytes);
+export function snappyDecompress(input: Buffer, maxBytes: number): Buffer {
+  if (!startsWithMagic(input, 0)) return decompressBlock(input, maxBytes);
   const chunks: Buffer[] = [];
   let restBytes = maxBytes;
   let position = 0;
@@ -34,7 +34,7 @@ export function snappyInflate(input: Buffer, maxBytes: number): Buffer {
     const sizeBytes = input.readUInt32BE(position);
     position += 4;
     if (sizeBytes > input.length - position) throw new Error("a snappy chunk is cut off");
-    const chunk = inflateBlock(input.subarray(position, position + sizeBytes), restBytes);
+    const chunk = decompressBlock(input.subarray(position, position + sizeBytes), restBytes);
     chunks.push(chunk);
     restBytes -= chunk.length;
     position += sizeBytes;
@@ -43,14 +43,14 @@ export function snappyInflate(input: Buffer, maxBytes: number): Buffer {
 }
 
 /** Compresses with xerial framing in 32 KiB blocks, as Kafka's Java producer does. */
-export function snappyDeflate(input: Buffer): Buffer {
+export function snappyCompress(input: Buffer): Buffer {
   const header = Buffer.alloc(XERIAL_HEADER_BYTES);
   XERIAL_MAGIC.copy(header);
   header.writeInt32BE(1, 8);
   header.writeInt32BE(1, 12);
   const chunks: Buffer[] = [header];
   for (let start = 0; start < input.length; start += XERIAL_BLOCK_BYTES) {
-    const block = deflateBlock(input.subarray(start, start + XERIAL_BLOCK_BYTES));
+    const block = compressBlock(input.subarray(start, start + XERIAL_BLOCK_BYTES));
     const size = Buffer.alloc(4);
     size.writeUInt32BE(block.length);
     chunks.push(size, block);
@@ -59,7 +59,7 @@ export function snappyDeflate(input: Buffer): Buffer {
 }
 
 /** Compresses at most 64 KiB of input into one raw snappy block. */
-export function deflateBlock(input: Buffer): Buffer {
+export function compressBlock(input: Buffer): Buffer {
   const output = Buffer.allocUnsafe(32 + input.length + Math.floor(input.length / 6));
   let written = 0;
   let literalsStart = 0;
@@ -98,7 +98,7 @@ function startsWithMagic(input: Buffer, position: number): boolean {
   );
 }
 
-function inflateBlock(input: Buffer, maxBytes: number): Buffer {
+function decompressBlock(input: Buffer, maxBytes: number): Buffer {
   const { value: outputBytes, next } = readLength(input);
   if (outputBytes > maxBytes) throw new Error("snappy data grows beyond the bound");
   // At best, 3 input bytes produce 64. A larger declared size is false, so reject it before

@@ -40,7 +40,7 @@ export async function loadZstd(): Promise<void> {
 }
 
 /** Decompresses all zstd frames in `input`. Throws if the output would exceed `maxBytes`. */
-export function zstdInflate(input: Buffer, maxBytes: number): Buffer {
+export function zstdDecompress(input: Buffer, maxBytes: number): Buffer {
   const zstd = must(loaded, "loadZstd has resolved");
   const chunks: Uint8Array[] = [];
   let restBytes = maxBytes;
@@ -63,9 +63,9 @@ export function zstdInflate(input: Buffer, maxBytes: number): Buffer {
 }
 
 /** Compresses `input` into one zstd frame. A null `level` selects the library's default. */
-export function zstdDeflate(input: Buffer, level: number | null): Buffer {
-  const packed = must(loaded, "loadZstd has resolved").compress(input, level ?? DEFAULT_LEVEL);
-  return Buffer.from(packed.buffer, packed.byteOffset, packed.length);
+export function zstdCompress(input: Buffer, level: number | null): Buffer {
+  const compressed = must(loaded, "loadZstd has resolved").compress(input, level ?? DEFAULT_LEVEL);
+  return Buffer.from(compressed.buffer, compressed.byteOffset, compressed.length);
 }
 
 function* readFrames(input: Buffer): Generator<Frame> {

@@ -1,9 +1,9 @@
 import type { CompressionType } from "../../base/offload.ts";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { KafkaError } from "../errors/kafka-error.ts";
-import { lz4Deflate, lz4Inflate } from "./compression-lz4.ts";
-import { snappyDeflate, snappyInflate } from "./compression-snappy.ts";
-import { loadZstd, zstdDeflate, zstdInflate } from "./compression-zstd.ts";
+import { lz4Compress, lz4Decompress } from "./compression-lz4.ts";
+import { snappyCompress, snappyDecompress } from "./compression-snappy.ts";
+import { loadZstd, zstdCompress, zstdDecompress } from "./compression-zstd.ts";
 
 /**
  * Prepares a codec for `compressSync` and `decompressSync`. Only zstd needs loading, and only once.
@@ -18,9 +18,9 @@ export async function loadCodec(type: CompressionType): Promise<void> {
  *
  * Throws KafkaError CORRUPT_MESSAGE if the data is corrupt or exceeds the limit.
  */
-export function inflateSync(type: CompressionType, bytes: Buffer, maxBytes: number): Buffer {
+export function decompressSync(type: CompressionType, bytes: Buffer, maxBytes: number): Buffer {
   try {
-    return inflateUnnamed(type, bytes, maxBytes);
+    return decompressWithCodec(type, bytes, maxBytes);
   } catch (error) {
     throw asCorrupt(type, error);
   }
@@ -30,7 +30,7 @@ export function inflateSync(type: CompressionType, bytes: Buffer, maxBytes: numb
  * Compresses a batch's records. `level` applies to gzip and zstd; null selects the codec's default.
  * `loadCodec` must have resolved.
  */
-export function deflateSync(
+export function compressSync(
   type: CompressionType,
   bytes: Buffer,
   level: number | null = null,
@@ -41,11 +41,11 @@ export function deflateSync(
     case "gzip":
       return gzipSync(bytes, gzipOptions(level));
     case "snappy":
-      return snappyDeflate(bytes);
+      return snappyCompress(bytes);
     case "lz4":
-      return lz4Deflate(bytes);
+      return lz4Compress(bytes);
     case "zstd":
-      return zstdDeflate(bytes, level);
+      return zstdCompress(bytes, level);
   }
 }
 
@@ -60,7 +60,7 @@ export function asCorrupt(type: CompressionType, cause: unknown): KafkaError {
   return new KafkaError("CORRUPT_MESSAGE", `cannot inflate ${type} records: ${reason}`, { cause });
 }
 
-function inflateUnnamed(type: CompressionType, bytes: Buffer, maxBytes: number): Buffer {
+function decompressWithCodec(type: CompressionType, bytes: Buffer, maxBytes: number): Buffer {
   switch (type) {
     case "none":
       if (bytes.length > maxBytes) throw new Error("the records are larger than the bound");
@@ -68,10 +68,10 @@ function inflateUnnamed(type: CompressionType, bytes: Buffer, maxBytes: number):
     case "gzip":
       return gunzipSync(bytes, { maxOutputLength: Math.max(1, maxBytes) });
     case "snappy":
-      return snappyInflate(bytes, maxBytes);
+      return snappyDecompress(bytes, maxBytes);
     case "lz4":
-      return lz4Inflate(bytes, maxBytes);
+      return lz4Decompress(bytes, maxBytes);
     case "zstd":
-      return zstdInflate(bytes, maxBytes);
+      return zstdDecompress(bytes, maxBytes);
   }
 }

@@ -98,14 +98,14 @@ export function* iterateBatchRecords(
  * Returns the uncompressed body of the batch at `position`: a slice if it is not compressed,
  * otherwise decompressed to at most `maxBytes`.
  */
-export async function inflateBatch(
+export async function decompressBatch(
   bytes: Buffer,
   position: number,
   offload: Offload,
   maxBytes: number,
 ): Promise<Buffer> {
   const { type, body } = batchBody(bytes, position);
-  return type === "none" ? body : await offload.inflate(type, body, maxBytes);
+  return type === "none" ? body : await offload.decompress(type, body, maxBytes);
 }
 
 /**
@@ -119,7 +119,7 @@ export async function readBatchRecords(
   offload: Offload,
   maxBytes: number,
 ): Promise<LogRecord[]> {
-  const recordsBytes = await inflateBatch(bytes, position, offload, maxBytes);
+  const recordsBytes = await decompressBatch(bytes, position, offload, maxBytes);
   return [...iterateBatchRecords(bytes, position, recordsBytes)];
 }
 

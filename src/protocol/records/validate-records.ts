@@ -27,7 +27,7 @@ export interface RecordError {
 /**
  * The rejection of a batch because of specific records, which the Produce response lists (KIP-467).
  */
-export class RecordsRefusedError extends KafkaError {
+export class RecordValidationError extends KafkaError {
   readonly recordErrors: readonly RecordError[];
 
   constructor(name: "INVALID_RECORD" | "INVALID_TIMESTAMP", recordErrors: readonly RecordError[]) {
@@ -57,66 +57,66 @@ const MAX_RECORD_ERRORS = 100;
 export function validateRecords(batch: Buffer, body: Buffer, rules: RecordRules): number {
   const baseTimestamp = batchBaseTimestamp(batch);
   const recordCount = batchRecordCount(batch);
-  const refused = new RefusedRecords();
-  const cursor = new SwiftCursor(body);
+  const invalid = new InvalidRecords();
+  const cursor = new FastCursor(body);
   const bodyBytes = body.length;
   let maxTimestamp = NO_TIMESTAMP;
   for (let index = 0; index < recordCount; index += 1) {
     const sizeBytes = cursor.next("varint");
     const end = cursor.at + sizeBytes;
-    if (sizeBytes < 0 || end > bodyBytes) damaged(index, "goes beyond its batch");
+    if (sizeBytes < 0 || end > bodyBytes) rejectRecord(index, "goes beyond its batch");
     // Skip the record attributes, which are unused.
     cursor.at += 1;
     const timestamp = baseTimestamp + cursor.next("varlong");
     const offsetDelta = cursor.next("varint");
-    if (offsetDelta !== index) damaged(index, `has the offset delta ${offsetDelta}`);
+    if (offsetDelta !== index) rejectRecord(index, `has the offset delta ${offsetDelta}`);
     const keyBytes = cursor.skipNullable();
     cursor.skipNullable();
     const headerCount = cursor.next("varint");
     if (headerCount !== 0) skipHeaders(cursor, headerCount, end);
     // The cursor only moves forward, so any false field length shows up as a mismatch here.
-    if (cursor.at !== end) damaged(index, "is not as long as what it holds");
-    refused.check(index, keyBytes >= 0, timestamp, rules);
+    if (cursor.at !== end) rejectRecord(index, "is not as long as what it holds");
+    invalid.check(index, keyBytes >= 0, timestamp, rules);
     if (timestamp > maxTimestamp) maxTimestamp = timestamp;
   }
-  if (cursor.at !== body.length) refuse("bytes follow the last record of the batch");
-  refused.throwIfAny();
+  if (cursor.at !== body.length) reject("bytes follow the last record of the batch");
+  invalid.throwIfAny();
   return maxTimestamp;
 }
 
 /** Whether a record timestamp is within the allowed window. NO_TIMESTAMP always is. */
-export function isWithin(timestamp: number, window: TimestampWindow): boolean {
+export function isTimestampInWindow(timestamp: number, window: TimestampWindow): boolean {
   if (timestamp === NO_TIMESTAMP) return true;
   const ageMs = window.nowMs - timestamp;
   return ageMs <= window.beforeMaxMs && -ageMs <= window.afterMaxMs;
 }
 
 /** Returns the error message for a timestamp outside the allowed window. */
-export function outsideOf(timestamp: number, window: TimestampWindow): string {
+export function timestampErrorMessage(timestamp: number, window: TimestampWindow): string {
   const from = window.nowMs - window.beforeMaxMs;
   const to = window.nowMs + window.afterMaxMs;
   return `timestamp ${timestamp} is out of range, it must lie within [${from}, ${to}]`;
 }
 
 /** Collects the records of a batch that violate the topic's rules. */
-class RefusedRecords {
+class InvalidRecords {
   #errors: RecordError[] | null = null;
-  #hasTimestamp = false;
+  #hasTimestampError = false;
 
   check(index: number, hasKey: boolean, timestamp: number, rules: RecordRules): void {
     const { needsKey, timestamps } = rules;
     if (needsKey && !hasKey) {
       this.#add(index, "a compacted topic takes no record without a key");
-    } else if (timestamps !== null && !isWithin(timestamp, timestamps)) {
-      this.#hasTimestamp = true;
-      this.#add(index, outsideOf(timestamp, timestamps));
+    } else if (timestamps !== null && !isTimestampInWindow(timestamp, timestamps)) {
+      this.#hasTimestampError = true;
+      this.#add(index, timestampErrorMessage(timestamp, timestamps));
     }
   }
 
   throwIfAny(): void {
     if (this.#errors === null) return;
-    const name = this.#hasTimestamp ? "INVALID_TIMESTAMP" : "INVALID_RECORD";
-    throw new RecordsRefusedError(name, this.#errors);
+    const name = this.#hasTimestampError ? "INVALID_TIMESTAMP" : "INVALID_RECORD";
+    throw new RecordValidationError(name, this.#errors);
   }
 
   #add(batchIndex: number, message: string): void {
@@ -130,7 +130,7 @@ class RefusedRecords {
  * skips the bounds checks that the record length check makes redundant. Longer varints and reads
  * past the end fall back to RecordCursor.
  */
-class SwiftCursor {
+class FastCursor {
   readonly #bytes: Buffer;
   at = 0;
 
@@ -155,7 +155,7 @@ class SwiftCursor {
   /** Skips a length-prefixed field and returns its length, or -1 if it is null. */
   skipNullable(): number {
     const sizeBytes = this.next("varint");
-    if (sizeBytes < -1) refuse("a length in a record is negative");
+    if (sizeBytes < -1) reject("a length in a record is negative");
     if (sizeBytes > 0) this.at += sizeBytes;
     return sizeBytes;
   }
@@ -172,20 +172,20 @@ class SwiftCursor {
   }
 }
 
-function skipHeaders(cursor: SwiftCursor, count: number, end: number): void {
+function skipHeaders(cursor: FastCursor, count: number, end: number): void {
   // A header takes at least two bytes.
   if (count < 0 || count > (end - cursor.at) / 2)
-    refuse("the header count of a record is impossible");
+    reject("the header count of a record is impossible");
   for (let i = 0; i < count; i += 1) {
-    if (cursor.skipNullable() < 0) refuse("a header of a record has no key");
+    if (cursor.skipNullable() < 0) reject("a header of a record has no key");
     cursor.skipNullable();
   }
 }
 
-function damaged(index: number, what: string): never {
-  refuse(`record ${index} of the batch ${what}`);
+function rejectRecord(index: number, problem: string): never {
+  reject(`record ${index} of the batch ${problem}`);
 }
 
-function refuse(message: string): never {
+function reject(message: string): never {
   throw new KafkaError("INVALID_RECORD", message);
 }

@@ -10,7 +10,7 @@ import { METADATA_PARTITION } from "../log/metadata-log.ts";
 import {
   QuorumStateError,
   readQuorumState,
-  START_ANEW,
+  REJOIN_REMEDY,
   writeQuorumState,
 } from "../log/quorum-state.ts";
 import { snapshotIdOf } from "../log/snapshot-file.ts";
@@ -38,12 +38,12 @@ export interface FormQuorumOptions {
 /** Interval at which formation messages are resent. */
 const INTERVAL_MS = 500;
 /** Number of intervals between warnings about the nodes that are still missing. */
-const INTERVALS_PER_LINE = 60;
+const INTERVALS_PER_WARNING = 60;
 /**
  * Number of intervals before the first warning. Nodes that were started together are normally up by
  * then.
  */
-const INTERVALS_BEFORE_FIRST = 6;
+const INTERVALS_BEFORE_FIRST_WARNING = 6;
 
 /** The initial quorum-state of a node that has never voted or seen an epoch. */
 const NEW_VOTER = { leaderEpoch: 0, leaderId: null, voted: null, hasOthers: true } as const;
@@ -66,14 +66,14 @@ export async function formQuorum(
   const metadataDirectory = `${logDirectory}/${METADATA_PARTITION}`;
   const state = await readFormationState(disk, logDirectory);
   if (state.kind === "formed") {
-    if (isController) await checkVote(disk, metadataDirectory);
+    if (isController) await requireQuorumState(disk, metadataDirectory);
     return state.voters;
   }
   // A former single-node cluster that has been extended: its log defines the voters.
   if (await hasLog(disk, metadataDirectory)) return [self];
   const formation = new Formation({ ...options, state });
   logger.info({ voterIds, isFounder: formation.isFounder }, "the quorum is not formed yet");
-  const voters = await new Forming(ports, options, formation).run(signal);
+  const voters = await new FormationDriver(ports, options, formation).run(signal);
   logger.info({ voters }, "the quorum is formed");
   if (voterIds.includes(self.nodeId) && !voters.some((voter) => isSameReplica(voter, self))) {
     logger.warn(
@@ -90,11 +90,11 @@ export async function formQuorum(
  * Throws QuorumStateError if a controller of a formed quorum has lost its quorum-state file,
  * because it could then vote twice in one epoch (invariant `no-vote-without-state`).
  */
-async function checkVote(disk: Disk, directory: string): Promise<void> {
+async function requireQuorumState(disk: Disk, directory: string): Promise<void> {
   if ((await readQuorumState(disk, directory)) !== null) return;
   throw new QuorumStateError(
     `${directory}/quorum-state is missing, and this node must not vote without it (K18): ` +
-      `restore the directory, or ${START_ANEW}`,
+      `restore the directory, or ${REJOIN_REMEDY}`,
   );
 }
 
@@ -114,7 +114,7 @@ async function hasLog(disk: Disk, directory: string): Promise<boolean> {
 }
 
 /** Runs the pure Formation state machine against the disk, transport and clock. */
-class Forming {
+class FormationDriver {
   readonly #ports: FormQuorumPorts;
   readonly #options: FormQuorumOptions;
   readonly #formation: Formation;
@@ -123,7 +123,7 @@ class Forming {
   #reject: (reason: unknown) => void = unset;
   #timer: Timer | null = null;
   #intervalCount = 0;
-  #isOver = false;
+  #isDone = false;
   #writing: Promise<void> = Promise.resolve();
 
   constructor(ports: FormQuorumPorts, options: FormQuorumOptions, formation: Formation) {
@@ -150,7 +150,7 @@ class Forming {
       else this.#tick();
       return await this.#formed;
     } finally {
-      this.#isOver = true;
+      this.#isDone = true;
       this.#timer?.cancel();
       this.#ports.transport.setListener(null);
       signal.removeEventListener("abort", abort);
@@ -163,13 +163,15 @@ class Forming {
     const { clock, transport } = this.#ports;
     const { clusterId } = this.#options;
     this.#intervalCount += 1;
-    if (this.#intervalCount % INTERVALS_PER_LINE === INTERVALS_BEFORE_FIRST) this.#complain();
+    if (this.#intervalCount % INTERVALS_PER_WARNING === INTERVALS_BEFORE_FIRST_WARNING)
+      this.#warnStillWaiting();
     this.#timer = clock.after(INTERVAL_MS, () => this.#tick());
-    for (const nodeId of transport.metIds) transport.send(nodeId, { kind: "askFormed", clusterId });
+    for (const nodeId of transport.discoveredIds)
+      transport.send(nodeId, { kind: "askFormed", clusterId });
     this.#step({ kind: "tick" });
   }
 
-  #complain(): void {
+  #warnStillWaiting(): void {
     const { logger } = this.#ports;
     const { isFounder, missingIds } = this.#formation;
     if (this.#options.voterIds.length === 0) {
@@ -199,7 +201,7 @@ class Forming {
   }
 
   #step(event: FormationEvent): void {
-    if (this.#isOver) return;
+    if (this.#isDone) return;
     for (const effect of this.#formation.step(event)) this.#do(effect);
   }
 
@@ -221,7 +223,7 @@ class Forming {
     const { disk } = this.#ports;
     const { logDirectory } = this.#options;
     try {
-      if (state.kind === "formed") await this.#prepareVote();
+      if (state.kind === "formed") await this.#initQuorumState();
       await writeFormationState(disk, logDirectory, state);
     } catch (error) {
       if (!(error instanceof DiskError) && !(error instanceof QuorumStateError)) throw error;
@@ -235,7 +237,7 @@ class Forming {
    * Writes the initial quorum-state before the "formed" state is persisted. From then on, a missing
    * quorum-state means a lost vote (invariant `no-vote-without-state`).
    */
-  async #prepareVote(): Promise<void> {
+  async #initQuorumState(): Promise<void> {
     const { disk } = this.#ports;
     const { logDirectory } = this.#options;
     const directory = `${logDirectory}/${METADATA_PARTITION}`;

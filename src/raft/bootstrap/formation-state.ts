@@ -48,7 +48,7 @@ export function formatFormationState(state: FormationState): string {
 
 /** Parses the contents of the formation state file. Throws QuorumStateError if they are corrupt. */
 export function parseFormationState(text: string, path: string): FormationState {
-  const state = soundState(text);
+  const state = parseValidState(text);
   if (state !== null) return state;
   throw new QuorumStateError(
     `${path} is damaged, and this node must not take part in a quorum without it (K18, R14): restore ` +
@@ -56,7 +56,7 @@ export function parseFormationState(text: string, path: string): FormationState 
   );
 }
 
-function soundState(text: string): FormationState | null {
+function parseValidState(text: string): FormationState | null {
   const { state, crc32c: checksum } = fieldsOf(parseJson(text));
   if (crc32c(Buffer.from(JSON.stringify(state ?? null), "utf8")) !== checksum) return null;
   const { kind, founder, voters } = fieldsOf(state);

@@ -54,7 +54,7 @@ export class Formation {
   /** On the founder, the voters that have promised to join, by node id. */
   readonly #promises = new Map<number, ReplicaKey>();
   #effects: FormationEffect[] = [];
-  #isOver = false;
+  #isDone = false;
 
   constructor(options: FormationOptions) {
     const { state } = options;
@@ -78,7 +78,7 @@ export class Formation {
   }
 
   step(event: FormationEvent): readonly FormationEffect[] {
-    if (!this.#isOver) this.#on(event);
+    if (!this.#isDone) this.#on(event);
     const effects = this.#effects;
     this.#effects = [];
     return effects;
@@ -91,7 +91,7 @@ export class Formation {
   #on(event: FormationEvent): void {
     switch (event.kind) {
       case "tick":
-        this.#ask();
+        this.#sendRequests();
         break;
       case "message":
         if (event.message.clusterId === this.#options.clusterId) {
@@ -104,7 +104,7 @@ export class Formation {
     }
   }
 
-  #ask(): void {
+  #sendRequests(): void {
     const { clusterId } = this.#options;
     for (const to of this.#otherIds) {
       // A node that already belongs to a cluster responds to either request with `formed`.
@@ -141,8 +141,8 @@ export class Formation {
     const isSameConfiguration =
       voterIds.length === this.#voterIds.length &&
       this.#voterIds.every((id, index) => id === voterIds[index]);
-    const isRightful = founder.nodeId === this.#voterIds[0] && founder.nodeId !== self.nodeId;
-    if (!isSameConfiguration || !isRightful || !this.#voterIds.includes(self.nodeId)) return;
+    const isValidFounder = founder.nodeId === this.#voterIds[0] && founder.nodeId !== self.nodeId;
+    if (!isSameConfiguration || !isValidFounder || !this.#voterIds.includes(self.nodeId)) return;
     if (this.#state.kind === "promised") this.#sendPromise(founder.nodeId, this.#state.founder);
     else this.#persist({ kind: "promised", founder });
   }
@@ -189,7 +189,7 @@ export class Formation {
         const { clusterId } = this.#options;
         for (const to of this.#otherIds) this.#send(to, { kind: "formed", clusterId, voters });
         this.#effects.push({ kind: "formed", voters });
-        this.#isOver = true;
+        this.#isDone = true;
         break;
       }
     }

@@ -1,25 +1,25 @@
 import { assert } from "../../base/assert.ts";
 import { becomeFollower } from "./follower.ts";
 import { becomeLeader } from "./leader.ts";
-import type { EndQuorumEpoch, VoteAnswer, VoteRequest } from "./messages.ts";
+import type { EndQuorumEpoch, VoteResponse, VoteRequest } from "./messages.ts";
 import type { Candidate, Prospective } from "./roles.ts";
 import type { RaftState } from "./state.ts";
-import { isSameReplica, type ReplicaKey, replicaText } from "./voters.ts";
+import { isSameReplica, type ReplicaKey, replicaKeyString } from "./voters.ts";
 
 /**
  * Divisor of the max election backoff that gives the jitter after the leader's process dies. The
  * result is about ten times the duration of a vote and its fsync.
  */
-const LEADER_GONE_SPREAD = 5;
+const LEADER_DOWN_JITTER_DIVISOR = 5;
 
 /**
  * Election timeout of the founder before the first epoch. It is short so that a new cluster starts
  * quickly.
  */
-const FIRST_BALLOT_MS = 50;
+const FIRST_ELECTION_TIMEOUT_MS = 50;
 
 /** How many times per request timeout an observer without a leader polls a voter. */
-const ASKS_PER_REQUEST_TIMEOUT = 20;
+const POLLS_PER_REQUEST_TIMEOUT = 20;
 
 /**
  * Transitions to Unattached. If no leader appears within `waitMs`, a voter starts an election and
@@ -39,8 +39,8 @@ export function becomeProspective(state: RaftState, fallbackLeaderId: number | n
     becomeCandidate(state);
     return;
   }
-  state.role = { kind: "prospective", fallbackLeaderId, ...ballot(state) };
-  askForVotes(state, true);
+  state.role = { kind: "prospective", fallbackLeaderId, ...newElection(state) };
+  requestVotes(state, true);
 }
 
 /**
@@ -55,8 +55,8 @@ function becomeCandidate(state: RaftState): void {
     return;
   }
   state.vote(state.self);
-  state.role = { kind: "candidate", ...ballot(state) };
-  askForVotes(state, false);
+  state.role = { kind: "candidate", ...newElection(state) };
+  requestVotes(state, false);
 }
 
 /**
@@ -96,26 +96,26 @@ function isGrantable(state: RaftState, candidate: ReplicaKey, request: VoteReque
   if (request.isPreVote) {
     // Reject pre-votes while in contact with a leader, so that one isolated node cannot disrupt the
     // quorum.
-    return role.kind !== "leader" && !(role.kind === "follower" && role.hasHeard);
+    return role.kind !== "leader" && !(role.kind === "follower" && role.hasFetchedFromLeader);
   }
   return state.leaderId === null && (voted === null || isSameReplica(voted, candidate));
 }
 
-export function onVoteAnswer(state: RaftState, from: ReplicaKey, answer: VoteAnswer): void {
+export function onVoteResponse(state: RaftState, from: ReplicaKey, response: VoteResponse): void {
   const { role, voters } = state;
-  if (answer.epoch !== state.epoch || !voters.has(from)) return;
-  if (role.kind !== (answer.isPreVote ? "prospective" : "candidate")) return;
-  if (answer.isGranted) {
-    role.granted.set(replicaText(from), from);
-    role.refused.delete(replicaText(from));
+  if (response.epoch !== state.epoch || !voters.has(from)) return;
+  if (role.kind !== (response.isPreVote ? "prospective" : "candidate")) return;
+  if (response.isGranted) {
+    role.granted.set(replicaKeyString(from), from);
+    role.rejected.delete(replicaKeyString(from));
   } else {
-    role.refused.add(replicaText(from));
+    role.rejected.add(replicaKeyString(from));
   }
   if (role.granted.size >= voters.majority) {
     if (role.kind === "prospective") becomeCandidate(state);
     else becomeLeader(state, [...role.granted.values()]);
   } else {
-    giveUpIfLost(state, role);
+    checkElectionLost(state, role);
   }
 }
 
@@ -123,11 +123,15 @@ export function onVoteAnswer(state: RaftState, from: ReplicaKey, answer: VoteAns
  * Counts a voter that refused the connection as having rejected the vote (rule
  * `fast-failure-detection`).
  */
-export function onVoterGone(state: RaftState, role: Prospective | Candidate, nodeId: number): void {
+export function onVoterUnreachable(
+  state: RaftState,
+  role: Prospective | Candidate,
+  nodeId: number,
+): void {
   const voter = state.voters.all.find((each) => each.nodeId === nodeId);
-  if (voter === undefined || role.refused.has(replicaText(voter))) return;
-  role.refused.add(replicaText(voter));
-  giveUpIfLost(state, role);
+  if (voter === undefined || role.rejected.has(replicaKeyString(voter))) return;
+  role.rejected.add(replicaKeyString(voter));
+  checkElectionLost(state, role);
 }
 
 /**
@@ -135,21 +139,21 @@ export function onVoterGone(state: RaftState, role: Prospective | Candidate, nod
  * `fast-failure-detection`). All followers notice at the same moment, so each waits a short random
  * time to avoid a split vote.
  */
-export function onLeaderGone(state: RaftState): void {
-  const spreadMs = Math.floor(state.timing.electionBackoffMaxMs / LEADER_GONE_SPREAD);
+export function onLeaderUnreachable(state: RaftState): void {
+  const spreadMs = Math.floor(state.timing.electionBackoffMaxMs / LEADER_DOWN_JITTER_DIVISOR);
   becomeUnattached(state, state.isElectable && spreadMs > 0 ? state.randomBelow(spreadMs) : 0);
 }
 
-function giveUpIfLost(state: RaftState, role: Prospective | Candidate): void {
+function checkElectionLost(state: RaftState, role: Prospective | Candidate): void {
   const { voters } = state;
-  if (voters.all.length - role.refused.size < voters.majority) onLost(state, role);
+  if (voters.all.length - role.rejected.size < voters.majority) onElectionLost(state, role);
 }
 
 /**
  * Handles a lost election: returns to the previous leader if there is one, or else backs off so
  * that another voter can win.
  */
-function onLost(state: RaftState, role: Prospective | Candidate): void {
+function onElectionLost(state: RaftState, role: Prospective | Candidate): void {
   if (role.kind === "prospective" && role.fallbackLeaderId !== null) {
     becomeFollower(state, role.fallbackLeaderId);
     return;
@@ -168,10 +172,10 @@ export function onLeaderResigned(
   successors: EndQuorumEpoch["preferredSuccessors"],
 ): void {
   const { role, timing } = state;
-  const isMine =
+  const isFromOwnLeader =
     (role.kind === "follower" && role.leaderId === from.nodeId) ||
     (role.kind === "prospective" && role.fallbackLeaderId === from.nodeId);
-  if (!isMine) return;
+  if (!isFromOwnLeader) return;
   if (!state.isElectable) {
     becomeUnattached(state, 0);
     return;
@@ -186,18 +190,19 @@ export function onLeaderResigned(
   becomeUnattached(state, stepMs * Math.max(1, rank) + state.randomBelow(stepMs));
 }
 
-function ballot(state: RaftState) {
+function newElection(state: RaftState) {
   const { self } = state;
   return {
     // A node whose own removal is uncommitted can be elected, but its own vote does not count.
-    granted: new Map(state.isVoter ? [[replicaText(self), self]] : []),
-    refused: new Set<string>(),
+    granted: new Map(state.isVoter ? [[replicaKeyString(self), self]] : []),
+    rejected: new Set<string>(),
     // In a new cluster, the other voters may not be ready for the first request, so retry soon.
-    untilMs: state.nowMs + (state.isFirstElection ? FIRST_BALLOT_MS : electionTimeoutMs(state)),
+    untilMs:
+      state.nowMs + (state.isFirstElection ? FIRST_ELECTION_TIMEOUT_MS : electionTimeoutMs(state)),
   };
 }
 
-function askForVotes(state: RaftState, isPreVote: boolean): void {
+function requestVotes(state: RaftState, isPreVote: boolean): void {
   const { epoch, log } = state;
   const { lastEpoch, endOffset } = log;
   state.sendToOtherVoters((voter) => ({
@@ -216,7 +221,7 @@ function askForVotes(state: RaftState, isPreVote: boolean): void {
  */
 function leaderWaitMs(state: RaftState): number {
   if (state.isElectable) return electionTimeoutMs(state);
-  return Math.ceil(state.timing.requestTimeoutMs / ASKS_PER_REQUEST_TIMEOUT);
+  return Math.ceil(state.timing.requestTimeoutMs / POLLS_PER_REQUEST_TIMEOUT);
 }
 
 /** Returns a randomized election timeout, which prevents repeated split votes. */

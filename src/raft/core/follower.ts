@@ -1,5 +1,5 @@
 import { assert } from "../../base/assert.ts";
-import type { Batch, FetchAnswer, SnapshotId } from "./messages.ts";
+import type { Batch, FetchResponse, SnapshotId } from "./messages.ts";
 import type { Follower } from "./roles.ts";
 import type { RaftState } from "./state.ts";
 import { VoterSet } from "./voters.ts";
@@ -10,8 +10,8 @@ export function becomeFollower(state: RaftState, leaderId: number): void {
   state.role = {
     kind: "follower",
     leaderId,
-    hasHeard: false,
-    heardAtMs: state.nowMs,
+    hasFetchedFromLeader: false,
+    lastContactMs: state.nowMs,
     fetch: null,
     snapshot: null,
     leaderHighWatermark: 0,
@@ -23,18 +23,18 @@ export function becomeFollower(state: RaftState, leaderId: number): void {
  * Whether the fetch timeout has expired without a response from the leader. Time spent waiting for
  * the local disk does not count.
  */
-export function isLeaderLost(state: RaftState, role: Follower): boolean {
-  return state.nowMs >= leaderLostAtMs(state, role);
+export function hasFetchTimedOut(state: RaftState, role: Follower): boolean {
+  return state.nowMs >= fetchTimeoutAtMs(state, role);
 }
 
 export function followerDeadlineMs(state: RaftState, role: Follower): number {
   if (role.fetch === null) return Infinity;
   const resendAtMs = role.fetch.sentAtMs + state.timing.requestTimeoutMs;
-  return Math.min(resendAtMs, leaderLostAtMs(state, role));
+  return Math.min(resendAtMs, fetchTimeoutAtMs(state, role));
 }
 
-function leaderLostAtMs({ timing }: RaftState, role: Follower): number {
-  return role.fetch === null ? Infinity : role.heardAtMs + timing.fetchTimeoutMs;
+function fetchTimeoutAtMs({ timing }: RaftState, role: Follower): number {
+  return role.fetch === null ? Infinity : role.lastContactMs + timing.fetchTimeoutMs;
 }
 
 /** Resends the outstanding request if it has had no response within the request timeout. */
@@ -42,7 +42,7 @@ export function onFollowerTick(state: RaftState, role: Follower): void {
   if (role.fetch === null || state.nowMs < role.fetch.sentAtMs + state.timing.requestTimeoutMs) {
     return;
   }
-  request(state, role);
+  sendNextRequest(state, role);
 }
 
 /**
@@ -61,15 +61,15 @@ export function onFollowerFlushed(state: RaftState, role: Follower): void {
  */
 export function maybeFetch(state: RaftState, role: Follower): void {
   if (role.fetch !== null || role.snapshot !== null || !state.log.isFlushed) return;
-  role.heardAtMs = state.nowMs;
-  request(state, role);
+  role.lastContactMs = state.nowMs;
+  sendNextRequest(state, role);
 }
 
 /**
  * Sends the leader a request for the next records, or for the next chunk if a snapshot is being
  * fetched.
  */
-export function request(state: RaftState, role: Follower): void {
+export function sendNextRequest(state: RaftState, role: Follower): void {
   const { leaderId, snapshot } = role;
   role.fetch = { sentAtMs: state.nowMs };
   if (snapshot === null) sendFetch(state, leaderId);
@@ -94,27 +94,27 @@ export function sendFetch(state: RaftState, to: number): void {
  * Handles a fetch response from the current leader. A stale response, which does not match the end
  * of the local log, is ignored.
  */
-export function onFetchAnswer(state: RaftState, role: Follower, answer: FetchAnswer): void {
+export function onFetchResponse(state: RaftState, role: Follower, response: FetchResponse): void {
   const { log } = state;
   const isCurrent =
     role.fetch !== null &&
     role.snapshot === null &&
-    answer.fetchOffset === log.endOffset &&
-    answer.lastFetchedEpoch === log.lastEpoch;
+    response.fetchOffset === log.endOffset &&
+    response.lastFetchedEpoch === log.lastEpoch;
   if (!isCurrent) return;
-  role.hasHeard = true;
-  role.heardAtMs = state.nowMs;
+  role.hasFetchedFromLeader = true;
+  role.lastContactMs = state.nowMs;
   role.fetch = null;
-  switch (answer.outcome.kind) {
+  switch (response.outcome.kind) {
     case "records":
-      role.leaderHighWatermark = Math.max(role.leaderHighWatermark, answer.highWatermark);
-      appendFetched(state, answer.outcome.batches);
+      role.leaderHighWatermark = Math.max(role.leaderHighWatermark, response.highWatermark);
+      appendFetched(state, response.outcome.batches);
       break;
     case "diverging":
-      truncate(state, answer.outcome.epoch, answer.outcome.endOffset);
+      truncate(state, response.outcome.epoch, response.outcome.endOffset);
       break;
     case "snapshot":
-      beginSnapshot(state, role, answer.outcome.id);
+      beginSnapshot(state, role, response.outcome.id);
       break;
   }
   advanceHighWatermark(state, role);
@@ -129,7 +129,7 @@ function appendFetched(state: RaftState, batches: readonly Batch[]): void {
     const voters = state.votersIn(bytes);
     state.log.append(leaderEpoch, endOffset, voters === null ? null : new VoterSet(voters));
   }
-  state.do({ kind: "appendFetched", batches });
+  state.emit({ kind: "appendFetched", batches });
 }
 
 /**
@@ -139,11 +139,11 @@ function appendFetched(state: RaftState, batches: readonly Batch[]): void {
 function truncate(state: RaftState, epoch: number, endOffset: number): void {
   const { log } = state;
   const own = log.endOffsetFor(epoch);
-  const cutOffset = own.epoch === epoch ? Math.min(own.endOffset, endOffset) : own.endOffset;
-  assert(cutOffset < log.endOffset, "logs that part have something to cut");
-  assert(cutOffset >= state.highWatermark, "what is committed is not cut (K10)");
-  log.truncateTo(cutOffset);
-  state.do({ kind: "truncate", endOffset: cutOffset });
+  const truncationOffset = own.epoch === epoch ? Math.min(own.endOffset, endOffset) : own.endOffset;
+  assert(truncationOffset < log.endOffset, "logs that part have something to cut");
+  assert(truncationOffset >= state.highWatermark, "what is committed is not cut (K10)");
+  log.truncateTo(truncationOffset);
+  state.emit({ kind: "truncate", endOffset: truncationOffset });
 }
 
 /** Advances the high watermark to the leader's, capped at the locally fsynced offset. */
@@ -159,6 +159,6 @@ function beginSnapshot(state: RaftState, role: Follower, id: SnapshotId): void {
   // A follower that already has all of the snapshot's records shares a prefix with the leader's
   // log, and gets records instead.
   assert(id.endOffset > state.highWatermark, "a snapshot brings what was not known (K10)");
-  role.snapshot = { id, position: 0, isWhole: false };
-  request(state, role);
+  role.snapshot = { id, position: 0, isComplete: false };
+  sendNextRequest(state, role);
 }

@@ -1,13 +1,13 @@
 import { assert, must } from "../../base/assert.ts";
-import type { FetchRequest, SnapshotRequest } from "./messages.ts";
+import type { FetchRequest, FetchSnapshotRequest } from "./messages.ts";
 import type { Leader, Progress } from "./roles.ts";
 import type { RaftState } from "./state.ts";
 import {
   isSameReplica,
   type ReplicaKey,
-  replicaText,
+  replicaKeyString,
   type VoterChange,
-  type VoterChangeRefusal,
+  type VoterChangeRejection,
   type VoterSet,
 } from "./voters.ts";
 
@@ -36,7 +36,7 @@ export function becomeLeader(state: RaftState, grantingVoters: readonly ReplicaK
   state.follow(state.self.nodeId);
   const replicas = new Map<string, Progress>();
   for (const key of state.voters.others(state.self)) {
-    replicas.set(replicaText(key), newProgress(state, key));
+    replicas.set(replicaKeyString(key), newProgress(state, key));
   }
   const role: Leader = {
     kind: "leader",
@@ -64,7 +64,7 @@ export function maybeBeginEpoch(state: RaftState, role: Leader): void {
   const recordCount = isFirst ? FIRST_EPOCH_START_RECORDS : EPOCH_START_RECORDS;
   role.epochStartOffset = baseOffset;
   append(state, role, recordCount, isFirst ? voters : null);
-  state.do({
+  state.emit({
     kind: "appendEpochStart",
     epochStart: {
       baseOffset,
@@ -75,7 +75,7 @@ export function maybeBeginEpoch(state: RaftState, role: Leader): void {
       grantingVoters: role.grantingVoters,
     },
   });
-  answerParked(state, role);
+  completeParkedFetches(state, role);
 }
 
 export function onPropose(
@@ -89,20 +89,20 @@ export function onPropose(
   append(state, role, proposal.recordCount);
   const { epoch: leaderEpoch } = state;
   const { bytes } = proposal;
-  state.do({ kind: "append", batch: { baseOffset, endOffset, leaderEpoch, bytes } });
-  answerParked(state, role);
+  state.emit({ kind: "append", batch: { baseOffset, endOffset, leaderEpoch, bytes } });
+  completeParkedFetches(state, role);
 }
 
 /**
  * Returns the reason why the voter change cannot be proposed now, or null if it can (invariant
  * `single-voter-change`).
  */
-export function voterChangeRefusal(
+export function validateVoterChange(
   state: RaftState,
   role: Leader,
   change: VoterChange,
   nowMs: number,
-): VoterChangeRefusal | null {
+): VoterChangeRejection | null {
   const { highWatermark, log, voters } = state;
   if (highWatermark <= (role.epochStartOffset ?? Infinity)) return "epochNotCommitted";
   if (highWatermark < log.votersEndOffset) return "changeNotCommitted";
@@ -112,7 +112,7 @@ export function voterChangeRefusal(
   }
   const { nodeId } = change.voter;
   if (voters.all.some((voter) => voter.nodeId === nodeId)) return "duplicateVoter";
-  const caughtUpAtMs = role.replicas.get(replicaText(change.voter))?.caughtUpAtMs ?? -Infinity;
+  const caughtUpAtMs = role.replicas.get(replicaKeyString(change.voter))?.caughtUpAtMs ?? -Infinity;
   return nowMs - caughtUpAtMs > state.timing.fetchTimeoutMs ? "notCaughtUp" : null;
 }
 
@@ -121,14 +121,14 @@ export function voterChangeRefusal(
  * uncommitted, and a truncation reverts it (KIP-853).
  */
 export function onProposeVoters(state: RaftState, role: Leader, change: VoterChange): void {
-  const refusal = voterChangeRefusal(state, role, change, state.nowMs);
-  assert(refusal === null, "one change of the voters at a time (K13)", () => refusal);
+  const rejection = validateVoterChange(state, role, change, state.nowMs);
+  assert(rejection === null, "one change of the voters at a time (K13)", () => rejection);
   const voters = state.voters.after(change);
   const { epoch: leaderEpoch } = state;
   const { endOffset: baseOffset } = state.log;
   append(state, role, VOTERS_RECORDS, voters);
-  state.do({ kind: "appendVoters", append: { baseOffset, leaderEpoch, voters: voters.all } });
-  answerParked(state, role);
+  state.emit({ kind: "appendVoters", append: { baseOffset, leaderEpoch, voters: voters.all } });
+  completeParkedFetches(state, role);
   announce(state, role);
 }
 
@@ -162,7 +162,7 @@ export function onFetch(
   request: FetchRequest,
 ): void {
   const progress = progressOf(state, role, from);
-  if (progress !== null) noteFetch(state, progress, request.fetchOffset);
+  if (progress !== null) recordFetch(state, progress, request.fetchOffset);
   const { fetchOffset, lastFetchedEpoch } = request;
   if (isBeforeStart(state, request)) {
     const outcome = { kind: "snapshot", id: state.log.newestSnapshot } as const;
@@ -181,8 +181,9 @@ export function onFetch(
     // The leader's own removal has just committed, and it has resigned.
     if (state.role !== role) return;
   }
-  const hasNews = fetchOffset < state.log.endOffset || request.highWatermark < state.highWatermark;
-  if (hasNews || progress === null) answer(state, from, request);
+  const hasNewData =
+    fetchOffset < state.log.endOffset || request.highWatermark < state.highWatermark;
+  if (hasNewData || progress === null) sendRecords(state, from, request);
   else progress.parked = { request, untilMs: state.nowMs + state.timing.fetchMaxWaitMs };
 }
 
@@ -192,11 +193,11 @@ export function onFetch(
  * `observers-never-vote`).
  */
 function progressOf(state: RaftState, role: Leader, key: ReplicaKey): Progress | null {
-  const known = role.replicas.get(replicaText(key));
+  const known = role.replicas.get(replicaKeyString(key));
   if (known !== undefined) return known;
   if (role.replicas.size >= MAX_REPLICAS) return null;
   const progress = newProgress(state, key);
-  role.replicas.set(replicaText(key), progress);
+  role.replicas.set(replicaKeyString(key), progress);
   return progress;
 }
 
@@ -209,7 +210,7 @@ function newProgress({ nowMs }: RaftState, key: ReplicaKey): Progress {
  * Records a fetch. As for the ISR, a replica counts as caught up at its previous fetch if it has
  * now reached the leader's log end offset from that time.
  */
-function noteFetch({ nowMs, log }: RaftState, progress: Progress, fetchOffset: number): void {
+function recordFetch({ nowMs, log }: RaftState, progress: Progress, fetchOffset: number): void {
   if (fetchOffset >= log.endOffset) progress.caughtUpAtMs = nowMs;
   else if (fetchOffset >= progress.leaderEndOffset) progress.caughtUpAtMs = progress.fetchedAtMs;
   progress.leaderEndOffset = log.endOffset;
@@ -235,7 +236,7 @@ export function onFetchSnapshot(
   state: RaftState,
   role: Leader,
   from: ReplicaKey,
-  { id, position }: SnapshotRequest,
+  { id, position }: FetchSnapshotRequest,
 ): void {
   const progress = progressOf(state, role, from);
   if (progress !== null) {
@@ -247,7 +248,7 @@ export function onFetchSnapshot(
     // The id came from another leader and is newer than any local snapshot.
     state.send(from.nodeId, { kind: "snapshotGone", epoch, id });
   } else {
-    state.do({ kind: "sendSnapshotChunk", to: from.nodeId, position: { epoch, id, position } });
+    state.emit({ kind: "sendSnapshotChunk", to: from.nodeId, position: { epoch, id, position } });
   }
 }
 
@@ -260,28 +261,28 @@ function maybeAdvanceHighWatermark(state: RaftState, role: Leader): void {
   const endOffset = voters.reachedByMajority((voter) =>
     isSameReplica(voter, self)
       ? log.flushedEndOffset
-      : must(role.replicas.get(replicaText(voter)), "a leader knows its voters").endOffset,
+      : must(role.replicas.get(replicaKeyString(voter)), "a leader knows its voters").endOffset,
   );
   if (role.epochStartOffset === null || endOffset <= role.epochStartOffset) return;
   if (endOffset <= state.highWatermark) return;
   state.commit(endOffset);
   // A removed leader stays in office, without counting itself, only until its removal is committed.
   if (!state.isVoter && endOffset >= log.votersEndOffset) resign(state, role);
-  else answerParked(state, role);
+  else completeParkedFetches(state, role);
 }
 
-function answerParked(state: RaftState, role: Leader): void {
+function completeParkedFetches(state: RaftState, role: Leader): void {
   for (const progress of role.replicas.values()) {
     if (progress.parked === null) continue;
     const { request } = progress.parked;
     progress.parked = null;
-    answer(state, progress.key, request);
+    sendRecords(state, progress.key, request);
   }
 }
 
-function answer(state: RaftState, to: ReplicaKey, request: FetchRequest): void {
+function sendRecords(state: RaftState, to: ReplicaKey, request: FetchRequest): void {
   const position = positionOf(state, request);
-  state.do({ kind: "sendRecords", to: to.nodeId, position });
+  state.emit({ kind: "sendRecords", to: to.nodeId, position });
 }
 
 function positionOf({ epoch, highWatermark }: RaftState, request: FetchRequest) {
@@ -302,7 +303,7 @@ function announce(state: RaftState, role: Leader): void {
   }
 }
 
-function forgetObservers(state: RaftState, role: Leader): void {
+function expireObservers(state: RaftState, role: Leader): void {
   for (const [name, { key, fetchedAtMs }] of role.replicas) {
     if (state.nowMs - fetchedAtMs < OBSERVER_SESSION_MS || state.voters.has(key)) continue;
     role.replicas.delete(name);
@@ -316,13 +317,13 @@ function forgetObservers(state: RaftState, role: Leader): void {
 export function leadsUntilMs(state: RaftState, role: Leader): number {
   const { self, timing, voters } = state;
   if (voters.isOnly(self)) return Infinity;
-  const heardAtMs = voters.reachedByMajority((voter) =>
+  const majorityFetchedAtMs = voters.reachedByMajority((voter) =>
     isSameReplica(voter, self)
       ? state.nowMs
-      : must(role.replicas.get(replicaText(voter)), "a leader knows its voters").fetchedAtMs,
+      : must(role.replicas.get(replicaKeyString(voter)), "a leader knows its voters").fetchedAtMs,
   );
   const stalledAtMs = (role.unflushedSinceMs ?? Infinity) + timing.diskStallTimeoutMs;
-  return Math.min(heardAtMs + CHECK_QUORUM_FACTOR * timing.fetchTimeoutMs, stalledAtMs);
+  return Math.min(majorityFetchedAtMs + CHECK_QUORUM_FACTOR * timing.fetchTimeoutMs, stalledAtMs);
 }
 
 export function leaderDeadlineMs(state: RaftState, role: Leader): number {
@@ -340,13 +341,13 @@ export function onLeaderTick(state: RaftState, role: Leader): void {
   }
   if (state.nowMs >= role.announceAtMs) {
     announce(state, role);
-    forgetObservers(state, role);
+    expireObservers(state, role);
   }
   for (const progress of role.replicas.values()) {
     if (progress.parked === null || state.nowMs < progress.parked.untilMs) continue;
     const { request } = progress.parked;
     progress.parked = null;
-    answer(state, progress.key, request);
+    sendRecords(state, progress.key, request);
   }
 }
 
@@ -362,7 +363,7 @@ export function resign(state: RaftState, role: Leader): void {
     .map(({ key }) => key);
   const { epoch } = state;
   state.sendToOtherVoters(() => ({ kind: "endQuorumEpoch", epoch, preferredSuccessors }));
-  refuseParked(state, role);
+  rejectParkedFetches(state, role);
   const untilMs = state.nowMs + electionTimeoutMs + state.randomBelow(electionTimeoutMs);
   state.role = { kind: "resigned", untilMs };
 }
@@ -371,7 +372,7 @@ export function resign(state: RaftState, role: Leader): void {
  * Rejects all parked fetches when the node stops being the leader, so that the replicas do not keep
  * waiting.
  */
-export function refuseParked(state: RaftState, role: Leader): void {
+export function rejectParkedFetches(state: RaftState, role: Leader): void {
   const { epoch } = state;
   for (const { key, parked } of role.replicas.values()) {
     if (parked === null) continue;

@@ -9,15 +9,15 @@ import type { ReplicaKey } from "./voters.ts";
  */
 export type Message =
   | VoteRequest
-  | VoteAnswer
+  | VoteResponse
   | BeginQuorumEpoch
   | EndQuorumEpoch
   | FetchRequest
-  | FetchAnswer
-  | SnapshotRequest
+  | FetchResponse
+  | FetchSnapshotRequest
   | SnapshotChunk
   | SnapshotGone
-  | Refusal;
+  | Rejection;
 
 /**
  * Requests a vote in `epoch`. A pre-vote asks whether the voter would grant one in the next epoch
@@ -36,7 +36,7 @@ export interface VoteRequest {
   readonly endOffset: number;
 }
 
-export interface VoteAnswer {
+export interface VoteResponse {
   readonly kind: "voteAnswer";
   readonly epoch: number;
   readonly leaderId: number | null;
@@ -77,7 +77,7 @@ export interface FetchRequest {
  * The leader's response to a fetch. It echoes the request's offset and epoch, so that the follower
  * can ignore a late or duplicate response that no longer matches the end of its log.
  */
-export interface FetchAnswer {
+export interface FetchResponse {
   readonly kind: "fetchAnswer";
   readonly epoch: number;
   readonly fetchOffset: number;
@@ -109,7 +109,7 @@ export interface SnapshotId {
 }
 
 /** Requests a snapshot's bytes from `position` on. It counts as a fetch for check-quorum. */
-export interface SnapshotRequest {
+export interface FetchSnapshotRequest {
   readonly kind: "fetchSnapshot";
   readonly epoch: number;
   readonly id: SnapshotId;
@@ -152,7 +152,7 @@ export interface Batch {
  * The response to a request with a stale epoch, or to a fetch sent to a node that is not the
  * leader.
  */
-export interface Refusal {
+export interface Rejection {
   readonly kind: "refusal";
   readonly epoch: number;
   readonly leaderId: number | null;

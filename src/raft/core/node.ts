@@ -3,18 +3,18 @@ import {
   becomeProspective,
   becomeUnattached,
   onElectionTick,
-  onLeaderGone,
+  onLeaderUnreachable,
   onLeaderResigned,
-  onVoteAnswer,
+  onVoteResponse,
   onVoteRequest,
-  onVoterGone,
+  onVoterUnreachable,
 } from "./election.ts";
 import type { Effect, RaftEvent, SnapshotEvent } from "./events.ts";
 import {
   becomeFollower,
   followerDeadlineMs,
-  isLeaderLost,
-  onFetchAnswer,
+  hasFetchTimedOut,
+  onFetchResponse,
   onFollowerFlushed,
   onFollowerTick,
   sendFetch,
@@ -29,18 +29,18 @@ import {
   onLeaderTick,
   onPropose,
   onProposeVoters,
-  refuseParked,
+  rejectParkedFetches,
   resign,
-  voterChangeRefusal,
+  validateVoterChange,
 } from "./leader.ts";
 import type {
-  FetchAnswer,
+  FetchResponse,
   FetchRequest,
   Message,
   SnapshotChunk,
   SnapshotGone,
   SnapshotId,
-  SnapshotRequest,
+  FetchSnapshotRequest,
 } from "./messages.ts";
 import type { Progress, Role } from "./roles.ts";
 import {
@@ -52,7 +52,7 @@ import {
   snapshotIdAt,
 } from "./snapshots.ts";
 import { type RaftNodeOptions, RaftState } from "./state.ts";
-import type { ReplicaKey, VoterChange, VoterChangeRefusal, VoterSet } from "./voters.ts";
+import type { ReplicaKey, VoterChange, VoterChangeRejection, VoterSet } from "./voters.ts";
 
 /**
  * One Raft replica as a deterministic state machine, with no I/O, timers or promises. `step` takes
@@ -124,10 +124,10 @@ export class RaftNode {
    * Returns the reason why the voter change cannot be proposed now, or null if it can (invariant
    * `single-voter-change`).
    */
-  voterChangeRefusal(change: VoterChange, nowMs: number): VoterChangeRefusal | null {
+  validateVoterChange(change: VoterChange, nowMs: number): VoterChangeRejection | null {
     const { role } = this.#state;
     if (role.kind !== "leader") return "notLeader";
-    return voterChangeRefusal(this.#state, role, change, nowMs);
+    return validateVoterChange(this.#state, role, change, nowMs);
   }
 
   /** The replication progress of the other replicas. Empty unless this node is the leader. */
@@ -257,7 +257,7 @@ export class RaftNode {
         onElectionTick(state, role);
         break;
       case "follower":
-        if (isLeaderLost(state, role)) this.#leaveLeader(role.leaderId);
+        if (hasFetchTimedOut(state, role)) this.#leaveLeader(role.leaderId);
         else onFollowerTick(state, role);
         break;
       case "leader":
@@ -302,9 +302,9 @@ export class RaftNode {
 
   #onUnreachable(nodeId: number): void {
     const { role } = this.#state;
-    if (role.kind === "follower" && role.leaderId === nodeId) onLeaderGone(this.#state);
+    if (role.kind === "follower" && role.leaderId === nodeId) onLeaderUnreachable(this.#state);
     if (role.kind === "prospective" || role.kind === "candidate") {
-      onVoterGone(this.#state, role, nodeId);
+      onVoterUnreachable(this.#state, role, nodeId);
     }
   }
 
@@ -317,7 +317,7 @@ export class RaftNode {
         onVoteRequest(state, from, message);
         break;
       case "voteAnswer":
-        onVoteAnswer(state, from, message);
+        onVoteResponse(state, from, message);
         break;
       case "beginQuorumEpoch":
         this.#onBeginQuorumEpoch(from, message.epoch);
@@ -338,7 +338,7 @@ export class RaftNode {
         this.#onRequest(from, message);
         break;
       default:
-        this.#onAnswer(from, message);
+        this.#onResponse(from, message);
     }
   }
 
@@ -347,7 +347,7 @@ export class RaftNode {
     const { role } = state;
     state.enterEpoch(epoch);
     becomeUnattached(state);
-    if (role.kind === "leader") refuseParked(state, role);
+    if (role.kind === "leader") rejectParkedFetches(state, role);
   }
 
   /** Follows the leader of the current epoch if the message reveals it. */
@@ -366,40 +366,40 @@ export class RaftNode {
   #onBeginQuorumEpoch(from: ReplicaKey, epoch: number): void {
     const state = this.#state;
     if (epoch < state.epoch) {
-      this.#refuse(from);
+      this.#reject(from);
     } else if (state.role.kind === "prospective" && state.leaderId === from.nodeId) {
       becomeFollower(state, from.nodeId);
     }
   }
 
-  #onRequest(from: ReplicaKey, request: FetchRequest | SnapshotRequest): void {
+  #onRequest(from: ReplicaKey, request: FetchRequest | FetchSnapshotRequest): void {
     const state = this.#state;
     const { role } = state;
     const isLeading = role.kind === "leader" && role.epochStartOffset !== null;
-    if (!isLeading || request.epoch !== state.epoch) this.#refuse(from);
+    if (!isLeading || request.epoch !== state.epoch) this.#reject(from);
     else if (request.kind === "fetch") onFetch(state, role, from, request);
     else onFetchSnapshot(state, role, from, request);
   }
 
-  #onAnswer(from: ReplicaKey, answer: FetchAnswer | SnapshotChunk | SnapshotGone): void {
+  #onResponse(from: ReplicaKey, response: FetchResponse | SnapshotChunk | SnapshotGone): void {
     const state = this.#state;
     const { role } = state;
-    if (answer.epoch !== state.epoch || role.kind !== "follower") return;
+    if (response.epoch !== state.epoch || role.kind !== "follower") return;
     if (role.leaderId !== from.nodeId) return;
-    switch (answer.kind) {
+    switch (response.kind) {
       case "fetchAnswer":
-        onFetchAnswer(state, role, answer);
+        onFetchResponse(state, role, response);
         break;
       case "snapshotChunk":
-        onSnapshotChunk(state, role, answer);
+        onSnapshotChunk(state, role, response);
         break;
       case "snapshotGone":
-        onSnapshotLost(state, role, answer.id);
+        onSnapshotLost(state, role, response.id);
         break;
     }
   }
 
-  #refuse(to: ReplicaKey): void {
+  #reject(to: ReplicaKey): void {
     const { epoch, currentLeaderId: leaderId } = this.#state;
     this.#state.send(to.nodeId, { kind: "refusal", epoch, leaderId });
   }

@@ -14,9 +14,9 @@ export interface Unattached {
   readonly electionAtMs: number;
 }
 
-interface Ballot {
+interface ElectionRound {
   readonly granted: Map<string, ReplicaKey>;
-  readonly refused: Set<string>;
+  readonly rejected: Set<string>;
   /** When this round of voting times out. */
   untilMs: number;
 }
@@ -25,14 +25,14 @@ interface Ballot {
  * The role of a node that is running a pre-vote (KIP-996). Its epoch is unchanged (invariant
  * `pre-vote-and-check-quorum`).
  */
-export interface Prospective extends Ballot {
+export interface Prospective extends ElectionRound {
   readonly kind: "prospective";
   /** The leader to follow again if the pre-vote fails. */
   readonly fallbackLeaderId: number | null;
 }
 
 /** The role of a node that has bumped its epoch, voted for itself and is requesting votes. */
-export interface Candidate extends Ballot {
+export interface Candidate extends ElectionRound {
   readonly kind: "candidate";
 }
 
@@ -41,12 +41,12 @@ export interface Follower {
   readonly kind: "follower";
   readonly leaderId: number;
   /** Whether the leader has responded since this node started following it. */
-  hasHeard: boolean;
+  hasFetchedFromLeader: boolean;
   /**
    * The start of the fetch timeout: the last response, or the first request after a wait for the
    * local disk.
    */
-  heardAtMs: number;
+  lastContactMs: number;
   /** The request in flight, or null while the node waits for its own disk. */
   fetch: { sentAtMs: number } | null;
   /** The snapshot transfer in progress, or null when fetching records. */
@@ -60,7 +60,7 @@ export interface SnapshotProgress {
   /** The next byte to request. Earlier bytes are written or being written. */
   position: number;
   /** Whether all chunks have been received. */
-  isWhole: boolean;
+  isComplete: boolean;
 }
 
 /** The role of the node that won the current epoch's election. */

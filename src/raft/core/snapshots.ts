@@ -1,6 +1,6 @@
 import { assert } from "../../base/assert.ts";
 import type { FetchedSnapshotEvent } from "./events.ts";
-import { maybeFetch, request } from "./follower.ts";
+import { maybeFetch, sendNextRequest } from "./follower.ts";
 import type { SnapshotChunk, SnapshotId } from "./messages.ts";
 import type { Follower } from "./roles.ts";
 import type { RaftState } from "./state.ts";
@@ -40,12 +40,12 @@ export function onSnapshotChunk(state: RaftState, role: Follower, chunk: Snapsho
   if (fetch === null || snapshot === null || !isSameSnapshot(snapshot.id, id)) return;
   const endPosition = position + bytes.length;
   if (position !== snapshot.position || bytes.length === 0 || endPosition > sizeBytes) return;
-  role.hasHeard = true;
-  role.heardAtMs = state.nowMs;
+  role.hasFetchedFromLeader = true;
+  role.lastContactMs = state.nowMs;
   role.fetch = null;
   snapshot.position = endPosition;
-  snapshot.isWhole = endPosition === sizeBytes;
-  state.do({ kind: "writeSnapshot", id, position, bytes, isLast: snapshot.isWhole });
+  snapshot.isComplete = endPosition === sizeBytes;
+  state.emit({ kind: "writeSnapshot", id, position, bytes, isLast: snapshot.isComplete });
 }
 
 /**
@@ -62,20 +62,20 @@ export function onSnapshotFetched(
   if (fetch !== null || snapshot === null || !isSameSnapshot(snapshot.id, id)) return;
   switch (event.kind) {
     case "snapshotWritten":
-      if (snapshot.isWhole || snapshot.position !== event.endPosition) return;
-      role.heardAtMs = state.nowMs;
-      request(state, role);
+      if (snapshot.isComplete || snapshot.position !== event.endPosition) return;
+      role.lastContactMs = state.nowMs;
+      sendNextRequest(state, role);
       break;
     case "snapshotLoaded":
-      if (!snapshot.isWhole) return;
+      if (!snapshot.isComplete) return;
       role.snapshot = null;
       // The log can be discarded: the snapshot has all its committed records, and a log that lacks
       // the snapshot's last record has none beyond it.
       state.log.resetTo(id, new VoterSet(event.voters));
-      state.do({ kind: "resetLog", id });
+      state.emit({ kind: "resetLog", id });
       break;
     case "snapshotRejected":
-      if (snapshot.isWhole) onSnapshotLost(state, role, id);
+      if (snapshot.isComplete) onSnapshotLost(state, role, id);
       break;
   }
 }

@@ -43,7 +43,7 @@ export interface RaftNodeOptions {
   readonly isFounder?: boolean;
 }
 
-const NEVER_HEARD: QuorumState = { leaderEpoch: 0, leaderId: null, voted: null };
+const INITIAL_QUORUM_STATE: QuorumState = { leaderEpoch: 0, leaderId: null, voted: null };
 
 /** The state that all roles share: the epoch, the vote, the log view and the pending effects. */
 export class RaftState {
@@ -67,9 +67,9 @@ export class RaftState {
    * `epoch-monotonic`). Only the latest of each kind per recipient is kept, which bounds memory
    * while the disk is stalled.
    */
-  readonly #held = new Map<string, Effect>();
+  readonly #heldMessages = new Map<string, Effect>();
   #effects: Effect[] = [];
-  #told: { readonly leaderId: number | null; readonly leaderEpoch: number } | null = null;
+  #reportedLeader: { readonly leaderId: number | null; readonly leaderEpoch: number } | null = null;
 
   constructor(options: RaftNodeOptions) {
     const { self, timing, random, log, votersIn, quorumState } = options;
@@ -81,7 +81,7 @@ export class RaftState {
     this.votersIn = votersIn;
     // A snapshot contains only committed records.
     this.#highWatermark = log.newestSnapshot.endOffset;
-    this.#durable = quorumState ?? NEVER_HEARD;
+    this.#durable = quorumState ?? INITIAL_QUORUM_STATE;
     // The quorum state may be missing or stale. Every epoch in the log has had a leader, so never
     // start below the last one.
     const isBehindLog = log.lastEpoch > this.#durable.leaderEpoch;
@@ -186,17 +186,17 @@ export class RaftState {
     if (highWatermark <= this.#highWatermark) return;
     assert(highWatermark <= this.log.endOffset, "what is committed is in the log");
     this.#highWatermark = highWatermark;
-    this.do({ kind: "commit", highWatermark });
+    this.emit({ kind: "commit", highWatermark });
   }
 
-  do(effect: Effect): void {
+  emit(effect: Effect): void {
     this.#effects.push(effect);
   }
 
   send(to: number, message: Message): void {
     const effect: Effect = { kind: "send", to, message };
-    if (this.isDurable) this.do(effect);
-    else this.#held.set(`${to} ${message.kind}`, effect);
+    if (this.isDurable) this.emit(effect);
+    else this.#heldMessages.set(`${to} ${message.kind}`, effect);
   }
 
   sendToOtherVoters(messageTo: (voter: ReplicaKey) => Message): void {
@@ -214,8 +214,8 @@ export class RaftState {
     // The epoch or vote changed during the write, so keep holding messages until the next write
     // completes.
     if (!this.isDurable) return;
-    for (const effect of this.#held.values()) this.do(effect);
-    this.#held.clear();
+    for (const effect of this.#heldMessages.values()) this.emit(effect);
+    this.#heldMessages.clear();
   }
 
   randomBelow(boundMs: number): number {
@@ -228,7 +228,7 @@ export class RaftState {
    */
   takeEffects(): readonly Effect[] {
     this.#persistChange();
-    this.#tellChange();
+    this.#reportLeaderChange();
     const effects = this.#effects;
     this.#effects = [];
     return effects;
@@ -242,14 +242,18 @@ export class RaftState {
       leaderId: this.#leaderId,
       voted: this.#voted,
     };
-    this.do({ kind: "persist", state: this.#persisting });
+    this.emit({ kind: "persist", state: this.#persisting });
   }
 
-  #tellChange(): void {
+  #reportLeaderChange(): void {
     const leaderId = this.currentLeaderId;
     const leaderEpoch = this.#epoch;
-    if (this.#told?.leaderEpoch === leaderEpoch && this.#told.leaderId === leaderId) return;
-    this.#told = { leaderId, leaderEpoch };
-    this.do({ kind: "leaderChange", leaderId, leaderEpoch });
+    if (
+      this.#reportedLeader?.leaderEpoch === leaderEpoch &&
+      this.#reportedLeader.leaderId === leaderId
+    )
+      return;
+    this.#reportedLeader = { leaderId, leaderEpoch };
+    this.emit({ kind: "leaderChange", leaderId, leaderEpoch });
   }
 }

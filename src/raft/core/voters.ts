@@ -34,7 +34,7 @@ export type VoterChange =
   | { readonly kind: "remove"; readonly voter: ReplicaKey };
 
 /** The reason why a voter change cannot be proposed. The first four are temporary. */
-export type VoterChangeRefusal =
+export type VoterChangeRejection =
   | "notLeader"
   /**
    * The leader has not committed a record in its epoch yet, so an earlier change may still be
@@ -57,7 +57,7 @@ export function isSameReplica(a: ReplicaKey, b: ReplicaKey): boolean {
 }
 
 /** Returns a string that identifies the replica, for use as a `Map` key. */
-export function replicaText({ nodeId, directoryId }: ReplicaKey): string {
+export function replicaKeyString({ nodeId, directoryId }: ReplicaKey): string {
   return `${nodeId}:${directoryId}`;
 }
 

@@ -67,14 +67,14 @@ export function votersIn(batch: Buffer): readonly Voter[] | null {
  * The contents of a snapshot's first batch: the timestamp and the voter set as of the snapshot's
  * end offset.
  */
-export interface SnapshotHead {
+export interface SnapshotHeader {
   /** Timestamp of the last log record that the snapshot includes. */
   readonly timestampMs: number;
   readonly voters: readonly Voter[];
 }
 
-export function snapshotHeadBatch(
-  { timestampMs, voters }: SnapshotHead,
+export function snapshotHeaderBatch(
+  { timestampMs, voters }: SnapshotHeader,
   leaderEpoch: number,
 ): Buffer {
   const value = codecFor(snapshotHeaderRecord, 0).encode({
@@ -90,7 +90,7 @@ export function snapshotHeadBatch(
  * Decodes a snapshot's header batch, or returns null for any other batch. Throws KafkaError
  * CORRUPT_MESSAGE.
  */
-export function snapshotHeadIn(batch: Buffer): SnapshotHead | null {
+export function snapshotHeaderIn(batch: Buffer): SnapshotHeader | null {
   const header = controlRecords(batch).get(SNAPSHOT_HEADER);
   const voters = votersIn(batch);
   if (header === undefined || voters === null) return null;
@@ -99,7 +99,7 @@ export function snapshotHeadIn(batch: Buffer): SnapshotHead | null {
 }
 
 /** Builds the footer batch, which marks a snapshot as complete. */
-export function snapshotFootBatch(
+export function snapshotFooterBatch(
   baseOffset: number,
   leaderEpoch: number,
   timestampMs: number,
@@ -109,7 +109,7 @@ export function snapshotFootBatch(
   return buildBatch({ records, isControl: true, baseOffset, leaderEpoch, timestampMs });
 }
 
-export function isSnapshotFoot(batch: Buffer): boolean {
+export function isSnapshotFooter(batch: Buffer): boolean {
   return controlRecords(batch).has(SNAPSHOT_FOOTER);
 }
 

@@ -1,10 +1,10 @@
 import type { Timer } from "../../base/clock.ts";
-import { type Disk, DiskError, isShortage } from "../../base/disk.ts";
+import { type Disk, DiskError, isResourceExhausted } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { replaceFile } from "../../storage/format/atomic-file.ts";
 import {
-  DamagedFileError,
+  CorruptFileError,
   decodeOffsetCheckpoint,
   encodeOffsetCheckpoint,
 } from "../../storage/format/checkpoint.ts";
@@ -78,7 +78,7 @@ export class DurablePoint {
     try {
       if (bytes !== null) offset = decodeOffsetCheckpoint(bytes)[0]?.offset ?? 0;
     } catch (error) {
-      if (!(error instanceof DamagedFileError)) throw error;
+      if (!(error instanceof CorruptFileError)) throw error;
       dependencies.logger.warn(
         { file: path, reason: error.message },
         "the file is damaged: made anew",
@@ -106,7 +106,7 @@ export class DurablePoint {
   write(): Promise<void> {
     // Serialize the writes, however slow the disk is: concurrent ones would share one temporary
     // file.
-    this.#writing = this.#writing.then(() => this.#note());
+    this.#writing = this.#writing.then(() => this.#writeIfChanged());
     return this.#writing;
   }
 
@@ -117,7 +117,7 @@ export class DurablePoint {
    * Nothing more is written until the next `advance`, because the recovery that follows a
    * truncation deletes temporary files. Throws DiskError.
    */
-  async retreat(offset: number): Promise<void> {
+  async lowerTo(offset: number): Promise<void> {
     await this.stop();
     this.#offset = Math.min(this.#offset, offset);
     if (this.#writtenOffset === null || this.#writtenOffset > offset)
@@ -133,13 +133,13 @@ export class DurablePoint {
     await this.#writing;
   }
 
-  async #note(): Promise<void> {
+  async #writeIfChanged(): Promise<void> {
     if (this.#offset === this.#writtenOffset || this.#hasFailed) return;
     try {
       await this.#replace(this.#offset);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      this.#hasFailed = !isShortage(error);
+      this.#hasFailed = !isResourceExhausted(error);
       this.#dependencies.onDiskFailure(error);
     }
   }

@@ -10,8 +10,8 @@ import { TailCache } from "../../storage/segment/tail-cache.ts";
 import { LOG_BEGINNING } from "../core/log-view.ts";
 import type { SnapshotId } from "../core/messages.ts";
 import { DurablePoint } from "./durable-point.ts";
-import { START_ANEW } from "./quorum-state.ts";
-import { Snapshots } from "./snapshots.ts";
+import { REJOIN_REMEDY } from "./quorum-state.ts";
+import { SnapshotStore } from "./snapshots.ts";
 
 export interface MetadataLogPorts {
   readonly disk: Disk;
@@ -45,7 +45,7 @@ const METADATA_LOG_CONFIG: LogConfig = {
 export interface MetadataLogOptions {
   readonly logDirectory: string;
   /** Whether this node is, and always has been, the only member of the quorum. */
-  readonly isLone: boolean;
+  readonly isSingleNode: boolean;
   readonly onDiskFailure: (error: DiskError) => void;
 }
 
@@ -60,7 +60,7 @@ export interface MetadataLog {
   readonly log: Log;
   readonly directory: string;
   readonly durablePoint: DurablePoint;
-  readonly snapshots: Snapshots;
+  readonly snapshots: SnapshotStore;
 }
 
 /**
@@ -73,7 +73,7 @@ export interface MetadataLog {
  */
 export async function openMetadataLog(
   ports: MetadataLogPorts,
-  { logDirectory, isLone, onDiskFailure }: MetadataLogOptions,
+  { logDirectory, isSingleNode, onDiskFailure }: MetadataLogOptions,
 ): Promise<MetadataLog> {
   const directory = `${logDirectory}/${METADATA_PARTITION}`;
   await ports.disk.mkdir(directory);
@@ -87,7 +87,7 @@ export async function openMetadataLog(
     throw error;
   }
   const durablePoint = await DurablePoint.open({ ...ports, onDiskFailure }, directory);
-  const tailCache = new TailCache({ capacityBytes: isLone ? 0 : TAIL_CACHE_BYTES });
+  const tailCache = new TailCache({ capacityBytes: isSingleNode ? 0 : TAIL_CACHE_BYTES });
   const log = await Log.open(
     { ...ports, tailCache },
     {
@@ -96,21 +96,21 @@ export async function openMetadataLog(
       topicId: METADATA_TOPIC_ID,
       recoveryPoint: durablePoint.offset,
       onFailure: onDiskFailure,
-      beforeTruncation: ({ endOffset }) => durablePoint.retreat(endOffset),
+      beforeTruncation: ({ endOffset }) => durablePoint.lowerTo(endOffset),
     },
   );
-  const snapshots = await Snapshots.open(ports, directory);
+  const snapshots = await SnapshotStore.open(ports, directory);
   const newest = snapshots.newest?.id ?? LOG_BEGINNING;
-  const damage = damageOf(log, newest);
-  if (damage !== null) {
+  const corruption = findCorruption(log, newest);
+  if (corruption !== null) {
     await log.abandon();
     throw new DirectoryError(
       "DAMAGED_META",
-      `${directory} is damaged below what was synced (${damage}), ` +
-        (isLone ? WAY_OUT_ALONE : WAY_OUT_WITH_OTHERS),
+      `${directory} is damaged below what was synced (${corruption}), ` +
+        (isSingleNode ? SINGLE_NODE_REMEDY : MULTI_NODE_REMEDY),
     );
   }
-  await reachNewestSnapshot({ log, snapshots });
+  await alignLogWithSnapshot({ log, snapshots });
   return { log, directory, durablePoint, snapshots };
 }
 
@@ -119,35 +119,35 @@ export async function openMetadataLog(
  * completes a snapshot installation that a crash or a full disk interrupted. Throws KafkaError
  * KAFKA_STORAGE_ERROR.
  */
-export async function reachNewestSnapshot({
+export async function alignLogWithSnapshot({
   log,
   snapshots,
 }: Pick<MetadataLog, "log" | "snapshots">): Promise<void> {
   const newest = snapshots.newest?.id ?? LOG_BEGINNING;
-  if (!holds(log, newest)) await log.truncateFullyAndStartAt(newest.endOffset);
+  if (!containsSnapshotEnd(log, newest)) await log.truncateFullyAndStartAt(newest.endOffset);
 }
 
-function holds(log: Log, { endOffset, epoch }: SnapshotId): boolean {
+function containsSnapshotEnd(log: Log, { endOffset, epoch }: SnapshotId): boolean {
   if (endOffset <= log.logStartOffset) return true;
   return endOffset <= log.logEndOffset && log.leaderEpochAt(endOffset - 1) === epoch;
 }
 
-const WAY_OUT_ALONE =
+const SINGLE_NODE_REMEDY =
   "and no other node has a copy: restore it from a backup; without it the cluster's topics are unknown";
 /**
  * The remedy for a replica with peers. A majority may depend on its lost records, so it must rejoin
  * as a new replica.
  */
-const WAY_OUT_WITH_OTHERS = `and what it has promised is not known any more: ${START_ANEW}`;
+const MULTI_NODE_REMEDY = `and what it has promised is not known any more: ${REJOIN_REMEDY}`;
 
-function damageOf(log: Log, newestSnapshot: SnapshotId): string | null {
+function findCorruption(log: Log, newestSnapshot: SnapshotId): string | null {
   if (log.logStartOffset > newestSnapshot.endOffset) {
     return `it begins at offset ${log.logStartOffset}, and no sound snapshot reaches that far`;
   }
   for (const segment of log.segments.list) {
-    const [stretch] = segment.damage.all;
-    if (stretch === undefined) continue;
-    const { position, offset, reason } = stretch;
+    const [range] = segment.corruptRanges.all;
+    if (range === undefined) continue;
+    const { position, offset, reason } = range;
     return `${segment.path(".log")}, position ${position}, offset ${offset}: ${reason}`;
   }
   return null;

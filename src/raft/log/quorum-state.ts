@@ -17,7 +17,7 @@ export class QuorumStateError extends Error {
 export const QUORUM_STATE_FILE = "quorum-state";
 
 /** The remedy, for error messages, when a node has lost its vote or acknowledged records. */
-export const START_ANEW =
+export const REJOIN_REMEDY =
   "give this node an empty log directory; as a controller it asks for a new vote with " +
   "controller.quorum.auto.join.enable=true, or has to be removed from the quorum and added again " +
   "(kafka-metadata-quorum)";
@@ -28,7 +28,7 @@ export const START_ANEW =
  */
 const DATA_VERSION = 1;
 const CHECKSUM = "crc32c";
-const NOBODY = -1;
+const NO_NODE_ID = -1;
 
 /**
  * All valid field names: Kafka's in both versions, and ours. Any other name indicates corruption.
@@ -88,7 +88,7 @@ export interface QuorumStateOwner {
   readonly isEmpty: boolean;
   readonly self: ReplicaKey;
   /** Whether the node is configured as a single-node cluster. */
-  readonly isLone: boolean;
+  readonly isSingleNode: boolean;
   readonly logger: Logger;
 }
 
@@ -99,19 +99,19 @@ export interface QuorumStateOwner {
  * a node that has lost the file could vote twice in one epoch (invariant `no-vote-without-state`).
  */
 export function checkQuorumState(state: StoredQuorumState | null, owner: QuorumStateOwner): void {
-  const { directory, isEmpty, isLone, self, logger } = owner;
+  const { directory, isEmpty, isSingleNode, self, logger } = owner;
   const path = `${directory}/${QUORUM_STATE_FILE}`;
   if (state === null) {
     if (isEmpty) return;
-    if (!isLone) {
+    if (!isSingleNode) {
       throw new QuorumStateError(
-        `${path} is missing, and this node must not vote without it (K18): restore it, or ${START_ANEW}`,
+        `${path} is missing, and this node must not vote without it (K18): restore it, or ${REJOIN_REMEDY}`,
       );
     }
     logger.warn({ directory }, "quorum-state is missing; its epoch is taken from the log");
     return;
   }
-  if (!isLone) return;
+  if (!isSingleNode) return;
   if (state.hasOthers) {
     throw new QuorumStateError(
       `${path} is of a quorum with other voters, which this node must not go on without: ` +
@@ -135,9 +135,9 @@ export function checkQuorumState(state: StoredQuorumState | null, owner: QuorumS
 export function formatQuorumState(state: StoredQuorumState): string {
   const { leaderEpoch, leaderId, voted, hasOthers } = state;
   const fields = {
-    leaderId: leaderId ?? NOBODY,
+    leaderId: leaderId ?? NO_NODE_ID,
     leaderEpoch,
-    votedId: voted?.nodeId ?? NOBODY,
+    votedId: voted?.nodeId ?? NO_NODE_ID,
     votedDirectoryId: voted?.directoryId ?? ZERO_UUID,
     data_version: DATA_VERSION,
     ...(hasOthers ? { hasOthers } : {}),
@@ -153,7 +153,7 @@ function checksumOf(fields: object): number {
  * Whether the file has an unknown field or a wrong checksum. Files written by Kafka or by our first
  * release have no checksum.
  */
-function isDamaged(fields: Readonly<Record<string, unknown>>): boolean {
+function isCorrupt(fields: Readonly<Record<string, unknown>>): boolean {
   if (!Object.keys(fields).every((name) => FIELDS.has(name))) return true;
   if (!(CHECKSUM in fields)) return false;
   const { [CHECKSUM]: checksum, ...others } = fields;
@@ -166,22 +166,22 @@ export function parseQuorumState(text: string, path: string): StoredQuorumState 
   const { data_version: version, leaderEpoch, leaderId, votedId } = fields ?? {};
   if (
     fields === null ||
-    isDamaged(fields) ||
+    isCorrupt(fields) ||
     (version !== 0 && version !== DATA_VERSION) ||
     !isInt32(leaderEpoch, 0) ||
-    !isInt32(leaderId, NOBODY) ||
-    !isInt32(votedId, NOBODY)
+    !isInt32(leaderId, NO_NODE_ID) ||
+    !isInt32(votedId, NO_NODE_ID)
   ) {
     throw new QuorumStateError(
       `${path} is damaged, and this node must not vote without it (K18): restore it; if this node ` +
         "is the only controller, remove it, and the epoch is taken from the log beside it; " +
-        `otherwise ${START_ANEW}`,
+        `otherwise ${REJOIN_REMEDY}`,
     );
   }
   return {
     leaderEpoch,
-    leaderId: leaderId === NOBODY ? null : leaderId,
-    voted: votedId === NOBODY ? null : { nodeId: votedId, directoryId: directoryIdOf(fields) },
+    leaderId: leaderId === NO_NODE_ID ? null : leaderId,
+    voted: votedId === NO_NODE_ID ? null : { nodeId: votedId, directoryId: directoryIdOf(fields) },
     hasOthers: fields["hasOthers"] === true,
   };
 }

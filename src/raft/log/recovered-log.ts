@@ -5,13 +5,13 @@ import type { Log } from "../../storage/log/log.ts";
 import { votersIn } from "./control-records.ts";
 import { LOG_BEGINNING, type RecoveredLog, type VotersAt } from "../core/log-view.ts";
 import { type Voter, VoterSet } from "../core/voters.ts";
-import type { Snapshots } from "./snapshots.ts";
+import type { SnapshotStore } from "./snapshots.ts";
 
 const READ_BYTES = 1024 * 1024;
 
-export interface FoundLog {
+export interface OpenedLog {
   readonly log: Log;
-  readonly snapshots: Snapshots;
+  readonly snapshots: SnapshotStore;
 }
 
 /**
@@ -19,11 +19,11 @@ export interface FoundLog {
  * the first such record. Throws KafkaError as `Log.read` does.
  */
 export async function recoveredLog(
-  { log, snapshots }: FoundLog,
+  { log, snapshots }: OpenedLog,
   clock: Clock,
   voters: readonly Voter[],
 ): Promise<RecoveredLog> {
-  const view = recoveredLoneLog({ log, snapshots }, voters);
+  const view = recoveredSingleNodeLog({ log, snapshots }, voters);
   const voterHistory = [...view.voterHistory];
   const timeSlice = new TimeSlice(clock);
   let offset = view.start.endOffset;
@@ -48,15 +48,15 @@ export async function recoveredLog(
  * Builds the core's view of an opened log without scanning it, which suffices for a single-node
  * cluster because its voter set never changes.
  */
-export function recoveredLoneLog(
-  { log, snapshots }: FoundLog,
+export function recoveredSingleNodeLog(
+  { log, snapshots }: OpenedLog,
   voters: readonly Voter[],
 ): RecoveredLog {
   const { newest } = snapshots;
   const { logEndOffset: endOffset, flushedEndOffset } = log;
-  const isWhole = log.logStartOffset === 0 || newest === null;
-  const start = isWhole ? LOG_BEGINNING : newest.id;
-  const first = isWhole ? voters : newest.head.voters;
+  const isComplete = log.logStartOffset === 0 || newest === null;
+  const start = isComplete ? LOG_BEGINNING : newest.id;
+  const first = isComplete ? voters : newest.head.voters;
   return {
     start,
     newestSnapshot: newest?.id ?? LOG_BEGINNING,

@@ -14,7 +14,7 @@ import {
   MAGIC_V2,
 } from "../../protocol/records/batch.ts";
 import type { Log } from "../../storage/log/log.ts";
-import type { Batch, FetchAnswer } from "../core/messages.ts";
+import type { Batch, FetchResponse } from "../core/messages.ts";
 
 export interface BatchPosition {
   readonly baseOffset: number;
@@ -27,20 +27,20 @@ export interface BatchPosition {
  */
 export class ReplicaLog {
   readonly #log: Log;
-  readonly #turns: Mailbox;
+  readonly #directoryWrites: Mailbox;
   readonly #onSettled: () => void;
   /** Changes queued behind the truncation in progress. */
   #waiting: (() => void)[] = [];
-  #isCutting = false;
+  #isTruncating = false;
 
   /**
    * `onSettled` is called when the log matches the core's view again, after a truncation and the
    * changes queued behind it. Truncations run through `directoryWrites`, because they end with a
    * recovery that deletes temporary files in the log's directory.
    */
-  constructor(log: Log, turns: Mailbox, onSettled: () => void) {
+  constructor(log: Log, directoryWrites: Mailbox, onSettled: () => void) {
     this.#log = log;
-    this.#turns = turns;
+    this.#directoryWrites = directoryWrites;
     this.#onSettled = onSettled;
   }
 
@@ -49,7 +49,7 @@ export class ReplicaLog {
    * view.
    */
   get isSettled(): boolean {
-    return !this.#isCutting;
+    return !this.#isTruncating;
   }
 
   append(bytes: Buffer, { baseOffset, leaderEpoch }: BatchPosition): void {
@@ -60,7 +60,7 @@ export class ReplicaLog {
   }
 
   truncate(endOffset: number): void {
-    this.#cut(async () => {
+    this.#runTruncation(async () => {
       await this.#log.truncateTo(endOffset);
       assert(this.#log.logEndOffset === endOffset, "a cut lies between batches");
     });
@@ -68,7 +68,7 @@ export class ReplicaLog {
 
   /** Runs `prepare`, and then empties the log and restarts it at `offset`. */
   startAt(offset: number, prepare: () => Promise<void>): void {
-    this.#cut(async () => {
+    this.#runTruncation(async () => {
       await prepare();
       await this.#log.truncateFullyAndStartAt(offset);
     });
@@ -96,27 +96,27 @@ export class ReplicaLog {
   }
 
   #inOrder(change: () => void): void {
-    if (this.#isCutting) this.#waiting.push(change);
+    if (this.#isTruncating) this.#waiting.push(change);
     else change();
   }
 
-  #cut(cut: () => Promise<void>): void {
+  #runTruncation(truncation: () => Promise<void>): void {
     this.#inOrder(() => {
-      this.#isCutting = true;
-      void this.#turns.run(cut).then(
-        () => this.#goOn(this.#waiting),
+      this.#isTruncating = true;
+      void this.#directoryWrites.run(truncation).then(
+        () => this.#finishTruncation(this.#waiting),
         (error: unknown) => {
           // The log has failed and notifies its listener. Drop the queued changes.
           if (error instanceof DiskError) this.#log.fail(error);
           else if (!(error instanceof KafkaError)) throw error;
-          this.#goOn([]);
+          this.#finishTruncation([]);
         },
       );
     });
   }
 
-  #goOn(waiting: readonly (() => void)[]): void {
-    this.#isCutting = false;
+  #finishTruncation(waiting: readonly (() => void)[]): void {
+    this.#isTruncating = false;
     this.#waiting = [];
     for (const change of waiting) this.#inOrder(change);
     if (this.isSettled) this.#onSettled();
@@ -128,13 +128,13 @@ export class ReplicaLog {
  * there is none. The core must never count a batch as appended that the log would reject (invariant
  * `batch-checksum-valid`).
  */
-export function fetchedDamage({ epoch, fetchOffset, outcome }: FetchAnswer): string | null {
+export function findFetchCorruption({ epoch, fetchOffset, outcome }: FetchResponse): string | null {
   if (outcome.kind !== "records") return null;
   let endOffset = fetchOffset;
   let leaderEpoch = 0;
   for (const batch of outcome.batches) {
-    const damage = batchDamage(batch);
-    if (damage !== null) return damage;
+    const corruption = findBatchCorruption(batch);
+    if (corruption !== null) return corruption;
     if (batch.baseOffset !== endOffset) return "a batch does not follow on the one before";
     if (batch.leaderEpoch < leaderEpoch || batch.leaderEpoch > epoch) {
       return "the epochs of batches are in disorder";
@@ -144,17 +144,17 @@ export function fetchedDamage({ epoch, fetchOffset, outcome }: FetchAnswer): str
   return null;
 }
 
-function batchDamage({ baseOffset, endOffset, leaderEpoch, bytes }: Batch): string | null {
+function findBatchCorruption({ baseOffset, endOffset, leaderEpoch, bytes }: Batch): string | null {
   if (bytes.length < BATCH_OVERHEAD || batchSizeBytes(bytes) !== bytes.length) {
     return "a batch is not whole";
   }
   if (batchMagic(bytes) !== MAGIC_V2 || !isBatchCrcValid(bytes)) return "a checksum is wrong";
-  const isAsSaid =
+  const matchesHeader =
     batchBaseOffset(bytes) === baseOffset &&
     batchNextOffset(bytes) === endOffset &&
     batchLeaderEpoch(bytes) === leaderEpoch &&
     // The metadata log is never compacted, so every offset has a record.
     batchRecordCount(bytes) === endOffset - baseOffset &&
     endOffset > baseOffset;
-  return isAsSaid ? null : "a batch is not what is said of it";
+  return matchesHeader ? null : "a batch is not what is said of it";
 }

@@ -13,11 +13,11 @@ import { buildBatch } from "../../protocol/records/batch-builder.ts";
 import { scanBatches } from "../../storage/segment/batch-scanner.ts";
 import { valuesOf } from "./committed-batches.ts";
 import {
-  isSnapshotFoot,
-  snapshotFootBatch,
-  type SnapshotHead,
-  snapshotHeadBatch,
-  snapshotHeadIn,
+  isSnapshotFooter,
+  snapshotFooterBatch,
+  type SnapshotHeader,
+  snapshotHeaderBatch,
+  snapshotHeaderIn,
 } from "./control-records.ts";
 import type { SnapshotId } from "../core/messages.ts";
 
@@ -56,7 +56,7 @@ export function snapshotIdOf(fileName: string): SnapshotId | null {
 export async function writeSnapshotFile(
   { disk, clock }: SnapshotPorts,
   path: string,
-  { id, head }: { readonly id: SnapshotId; readonly head: SnapshotHead },
+  { id, head }: { readonly id: SnapshotId; readonly head: SnapshotHeader },
   records: Iterable<Buffer>,
 ): Promise<void> {
   const { epoch: leaderEpoch } = id;
@@ -70,7 +70,7 @@ export async function writeSnapshotFile(
       position += batch.length;
       if (timeSlice.isOver) await timeSlice.next();
     };
-    const first = snapshotHeadBatch(head, leaderEpoch);
+    const first = snapshotHeaderBatch(head, leaderEpoch);
     await write(first);
     let baseOffset = batchNextOffset(first);
     for (const values of batched(records)) {
@@ -78,7 +78,7 @@ export async function writeSnapshotFile(
       await write(buildBatch({ records: newRecords, baseOffset, leaderEpoch, timestampMs }));
       baseOffset += values.length;
     }
-    await write(snapshotFootBatch(baseOffset, leaderEpoch, timestampMs));
+    await write(snapshotFooterBatch(baseOffset, leaderEpoch, timestampMs));
     await file.datasync();
   } finally {
     await file.close();
@@ -108,22 +108,24 @@ export async function readSnapshotFile(
   { disk, clock }: SnapshotPorts,
   path: string,
   id: SnapshotId,
-  visit: (head: SnapshotHead, values: Buffer[]) => void,
-): Promise<SnapshotHead> {
+  visit: (head: SnapshotHeader, values: Buffer[]) => void,
+): Promise<SnapshotHeader> {
   const file = await disk.open(path);
-  const read: { head: SnapshotHead | null; nextOffset: number; isOver: boolean } = {
+  const read: { head: SnapshotHeader | null; nextOffset: number; hasFooter: boolean } = {
     head: null,
     nextOffset: 0,
-    isOver: false,
+    hasFooter: false,
   };
   const onBatch = (bytes: Buffer, at: number): void => {
     const batch = bytes.subarray(at, at + batchSizeBytes(bytes, at));
-    const isNext = batchBaseOffset(batch) === read.nextOffset && !read.isOver;
-    if (!isNext || batchLeaderEpoch(batch) !== id.epoch) throw damaged(path, "its batches differ");
+    const isNext = batchBaseOffset(batch) === read.nextOffset && !read.hasFooter;
+    if (!isNext || batchLeaderEpoch(batch) !== id.epoch)
+      throw corruptSnapshotError(path, "its batches differ");
     if (read.head === null) {
-      read.head = snapshotHeadIn(batch);
-      if (read.head === null) throw damaged(path, "it does not begin with a header and voters");
-    } else if (isControl(batch)) read.isOver = isSnapshotFoot(batch);
+      read.head = snapshotHeaderIn(batch);
+      if (read.head === null)
+        throw corruptSnapshotError(path, "it does not begin with a header and voters");
+    } else if (isControl(batch)) read.hasFooter = isSnapshotFooter(batch);
     else visit(read.head, valuesOf(batch, 0));
   };
   try {
@@ -137,17 +139,18 @@ export async function readSnapshotFile(
         return "go on";
       },
     );
-    if (scan.damage !== null) throw damaged(path, scan.damage);
-    if (read.head === null || !read.isOver) throw damaged(path, "its end is missing");
+    if (scan.corruption !== null) throw corruptSnapshotError(path, scan.corruption);
+    if (read.head === null || !read.hasFooter)
+      throw corruptSnapshotError(path, "its end is missing");
     return read.head;
   } catch (error) {
-    if (error instanceof KafkaError) throw damaged(path, error.message);
+    if (error instanceof KafkaError) throw corruptSnapshotError(path, error.message);
     throw error;
   } finally {
     await file.close();
   }
 }
 
-function damaged(path: string, reason: string): SnapshotError {
+function corruptSnapshotError(path: string, reason: string): SnapshotError {
   return new SnapshotError(`${path} is damaged: ${reason}`);
 }

@@ -7,9 +7,9 @@ import type { RaftEvent } from "../core/events.ts";
 import type { SnapshotId } from "../core/messages.ts";
 import type { RaftNode } from "../core/node.ts";
 import type { MetadataLogPorts } from "./metadata-log.ts";
-import type { Snapshots, StoredSnapshot } from "./snapshots.ts";
+import type { SnapshotStore, StoredSnapshot } from "./snapshots.ts";
 
-export interface SnapshotSettings {
+export interface SnapshotConfig {
   /**
    * A snapshot is due after this many bytes of records
    * (metadata.log.max.record.bytes.between.snapshots).
@@ -23,16 +23,16 @@ export interface SnapshotSettings {
 }
 
 /** Kafka's default snapshot thresholds. */
-export const DEFAULT_SNAPSHOT_SETTINGS: SnapshotSettings = {
+export const DEFAULT_SNAPSHOT_CONFIG: SnapshotConfig = {
   maxBytes: 20 * 1024 * 1024,
   maxIntervalMs: 3_600_000,
 };
 
-export interface SnapshotKeeperDependencies extends MetadataLogPorts {
+export interface SnapshotManagerDependencies extends MetadataLogPorts {
   readonly log: Log;
-  readonly snapshots: Snapshots;
+  readonly snapshots: SnapshotStore;
   /** Serializes this class's file operations with other writes in the log's directory. */
-  readonly turns: Mailbox;
+  readonly directoryWrites: Mailbox;
   /** Returns the Raft core, or null if it is halted. */
   readonly node: () => RaftNode | null;
   readonly step: (event: RaftEvent) => void;
@@ -43,9 +43,9 @@ export interface SnapshotKeeperDependencies extends MetadataLogPorts {
  * Manages the snapshot lifecycle for the Raft core: decides when one is due, writes it, deletes the
  * log prefix that it covers, and installs snapshots fetched from the leader.
  */
-export class SnapshotKeeper {
-  readonly #dependencies: SnapshotKeeperDependencies;
-  readonly #settings: SnapshotSettings;
+export class SnapshotManager {
+  readonly #dependencies: SnapshotManagerDependencies;
+  readonly #config: SnapshotConfig;
   #onDue: (() => void) | null = null;
   #timer: Timer | null = null;
   #newBytes = 0;
@@ -53,9 +53,9 @@ export class SnapshotKeeper {
   /** A fetched snapshot that has been validated but not yet installed. */
   #loaded: StoredSnapshot | null = null;
 
-  constructor(dependencies: SnapshotKeeperDependencies, settings: SnapshotSettings) {
+  constructor(dependencies: SnapshotManagerDependencies, config: SnapshotConfig) {
     this.#dependencies = dependencies;
-    this.#settings = settings;
+    this.#config = config;
   }
 
   /** Starts calling `onDue` whenever a snapshot is due. */
@@ -72,7 +72,7 @@ export class SnapshotKeeper {
   /** Counts bytes delivered to the listener towards the size threshold. */
   onDelivered(sizeBytes: number): void {
     this.#newBytes += sizeBytes;
-    if (this.#newBytes >= this.#settings.maxBytes) this.#tellDue();
+    if (this.#newBytes >= this.#config.maxBytes) this.#notifyDue();
   }
 
   /**
@@ -80,7 +80,7 @@ export class SnapshotKeeper {
    * or failed.
    */
   async take(endOffset: number, timestampMs: number, records: Iterable<Buffer>): Promise<boolean> {
-    const { snapshots, turns } = this.#dependencies;
+    const { snapshots, directoryWrites } = this.#dependencies;
     const node = this.#dependencies.node();
     const id = node?.snapshotIdAt(endOffset) ?? null;
     if (this.#isTaking || node === null || id === null) return false;
@@ -89,7 +89,7 @@ export class SnapshotKeeper {
     try {
       await snapshots.write(snapshot, records);
       // A snapshot fetched from the leader may have replaced the log in the meantime.
-      const isKept = await turns.run(async () => {
+      const isKept = await directoryWrites.run(async () => {
         const isWanted = this.#dependencies.node()?.snapshotIdAt(endOffset)?.epoch === id.epoch;
         await (isWanted ? snapshots.keep(snapshot) : snapshots.discard(snapshot));
         return isWanted;
@@ -97,7 +97,7 @@ export class SnapshotKeeper {
       if (isKept) await this.#dropPrefix(id);
       return isKept;
     } catch (error) {
-      if (error instanceof DiskError) await this.#onRefused(snapshot, error);
+      if (error instanceof DiskError) await this.#onWriteFailed(snapshot, error);
       else if (!(error instanceof KafkaError)) throw error;
       return false;
     } finally {
@@ -109,7 +109,7 @@ export class SnapshotKeeper {
    * Handles a failed snapshot write. Running out of space does not fail the log: the partial file
    * is removed, and the next snapshot may fit.
    */
-  async #onRefused(snapshot: StoredSnapshot, error: DiskError): Promise<void> {
+  async #onWriteFailed(snapshot: StoredSnapshot, error: DiskError): Promise<void> {
     const { snapshots, logger, onDiskFailure } = this.#dependencies;
     if (!isOutOfSpace(error)) {
       onDiskFailure(error);
@@ -170,15 +170,15 @@ export class SnapshotKeeper {
   }
 
   #arm(): void {
-    const { maxIntervalMs } = this.#settings;
+    const { maxIntervalMs } = this.#config;
     if (maxIntervalMs <= 0 || this.#onDue === null) return;
     this.#timer = this.#dependencies.timers.after(maxIntervalMs, () => {
-      if (this.#newBytes > 0) this.#tellDue();
+      if (this.#newBytes > 0) this.#notifyDue();
       this.#arm();
     });
   }
 
-  #tellDue(): void {
+  #notifyDue(): void {
     if (this.#isTaking) return;
     this.#newBytes = 0;
     this.#onDue?.();

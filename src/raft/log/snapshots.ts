@@ -1,7 +1,7 @@
 import { type Disk, DiskError, type DiskFile, isNotFound } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
 import { Mailbox } from "../../base/mailbox.ts";
-import type { SnapshotHead } from "./control-records.ts";
+import type { SnapshotHeader } from "./control-records.ts";
 import type { SnapshotId } from "../core/messages.ts";
 import {
   readSnapshotFile,
@@ -13,20 +13,20 @@ import {
   writeSnapshotFile,
 } from "./snapshot-file.ts";
 
-export interface SnapshotsPorts extends SnapshotPorts {
+export interface SnapshotStorePorts extends SnapshotPorts {
   readonly logger: Logger;
 }
 
 /** A snapshot on disk that is known to be complete and valid. */
 export interface StoredSnapshot {
   readonly id: SnapshotId;
-  readonly head: SnapshotHead;
+  readonly head: SnapshotHeader;
 }
 
 /** The result of writing one chunk of a fetched snapshot. */
-export type Received =
+export type ChunkResult =
   | { readonly kind: "snapshotWritten"; readonly id: SnapshotId; readonly endPosition: number }
-  | { readonly kind: "snapshotLoaded"; readonly id: SnapshotId; readonly head: SnapshotHead }
+  | { readonly kind: "snapshotLoaded"; readonly id: SnapshotId; readonly head: SnapshotHeader }
   | { readonly kind: "snapshotRejected"; readonly id: SnapshotId };
 
 /** Kafka's suffix for an incomplete snapshot. Such files are deleted at startup. */
@@ -39,8 +39,8 @@ const PART_SUFFIX = ".part";
  * The two newest are kept. If the newest turns out to be corrupt, the node falls back to the
  * previous one, and a follower that is still fetching the previous one can finish.
  */
-export class Snapshots {
-  readonly #ports: SnapshotsPorts;
+export class SnapshotStore {
+  readonly #ports: SnapshotStorePorts;
   readonly #directory: string;
   /** The snapshot ids in ascending order. The last one has been validated. */
   #all: SnapshotId[];
@@ -50,7 +50,7 @@ export class Snapshots {
   #transferCount = 0;
 
   private constructor(
-    ports: SnapshotsPorts,
+    ports: SnapshotStorePorts,
     directory: string,
     found: { readonly all: SnapshotId[]; readonly newest: StoredSnapshot | null },
   ) {
@@ -64,7 +64,7 @@ export class Snapshots {
    * Lists the directory and finds the newest valid snapshot. A corrupt one is skipped and left on
    * disk for inspection. Throws DiskError.
    */
-  static async open(ports: SnapshotsPorts, directory: string): Promise<Snapshots> {
+  static async open(ports: SnapshotStorePorts, directory: string): Promise<SnapshotStore> {
     const { disk, logger } = ports;
     const names = await disk.list(directory);
     for (const name of names) {
@@ -78,14 +78,14 @@ export class Snapshots {
       try {
         const path = `${directory}/${snapshotFileName(id)}`;
         const head = await readSnapshotFile(ports, path, id, ignore);
-        return new Snapshots(ports, directory, { all, newest: { id, head } });
+        return new SnapshotStore(ports, directory, { all, newest: { id, head } });
       } catch (error) {
         if (!(error instanceof SnapshotError)) throw error;
         logger.error({ error }, "a snapshot of the metadata is damaged: one before it is used");
         all.pop();
       }
     }
-    return new Snapshots(ports, directory, { all, newest: null });
+    return new SnapshotStore(ports, directory, { all, newest: null });
   }
 
   get newest(): StoredSnapshot | null {
@@ -138,8 +138,8 @@ export class Snapshots {
    */
   read(
     id: SnapshotId,
-    visit: (head: SnapshotHead, values: Buffer[]) => void,
-  ): Promise<SnapshotHead> {
+    visit: (head: SnapshotHeader, values: Buffer[]) => void,
+  ): Promise<SnapshotHeader> {
     return readSnapshotFile(this.#ports, this.#pathOf(id), id, visit);
   }
 
@@ -175,7 +175,7 @@ export class Snapshots {
     position: number,
     bytes: Buffer,
     isLast: boolean,
-  ): Promise<Received | null> {
+  ): Promise<ChunkResult | null> {
     if (position === 0) this.#transferCount += 1;
     const transfer = this.#transferCount;
     return this.#transfers.run(async () => {
@@ -196,7 +196,7 @@ export class Snapshots {
     });
   }
 
-  async #check(id: SnapshotId): Promise<Received> {
+  async #check(id: SnapshotId): Promise<ChunkResult> {
     try {
       const head = await readSnapshotFile(this.#ports, this.#partOf(id), id, ignore);
       return { kind: "snapshotLoaded", id, head };

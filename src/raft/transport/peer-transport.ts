@@ -29,7 +29,7 @@ export interface PeerTransportOptions {
   readonly bootstrap: readonly RpcAddress[];
 }
 
-interface Visitor {
+interface IncomingStream {
   readonly hello: Hello;
   readonly stream: RpcStream;
 }
@@ -53,11 +53,11 @@ export class PeerTransport implements RaftTransport {
    */
   readonly #bootstrapLinks = new Map<PeerLink, number | null>();
   /** The newest incoming stream from each node, by node id. */
-  readonly #visitors = new Map<number, Visitor>();
+  readonly #incomingStreams = new Map<number, IncomingStream>();
   /** Nodes whose last connection attempt was refused (rule `fast-failure-detection`). */
-  readonly #goneIds = new Set<number>();
+  readonly #unreachableIds = new Set<number>();
   #listener: RaftTransportListener | null = null;
-  #complaint = "";
+  #lastRejectionMessage = "";
   #isClosed = false;
 
   /** Starts connecting to all addresses immediately. */
@@ -81,12 +81,12 @@ export class PeerTransport implements RaftTransport {
   }
 
   send(to: number, message: RaftMessage): void {
-    const way = this.#wayTo(to);
-    if (way === null || way.queuedBytes > MAX_QUEUED_BYTES) return;
-    way.send(encodeRaftMessage(message));
+    const stream = this.#streamTo(to);
+    if (stream === null || stream.queuedBytes > MAX_QUEUED_BYTES) return;
+    stream.send(encodeRaftMessage(message));
   }
 
-  get metIds(): readonly number[] {
+  get discoveredIds(): readonly number[] {
     return [...this.#bootstrapLinks.values()].filter((nodeId) => nodeId !== null);
   }
 
@@ -94,8 +94,8 @@ export class PeerTransport implements RaftTransport {
    * Whether the last connection attempt to the node was refused, which means that its process is
    * down.
    */
-  isGone(nodeId: number): boolean {
-    return this.#goneIds.has(nodeId);
+  isUnreachable(nodeId: number): boolean {
+    return this.#unreachableIds.has(nodeId);
   }
 
   setListener(listener: RaftTransportListener | null): void {
@@ -106,20 +106,20 @@ export class PeerTransport implements RaftTransport {
     this.#isClosed = true;
     this.#listener = null;
     for (const link of [...this.#links.values(), ...this.#bootstrapLinks.keys()]) link.close();
-    for (const { stream } of this.#visitors.values()) stream.end();
+    for (const { stream } of this.#incomingStreams.values()) stream.end();
     this.#links.clear();
     this.#bootstrapLinks.clear();
-    this.#visitors.clear();
+    this.#incomingStreams.clear();
     return Promise.resolve();
   }
 
-  #wayTo(nodeId: number): Pick<RpcStream, "send" | "queuedBytes"> | null {
+  #streamTo(nodeId: number): Pick<RpcStream, "send" | "queuedBytes"> | null {
     const link = this.#links.get(nodeId);
     const links = [link, ...this.#bootstrapLinks.keys()];
     const open = links.find((candidate) => candidate?.peer?.nodeId === nodeId);
     if (open !== undefined) return open;
-    const visitor = this.#visitors.get(nodeId);
-    if (visitor !== undefined) return visitor.stream;
+    const incoming = this.#incomingStreams.get(nodeId);
+    if (incoming !== undefined) return incoming.stream;
     // Queue on a link that is still connecting, since it has not failed yet.
     return link?.isConnecting === true ? link : null;
   }
@@ -155,14 +155,14 @@ export class PeerTransport implements RaftTransport {
       { service: RAFT_SERVICE, address, nodeId, hello },
       {
         onOpen: (peer) => {
-          this.#goneIds.delete(peer.nodeId);
+          this.#unreachableIds.delete(peer.nodeId);
           if (nodeId === null) this.#onBootstrapFound(link, peer.nodeId);
         },
         onMessage: (peer, bytes) => this.#onMessage(peer, bytes, (message) => link.reject(message)),
         onEnd: ({ kind }) => {
           const id = idOf();
           if (kind !== "refused" || id === null) return;
-          this.#goneIds.add(id);
+          this.#unreachableIds.add(id);
           this.#listener?.onUnreachable(id);
         },
       },
@@ -173,16 +173,16 @@ export class PeerTransport implements RaftTransport {
   #admit({ bytes, remote }: RpcOpening): RpcAdmission {
     if (this.#isClosed) return { kind: "rejected", message: "this node is stopping" };
     const self = this.#options.hello();
-    const verdict = judgeHello(bytes, self);
-    if (verdict.kind === "stranger") {
-      this.#complain(remote, verdict.message);
-      return { kind: "rejected", message: verdict.message };
+    const result = judgeHello(bytes, self);
+    if (result.kind === "stranger") {
+      this.#logRejection(remote, result.message);
+      return { kind: "rejected", message: result.message };
     }
-    const { hello } = verdict;
+    const { hello } = result;
     return {
       kind: "admitted",
-      answer: encodeHello(self),
-      onStream: (stream) => this.#welcome({ hello, stream }),
+      response: encodeHello(self),
+      onStream: (stream) => this.#acceptStream({ hello, stream }),
     };
   }
 
@@ -190,20 +190,21 @@ export class PeerTransport implements RaftTransport {
    * Logs a rejected stream. Rejected peers keep retrying, so consecutive identical messages are
    * logged only once.
    */
-  #complain(remote: string, message: string): void {
-    if (message === this.#complaint || message === REACHED_ITSELF) return;
-    this.#complaint = message;
+  #logRejection(remote: string, message: string): void {
+    if (message === this.#lastRejectionMessage || message === REACHED_ITSELF) return;
+    this.#lastRejectionMessage = message;
     this.#dependencies.logger.warn({ remote }, `a stream was refused: ${message}`);
   }
 
-  #welcome(visitor: Visitor) {
-    const { hello, stream } = visitor;
+  #acceptStream(incoming: IncomingStream) {
+    const { hello, stream } = incoming;
     // Replace any previous stream: the peer has restarted, or lost that stream before this node
     // noticed.
-    this.#visitors.get(hello.nodeId)?.stream.destroy();
-    this.#visitors.set(hello.nodeId, visitor);
+    this.#incomingStreams.get(hello.nodeId)?.stream.destroy();
+    this.#incomingStreams.set(hello.nodeId, incoming);
     const forget = (): void => {
-      if (this.#visitors.get(hello.nodeId) === visitor) this.#visitors.delete(hello.nodeId);
+      if (this.#incomingStreams.get(hello.nodeId) === incoming)
+        this.#incomingStreams.delete(hello.nodeId);
     };
     return {
       onMessage: (bytes: Buffer) =>

@@ -21,7 +21,7 @@ export interface RaftTransportListener {
  */
 export interface RaftTransport {
   /** Ids of the nodes discovered through controller.quorum.bootstrap.servers. */
-  readonly metIds: readonly number[];
+  readonly discoveredIds: readonly number[];
   /**
    * Sends a message without blocking or throwing. It is dropped if the node is not connected or its
    * queue is full.

@@ -10,7 +10,7 @@ import type {
   ReadablePartition,
 } from "../partition/readable-partition.ts";
 import { readRecords } from "./read-records.ts";
-import { refusalOf } from "../partition/rejection.ts";
+import { toKafkaError } from "../partition/rejection.ts";
 
 /**
  * One partition requested by a Fetch. Immutable, because fetch sessions reuse it across requests.
@@ -32,7 +32,7 @@ type ResponsePartition = FetchResponse["responses"][number]["partitions"][number
  * One partition's entry in a Fetch response. Fields that are left undefined are encoded with
  * Kafka's defaults.
  */
-export interface PartitionAnswer {
+export interface PartitionResponse {
   readonly partitionIndex: number;
   errorCode: number;
   highWatermark: number;
@@ -57,16 +57,16 @@ export interface PartitionAnswer {
 interface Readable {
   readonly target: FetchTarget;
   readonly partition: ReadablePartition;
-  readonly answer: PartitionAnswer;
+  readonly response: PartitionResponse;
   readonly endOffset: number;
 }
 
 /** The result of one attempt to serve all partitions of the request. */
 interface Pass {
-  readonly answers: PartitionAnswer[];
+  readonly responses: PartitionResponse[];
   readonly watched: ReadablePartition[];
   /** The responses of the partitions in `watched`, in the same order. */
-  readonly watchedAnswers: PartitionAnswer[];
+  readonly watchedResponses: PartitionResponse[];
   /** Sum of `exposedBytes` over the partitions in `watched` when the pass began. */
   exposedBytes: number;
   readonly readable: Readable[];
@@ -90,7 +90,7 @@ interface Pass {
 type WakeReason = "exposed" | "ended" | "expired" | "closed";
 
 /** The per-partition responses to a Fetch, in the order of its targets. */
-export type FetchAnswer = readonly PartitionAnswer[];
+export type PartitionResponses = readonly PartitionResponse[];
 
 /** The parameters of a Fetch that apply to all of its partitions. */
 export interface FetchOptions {
@@ -114,7 +114,10 @@ export interface FetchDependencies {
   readonly clock: { nowMs(): number };
   readonly deadlines: Deadlines;
   /** The memory budget that records are charged to, from the read until `run` returns them. */
-  readonly memory: Pick<MemoryBudget, "shareBytes" | "take" | "release" | "whenRoom" | "forget">;
+  readonly memory: Pick<
+    MemoryBudget,
+    "shareBytes" | "take" | "release" | "whenAvailable" | "removeWaiter"
+  >;
   /** Returns the target's partition, or the error to report if this broker does not serve it. */
   find(target: FetchTarget): ReadablePartition | ErrorName;
 }
@@ -123,7 +126,7 @@ export interface FetchDependencies {
  * Cap on the memory reserved for reading a first batch, whose size is known only to be at most
  * max.message.bytes.
  */
-const MAX_HELD_BYTES = 4 * 1024 * 1024;
+const MAX_RESERVED_BYTES = 4 * 1024 * 1024;
 
 const EMPTY = Buffer.alloc(0);
 /**
@@ -131,7 +134,7 @@ const EMPTY = Buffer.alloc(0);
  * Unknown-partition errors are excluded: the client would retry immediately and spin until it has
  * newer metadata.
  */
-const ELSEWHERE: ReadonlySet<ErrorName> = new Set([
+const REDIRECT_ERRORS: ReadonlySet<ErrorName> = new Set([
   "NOT_LEADER_OR_FOLLOWER",
   "OFFSET_NOT_AVAILABLE",
 ]);
@@ -166,8 +169,8 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
   /** Callbacks that release the buffers borrowed by the last pass. */
   #releases: (() => void)[] = [];
   /** Bytes currently charged to the memory budget. */
-  #takenBytes = 0;
-  readonly #onRoom = (): boolean => {
+  #chargedBytes = 0;
+  readonly #onMemoryAvailable = (): boolean => {
     this.#unpark("exposed");
     return true;
   };
@@ -188,30 +191,30 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
    * closed first. The record buffers are borrowed and stay valid until `release`. From here on, the
    * caller accounts for their memory.
    */
-  async run(): Promise<FetchAnswer | null> {
+  async run(): Promise<PartitionResponses | null> {
     const pass = await this.#run();
-    this.#giveBack();
+    this.#releaseMemory();
     if (pass === null) return null;
-    this.#count(pass);
-    return pass.answers;
+    this.#recordTraffic(pass);
+    return pass.responses;
   }
 
-  #count({ watched, watchedAnswers }: Pass): void {
+  #recordTraffic({ watched, watchedResponses }: Pass): void {
     for (const [index, { traffic }] of watched.entries()) {
-      const answer = must(watchedAnswers[index], "each has an answer");
+      const response = must(watchedResponses[index], "each has an answer");
       traffic.fetchRequests += 1;
-      traffic.bytesOut += answer.records.length;
-      if (answer.errorCode !== 0) traffic.failedFetchRequests += 1;
+      traffic.bytesOut += response.records.length;
+      if (response.errorCode !== 0) traffic.failedFetchRequests += 1;
     }
   }
 
   async #run(): Promise<Pass | null> {
     for (;;) {
-      const pass = this.#look();
+      const pass = this.#startPass();
       if (pass.readable.length > 0) await this.#read(pass);
       if (this.#isClosed) return null;
-      if (this.#mayAnswer(pass)) return pass;
-      this.#forget(pass);
+      if (this.#canRespond(pass)) return pass;
+      this.#dropRecords(pass);
       // Bytes that became readable while the pass was reading triggered no wakeup, so count them
       // here.
       this.#availableBytes = pass.readBytes + exposedBytes(pass.watched) - pass.exposedBytes;
@@ -228,10 +231,10 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
    * Drops the records that a pass has read, so that a waiting fetch holds no memory. The next pass
    * reads them again.
    */
-  #forget({ readable }: Pass): void {
-    for (const { answer } of readable) answer.records = EMPTY;
+  #dropRecords({ readable }: Pass): void {
+    for (const { response } of readable) response.records = EMPTY;
     this.release();
-    this.#giveBack();
+    this.#releaseMemory();
   }
 
   /** Cancels the fetch because its connection has closed. */
@@ -260,7 +263,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
     this.#unpark("ended");
   }
 
-  #mayAnswer(pass: Pass): boolean {
+  #canRespond(pass: Pass): boolean {
     return (
       pass.isUrgent ||
       pass.readBytes >= this.#options.minBytes ||
@@ -271,11 +274,11 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
   }
 
   /** Starts a pass: fills in each partition's offsets and errors, without reading any records. */
-  #look(): Pass {
+  #startPass(): Pass {
     const pass: Pass = {
-      answers: [],
+      responses: [],
       watched: [],
-      watchedAnswers: [],
+      watchedResponses: [],
       exposedBytes: 0,
       readable: [],
       readBytes: 0,
@@ -283,49 +286,50 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
       isStarved: false,
     };
     for (const target of this.#targets) {
-      const answer = emptyAnswer(target.partition);
-      pass.answers.push(answer);
+      const response = emptyResponse(target.partition);
+      pass.responses.push(response);
       const found = this.#dependencies.find(target);
       if (typeof found === "string") {
-        answer.errorCode = errorCode(found);
-        if (ELSEWHERE.has(found)) pass.isUrgent = true;
-      } else this.#lookAt(found, target, answer, pass);
+        response.errorCode = errorCode(found);
+        if (REDIRECT_ERRORS.has(found)) pass.isUrgent = true;
+      } else this.#checkPartition(found, target, response, pass);
     }
     return pass;
   }
 
-  #lookAt(
+  #checkPartition(
     partition: ReadablePartition,
     target: FetchTarget,
-    answer: PartitionAnswer,
+    response: PartitionResponse,
     pass: Pass,
   ): void {
     pass.watched.push(partition);
-    pass.watchedAnswers.push(answer);
+    pass.watchedResponses.push(response);
     pass.exposedBytes += partition.exposedBytes;
-    const refusal = partition.refusal(target.currentLeaderEpoch) ?? outOfRange(partition, target);
-    if (refusal !== null) {
-      answer.errorCode = errorCode(refusal);
+    const rejection =
+      partition.rejection(target.currentLeaderEpoch) ?? outOfRange(partition, target);
+    if (rejection !== null) {
+      response.errorCode = errorCode(rejection);
       pass.isUrgent = true;
       return;
     }
-    answer.highWatermark = partition.highWatermark;
-    answer.lastStableOffset = partition.lastStableOffset;
-    answer.logStartOffset = partition.logStartOffset;
-    if (this.#options.isReadCommitted) answer.abortedTransactions = NO_ABORTED_TRANSACTIONS;
+    response.highWatermark = partition.highWatermark;
+    response.lastStableOffset = partition.lastStableOffset;
+    response.logStartOffset = partition.logStartOffset;
+    if (this.#options.isReadCommitted) response.abortedTransactions = NO_ABORTED_TRANSACTIONS;
     const epochEnd = divergence(partition, target);
     if (epochEnd === "undetermined") {
-      answer.errorCode = errorCode("OFFSET_OUT_OF_RANGE");
+      response.errorCode = errorCode("OFFSET_OUT_OF_RANGE");
       pass.isUrgent = true;
     } else if (epochEnd !== null) {
-      answer.divergingEpoch = epochEnd;
+      response.divergingEpoch = epochEnd;
       pass.isUrgent = true;
-    } else if (!this.#sendToFollower(partition, target, answer)) {
+    } else if (!this.#maybeRedirectToFollower(partition, target, response)) {
       const endOffset = this.#options.isReadCommitted
-        ? answer.lastStableOffset
-        : answer.highWatermark;
+        ? response.lastStableOffset
+        : response.highWatermark;
       if (target.fetchOffset < endOffset) {
-        pass.readable.push({ target, partition, answer, endOffset });
+        pass.readable.push({ target, partition, response, endOffset });
       }
     } else pass.isUrgent = true;
   }
@@ -334,16 +338,16 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
    * Sets the preferred read replica if the client should read from a follower. Returns false if the
    * read is served here.
    */
-  #sendToFollower(
+  #maybeRedirectToFollower(
     partition: ReadablePartition,
     { fetchOffset }: FetchTarget,
-    answer: PartitionAnswer,
+    response: PartitionResponse,
   ): boolean {
     const { chooseFollower } = this.#options;
     if (chooseFollower === undefined) return false;
     const followers = partition.followersWith(fetchOffset);
     const chosen = followers.length === 0 ? null : chooseFollower(followers);
-    if (chosen !== null) answer.preferredReadReplica = chosen;
+    if (chosen !== null) response.preferredReadReplica = chosen;
     return chosen !== null;
   }
 
@@ -369,12 +373,12 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
       // The first batch is returned in full even if it exceeds the limits, so reserve enough for
       // it.
       const largestBytes = isFirst
-        ? Math.min(readable.partition.maxMessageBytes, MAX_HELD_BYTES)
+        ? Math.min(readable.partition.maxMessageBytes, MAX_RESERVED_BYTES)
         : 0;
-      const heldBytes = Math.max(maxBytes, largestBytes);
-      this.#take(heldBytes);
+      const reservedBytes = Math.max(maxBytes, largestBytes);
+      this.#chargeMemory(reservedBytes);
       const readBytes = await this.#readOne(pass, readable, maxBytes);
-      this.#take(readBytes - heldBytes);
+      this.#chargeMemory(readBytes - reservedBytes);
       if (this.#isClosed) return;
     }
   }
@@ -385,7 +389,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
    */
   async #readOne(
     pass: Pass,
-    { target, partition, answer, endOffset }: Readable,
+    { target, partition, response, endOffset }: Readable,
     maxBytes: number,
   ): Promise<number> {
     try {
@@ -399,34 +403,34 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
       if (release !== undefined) this.#releases.push(release);
       if (this.#options.isReadCommitted && records.length > 0) {
         const aborted = await partition.log.abortedTransactions(target.fetchOffset, nextOffset);
-        answer.abortedTransactions = aborted.map(({ producerId, firstOffset }) => ({
+        response.abortedTransactions = aborted.map(({ producerId, firstOffset }) => ({
           producerId,
           firstOffset,
         }));
       }
-      answer.records = records;
+      response.records = records;
       pass.readBytes += records.length;
       // The read stopped at a size limit, so waiting would add nothing.
       if (nextOffset < endOffset) pass.isUrgent = true;
       return records.length;
     } catch (error) {
-      const { errorName } = refusalOf(error);
+      const { errorName } = toKafkaError(error);
       // If the log was closed during the read, report that the replica is gone rather than a disk
       // failure.
-      refuse(answer, partition.refusal(-1) ?? errorName);
+      setError(response, partition.rejection(-1) ?? errorName);
       pass.isUrgent = true;
       return 0;
     }
   }
 
-  #take(bytes: number): void {
-    this.#takenBytes += bytes;
+  #chargeMemory(bytes: number): void {
+    this.#chargedBytes += bytes;
     if (bytes >= 0) this.#dependencies.memory.take(bytes);
     else this.#dependencies.memory.release(-bytes);
   }
 
-  #giveBack(): void {
-    if (this.#takenBytes > 0) this.#take(-this.#takenBytes);
+  #releaseMemory(): void {
+    if (this.#chargedBytes > 0) this.#chargeMemory(-this.#chargedBytes);
   }
 
   #park(pass: Pass): Promise<WakeReason> {
@@ -439,7 +443,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
         this.#deadline = this.#dependencies.deadlines.add(this.#options.maxWaitMs - waitedMs, this);
       }
       if (pass.isStarved) {
-        this.#dependencies.memory.whenRoom(this.#onRoom);
+        this.#dependencies.memory.whenAvailable(this.#onMemoryAvailable);
         return;
       }
       for (const partition of pass.watched) {
@@ -454,7 +458,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
   #unpark(reason: WakeReason): void {
     for (const partition of this.#watched) partition.unwatch(this);
     this.#watched = [];
-    this.#dependencies.memory.forget(this.#onRoom);
+    this.#dependencies.memory.removeWaiter(this.#onMemoryAvailable);
     const wake = this.#wake;
     if (wake === null) return;
     this.#wake = null;
@@ -465,7 +469,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
   }
 }
 
-function emptyAnswer(partitionIndex: number): PartitionAnswer {
+function emptyResponse(partitionIndex: number): PartitionResponse {
   return {
     partitionIndex,
     errorCode: 0,
@@ -480,12 +484,12 @@ function emptyAnswer(partitionIndex: number): PartitionAnswer {
   };
 }
 
-function refuse(answer: PartitionAnswer, refusal: ErrorName): void {
-  answer.errorCode = errorCode(refusal);
-  answer.highWatermark = -1;
-  answer.lastStableOffset = -1;
-  answer.logStartOffset = -1;
-  answer.abortedTransactions = null;
+function setError(response: PartitionResponse, rejection: ErrorName): void {
+  response.errorCode = errorCode(rejection);
+  response.highWatermark = -1;
+  response.lastStableOffset = -1;
+  response.logStartOffset = -1;
+  response.abortedTransactions = null;
 }
 
 /**
@@ -494,7 +498,7 @@ function refuse(answer: PartitionAnswer, refusal: ErrorName): void {
  */
 function outOfRange(partition: ReadablePartition, { fetchOffset }: FetchTarget): ErrorName | null {
   if (fetchOffset < partition.logStartOffset) return "OFFSET_OUT_OF_RANGE";
-  return fetchOffset <= partition.logEndOffset ? null : partition.beyondEnd;
+  return fetchOffset <= partition.logEndOffset ? null : partition.beyondEndError;
 }
 
 /**

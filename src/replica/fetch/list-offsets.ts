@@ -41,7 +41,7 @@ export async function findOffset(
   const endOffset = partition[query.readEnd];
   switch (query.timestamp) {
     case LATEST_TIMESTAMP:
-      checkKnown(partition, query.readEnd);
+      checkHighWatermarkKnown(partition, query.readEnd);
       return { offset: endOffset, timestampMs: -1, leaderEpoch: partition.leaderEpoch };
     case EARLIEST_TIMESTAMP:
     case EARLIEST_LOCAL_TIMESTAMP:
@@ -60,7 +60,7 @@ export async function findOffset(
           ? await partition.log.findMaxTimestamp(endOffset, offload)
           : await partition.log.findByTimestamp(query.timestamp, endOffset, offload);
       if (found !== null) return found;
-      checkKnown(partition, query.readEnd);
+      checkHighWatermarkKnown(partition, query.readEnd);
       return NOT_FOUND;
     }
   }
@@ -72,7 +72,7 @@ function earliestEpoch(partition: ReadablePartition): number {
   return logStartOffset < logEndOffset ? log.leaderEpochAt(logStartOffset) : leaderEpoch;
 }
 
-function checkKnown(partition: ReadablePartition, readEnd: ReadEnd): void {
+function checkHighWatermarkKnown(partition: ReadablePartition, readEnd: ReadEnd): void {
   if (readEnd !== "logEndOffset" && !partition.isHighWatermarkKnown)
     throw new KafkaError("OFFSET_NOT_AVAILABLE");
 }

@@ -19,10 +19,10 @@ export async function readRecords(
 ): Promise<LogReadResult> {
   let found = await log.read(options);
   while (found.records.length > 0 && !hasRecord(found.records)) {
-    const behind = await readBehind(log, { ...options, offset: found.nextOffset });
-    if (behind === null) break;
+    const next = await readNext(log, { ...options, offset: found.nextOffset });
+    if (next === null) break;
     found.release?.();
-    found = behind;
+    found = next;
   }
   return found;
 }
@@ -32,13 +32,10 @@ export async function readRecords(
  * KafkaError also yields null; the consumer gets that error when it fetches from that offset
  * itself.
  */
-async function readBehind(
-  log: ReadableLog,
-  options: LogReadOptions,
-): Promise<LogReadResult | null> {
+async function readNext(log: ReadableLog, options: LogReadOptions): Promise<LogReadResult | null> {
   try {
-    const behind = await log.read(options);
-    return behind.records.length > 0 ? behind : null;
+    const next = await log.read(options);
+    return next.records.length > 0 ? next : null;
   } catch (error) {
     if (error instanceof KafkaError) return null;
     throw error;

@@ -1,6 +1,6 @@
 import { must } from "../../base/assert.ts";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/01-fetch.ts";
-import type { FetchAnswer, FetchTarget, PartitionAnswer } from "./delayed-fetch.ts";
+import type { PartitionResponses, FetchTarget, PartitionResponse } from "./delayed-fetch.ts";
 
 // Incremental fetch sessions (KIP-227). The broker remembers which partitions a client fetches, so
 // requests and responses list only the partitions that changed.
@@ -109,12 +109,15 @@ export class FetchSession {
    * Partitions that returned records move to the end of the session, so that the others are served
    * first next time.
    */
-  changes(targets: readonly FetchTarget[], answers: FetchAnswer): ResponseTopics {
-    return byTopic(targets, answers, (target, answer) => {
+  incrementalResponse(
+    targets: readonly FetchTarget[],
+    responses: PartitionResponses,
+  ): ResponseTopics {
+    return byTopic(targets, responses, (target, response) => {
       const key = keyOf(target);
       const partition = this.#partitions.get(key);
-      if (partition === undefined || !note(partition, answer)) return false;
-      if (answer.records.length > 0) {
+      if (partition === undefined || !recordResponse(partition, response)) return false;
+      if (response.records.length > 0) {
         this.#partitions.delete(key);
         this.#partitions.set(key, partition);
       }
@@ -124,14 +127,14 @@ export class FetchSession {
 }
 
 /** Records the offsets that a session's first, full response reports to the client. */
-export function noteAll(
+export function recordResponses(
   partitions: SessionPartitions,
   targets: readonly FetchTarget[],
-  answers: FetchAnswer,
+  responses: PartitionResponses,
 ): void {
   for (const [index, target] of targets.entries()) {
     const partition = must(partitions.get(keyOf(target)), "the targets are the session's");
-    note(partition, must(answers[index], "each target has an answer"));
+    recordResponse(partition, must(responses[index], "each target has an answer"));
   }
 }
 
@@ -141,21 +144,21 @@ export function noteAll(
  */
 export function byTopic(
   targets: readonly FetchTarget[],
-  answers: FetchAnswer,
-  isWanted: (target: FetchTarget, answer: PartitionAnswer) => boolean = () => true,
+  responses: PartitionResponses,
+  isWanted: (target: FetchTarget, response: PartitionResponse) => boolean = () => true,
 ): ResponseTopics {
   const topics: {
     topic: string;
     topicId: FetchTarget["topicId"];
-    partitions: PartitionAnswer[];
+    partitions: PartitionResponse[];
   }[] = [];
   for (const [index, target] of targets.entries()) {
-    const answer = must(answers[index], "each target has an answer");
-    if (!isWanted(target, answer)) continue;
+    const response = must(responses[index], "each target has an answer");
+    if (!isWanted(target, response)) continue;
     const { topic, topicId } = target;
     const last = topics.at(-1);
-    if (last?.topic === topic && last.topicId === topicId) last.partitions.push(answer);
-    else topics.push({ topic, topicId, partitions: [answer] });
+    if (last?.topic === topic && last.topicId === topicId) last.partitions.push(response);
+    else topics.push({ topic, topicId, partitions: [response] });
   }
   return topics as unknown as ResponseTopics;
 }
@@ -183,13 +186,13 @@ function put(partitions: SessionPartitions, target: FetchTarget): void {
  * Records the offsets in a response, and returns whether the response has anything new for the
  * client.
  */
-function note(partition: SessionPartition, answer: PartitionAnswer): boolean {
-  let isNews = answer.records.length > 0 || answer.divergingEpoch !== undefined;
-  isNews ||= partition.highWatermark !== answer.highWatermark;
-  isNews ||= partition.logStartOffset !== answer.logStartOffset;
-  isNews ||= answer.errorCode !== 0 || answer.preferredReadReplica !== -1;
+function recordResponse(partition: SessionPartition, response: PartitionResponse): boolean {
+  let hasChanged = response.records.length > 0 || response.divergingEpoch !== undefined;
+  hasChanged ||= partition.highWatermark !== response.highWatermark;
+  hasChanged ||= partition.logStartOffset !== response.logStartOffset;
+  hasChanged ||= response.errorCode !== 0 || response.preferredReadReplica !== -1;
   // Reset on error, so that the partition is reported again once the error clears.
-  partition.highWatermark = answer.errorCode === 0 ? answer.highWatermark : -1;
-  partition.logStartOffset = answer.logStartOffset;
-  return isNews;
+  partition.highWatermark = response.errorCode === 0 ? response.highWatermark : -1;
+  partition.logStartOffset = response.logStartOffset;
+  return hasChanged;
 }

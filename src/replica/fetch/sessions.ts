@@ -2,7 +2,7 @@ import type { Random } from "../../base/random.ts";
 import { randomBelow } from "../../base/random.ts";
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/01-fetch.ts";
-import type { FetchAnswer, FetchTarget } from "./delayed-fetch.ts";
+import type { PartitionResponses, FetchTarget } from "./delayed-fetch.ts";
 import {
   byTopic,
   FetchSession,
@@ -10,7 +10,7 @@ import {
   INITIAL_EPOCH,
   newPartitions,
   nextEpoch,
-  noteAll,
+  recordResponses,
   type SessionPartitions,
   targetsOf,
 } from "./session.ts";
@@ -36,15 +36,15 @@ const MAX_SESSION_ID = 2 ** 31 - 2;
  * The session state of one Fetch request: the partitions to read, and how to build the response.
  * Modelled on Kafka's FetchContext.
  */
-export interface FetchTurn {
+export interface FetchContext {
   readonly kind: "turn";
   readonly targets: readonly FetchTarget[];
   /** Updates the session and builds the response. `responses` must be in the order of `targets`. */
-  finish(answers: FetchAnswer): FetchTurnAnswer;
+  finish(responses: PartitionResponses): FetchContextResponse;
 }
 
 /** The session-dependent fields of a Fetch response. */
-export interface FetchTurnAnswer {
+export interface FetchContextResponse {
   readonly errorCode: ErrorName;
   readonly sessionId: number;
   readonly responses: FetchResponse["responses"];
@@ -99,35 +99,37 @@ export class FetchSessions {
    * Resolves the request's session and returns its fetch context, or the session error to respond
    * with.
    */
-  begin(request: FetchRequest, isById: boolean): FetchTurn | ErrorName {
+  begin(request: FetchRequest, isById: boolean): FetchContext | ErrorName {
     const { sessionId, sessionEpoch } = request;
     if (sessionEpoch !== FINAL_EPOCH && sessionEpoch !== INITIAL_EPOCH) {
       return this.#incremental(request, isById);
     }
     // A full fetch request closes the session that it names.
     this.#remove(this.#sessions.get(sessionId));
-    return sessionEpoch === FINAL_EPOCH ? sessionless(request) : this.#opening(request, isById);
+    return sessionEpoch === FINAL_EPOCH
+      ? sessionlessContext(request)
+      : this.#newSessionContext(request, isById);
   }
 
   /**
    * Returns the context for a request that opens a session. The session is created with the
    * response, so an abandoned request leaves none behind.
    */
-  #opening(request: FetchRequest, isById: boolean): FetchTurn {
+  #newSessionContext(request: FetchRequest, isById: boolean): FetchContext {
     const partitions = newPartitions(request);
     const targets = Array.from(partitions.values(), ({ target }) => target);
     return {
       kind: "turn",
       targets,
-      finish: (answers) => {
-        noteAll(partitions, targets, answers);
+      finish: (responses) => {
+        recordResponses(partitions, targets, responses);
         const sessionId = this.#maybeCreate(partitions, isById);
-        return { errorCode: "NONE", sessionId, responses: byTopic(targets, answers) };
+        return { errorCode: "NONE", sessionId, responses: byTopic(targets, responses) };
       },
     };
   }
 
-  #incremental(request: FetchRequest, isById: boolean): FetchTurn | ErrorName {
+  #incremental(request: FetchRequest, isById: boolean): FetchContext | ErrorName {
     const session = this.#sessions.get(request.sessionId);
     if (session === undefined) return "FETCH_SESSION_ID_NOT_FOUND";
     if (session.epoch !== request.sessionEpoch) return "INVALID_FETCH_SESSION_EPOCH";
@@ -137,20 +139,20 @@ export class FetchSessions {
     this.#partitionCount += session.partitionCount - oldCount;
     if (session.partitionCount === 0) {
       this.#remove(session);
-      return sessionless(request);
+      return sessionlessContext(request);
     }
     this.#touch(session);
-    if (session.partitionCount > oldCount && !this.#maybeMakeRoom(0)) {
+    if (session.partitionCount > oldCount && !this.#evictIdleToFit(0)) {
       // The client falls back to a full request, which is served without a session.
       this.#remove(session);
       return "FETCH_SESSION_ID_NOT_FOUND";
     }
     session.epoch = nextEpoch(session.epoch);
-    return turnOf(session);
+    return incrementalContext(session);
   }
 
   #maybeCreate(partitions: SessionPartitions, isById: boolean): number {
-    if (!this.#maybeMakeRoom(partitions.size)) return NO_SESSION_ID;
+    if (!this.#evictIdleToFit(partitions.size)) return NO_SESSION_ID;
     if (this.#sessions.size >= this.#maxSessions() && !this.#maybeEvict(partitions.size)) {
       return NO_SESSION_ID;
     }
@@ -168,10 +170,10 @@ export class FetchSessions {
    * Evicts idle sessions as needed to fit `partitionCount` more partitions. Returns whether they
    * fit.
    */
-  #maybeMakeRoom(partitionCount: number): boolean {
+  #evictIdleToFit(partitionCount: number): boolean {
     const isFull = (): boolean => this.#partitionCount + partitionCount > this.#maxPartitions;
     for (const session of this.#sessions.values()) {
-      if (!isFull() || !this.#isUnused(session)) break;
+      if (!isFull() || !this.#isIdle(session)) break;
       this.#evict(session);
     }
     return !isFull();
@@ -184,7 +186,7 @@ export class FetchSessions {
   #maybeEvict(partitionCount: number): boolean {
     let victim: FetchSession | undefined;
     for (const session of this.#sessions.values()) {
-      if (this.#isUnused(session)) {
+      if (this.#isIdle(session)) {
         victim = session;
         break;
       }
@@ -197,7 +199,7 @@ export class FetchSessions {
     return true;
   }
 
-  #isUnused({ lastUsedMs }: FetchSession): boolean {
+  #isIdle({ lastUsedMs }: FetchSession): boolean {
     return this.#clock.nowMs() - lastUsedMs > EVICTION_MS;
   }
 
@@ -225,30 +227,34 @@ export class FetchSessions {
   }
 }
 
-function sessionless(request: FetchRequest): FetchTurn {
+function sessionlessContext(request: FetchRequest): FetchContext {
   const targets = targetsOf(request);
   return {
     kind: "turn",
     targets,
-    finish: (answers) => ({
+    finish: (responses) => ({
       errorCode: "NONE",
       sessionId: NO_SESSION_ID,
-      responses: byTopic(targets, answers),
+      responses: byTopic(targets, responses),
     }),
   };
 }
 
-function turnOf(session: FetchSession): FetchTurn {
+function incrementalContext(session: FetchSession): FetchContext {
   const { id, epoch } = session;
   const targets = session.targets();
   return {
     kind: "turn",
     targets,
-    finish: (answers) =>
+    finish: (responses) =>
       // The epoch differs only if the client sent another request in this session while this one
       // was waiting, which the protocol does not allow.
       session.epoch === epoch
-        ? { errorCode: "NONE", sessionId: id, responses: session.changes(targets, answers) }
+        ? {
+            errorCode: "NONE",
+            sessionId: id,
+            responses: session.incrementalResponse(targets, responses),
+          }
         : { errorCode: "INVALID_FETCH_SESSION_EPOCH", sessionId: id, responses: [] },
   };
 }

@@ -9,7 +9,7 @@ export interface AppendOptions {
 }
 
 /** The partition offsets that acks wait for. */
-export interface AckMarks {
+export interface AckOffsets {
   /**
    * The leader's own log. acks=1 waits for its safe end offset, the end of what the flush policy
    * considers durable (rule `flush-on-followers`).
@@ -41,44 +41,44 @@ export class PartitionAcks {
   }
 
   /** Gives up on a waiter's ack. The waiter is settled as soon as its records are written. */
-  expire(waiter: AckWaiter, marks: AckMarks): void {
+  expire(waiter: AckWaiter, offsets: AckOffsets): void {
     this.#leader.remove(waiter);
     this.#all.remove(waiter);
     this.#deletions.remove(waiter);
     this.#expired.add(waiter);
-    this.releaseWritten(marks);
+    this.releaseWritten(offsets);
   }
 
-  releaseWritten({ log }: AckMarks): void {
+  releaseWritten({ log }: AckOffsets): void {
     this.#expired.release(log.writtenEndOffset);
   }
 
   /** Whether any waiter has reached the offset it is waiting for. */
-  areDue(marks: AckMarks): boolean {
+  areDue(offsets: AckOffsets): boolean {
     return (
-      this.#leader.isDue(marks.log.safeEndOffset) ||
-      this.#all.isDue(marks.highWatermark) ||
-      (this.#deletions.length > 0 && this.#deletions.isDue(marks.lowWatermark))
+      this.#leader.isDue(offsets.log.safeEndOffset) ||
+      this.#all.isDue(offsets.highWatermark) ||
+      (this.#deletions.length > 0 && this.#deletions.isDue(offsets.lowWatermark))
     );
   }
 
-  release(marks: AckMarks): void {
-    this.#leader.release(marks.log.safeEndOffset);
-    this.#all.release(marks.highWatermark);
-    if (this.#deletions.length > 0) this.#deletions.release(marks.lowWatermark);
+  release(offsets: AckOffsets): void {
+    this.#leader.release(offsets.log.safeEndOffset);
+    this.#all.release(offsets.highWatermark);
+    if (this.#deletions.length > 0) this.#deletions.release(offsets.lowWatermark);
   }
 
   /** Fails all waiters with the given error. */
-  refuse(refusal: KafkaError): void {
-    this.#leader.refuse(refusal);
-    this.#all.refuse(refusal);
-    this.#deletions.refuse(refusal);
-    this.#expired.refuse(refusal);
+  reject(rejection: KafkaError): void {
+    this.#leader.reject(rejection);
+    this.#all.reject(rejection);
+    this.#deletions.reject(rejection);
+    this.#expired.reject(rejection);
   }
 }
 
 /** Returns the current value of the offset that this kind of ack waits for. */
-export function markOf(marks: AckMarks, kind: AckKind): number {
-  if (kind === "deletion") return marks.lowWatermark;
-  return kind === -1 ? marks.highWatermark : marks.log.safeEndOffset;
+export function ackOffsetOf(offsets: AckOffsets, kind: AckKind): number {
+  if (kind === "deletion") return offsets.lowWatermark;
+  return kind === -1 ? offsets.highWatermark : offsets.log.safeEndOffset;
 }

@@ -23,12 +23,12 @@ export interface PartitionConfig {
  * A topic's config as it arrives with a replica assignment. Same as PartitionConfig, with the log
  * config under `config`.
  */
-export interface AssignedSettings extends Omit<PartitionConfig, "log"> {
+export interface AssignedConfig extends Omit<PartitionConfig, "log"> {
   readonly config: LogConfig;
 }
 
 /** A replica that the controller has assigned to this broker. */
-export interface ReplicaAssignment extends AssignedSettings {
+export interface ReplicaAssignment extends AssignedConfig {
   readonly topic: string;
   readonly partitionIndex: number;
   readonly topicId: Uuid;
@@ -54,8 +54,8 @@ export interface FollowerAssignment extends ReplicaAssignment {
 }
 
 /** Extracts the PartitionConfig from an assignment. */
-export function configOf(settings: AssignedSettings): PartitionConfig {
-  const { config: log, minInsyncReplicas, isUncleanElectionEnabled } = settings;
+export function configOf(assigned: AssignedConfig): PartitionConfig {
+  const { config: log, minInsyncReplicas, isUncleanElectionEnabled } = assigned;
   return { log, minInsyncReplicas, isUncleanElectionEnabled };
 }
 
@@ -63,7 +63,7 @@ export function configOf(settings: AssignedSettings): PartitionConfig {
  * Whether the controller cannot elect any other replica, even uncleanly. Such a leader may
  * acknowledge without a lease (rule `leader-lease`).
  */
-export function leadsAlone(
+export function isOnlyElectable(
   { isElectableElsewhere, replicas }: Leadership,
   { isUncleanElectionEnabled }: PartitionConfig,
 ): boolean {

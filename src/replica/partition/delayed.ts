@@ -12,7 +12,7 @@ export interface AckWaiter {
    * Called once: with null when the offset is reached, or with an error if the request will never
    * be acknowledged.
    */
-  settle(refusal: KafkaError | null): void;
+  settle(rejection: KafkaError | null): void;
 }
 
 /**
@@ -56,8 +56,8 @@ export class AckQueue {
   }
 
   /** Fails all waiters with the given error. */
-  refuse(refusal: KafkaError): void {
-    for (const waiter of this.#waiters.splice(0)) waiter.settle(refusal);
+  reject(rejection: KafkaError): void {
+    for (const waiter of this.#waiters.splice(0)) waiter.settle(rejection);
   }
 
   /** Returns the number of waiters at or below `endOffset`, by binary search. */
@@ -105,9 +105,9 @@ export function whenAcked(
   requiredAcks: RequiredAcks,
 ): Promise<void> {
   return new Promise((resolve, reject) => {
-    const settle = (refusal: KafkaError | null): void => {
-      if (refusal === null) resolve();
-      else reject(refusal);
+    const settle = (rejection: KafkaError | null): void => {
+      if (rejection === null) resolve();
+      else reject(rejection);
     };
     source.awaitAck({ endOffset, settle }, requiredAcks);
   });
@@ -119,7 +119,7 @@ export interface PendingAck extends AckWaiter {
    * The error to return to the client, or null on success. Valid once the group's wait has
    * resolved.
    */
-  readonly refusal: KafkaError | null;
+  readonly rejection: KafkaError | null;
 }
 
 /** A parked request that can time out. */
@@ -190,7 +190,7 @@ class GroupAck implements PendingAck {
   readonly #group: AckGroup;
   #isLate = false;
   isSettled = false;
-  refusal: KafkaError | null = null;
+  rejection: KafkaError | null = null;
 
   constructor(group: AckGroup, source: AckSource, endOffset: number) {
     this.#group = group;
@@ -203,9 +203,9 @@ class GroupAck implements PendingAck {
     this.#source.awaitWrite(this);
   }
 
-  settle(refusal: KafkaError | null): void {
+  settle(rejection: KafkaError | null): void {
     this.isSettled = true;
-    this.refusal = refusal ?? (this.#isLate ? new KafkaError("REQUEST_TIMED_OUT") : null);
+    this.rejection = rejection ?? (this.#isLate ? new KafkaError("REQUEST_TIMED_OUT") : null);
     this.#group.onSettled();
   }
 }

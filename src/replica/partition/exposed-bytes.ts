@@ -25,7 +25,7 @@ export class ExposedBytes {
   }
 
   /** Records an appended batch that ends at `endOffset`. */
-  noteBatch(endOffset: number, sizeBytes: number): void {
+  addBatch(endOffset: number, sizeBytes: number): void {
     this.#unexposed.add(endOffset, sizeBytes);
   }
 

@@ -10,8 +10,8 @@ import { FollowedReads } from "./followed-reads.ts";
 import type { LogStarts } from "./log-starts.ts";
 import type { PartitionLog } from "./partition-log.ts";
 import { truncationOffset } from "./reconcile.ts";
-import { batchesOf, type ReplicatedBatch } from "./replicated-batches.ts";
-import type { FollowerAnswer, Frame, ReplicaPosition } from "../stream/replication-messages.ts";
+import { parseReplicatedBatches, type ReplicatedBatch } from "./replicated-batches.ts";
+import type { SessionEndReason, Frame, ReplicaPosition } from "../stream/replication-messages.ts";
 import type { FollowedLog } from "../stream/replication-ports.ts";
 
 /** The broker services and callbacks that a follower replica uses. */
@@ -50,7 +50,7 @@ export class FollowedPartition implements FollowedLog {
   /** The latest log config, or null if it has not been updated since the log was opened. */
   #config: LogConfig | null = null;
   /** Serializes truncations and log replacements. */
-  readonly #cuts = new Mailbox();
+  readonly #truncations = new Mailbox();
   #isClosed = false;
   /**
    * Start of the first offset gap (left by compaction on the leader) that the recovery point
@@ -58,7 +58,7 @@ export class FollowedPartition implements FollowedLog {
    */
   #gapOffset: number | null = null;
   #gapEndOffset = 0;
-  #isSettlingGap = false;
+  #isCheckpointingGap = false;
 
   constructor(
     log: PartitionLog,
@@ -80,7 +80,7 @@ export class FollowedPartition implements FollowedLog {
     this.#dependencies = dependencies;
     this.#log = log;
     this.#highWatermark = highWatermark;
-    this.#highWatermark = this.#withinLog(highWatermark);
+    this.#highWatermark = this.#clampToLog(highWatermark);
     this.reads = new FollowedReads(this);
     this.#listen();
   }
@@ -128,15 +128,15 @@ export class FollowedPartition implements FollowedLog {
     return Math.min(this.#log.safeEndOffset, this.#gapOffset ?? Infinity);
   }
 
-  takeIn(frame: Frame): "taken" | "failed" | Promise<void> {
+  appendFrame(frame: Frame): "taken" | "failed" | Promise<void> {
     const log = this.#log;
     if (log.failure !== null || this.#isClosed) return "failed";
-    const batches = batchesOf(frame.records, frame);
-    if (batches === null || log.isCutting || this.#cuts.depth > 0)
-      return this.#cuts.run(() => Promise.resolve());
+    const batches = parseReplicatedBatches(frame.records, frame);
+    if (batches === null || log.isTruncating || this.#truncations.depth > 0)
+      return this.#truncations.run(() => Promise.resolve());
     const [first] = batches;
     if (first !== undefined && first.baseOffset < log.logEndOffset)
-      return this.#beginAt(first, frame);
+      return this.#restartAtBatch(first, frame);
     if (!this.#append(batches)) return Promise.resolve();
     const highWatermark = Math.min(frame.highWatermark, log.logEndOffset);
     this.#highWatermark = Math.max(this.#highWatermark, highWatermark);
@@ -145,21 +145,21 @@ export class FollowedPartition implements FollowedLog {
     return "taken";
   }
 
-  async settle(answer: FollowerAnswer): Promise<"now" | "later" | "never"> {
+  async reconcile(reason: SessionEndReason): Promise<"now" | "later" | "never"> {
     if (this.#isClosed) return "never";
-    switch (answer.kind) {
+    switch (reason.kind) {
       case "diverging": {
         const { logEndOffset } = this.#log;
-        const offset = truncationOffset(this.#log, answer);
+        const offset = truncationOffset(this.#log, reason);
         if (offset === logEndOffset) return "later";
-        return await this.#cut(offset);
+        return await this.#truncate(offset);
       }
       case "outOfRange":
-        return await this.#restartAt(answer.logStartOffset);
+        return await this.#restartAt(reason.logStartOffset);
       case "refused":
         // The leader may not have learned of its election yet, or its disk may be full, so retry
         // unless our epoch is stale.
-        return answer.error === "FENCED_LEADER_EPOCH" ? "never" : "later";
+        return reason.error === "FENCED_LEADER_EPOCH" ? "never" : "later";
     }
   }
 
@@ -195,13 +195,14 @@ export class FollowedPartition implements FollowedLog {
    * appended meanwhile. Called only by ReplicaManager.
    */
   replaceLog(open: () => Promise<PartitionLog>): Promise<void> {
-    return this.#cuts.run(async () => {
+    return this.#truncations.run(async () => {
       this.#log = await open();
       // The config may have changed during the move.
       if (this.#config !== null) this.#log.updateConfig(this.#config);
       this.#listen();
-      if (this.#gapOffset !== null && (await this.#coverGap(this.#log))) this.#gapOffset = null;
-      this.#advanced();
+      if (this.#gapOffset !== null && (await this.#checkpointGap(this.#log)))
+        this.#gapOffset = null;
+      this.#onAdvance();
       // Send a new fetch position, because the leader accounts for in-flight bytes per log
       // directory.
       if (!this.#isClosed && this.#log.failure === null) this.#dependencies.onReady(this);
@@ -216,28 +217,28 @@ export class FollowedPartition implements FollowedLog {
     this.#isClosed = true;
     this.#onProgress = null;
     this.reads.end();
-    await this.#cuts.close();
-    if (this.#gapOffset !== null) await this.#coverGap(this.#log);
+    await this.#truncations.close();
+    if (this.#gapOffset !== null) await this.#checkpointGap(this.#log);
   }
 
   #listen(): void {
     this.#log.setListener({
-      onAdvance: () => this.#advanced(),
+      onAdvance: () => this.#onAdvance(),
       onFailure: () => {
         this.reads.end();
         this.#dependencies.onFailed(this);
       },
-      onHealed: () => {
+      onRecovered: () => {
         if (this.#isClosed) return;
-        this.#highWatermark = this.#withinLog(this.#highWatermark);
-        this.reads.truncated();
+        this.#highWatermark = this.#clampToLog(this.#highWatermark);
+        this.reads.onTruncated();
         this.#dependencies.onReady(this);
       },
     });
   }
 
-  #advanced(): void {
-    if (this.#gapOffset !== null) this.#settleGap();
+  #onAdvance(): void {
+    if (this.#gapOffset !== null) this.#maybeCheckpointGap();
     this.reads.advance();
     this.#onProgress?.();
   }
@@ -252,7 +253,7 @@ export class FollowedPartition implements FollowedLog {
       const { logEndOffset } = log;
       if (baseOffset < logEndOffset || leaderEpoch < log.latestLeaderEpoch) return false;
       log.appendReplicated(bytes);
-      this.reads.noteBatch(log.logEndOffset, bytes.length);
+      this.reads.addBatch(log.logEndOffset, bytes.length);
       if (baseOffset === logEndOffset) continue;
       this.#gapOffset ??= logEndOffset;
       this.#gapEndOffset = log.logEndOffset;
@@ -264,16 +265,16 @@ export class FollowedPartition implements FollowedLog {
    * Checkpoints the recovery point past the offset gap, once the batch after the gap has been
    * written.
    */
-  #settleGap(): void {
-    if (this.#isClosed || this.#isSettlingGap) return;
+  #maybeCheckpointGap(): void {
+    if (this.#isClosed || this.#isCheckpointingGap) return;
     if (this.#log.writtenEndOffset < this.#gapEndOffset) return;
-    this.#isSettlingGap = true;
+    this.#isCheckpointingGap = true;
     const coveredOffset = this.#gapEndOffset;
-    void this.#coverGap(this.#log).then((isCovered) => {
-      this.#isSettlingGap = false;
+    void this.#checkpointGap(this.#log).then((isCovered) => {
+      this.#isCheckpointingGap = false;
       if (!isCovered) return;
       if (this.#gapEndOffset === coveredOffset) this.#gapOffset = null;
-      this.#advanced();
+      this.#onAdvance();
     });
   }
 
@@ -281,7 +282,7 @@ export class FollowedPartition implements FollowedLog {
    * Fsyncs the log and checkpoints its recovery point. Returns false if the log has failed or was
    * closed, which is reported elsewhere.
    */
-  async #coverGap(log: PartitionLog): Promise<boolean> {
+  async #checkpointGap(log: PartitionLog): Promise<boolean> {
     try {
       await log.flush();
       await this.#dependencies.checkpointRecoveryPoint(log);
@@ -313,34 +314,34 @@ export class FollowedPartition implements FollowedLog {
    * that batch's base offset. The frame is appended at once, because a log that ends below the
    * leader's start offset would be out of range.
    */
-  async #beginAt({ baseOffset, nextOffset }: ReplicatedBatch, frame: Frame): Promise<void> {
+  async #restartAtBatch({ baseOffset, nextOffset }: ReplicatedBatch, frame: Frame): Promise<void> {
     const { logStartOffset, logEndOffset } = this.#log;
     const isEmpty = logStartOffset === logEndOffset;
     if (!isEmpty || nextOffset <= logEndOffset) return;
-    if ((await this.#restartAt(baseOffset)) === "now") await this.takeIn(frame);
+    if ((await this.#restartAt(baseOffset)) === "now") await this.appendFrame(frame);
   }
 
   #restartAt(offset: number): Promise<"now" | "later" | "never"> {
-    return this.#change("begins anew", offset, (log) => log.truncateFullyAndStartAt(offset));
+    return this.#runTruncation("begins anew", offset, (log) => log.truncateFullyAndStartAt(offset));
   }
 
-  #cut(offset: number): Promise<"now" | "later" | "never"> {
-    return this.#change("is cut", offset, (log) =>
+  #truncate(offset: number): Promise<"now" | "later" | "never"> {
+    return this.#runTruncation("is cut", offset, (log) =>
       offset < log.logStartOffset ? log.truncateFullyAndStartAt(offset) : log.truncateTo(offset),
     );
   }
 
-  async #change(
-    what: string,
+  async #runTruncation(
+    action: string,
     offset: number,
-    change: (log: PartitionLog) => Promise<void>,
+    truncate: (log: PartitionLog) => Promise<void>,
   ): Promise<"now" | "later" | "never"> {
     const { topic, partitionIndex, leaderId, leaderEpoch } = this;
     const { logger } = this.#dependencies;
-    return await this.#cuts.run(async () => {
+    return await this.#truncations.run(async () => {
       const { logEndOffset } = this.#log;
       const highWatermark = this.#highWatermark;
-      const facts = {
+      const fields = {
         topic,
         partitionIndex,
         leaderId,
@@ -351,22 +352,22 @@ export class FollowedPartition implements FollowedLog {
       };
       // Committed records are removed only after an unclean election, or if the leader has deleted
       // them (invariant `no-committed-truncation`).
-      if (offset < highWatermark) logger.warn(facts, `the log ${what} below its high watermark`);
-      else logger.info(facts, `the log ${what} where it parts from its leader's`);
+      if (offset < highWatermark) logger.warn(fields, `the log ${action} below its high watermark`);
+      else logger.info(fields, `the log ${action} where it parts from its leader's`);
       try {
-        await change(this.#log);
+        await truncate(this.#log);
       } catch (error) {
         if (!isStorage(error)) throw error;
         return "never";
       }
       this.#gapOffset = null;
-      this.#highWatermark = this.#withinLog(this.#highWatermark);
-      this.reads.truncated();
+      this.#highWatermark = this.#clampToLog(this.#highWatermark);
+      this.reads.onTruncated();
       return "now";
     });
   }
 
-  #withinLog(highWatermark: number): number {
+  #clampToLog(highWatermark: number): number {
     const { logStartOffset, logEndOffset } = this.#log;
     return Math.min(Math.max(highWatermark, logStartOffset), logEndOffset);
   }

@@ -17,7 +17,7 @@ export interface FollowedReplica {
   readonly isClosed: boolean;
 }
 
-const NOBODY: readonly ReadableFollower[] = [];
+const NO_FOLLOWERS: readonly ReadableFollower[] = [];
 
 /**
  * The consumer's view of a follower replica (KIP-392). It exposes the records that the leader has
@@ -31,7 +31,7 @@ export class FollowedReads implements ReadablePartition {
    * The error for a fetch beyond the local log end. It is retriable because the leader may have
    * that offset; only the leader can declare it out of range.
    */
-  readonly beyondEnd = "OFFSET_NOT_AVAILABLE";
+  readonly beyondEndError = "OFFSET_NOT_AVAILABLE";
   maxMessageBytes = Infinity;
   readonly #replica: FollowedReplica;
   readonly #watchers = new Set<PartitionWatcher>();
@@ -72,7 +72,7 @@ export class FollowedReads implements ReadablePartition {
     return this.#exposed.totalBytes;
   }
 
-  refusal(currentLeaderEpoch: number): ErrorName | null {
+  rejection(currentLeaderEpoch: number): ErrorName | null {
     if (this.log.failure !== null) return "KAFKA_STORAGE_ERROR";
     if (currentLeaderEpoch !== -1 && currentLeaderEpoch !== this.leaderEpoch) {
       return currentLeaderEpoch < this.leaderEpoch ? "FENCED_LEADER_EPOCH" : "UNKNOWN_LEADER_EPOCH";
@@ -81,11 +81,11 @@ export class FollowedReads implements ReadablePartition {
   }
 
   followersWith(): readonly ReadableFollower[] {
-    return NOBODY;
+    return NO_FOLLOWERS;
   }
 
   watch(watcher: PartitionWatcher): boolean {
-    if (this.refusal(-1) !== null) return false;
+    if (this.rejection(-1) !== null) return false;
     this.#watchers.add(watcher);
     return true;
   }
@@ -95,8 +95,8 @@ export class FollowedReads implements ReadablePartition {
   }
 
   /** Records an appended batch that ends at `endOffset`. */
-  noteBatch(endOffset: number, sizeBytes: number): void {
-    this.#exposed.noteBatch(endOffset, sizeBytes);
+  addBatch(endOffset: number, sizeBytes: number): void {
+    this.#exposed.addBatch(endOffset, sizeBytes);
   }
 
   /**
@@ -111,7 +111,7 @@ export class FollowedReads implements ReadablePartition {
   }
 
   /** Resets the byte accounting after the log was truncated or lost its unwritten records. */
-  truncated(): void {
+  onTruncated(): void {
     this.#exposed.truncateTo(this.logEndOffset);
     this.#exposedOffset = this.highWatermark;
   }

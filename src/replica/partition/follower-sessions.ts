@@ -41,20 +41,20 @@ export class FollowerSessions {
   }
 
   /** Returns the followers whose logs could serve a fetch at `offset`. */
-  having(offset: number): ReadableFollower[] {
+  followersWith(offset: number): ReadableFollower[] {
     return [...this.#sessions.values()]
       .filter((each) => each.followerStartOffset <= offset && each.receivedOffset >= offset)
       .map(({ follower, receivedOffset }) => ({ brokerId: follower.brokerId, receivedOffset }));
   }
 
   /** Returns the log start offset of each broker, or -1 for a broker without a session. */
-  startsOf(brokerIds: readonly number[]): number[] {
+  logStartOffsetsOf(brokerIds: readonly number[]): number[] {
     return brokerIds.map((id) => this.#sessions.get(id)?.followerStartOffset ?? -1);
   }
 
   /** Notifies every session that there may be new data to send. */
-  tell(): void {
-    for (const session of this.#sessions.values()) session.watcher.onNews();
+  notifyAll(): void {
+    for (const session of this.#sessions.values()) session.watcher.onUpdate();
   }
 
   endAll(error: ErrorName): void {
@@ -117,7 +117,7 @@ class Session implements FollowerSession {
     return this.#host.readForFollower(options);
   }
 
-  noteProgress(
+  reportProgress(
     receivedOffset: number,
     safeOffset: number,
     logStartOffset = this.followerStartOffset,

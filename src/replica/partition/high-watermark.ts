@@ -22,9 +22,9 @@ export function nextHighWatermark(
   sizes: IsrSizes,
 ): number {
   if (!hasEnoughInsyncReplicas(sizes)) return highWatermark;
-  let least = Infinity;
-  for (const endOffset of inSyncSafeEndOffsets) least = Math.min(least, endOffset);
-  return least === Infinity ? highWatermark : Math.max(highWatermark, least);
+  let minOffset = Infinity;
+  for (const endOffset of inSyncSafeEndOffsets) minOffset = Math.min(minOffset, endOffset);
+  return minOffset === Infinity ? highWatermark : Math.max(highWatermark, minOffset);
 }
 
 /** Whether the committed ISR is large enough to accept acks=all writes (rule `strict-min-isr`). */

@@ -40,7 +40,10 @@ const RETRY_MS = 100;
 const MAX_CHANGES = 1_000;
 
 /** Errors that guarantee the controller changed nothing and has no newer partition state. */
-const REFUSALS: ReadonlySet<ErrorName> = new Set(["INELIGIBLE_REPLICA", "INVALID_REQUEST"]);
+const DEFINITE_REJECTIONS: ReadonlySet<ErrorName> = new Set([
+  "INELIGIBLE_REPLICA",
+  "INVALID_REQUEST",
+]);
 
 /**
  * Sends the ISR changes of this broker's leader partitions to the controller, batched into one
@@ -49,7 +52,7 @@ const REFUSALS: ReadonlySet<ErrorName> = new Set(["INELIGIBLE_REPLICA", "INVALID
 export class IsrChanges {
   readonly #dependencies: IsrChangesDependencies;
   readonly #waiting = new Set<Partition>();
-  #isPumping = false;
+  #isSending = false;
   #isClosed = false;
 
   constructor(dependencies: IsrChangesDependencies) {
@@ -57,15 +60,15 @@ export class IsrChanges {
   }
 
   /** Queues a partition whose ISR may need to shrink or expand. */
-  consider(partition: Partition): void {
+  enqueue(partition: Partition): void {
     if (this.#isClosed) return;
     this.#waiting.add(partition);
-    if (!this.#isPumping) void this.#pump();
+    if (!this.#isSending) void this.#sendAll();
   }
 
   /** Sends the changes that were waiting for the leader lease. */
-  onLease(): void {
-    if (this.#waiting.size > 0 && !this.#isPumping) void this.#pump();
+  onLeaseRenewed(): void {
+    if (this.#waiting.size > 0 && !this.#isSending) void this.#sendAll();
   }
 
   close(): void {
@@ -73,48 +76,48 @@ export class IsrChanges {
     this.#waiting.clear();
   }
 
-  async #pump(): Promise<void> {
-    this.#isPumping = true;
+  async #sendAll(): Promise<void> {
+    this.#isSending = true;
     try {
       // Wait for a microtask, so that changes queued in the same tick share one request.
       await Promise.resolve();
-      for (let asked = this.#proposals(); asked.length > 0; asked = this.#proposals()) {
-        await this.#ask(asked);
+      for (let proposals = this.#proposals(); proposals.length > 0; proposals = this.#proposals()) {
+        await this.#send(proposals);
       }
     } finally {
-      this.#isPumping = false;
+      this.#isSending = false;
     }
   }
 
   #proposals() {
     const { holdsLease, lagMaxMs, brokers, logger } = this.#dependencies;
-    const asked: { readonly partition: Partition; readonly change: IsrChange }[] = [];
+    const proposals: { readonly partition: Partition; readonly change: IsrChange }[] = [];
     // Without a lease the controller is probably unreachable. Also, a pending ISR member could be
     // elected, so proposing one would stop a sole leader from acknowledging writes (rule
     // `leader-lease`).
-    if (!holdsLease()) return asked;
+    if (!holdsLease()) return proposals;
     for (const partition of this.#waiting) {
-      if (asked.length === MAX_CHANGES) break;
+      if (proposals.length === MAX_CHANGES) break;
       this.#waiting.delete(partition);
       const proposal = partition.proposeIsr(lagMaxMs(), brokers);
       if (proposal === null) continue;
       const { topic, topicId, partitionIndex, isr } = partition;
       const wanted = proposal.members.map(({ brokerId }) => brokerId);
       const hasNew = wanted.some((brokerId) => !isr.includes(brokerId));
-      const what = hasNew ? "grows" : wanted.length < isr.length ? "shrinks" : "stays";
-      logger.info({ topic, partitionIndex, isr, wanted }, `the ISR ${what}`);
-      asked.push({ partition, change: { topicId, partitionIndex, proposal } });
+      const action = hasNew ? "grows" : wanted.length < isr.length ? "shrinks" : "stays";
+      logger.info({ topic, partitionIndex, isr, wanted }, `the ISR ${action}`);
+      proposals.push({ partition, change: { topicId, partitionIndex, proposal } });
     }
-    return asked;
+    return proposals;
   }
 
-  async #ask(
-    asked: readonly { readonly partition: Partition; readonly change: IsrChange }[],
+  async #send(
+    proposals: readonly { readonly partition: Partition; readonly change: IsrChange }[],
   ): Promise<void> {
-    const outcomes = await this.#outcomesOf(asked.map(({ change }) => change));
-    for (const [index, { partition, change }] of asked.entries()) {
+    const outcomes = await this.#outcomesOf(proposals.map(({ change }) => change));
+    for (const [index, { partition, change }] of proposals.entries()) {
       const error = outcomes === null ? "NETWORK_EXCEPTION" : (outcomes[index] ?? null);
-      const outcome = outcomes === null ? "unknown" : meaningOf(error);
+      const outcome = outcomes === null ? "unknown" : classifyError(error);
       partition.settleIsr(change.proposal, outcome);
       if (outcome !== "told") this.#retryLater(partition, error);
     }
@@ -136,7 +139,7 @@ export class IsrChanges {
   #retryLater(partition: Partition, error: ErrorName | null): void {
     const { topic, partitionIndex } = partition;
     this.#dependencies.logger.info({ topic, partitionIndex, error }, "the ISR stays as it was");
-    this.#dependencies.timers.after(RETRY_MS, () => this.consider(partition));
+    this.#dependencies.timers.after(RETRY_MS, () => this.enqueue(partition));
   }
 }
 
@@ -145,7 +148,7 @@ export class IsrChanges {
  * state counts as "unknown": that state may never be committed if the controller is deposed. The
  * change is therefore retried until the metadata settles it.
  */
-function meaningOf(error: ErrorName | null): "refused" | "unknown" | "told" {
+function classifyError(error: ErrorName | null): "refused" | "unknown" | "told" {
   if (error === null) return "told";
-  return REFUSALS.has(error) ? "refused" : "unknown";
+  return DEFINITE_REJECTIONS.has(error) ? "refused" : "unknown";
 }

@@ -12,7 +12,7 @@ export interface CommittedReplicas {
 }
 
 /** The leader's offsets that followers are compared against. */
-export interface LeaderMarks {
+export interface LeaderOffsets {
   readonly highWatermark: number;
   /** End of the records written to the leader's log. Followers cannot have records beyond it. */
   readonly writtenEndOffset: number;
@@ -38,7 +38,7 @@ export interface IsrProposal {
   readonly members: readonly IsrMember[];
 }
 
-const NOBODY: readonly number[] = [];
+const NO_OFFSETS: readonly number[] = [];
 
 interface FollowerState {
   readonly brokerEpoch: number;
@@ -50,8 +50,8 @@ interface FollowerState {
    * The leader's written end offset at time `sampledMs`. A follower that reaches this offset was
    * caught up as of that time.
    */
-  markOffset: number;
-  markMs: number;
+  sampledEndOffset: number;
+  sampledMs: number;
 }
 
 /**
@@ -68,19 +68,19 @@ export class IsrState {
    * commit. They count toward the high watermark (invariant `high-watermark-covers-pending-isr`).
    */
   readonly #pending = new Set<number>();
-  #isAsking = false;
+  #isProposing = false;
   /** Whether an earlier proposal had an unknown outcome and may still be committed. */
-  #isUnsure = false;
+  #hasUnknownOutcome = false;
   /**
    * The time at which this leader epoch began. ISR members count as caught up at that time, even if
    * they have not connected.
    */
-  #epochBeganMs: number;
+  #epochStartMs: number;
 
   constructor(nodeId: number, committed: CommittedReplicas, nowMs: number) {
     this.#nodeId = nodeId;
     this.#committed = committed;
-    this.#epochBeganMs = nowMs;
+    this.#epochStartMs = nowMs;
   }
 
   get committed(): CommittedReplicas {
@@ -88,8 +88,8 @@ export class IsrState {
   }
 
   /** Whether an ISR proposal is in flight or waiting to appear in the metadata. */
-  get isAsking(): boolean {
-    return this.#isAsking;
+  get isProposing(): boolean {
+    return this.#isProposing;
   }
 
   /**
@@ -108,14 +108,14 @@ export class IsrState {
       // Follower progress from an older leader epoch does not count (invariant
       // `same-epoch-progress`).
       this.#followers.clear();
-      this.#epochBeganMs = nowMs;
+      this.#epochStartMs = nowMs;
     }
     if (committed.partitionEpoch <= partitionEpoch) return;
     // Proposals made in the previous partition epoch are either committed or can never be
     // (invariant `partition-epoch-increases`).
     this.#pending.clear();
-    this.#isAsking = false;
-    this.#isUnsure = false;
+    this.#isProposing = false;
+    this.#hasUnknownOutcome = false;
   }
 
   /**
@@ -132,7 +132,7 @@ export class IsrState {
    * Records the start of a session with a follower whose log matches the leader's. Progress from
    * earlier sessions is discarded.
    */
-  connect({ brokerId, brokerEpoch }: Follower, marks: LeaderMarks, nowMs: number): void {
+  connect({ brokerId, brokerEpoch }: Follower, offsets: LeaderOffsets, nowMs: number): void {
     const before = this.#followers.get(brokerId);
     const isSame = before?.brokerEpoch === brokerEpoch;
     this.#followers.set(brokerId, {
@@ -140,8 +140,8 @@ export class IsrState {
       isConnected: true,
       safeOffset: -1,
       caughtUpMs: isSame ? before.caughtUpMs : -Infinity,
-      markOffset: marks.writtenEndOffset,
-      markMs: nowMs,
+      sampledEndOffset: offsets.writtenEndOffset,
+      sampledMs: nowMs,
     });
   }
 
@@ -151,7 +151,7 @@ export class IsrState {
    */
   disconnect(
     { brokerId, brokerEpoch }: Follower,
-    { writtenEndOffset }: LeaderMarks,
+    { writtenEndOffset }: LeaderOffsets,
     nowMs: number,
   ): void {
     const follower = this.#followers.get(brokerId);
@@ -168,7 +168,7 @@ export class IsrState {
       receivedOffset,
       safeOffset,
     }: { readonly receivedOffset: number; readonly safeOffset: number },
-    { writtenEndOffset }: LeaderMarks,
+    { writtenEndOffset }: LeaderOffsets,
     nowMs: number,
   ): void {
     const follower = this.#followers.get(brokerId);
@@ -177,10 +177,11 @@ export class IsrState {
     // Measure lag by the safe offset. A follower that receives everything but never fsyncs would
     // otherwise stay in the ISR and block the high watermark forever.
     if (follower.safeOffset >= writtenEndOffset) follower.caughtUpMs = nowMs;
-    else if (follower.safeOffset >= follower.markOffset) follower.caughtUpMs = follower.markMs;
+    else if (follower.safeOffset >= follower.sampledEndOffset)
+      follower.caughtUpMs = follower.sampledMs;
     else return;
-    follower.markOffset = writtenEndOffset;
-    follower.markMs = nowMs;
+    follower.sampledEndOffset = writtenEndOffset;
+    follower.sampledMs = nowMs;
   }
 
   /**
@@ -191,15 +192,15 @@ export class IsrState {
     for (const follower of this.#followers.values()) {
       if (!follower.isConnected || follower.safeOffset < writtenEndOffset) continue;
       follower.caughtUpMs = nowMs;
-      follower.markOffset = writtenEndOffset;
-      follower.markMs = nowMs;
+      follower.sampledEndOffset = writtenEndOffset;
+      follower.sampledMs = nowMs;
     }
   }
 
   /**
    * Whether a connected follower outside the committed ISR has everything the leader has written.
    */
-  hasCaughtUpOutsider({ writtenEndOffset }: LeaderMarks): boolean {
+  hasCaughtUpNonMember({ writtenEndOffset }: LeaderOffsets): boolean {
     const { isr, replicas } = this.#committed;
     return replicas.some((id) => {
       const follower = isr.includes(id) ? undefined : this.#followers.get(id);
@@ -211,16 +212,16 @@ export class IsrState {
    * Returns the safe offsets of all followers in the ISR and the pending ISR, with -1 for a
    * follower that has not reported (invariant `high-watermark-covers-pending-isr`).
    */
-  safePositions(): readonly number[] {
+  followerSafeOffsets(): readonly number[] {
     const { isr } = this.#committed;
-    if (isr.length <= 1 && this.#pending.size === 0) return NOBODY;
+    if (isr.length <= 1 && this.#pending.size === 0) return NO_OFFSETS;
     const members = this.#pending.size === 0 ? isr : new Set([...isr, ...this.#pending]);
-    const positions: number[] = [];
+    const safeOffsets: number[] = [];
     for (const brokerId of members) {
       if (brokerId === this.#nodeId) continue;
-      positions.push(this.#followers.get(brokerId)?.safeOffset ?? -1);
+      safeOffsets.push(this.#followers.get(brokerId)?.safeOffset ?? -1);
     }
-    return positions;
+    return safeOffsets;
   }
 
   /**
@@ -229,24 +230,29 @@ export class IsrState {
    * `settle`. Returns null if there is nothing to propose or a proposal is in flight.
    */
   propose(
-    marks: LeaderMarks,
+    offsets: LeaderOffsets,
     timing: { readonly nowMs: number; readonly lagMaxMs: number },
     brokers: BrokerIncarnations,
   ): IsrProposal | null {
-    if (this.#isAsking) return null;
+    if (this.#isProposing) return null;
     const { isr, replicas, leaderEpoch, partitionEpoch } = this.#committed;
-    const stay = isr.filter((id) => id === this.#nodeId || !this.#lags(id, marks, timing));
-    const enter = replicas.filter((id) => !isr.includes(id) && this.#mayEnter(id, marks, brokers));
+    const staying = isr.filter(
+      (id) => id === this.#nodeId || !this.#isLagging(id, offsets, timing),
+    );
+    const joining = replicas.filter(
+      (id) => !isr.includes(id) && this.#mayJoin(id, offsets, brokers),
+    );
     // After an unknown outcome, propose even an unchanged ISR: the controller then bumps the
     // partition epoch, which invalidates the earlier proposal (invariant
     // `partition-epoch-increases`).
-    if (stay.length === isr.length && enter.length === 0 && !this.#isUnsure) return null;
-    const members = [...stay, ...enter].flatMap((brokerId) => {
+    if (staying.length === isr.length && joining.length === 0 && !this.#hasUnknownOutcome)
+      return null;
+    const members = [...staying, ...joining].flatMap((brokerId) => {
       const brokerEpoch =
         this.#followers.get(brokerId)?.brokerEpoch ?? brokers.brokerEpoch(brokerId);
       return brokerEpoch === null ? [] : [{ brokerId, brokerEpoch }];
     });
-    this.#isAsking = true;
+    this.#isProposing = true;
     for (const { brokerId } of members) this.#pending.add(brokerId);
     return { leaderEpoch, partitionEpoch, members };
   }
@@ -261,20 +267,20 @@ export class IsrState {
   settle(proposal: IsrProposal, outcome: "refused" | "unknown" | "told"): void {
     if (proposal.partitionEpoch !== this.#committed.partitionEpoch) return;
     if (proposal.leaderEpoch !== this.#committed.leaderEpoch || outcome === "told") return;
-    this.#isAsking = false;
-    if (outcome === "unknown") this.#isUnsure = true;
+    this.#isProposing = false;
+    if (outcome === "unknown") this.#hasUnknownOutcome = true;
     // Keep the pending members if an earlier proposal may still be committed.
-    else if (!this.#isUnsure) this.#pending.clear();
+    else if (!this.#hasUnknownOutcome) this.#pending.clear();
   }
 
-  #lags(
+  #isLagging(
     brokerId: number,
-    { writtenEndOffset }: LeaderMarks,
+    { writtenEndOffset }: LeaderOffsets,
     { nowMs, lagMaxMs }: { readonly nowMs: number; readonly lagMaxMs: number },
   ): boolean {
     const follower = this.#followers.get(brokerId);
     if (follower?.isConnected === true && follower.safeOffset >= writtenEndOffset) return false;
-    const caughtUpMs = Math.max(follower?.caughtUpMs ?? -Infinity, this.#epochBeganMs);
+    const caughtUpMs = Math.max(follower?.caughtUpMs ?? -Infinity, this.#epochStartMs);
     return nowMs - caughtUpMs > lagMaxMs;
   }
 
@@ -283,10 +289,10 @@ export class IsrState {
    * of the leader epoch, and be active under its registered broker epoch (invariant
    * `isr-join-caught-up`).
    */
-  #mayEnter(brokerId: number, marks: LeaderMarks, brokers: BrokerIncarnations): boolean {
+  #mayJoin(brokerId: number, offsets: LeaderOffsets, brokers: BrokerIncarnations): boolean {
     const follower = this.#followers.get(brokerId);
     if (follower?.isConnected !== true) return false;
-    const { highWatermark, leaderEpochStartOffset } = marks;
+    const { highWatermark, leaderEpochStartOffset } = offsets;
     if (follower.safeOffset < Math.max(highWatermark, leaderEpochStartOffset)) return false;
     return brokers.brokerEpoch(brokerId) === follower.brokerEpoch && brokers.isActive(brokerId);
   }

@@ -16,7 +16,7 @@ export interface LeaderContext {
    * Called when acks are withheld for lack of a lease. The owner must call `releaseAcks` once the
    * lease is renewed.
    */
-  readonly onHeldBack: (partition: Partition) => void;
+  readonly onAcksWithheld: (partition: Partition) => void;
   /** Called when the partition's ISR may need to expand. */
-  readonly onIsrNews: (partition: Partition) => void;
+  readonly onIsrMayExpand: (partition: Partition) => void;
 }

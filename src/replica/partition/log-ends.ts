@@ -9,28 +9,28 @@ import type { PartitionLog } from "./partition-log.ts";
 export const LOG_ENDS_SERVICE = "holdfast.Replication/LogEnds";
 
 /** A partition identified by topic id and index. */
-export interface AskedLog {
+export interface TopicIdPartition {
   readonly topicId: Uuid;
   readonly partitionIndex: number;
 }
 
 /** The end of one replica's log, as reported to the controller. */
-export interface LogEnd extends AskedLog {
+export interface LogEnd extends TopicIdPartition {
   /** The leader epoch of the last record, or -1 if the log is empty. */
   readonly lastEpoch: number;
   readonly endOffset: number;
   /** Whether the log has failed or contains corrupt batches (rule `repair-from-replica`). */
-  readonly isDamaged: boolean;
+  readonly isCorrupt: boolean;
 }
 
 /** Describes the end of a local log for a LogEnds response. */
-export function logEndOf({ topicId, partitionIndex }: AskedLog, log: PartitionLog): LogEnd {
+export function logEndOf({ topicId, partitionIndex }: TopicIdPartition, log: PartitionLog): LogEnd {
   return {
     topicId,
     partitionIndex,
     lastEpoch: log.latestLeaderEpoch,
     endOffset: log.logEndOffset,
-    isDamaged: log.failure !== null || log.damage.length > 0,
+    isCorrupt: log.failure !== null || log.corruptRanges.length > 0,
   };
 }
 
@@ -41,14 +41,14 @@ export interface LogEnds {
   readonly ends: readonly LogEnd[];
 }
 
-export function encodeAskedLogs(asked: readonly AskedLog[]): Buffer {
+export function encodeLogEndsRequest(partitions: readonly TopicIdPartition[]): Buffer {
   const writer = new ProtobufWriter();
-  for (const log of asked) writer.message(1, (to) => writeLog(to, log));
+  for (const log of partitions) writer.message(1, (to) => writeLog(to, log));
   return writer.finish();
 }
 
 /** Decodes a LogEnds request. Throws ProtobufError. */
-export function decodeAskedLogs(bytes: Buffer): readonly AskedLog[] {
+export function decodeLogEndsRequest(bytes: Buffer): readonly TopicIdPartition[] {
   return new ProtobufReader(bytes).messages(1).map(readLog);
 }
 
@@ -60,7 +60,7 @@ export function encodeLogEnds({ brokerEpoch, ends }: LogEnds): Buffer {
       writeLog(to, end);
       to.optionalUint(3, end.lastEpoch === -1 ? null : end.lastEpoch);
       to.uint(4, end.endOffset);
-      to.bool(5, end.isDamaged);
+      to.bool(5, end.isCorrupt);
     });
   }
   return writer.finish();
@@ -73,17 +73,17 @@ export function decodeLogEnds(bytes: Buffer): LogEnds {
     ...readLog(from),
     lastEpoch: from.optionalUint(3) ?? -1,
     endOffset: from.uint(4),
-    isDamaged: from.bool(5),
+    isCorrupt: from.bool(5),
   }));
   return { brokerEpoch: reader.uint(1), ends };
 }
 
-function writeLog(writer: ProtobufWriter, { topicId, partitionIndex }: AskedLog): void {
+function writeLog(writer: ProtobufWriter, { topicId, partitionIndex }: TopicIdPartition): void {
   writer.bytes(1, uuidToBytes(topicId));
   writer.uint(2, partitionIndex);
 }
 
-function readLog(reader: ProtobufReader): AskedLog {
+function readLog(reader: ProtobufReader): TopicIdPartition {
   const topicId = reader.bytes(1);
   if (topicId.length !== 16) throw new ProtobufError("a topic id has sixteen bytes");
   return { topicId: uuidFromBytes(topicId), partitionIndex: reader.uint(2) };

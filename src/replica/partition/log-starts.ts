@@ -10,7 +10,7 @@ export class LogStarts {
   /**
    * The last checkpointed start offset of each log whose start has advanced beyond its checkpoint.
    */
-  readonly #noted = new WeakMap<PartitionLog, number>();
+  readonly #checkpointed = new WeakMap<PartitionLog, number>();
 
   constructor(logs: Pick<LogStore, "checkpointLogStart">) {
     this.#logs = logs;
@@ -18,7 +18,7 @@ export class LogStarts {
 
   /** Returns a log start offset that no crash can undo. */
   durableStartOf(log: PartitionLog): number {
-    return Math.min(log.logStartOffset, this.#noted.get(log) ?? Infinity);
+    return Math.min(log.logStartOffset, this.#checkpointed.get(log) ?? Infinity);
   }
 
   /**
@@ -26,11 +26,11 @@ export class LogStarts {
    * durable when the promise resolves. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   async advance(log: PartitionLog, offset: number): Promise<void> {
-    this.#noted.set(log, this.durableStartOf(log));
+    this.#checkpointed.set(log, this.durableStartOf(log));
     await log.advanceLogStartOffset(offset);
     const { logStartOffset } = log;
     await this.#logs.checkpointLogStart(log);
-    if (log.logStartOffset === logStartOffset) this.#noted.delete(log);
-    else this.#noted.set(log, logStartOffset);
+    if (log.logStartOffset === logStartOffset) this.#checkpointed.delete(log);
+    else this.#checkpointed.set(log, logStartOffset);
   }
 }

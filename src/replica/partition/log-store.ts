@@ -9,7 +9,7 @@ export interface LogStore {
    * Returns a function that creates the log synchronously, or null if the log already exists or
    * creating it needs disk I/O.
    */
-  creatorOf(id: PartitionId): ((config: LogConfig) => PartitionLog) | null;
+  syncLogFactory(id: PartitionId): ((config: LogConfig) => PartitionLog) | null;
   deleteLog(topic: string, partitionIndex: number): Promise<void>;
   /** Durably checkpoints the log start offset. */
   checkpointLogStart(log: PartitionLog): Promise<void>;

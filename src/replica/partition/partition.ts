@@ -8,7 +8,12 @@ import type {
   LogReadOptions,
   LogReadResult,
 } from "../../storage/log/log.ts";
-import { isrSizesOf, type Leadership, leadsAlone, type PartitionConfig } from "./assignments.ts";
+import {
+  isrSizesOf,
+  type Leadership,
+  isOnlyElectable,
+  type PartitionConfig,
+} from "./assignments.ts";
 import { type AckKind, type AckSource, type AckWaiter, whenAcked } from "./delayed.ts";
 import { endOfEpoch } from "./end-of-epoch.ts";
 import { ExposedBytes } from "./exposed-bytes.ts";
@@ -17,18 +22,18 @@ import {
   type BrokerIncarnations,
   type IsrProposal,
   IsrState,
-  type LeaderMarks,
+  type LeaderOffsets,
 } from "./isr-state.ts";
-import { type AppendOptions, markOf, PartitionAcks } from "./acks.ts";
+import { type AppendOptions, ackOffsetOf, PartitionAcks } from "./acks.ts";
 import type { PartitionLog } from "./partition-log.ts";
-import { judgePosition } from "./reconcile.ts";
-import { withoutLease } from "./rejection.ts";
+import { validateFetchPosition } from "./reconcile.ts";
+import { errorWithoutLease } from "./rejection.ts";
 import type {
   PartitionWatcher,
   ReadableFollower,
   ReadablePartition,
 } from "./readable-partition.ts";
-import type { FollowerAnswer, ReplicaPosition } from "../stream/replication-messages.ts";
+import type { SessionEndReason, ReplicaPosition } from "../stream/replication-messages.ts";
 import type { LeaderContext } from "./leader-context.ts";
 import type {
   Follower,
@@ -71,9 +76,9 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    */
   #highWatermark: number;
   /** Keeps appends in arrival order while an earlier batch is being decompressed. */
-  readonly #arrivals = new Mailbox();
+  readonly #appendQueue = new Mailbox();
   readonly #exposed = new ExposedBytes();
-  #onHealed: () => void = () => undefined;
+  #onRecovered: () => void = () => undefined;
   readonly #acks = new PartitionAcks();
   readonly #watchers = new Set<PartitionWatcher>();
 
@@ -165,7 +170,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   get lowWatermark(): number {
     const { nodeId, brokers } = this.#context;
     const others = this.replicas.filter((id) => id !== nodeId && brokers.isActive(id));
-    return Math.min(this.logStartOffset, ...this.#sessions.startsOf(others));
+    return Math.min(this.logStartOffset, ...this.#sessions.logStartOffsetsOf(others));
   }
 
   /**
@@ -219,7 +224,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * null if the request can be served. The error is KAFKA_STORAGE_ERROR, FENCED_LEADER_EPOCH,
    * UNKNOWN_LEADER_EPOCH or NOT_LEADER_OR_FOLLOWER (KIP-320).
    */
-  refusal(currentLeaderEpoch: number): ErrorName | null {
+  rejection(currentLeaderEpoch: number): ErrorName | null {
     if (this.log.failure !== null) return "KAFKA_STORAGE_ERROR";
     if (currentLeaderEpoch !== -1 && currentLeaderEpoch !== this.#leadership.leaderEpoch) {
       return currentLeaderEpoch < this.#leadership.leaderEpoch
@@ -239,13 +244,13 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * NOT_ENOUGH_REPLICAS (rule `strict-min-isr`).
    */
   append(batch: Buffer, options: AppendOptions): LogAppendResult {
-    this.#refuseUnlessAppendable(options);
+    this.#checkAppendable(options);
     if (this.#leadership.replicas.length > 1) {
       this.#isr.willAppend(this.log.writtenEndOffset, this.#context.nowMs());
     }
     const result = this.#appendToLog(batch, options);
     if (result.kind === "appended") {
-      this.#exposed.noteBatch(result.lastOffset + 1, batch.length);
+      this.#exposed.addBatch(result.lastOffset + 1, batch.length);
       this.traffic.messagesIn += result.lastOffset - result.baseOffset + 1;
       this.traffic.bytesIn += batch.length;
     }
@@ -261,14 +266,16 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     prepare: (config: LogConfig) => Buffer | Promise<Buffer>,
     options: AppendOptions,
   ): LogAppendResult | Promise<LogAppendResult> {
-    this.#refuseUnlessAppendable(options);
-    if (this.#arrivals.depth > 0) {
-      return this.#arrivals.run(async () => this.append(await prepare(this.#config.log), options));
+    this.#checkAppendable(options);
+    if (this.#appendQueue.depth > 0) {
+      return this.#appendQueue.run(async () =>
+        this.append(await prepare(this.#config.log), options),
+      );
     }
     const prepared = prepare(this.#config.log);
     if (!(prepared instanceof Promise)) return this.append(prepared, options);
     // `append` checks leadership again once the batch is ready.
-    return this.#arrivals.run(async () => this.append(await prepared, options));
+    return this.#appendQueue.run(async () => this.append(await prepared, options));
   }
 
   /**
@@ -297,18 +304,18 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * already been reached.
    */
   awaitAck(waiter: AckWaiter, kind: AckKind): void {
-    const refusal = this.refusal(-1);
-    if (refusal !== null) {
-      waiter.settle(new KafkaError(refusal));
+    const rejection = this.rejection(-1);
+    if (rejection !== null) {
+      waiter.settle(new KafkaError(rejection));
       return;
     }
-    const isDue = waiter.endOffset <= markOf(this, kind);
+    const isDue = waiter.endOffset <= ackOffsetOf(this, kind);
     if (isDue && this.mayAck) {
       waiter.settle(null);
       return;
     }
     this.#acks.add(waiter, kind);
-    if (isDue) this.#context.onHeldBack(this);
+    if (isDue) this.#context.onAcksWithheld(this);
   }
 
   /**
@@ -316,8 +323,9 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * could have been elected without this one knowing (rule `leader-lease`).
    */
   get mayAck(): boolean {
-    const isAlone = leadsAlone(this.#leadership, this.#config) && !this.#isr.hasPendingFollower;
-    return isAlone || this.#context.holdsLease();
+    const needsNoLease =
+      isOnlyElectable(this.#leadership, this.#config) && !this.#isr.hasPendingFollower;
+    return needsNoLease || this.#context.holdsLease();
   }
 
   /**
@@ -325,7 +333,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * offset, so the consumer is redirected instead of being made to reset (rule `leader-lease`,
    * invariant `no-consumer-rewind`).
    */
-  get beyondEnd(): ErrorName {
+  get beyondEndError(): ErrorName {
     return this.mayAck ? "OFFSET_OUT_OF_RANGE" : "NOT_LEADER_OR_FOLLOWER";
   }
 
@@ -334,7 +342,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * down, which may raise the low watermark.
    */
   releaseAcks(): void {
-    if (this.refusal(-1) === null) this.#release();
+    if (this.rejection(-1) === null) this.#releaseDueAcks();
   }
 
   awaitWrite(waiter: AckWaiter): void {
@@ -346,7 +354,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * partition is no longer served.
    */
   watch(watcher: PartitionWatcher): boolean {
-    if (this.refusal(-1) !== null) return false;
+    if (this.rejection(-1) !== null) return false;
     this.#watchers.add(watcher);
     return true;
   }
@@ -361,28 +369,28 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    */
   follow(
     follower: Follower,
-    statement: ReplicaPosition & { readonly leaderEpoch: number },
+    position: ReplicaPosition & { readonly leaderEpoch: number },
     watcher: LedPartitionWatcher,
-  ): FollowerSession | FollowerAnswer {
+  ): FollowerSession | SessionEndReason {
     const error =
-      this.refusal(statement.leaderEpoch) ??
+      this.rejection(position.leaderEpoch) ??
       (this.#isr.mayFollow(follower, this.#context.brokers) ? null : "NOT_LEADER_OR_FOLLOWER");
     if (error !== null) return { kind: "refused", error };
     const { logStartOffset, logEndOffset } = this;
     const earliestEpoch = this.log.leaderEpochAt(logStartOffset);
     const view = { logStartOffset, logEndOffset, earliestEpoch };
     const ends = { endOfEpoch: (epoch: number) => endOfEpoch(this, epoch) };
-    const answer = judgePosition({ ...view, ...ends }, statement);
-    if (answer !== null) return answer;
-    const session = this.#sessions.begin(this, follower, statement, watcher);
-    this.#isr.connect(follower, this.#marks(), this.#context.nowMs());
+    const reason = validateFetchPosition({ ...view, ...ends }, position);
+    if (reason !== null) return reason;
+    const session = this.#sessions.begin(this, follower, position, watcher);
+    this.#isr.connect(follower, this.#offsets(), this.#context.nowMs());
     return session;
   }
 
   /** Returns the in-sync followers that could serve a fetch at `offset` (KIP-392). */
   followersWith(offset: number): readonly ReadableFollower[] {
     const { isr } = this.#leadership;
-    return this.#sessions.having(offset).filter(({ brokerId }) => isr.includes(brokerId));
+    return this.#sessions.followersWith(offset).filter(({ brokerId }) => isr.includes(brokerId));
   }
 
   readForFollower(options: Omit<LogReadOptions, "endOffset">): Promise<LogReadResult> {
@@ -391,21 +399,21 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
 
   onProgress(follower: Follower, receivedOffset: number, safeOffset: number): void {
     const progress = { receivedOffset, safeOffset };
-    this.#isr.progress(follower, progress, this.#marks(), this.#context.nowMs());
+    this.#isr.progress(follower, progress, this.#offsets(), this.#context.nowMs());
     this.#advance();
-    if (!this.#leadership.isr.includes(follower.brokerId)) this.#context.onIsrNews(this);
+    if (!this.#leadership.isr.includes(follower.brokerId)) this.#context.onIsrMayExpand(this);
   }
 
   onSessionEnd(follower: Follower): void {
-    this.#isr.disconnect(follower, this.#marks(), this.#context.nowMs());
+    this.#isr.disconnect(follower, this.#offsets(), this.#context.nowMs());
   }
 
   /**
    * Returns the ISR to propose to the controller, or null if there is none. See `IsrState.propose`.
    */
   proposeIsr(lagMaxMs: number, brokers: BrokerIncarnations): IsrProposal | null {
-    if (this.refusal(-1) !== null) return null;
-    return this.#isr.propose(this.#marks(), { nowMs: this.#context.nowMs(), lagMaxMs }, brokers);
+    if (this.rejection(-1) !== null) return null;
+    return this.#isr.propose(this.#offsets(), { nowMs: this.#context.nowMs(), lagMaxMs }, brokers);
   }
 
   /**
@@ -418,8 +426,8 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   }
 
   /** Notifies the replication sessions that the log start offset has advanced. */
-  tellFollowers(): void {
-    this.#sessions.tell();
+  notifyFollowers(): void {
+    this.#sessions.notifyAll();
   }
 
   /**
@@ -431,15 +439,15 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     this.#log = log;
     log.updateConfig(this.#config.log);
     this.#listen();
-    this.#healed();
+    this.#resume();
   }
 
   /**
    * Sets the callback for when the partition resumes serving after a full disk or a log directory
    * move. Replaces any previous callback.
    */
-  setHealListener(onHealed: () => void): void {
-    this.#onHealed = onHealed;
+  setRecoveryListener(onRecovered: () => void): void {
+    this.#onRecovered = onRecovered;
   }
 
   /**
@@ -463,7 +471,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     this.#advance();
     // A follower may catch up before we learn that it left the ISR. Below min ISR it has no further
     // progress to report, so propose the expansion now.
-    if (this.#isr.hasCaughtUpOutsider(this.#marks())) this.#context.onIsrNews(this);
+    if (this.#isr.hasCaughtUpNonMember(this.#offsets())) this.#context.onIsrMayExpand(this);
   }
 
   /** Applies a changed topic config. Called only by ReplicaManager. */
@@ -492,7 +500,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
         this.#writtenBeforeFailure = this.log.writtenEndOffset;
         this.#end(new KafkaError("KAFKA_STORAGE_ERROR", undefined, { cause: error }));
       },
-      onHealed: () => this.#healed(),
+      onRecovered: () => this.#resume(),
     });
   }
 
@@ -500,13 +508,13 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     try {
       return this.log.append(batch, { leaderEpoch: this.leaderEpoch, origin });
     } catch (error) {
-      throw this.mayAck ? error : withoutLease(error);
+      throw this.mayAck ? error : errorWithoutLease(error);
     }
   }
 
-  #refuseUnlessAppendable({ requiredAcks }: AppendOptions): void {
-    const refusal = this.refusal(-1);
-    if (refusal !== null) throw new KafkaError(refusal);
+  #checkAppendable({ requiredAcks }: AppendOptions): void {
+    const rejection = this.rejection(-1);
+    if (rejection !== null) throw new KafkaError(rejection);
     if (requiredAcks === -1 && !hasEnoughInsyncReplicas(this.#isrSizes)) {
       throw new KafkaError("NOT_ENOUGH_REPLICAS");
     }
@@ -526,17 +534,17 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * followers and waiting fetches.
    */
   #advance(): void {
-    if (this.refusal(-1) !== null) return;
+    if (this.rejection(-1) !== null) return;
     const { safeEndOffset, logStartOffset, logEndOffset } = this.log;
     const highWatermark = nextHighWatermark(
       Math.max(this.#highWatermark, logStartOffset),
-      [safeEndOffset, ...this.#isr.safePositions()],
+      [safeEndOffset, ...this.#isr.followerSafeOffsets()],
       this.#isrSizes,
     );
-    const bytes = this.#expose(highWatermark, logEndOffset);
+    const bytes = this.#setHighWatermark(highWatermark, logEndOffset);
     this.#acks.releaseWritten(this);
-    this.#release();
-    this.#sessions.tell();
+    this.#releaseDueAcks();
+    this.#sessions.notifyAll();
     if (bytes === null) return;
     for (const watcher of this.#watchers) watcher.onExposed(bytes);
   }
@@ -545,7 +553,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * Sets the high watermark. Returns the approximate number of bytes it exposed, or null if it did
    * not move.
    */
-  #expose(highWatermark: number, logEndOffset: number): number | null {
+  #setHighWatermark(highWatermark: number, logEndOffset: number): number | null {
     if (highWatermark === this.#highWatermark) return null;
     assert(highWatermark <= logEndOffset, "the high watermark lies within the log", () => ({
       topic: this.topic,
@@ -561,13 +569,13 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * Releases the acks that are due, or withholds them if the lease has expired (rule
    * `leader-lease`).
    */
-  #release(): void {
+  #releaseDueAcks(): void {
     if (!this.#acks.areDue(this)) return;
     if (this.mayAck) this.#acks.release(this);
-    else this.#context.onHeldBack(this);
+    else this.#context.onAcksWithheld(this);
   }
 
-  #marks(): LeaderMarks {
+  #offsets(): LeaderOffsets {
     return {
       highWatermark: this.#highWatermark,
       writtenEndOffset: this.log.writtenEndOffset,
@@ -580,7 +588,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * were assigned offsets but never written are gone. Their acks failed with the log, so their
    * offsets can be reused.
    */
-  #healed(): void {
+  #resume(): void {
     if (!this.#isLeader) return;
     const { logEndOffset } = this.log;
     this.#hasLostRecords ||=
@@ -595,12 +603,12 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     this.#leaderEpochStartOffset = Math.min(this.#leaderEpochStartOffset, logEndOffset);
     this.#exposed.truncateTo(logEndOffset);
     this.#advance();
-    this.#onHealed();
+    this.#onRecovered();
   }
 
-  #end(refusal: KafkaError): void {
-    this.#sessions.endAll(refusal.errorName);
-    this.#acks.refuse(refusal);
+  #end(rejection: KafkaError): void {
+    this.#sessions.endAll(rejection.errorName);
+    this.#acks.reject(rejection);
     const watchers = [...this.#watchers];
     this.#watchers.clear();
     for (const watcher of watchers) watcher.onEnd();

@@ -52,9 +52,9 @@ export interface ReadablePartition {
    * Returns the error for a client request with `currentLeaderEpoch` (-1 skips the epoch check), or
    * null if the request can be served.
    */
-  refusal(currentLeaderEpoch: number): ErrorName | null;
+  rejection(currentLeaderEpoch: number): ErrorName | null;
   /** The error to return for a fetch offset beyond `logEndOffset`. */
-  readonly beyondEnd: ErrorName;
+  readonly beyondEndError: ErrorName;
   /**
    * Returns the in-sync followers that could serve a fetch at `offset`. Always empty on a follower.
    */

@@ -1,5 +1,5 @@
 import type { EndOfEpoch } from "./end-of-epoch.ts";
-import type { FollowerAnswer, ReplicaPosition } from "../stream/replication-messages.ts";
+import type { SessionEndReason, ReplicaPosition } from "../stream/replication-messages.ts";
 
 // Pure functions that find where a follower's log diverges from the leader's, and where to truncate
 // it (KIP-101, KIP-279).
@@ -18,10 +18,10 @@ export interface LeaderLogView {
  * Validates a follower's fetch position against the leader's log. Returns null if replication can
  * continue at the fetch offset, or else a "diverging" or "outOfRange" result.
  */
-export function judgePosition(
+export function validateFetchPosition(
   leader: LeaderLogView,
   { fetchOffset, lastFetchedEpoch }: ReplicaPosition,
-): FollowerAnswer | null {
+): SessionEndReason | null {
   const { logStartOffset, logEndOffset } = leader;
   const outOfRange = { kind: "outOfRange", logStartOffset, logEndOffset } as const;
   if (lastFetchedEpoch >= 0) {
@@ -49,7 +49,7 @@ export interface FollowerLogView {
  */
 export function truncationOffset(
   log: FollowerLogView,
-  { epoch, endOffset }: Extract<FollowerAnswer, { kind: "diverging" }>,
+  { epoch, endOffset }: Extract<SessionEndReason, { kind: "diverging" }>,
 ): number {
   const own = log.endOffsetForEpoch(epoch);
   // If the follower has no epoch that old, its whole log is from epochs unknown to the leader.

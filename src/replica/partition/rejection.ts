@@ -5,7 +5,7 @@ import { type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts
  * Converts an error from a partition read or write into the KafkaError for the client. Anything
  * other than a KafkaError or DiskError is a bug and is rethrown.
  */
-export function refusalOf(error: unknown): KafkaError {
+export function toKafkaError(error: unknown): KafkaError {
   if (error instanceof KafkaError) return error;
   if (error instanceof DiskError) {
     return new KafkaError("KAFKA_STORAGE_ERROR", undefined, { cause: error });
@@ -17,7 +17,7 @@ export function refusalOf(error: unknown): KafkaError {
  * Errors that the log raises when it lacks a producer's earlier batches. Clients treat both as
  * fatal.
  */
-const AHEAD_OF_LOG: ReadonlySet<ErrorName> = new Set([
+const PRODUCER_AHEAD_ERRORS: ReadonlySet<ErrorName> = new Set([
   "OUT_OF_ORDER_SEQUENCE_NUMBER",
   "INVALID_TXN_STATE",
 ]);
@@ -27,8 +27,8 @@ const AHEAD_OF_LOG: ReadonlySet<ErrorName> = new Set([
  * expired. The producer may have written the missing batches to a newer leader (rule
  * `leader-lease`, invariant `sequences-contiguous`).
  */
-export function withoutLease(error: unknown): unknown {
-  if (!(error instanceof KafkaError && AHEAD_OF_LOG.has(error.errorName))) return error;
+export function errorWithoutLease(error: unknown): unknown {
+  if (!(error instanceof KafkaError && PRODUCER_AHEAD_ERRORS.has(error.errorName))) return error;
   return new KafkaError("NOT_LEADER_OR_FOLLOWER", undefined, { cause: error });
 }
 

@@ -22,7 +22,7 @@ export interface ReplicatedBatch {
  * been corrupted on disk, in memory or in transit. Returns null if any batch is incomplete, is
  * corrupt, or has an epoch newer than the sending leader's.
  */
-export function batchesOf(
+export function parseReplicatedBatches(
   records: Buffer,
   leader: { readonly leaderEpoch: number },
 ): readonly ReplicatedBatch[] | null {

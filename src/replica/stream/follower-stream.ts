@@ -6,15 +6,15 @@ import type { LogReadResult } from "../../storage/segment/log-config.ts";
 import { decodeFollowerMessage, encodeLeaderMessage } from "./replication-codec.ts";
 import {
   CREDIT_BYTES,
-  type FollowerAnswer,
+  type SessionEndReason,
   type FollowerMessage,
   type Frame,
-  type LeaderAnswer,
+  type SessionEnd,
   type Progress,
-  type Statement,
+  type FetchPosition,
 } from "./replication-messages.ts";
 import type { Follower, FollowerSession, LedPartitions } from "./replication-ports.ts";
-import { type DirectoryShare, SentSession } from "./sent-session.ts";
+import { type DirectoryShare, OutboundSession } from "./sent-session.ts";
 import type { Throttle } from "./throttle.ts";
 
 /** The broker services and options that a FollowerStream uses. */
@@ -24,7 +24,7 @@ export interface FollowerStreamDependencies {
   /** The leader-side replication throttle. By default, followers catch up at full speed. */
   readonly throttle?: Throttle | undefined;
   /** Max time a high watermark update waits to be sent along with records. Defaults to 0. */
-  readonly marksLingerMs?: number | undefined;
+  readonly watermarkLingerMs?: number | undefined;
 }
 
 /** Target size of one log read and of one message, in bytes. A single batch may exceed it. */
@@ -57,39 +57,39 @@ export class FollowerStream {
   readonly #dependencies: FollowerStreamDependencies;
   readonly #follower: Follower;
   readonly #stream: RpcStream;
-  readonly #slots = new Map<number, SentSession>();
+  readonly #slots = new Map<number, OutboundSession>();
   /** Credit in use per log directory of the follower, keyed by the follower's directory number. */
   readonly #shares = new Map<number, DirectoryShare>();
   /** The highest session number received so far. */
-  #session = 0;
+  #lastSession = 0;
   #sentBytes = 0;
   #consumedBytes = 0;
   #readyBytes = 0;
   /** Sessions whose partition may have new records or watermarks. */
-  readonly #news = new Set<SentSession>();
+  readonly #updated = new Set<OutboundSession>();
   /** Sessions with records to read, in the order in which they are served. */
-  readonly #unread = new Set<SentSession>();
+  readonly #unread = new Set<OutboundSession>();
   /**
    * The sessions in `#unread` that have been sent all committed records. The high watermark may be
    * waiting for them, so they can use the reserve credit.
    */
-  readonly #awaited = new Set<SentSession>();
+  readonly #caughtUp = new Set<OutboundSession>();
   /**
    * Sessions with a read in progress. A read on a stalled disk holds credit only until its session
    * ends.
    */
-  readonly #reading = new Set<SentSession>();
+  readonly #reading = new Set<OutboundSession>();
   /** Sessions with records that have been read but not sent. */
-  readonly #ready = new Set<SentSession>();
+  readonly #ready = new Set<OutboundSession>();
   /** Sessions whose high watermark or log start offset has changed since their last frame. */
-  readonly #marks = new Set<SentSession>();
+  readonly #watermarkUpdates = new Set<OutboundSession>();
   /** While this timer is running, watermark updates alone do not trigger a message. */
   #lingerTimer: Timer | null = null;
-  readonly #answers: LeaderAnswer[] = [];
-  #isTurnDue = false;
+  readonly #sessionEnds: SessionEnd[] = [];
+  #isScheduled = false;
   /** Runs while a session is waiting for the throttle. */
   #throttleTimer: Timer | null = null;
-  #isOver = false;
+  #isEnded = false;
 
   constructor(dependencies: FollowerStreamDependencies, follower: Follower, stream: RpcStream) {
     this.#dependencies = dependencies;
@@ -112,9 +112,9 @@ export class FollowerStream {
     this.#wake();
     return (
       this.#consumed(message.consumedBytes) ??
-      firstOf(message.droppedSlots, (slot) => this.#drop(slot)) ??
-      firstOf(message.statements, (statement) => this.#state(statement)) ??
-      firstOf(message.progress, (progress) => this.#progress(progress))
+      firstViolation(message.droppedSlots, (slot) => this.#drop(slot)) ??
+      firstViolation(message.fetchPositions, (position) => this.#openSession(position)) ??
+      firstViolation(message.progress, (progress) => this.#progress(progress))
     );
   }
 
@@ -125,7 +125,7 @@ export class FollowerStream {
 
   /** Ends all sessions and stops sending. Idempotent. */
   end(): void {
-    this.#isOver = true;
+    this.#isEnded = true;
     this.#throttleTimer?.cancel();
     this.#lingerTimer?.cancel();
     for (const session of this.#slots.values()) this.#finish(session);
@@ -147,24 +147,24 @@ export class FollowerStream {
     return null;
   }
 
-  #state(statement: Statement): string | null {
-    const { slot, session } = statement;
-    if (session <= this.#session) {
-      return `has stated session ${session} after session ${this.#session}`;
+  #openSession(position: FetchPosition): string | null {
+    const { slot, session } = position;
+    if (session <= this.#lastSession) {
+      return `has stated session ${session} after session ${this.#lastSession}`;
     }
-    this.#session = session;
+    this.#lastSession = session;
     const before = this.#slots.get(slot);
     if (before !== undefined) this.#finish(before);
     else if (this.#slots.size === MAX_SLOTS) return `follows more than ${MAX_SLOTS} partitions`;
-    const sent = new SentSession(statement, this.#shareOf(statement.directory));
-    this.#slots.set(slot, sent);
-    const outcome = this.#follow(sent, statement);
+    const outbound = new OutboundSession(position, this.#shareOf(position.directory));
+    this.#slots.set(slot, outbound);
+    const outcome = this.#follow(outbound, position);
     if ("kind" in outcome) {
-      this.#answer(sent, outcome);
+      this.#endSession(outbound, outcome);
       return null;
     }
-    sent.begin(outcome);
-    this.#onNews(sent);
+    outbound.begin(outcome);
+    this.#onUpdate(outbound);
     return null;
   }
 
@@ -174,114 +174,121 @@ export class FollowerStream {
     return share;
   }
 
-  #follow(sent: SentSession, statement: Statement): FollowerSession | FollowerAnswer {
-    const { topicId, partitionIndex } = statement;
+  #follow(outbound: OutboundSession, position: FetchPosition): FollowerSession | SessionEndReason {
+    const { topicId, partitionIndex } = position;
     const partition = this.#dependencies.partitions.ledPartition(topicId, partitionIndex);
     if (typeof partition === "string") return { kind: "refused", error: partition };
-    return partition.follow(this.#follower, statement, {
-      onNews: () => this.#onNews(sent),
-      onEnd: (error: ErrorName) => this.#answer(sent, { kind: "refused", error }),
+    return partition.follow(this.#follower, position, {
+      onUpdate: () => this.#onUpdate(outbound),
+      onEnd: (error: ErrorName) => this.#endSession(outbound, { kind: "refused", error }),
     });
   }
 
-  #onNews(sent: SentSession): void {
-    if (sent.isUnread || sent.isReading) this.#news.add(sent);
-    else this.#noteMarks(sent);
+  #onUpdate(outbound: OutboundSession): void {
+    if (outbound.isUnread || outbound.isReading) this.#updated.add(outbound);
+    else this.#queueWatermarks(outbound);
     this.#wake();
   }
 
-  #noteMarks(sent: SentSession): void {
-    if (!sent.hasNewMarks) return;
-    const { clock, marksLingerMs = 0 } = this.#dependencies;
-    if (marksLingerMs === 0 || sent.areMarksUrgent) {
+  #queueWatermarks(outbound: OutboundSession): void {
+    if (!outbound.hasNewWatermarks) return;
+    const { clock, watermarkLingerMs = 0 } = this.#dependencies;
+    if (watermarkLingerMs === 0 || outbound.areWatermarksUrgent) {
       this.#lingerTimer?.cancel();
       this.#lingerTimer = null;
-    } else if (this.#marks.size === 0) {
+    } else if (this.#watermarkUpdates.size === 0) {
       // Only the first update starts the timer. Any already queued are lingering or due.
-      this.#lingerTimer ??= clock.after(marksLingerMs, () => {
+      this.#lingerTimer ??= clock.after(watermarkLingerMs, () => {
         this.#lingerTimer = null;
         this.#wake();
       });
     }
-    this.#marks.add(sent);
+    this.#watermarkUpdates.add(outbound);
   }
 
   #progress(progress: Progress): string | null {
     const { slot, session } = progress;
-    const sent = this.#slots.get(slot);
-    if (sent === undefined) return `tells of slot ${slot}, which it has not stated`;
-    if (sent.session !== session) {
-      return `tells of session ${session} of slot ${slot} after session ${sent.session}`;
+    const outbound = this.#slots.get(slot);
+    if (outbound === undefined) return `tells of slot ${slot}, which it has not stated`;
+    if (outbound.session !== session) {
+      return `tells of session ${session} of slot ${slot} after session ${outbound.session}`;
     }
     // Ignore progress sent before the follower learned that the session had ended.
-    return sent.isOver ? null : sent.noteProgress(progress);
+    return outbound.isEnded ? null : outbound.applyProgress(progress);
   }
 
   /** Ends a session and queues the reason for the follower. */
-  #answer(sent: SentSession, answer: FollowerAnswer): void {
+  #endSession(outbound: OutboundSession, reason: SessionEndReason): void {
     // Skip a session that has been replaced or dropped.
-    if (this.#slots.get(sent.slot) !== sent) return;
-    this.#finish(sent);
-    this.#answers.push({ ...answer, slot: sent.slot, session: sent.session });
+    if (this.#slots.get(outbound.slot) !== outbound) return;
+    this.#finish(outbound);
+    this.#sessionEnds.push({ ...reason, slot: outbound.slot, session: outbound.session });
     this.#wake();
   }
 
-  #finish(sent: SentSession): void {
-    this.#readyBytes -= sent.readyBytes;
-    sent.end()?.release?.();
-    const sets = [this.#news, this.#unread, this.#awaited, this.#reading, this.#ready, this.#marks];
-    for (const set of sets) set.delete(sent);
+  #finish(outbound: OutboundSession): void {
+    this.#readyBytes -= outbound.readyBytes;
+    outbound.end()?.release?.();
+    const sets = [
+      this.#updated,
+      this.#unread,
+      this.#caughtUp,
+      this.#reading,
+      this.#ready,
+      this.#watermarkUpdates,
+    ];
+    for (const set of sets) set.delete(outbound);
   }
 
   /** Schedules `#process` at most once per event loop tick, after pending I/O has been handled. */
   #wake(): void {
-    if (this.#isTurnDue || this.#isOver || !this.#hasWork()) return;
-    this.#isTurnDue = true;
+    if (this.#isScheduled || this.#isEnded || !this.#hasWork()) return;
+    this.#isScheduled = true;
     this.#dependencies.clock.afterPoll(() => {
-      this.#isTurnDue = false;
-      if (!this.#isHeldUp()) this.#turn();
+      this.#isScheduled = false;
+      if (!this.#isBlocked()) this.#process();
     });
   }
 
   #hasWork(): boolean {
-    const sessionCount = this.#news.size + this.#unread.size + this.#ready.size;
-    const areMarksDue = this.#marks.size > 0 && this.#lingerTimer === null;
-    return sessionCount > 0 || this.#answers.length > 0 || areMarksDue;
+    const sessionCount = this.#updated.size + this.#unread.size + this.#ready.size;
+    const areWatermarksDue = this.#watermarkUpdates.size > 0 && this.#lingerTimer === null;
+    return sessionCount > 0 || this.#sessionEnds.length > 0 || areWatermarksDue;
   }
 
   /**
    * Whether sending must stop, because the stream has ended or the network queue is full. `onDrain`
    * resumes it.
    */
-  #isHeldUp(): boolean {
-    return this.#isOver || this.#stream.queuedBytes >= MAX_QUEUED_BYTES;
+  #isBlocked(): boolean {
+    return this.#isEnded || this.#stream.queuedBytes >= MAX_QUEUED_BYTES;
   }
 
-  #underWayBytes(): number {
+  #inFlightBytes(): number {
     return this.#sentBytes - this.#consumedBytes;
   }
 
   #freeBytes(): number {
     let readingBytes = 0;
-    for (const sent of this.#reading) readingBytes += sent.readingBytes;
-    return CREDIT_BYTES - this.#underWayBytes() - this.#readyBytes - readingBytes;
+    for (const outbound of this.#reading) readingBytes += outbound.readingBytes;
+    return CREDIT_BYTES - this.#inFlightBytes() - this.#readyBytes - readingBytes;
   }
 
-  #turn(): void {
-    const news = [...this.#news].filter(({ isReading }) => !isReading);
-    for (const sent of news) {
-      this.#news.delete(sent);
-      this.#maybeReadLater(sent);
+  #process(): void {
+    const updated = [...this.#updated].filter(({ isReading }) => !isReading);
+    for (const outbound of updated) {
+      this.#updated.delete(outbound);
+      this.#maybeQueueRead(outbound);
     }
     this.#startReads();
-    for (const sent of news) if (!sent.isReading) this.#noteMarks(sent);
+    for (const outbound of updated) if (!outbound.isReading) this.#queueWatermarks(outbound);
     this.#send();
   }
 
-  #maybeReadLater(sent: SentSession): boolean {
-    if (!sent.isUnread) return false;
-    this.#unread.add(sent);
-    if (!sent.isCatchingUp) this.#awaited.add(sent);
+  #maybeQueueRead(outbound: OutboundSession): boolean {
+    if (!outbound.isUnread) return false;
+    this.#unread.add(outbound);
+    if (!outbound.isCatchingUp) this.#caughtUp.add(outbound);
     return true;
   }
 
@@ -297,49 +304,50 @@ export class FollowerStream {
    * sessions, waiting for credit that a stalled disk may never return.
    */
   #startReads(): void {
-    for (const sent of this.#unread) {
+    for (const outbound of this.#unread) {
       const freeBytes = this.#freeBytes();
       if (freeBytes < RESERVE_BYTES) break;
-      if (this.#usedWith(sent) > freeBytes || this.#isThrottled(sent)) continue;
+      if (this.#creditUsedBy(outbound) > freeBytes || this.#isThrottled(outbound)) continue;
       // Stop here and let credit accumulate for this large batch. Other sessions that are catching
       // up would otherwise starve it.
-      if (neededFor(sent) > freeBytes) break;
-      this.#beginRead(sent, READ_BYTES);
+      if (creditNeededFor(outbound) > freeBytes) break;
+      this.#beginRead(outbound, READ_BYTES);
     }
-    for (const sent of this.#awaited) {
+    for (const outbound of this.#caughtUp) {
       // Require a full read's credit even for a small read, because one batch may exceed the limit.
       const freeBytes = this.#freeBytes();
       if (freeBytes < READ_BYTES) return;
-      const isInShare = this.#usedWith(sent) <= freeBytes + RESERVE_BYTES;
-      if (!isInShare || sent.underWayBytes > 0 || neededFor(sent) > freeBytes) continue;
-      if (!this.#isThrottled(sent)) this.#beginRead(sent, RESERVE_READ_BYTES);
+      const isInShare = this.#creditUsedBy(outbound) <= freeBytes + RESERVE_BYTES;
+      if (!isInShare || outbound.inFlightBytes > 0 || creditNeededFor(outbound) > freeBytes)
+        continue;
+      if (!this.#isThrottled(outbound)) this.#beginRead(outbound, RESERVE_READ_BYTES);
     }
   }
 
-  #usedWith(sent: SentSession): number {
-    return this.#shares.size > 1 ? sent.share.usedBytes : sent.underWayBytes;
+  #creditUsedBy(outbound: OutboundSession): number {
+    return this.#shares.size > 1 ? outbound.share.usedBytes : outbound.inFlightBytes;
   }
 
   /**
    * Whether a read returned more bytes than were reserved for it and would put its log directory
    * over its share of the credit.
    */
-  #isBeyondShare(sent: SentSession, sizeBytes: number): boolean {
-    const moreBytes = sizeBytes - sent.readingBytes;
+  #isBeyondShare(outbound: OutboundSession, sizeBytes: number): boolean {
+    const moreBytes = sizeBytes - outbound.readingBytes;
     const isShared = this.#shares.size > 1;
-    return isShared && moreBytes > 0 && sent.share.usedBytes > this.#freeBytes() - moreBytes;
+    return isShared && moreBytes > 0 && outbound.share.usedBytes > this.#freeBytes() - moreBytes;
   }
 
-  #beginRead(sent: SentSession, maxBytes: number): void {
-    this.#unread.delete(sent);
-    this.#awaited.delete(sent);
-    void this.#read(sent, maxBytes);
+  #beginRead(outbound: OutboundSession, maxBytes: number): void {
+    this.#unread.delete(outbound);
+    this.#caughtUp.delete(outbound);
+    void this.#read(outbound, maxBytes);
   }
 
-  #isThrottled(sent: SentSession): boolean {
-    if (!sent.isCatchingUp || sent.isHeld) return sent.isCatchingUp;
+  #isThrottled(outbound: OutboundSession): boolean {
+    if (!outbound.isCatchingUp || outbound.isHeld) return outbound.isCatchingUp;
     const { clock, throttle } = this.#dependencies;
-    const waitMs = throttle?.waitMs(sent) ?? 0;
+    const waitMs = throttle?.waitMs(outbound) ?? 0;
     if (waitMs === 0) return false;
     this.#throttleTimer ??= clock.after(waitMs, () => {
       this.#throttleTimer = null;
@@ -348,54 +356,54 @@ export class FollowerStream {
     return true;
   }
 
-  async #read(sent: SentSession, maxBytes: number): Promise<void> {
-    sent.noteReading(Math.max(READ_BYTES, sent.batchBytes));
-    this.#reading.add(sent);
+  async #read(outbound: OutboundSession, maxBytes: number): Promise<void> {
+    outbound.reserveForRead(Math.max(READ_BYTES, outbound.deferredBatchBytes));
+    this.#reading.add(outbound);
     try {
-      this.#onRead(sent, await sent.read(maxBytes));
+      this.#onRead(outbound, await outbound.read(maxBytes));
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
-      if (!sent.isOver) this.#answer(sent, answerOf(sent, error));
+      if (!outbound.isEnded) this.#endSession(outbound, endReasonOf(outbound, error));
     } finally {
-      sent.noteReading(0);
-      this.#reading.delete(sent);
+      outbound.reserveForRead(0);
+      this.#reading.delete(outbound);
     }
     // Defer sending if other reads may finish in this tick or more can start, so that they share
     // one message.
-    const isAwaited = this.#reading.size > 0 || this.#awaited.size > 0;
-    if (isAwaited || this.#news.has(sent)) this.#wake();
+    const hasMoreReads = this.#reading.size > 0 || this.#caughtUp.size > 0;
+    if (hasMoreReads || this.#updated.has(outbound)) this.#wake();
     else this.#send();
   }
 
-  #onRead(sent: SentSession, result: LogReadResult): void {
-    if (sent.isOver || result.records.length === 0) {
+  #onRead(outbound: OutboundSession, result: LogReadResult): void {
+    if (outbound.isEnded || result.records.length === 0) {
       result.release?.();
-      this.#noteMarks(sent);
+      this.#queueWatermarks(outbound);
       return;
     }
-    if (this.#isBeyondShare(sent, result.records.length)) {
+    if (this.#isBeyondShare(outbound, result.records.length)) {
       // Drop the result, and read the batch again when there is credit for all of it.
-      sent.batchBytes = result.records.length;
+      outbound.deferredBatchBytes = result.records.length;
       result.release?.();
-      this.#news.add(sent);
+      this.#updated.add(outbound);
       return;
     }
-    sent.setReady(result);
+    outbound.setReady(result);
     this.#readyBytes += result.records.length;
-    this.#ready.add(sent);
+    this.#ready.add(outbound);
   }
 
   #send(): void {
     let entryCount = 0;
-    while (this.#hasWork() && !this.#isHeldUp()) {
-      const answers = this.#answers.splice(0, MAX_ENTRIES);
+    while (this.#hasWork() && !this.#isBlocked()) {
+      const sessionEnds = this.#sessionEnds.splice(0, MAX_ENTRIES);
       const frames: Frame[] = [];
       const releases = this.#takeRecords(frames);
-      if (frames.length > 0 || this.#lingerTimer === null) this.#takeMarks(frames);
-      if (frames.length + answers.length === 0) return;
-      this.#stream.send(encodeLeaderMessage({ frames, answers }));
+      if (frames.length > 0 || this.#lingerTimer === null) this.#takeWatermarks(frames);
+      if (frames.length + sessionEnds.length === 0) return;
+      this.#stream.send(encodeLeaderMessage({ frames, sessionEnds }));
       for (const release of releases) release();
-      entryCount += frames.length + answers.length;
+      entryCount += frames.length + sessionEnds.length;
       if (entryCount < MAX_ENTRIES) continue;
       this.#wake();
       return;
@@ -406,11 +414,11 @@ export class FollowerStream {
    * Appends a frame without records for each session whose watermark update has not already been
    * sent with records.
    */
-  #takeMarks(frames: Frame[]): void {
-    for (const sent of this.#marks) {
+  #takeWatermarks(frames: Frame[]): void {
+    for (const outbound of this.#watermarkUpdates) {
       if (frames.length >= MAX_ENTRIES) break;
-      this.#marks.delete(sent);
-      if (sent.hasNewMarks) frames.push(sent.takeMarks());
+      this.#watermarkUpdates.delete(outbound);
+      if (outbound.hasNewWatermarks) frames.push(outbound.takeWatermarks());
     }
   }
 
@@ -421,28 +429,28 @@ export class FollowerStream {
   #takeRecords(frames: Frame[]): (() => void)[] {
     const releases: (() => void)[] = [];
     let messageBytes = 0;
-    for (const sent of this.#ready) {
-      const { readyBytes } = sent;
+    for (const outbound of this.#ready) {
+      const { readyBytes } = outbound;
       if (messageBytes > 0 && messageBytes + readyBytes > READ_BYTES) break;
-      if (this.#underWayBytes() > 0 && this.#underWayBytes() + readyBytes > CREDIT_BYTES) break;
-      this.#ready.delete(sent);
+      if (this.#inFlightBytes() > 0 && this.#inFlightBytes() + readyBytes > CREDIT_BYTES) break;
+      this.#ready.delete(outbound);
       this.#readyBytes -= readyBytes;
       this.#sentBytes += readyBytes;
       messageBytes += readyBytes;
-      if (sent.isCatchingUp) this.#dependencies.throttle?.note(sent, readyBytes);
-      const { frame, release } = sent.takeRecords();
+      if (outbound.isCatchingUp) this.#dependencies.throttle?.record(outbound, readyBytes);
+      const { frame, release } = outbound.takeRecords();
       frames.push(frame);
       if (release !== undefined) releases.push(release);
-      if (this.#maybeReadLater(sent)) this.#wake();
+      if (this.#maybeQueueRead(outbound)) this.#wake();
     }
     return releases;
   }
 }
 
-function firstOf<T>(items: readonly T[], check: (item: T) => string | null): string | null {
+function firstViolation<T>(items: readonly T[], check: (item: T) => string | null): string | null {
   for (const item of items) {
-    const problem = check(item);
-    if (problem !== null) return problem;
+    const violation = check(item);
+    if (violation !== null) return violation;
   }
   return null;
 }
@@ -451,11 +459,11 @@ function firstOf<T>(items: readonly T[], check: (item: T) => string | null): str
  * Returns the free credit needed to retry a session's oversized batch. It is capped at half the
  * total, because more is rarely free.
  */
-function neededFor({ batchBytes }: SentSession): number {
-  return Math.min(batchBytes, CREDIT_BYTES / 2);
+function creditNeededFor({ deferredBatchBytes }: OutboundSession): number {
+  return Math.min(deferredBatchBytes, CREDIT_BYTES / 2);
 }
 
-function answerOf(sent: SentSession, { errorName }: KafkaError): FollowerAnswer {
-  if (errorName === "OFFSET_OUT_OF_RANGE") return { kind: "outOfRange", ...sent.range() };
+function endReasonOf(outbound: OutboundSession, { errorName }: KafkaError): SessionEndReason {
+  if (errorName === "OFFSET_OUT_OF_RANGE") return { kind: "outOfRange", ...outbound.range() };
   return { kind: "refused", error: errorName };
 }

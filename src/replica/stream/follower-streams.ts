@@ -13,10 +13,10 @@ export interface FollowerStreamsOptions extends Omit<FollowerStreamDependencies,
   readonly hello: () => Hello;
 }
 
-interface Visitor {
+interface Connection {
   readonly follower: Follower;
   readonly stream: RpcStream;
-  readonly sending: FollowerStream;
+  readonly sender: FollowerStream;
 }
 
 /**
@@ -29,8 +29,8 @@ export class FollowerStreams {
   readonly #dependencies: FollowerStreamsDependencies;
   readonly #options: FollowerStreamsOptions;
   /** The most recent stream from each follower, by broker id. */
-  readonly #visitors = new Map<number, Visitor>();
-  #complaint = "";
+  readonly #connections = new Map<number, Connection>();
+  #lastRejection = "";
   #isClosed = false;
 
   constructor(dependencies: FollowerStreamsDependencies, options: FollowerStreamsOptions) {
@@ -41,71 +41,71 @@ export class FollowerStreams {
   /** Closes all streams and their sessions, and rejects new streams. Idempotent. */
   close(): void {
     this.#isClosed = true;
-    for (const { stream, sending } of this.#visitors.values()) {
-      sending.end();
+    for (const { stream, sender } of this.#connections.values()) {
+      sender.end();
       stream.end();
     }
-    this.#visitors.clear();
+    this.#connections.clear();
   }
 
   #admit({ bytes, remote }: RpcOpening): RpcAdmission {
     if (this.#isClosed) return { kind: "rejected", message: "this node is stopping" };
     const self = this.#options.hello();
-    const verdict = judgeHello(bytes, self);
-    if (verdict.kind === "stranger") return this.#reject(remote, verdict.message);
-    const { nodeId, brokerEpoch } = verdict.hello;
+    const result = judgeHello(bytes, self);
+    if (result.kind === "stranger") return this.#reject(remote, result.message);
+    const { nodeId, brokerEpoch } = result.hello;
     if (brokerEpoch === null) {
       return this.#reject(remote, `node ${nodeId} has not registered as a broker`);
     }
-    const newest = this.#visitors.get(nodeId)?.follower.brokerEpoch ?? -1;
+    const newest = this.#connections.get(nodeId)?.follower.brokerEpoch ?? -1;
     if (brokerEpoch < newest) {
       const message = `broker ${nodeId} has registered again: epoch ${brokerEpoch} is over`;
       return this.#reject(remote, message);
     }
     return {
       kind: "admitted",
-      answer: encodeHello(self),
-      onStream: (stream) => this.#welcome({ brokerId: nodeId, brokerEpoch }, stream),
+      response: encodeHello(self),
+      onStream: (stream) => this.#accept({ brokerId: nodeId, brokerEpoch }, stream),
     };
   }
 
   /** Rejects a stream. Rejected peers keep retrying, so a repeated message is logged only once. */
   #reject(remote: string, message: string): RpcAdmission {
-    if (message !== this.#complaint) {
-      this.#complaint = message;
+    if (message !== this.#lastRejection) {
+      this.#lastRejection = message;
       this.#dependencies.logger.warn({ remote }, `a stream was refused: ${message}`);
     }
     return { kind: "rejected", message };
   }
 
-  #welcome(follower: Follower, stream: RpcStream) {
+  #accept(follower: Follower, stream: RpcStream) {
     const { clock, logger } = this.#dependencies;
-    const sending = new FollowerStream({ clock, ...this.#options }, follower, stream);
-    const visitor = { follower, stream, sending };
+    const sender = new FollowerStream({ clock, ...this.#options }, follower, stream);
+    const connection = { follower, stream, sender };
     // Replace any existing stream: the follower has restarted, or lost a connection that still
     // looks open here.
-    this.#visitors.get(follower.brokerId)?.stream.destroy();
-    this.#forget(this.#visitors.get(follower.brokerId));
-    this.#visitors.set(follower.brokerId, visitor);
+    this.#connections.get(follower.brokerId)?.stream.destroy();
+    this.#remove(this.#connections.get(follower.brokerId));
+    this.#connections.set(follower.brokerId, connection);
     return {
       onMessage: (bytes: Buffer) => {
-        const problem = sending.onMessage(bytes);
-        if (problem === null) return;
+        const violation = sender.onMessage(bytes);
+        if (violation === null) return;
         const { brokerId } = follower;
-        logger.warn({ brokerId }, `a replication stream is ended: broker ${brokerId} ${problem}`);
+        logger.warn({ brokerId }, `a replication stream is ended: broker ${brokerId} ${violation}`);
         stream.destroy();
-        this.#forget(visitor);
+        this.#remove(connection);
       },
-      onDrain: () => sending.onDrain(),
-      onEnd: () => this.#forget(visitor),
+      onDrain: () => sender.onDrain(),
+      onEnd: () => this.#remove(connection),
     };
   }
 
   /** Ends all sessions on a follower's stream and removes it. */
-  #forget(visitor: Visitor | undefined): void {
-    if (visitor === undefined) return;
-    visitor.sending.end();
-    const { brokerId } = visitor.follower;
-    if (this.#visitors.get(brokerId) === visitor) this.#visitors.delete(brokerId);
+  #remove(connection: Connection | undefined): void {
+    if (connection === undefined) return;
+    connection.sender.end();
+    const { brokerId } = connection.follower;
+    if (this.#connections.get(brokerId) === connection) this.#connections.delete(brokerId);
   }
 }

@@ -6,11 +6,11 @@ import type { Throttle } from "./throttle.ts";
  * The follower-side replication throttle for one stream (KIP-73). It tracks the partitions that are
  * catching up faster than the limit, which the leader is asked to pause.
  */
-export class HeldLogs {
+export class PausedLogs {
   readonly #clock: Pick<Clock, "after">;
   readonly #throttle: Throttle | undefined;
   readonly #onChange: (log: FollowedLog) => void;
-  readonly #held = new Set<FollowedLog>();
+  readonly #paused = new Set<FollowedLog>();
   #timer: Timer | null = null;
 
   constructor(
@@ -24,35 +24,35 @@ export class HeldLogs {
   }
 
   has(log: FollowedLog): boolean {
-    return this.#held.has(log);
+    return this.#paused.has(log);
   }
 
   /**
    * Records bytes received for a partition that still lacks committed records, and pauses it if the
    * limit is exceeded.
    */
-  note(log: FollowedLog, byteCount: number): void {
+  record(log: FollowedLog, byteCount: number): void {
     if (this.#throttle === undefined) return;
-    this.#throttle.note(log, byteCount);
-    if (this.#held.has(log)) return;
+    this.#throttle.record(log, byteCount);
+    if (this.#paused.has(log)) return;
     const waitMs = this.#throttle.waitMs(log);
     if (waitMs === 0) return;
-    this.#held.add(log);
+    this.#paused.add(log);
     this.#onChange(log);
-    this.#lookAgainIn(waitMs);
+    this.#recheckAfter(waitMs);
   }
 
   /** Stops tracking a partition whose session has ended. */
   forget(log: FollowedLog): void {
-    this.#held.delete(log);
+    this.#paused.delete(log);
   }
 
   close(): void {
     this.#timer?.cancel();
-    this.#held.clear();
+    this.#paused.clear();
   }
 
-  #lookAgainIn(delayMs: number): void {
+  #recheckAfter(delayMs: number): void {
     this.#timer ??= this.#clock.after(delayMs, () => {
       this.#timer = null;
       this.#release();
@@ -60,13 +60,13 @@ export class HeldLogs {
   }
 
   #release(): void {
-    for (const log of this.#held) {
+    for (const log of this.#paused) {
       const waitMs = this.#throttle?.waitMs(log) ?? 0;
       if (waitMs > 0) {
-        this.#lookAgainIn(waitMs);
+        this.#recheckAfter(waitMs);
         continue;
       }
-      this.#held.delete(log);
+      this.#paused.delete(log);
       this.#onChange(log);
     }
   }

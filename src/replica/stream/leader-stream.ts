@@ -3,7 +3,7 @@ import { addressText, type RpcAddress } from "../../base/rpc.ts";
 import type { Hello } from "../../rpc/hello.ts";
 import { PeerLink, type PeerLinkDependencies } from "../../rpc/peer-link.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";
-import { HeldLogs } from "./held-logs.ts";
+import { PausedLogs } from "./held-logs.ts";
 import {
   decodeLeaderMessage,
   encodeFollowerMessage,
@@ -11,12 +11,12 @@ import {
 } from "./replication-codec.ts";
 import {
   CREDIT_BYTES,
-  type FollowerAnswer,
+  type SessionEndReason,
   type Frame,
-  type LeaderAnswer,
+  type SessionEnd,
   type LeaderMessage,
   type Progress,
-  type Statement,
+  type FetchPosition,
 } from "./replication-messages.ts";
 import type { FollowedLog } from "./replication-ports.ts";
 import { SizesByOffset } from "./sizes-by-offset.ts";
@@ -35,7 +35,7 @@ export interface LeaderStreamOptions {
    * Logs that are being truncated to match a leader, shared by all streams. No stream sends a log's
    * fetch position until its promise settles.
    */
-  readonly settling: Map<FollowedLog, Promise<unknown>>;
+  readonly reconciling: Map<FollowedLog, Promise<unknown>>;
   readonly throttle?: Throttle | undefined;
 }
 
@@ -57,9 +57,9 @@ interface Followed {
    * Sizes of the frames that have been appended but not yet written. They still hold flow control
    * credit.
    */
-  readonly underWay: SizesByOffset;
+  readonly inFlight: SizesByOffset;
   /** Number of frames that did not match the log since records were last appended. */
-  misfitCount: number;
+  mismatchCount: number;
   backoffMs: number;
   retry: Timer | null;
 }
@@ -85,16 +85,16 @@ export class LeaderStream {
   readonly #options: LeaderStreamOptions;
   readonly #bySlot = new Map<number, Followed>();
   readonly #byLog = new Map<FollowedLog, Followed>();
-  readonly #unstated = new Set<Followed>();
+  readonly #pending = new Set<Followed>();
   /** Partitions that may have new progress to report. */
-  readonly #moved = new Set<Followed>();
+  readonly #progressed = new Set<Followed>();
   /**
    * The log directory paths seen on this stream. The index is the directory number sent to the
    * leader.
    */
   readonly #directories: string[] = [];
   #droppedSlots: number[] = [];
-  readonly #heldLogs: HeldLogs;
+  readonly #pausedLogs: PausedLogs;
   #nextSlot = 0;
   #lastSession = 0;
   #receivedBytes = 0;
@@ -109,9 +109,9 @@ export class LeaderStream {
   constructor(dependencies: PeerLinkDependencies, options: LeaderStreamOptions) {
     this.#dependencies = dependencies;
     this.#options = options;
-    this.#heldLogs = new HeldLogs(dependencies.clock, options.throttle, (log) => {
+    this.#pausedLogs = new PausedLogs(dependencies.clock, options.throttle, (log) => {
       const followed = this.#byLog.get(log);
-      if (followed !== undefined) this.#moved.add(followed);
+      if (followed !== undefined) this.#progressed.add(followed);
       this.#wake();
     });
     this.#connect();
@@ -129,7 +129,7 @@ export class LeaderStream {
     const known = this.#byLog.get(log);
     if (known !== undefined) {
       // A log that is being truncated sends its fetch position afterwards anyway.
-      if (known.state === "stated" || known.retry !== null) this.#restate(known);
+      if (known.state === "stated" || known.retry !== null) this.#restartSession(known);
       return;
     }
     const followed: Followed = {
@@ -138,8 +138,8 @@ export class LeaderStream {
       state: "unstated",
       session: 0,
       reported: { receivedOffset: 0, safeOffset: 0, logStartOffset: 0, isHeld: false },
-      underWay: new SizesByOffset(),
-      misfitCount: 0,
+      inFlight: new SizesByOffset(),
+      mismatchCount: 0,
       backoffMs: 0,
       retry: null,
     };
@@ -147,12 +147,12 @@ export class LeaderStream {
     this.#bySlot.set(followed.slot, followed);
     this.#byLog.set(log, followed);
     log.setProgressListener(() => {
-      this.#moved.add(followed);
+      this.#progressed.add(followed);
       this.#wake();
     });
-    const settling = this.#options.settling.get(log);
-    if (settling === undefined) this.#restate(followed);
-    else void this.#restateAfter(followed, settling);
+    const reconciling = this.#options.reconciling.get(log);
+    if (reconciling === undefined) this.#restartSession(followed);
+    else void this.#restartSessionAfter(followed, reconciling);
   }
 
   /** Stops replicating a log. Idempotent. */
@@ -160,11 +160,11 @@ export class LeaderStream {
     const followed = this.#byLog.get(log);
     if (followed === undefined) return;
     log.setProgressListener(null);
-    this.#void(followed);
+    this.#resetSession(followed);
     this.#byLog.delete(log);
     this.#bySlot.delete(followed.slot);
-    this.#unstated.delete(followed);
-    this.#moved.delete(followed);
+    this.#pending.delete(followed);
+    this.#progressed.delete(followed);
     // Session 0 means that the leader has not seen this slot on the current connection.
     if (followed.session > 0) this.#droppedSlots.push(followed.slot);
     this.#wake();
@@ -186,7 +186,7 @@ export class LeaderStream {
     this.#isClosed = true;
     for (const log of [...this.#byLog.keys()]) this.unfollow(log);
     this.#addressRetry?.cancel();
-    this.#heldLogs.close();
+    this.#pausedLogs.close();
     this.#link?.close();
     this.#link = null;
   }
@@ -225,9 +225,9 @@ export class LeaderStream {
     this.#consumedBytes = 0;
     this.#reportedConsumedBytes = 0;
     for (const followed of this.#bySlot.values()) {
-      followed.underWay.clear();
+      followed.inFlight.clear();
       followed.session = 0;
-      if (followed.state === "stated") this.#restate(followed);
+      if (followed.state === "stated") this.#restartSession(followed);
     }
   }
 
@@ -241,21 +241,21 @@ export class LeaderStream {
       return;
     }
     for (const frame of message.frames) {
-      const underWayBytes = this.#receivedBytes - this.#consumedBytes;
-      if (underWayBytes > 0 && underWayBytes + frame.records.length > CREDIT_BYTES) {
+      const inFlightBytes = this.#receivedBytes - this.#consumedBytes;
+      if (inFlightBytes > 0 && inFlightBytes + frame.records.length > CREDIT_BYTES) {
         link.reject("the leader sends more than it has credit for");
         return;
       }
       this.#receivedBytes += frame.records.length;
       this.#onFrame(frame);
     }
-    for (const answer of message.answers) this.#onAnswer(answer);
+    for (const end of message.sessionEnds) this.#onSessionEnd(end);
   }
 
   #onFrame(frame: Frame): void {
     const sizeBytes = frame.records.length;
     const followed = this.#current(frame);
-    const outcome = followed?.log.takeIn(frame);
+    const outcome = followed?.log.appendFrame(frame);
     // Check again: if the append failed the log, its owner may have stopped or moved it during the
     // call.
     if (followed === undefined || this.#current(frame) !== followed) {
@@ -263,23 +263,23 @@ export class LeaderStream {
       return;
     }
     if (outcome === "taken") {
-      this.#onTaken(followed, frame);
+      this.#onAppended(followed, frame);
       return;
     }
     this.#consume(sizeBytes);
-    if (outcome instanceof Promise) void this.#onMisfit(followed, outcome);
+    if (outcome instanceof Promise) void this.#onMismatch(followed, outcome);
     else this.unfollow(followed.log);
   }
 
-  #onTaken(followed: Followed, { records, highWatermark }: Frame): void {
+  #onAppended(followed: Followed, { records, highWatermark }: Frame): void {
     const sizeBytes = records.length;
     followed.backoffMs = 0;
     if (sizeBytes === 0) return;
-    followed.misfitCount = 0;
+    followed.mismatchCount = 0;
     const { fetchOffset } = followed.log.position;
-    followed.underWay.add(fetchOffset, sizeBytes);
-    if (fetchOffset < highWatermark) this.#heldLogs.note(followed.log, sizeBytes);
-    this.#moved.add(followed);
+    followed.inFlight.add(fetchOffset, sizeBytes);
+    if (fetchOffset < highWatermark) this.#pausedLogs.record(followed.log, sizeBytes);
+    this.#progressed.add(followed);
     this.#wake();
   }
 
@@ -287,38 +287,38 @@ export class LeaderStream {
    * Sends the fetch position once a truncation has finished that began under another leader, or
    * before an `unfollow`.
    */
-  async #restateAfter(followed: Followed, settling: Promise<unknown>): Promise<void> {
+  async #restartSessionAfter(followed: Followed, reconciling: Promise<unknown>): Promise<void> {
     followed.state = "settling";
-    await settling;
-    if (this.#isFollowed(followed)) this.#restate(followed);
+    await reconciling;
+    if (this.#isFollowed(followed)) this.#restartSession(followed);
   }
 
   /**
    * Restarts the session after a frame that did not match the log. Backs off on a repeated
    * mismatch, to avoid a busy loop.
    */
-  async #onMisfit(followed: Followed, settled: Promise<void>): Promise<void> {
-    followed.misfitCount += 1;
-    await this.#settle(followed, settled);
+  async #onMismatch(followed: Followed, reconciled: Promise<void>): Promise<void> {
+    followed.mismatchCount += 1;
+    await this.#reconcile(followed, reconciled);
     if (!this.#isFollowed(followed)) return;
-    if (followed.misfitCount > 1) this.#restateLater(followed);
-    else this.#restate(followed);
+    if (followed.mismatchCount > 1) this.#restartSessionLater(followed);
+    else this.#restartSession(followed);
   }
 
-  #onAnswer(answer: LeaderAnswer): void {
-    const followed = this.#current(answer);
-    if (followed !== undefined) void this.#onSessionEnd(followed, answer);
+  #onSessionEnd(end: SessionEnd): void {
+    const followed = this.#current(end);
+    if (followed !== undefined) void this.#handleSessionEnd(followed, end);
   }
 
-  async #onSessionEnd(followed: Followed, answer: FollowerAnswer): Promise<void> {
-    const verdict = await this.#settle(followed, followed.log.settle(answer));
+  async #handleSessionEnd(followed: Followed, end: SessionEndReason): Promise<void> {
+    const retry = await this.#reconcile(followed, followed.log.reconcile(end));
     if (!this.#isFollowed(followed)) return;
-    switch (verdict) {
+    switch (retry) {
       case "now":
-        this.#restate(followed);
+        this.#restartSession(followed);
         return;
       case "later":
-        this.#restateLater(followed);
+        this.#restartSessionLater(followed);
         return;
       case "never":
         this.unfollow(followed.log);
@@ -329,13 +329,13 @@ export class LeaderStream {
   /**
    * Ends the partition's session and prevents a new one, on any stream, until `promise` settles.
    */
-  async #settle<T>(followed: Followed, promise: Promise<T>): Promise<T> {
-    this.#void(followed);
+  async #reconcile<T>(followed: Followed, promise: Promise<T>): Promise<T> {
+    this.#resetSession(followed);
     followed.state = "settling";
-    const { settling } = this.#options;
-    settling.set(followed.log, promise);
+    const { reconciling } = this.#options;
+    reconciling.set(followed.log, promise);
     const result = await promise;
-    settling.delete(followed.log);
+    reconciling.delete(followed.log);
     return result;
   }
 
@@ -352,25 +352,25 @@ export class LeaderStream {
     return this.#bySlot.get(followed.slot) === followed;
   }
 
-  #restateLater(followed: Followed): void {
+  #restartSessionLater(followed: Followed): void {
     const { clock } = this.#dependencies;
     followed.backoffMs = Math.min(MAX_BACKOFF_MS, Math.max(MIN_BACKOFF_MS, 2 * followed.backoffMs));
-    followed.retry = clock.after(followed.backoffMs, () => this.#restate(followed));
+    followed.retry = clock.after(followed.backoffMs, () => this.#restartSession(followed));
   }
 
-  #restate(followed: Followed): void {
-    this.#void(followed);
+  #restartSession(followed: Followed): void {
+    this.#resetSession(followed);
     followed.state = "unstated";
-    this.#unstated.add(followed);
+    this.#pending.add(followed);
     this.#wake();
   }
 
   /** Discards the state of the partition's current session and returns its flow control credit. */
-  #void(followed: Followed): void {
+  #resetSession(followed: Followed): void {
     followed.retry?.cancel();
     followed.retry = null;
-    this.#heldLogs.forget(followed.log);
-    this.#consume(followed.underWay.clear());
+    this.#pausedLogs.forget(followed.log);
+    this.#consume(followed.inFlight.clear());
   }
 
   #consume(bytes: number): void {
@@ -394,22 +394,24 @@ export class LeaderStream {
     if (this.#isClosed || this.#link === null || this.#link.peer === null) return;
     if (this.#mayWaitForSyncs()) return;
     const droppedSlots = this.#droppedSlots.splice(0, MAX_ENTRIES);
-    const statements: Statement[] = [];
+    const fetchPositions: FetchPosition[] = [];
     const progress: Progress[] = [];
-    for (const followed of firstOf(this.#unstated)) {
-      statements.push(this.#state(followed));
+    for (const followed of takeFrom(this.#pending)) {
+      fetchPositions.push(this.#openSession(followed));
       // Report initial progress too, so that records already in the log count at once.
-      this.#moved.add(followed);
+      this.#progressed.add(followed);
       const { logStartOffset } = followed.log.position;
       followed.reported = { receivedOffset: -1, safeOffset: -1, logStartOffset, isHeld: false };
     }
-    for (const followed of firstOf(this.#moved)) progress.push(...this.#progressOf(followed));
-    const entryCount = droppedSlots.length + statements.length + progress.length;
+    for (const followed of takeFrom(this.#progressed)) progress.push(...this.#progressOf(followed));
+    const entryCount = droppedSlots.length + fetchPositions.length + progress.length;
     const consumedBytes = this.#consumedBytes;
-    if (this.#droppedSlots.length + this.#unstated.size + this.#moved.size > 0) this.#wake();
+    if (this.#droppedSlots.length + this.#pending.size + this.#progressed.size > 0) this.#wake();
     if (entryCount === 0 && consumedBytes === this.#reportedConsumedBytes) return;
     this.#reportedConsumedBytes = consumedBytes;
-    this.#link.send(encodeFollowerMessage({ droppedSlots, statements, progress, consumedBytes }));
+    this.#link.send(
+      encodeFollowerMessage({ droppedSlots, fetchPositions, progress, consumedBytes }),
+    );
   }
 
   /**
@@ -417,32 +419,32 @@ export class LeaderStream {
    * newly written data: no ack depends on that, and the completed fsync triggers another flush.
    */
   #mayWaitForSyncs(): boolean {
-    if (this.#droppedSlots.length + this.#unstated.size > 0) return false;
-    if (this.#moved.size >= MAX_ENTRIES) return false;
+    if (this.#droppedSlots.length + this.#pending.size > 0) return false;
+    if (this.#progressed.size >= MAX_ENTRIES) return false;
     if (this.#receivedBytes - this.#reportedConsumedBytes >= MIN_CREDIT_BYTES) return false;
     if (this.#consumedBytes > this.#reportedConsumedBytes) return false;
-    for (const { log, reported } of this.#moved) {
-      const isAsTold =
+    for (const { log, reported } of this.#progressed) {
+      const isUnchanged =
         log.safeOffset <= reported.safeOffset &&
         log.position.logStartOffset === reported.logStartOffset &&
-        this.#heldLogs.has(log) === reported.isHeld;
-      if (!isAsTold) return false;
+        this.#pausedLogs.has(log) === reported.isHeld;
+      if (!isUnchanged) return false;
     }
     return true;
   }
 
-  #state(followed: Followed): Statement {
+  #openSession(followed: Followed): FetchPosition {
     const { slot, log } = followed;
     const { topicId, partitionIndex, leaderEpoch } = log;
     this.#lastSession += 1;
     followed.session = this.#lastSession;
     followed.state = "stated";
     const { session } = followed;
-    const directory = this.#numberOf(log.directory);
+    const directory = this.#directoryNumberOf(log.directory);
     return { slot, session, topicId, partitionIndex, leaderEpoch, directory, ...log.position };
   }
 
-  #numberOf(directory: string): number {
+  #directoryNumberOf(directory: string): number {
     const known = this.#directories.indexOf(directory);
     return known >= 0 ? known : this.#directories.push(directory) - 1;
   }
@@ -456,9 +458,9 @@ export class LeaderStream {
     const { slot, session, log, reported } = followed;
     const receivedOffset = Math.max(reported.receivedOffset, log.receivedOffset);
     const safeOffset = Math.max(reported.safeOffset, Math.min(log.safeOffset, receivedOffset));
-    this.#consumedBytes += followed.underWay.takeUpTo(receivedOffset);
+    this.#consumedBytes += followed.inFlight.takeUpTo(receivedOffset);
     const { logStartOffset } = log.position;
-    const isHeld = this.#heldLogs.has(log);
+    const isHeld = this.#pausedLogs.has(log);
     const isNewStart = logStartOffset !== reported.logStartOffset;
     const hasMoved = receivedOffset > reported.receivedOffset || safeOffset > reported.safeOffset;
     followed.reported = { receivedOffset, safeOffset, logStartOffset, isHeld };
@@ -470,7 +472,7 @@ export class LeaderStream {
 }
 
 /** Removes and yields up to MAX_ENTRIES items from the set. */
-function* firstOf<T>(set: Set<T>): Iterable<T> {
+function* takeFrom<T>(set: Set<T>): Iterable<T> {
   let count = 0;
   for (const item of set) {
     if (count === MAX_ENTRIES) return;

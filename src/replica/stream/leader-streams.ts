@@ -15,7 +15,7 @@ export interface LeaderStreamsOptions {
   readonly throttle?: Throttle;
 }
 
-interface Place {
+interface FollowedEntry {
   readonly leaderId: number;
   readonly log: FollowedLog;
 }
@@ -29,8 +29,8 @@ export class LeaderStreams implements Streams {
   readonly #options: LeaderStreamsOptions;
   readonly #streams = new Map<number, LeaderStream>();
   /** The leader and log of each followed partition, keyed by topic id and partition index. */
-  readonly #places = new Map<string, Place>();
-  readonly #settling = new Map<FollowedLog, Promise<unknown>>();
+  readonly #followed = new Map<string, FollowedEntry>();
+  readonly #reconciling = new Map<FollowedLog, Promise<unknown>>();
   readonly #idleTimers = new Map<number, Timer>();
   #isClosed = false;
 
@@ -42,11 +42,11 @@ export class LeaderStreams implements Streams {
   follow(leaderId: number, log: FollowedLog): void {
     if (this.#isClosed) return;
     const key = keyOf(log);
-    const before = this.#places.get(key);
+    const before = this.#followed.get(key);
     if (before !== undefined && (before.leaderId !== leaderId || before.log !== log)) {
       this.unfollow(before.log);
     }
-    this.#places.set(key, { leaderId, log });
+    this.#followed.set(key, { leaderId, log });
     this.#idleTimers.get(leaderId)?.cancel();
     this.#idleTimers.delete(leaderId);
     this.#streamTo(leaderId).follow(log);
@@ -54,10 +54,10 @@ export class LeaderStreams implements Streams {
 
   unfollow(log: FollowedLog): void {
     const key = keyOf(log);
-    const place = this.#places.get(key);
-    if (place?.log !== log) return;
-    this.#places.delete(key);
-    const { leaderId } = place;
+    const entry = this.#followed.get(key);
+    if (entry?.log !== log) return;
+    this.#followed.delete(key);
+    const { leaderId } = entry;
     const stream = this.#streams.get(leaderId);
     stream?.unfollow(log);
     if (stream?.isIdle !== true) return;
@@ -84,7 +84,7 @@ export class LeaderStreams implements Streams {
     for (const stream of this.#streams.values()) stream.close();
     this.#idleTimers.clear();
     this.#streams.clear();
-    this.#places.clear();
+    this.#followed.clear();
   }
 
   #streamTo(leaderId: number): LeaderStream {
@@ -96,7 +96,7 @@ export class LeaderStreams implements Streams {
       hello,
       throttle,
       address: () => addressOf(leaderId),
-      settling: this.#settling,
+      reconciling: this.#reconciling,
     });
     this.#streams.set(leaderId, stream);
     return stream;

@@ -2,13 +2,13 @@ import { uuidFromBytes, uuidToBytes } from "../../base/ids.ts";
 import { errorNamed } from "../../protocol/errors/kafka-error.ts";
 import { ProtobufError, ProtobufReader, ProtobufWriter } from "../../rpc/protobuf.ts";
 import type {
-  FollowerAnswer,
+  SessionEndReason,
   FollowerMessage,
   Frame,
-  LeaderAnswer,
+  SessionEnd,
   LeaderMessage,
   Progress,
-  Statement,
+  FetchPosition,
 } from "./replication-messages.ts";
 
 /** As replication.proto names it. */
@@ -17,7 +17,7 @@ export const REPLICATION_SERVICE = "holdfast.Replication/Replicate";
 export function encodeFollowerMessage(message: FollowerMessage): Buffer {
   const writer = new ProtobufWriter();
   writer.repeatedUint(1, message.droppedSlots);
-  for (const statement of message.statements) {
+  for (const statement of message.fetchPositions) {
     writer.message(2, (to) => writeStatement(to, statement));
   }
   for (const progress of message.progress) writer.message(3, (to) => writeProgress(to, progress));
@@ -30,27 +30,30 @@ export function decodeFollowerMessage(bytes: Buffer): FollowerMessage {
   const reader = new ProtobufReader(bytes);
   return {
     droppedSlots: reader.repeatedUint(1),
-    statements: reader.messages(2).map(readStatement),
+    fetchPositions: reader.messages(2).map(readStatement),
     progress: reader.messages(3).map(readProgress),
     consumedBytes: reader.uint(4),
   };
 }
 
 /** The records are copied once. */
-export function encodeLeaderMessage({ frames, answers }: LeaderMessage): Buffer {
+export function encodeLeaderMessage({ frames, sessionEnds }: LeaderMessage): Buffer {
   const writer = new ProtobufWriter();
   for (const frame of frames) writer.message(1, (to) => writeFrame(to, frame));
-  for (const answer of answers) writer.message(2, (to) => writeAnswer(to, answer));
+  for (const answer of sessionEnds) writer.message(2, (to) => writeAnswer(to, answer));
   return writer.finish();
 }
 
 /** The records are slices of the bytes. Throws ProtobufError. */
 export function decodeLeaderMessage(bytes: Buffer): LeaderMessage {
   const reader = new ProtobufReader(bytes);
-  return { frames: reader.messages(1).map(readFrame), answers: reader.messages(2).map(readAnswer) };
+  return {
+    frames: reader.messages(1).map(readFrame),
+    sessionEnds: reader.messages(2).map(readAnswer),
+  };
 }
 
-function writeStatement(writer: ProtobufWriter, statement: Statement): void {
+function writeStatement(writer: ProtobufWriter, statement: FetchPosition): void {
   writer.uint(1, statement.slot);
   writer.uint(2, statement.session);
   writer.bytes(3, uuidToBytes(statement.topicId));
@@ -62,7 +65,7 @@ function writeStatement(writer: ProtobufWriter, statement: Statement): void {
   writer.uint(9, statement.directory);
 }
 
-function readStatement(reader: ProtobufReader): Statement {
+function readStatement(reader: ProtobufReader): FetchPosition {
   const topicId = reader.bytes(3);
   if (topicId.length !== 16) throw new ProtobufError("a topic id has sixteen bytes");
   return {
@@ -119,7 +122,7 @@ function readFrame(reader: ProtobufReader): Frame {
   };
 }
 
-function writeAnswer(writer: ProtobufWriter, answer: LeaderAnswer): void {
+function writeAnswer(writer: ProtobufWriter, answer: SessionEnd): void {
   writer.uint(1, answer.slot);
   writer.uint(2, answer.session);
   switch (answer.kind) {
@@ -141,11 +144,11 @@ function writeAnswer(writer: ProtobufWriter, answer: LeaderAnswer): void {
   }
 }
 
-function readAnswer(reader: ProtobufReader): LeaderAnswer {
+function readAnswer(reader: ProtobufReader): SessionEnd {
   return { slot: reader.uint(1), session: reader.uint(2), ...readOutcome(reader) };
 }
 
-function readOutcome(reader: ProtobufReader): FollowerAnswer {
+function readOutcome(reader: ProtobufReader): SessionEndReason {
   const diverging = reader.message(3);
   if (diverging !== null) {
     const [epoch, endOffset] = [diverging.optionalUint(1), diverging.optionalUint(2)];

@@ -26,7 +26,7 @@ export interface ReplicaPosition {
  * A follower's request to start, or restart, replicating a partition from a given offset. It opens
  * a session, whose number must exceed all earlier ones on the stream.
  */
-export interface Statement extends ReplicaPosition {
+export interface FetchPosition extends ReplicaPosition {
   /** A number that the follower assigns to the partition, to identify it on this stream. */
   readonly slot: number;
   readonly session: number;
@@ -73,7 +73,7 @@ export interface Progress {
 export interface FollowerMessage {
   /** The slots of partitions that the follower has stopped replicating. */
   readonly droppedSlots: readonly number[];
-  readonly statements: readonly Statement[];
+  readonly fetchPositions: readonly FetchPosition[];
   /** Progress reports. They may refer to sessions that the leader has already ended. */
   readonly progress: readonly Progress[];
   /**
@@ -98,7 +98,7 @@ export interface Frame {
 }
 
 /** The reason the leader ended, or did not start, a replication session. */
-export type FollowerAnswer =
+export type SessionEndReason =
   /**
    * The logs diverge. Carries the leader's largest epoch not above the follower's last epoch, and
    * its end offset; both are -1 if there is none.
@@ -113,7 +113,7 @@ export type FollowerAnswer =
   | { readonly kind: "refused"; readonly error: ErrorName };
 
 /** The leader's notice that a session has ended, and why. */
-export type LeaderAnswer = FollowerAnswer & {
+export type SessionEnd = SessionEndReason & {
   readonly slot: number;
   readonly session: number;
 };
@@ -121,5 +121,5 @@ export type LeaderAnswer = FollowerAnswer & {
 /** A message from leader to follower. The follower applies `frames` before `sessionEnds`. */
 export interface LeaderMessage {
   readonly frames: readonly Frame[];
-  readonly answers: readonly LeaderAnswer[];
+  readonly sessionEnds: readonly SessionEnd[];
 }

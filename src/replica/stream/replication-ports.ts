@@ -1,7 +1,7 @@
 import type { Uuid } from "../../base/ids.ts";
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { LogReadOptions, LogReadResult } from "../../storage/segment/log-config.ts";
-import type { FollowerAnswer, Frame, ReplicaPosition } from "./replication-messages.ts";
+import type { SessionEndReason, Frame, ReplicaPosition } from "./replication-messages.ts";
 
 /** A follower broker, identified by its id and the epoch of its registration. */
 export interface Follower {
@@ -18,7 +18,7 @@ export interface LedPartitionWatcher {
    * Called when there may be more to send: records were written, or the high watermark or log start
    * offset advanced.
    */
-  onNews(): void;
+  onUpdate(): void;
   /**
    * Called when the session ends because the leader resigned, the leader epoch changed, or the log
    * failed. No further calls follow.
@@ -49,7 +49,7 @@ export interface FollowerSession {
    * Reports the follower's progress. Neither end offset decreases within a session. An omitted
    * `logStartOffset` means it is unchanged.
    */
-  noteProgress(receivedOffset: number, safeOffset: number, logStartOffset?: number): void;
+  reportProgress(receivedOffset: number, safeOffset: number, logStartOffset?: number): void;
   /** Ends the session from the stream's side, without calling the watcher's `onEnd`. Idempotent. */
   end(): void;
 }
@@ -62,9 +62,9 @@ export interface LedPartition {
    */
   follow(
     follower: Follower,
-    statement: ReplicaPosition & { readonly leaderEpoch: number },
+    position: ReplicaPosition & { readonly leaderEpoch: number },
     watcher: LedPartitionWatcher,
-  ): FollowerSession | FollowerAnswer;
+  ): FollowerSession | SessionEndReason;
 }
 
 /** Looks up the partitions that this broker leads. */
@@ -95,13 +95,13 @@ export interface FollowedLog {
    *   stream sends a new fetch position when the promise resolves.
    * - "failed": the log has failed. Replication stops until ReplicaManager calls `follow` again.
    */
-  takeIn(frame: Frame): "taken" | "failed" | Promise<void>;
+  appendFrame(frame: Frame): "taken" | "failed" | Promise<void>;
   /**
    * Handles a session that the leader has ended, by truncating or resetting the log if needed.
    * Resolves with when to send a new fetch position: "now", "later" (after a backoff), or "never"
    * (until `follow` is called again, typically after a metadata update).
    */
-  settle(answer: FollowerAnswer): Promise<"now" | "later" | "never">;
+  reconcile(reason: SessionEndReason): Promise<"now" | "later" | "never">;
   /**
    * Sets the single callback for when `receivedOffset` or `safeOffset` may have advanced. Null
    * removes it.

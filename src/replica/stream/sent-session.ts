@@ -1,7 +1,7 @@
 import { must } from "../../base/assert.ts";
 import type { Uuid } from "../../base/ids.ts";
 import type { LogReadResult } from "../../storage/segment/log-config.ts";
-import type { Frame, Progress, Statement } from "./replication-messages.ts";
+import type { Frame, Progress, FetchPosition } from "./replication-messages.ts";
 import type { FollowerSession } from "./replication-ports.ts";
 import { SizesByOffset } from "./sizes-by-offset.ts";
 
@@ -18,7 +18,7 @@ export interface DirectoryShare {
  * The leader's send state for one partition on a follower's stream: what is being read, ready to
  * send, and in flight.
  */
-export class SentSession {
+export class OutboundSession {
   readonly slot: number;
   readonly session: number;
   readonly topicId: Uuid;
@@ -30,7 +30,7 @@ export class SentSession {
    * Size of a batch that was read but dropped for lack of credit, or 0. It shrinks again as smaller
    * batches are sent.
    */
-  batchBytes = 0;
+  deferredBatchBytes = 0;
   /** End offset of the records sent so far, where the next read starts. */
   #sentOffset: number;
   #sentHighWatermark = -1;
@@ -45,10 +45,10 @@ export class SentSession {
   #usedBytes = 0;
   #progress = { receivedOffset: 0, safeOffset: 0 };
   /** Sizes of the frames that have been sent but that the follower has not yet written. */
-  readonly #underWay = new SizesByOffset();
+  readonly #inFlight = new SizesByOffset();
 
   constructor(
-    { slot, session, topicId, partitionIndex, fetchOffset }: Statement,
+    { slot, session, topicId, partitionIndex, fetchOffset }: FetchPosition,
     share: DirectoryShare,
   ) {
     this.share = share;
@@ -59,7 +59,7 @@ export class SentSession {
     this.#sentOffset = fetchOffset;
   }
 
-  get isOver(): boolean {
+  get isEnded(): boolean {
     return this.#session === null;
   }
 
@@ -71,8 +71,8 @@ export class SentSession {
     return this.#sentOffset;
   }
 
-  get underWayBytes(): number {
-    return this.#underWay.totalBytes;
+  get inFlightBytes(): number {
+    return this.#inFlight.totalBytes;
   }
 
   get readyBytes(): number {
@@ -99,7 +99,7 @@ export class SentSession {
     return this.#session !== null && this.#sentOffset < this.#session.highWatermark;
   }
 
-  get hasNewMarks(): boolean {
+  get hasNewWatermarks(): boolean {
     const session = this.#session;
     if (session === null) return false;
     const { highWatermark, logStartOffset } = session;
@@ -112,7 +112,7 @@ export class SentSession {
    * - The ISR has no spare replica. A follower that took over would be stuck at the high watermark
    *   it last received (rule `strict-min-isr`), leaving acknowledged records unreadable.
    */
-  get areMarksUrgent(): boolean {
+  get areWatermarksUrgent(): boolean {
     const { hasSpareReplica, logStartOffset } = must(this.#session, "it is not over");
     return !hasSpareReplica || logStartOffset !== this.#sentLogStartOffset;
   }
@@ -129,13 +129,13 @@ export class SentSession {
     this.#session?.end();
     this.#session = null;
     this.#ready = null;
-    this.#account();
+    this.#updateShare();
     return ready;
   }
 
-  noteReading(maxBytes: number): void {
+  reserveForRead(maxBytes: number): void {
     this.#readingBytes = maxBytes;
-    this.#account();
+    this.#updateShare();
   }
 
   read(maxBytes: number): Promise<LogReadResult> {
@@ -147,7 +147,7 @@ export class SentSession {
   /** Stores the result of a read. No further read starts until it has been sent. */
   setReady(result: LogReadResult): void {
     this.#ready = result;
-    this.#account();
+    this.#updateShare();
   }
 
   /**
@@ -158,13 +158,13 @@ export class SentSession {
     const { records, nextOffset, release } = must(this.#ready, "something has been read");
     this.#ready = null;
     this.#sentOffset = nextOffset;
-    this.#underWay.add(nextOffset, records.length);
-    this.batchBytes = Math.min(this.batchBytes, records.length);
+    this.#inFlight.add(nextOffset, records.length);
+    this.deferredBatchBytes = Math.min(this.deferredBatchBytes, records.length);
     return { frame: this.#frame(records), release };
   }
 
   /** Returns a frame without records and counts the current watermarks as sent. */
-  takeMarks(): Frame {
+  takeWatermarks(): Frame {
     return this.#frame(NO_RECORDS);
   }
 
@@ -172,7 +172,7 @@ export class SentSession {
    * Applies a progress report from the follower. Returns null, or a description of a protocol
    * violation.
    */
-  noteProgress({
+  applyProgress({
     receivedOffset,
     safeOffset,
     logStartOffset,
@@ -186,9 +186,9 @@ export class SentSession {
     }
     this.#progress = { receivedOffset, safeOffset };
     this.isHeld = isHeld;
-    this.#underWay.takeUpTo(receivedOffset);
-    this.#account();
-    this.#session?.noteProgress(receivedOffset, safeOffset, logStartOffset);
+    this.#inFlight.takeUpTo(receivedOffset);
+    this.#updateShare();
+    this.#session?.reportProgress(receivedOffset, safeOffset, logStartOffset);
     return null;
   }
 
@@ -197,8 +197,8 @@ export class SentSession {
     return { logStartOffset, logEndOffset };
   }
 
-  #account(): void {
-    const usedBytes = this.isOver ? 0 : this.#readingBytes + this.readyBytes + this.underWayBytes;
+  #updateShare(): void {
+    const usedBytes = this.isEnded ? 0 : this.#readingBytes + this.readyBytes + this.inFlightBytes;
     this.share.usedBytes += usedBytes - this.#usedBytes;
     this.#usedBytes = usedBytes;
   }

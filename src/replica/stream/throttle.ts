@@ -32,7 +32,7 @@ export class Throttle {
   }
 
   /** Records bytes transferred to a replica that is catching up, if its partition is throttled. */
-  note(partition: ThrottledPartition, byteCount: number): void {
+  record(partition: ThrottledPartition, byteCount: number): void {
     if (this.#isThrottled(partition)) this.#limit.take(byteCount);
   }
 

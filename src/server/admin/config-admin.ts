@@ -12,15 +12,19 @@ import type {
   AlterConfigsResponse,
 } from "../../protocol/messages/33-alter-configs.ts";
 import type { IncrementalAlterConfigsRequest } from "../../protocol/messages/44-incremental-alter-configs.ts";
-import { brokerChangeProblem } from "./config-broker-changes.ts";
-import { describeConfigs, describedState, refusals } from "./config-describe.ts";
+import { validateBrokerConfigChange } from "./config-broker-changes.ts";
+import { describeConfigs, describedState, resourceLimiter } from "./config-describe.ts";
 import { specOf } from "../config/keys.ts";
-import type { BrokerSettings } from "../config/layers.ts";
-import { alterLoggers, nodeIdProblem } from "./config-loggers.ts";
+import type { LayeredConfig } from "../config/layers.ts";
+import { alterLoggers, checkNodeId } from "./config-loggers.ts";
 import { describeDurability, durabilityOf } from "../config/durability.ts";
 import type { LogLevels } from "../../base/log-levels.ts";
-import { changed, type ConfigChange, operationOf } from "../controller/config-operations.ts";
-import { type ItemError, itemError } from "../controller/controller.ts";
+import {
+  applyConfigChange,
+  type ConfigChange,
+  operationOf,
+} from "../controller/config-operations.ts";
+import { type ApiError, apiError } from "../controller/controller.ts";
 import { ALTER_CONFIGS, INCREMENTAL_ALTER_CONFIGS } from "../controller/commands.ts";
 import {
   BROKER_LOGGER_RESOURCE,
@@ -40,7 +44,7 @@ export interface ConfigAdminDependencies {
   /**
    * Returns this broker's config, including the dynamic overrides in the current metadata image.
    */
-  readonly settings: () => BrokerSettings;
+  readonly settings: () => LayeredConfig;
   readonly topicConfigs: TopicConfigs;
   readonly clock: Pick<Clock, "nowMs" | "afterPoll">;
   /** The process's log levels, or null if clients cannot change them (an embedded broker). */
@@ -57,7 +61,7 @@ type Alteration = AlterConfigsResponse["responses"][number];
  * rejected, or it is a logger change, which is local), or it must be forwarded to the controller.
  */
 type Prepared =
-  | { readonly kind: "answered"; readonly error: ItemError | null }
+  | { readonly kind: "answered"; readonly error: ApiError | null }
   | { readonly kind: "passed" };
 
 /**
@@ -101,9 +105,9 @@ export class ConfigAdmin {
       logLevels,
       nodeId: this.#nodeId,
       settings: settings(),
-      topicConfigs: topicConfigs.under(image),
+      topicConfigs: topicConfigs.forImage(image),
     });
-    const refuse = refusals(request.resources);
+    const refuse = resourceLimiter(request.resources);
     const results = [];
     const slice = new TimeSlice(clock);
     for (const [index, resource] of request.resources.entries()) {
@@ -142,25 +146,25 @@ export class ConfigAdmin {
       commit,
     }: {
       readonly prepare: (resource: R) => Prepared;
-      readonly commit: (metadata: Metadata, passed: R[]) => Promise<AlterConfigsResponse>;
+      readonly commit: (metadata: Metadata, forwarded: R[]) => Promise<AlterConfigsResponse>;
     },
   ): Promise<Alteration[]> {
-    const repeated = repeatedResources(resources);
+    const duplicates = duplicateResources(resources);
     const prepared = resources.map((resource): Prepared => {
-      if (repeated.has(keyOf(resource))) {
-        return refused("Each resource must appear at most once.");
+      if (duplicates.has(keyOf(resource))) {
+        return rejected("Each resource must appear at most once.");
       }
-      return commonProblem(resource) ?? prepare(resource);
+      return checkDuplicateKeys(resource) ?? prepare(resource);
     });
-    const passed = resources.filter((_resource, index) => prepared[index]?.kind === "passed");
-    const committed = passed.length === 0 ? [] : await this.#commit(passed, commit);
+    const forwarded = resources.filter((_resource, index) => prepared[index]?.kind === "passed");
+    const committed = forwarded.length === 0 ? [] : await this.#commit(forwarded, commit);
     if (!validateOnly) {
-      this.#say(passed.filter((_resource, index) => committed[index]?.errorCode === 0));
+      this.#logChanges(forwarded.filter((_resource, index) => committed[index]?.errorCode === 0));
     }
-    const answers = committed.values();
+    const results = committed.values();
     return resources.map(({ resourceType, resourceName }, index) => {
       const item = prepared[index];
-      if (item?.kind !== "answered") return must(answers.next().value, "each has its answer");
+      if (item?.kind !== "answered") return must(results.next().value, "each has its answer");
       return {
         resourceType,
         resourceName,
@@ -200,48 +204,52 @@ export class ConfigAdmin {
     const operations = [];
     for (const { name, configOperation, value } of configs) {
       const operation = operationOf(configOperation);
-      if (operation === null) return refused(`Unknown operations type ${configOperation}`);
+      if (operation === null) return rejected(`Unknown operations type ${configOperation}`);
       operations.push({ name, operation, value: value ?? "" });
     }
-    return this.#passed(resource, { kind: "incremental", operations });
+    return this.#validateForForwarding(resource, { kind: "incremental", operations });
   }
 
   #prepareLegacy(resource: LegacyResource): Prepared {
     const missing = resource.configs.filter(({ value }) => value === null);
     if (missing.length > 0) return nullValues(missing);
     const values = new Map(resource.configs.map(({ name, value }) => [name, value ?? ""]));
-    return this.#passed(resource, { kind: "replace", values });
+    return this.#validateForForwarding(resource, { kind: "replace", values });
   }
 
   /**
    * Decides whether a change is forwarded to the controller. As in Kafka, the broker validates
    * broker configs itself first.
    */
-  #passed(
+  #validateForForwarding(
     { resourceType, resourceName }: Pick<LegacyResource, "resourceType" | "resourceName">,
     change: ConfigChange,
   ): Prepared {
     if (!PERSISTENT_RESOURCES.has(resourceType)) {
-      return refused(`Unknown resource type ${resourceType}`);
+      return rejected(`Unknown resource type ${resourceType}`);
     }
     if (resourceType !== BROKER_RESOURCE) return { kind: "passed" };
     if (resourceName !== "") {
-      const problem = nodeIdProblem(resourceName, this.#nodeId, "broker id, expected");
-      if (problem !== null) return refused(problem);
+      const problem = checkNodeId(resourceName, this.#nodeId, "broker id, expected");
+      if (problem !== null) return rejected(problem);
     }
     const current = configOf(this.#dependencies.metadata.image, resourceType, resourceName);
-    const next = changed(current, change, brokerListDefault);
+    const next = applyConfigChange(current, change, brokerListDefault);
     if (next.kind === "refused") return { kind: "answered", error: next.error };
     const isCluster = resourceName === "";
-    const problem = brokerChangeProblem(this.#dependencies.settings(), next.configs, isCluster);
-    return problem === null ? { kind: "passed" } : refused(problem);
+    const problem = validateBrokerConfigChange(
+      this.#dependencies.settings(),
+      next.configs,
+      isCluster,
+    );
+    return problem === null ? { kind: "passed" } : rejected(problem);
   }
 
   /**
    * Logs committed changes, and warns about keys that have no effect in Holdfast, because the
    * response has no field for warnings.
    */
-  #say(resources: readonly (LegacyResource | IncrementalResource)[]): void {
+  #logChanges(resources: readonly (LegacyResource | IncrementalResource)[]): void {
     const { logger } = this.#dependencies;
     for (const { resourceType, resourceName, configs } of resources) {
       const keys = configs.map(({ name }) => name);
@@ -266,26 +274,26 @@ function keyOf({ resourceType, resourceName }: LegacyResource | IncrementalResou
   return `${resourceType}:${resourceName}`;
 }
 
-function repeatedResources(
+function duplicateResources(
   resources: readonly (LegacyResource | IncrementalResource)[],
 ): ReadonlySet<string> {
   const seen = new Set<string>();
-  const repeated = new Set<string>();
-  for (const key of resources.map(keyOf)) (seen.has(key) ? repeated : seen).add(key);
-  return repeated;
+  const duplicates = new Set<string>();
+  for (const key of resources.map(keyOf)) (seen.has(key) ? duplicates : seen).add(key);
+  return duplicates;
 }
 
-function commonProblem({ configs }: LegacyResource | IncrementalResource): Prepared | null {
+function checkDuplicateKeys({ configs }: LegacyResource | IncrementalResource): Prepared | null {
   const names = configs.map(({ name }) => name);
   return new Set(names).size === names.length
     ? null
-    : refused("Error due to duplicate config keys");
+    : rejected("Error due to duplicate config keys");
 }
 
 function nullValues(missing: readonly { readonly name: string }[]): Prepared {
-  return refused(`Null value not supported for : ${missing.map(({ name }) => name).join(", ")}`);
+  return rejected(`Null value not supported for : ${missing.map(({ name }) => name).join(", ")}`);
 }
 
-function refused(message: string): Prepared {
-  return { kind: "answered", error: itemError("INVALID_REQUEST", message) };
+function rejected(message: string): Prepared {
+  return { kind: "answered", error: apiError("INVALID_REQUEST", message) };
 }

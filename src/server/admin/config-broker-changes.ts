@@ -1,14 +1,14 @@
 import { parseIpOverrides } from "../config/connection-limits.ts";
 import { ConfigError } from "../config/error.ts";
 import { specOf } from "../config/keys.ts";
-import { isRefusedKey } from "../config/unsupported-keys.ts";
-import type { BrokerSettings, Layer } from "../config/layers.ts";
+import { isUnsupportedKey } from "../config/unsupported-keys.ts";
+import type { LayeredConfig, ConfigLayer } from "../config/layers.ts";
 import { nearestKey } from "../config/notices.ts";
 import { ConfigValueError } from "../config/types.ts";
 
 /** Matches a listener-scoped key and captures the name after the prefix. */
 const LISTENER_KEY = /^listener\.name\.[^.]*\.(.*)$/;
-const OF_ALL_LISTENERS: ReadonlySet<string> = new Set([
+const CLUSTER_WIDE_LISTENER_KEYS: ReadonlySet<string> = new Set([
   "max.connections",
   "max.connection.creation.rate",
   "num.network.threads",
@@ -22,7 +22,7 @@ const THREAD_KEYS = [
   "num.replica.fetchers",
 ] as const;
 const IP_OVERRIDES = "max.connections.per.ip.overrides";
-const LISTENER_SETTINGS = ["listeners", "listener.security.protocol.map"] as const;
+const STATIC_LISTENER_KEYS = ["listeners", "listener.security.protocol.map"] as const;
 
 /**
  * Validates a dynamic config change for this broker, or for the cluster-wide default if
@@ -31,22 +31,22 @@ const LISTENER_SETTINGS = ["listeners", "listener.security.protocol.map"] as con
  * The order of the checks and their messages follow Kafka's DynamicBrokerConfig, except for
  * features that Holdfast does not support.
  */
-export function brokerChangeProblem(
-  settings: BrokerSettings,
-  next: Layer,
+export function validateBrokerConfigChange(
+  settings: LayeredConfig,
+  next: ConfigLayer,
   isCluster: boolean,
 ): string | null {
   return (
-    keyProblem(next) ??
-    valueProblem(next) ??
-    (isCluster ? clusterProblem(next) : null) ??
-    supportProblem(settings, next) ??
-    contradiction(settings, next) ??
-    threadProblem(settings, next)
+    checkKeysAreDynamic(next) ??
+    checkValues(next) ??
+    (isCluster ? checkKeysAreClusterWide(next) : null) ??
+    checkKeysAreSupported(settings, next) ??
+    checkCrossKeyConstraints(settings, next) ??
+    checkThreadCounts(settings, next)
   );
 }
 
-function keyProblem(next: Layer): string | null {
+function checkKeysAreDynamic(next: ConfigLayer): string | null {
   const keys = [...next.keys()].sort();
   const readOnly = keys.filter((key) => specOf(key)?.updateMode === "read-only");
   if (readOnly.length > 0) {
@@ -60,7 +60,7 @@ function keyProblem(next: Layer): string | null {
   );
 }
 
-function valueProblem(next: Layer): string | null {
+function checkValues(next: ConfigLayer): string | null {
   for (const [key, text] of next) {
     const name = LISTENER_KEY.exec(key)?.[1] ?? key;
     try {
@@ -75,10 +75,10 @@ function valueProblem(next: Layer): string | null {
   return null;
 }
 
-function clusterProblem(next: Layer): string | null {
+function checkKeysAreClusterWide(next: ConfigLayer): string | null {
   const keys = [...next.keys()].filter((key) => {
-    const ofListener = LISTENER_KEY.exec(key)?.[1];
-    if (ofListener !== undefined) return !OF_ALL_LISTENERS.has(ofListener);
+    const listenerKey = LISTENER_KEY.exec(key)?.[1];
+    if (listenerKey !== undefined) return !CLUSTER_WIDE_LISTENER_KEYS.has(listenerKey);
     return specOf(key)?.updateMode === "per-broker";
   });
   if (keys.length === 0) return null;
@@ -92,18 +92,18 @@ function clusterProblem(next: Layer): string | null {
  * Rejects changes that Kafka would apply but Holdfast cannot. Accepting them would silently ignore
  * them.
  */
-function supportProblem(settings: BrokerSettings, next: Layer): string | null {
+function checkKeysAreSupported(settings: LayeredConfig, next: ConfigLayer): string | null {
   for (const [key, text] of next) {
     const spec = specOf(key);
-    if (isRefusedKey(key) && !["", "false", "0", spec?.defaultText].includes(text.trim())) {
+    if (isUnsupportedKey(key) && !["", "false", "0", spec?.defaultText].includes(text.trim())) {
       return `${key} is not supported by this broker`;
     }
-    if (spec === undefined && !isRefusedKey(key)) {
+    if (spec === undefined && !isUnsupportedKey(key)) {
       const nearest = nearestKey(key);
       return `Unknown broker config name: ${key}${nearest === null ? "" : `; did you mean ${nearest}?`}`;
     }
   }
-  const moved = LISTENER_SETTINGS.find(
+  const moved = STATIC_LISTENER_KEYS.find(
     (key) => next.has(key) && next.get(key) !== settings.text(key),
   );
   if (moved === undefined) return null;
@@ -111,7 +111,7 @@ function supportProblem(settings: BrokerSettings, next: Layer): string | null {
 }
 
 /** Checks constraints that involve several keys, with Kafka's messages. */
-function contradiction(settings: BrokerSettings, next: Layer): string | null {
+function checkCrossKeyConstraints(settings: LayeredConfig, next: ConfigLayer): string | null {
   const numberOf = (key: string): number => Number(next.get(key) ?? settings.text(key) ?? NaN);
   const required = (isMet: boolean, message: string): string | null =>
     isMet ? null : `requirement failed: ${message}`;
@@ -139,16 +139,16 @@ function contradiction(settings: BrokerSettings, next: Layer): string | null {
   );
 }
 
-function threadProblem(settings: BrokerSettings, next: Layer): string | null {
+function checkThreadCounts(settings: LayeredConfig, next: ConfigLayer): string | null {
   for (const key of THREAD_KEYS) {
     const wanted = Number(next.get(key) ?? NaN);
     const current = Number(settings.text(key));
-    const refusal = `Dynamic thread count update validation failed for ${key}=${wanted}, value should`;
+    const prefix = `Dynamic thread count update validation failed for ${key}=${wanted}, value should`;
     if (wanted < Math.floor(current / 2)) {
-      return `${refusal} be at least half the current value ${current}`;
+      return `${prefix} be at least half the current value ${current}`;
     }
     if (wanted > current * 2) {
-      return `${refusal} not be greater than double the current value ${current}`;
+      return `${prefix} not be greater than double the current value ${current}`;
     }
   }
   return null;

@@ -5,7 +5,7 @@ import type {
   DescribeConfigsResponse,
 } from "../../protocol/messages/32-describe-configs.ts";
 import { allKeys, specOf } from "../config/keys.ts";
-import { type BrokerSettings, CONFIG_SOURCES, type Synonym } from "../config/layers.ts";
+import { type LayeredConfig, CONFIG_SOURCES, type Synonym } from "../config/layers.ts";
 import type { ConfigKind, ConfigType } from "../config/types.ts";
 import type { LogLevels } from "../../base/log-levels.ts";
 import { CLIENT_METRICS_CONFIGS } from "../controller/client-metrics.ts";
@@ -22,14 +22,14 @@ import {
 } from "../metadata/image.ts";
 import { TOPIC_CONFIG_KEYS, TOPIC_CONFIGS } from "../config/topic-config-keys.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
-import { topicNameProblem } from "../metadata/topic-names.ts";
+import { validateTopicName } from "../metadata/topic-names.ts";
 
 /** The snapshot of state from which one DescribeConfigs request is served. */
 export interface DescribedState {
   readonly image: MetadataImage;
   readonly nodeId: number;
   /** This broker's config, consistent with `image`. */
-  readonly settings: BrokerSettings;
+  readonly settings: LayeredConfig;
   /** The config of a topic without overrides, keyed by topic config name. */
   readonly inherited: ReadonlyMap<string, string>;
   readonly logLevels: LogLevels | null;
@@ -48,7 +48,7 @@ type Result = DescribeConfigsResponse["results"][number];
 type Resource = DescribeConfigsRequest["resources"][number];
 
 /** One config entry, with the fields of all DescribeConfigs response versions. */
-export interface Entry {
+export interface ConfigEntry {
   readonly name: string;
   readonly value: string | null;
   readonly source: number;
@@ -69,7 +69,7 @@ const GROUP_CONFIG = 8;
  * Max non-topic resources per request. Any group or subscription name has a config, whether or not
  * it exists, so nothing else bounds the response.
  */
-const MAX_BESIDES_TOPICS = 1000;
+const MAX_NON_TOPIC_RESOURCES = 1000;
 
 /** Kafka's ConfigType ids. */
 const KIND_IDS: Readonly<Record<ConfigKind, number>> = {
@@ -91,16 +91,16 @@ export function describeConfigs(
   options: { readonly includeSynonyms: boolean; readonly includeDocumentation: boolean },
 ): Result {
   const { resourceType, resourceName, configurationKeys } = resource;
-  const answer = entriesOf(state, resourceType, resourceName);
-  if (answer.kind === "refused") return refusedResult(resource, answer);
+  const lookup = entriesOf(state, resourceType, resourceName);
+  if (lookup.kind === "refused") return errorResult(resource, lookup);
   const wanted = new Set(configurationKeys);
-  const isWanted = ({ name }: Entry): boolean => wanted.size === 0 || wanted.has(name);
+  const isWanted = ({ name }: ConfigEntry): boolean => wanted.size === 0 || wanted.has(name);
   return {
     resourceType,
     resourceName,
     errorCode: 0,
     errorMessage: "",
-    configs: answer.entries.filter(isWanted).map((entry) => ({
+    configs: lookup.entries.filter(isWanted).map((entry) => ({
       name: entry.name,
       value: entry.value,
       readOnly: entry.isReadOnly,
@@ -113,24 +113,24 @@ export function describeConfigs(
   };
 }
 
-interface Refusal {
+interface Rejection {
   readonly kind: "refused";
   readonly name: ErrorName;
   readonly message: string;
 }
 
-type Found = Refusal | { readonly kind: "found"; readonly entries: readonly Entry[] };
+type Found = Rejection | { readonly kind: "found"; readonly entries: readonly ConfigEntry[] };
 
-function found(entries: readonly Entry[]): Found {
+function found(entries: readonly ConfigEntry[]): Found {
   return { kind: "found", entries };
 }
 
-function refusedResult({ resourceType, resourceName }: Resource, refusal: Refusal): Result {
+function errorResult({ resourceType, resourceName }: Resource, rejection: Rejection): Result {
   return {
     resourceType,
     resourceName,
-    errorCode: errorCode(refusal.name),
-    errorMessage: refusal.message,
+    errorCode: errorCode(rejection.name),
+    errorMessage: rejection.message,
     configs: [],
   };
 }
@@ -142,26 +142,26 @@ function refusedResult({ resourceType, resourceName }: Resource, refusal: Refusa
  * A result is far larger than the name that requests it. These checks bound the response by the
  * size of the cluster, not by what a client sends.
  */
-export function refusals(
+export function resourceLimiter(
   resources: readonly Resource[],
 ): (resource: Resource, index: number) => Result | null {
   const first = new Map<string, number>();
   const keyOf = ({ resourceType, resourceName }: Resource): string =>
     `${resourceType}:${resourceName}`;
-  let besidesTopics = 0;
+  let nonTopicCount = 0;
   for (const [index, resource] of resources.entries()) {
     if (!first.has(keyOf(resource))) first.set(keyOf(resource), index);
   }
   return (resource, index) => {
     const isTopic = resource.resourceType === TOPIC_RESOURCE;
-    if (!isTopic) besidesTopics += 1;
-    if (!isTopic && besidesTopics > MAX_BESIDES_TOPICS) {
-      const message = `At most ${MAX_BESIDES_TOPICS} resources besides topics in one request.`;
-      return refusedResult(resource, invalidRequest(message));
+    if (!isTopic) nonTopicCount += 1;
+    if (!isTopic && nonTopicCount > MAX_NON_TOPIC_RESOURCES) {
+      const message = `At most ${MAX_NON_TOPIC_RESOURCES} resources besides topics in one request.`;
+      return errorResult(resource, invalidRequest(message));
     }
     return first.get(keyOf(resource)) === index
       ? null
-      : refusedResult(resource, invalidRequest("Each resource must appear at most once."));
+      : errorResult(resource, invalidRequest("Each resource must appear at most once."));
   };
 }
 
@@ -172,11 +172,11 @@ function entriesOf(state: DescribedState, resourceType: number, name: string): F
     case BROKER_RESOURCE:
       if (name === "") return found(clusterEntries(state.settings));
       return (
-        brokerRefusal(state, name, " or empty string,") ?? found(brokerEntries(state.settings))
+        checkBrokerId(state, name, " or empty string,") ?? found(brokerEntries(state.settings))
       );
     case BROKER_LOGGER_RESOURCE:
       if (name === "") return invalidRequest("Broker id must not be empty");
-      return brokerRefusal(state, name, "") ?? found(loggerEntries(state.logLevels));
+      return checkBrokerId(state, name, "") ?? found(loggerEntries(state.logLevels));
     case CLIENT_METRICS_RESOURCE:
       if (name === "") return invalidRequest("Client metrics subscription name must not be empty");
       return found(clientMetricsEntries(state, name));
@@ -188,12 +188,12 @@ function entriesOf(state: DescribedState, resourceType: number, name: string): F
   }
 }
 
-function invalidRequest(message: string): Refusal {
+function invalidRequest(message: string): Rejection {
   return { kind: "refused", name: "INVALID_REQUEST", message };
 }
 
 /** Rejects a broker resource that names another node: a broker can only describe itself. */
-function brokerRefusal({ nodeId }: DescribedState, name: string, or: string): Refusal | null {
+function checkBrokerId({ nodeId }: DescribedState, name: string, or: string): Rejection | null {
   if (!/^[+-]?\d+$/.test(name)) {
     return invalidRequest(`Broker id must be an integer, but it is: ${name}`);
   }
@@ -202,7 +202,7 @@ function brokerRefusal({ nodeId }: DescribedState, name: string, or: string): Re
 }
 
 function topicEntries({ image, settings, inherited }: DescribedState, topic: string): Found {
-  const problem = topicNameProblem(topic);
+  const problem = validateTopicName(topic);
   if (problem !== null) {
     return { kind: "refused", name: "INVALID_TOPIC_EXCEPTION", message: problem };
   }
@@ -226,7 +226,7 @@ function topicEntries({ image, settings, inherited }: DescribedState, topic: str
   return found(entries);
 }
 
-function groupEntries({ image, settings }: DescribedState, group: string): readonly Entry[] {
+function groupEntries({ image, settings }: DescribedState, group: string): readonly ConfigEntry[] {
   const overrides = configOf(image, GROUP_RESOURCE, group);
   return Object.entries(GROUP_CONFIGS).map(([name, { type, defaultText, doc }]) => {
     const brokerKey = brokerKeyOf(name);
@@ -245,7 +245,7 @@ function groupEntries({ image, settings }: DescribedState, group: string): reado
   });
 }
 
-function clientMetricsEntries({ image }: DescribedState, name: string): readonly Entry[] {
+function clientMetricsEntries({ image }: DescribedState, name: string): readonly ConfigEntry[] {
   const overrides = configOf(image, CLIENT_METRICS_RESOURCE, name);
   return Object.entries(CLIENT_METRICS_CONFIGS).map(([key, { type, defaultText, doc }]) =>
     entry({
@@ -270,7 +270,7 @@ function entry(about: {
   readonly own: { readonly text: string | undefined; readonly source: number };
   readonly inherited: string | null;
   readonly synonyms: readonly Synonym[];
-}): Entry {
+}): ConfigEntry {
   const { name, type, own, doc } = about;
   const value = own.text === undefined ? null : type.format(type.parse(name, own.text));
   const synonyms =
@@ -287,24 +287,28 @@ function entry(about: {
   };
 }
 
-function brokerEntries(settings: BrokerSettings): readonly Entry[] {
-  const told = [...allKeys()].flatMap(([key, { isInternal }]) => (isInternal ? [] : [key]));
-  return [...new Set([...told, ...settings.given.keys()])].map((key) =>
+function brokerEntries(settings: LayeredConfig): readonly ConfigEntry[] {
+  const publicKeys = [...allKeys()].flatMap(([key, { isInternal }]) => (isInternal ? [] : [key]));
+  return [...new Set([...publicKeys, ...settings.given.keys()])].map((key) =>
     brokerEntry(key, settings.formatted(key), settings.synonyms(key)),
   );
 }
 
 /** Lists the cluster-wide dynamic defaults, with their values exactly as they were set. */
-function clusterEntries(settings: BrokerSettings): readonly Entry[] {
+function clusterEntries(settings: LayeredConfig): readonly ConfigEntry[] {
   return [...settings.dynamic.cluster].map(([key, value]) => {
-    const ofCluster = settings
+    const clusterSynonyms = settings
       .synonyms(key)
       .filter(({ source }) => source === CONFIG_SOURCES.dynamicDefault);
-    return brokerEntry(key, value, ofCluster);
+    return brokerEntry(key, value, clusterSynonyms);
   });
 }
 
-function brokerEntry(name: string, value: string | null, synonyms: readonly Synonym[]): Entry {
+function brokerEntry(
+  name: string,
+  value: string | null,
+  synonyms: readonly Synonym[],
+): ConfigEntry {
   const spec = specOf(name);
   // An unknown key may hold a secret, so treat it as sensitive.
   const isSensitive = spec === undefined || spec.type.kind === "password";
@@ -320,7 +324,7 @@ function brokerEntry(name: string, value: string | null, synonyms: readonly Syno
   };
 }
 
-function loggerEntries(logLevels: LogLevels | null): readonly Entry[] {
+function loggerEntries(logLevels: LogLevels | null): readonly ConfigEntry[] {
   return [...(logLevels?.all() ?? [])].map(([name, value]) => ({
     name,
     value,

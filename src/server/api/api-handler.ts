@@ -36,7 +36,7 @@ export const NO_RESPONSE: unique symbol = Symbol("no response");
 export const CLOSE_CONNECTION: unique symbol = Symbol("close connection");
 
 /** What a handler function returns: a response body, or one of the two special results. */
-export type HandlerAnswer<Res extends Message> =
+export type HandlerResult<Res extends Message> =
   | Encodable<Res>
   | typeof NO_RESPONSE
   | typeof CLOSE_CONNECTION;
@@ -74,7 +74,7 @@ export interface TypedApiHandler<Req extends Message, Res extends Message> exten
   handle(
     request: Infer<Req>,
     context: RequestContext,
-  ): HandlerAnswer<Res> | Promise<HandlerAnswer<Res>>;
+  ): HandlerResult<Res> | Promise<HandlerResult<Res>>;
 }
 
 /** The API versions a handler supports, if fewer than the schema defines. */
@@ -109,13 +109,13 @@ export function handlerFor<Req extends Message, Res extends Message>(
     handle,
     respond(frame, bodyOffset, context) {
       const request = codecFor(api.request, context.apiVersion).decodePrefix(frame, bodyOffset);
-      const answer = handle(request, context);
-      const reply = (value: HandlerAnswer<Res>): Reply => {
+      const result = handle(request, context);
+      const reply = (value: HandlerResult<Res>): Reply => {
         if (typeof value === "symbol") return value;
         errorCodes(value, count);
         return encodeResponseFrame(api, context.apiVersion, context.correlationId, value);
       };
-      return answer instanceof Promise ? answer.then(reply) : reply(answer);
+      return result instanceof Promise ? result.then(reply) : reply(result);
     },
   };
 }

@@ -1,5 +1,5 @@
 /** Kafka's value for an authorized-operations field that the client did not request. */
-export const NOT_ASKED = -(2 ** 31);
+export const AUTHORIZED_OPERATIONS_OMITTED = -(2 ** 31);
 
 /**
  * AclOperation bit set of every topic operation: read, write, create, delete, alter, describe,

@@ -14,15 +14,15 @@ import {
   type Reply,
   type RequestContext,
 } from "./api-handler.ts";
-import type { ConnectionInfo, Outcome, RequestHooks } from "../network/connection.ts";
-import { QuietLogger } from "../../base/quiet-logger.ts";
+import type { ConnectionInfo, RequestOutcome, RequestHooks } from "../network/connection.ts";
+import { RateLimitedLogger } from "../../base/quiet-logger.ts";
 import { RequestStats } from "./request-stats.ts";
 
-const NOTHING: Outcome = { kind: "none" };
-const CLOSE: Outcome = { kind: "close" };
+const NOTHING: RequestOutcome = { kind: "none" };
+const CLOSE: RequestOutcome = { kind: "close" };
 
 /** An API's handler together with its request metrics. */
-export interface Served {
+export interface ServedApi {
   readonly handler: ApiHandler;
   readonly stats: RequestStats;
 }
@@ -34,10 +34,10 @@ export interface Served {
  * unsupported or hits a bug closes its connection and is logged; nothing else is affected.
  */
 export class Dispatcher {
-  readonly #handlers: ReadonlyMap<number, Served>;
+  readonly #handlers: ReadonlyMap<number, ServedApi>;
   readonly #clock: Pick<Clock, "nowMs">;
   readonly #logger: Logger;
-  readonly #quietLogger: QuietLogger;
+  readonly #quietLogger: RateLimitedLogger;
 
   constructor(
     handlers: readonly ApiHandler[],
@@ -51,11 +51,11 @@ export class Dispatcher {
     );
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger;
-    this.#quietLogger = new QuietLogger(dependencies);
+    this.#quietLogger = new RateLimitedLogger(dependencies);
   }
 
   /** The supported APIs and their request metrics. */
-  get served(): Iterable<Served> {
+  get served(): Iterable<ServedApi> {
     return this.#handlers.values();
   }
 
@@ -64,25 +64,27 @@ export class Dispatcher {
     frame: Buffer,
     connection: ConnectionInfo,
     hooks: RequestHooks,
-  ): Outcome | Promise<Outcome> {
+  ): RequestOutcome | Promise<RequestOutcome> {
     let header: DecodedRequestHeader | null = null;
     try {
       header = decodeRequestHeader(frame);
       const startMs = this.#clock.nowMs();
-      const answer = this.#answer(frame, header, connection, hooks);
+      const result = this.#route(frame, header, connection, hooks);
       const decoded = header;
-      const finish = (reply: Reply): Outcome => {
-        this.#finished(decoded, startMs);
+      const finish = (reply: Reply): RequestOutcome => {
+        this.#recordLatency(decoded, startMs);
         return outcomeOf(reply);
       };
-      if (!(answer instanceof Promise)) return finish(answer);
-      return answer.then(finish, (error: unknown) => this.#refuse(error, connection, decoded));
+      if (!(result instanceof Promise)) return finish(result);
+      return result.then(finish, (error: unknown) =>
+        this.#closeOnError(error, connection, decoded),
+      );
     } catch (error) {
-      return this.#refuse(error, connection, header);
+      return this.#closeOnError(error, connection, header);
     }
   }
 
-  #answer(
+  #route(
     frame: Buffer,
     header: DecodedRequestHeader,
     connection: ConnectionInfo,
@@ -101,32 +103,32 @@ export class Dispatcher {
         `${handler.api.name} version ${apiVersion} is not served`,
       );
     }
-    stats.began(apiVersion);
+    stats.countRequest(apiVersion);
     return handler.respond(frame, header.bodyOffset, contextOf(header, connection, hooks));
   }
 
-  #finished({ apiKey }: DecodedRequestHeader, startMs: number): void {
+  #recordLatency({ apiKey }: DecodedRequestHeader, startMs: number): void {
     const nowMs = this.#clock.nowMs();
     this.#handlers.get(apiKey)?.stats.times.record(nowMs - startMs, nowMs);
   }
 
-  #refuse(
+  #closeOnError(
     error: unknown,
     { connectionId, clientHost, listenerName }: ConnectionInfo,
     header: DecodedRequestHeader | null,
-  ): Outcome {
+  ): RequestOutcome {
     const { apiKey, apiVersion, clientId } = header ?? {};
-    const facts = { connectionId, clientHost, listenerName, apiKey, apiVersion, clientId };
+    const fields = { connectionId, clientHost, listenerName, apiKey, apiVersion, clientId };
     if (error instanceof ProtocolError && error.kind !== "not-encodable") {
-      this.#quietLogger.warn(facts, `closing a connection for a bad request: ${error.message}`);
+      this.#quietLogger.warn(fields, `closing a connection for a bad request: ${error.message}`);
     } else {
-      this.#logger.error({ ...facts, error }, "closing a connection: its request failed");
+      this.#logger.error({ ...fields, error }, "closing a connection: its request failed");
     }
     return CLOSE;
   }
 }
 
-function outcomeOf(reply: Reply): Outcome {
+function outcomeOf(reply: Reply): RequestOutcome {
   if (reply === NO_RESPONSE) return NOTHING;
   if (reply === CLOSE_CONNECTION) return CLOSE;
   return { kind: "response", chunks: reply };

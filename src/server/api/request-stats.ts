@@ -22,9 +22,9 @@ export class TimeHistogram {
     return this.#count;
   }
 
-  record(tookMs: number, nowMs: number): void {
+  record(durationMs: number, nowMs: number): void {
     this.#roll(nowMs);
-    const bucket = Math.log2(1 + Math.max(0, tookMs) * MICROSECONDS) * BUCKETS_PER_DOUBLING;
+    const bucket = Math.log2(1 + Math.max(0, durationMs) * MICROSECONDS) * BUCKETS_PER_DOUBLING;
     const index = Math.min(BUCKET_COUNT - 1, Math.floor(bucket));
     this.#current[index] = (this.#current[index] ?? 0) + 1;
     this.#count += 1;
@@ -69,7 +69,7 @@ export class RequestStats {
     this.api = api;
   }
 
-  began(version: number): void {
+  countRequest(version: number): void {
     this.counts.set(version, (this.counts.get(version) ?? 0) + 1);
   }
 }

@@ -1,6 +1,6 @@
 import type { Field, Fields, Message } from "../../protocol/codec/schema.ts";
 
-type Visit = (value: unknown, note: (code: number) => void) => void;
+type Visit = (value: unknown, report: (code: number) => void) => void;
 
 /**
  * Builds a function that reports every error code in a response, top-level and nested, as Kafka's
@@ -9,7 +9,7 @@ type Visit = (value: unknown, note: (code: number) => void) => void;
  */
 export function errorCodesOf(
   message: Message,
-): (value: object, note: (code: number) => void) => void {
+): (value: object, report: (code: number) => void) => void {
   return visitorOf(message.fields) ?? (() => undefined);
 }
 
@@ -21,15 +21,15 @@ function visitorOf(fields: Fields): Visit | null {
   const visits = Object.entries(fields).flatMap(([name, field]): Visit[] => {
     if (name === "errorCode") {
       // An omitted error code means NONE.
-      return [(value, note) => note((value as { errorCode?: number }).errorCode ?? 0)];
+      return [(value, report) => report((value as { errorCode?: number }).errorCode ?? 0)];
     }
     const visit = partVisitorOf(field);
     if (visit === null) return [];
-    return [(value, note) => visit((value as Readonly<Record<string, unknown>>)[name], note)];
+    return [(value, report) => visit((value as Readonly<Record<string, unknown>>)[name], report)];
   });
   if (visits.length === 0) return null;
-  return (value, note) => {
-    for (const visit of visits) visit(value, note);
+  return (value, report) => {
+    for (const visit of visits) visit(value, report);
   };
 }
 
@@ -37,8 +37,8 @@ function partVisitorOf(field: Field): Visit | null {
   const { fields } = field.element ?? field;
   const visit = fields === null ? null : visitorOf(fields);
   if (visit === null) return null;
-  return (value, note) => {
-    if (Array.isArray(value)) for (const each of value) visit(each, note);
-    else if (typeof value === "object" && value !== null) visit(value, note);
+  return (value, report) => {
+    if (Array.isArray(value)) for (const each of value) visit(each, report);
+    else if (typeof value === "object" && value !== null) visit(value, report);
   };
 }

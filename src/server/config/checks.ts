@@ -20,16 +20,16 @@ const RETENTION_TIMES = [
  * Checks constraints that involve several keys, and returns the values with `log.dirs` resolved to
  * the effective directories. Throws ConfigError.
  */
-export function refuseContradictions(values: BrokerValues): BrokerValues {
-  refuseAbove(values, "group.min.session.timeout.ms", "group.max.session.timeout.ms");
-  refuseAbove(values, "log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms");
+export function validateValues(values: BrokerValues): BrokerValues {
+  checkNotGreater(values, "group.min.session.timeout.ms", "group.max.session.timeout.ms");
+  checkNotGreater(values, "log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms");
   for (const key of RETENTION_TIMES) {
     if (numberOf(values[key]) !== 0) continue;
     throw new ConfigError(`${key}=0: must be 1 or more, or below 0 to keep records for ever`);
   }
   parseIpOverrides(values["max.connections.per.ip.overrides"]);
   const checked = { ...values, "log.dirs": directoriesOf(values) };
-  refuseOtherMetadataDirectory(checked);
+  checkMetadataDirectory(checked);
   return checked;
 }
 
@@ -37,7 +37,7 @@ export function refuseContradictions(values: BrokerValues): BrokerValues {
  * Rejects an empty `log.dirs` or `log.dir`. It usually comes from an unset shell variable, so
  * falling back to the default would be wrong.
  */
-export function refuseEmptyDirectories(given: ReadonlyMap<string, Setting>): void {
+export function checkDirectoriesNotEmpty(given: ReadonlyMap<string, Setting>): void {
   const setting = given.get("log.dirs") ?? given.get("log.dir");
   if (setting === undefined || splitList(setting.value).length > 0) return;
   throw new ConfigError(
@@ -45,7 +45,7 @@ export function refuseEmptyDirectories(given: ReadonlyMap<string, Setting>): voi
   );
 }
 
-function refuseAbove(values: BrokerValues, lower: ConfigKey, upper: ConfigKey): void {
+function checkNotGreater(values: BrokerValues, lower: ConfigKey, upper: ConfigKey): void {
   if ((numberOf(values[lower]) ?? 0) <= (numberOf(values[upper]) ?? 0)) return;
   throw new ConfigError(
     `${lower}=${textOf(values, lower)} must not be above ${upper}=${textOf(values, upper)}`,
@@ -65,9 +65,9 @@ function numberOf(value: BrokerValues[ConfigKey]): number | null {
 function directoriesOf(values: BrokerValues): readonly string[] {
   const listed = values["log.dirs"].length > 0 ? values["log.dirs"] : values["log.dir"];
   const directories = listed.map((directory) => directory.replace(/(.)\/+$/, "$1"));
-  const places = directories.map((directory) => resolve(directory));
-  const second = places.findIndex((place, index) => places.indexOf(place) !== index);
-  const first = places.indexOf(places[second] ?? "");
+  const paths = directories.map((directory) => resolve(directory));
+  const second = paths.findIndex((path, index) => paths.indexOf(path) !== index);
+  const first = paths.indexOf(paths[second] ?? "");
   if (second >= 0) {
     const names = [...new Set([directories[first], directories[second]])].join(" and ");
     throw new ConfigError(`log.dirs names ${names}, one directory twice: take one of them out`);
@@ -78,7 +78,7 @@ function directoriesOf(values: BrokerValues): readonly string[] {
   return directories;
 }
 
-function refuseOtherMetadataDirectory(values: BrokerValues): void {
+function checkMetadataDirectory(values: BrokerValues): void {
   const directory = values["metadata.log.dir"];
   if (directory === null || directory === values["log.dirs"][0]) return;
   throw new ConfigError(

@@ -1,12 +1,12 @@
 import { readFileSync } from "node:fs";
-import { refuseContradictions, refuseEmptyDirectories } from "./checks.ts";
+import { validateValues, checkDirectoriesNotEmpty } from "./checks.ts";
 import { ConfigError } from "./error.ts";
 import { type BrokerConfig, type BrokerValues, CONFIG_KEYS, isConfigKey, specOf } from "./keys.ts";
-import { type ListenerConfig, listenerSettings, resolveListeners } from "./listeners.ts";
+import { type ListenerConfig, rawListenerConfig, resolveListeners } from "./listeners.ts";
 import { checkQuorum } from "./quorum.ts";
-import { type Notice, noticesOf, unknownKey } from "./notices.ts";
+import { type Notice, noticesOf, unknownKeyMessage } from "./notices.ts";
 import { parseProperties, PropertiesError, type Setting } from "./properties.ts";
-import { isRefusedKey } from "./unsupported-keys.ts";
+import { isUnsupportedKey } from "./unsupported-keys.ts";
 import type { ConfigSpec } from "./spec.ts";
 import { ConfigValueError } from "./types.ts";
 
@@ -26,7 +26,7 @@ export interface LoadedConfig {
  * The config used when no properties file is given: a single-node cluster that listens on
  * localhost.
  */
-export const EMBEDDED_SETTINGS: readonly Setting[] = Object.entries({
+export const BUILT_IN_CONFIG: readonly Setting[] = Object.entries({
   "process.roles": "broker,controller",
   "node.id": "1",
   listeners: "PLAINTEXT://127.0.0.1:9092",
@@ -35,7 +35,7 @@ export const EMBEDDED_SETTINGS: readonly Setting[] = Object.entries({
 }).map(([key, value]) => ({ key, value, where: "built in" }));
 
 /** Reads a `.properties` file. Throws ConfigError if it cannot be read or parsed. */
-export function readSettingsFile(path: string): readonly Setting[] {
+export function readPropertiesFile(path: string): readonly Setting[] {
   try {
     return parseProperties(readFileSync(path, "utf8")).map(({ key, value, line }) => ({
       key,
@@ -65,31 +65,36 @@ export function resolveConfig(settings: readonly Setting[], hostName = "localhos
   if (nodeId === undefined) {
     throw new ConfigError("node.id is missing: add a line like node.id=1, unique for each node");
   }
-  refuseEmptyDirectories(given);
+  checkDirectoriesNotEmpty(given);
   const values = Object.fromEntries(
     Object.entries(CONFIG_KEYS).map(([key, spec]) => [key, valueOf<unknown>(spec, given.get(key))]),
   ) as unknown as BrokerValues; // Safe: BrokerValues is derived from CONFIG_KEYS.
-  const checked = refuseContradictions(values);
+  const checked = validateValues(values);
   checkQuorum(checked, given, hostName);
-  const listeners = resolveListeners(listenerSettings(checked), hostName);
+  const listeners = resolveListeners(rawListenerConfig(checked), hostName);
   const texts = new Map([...given].map(([key, { value }]) => [key, value]));
   // Kafka reports broker.id whichever of the two keys was set.
   texts.set("broker.id", nodeId.value);
-  const config = { ...checked, ...advertised(listeners, checked), given: texts, hostName };
+  const config = {
+    ...checked,
+    ...effectiveAdvertisedListeners(listeners, checked),
+    given: texts,
+    hostName,
+  };
   return { config: Object.freeze(config), notices: [...notices, ...noticesOf(config, given)] };
 }
 
 /** Returns the client listeners of a config that `resolveConfig` produced. */
 export function listenersOf(config: BrokerConfig): readonly ListenerConfig[] {
-  return resolveListeners(listenerSettings(config), "localhost");
+  return resolveListeners(rawListenerConfig(config), "localhost");
 }
 
 /**
  * Computes the effective `advertised.listeners`: the resolved client listeners, plus the controller
  * listeners as configured.
  */
-function advertised(listeners: readonly ListenerConfig[], values: BrokerValues) {
-  const { controllerNames } = listenerSettings(values);
+function effectiveAdvertisedListeners(listeners: readonly ListenerConfig[], values: BrokerValues) {
+  const { controllerNames } = rawListenerConfig(values);
   return {
     "advertised.listeners": [
       ...listeners.map(({ name, advertisedHost, advertisedPort }) => {
@@ -112,8 +117,9 @@ function collect(settings: readonly Setting[], notices: Notice[]): ReadonlyMap<s
   for (const setting of settings) given.set(setting.key, setting);
   for (const [key, setting] of given) {
     const spec = specOf(key);
-    if (isRefusedKey(key)) refuseUnlessOff(setting, spec);
-    else if (spec === undefined) notices.push({ level: "warn", message: unknownKey(setting) });
+    if (isUnsupportedKey(key)) rejectUnlessDisabled(setting, spec);
+    else if (spec === undefined)
+      notices.push({ level: "warn", message: unknownKeyMessage(setting) });
     else if (!isConfigKey(key)) valueOf(spec, setting);
   }
   unifyNodeId(given);
@@ -125,13 +131,13 @@ function collect(settings: readonly Setting[], notices: Notice[]): ReadonlyMap<s
  * differ.
  */
 function unifyNodeId(given: Map<string, Setting>): void {
-  const older = given.get("broker.id");
+  const brokerId = given.get("broker.id");
   const nodeId = given.get("node.id");
-  if (older === undefined || older.value === "-1") return;
-  if (nodeId === undefined) given.set("node.id", older);
-  else if (nodeId.value !== older.value) {
+  if (brokerId === undefined || brokerId.value === "-1") return;
+  if (nodeId === undefined) given.set("node.id", brokerId);
+  else if (nodeId.value !== brokerId.value) {
     throw new ConfigError(
-      `node.id=${nodeId.value} (${nodeId.where}) and broker.id=${older.value} (${older.where}) name ` +
+      `node.id=${nodeId.value} (${nodeId.where}) and broker.id=${brokerId.value} (${brokerId.where}) name ` +
         "the same node: take broker.id out, or make them equal",
     );
   }
@@ -151,7 +157,7 @@ function valueOf<T>(spec: ConfigSpec<T>, setting: Setting | undefined): T | null
   }
 }
 
-function refuseUnlessOff({ key, value, where }: Setting, spec?: ConfigSpec<unknown>): void {
+function rejectUnlessDisabled({ key, value, where }: Setting, spec?: ConfigSpec<unknown>): void {
   if (["", "false", "0", spec?.defaultText].includes(value)) return;
   throw new ConfigError(
     `${key} (${where}) is not supported: take it out. It is refused rather than ignored because ` +

@@ -5,38 +5,38 @@ import { LONG_MAX_TEXT, type LongSetting } from "./types.ts";
  * The broker configs that determine which failures an acknowledged record survives. Topics can
  * override the first three.
  */
-export interface DurabilitySettings {
+export interface DurabilityConfig {
   /** Records between fsyncs; Infinity if there is no count-based flush. */
   readonly flushMessages: number;
   /** Max delay before an fsync; Infinity if there is no time-based flush. */
   readonly flushMs: number;
   readonly minInsyncReplicas: number;
-  readonly isPageCacheOurs: boolean;
+  readonly isPageCacheEmulated: boolean;
 }
 
-export function durabilityOf(config: BrokerValues): DurabilitySettings {
+export function durabilityOf(config: BrokerValues): DurabilityConfig {
   return {
     flushMessages: unbounded(config["log.flush.interval.messages"]),
     flushMs: unbounded(
       config["log.flush.interval.ms"] ?? config["log.flush.scheduler.interval.ms"],
     ),
     minInsyncReplicas: config["min.insync.replicas"],
-    isPageCacheOurs: config["holdfast.disk.page.cache"] === "process",
+    isPageCacheEmulated: config["holdfast.disk.page.cache"] === "process",
   };
 }
 
 /** Summarizes the durability guarantees in one line for the startup log. */
-export function describeDurability(settings: DurabilitySettings): string {
-  const { flushMessages, flushMs, minInsyncReplicas, isPageCacheOurs } = settings;
+export function describeDurability(settings: DurabilityConfig): string {
+  const { flushMessages, flushMs, minInsyncReplicas, isPageCacheEmulated } = settings;
   const replicas =
     minInsyncReplicas === 1
       ? "acks=all needs 1 replica"
       : `acks=all needs ${minInsyncReplicas} replicas (all of them where a topic has fewer)`;
-  const parts = [replicas, byCount(flushMessages)];
+  const parts = [replicas, describeFlushMessages(flushMessages)];
   if (flushMs !== Infinity && flushMessages !== 1) {
     parts.push(`what is acknowledged is synced within ${flushMs} ms (log.flush.interval.ms)`);
   }
-  if (isPageCacheOurs) {
+  if (isPageCacheEmulated) {
     parts.push(
       "kill -9 is a power cut: it loses what was not synced (holdfast.disk.page.cache=process)",
     );
@@ -44,7 +44,7 @@ export function describeDurability(settings: DurabilitySettings): string {
   return `durability: ${parts.join("; ")}`;
 }
 
-function byCount(flushMessages: number): string {
+function describeFlushMessages(flushMessages: number): string {
   if (flushMessages === Infinity) {
     return "an ack does not wait for fsync (log.flush.interval.messages is off)";
   }

@@ -6,7 +6,7 @@ const PREFIX = "KAFKA_";
  * `KAFKA_*` variables that configure the JVM or log4j in Kafka's Docker image and are not broker
  * configs.
  */
-const OTHERS: ReadonlySet<string> = new Set([
+const NON_CONFIG_VARIABLES: ReadonlySet<string> = new Set([
   "KAFKA_GC_LOG_OPTS",
   "KAFKA_HEAP_OPTS",
   "KAFKA_JMX_HOSTNAME",
@@ -25,7 +25,7 @@ const OTHERS: ReadonlySet<string> = new Set([
  * the key in upper case, with `_` for a dot, `__` for an underscore and `___` for a dash.
  * `CLUSTER_ID` sets `holdfast.cluster.id`.
  */
-export function environmentSettings(
+export function configFromEnvironment(
   environment: Readonly<Record<string, string | undefined>>,
 ): readonly Setting[] {
   return Object.entries(environment).flatMap(([name, value]) => {
@@ -36,7 +36,7 @@ export function environmentSettings(
 
 /** Converts an environment variable name to a config key, or returns null if it is not a config. */
 function keyOf(name: string): string | null {
-  if (!name.startsWith(PREFIX) || OTHERS.has(name)) return null;
+  if (!name.startsWith(PREFIX) || NON_CONFIG_VARIABLES.has(name)) return null;
   return name
     .slice(PREFIX.length)
     .toLowerCase()

@@ -34,7 +34,7 @@ const THREADS = keys("one event loop does what Kafka has threads for", {
   "share.coordinator.threads": int(1, { min: 1 }),
 });
 
-const WAITING = keys(
+const REQUEST_QUEUES = keys(
   "requests wait without a purgatory, and are bounded by queued.max.request.bytes",
   {
     "delete.records.purgatory.purge.interval.requests": int(1, {}),
@@ -278,7 +278,7 @@ const OTHER_TUNING = keys("there is nothing here that it tunes", {});
 /** Every Kafka config that is accepted but has no effect, by key. */
 export const KEYS_WITHOUT_EFFECT: Readonly<Record<string, ConfigSpec<unknown>>> = {
   ...THREADS,
-  ...WAITING,
+  ...REQUEST_QUEUES,
   ...QUORUM,
   ...REPLICATION,
   ...METADATA_LOG,
@@ -298,10 +298,10 @@ export const KEYS_WITHOUT_EFFECT: Readonly<Record<string, ConfigSpec<unknown>>> 
 };
 
 function keys(
-  why: string,
+  reason: string,
   table: Readonly<Record<string, ConfigSpec<unknown>>>,
 ): Readonly<Record<string, ConfigSpec<unknown>>> {
   return Object.fromEntries(
-    Object.entries(table).map(([key, spec]) => [key, { ...spec, doc: `No effect: ${why}.` }]),
+    Object.entries(table).map(([key, spec]) => [key, { ...spec, doc: `No effect: ${reason}.` }]),
   );
 }

@@ -11,7 +11,7 @@ import {
   perBroker,
   string,
   withoutDefault,
-  unlikeKafka,
+  withKafkaDefault,
 } from "./spec.ts";
 
 /**
@@ -112,7 +112,7 @@ export const CONNECTION_KEYS = {
     { min: 0 },
     "Fetch sessions that are kept (KIP-227); without one, each Fetch names all its partitions.",
   ),
-  "queued.max.request.bytes": unlikeKafka(
+  "queued.max.request.bytes": withKafkaDefault(
     "-1",
     long(
       268435456,

@@ -4,7 +4,7 @@ import { GROUP_KEYS } from "./keys-groups.ts";
 import { LOG_KEYS, RETENTION_KEYS, TOPIC_KEYS } from "./keys-log.ts";
 import { CONNECTION_KEYS, HOLDFAST_KEYS, LISTENER_KEYS, NODE_KEYS } from "./keys-node.ts";
 import { QUORUM_KEYS, TLS_KEYS } from "./keys-quorum.ts";
-import { REFUSED_KEYS } from "./unsupported-keys.ts";
+import { UNSUPPORTED_KEYS } from "./unsupported-keys.ts";
 import type { ConfigSpec } from "./spec.ts";
 
 /**
@@ -52,7 +52,7 @@ export function isConfigKey(key: string): key is ConfigKey {
 }
 
 const ALL_KEYS: ReadonlyMap<string, ConfigSpec<unknown>> = new Map<string, ConfigSpec<unknown>>(
-  Object.entries({ ...KEYS_WITHOUT_EFFECT, ...REFUSED_KEYS, ...CONFIG_KEYS }),
+  Object.entries({ ...KEYS_WITHOUT_EFFECT, ...UNSUPPORTED_KEYS, ...CONFIG_KEYS }),
 );
 
 /** Iterates over every known key: effective, ignored and unsupported. */
@@ -62,6 +62,6 @@ export function allKeys(): IterableIterator<[string, ConfigSpec<unknown>]> {
 
 /** Returns the definition of a config key, or undefined if the key is unknown. */
 export function specOf(key: string): ConfigSpec<unknown> | undefined {
-  const ownKey = listenerLimitOf(key);
-  return ownKey === null ? ALL_KEYS.get(key) : CONNECTION_KEYS[ownKey];
+  const limitKey = listenerLimitOf(key);
+  return limitKey === null ? ALL_KEYS.get(key) : CONNECTION_KEYS[limitKey];
 }

@@ -3,14 +3,14 @@ import type { ConfigSpec } from "./spec.ts";
 import { ConfigValueError } from "./types.ts";
 
 /** The configs from one source, as raw text by key. */
-export type Layer = ReadonlyMap<string, string>;
+export type ConfigLayer = ReadonlyMap<string, string>;
 
 /** The dynamic broker configs stored in the cluster metadata (KIP-226). */
 export interface DynamicLayers {
   /** The cluster-wide defaults. */
-  readonly cluster: Layer;
+  readonly cluster: ConfigLayer;
   /** The overrides for this broker. They take precedence over the cluster-wide defaults. */
-  readonly broker: Layer;
+  readonly broker: ConfigLayer;
 }
 
 /** Kafka's ConfigSource ids for broker configs. */
@@ -30,26 +30,26 @@ export interface Synonym {
 }
 
 /** Groups of keys that express the same config in different units, in order of precedence. */
-const FAMILIES = [
+const SYNONYM_GROUPS = [
   ["log.roll.ms", "log.roll.hours"],
   ["log.roll.jitter.ms", "log.roll.jitter.hours"],
   ["log.retention.ms", "log.retention.minutes", "log.retention.hours"],
 ] as const;
 
-const NOTHING: DynamicLayers = { cluster: new Map(), broker: new Map() };
+const NO_DYNAMIC_CONFIG: DynamicLayers = { cluster: new Map(), broker: new Map() };
 
 /**
  * An immutable snapshot of a broker's config sources. In order of precedence: per-broker dynamic
  * config, cluster-wide dynamic config, static config, defaults.
  */
-export class BrokerSettings {
+export class LayeredConfig {
   /** The static config, as loaded at startup. */
   readonly config: BrokerConfig;
   readonly dynamic: DynamicLayers;
   #values: BrokerValues | null = null;
-  #given: Layer | null = null;
+  #given: ConfigLayer | null = null;
 
-  constructor(config: BrokerConfig, dynamic: DynamicLayers = NOTHING) {
+  constructor(config: BrokerConfig, dynamic: DynamicLayers = NO_DYNAMIC_CONFIG) {
     this.config = config;
     this.dynamic = dynamic;
   }
@@ -64,7 +64,7 @@ export class BrokerSettings {
    * The raw text of every key that is set in any source, taken from the source with the highest
    * precedence.
    */
-  get given(): Layer {
+  get given(): ConfigLayer {
     this.#given ??= new Map([
       ...this.config.given,
       ...this.dynamic.cluster,
@@ -87,7 +87,7 @@ export class BrokerSettings {
 
   /** Lists the values of a key and its synonyms in every source, in order of precedence. */
   synonyms(key: string): readonly Synonym[] {
-    const names = familyOf(key);
+    const names = synonymGroupOf(key);
     const layers = [
       {
         source: CONFIG_SOURCES.dynamicBroker,
@@ -119,10 +119,10 @@ export class BrokerSettings {
 export class LiveConfig {
   /** The live config. Keys that can be updated dynamically are getters. */
   readonly view: BrokerConfig;
-  #settings: BrokerSettings;
+  #settings: LayeredConfig;
 
   constructor(config: BrokerConfig) {
-    this.#settings = new BrokerSettings(config);
+    this.#settings = new LayeredConfig(config);
     const properties = Object.entries(config).map(([key, value]): [string, PropertyDescriptor] => [
       key,
       isConfigKey(key) && specOf(key)?.updateMode !== "read-only"
@@ -138,7 +138,7 @@ export class LiveConfig {
     ) as BrokerConfig; // Safe: it has every property of `config`.
   }
 
-  get settings(): BrokerSettings {
+  get settings(): LayeredConfig {
     return this.#settings;
   }
 
@@ -146,7 +146,7 @@ export class LiveConfig {
   update(dynamic: DynamicLayers): void {
     const { cluster, broker } = this.#settings.dynamic;
     if (cluster === dynamic.cluster && broker === dynamic.broker) return;
-    this.#settings = new BrokerSettings(this.#settings.config, dynamic);
+    this.#settings = new LayeredConfig(this.#settings.config, dynamic);
   }
 }
 
@@ -178,7 +178,7 @@ function formatted(key: string, { type }: ConfigSpec<unknown>, text: string): st
   }
 }
 
-function familyOf(key: string): readonly string[] {
+function synonymGroupOf(key: string): readonly string[] {
   if (key === "log.flush.interval.ms") return [key, "log.flush.scheduler.interval.ms"];
-  return FAMILIES.find((family) => family.some((name) => name === key)) ?? [key];
+  return SYNONYM_GROUPS.find((family) => family.some((name) => name === key)) ?? [key];
 }

@@ -19,7 +19,7 @@ export interface ListenerConfig extends EndPoint {
 }
 
 /** The listener-related configs, not yet parsed. */
-export interface ListenerSettings {
+export interface RawListenerConfig {
   readonly listeners: readonly string[];
   readonly advertised: readonly string[];
   readonly controllerNames: readonly string[];
@@ -29,7 +29,7 @@ export interface ListenerSettings {
 }
 
 /** Extracts the listener-related configs. */
-export function listenerSettings(values: BrokerValues): ListenerSettings {
+export function rawListenerConfig(values: BrokerValues): RawListenerConfig {
   return {
     listeners: values.listeners,
     advertised: values["advertised.listeners"],
@@ -49,14 +49,14 @@ export const WILDCARD_HOSTS: ReadonlySet<string> = new Set(["0.0.0.0", "::", "0:
  * Throws ConfigError for the configurations that Kafka rejects, such as advertising 0.0.0.0.
  */
 export function resolveListeners(
-  settings: ListenerSettings,
+  raw: RawListenerConfig,
   hostName: string,
 ): readonly ListenerConfig[] {
-  const endPoints = clientEndPoints(settings);
-  const advertised = advertisedEndPoints(settings);
-  refuseRepeats("advertised.listeners", advertised, false);
+  const endPoints = clientEndPoints(raw);
+  const advertised = advertisedEndPoints(raw);
+  rejectDuplicates("advertised.listeners", advertised, false);
   for (const { name } of advertised) {
-    if (settings.controllerNames.includes(name)) continue;
+    if (raw.controllerNames.includes(name)) continue;
     if (endPoints.some((endPoint) => endPoint.name === name)) continue;
     throw new ConfigError(
       `advertised.listeners names ${name}, which is not among listeners: ` +
@@ -64,29 +64,30 @@ export function resolveListeners(
     );
   }
   return endPoints.map((endPoint) => {
-    const told = advertised.find(({ name }) => name === endPoint.name) ?? endPoint;
-    if (WILDCARD_HOSTS.has(told.host)) throw notRoutable(told, told === endPoint);
+    const advertisedAs = advertised.find(({ name }) => name === endPoint.name) ?? endPoint;
+    if (WILDCARD_HOSTS.has(advertisedAs.host))
+      throw notRoutable(advertisedAs, advertisedAs === endPoint);
     return {
       ...endPoint,
-      advertisedHost: told.host === "" ? hostName : told.host,
-      advertisedPort: told.port,
+      advertisedHost: advertisedAs.host === "" ? hostName : advertisedAs.host,
+      advertisedPort: advertisedAs.port,
     };
   });
 }
 
 /** Parses `listeners`, including the controller listeners. */
-export function allEndPoints(settings: ListenerSettings): readonly EndPoint[] {
-  return settings.listeners.map((text) => parse("listeners", text));
+export function allEndPoints(raw: RawListenerConfig): readonly EndPoint[] {
+  return raw.listeners.map((text) => parse("listeners", text));
 }
 
 /** Parses `advertised.listeners`. */
-export function advertisedEndPoints(settings: ListenerSettings): readonly EndPoint[] {
-  return settings.advertised.map((text) => parse("advertised.listeners", text));
+export function advertisedEndPoints(raw: RawListenerConfig): readonly EndPoint[] {
+  return raw.advertised.map((text) => parse("advertised.listeners", text));
 }
 
 /** Returns the entries of `listeners` that are named in `controller.listener.names`. */
-export function controllerEndPoints(settings: ListenerSettings): readonly EndPoint[] {
-  return allEndPoints(settings).filter(({ name }) => settings.controllerNames.includes(name));
+export function controllerEndPoints(raw: RawListenerConfig): readonly EndPoint[] {
+  return allEndPoints(raw).filter(({ name }) => raw.controllerNames.includes(name));
 }
 
 /**
@@ -97,12 +98,12 @@ export function protocolOf(protocolMap: string, listenerName: string): string | 
   return parseProtocolMap(protocolMap).get(listenerName) ?? null;
 }
 
-function clientEndPoints(settings: ListenerSettings): readonly EndPoint[] {
-  const all = allEndPoints(settings);
-  refuseRepeats("listeners", all, true);
-  const protocols = parseProtocolMap(settings.protocolMap);
-  const endPoints = all.filter(({ name }) => !settings.controllerNames.includes(name));
-  if (!settings.hasClients) return endPoints;
+function clientEndPoints(raw: RawListenerConfig): readonly EndPoint[] {
+  const all = allEndPoints(raw);
+  rejectDuplicates("listeners", all, true);
+  const protocols = parseProtocolMap(raw.protocolMap);
+  const endPoints = all.filter(({ name }) => !raw.controllerNames.includes(name));
+  if (!raw.hasClients) return endPoints;
   if (endPoints.length === 0) {
     throw new ConfigError(
       "listeners has none for clients: add one, as listeners=PLAINTEXT://127.0.0.1:9092",
@@ -156,24 +157,24 @@ function parse(key: string, text: string): EndPoint {
   return { name: name.toUpperCase(), host: match?.[2] ?? match?.[3] ?? "", port };
 }
 
-function refuseRepeats(key: string, endPoints: readonly EndPoint[], withPorts: boolean): void {
+function rejectDuplicates(key: string, endPoints: readonly EndPoint[], withPorts: boolean): void {
   const names = endPoints.map(({ name }) => name);
   const name = names.find((item, index) => names.indexOf(item) !== index);
   if (name !== undefined) throw new ConfigError(`${key} has the name ${name} twice`);
   if (!withPorts) return;
-  const places = endPoints
+  const addresses = endPoints
     .filter(({ port }) => port !== 0)
     .map(({ host, port }) => `${host}:${port}`);
-  const place = places.find((item, index) => places.indexOf(item) !== index);
-  if (place !== undefined) throw new ConfigError(`${key} has ${place} twice`);
+  const address = addresses.find((item, index) => addresses.indexOf(item) !== index);
+  if (address !== undefined) throw new ConfigError(`${key} has ${address} twice`);
 }
 
-function notRoutable(endPoint: EndPoint, isOwn: boolean): ConfigError {
-  const wayOut = `advertised.listeners=${endPoint.name}://<a name that clients can reach>:${endPoint.port}`;
+function notRoutable(endPoint: EndPoint, isBindAddress: boolean): ConfigError {
+  const remedy = `advertised.listeners=${endPoint.name}://<a name that clients can reach>:${endPoint.port}`;
   return new ConfigError(
-    isOwn
+    isBindAddress
       ? `listeners has ${endPoint.name}://${endPoint.host}:${endPoint.port}, and clients cannot be ` +
-          `told ${endPoint.host}: set ${wayOut}`
-      : `advertised.listeners has ${endPoint.host}, which clients cannot reach: set ${wayOut}`,
+          `told ${endPoint.host}: set ${remedy}`
+      : `advertised.listeners has ${endPoint.host}, which clients cannot reach: set ${remedy}`,
   );
 }

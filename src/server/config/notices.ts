@@ -1,9 +1,9 @@
 import { isListenerLimitKey } from "./connection-limits.ts";
 import { allKeys, type BrokerConfig, type BrokerValues, isConfigKey, specOf } from "./keys.ts";
-import { controllerEndPoints, listenerSettings } from "./listeners.ts";
-import { type BrokerSettings, CONFIG_SOURCES } from "./layers.ts";
-import { isLoneNode } from "./quorum.ts";
-import { isRefusedKey } from "./unsupported-keys.ts";
+import { controllerEndPoints, rawListenerConfig } from "./listeners.ts";
+import { type LayeredConfig, CONFIG_SOURCES } from "./layers.ts";
+import { isSingleNodeCluster } from "./quorum.ts";
+import { isUnsupportedKey } from "./unsupported-keys.ts";
 import type { Setting } from "./properties.ts";
 
 /** A message about the configuration that is logged once at startup. */
@@ -20,32 +20,37 @@ export function noticesOf(
   config: BrokerConfig,
   given: ReadonlyMap<string, Setting>,
 ): readonly Notice[] {
-  const ofLoneNode = [...controllers(config), ...replicationFactors(config)];
-  return [...withoutEffect(given), ...(isLoneNode(config, config.hostName) ? ofLoneNode : [])];
+  const singleNodeNotices = [...unusedControllerListeners(config), ...replicationFactors(config)];
+  return [
+    ...withoutEffect(given),
+    ...(isSingleNodeCluster(config, config.hostName) ? singleNodeNotices : []),
+  ];
 }
 
 /**
  * Returns a warning that lists the static configs overridden by dynamic ones, or null if there are
  * none. Without it, an operator could edit the properties file and wonder why nothing changes.
  */
-export function overruledNotice(settings: BrokerSettings): string | null {
+export function overriddenConfigNotice(settings: LayeredConfig): string | null {
   const { cluster, broker } = settings.dynamic;
-  const overruled = [...new Set([...cluster.keys(), ...broker.keys()])].flatMap((key) => {
-    const [holds, ...others] = settings.synonyms(key);
-    const own = others.find(({ source }) => source === CONFIG_SOURCES.staticBroker);
-    if (holds === undefined || own === undefined) return [];
-    if (own.name === key && own.value === holds.value) return [];
-    return [`${key}=${holds.value} overrules ${own.name}=${own.value} of the properties`];
+  const overridden = [...new Set([...cluster.keys(), ...broker.keys()])].flatMap((key) => {
+    const [effective, ...others] = settings.synonyms(key);
+    const staticValue = others.find(({ source }) => source === CONFIG_SOURCES.staticBroker);
+    if (effective === undefined || staticValue === undefined) return [];
+    if (staticValue.name === key && staticValue.value === effective.value) return [];
+    return [
+      `${key}=${effective.value} overrules ${staticValue.name}=${staticValue.value} of the properties`,
+    ];
   });
-  if (overruled.length === 0) return null;
+  if (overridden.length === 0) return null;
   return (
-    `set in the cluster's metadata: ${overruled.join("; ")} ` +
+    `set in the cluster's metadata: ${overridden.join("; ")} ` +
     "(kafka-configs --entity-type brokers --alter changes it)"
   );
 }
 
 /** Returns the warning for an unknown key, with a suggestion if it looks like a typo. */
-export function unknownKey({ key, where }: Setting): string {
+export function unknownKeyMessage({ key, where }: Setting): string {
   const nearest = nearestKey(key);
   const hint = nearest === null ? "" : `; did you mean ${nearest}?`;
   return `${key} (${where}) is not a setting that this broker knows${hint}`;
@@ -54,7 +59,7 @@ export function unknownKey({ key, where }: Setting): string {
 /** Returns the known key with the most similar spelling, or null if none is close. */
 export function nearestKey(key: string): string | null {
   const [nearest] = [...allKeys()]
-    .filter(([name, { isInternal }]) => !isInternal && !isRefusedKey(name))
+    .filter(([name, { isInternal }]) => !isInternal && !isUnsupportedKey(name))
     .map(([name]) => ({ name, distance: editDistance(key, name) }))
     .sort((a, b) => a.distance - b.distance);
   const isNear = nearest !== undefined && nearest.distance <= Math.max(2, key.length / 4);
@@ -66,7 +71,7 @@ function withoutEffect(given: ReadonlyMap<string, Setting>): readonly Notice[] {
   const keysByReason = new Map<string, string[]>();
   for (const key of given.keys()) {
     const spec = specOf(key);
-    if (spec === undefined || isConfigKey(key) || isRefusedKey(key)) continue;
+    if (spec === undefined || isConfigKey(key) || isUnsupportedKey(key)) continue;
     if (isListenerLimitKey(key)) continue;
     keysByReason.set(spec.doc, [...(keysByReason.get(spec.doc) ?? []), key]);
   }
@@ -76,8 +81,8 @@ function withoutEffect(given: ReadonlyMap<string, Setting>): readonly Notice[] {
   }));
 }
 
-function controllers(values: BrokerValues): readonly Notice[] {
-  return controllerEndPoints(listenerSettings(values)).map(({ name, host, port }) => ({
+function unusedControllerListeners(values: BrokerValues): readonly Notice[] {
+  return controllerEndPoints(rawListenerConfig(values)).map(({ name, host, port }) => ({
     level: "info",
     message: `listener ${name}://${host}:${port} is not opened: a lone node needs no controller port`,
   }));

@@ -1,6 +1,6 @@
 import { KEYS_WITHOUT_EFFECT } from "./kafka-keys.ts";
 import { allKeys, CONFIG_KEYS } from "./keys.ts";
-import { REFUSED_KEYS } from "./unsupported-keys.ts";
+import { UNSUPPORTED_KEYS } from "./unsupported-keys.ts";
 import type { ConfigSpec } from "./spec.ts";
 import { TOPIC_CONFIG_KEYS, TOPIC_CONFIGS } from "./topic-config-keys.ts";
 
@@ -71,7 +71,7 @@ ${Object.entries(KEYS_WITHOUT_EFFECT).filter(isPublic).map(row).join("\n")}
 Also whatever else begins with \`ssl.\`, \`sasl.\` or \`listener.name.\`.
 
 ${HEADER}
-${Object.entries(REFUSED_KEYS).filter(isPublic).map(row).join("\n")}
+${Object.entries(UNSUPPORTED_KEYS).filter(isPublic).map(row).join("\n")}
 `;
 }
 

@@ -6,7 +6,7 @@ import {
   bootstrapOf,
   isBroker,
   isController,
-  isLoneNode,
+  isSingleNodeCluster,
   peerListenerOf,
   type VoterAddress,
   votersOf,
@@ -39,7 +39,7 @@ export interface PeerOptions {
  */
 export function peerOptionsOf(config: BrokerConfig): PeerOptions | null {
   const hostName = config.hostName;
-  if (isLoneNode(config, hostName)) return null;
+  if (isSingleNodeCluster(config, hostName)) return null;
   return {
     nodeId: config["node.id"],
     isBroker: isBroker(config),

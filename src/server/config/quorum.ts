@@ -7,7 +7,7 @@ import {
   allEndPoints,
   controllerEndPoints,
   type ListenerConfig,
-  listenerSettings,
+  rawListenerConfig,
   protocolOf,
   resolveListeners,
   WILDCARD_HOSTS,
@@ -29,14 +29,14 @@ type Address = Omit<VoterAddress, "nodeId">;
  */
 export const LEASE_MARGIN_MS = 2_000;
 
-const THIS_MACHINE: readonly string[] = ["localhost", "127.0.0.1", "::1"];
+const LOOPBACK_HOSTS: readonly string[] = ["localhost", "127.0.0.1", "::1"];
 
 /** Parses `controller.quorum.voters`. Throws ConfigError. */
 export function votersOf(values: BrokerValues): readonly VoterAddress[] {
   const key = "controller.quorum.voters";
   const voters = values[key].map((text) => {
-    const [, id = "", place = ""] = /^(\d{1,10})@(.*)$/.exec(text) ?? [];
-    const address = parseAddress(place);
+    const [, id = "", hostAndPort = ""] = /^(\d{1,10})@(.*)$/.exec(text) ?? [];
+    const address = parseAddress(hostAndPort);
     if (id === "" || address === null) {
       throw new ConfigError(`${key} has "${text}": must be id@host:port, as 1@localhost:9093`);
     }
@@ -62,13 +62,13 @@ export function bootstrapOf(values: BrokerValues): readonly Address[] {
  * Whether this node is a single-node cluster: it has both roles, and no voter or bootstrap server
  * refers to another node.
  */
-export function isLoneNode(values: BrokerValues, hostName: string): boolean {
+export function isSingleNodeCluster(values: BrokerValues, hostName: string): boolean {
   const nodeId = values["node.id"];
   return (
     isController(values) &&
     isBroker(values) &&
     votersOf(values).every((voter) => voter.nodeId === nodeId) &&
-    bootstrapOf(values).every((address) => isOwn(values, address, hostName))
+    bootstrapOf(values).every((address) => isOwnAddress(values, address, hostName))
   );
 }
 
@@ -95,18 +95,18 @@ export function peerListenerOf(values: BrokerValues, hostName: string): Listener
   if (address === null) {
     throw new ConfigError(`holdfast.peer.listener=${text}: must be host:port, as 10.0.0.7:9094`);
   }
-  const isAnywhere = address.host === "" || WILDCARD_HOSTS.has(address.host);
+  const isWildcard = address.host === "" || WILDCARD_HOSTS.has(address.host);
   return {
     name: "PEER",
     ...address,
-    advertisedHost: isAnywhere ? advertisedHost : address.host,
+    advertisedHost: isWildcard ? advertisedHost : address.host,
     advertisedPort: address.port,
   };
 }
 
 /** Whether traffic between nodes uses TLS. */
 export function hasPeerTls(values: BrokerValues): boolean {
-  const { controllerNames, protocolMap } = listenerSettings(values);
+  const { controllerNames, protocolMap } = rawListenerConfig(values);
   const [name] = controllerNames;
   return name !== undefined && protocolOf(protocolMap, name) === "SSL";
 }
@@ -122,8 +122,8 @@ export function checkQuorum(
 ): void {
   const voters = votersOf(values);
   const bootstrap = bootstrapOf(values);
-  refuseUnusedTls(values, given);
-  if (isLoneNode(values, hostName)) return;
+  rejectUnusedTls(values, given);
+  if (isSingleNodeCluster(values, hostName)) return;
   if (voters.length + bootstrap.length === 0) {
     throw new ConfigError(
       `process.roles=${values["process.roles"].join(",")}: other nodes are needed, so say where ` +
@@ -131,23 +131,23 @@ export function checkQuorum(
     );
   }
   checkRoles(values, voters);
-  checkTimes(values);
+  checkHeartbeatInterval(values);
   peerListenerOf(values, hostName);
 }
 
 function checkRoles(values: BrokerValues, voters: readonly VoterAddress[]): void {
   const nodeId = values["node.id"];
   const roles = values["process.roles"].join(",");
-  const settings = listenerSettings(values);
+  const raw = rawListenerConfig(values);
   const isVoter = voters.some((voter) => voter.nodeId === nodeId);
-  const [name] = settings.controllerNames;
+  const [name] = raw.controllerNames;
   if (name === undefined) {
     throw new ConfigError(
       "controller.listener.names is empty: name the listener by which controllers are reached, " +
         "as controller.listener.names=CONTROLLER",
     );
   }
-  checkProtocol(settings.protocolMap, name);
+  checkProtocol(raw.protocolMap, name);
   if (isController(values) && voters.length > 0 && !isVoter) {
     throw new ConfigError(
       `process.roles=${roles}: node.id=${nodeId} must be among controller.quorum.voters=` +
@@ -175,23 +175,23 @@ function checkProtocol(protocolMap: string, name: string): void {
 
 function checkListeners(values: BrokerValues): void {
   const roles = values["process.roles"].join(",");
-  const settings = listenerSettings(values);
-  const { controllerNames } = settings;
-  const endPoints = allEndPoints(settings);
-  const ofControllers = controllerEndPoints(settings);
+  const raw = rawListenerConfig(values);
+  const { controllerNames } = raw;
+  const endPoints = allEndPoints(raw);
+  const controllerListeners = controllerEndPoints(raw);
   const text = endPoints.map(({ name }) => name).join(",");
-  if (!isController(values) && ofControllers.length > 0) {
+  if (!isController(values) && controllerListeners.length > 0) {
     throw new ConfigError(
       `process.roles=${roles}: listeners (${text}) must have none of controller.listener.names`,
     );
   }
-  if (isController(values) && ofControllers.length === 0) {
+  if (isController(values) && controllerListeners.length === 0) {
     throw new ConfigError(
       `process.roles=${roles}: listeners (${text}) must have one of ` +
         `controller.listener.names=${controllerNames.join(",")}`,
     );
   }
-  if (!isBroker(values) && ofControllers.length < endPoints.length) {
+  if (!isBroker(values) && controllerListeners.length < endPoints.length) {
     throw new ConfigError(
       `process.roles=${roles}: listeners (${text}) must have none but those of controller.listener.names`,
     );
@@ -205,12 +205,12 @@ function checkListeners(values: BrokerValues): void {
 }
 
 /** Checks that heartbeats are frequent enough to renew the leader lease before it expires. */
-function checkTimes(values: BrokerValues): void {
-  const beatMs = values["broker.heartbeat.interval.ms"];
+function checkHeartbeatInterval(values: BrokerValues): void {
+  const heartbeatMs = values["broker.heartbeat.interval.ms"];
   const sessionMs = values["broker.session.timeout.ms"];
-  if (beatMs <= sessionMs - LEASE_MARGIN_MS) return;
+  if (heartbeatMs <= sessionMs - LEASE_MARGIN_MS) return;
   throw new ConfigError(
-    `broker.heartbeat.interval.ms=${beatMs} must be at least ${LEASE_MARGIN_MS} below ` +
+    `broker.heartbeat.interval.ms=${heartbeatMs} must be at least ${LEASE_MARGIN_MS} below ` +
       `broker.session.timeout.ms=${sessionMs}: so long before its session ends a leader stops giving acks`,
   );
 }
@@ -219,7 +219,7 @@ function checkTimes(values: BrokerValues): void {
  * Rejects TLS configs unless the controller listener uses SSL. A security config must never be
  * ignored silently.
  */
-function refuseUnusedTls(values: BrokerValues, given: ReadonlyMap<string, Setting>): void {
+function rejectUnusedTls(values: BrokerValues, given: ReadonlyMap<string, Setting>): void {
   if (hasPeerTls(values)) return;
   for (const [key, spec] of Object.entries(TLS_KEYS)) {
     const setting = given.get(key);
@@ -236,24 +236,24 @@ function isOff(text: string, defaultText: string | null): boolean {
 }
 
 function controllerListener(values: BrokerValues, hostName: string): ListenerConfig {
-  const settings = listenerSettings(values);
-  const listener = must(controllerEndPoints(settings)[0], "a controller listens for others");
-  const told =
-    advertisedEndPoints(settings).find(({ name }) => name === listener.name) ??
+  const raw = rawListenerConfig(values);
+  const listener = must(controllerEndPoints(raw)[0], "a controller listens for others");
+  const advertisedAs =
+    advertisedEndPoints(raw).find(({ name }) => name === listener.name) ??
     votersOf(values).find(({ nodeId }) => nodeId === values["node.id"]) ??
     listener;
-  if (WILDCARD_HOSTS.has(told.host)) {
+  if (WILDCARD_HOSTS.has(advertisedAs.host)) {
     throw new ConfigError(
       `listener ${listener.name} is open at every address, and other nodes cannot be told ` +
-        `${told.host}: set advertised.listeners=${listener.name}://<a name that they can reach>:${told.port}`,
+        `${advertisedAs.host}: set advertised.listeners=${listener.name}://<a name that they can reach>:${advertisedAs.port}`,
     );
   }
-  const advertisedHost = told.host === "" ? hostName : told.host;
-  return { ...listener, advertisedHost, advertisedPort: told.port };
+  const advertisedHost = advertisedAs.host === "" ? hostName : advertisedAs.host;
+  return { ...listener, advertisedHost, advertisedPort: advertisedAs.port };
 }
 
 function interBrokerListener(values: BrokerValues, hostName: string): ListenerConfig {
-  const listeners = resolveListeners(listenerSettings(values), hostName);
+  const listeners = resolveListeners(rawListenerConfig(values), hostName);
   const wanted = values["inter.broker.listener.name"]?.toUpperCase();
   const found = listeners.find(({ name }) => wanted === undefined || name === wanted);
   if (found !== undefined) return found;
@@ -262,20 +262,20 @@ function interBrokerListener(values: BrokerValues, hostName: string): ListenerCo
   );
 }
 
-function isOwn(values: BrokerValues, address: Address, hostName: string): boolean {
-  const settings = listenerSettings(values);
-  const own = controllerEndPoints(settings);
-  const named = [...own, ...advertisedEndPoints(settings)].map(({ host }) => host);
-  const isHere = [hostName, ...THIS_MACHINE, ...named].includes(address.host);
+function isOwnAddress(values: BrokerValues, address: Address, hostName: string): boolean {
+  const raw = rawListenerConfig(values);
+  const own = controllerEndPoints(raw);
+  const named = [...own, ...advertisedEndPoints(raw)].map(({ host }) => host);
+  const isLocalHost = [hostName, ...LOOPBACK_HOSTS, ...named].includes(address.host);
   // A node without a controller listener cannot be part of a larger quorum, so any port matches.
-  return isHere && (own.length === 0 || own.some(({ port }) => port === address.port));
+  return isLocalHost && (own.length === 0 || own.some(({ port }) => port === address.port));
 }
 
-function parseAddress(text: string, mayBeAnywhere = false): Address | null {
+function parseAddress(text: string, allowWildcard = false): Address | null {
   const match = /^(?:\[([0-9a-fA-F:.]+)\]|([^:/[\]@\s]*)):(\d{1,5})$/.exec(text);
   const host = match?.[1] ?? match?.[2];
   const port = Number(match?.[3]);
   if (host === undefined || !(port <= 65_535)) return null;
-  if (!mayBeAnywhere && (host === "" || port === 0)) return null;
+  if (!allowWildcard && (host === "" || port === 0)) return null;
   return { host, port };
 }

@@ -157,7 +157,7 @@ export function withoutDefault<T>(key: ConfigSpec<T>): ConfigSpec<T> {
 }
 
 /** Records Kafka's default for a config whose default in Holdfast deliberately differs. */
-export function unlikeKafka<T>(kafkaDefaultText: string, key: ConfigSpec<T>): ConfigSpec<T> {
+export function withKafkaDefault<T>(kafkaDefaultText: string, key: ConfigSpec<T>): ConfigSpec<T> {
   return { ...key, kafkaDefaultText };
 }
 

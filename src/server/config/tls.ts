@@ -15,11 +15,11 @@ const CERTIFICATES = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/
  */
 export function peerTlsOf(values: BrokerValues): RpcTls | null {
   if (!hasPeerTls(values)) return null;
-  const store = storeOf(values, "ssl.keystore.location");
+  const store = readStore(values, "ssl.keystore.location");
   const key = values["ssl.keystore.key"] ?? KEY.exec(store)?.[0];
   const chain = values["ssl.keystore.certificate.chain"] ?? certificates(store);
   const trusted = values["ssl.truststore.certificates"];
-  const authorities = trusted ?? certificates(storeOf(values, "ssl.truststore.location"));
+  const authorities = trusted ?? certificates(readStore(values, "ssl.truststore.location"));
   if (key === undefined || chain === "") {
     throw new ConfigError(
       "the listener for controllers is SSL, and this node has no certificate: set ssl.keystore.type=PEM " +
@@ -32,10 +32,10 @@ export function peerTlsOf(values: BrokerValues): RpcTls | null {
         "and ssl.truststore.location, or ssl.truststore.certificates",
     );
   }
-  return { authorities, certificateChain: chain, privateKey: opened(key, values) };
+  return { authorities, certificateChain: chain, privateKey: decryptKey(key, values) };
 }
 
-function storeOf(
+function readStore(
   values: BrokerValues,
   key: "ssl.keystore.location" | "ssl.truststore.location",
 ): string {
@@ -60,7 +60,7 @@ function certificates(text: string): string {
 /**
  * Decrypts the private key with `ssl.key.password`, if set, and returns it as unencrypted PKCS #8.
  */
-function opened(key: string, values: BrokerValues): string {
+function decryptKey(key: string, values: BrokerValues): string {
   try {
     const passphrase = values["ssl.key.password"];
     const options = passphrase === null ? { key } : { key, passphrase };

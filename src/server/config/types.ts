@@ -63,19 +63,19 @@ export const BOOLEAN: ConfigType<boolean> = {
 
 /** Returns the config type for 32-bit integers within `bounds`. */
 export function intType(bounds: Bounds): ConfigType<number> {
-  const type = wholeNumber("int", 2n ** 31n - 1n, bounds);
+  const type = integerType("int", 2n ** 31n - 1n, bounds);
   return { ...type, parse: (name, text) => type.parse(name, text).value, format: String };
 }
 
 /** Returns the config type for 16-bit integers within `bounds`. */
 export function shortType(bounds: Bounds): ConfigType<number> {
-  const type = wholeNumber("short", 2n ** 15n - 1n, bounds);
+  const type = integerType("short", 2n ** 15n - 1n, bounds);
   return { ...type, parse: (name, text) => type.parse(name, text).value, format: String };
 }
 
 /** Returns the config type for 64-bit integers within `bounds`. */
 export function longType(bounds: Bounds): ConfigType<LongSetting> {
-  return wholeNumber("long", LONG_MAX, bounds);
+  return integerType("long", LONG_MAX, bounds);
 }
 
 /** Returns the config type for floating-point numbers within `bounds`. */
@@ -199,17 +199,17 @@ function textType(kind: ConfigKind, allowed: string): ConfigType<string> {
   return { kind, allowed, parse: (_name, text) => text.trim(), format: (value) => value };
 }
 
-function wholeNumber(
+function integerType(
   kind: "int" | "short" | "long",
   typeMax: bigint,
   bounds: Bounds,
 ): ConfigType<LongSetting> {
   const bottom = bounds.min === undefined ? -typeMax - 1n : BigInt(bounds.min);
   const top = bounds.max === undefined ? typeMax : BigInt(bounds.max);
-  const besides = bounds.or === undefined ? "" : `, or ${bounds.or}`;
+  const extraValue = bounds.or === undefined ? "" : `, or ${bounds.or}`;
   return {
     kind,
-    allowed: `a whole number from ${bottom} to ${top}${besides}`,
+    allowed: `a whole number from ${bottom} to ${top}${extraValue}`,
     parse: (name, text) => {
       const digits = text.trim();
       const exact = /^[+-]?\d+$/.test(digits) ? BigInt(digits.replace(/^\+/, "")) : null;

@@ -117,10 +117,10 @@ const OTHERS = keys("it is not built yet, and would change who may do what or wh
   "transaction.two.phase.commit.enable": boolean(false),
 });
 
-const REFUSED_PREFIXES = ["ssl.", "sasl.", "listener.name."];
+const UNSUPPORTED_PREFIXES = ["ssl.", "sasl.", "listener.name."];
 
 /** Every unsupported Kafka config, by key. */
-export const REFUSED_KEYS: Readonly<Record<string, ConfigSpec<unknown>>> = {
+export const UNSUPPORTED_KEYS: Readonly<Record<string, ConfigSpec<unknown>>> = {
   ...TLS,
   ...SASL,
   ...OTHERS,
@@ -130,21 +130,22 @@ export const REFUSED_KEYS: Readonly<Record<string, ConfigSpec<unknown>>> = {
  * Whether a key must be rejected if it is set. Also matches listener-prefixed and plug-in keys that
  * are in no table.
  */
-export function isRefusedKey(key: string): boolean {
+export function isUnsupportedKey(key: string): boolean {
   if (isListenerLimitKey(key) || Object.hasOwn(TLS_KEYS, key)) return false;
   return (
-    Object.hasOwn(REFUSED_KEYS, key) || REFUSED_PREFIXES.some((prefix) => key.startsWith(prefix))
+    Object.hasOwn(UNSUPPORTED_KEYS, key) ||
+    UNSUPPORTED_PREFIXES.some((prefix) => key.startsWith(prefix))
   );
 }
 
 function keys(
-  why: string,
+  reason: string,
   table: Readonly<Record<string, ConfigSpec<unknown>>>,
 ): Readonly<Record<string, ConfigSpec<unknown>>> {
   return Object.fromEntries(
     Object.entries(table).map(([key, spec]) => [
       key,
-      { ...spec, doc: `Refused unless it is left at its default: ${why}.` },
+      { ...spec, doc: `Refused unless it is left at its default: ${reason}.` },
     ]),
   );
 }

@@ -9,8 +9,8 @@ import { recordBatches } from "./record-batches.ts";
  * The result of a controller operation whose records have been appended to the metadata log, but
  * may not be committed yet.
  */
-export interface Decided<A> {
-  readonly answer: A;
+export interface AppendedResult<A> {
+  readonly response: A;
   /**
    * Offset of the operation's last record or, if it wrote none, of the last record that it could
    * see. Null if there is nothing to wait for.
@@ -20,19 +20,19 @@ export interface Decided<A> {
   readonly committed: Promise<void>;
 }
 
-type Outcome = Omit<Decided<unknown>, "answer">;
+type AppendStatus = Omit<AppendedResult<unknown>, "response">;
 
-interface Lead {
+interface Leadership {
   readonly leaderEpoch: number;
   image: MetadataImage;
   /**
    * Status of the most recent append. Until it commits, `image` contains changes that may still be
    * lost.
    */
-  outcome: Outcome;
+  lastAppend: AppendStatus;
 }
 
-const SETTLED: Outcome = { lastOffset: null, committed: Promise.resolve() };
+const NOTHING_PENDING: AppendStatus = { lastOffset: null, committed: Promise.resolve() };
 
 /**
  * Runs controller operations while this node is the Raft leader (Kafka's QuorumController).
@@ -41,7 +41,7 @@ const SETTLED: Outcome = { lastOffset: null, committed: Promise.resolve() };
  */
 export class ActiveController {
   readonly #raft: RaftClient;
-  #lead: Lead | null = null;
+  #leadership: Leadership | null = null;
 
   constructor(raft: RaftClient) {
     this.#raft = raft;
@@ -51,35 +51,37 @@ export class ActiveController {
    * The metadata including uncommitted records, or null if this node is not the active controller.
    */
   get image(): MetadataImage | null {
-    return this.#lead?.image ?? null;
+    return this.#leadership?.image ?? null;
   }
 
   /** Makes this node the active controller. `image` must contain all committed records. */
   activate(leaderEpoch: number, image: MetadataImage): void {
-    this.#lead = { leaderEpoch, image, outcome: SETTLED };
+    this.#leadership = { leaderEpoch, image, lastAppend: NOTHING_PENDING };
   }
 
   /** Stops acting as the active controller. Uncommitted records may or may not survive. */
   deactivate(): void {
-    this.#lead = null;
+    this.#leadership = null;
   }
 
   /**
    * Runs one operation on the latest image and appends its records. Throws KafkaError:
    * NOT_CONTROLLER, an append error, or whatever the operation throws.
    */
-  run<A>(decide: (image: MetadataImage, nextOffset: number) => ControllerResult<A>): Decided<A> {
-    const lead = this.#lead;
-    if (lead === null) throw new KafkaError("NOT_CONTROLLER");
-    const decided = decide(lead.image, this.#raft.nextOffset);
-    const { records, voterChange, answer, answersAtOnce = false } = decided;
-    if (answersAtOnce && records.length === 0) return { answer, ...SETTLED };
+  run<A>(
+    decide: (image: MetadataImage, nextOffset: number) => ControllerResult<A>,
+  ): AppendedResult<A> {
+    const leadership = this.#leadership;
+    if (leadership === null) throw new KafkaError("NOT_CONTROLLER");
+    const decided = decide(leadership.image, this.#raft.nextOffset);
+    const { records, voterChange, response, respondsImmediately = false } = decided;
+    if (respondsImmediately && records.length === 0) return { response, ...NOTHING_PENDING };
     const appended = (append: RaftAppend, values: readonly Buffer[]): void => {
-      const builder = new ImageBuilder(lead.image);
-      const { leaderEpoch } = lead;
+      const builder = new ImageBuilder(leadership.image);
+      const { leaderEpoch } = leadership;
       builder.replayBatch({ ...append, leaderEpoch, timestampMs: 0, records: values });
-      lead.image = builder.build().image;
-      lead.outcome = append;
+      leadership.image = builder.build().image;
+      leadership.lastAppend = append;
       // Only the last append's promise is returned, and a failure rejects that one too. Avoid an
       // unhandled rejection here.
       append.committed.catch(ignore);
@@ -89,12 +91,12 @@ export class ActiveController {
     // Usually one batch. Cluster-wide changes may need several, and order their records so that any
     // prefix is safe.
     for (const values of recordBatches(records)) {
-      appended(this.#raft.append(lead.leaderEpoch, values), values);
+      appended(this.#raft.append(leadership.leaderEpoch, values), values);
     }
     // Wait even if nothing was written: the response may depend on uncommitted records of earlier
     // operations.
-    const { lastOffset, committed } = lead.outcome;
-    return { answer, lastOffset, committed };
+    const { lastOffset, committed } = leadership.lastAppend;
+    return { response, lastOffset, committed };
   }
 }
 

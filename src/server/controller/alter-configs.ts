@@ -1,7 +1,7 @@
-import { type ControllerResult, itemError, type ItemError, metadataRecord } from "./controller.ts";
-import { clientMetricsProblem } from "./client-metrics.ts";
-import { changed, type ConfigChange } from "./config-operations.ts";
-import { groupConfigProblem } from "./group-configs.ts";
+import { type ControllerResult, apiError, type ApiError, metadataRecord } from "./controller.ts";
+import { validateClientMetrics } from "./client-metrics.ts";
+import { applyConfigChange, type ConfigChange } from "./config-operations.ts";
+import { validateGroupConfig } from "./group-configs.ts";
 import {
   BROKER_RESOURCE,
   CLIENT_METRICS_RESOURCE,
@@ -15,7 +15,7 @@ import {
 import { fitsOneBatch } from "./record-batches.ts";
 import { isTopicConfigKey, TOPIC_CONFIGS } from "../config/topic-config-keys.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
-import { topicNameProblem } from "../metadata/topic-names.ts";
+import { validateTopicName } from "../metadata/topic-names.ts";
 
 /**
  * One resource in an AlterConfigs or IncrementalAlterConfigs request, with the requested change.
@@ -32,7 +32,7 @@ export interface AlterConfigsCommand {
 }
 
 /** The controller's own configuration, which config validation needs in addition to the image. */
-export interface ConfigRules {
+export interface ConfigValidationContext {
   readonly topicConfigs: TopicConfigs;
   /** Returns the effective value of a broker config as text, or null if it has none. */
   readonly brokerText: (key: string) => string | null;
@@ -53,25 +53,27 @@ const MIN_INSYNC_REPLICAS = "min.insync.replicas";
 export function alterConfigs(
   image: MetadataImage,
   { resources, validateOnly }: AlterConfigsCommand,
-  rules: ConfigRules,
-): ControllerResult<readonly (ItemError | null)[]> {
+  rules: ConfigValidationContext,
+): ControllerResult<readonly (ApiError | null)[]> {
   const records: Buffer[] = [];
-  const answer = resources.map((resource) => {
+  const response = resources.map((resource) => {
     const current = configOf(image, resource.resourceType, resource.resourceName);
-    const next = changed(current, resource.change, (key) => listDefault(resource, key, rules));
+    const next = applyConfigChange(current, resource.change, (key) =>
+      listDefault(resource, key, rules),
+    );
     if (next.kind === "refused") return next.error;
-    const error = problemOf(image, resource, next.configs, rules);
+    const error = validateResource(image, resource, next.configs, rules);
     if (error === null) records.push(...recordsFor(image, resource, next.configs));
     return error;
   });
   if (!fitsOneBatch(records)) {
-    const error = itemError(
+    const error = apiError(
       "POLICY_VIOLATION",
       "Unable to perform excessively large batch operation.",
     );
-    return { records: [], answer: resources.map(() => error) };
+    return { records: [], response: resources.map(() => error) };
   }
-  return { records: validateOnly ? [] : records, answer };
+  return { records: validateOnly ? [] : records, response };
 }
 
 /**
@@ -83,23 +85,23 @@ export function alterConfigs(
  * keeps committing (invariant `elr-has-committed`). A controller without a static value uses 1,
  * which is safe with any broker's value, so it writes nothing.
  */
-export function fixMinInsyncReplicas(
+export function publishMinInsyncReplicas(
   image: MetadataImage,
   topicConfigs: TopicConfigs,
 ): ControllerResult<null> {
-  const entries = topicConfigs.under(image).entries(new Map());
+  const entries = topicConfigs.forImage(image).entries(new Map());
   const own = entries.find(({ name }) => name === MIN_INSYNC_REPLICAS);
-  if (own?.source !== "staticBroker") return { records: [], answer: null };
+  if (own?.source !== "staticBroker") return { records: [], response: null };
   const cluster = { resourceType: BROKER_RESOURCE, resourceName: "" };
   const current = configOf(image, cluster.resourceType, cluster.resourceName);
   const next = new Map([...current, [MIN_INSYNC_REPLICAS, own.value]]);
-  return { records: recordsFor(image, cluster, next), answer: null };
+  return { records: recordsFor(image, cluster, next), response: null };
 }
 
 function listDefault(
   { resourceType }: AlteredResource,
   key: string,
-  { brokerListDefault }: ConfigRules,
+  { brokerListDefault }: ConfigValidationContext,
 ): string | null {
   if (resourceType === BROKER_RESOURCE) return brokerListDefault(key);
   if (resourceType !== TOPIC_RESOURCE || !isTopicConfigKey(key)) return null;
@@ -107,44 +109,44 @@ function listDefault(
   return type.kind === "list" ? defaultText : null;
 }
 
-function problemOf(
+function validateResource(
   image: MetadataImage,
   resource: AlteredResource,
   next: ConfigImage,
-  rules: ConfigRules,
-): ItemError | null {
+  rules: ConfigValidationContext,
+): ApiError | null {
   for (const value of next.values()) {
     if (Buffer.byteLength(value) <= MAX_VALUE_BYTES) continue;
     const limit = `it exceeds the maximum value size of ${MAX_VALUE_BYTES} bytes.`;
-    return itemError("INVALID_CONFIG", `The configuration value cannot be added because ${limit}`);
+    return apiError("INVALID_CONFIG", `The configuration value cannot be added because ${limit}`);
   }
   switch (resource.resourceType) {
     case TOPIC_RESOURCE:
-      return topicProblem(image, resource.resourceName, next, rules.topicConfigs);
+      return validateTopicConfig(image, resource.resourceName, next, rules.topicConfigs);
     case BROKER_RESOURCE:
-      return brokerProblem(image, resource, next);
+      return validateBrokerConfig(image, resource, next);
     case CLIENT_METRICS_RESOURCE:
-      return clientMetricsProblem(resource.resourceName, next);
+      return validateClientMetrics(resource.resourceName, next);
     case GROUP_RESOURCE:
-      return groupConfigProblem(resource.resourceName, next, rules.brokerText);
+      return validateGroupConfig(resource.resourceName, next, rules.brokerText);
     default:
-      return itemError("INVALID_REQUEST", `Unknown resource type ${resource.resourceType}`);
+      return apiError("INVALID_REQUEST", `Unknown resource type ${resource.resourceType}`);
   }
 }
 
-function topicProblem(
+function validateTopicConfig(
   image: MetadataImage,
   topic: string,
   next: ConfigImage,
   topicConfigs: TopicConfigs,
-): ItemError | null {
-  if (topic === "") return itemError("INVALID_REQUEST", "Default topic resources are not allowed.");
-  const nameProblem = topicNameProblem(topic);
-  if (nameProblem !== null) return itemError("INVALID_TOPIC_EXCEPTION", nameProblem);
-  const problem = topicConfigs.under(image).problem(next);
-  if (problem !== null) return itemError("INVALID_CONFIG", problem);
+): ApiError | null {
+  if (topic === "") return apiError("INVALID_REQUEST", "Default topic resources are not allowed.");
+  const nameProblem = validateTopicName(topic);
+  if (nameProblem !== null) return apiError("INVALID_TOPIC_EXCEPTION", nameProblem);
+  const problem = topicConfigs.forImage(image).validate(next);
+  if (problem !== null) return apiError("INVALID_CONFIG", problem);
   if (image.topicsByName.has(topic)) return null;
-  return itemError("UNKNOWN_TOPIC_OR_PARTITION", `The topic '${topic}' does not exist.`);
+  return apiError("UNKNOWN_TOPIC_OR_PARTITION", `The topic '${topic}' does not exist.`);
 }
 
 /**
@@ -153,11 +155,11 @@ function topicProblem(
  * `strict-min-isr`). Once set it cannot be removed, or each broker would fall back to its own
  * static value.
  */
-function brokerProblem(
+function validateBrokerConfig(
   image: MetadataImage,
   { resourceType, resourceName }: AlteredResource,
   next: ConfigImage,
-): ItemError | null {
+): ApiError | null {
   const current = configOf(image, resourceType, resourceName).get(MIN_INSYNC_REPLICAS);
   if (resourceName === "" && current !== undefined && !next.has(MIN_INSYNC_REPLICAS)) {
     return minInsyncError("Cluster", "removed");
@@ -165,11 +167,11 @@ function brokerProblem(
   if (resourceName === "") return null;
   if (current !== next.get(MIN_INSYNC_REPLICAS)) return minInsyncError("Broker", "altered");
   if (image.brokers.has(Number(resourceName))) return null;
-  return itemError("BROKER_ID_NOT_REGISTERED", `No broker with id ${resourceName} found.`);
+  return apiError("BROKER_ID_NOT_REGISTERED", `No broker with id ${resourceName} found.`);
 }
 
-function minInsyncError(level: string, what: string): ItemError {
-  return itemError(
+function minInsyncError(level: string, what: string): ApiError {
+  return apiError(
     "INVALID_CONFIG",
     `${level}-level min.insync.replicas cannot be ${what} while ELR is enabled.`,
   );
@@ -195,7 +197,7 @@ function recordsFor(
   // value (rule `strict-min-isr`).
   const topicName = resourceType === TOPIC_RESOURCE ? resourceName : "";
   const clearElr = metadataRecord("clearElr", { topicName });
-  return [...records, clearElr, ...keptWhereLeaderless(image, topicName)];
+  return [...records, clearElr, ...restoreElrOfLeaderless(image, topicName)];
 }
 
 /**
@@ -203,7 +205,7 @@ function recordsFor(
  * ClearElrRecord. Those partitions cannot commit anything, so both sets remain valid. Without them
  * only an unclean election could bring the partition back.
  */
-function keptWhereLeaderless(image: MetadataImage, topicName: string): Buffer[] {
+function restoreElrOfLeaderless(image: MetadataImage, topicName: string): Buffer[] {
   const only = image.topicsByName.get(topicName);
   const topics =
     topicName === "" ? [...image.topicsById.values()] : only === undefined ? [] : [only];

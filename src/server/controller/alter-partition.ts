@@ -2,7 +2,7 @@ import { CONTROLLER_APIS } from "../../protocol/apis.ts";
 import { errorCode, type ErrorName } from "../../protocol/errors/kafka-error.ts";
 import { decodeMetadataRecord } from "../../protocol/metadata-records.ts";
 import type { Infer } from "../../protocol/codec/schema.ts";
-import { currentIncarnation } from "./broker-fencing.ts";
+import { checkBrokerEpoch } from "./broker-fencing.ts";
 import type { ControllerResult } from "./controller.ts";
 import {
   type MetadataImage,
@@ -14,14 +14,14 @@ import { RECOVERING } from "./leader-election.ts";
 import { changePartition, partitionChangeRecord } from "./partition-change.ts";
 import { partitionRules, type RulesOf } from "./partition-rules.ts";
 import { mergeChange } from "../metadata/record-replay.ts";
-import { holdsReplica } from "../metadata/replica-directories.ts";
+import { isReplicaDirectoryOnline } from "../metadata/replica-directories.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
 export type AlterPartitionCommand = Infer<typeof CONTROLLER_APIS.alterPartition.request>;
 type Response = Infer<typeof CONTROLLER_APIS.alterPartition.response>;
 export type AlteredTopics = Response["topics"];
-type Wanted = AlterPartitionCommand["topics"][number]["partitions"][number];
-type Altered = AlteredTopics[number]["partitions"][number];
+type PartitionRequest = AlterPartitionCommand["topics"][number]["partitions"][number];
+type PartitionResponse = AlteredTopics[number]["partitions"][number];
 
 /**
  * Kafka's LeaderRecoveryState.RECOVERED: the leader is not, or no longer, recovering from an
@@ -57,60 +57,60 @@ export function alterPartition(
   { brokerId, brokerEpoch, topics }: AlterPartitionCommand,
   topicConfigs: TopicConfigs,
 ): ControllerResult<AlteredTopics> {
-  currentIncarnation(image, { brokerId, brokerEpoch });
+  checkBrokerEpoch(image, { brokerId, brokerEpoch });
   const rulesOf = partitionRules(image, topicConfigs);
   const records: Buffer[] = [];
   const seen = new Set<PartitionImage>();
-  const answer = topics.map(({ topicId, partitions }) => {
+  const response = topics.map(({ topicId, partitions }) => {
     const topic = image.topicsById.get(topicId);
-    const altered = partitions.map((wanted) => {
-      if (topic === undefined) return refusal(wanted, "UNKNOWN_TOPIC_ID");
-      const partition = topic.partitions[wanted.partitionIndex];
-      if (partition === undefined) return refusal(wanted, "UNKNOWN_TOPIC_OR_PARTITION");
+    const altered = partitions.map((requested) => {
+      if (topic === undefined) return errorResult(requested, "UNKNOWN_TOPIC_ID");
+      const partition = topic.partitions[requested.partitionIndex];
+      if (partition === undefined) return errorResult(requested, "UNKNOWN_TOPIC_OR_PARTITION");
       // Reject a duplicate: it would be validated against state that the first entry has already
       // changed.
       const error = seen.has(partition)
         ? "INVALID_UPDATE_VERSION"
-        : problemOf(image, brokerId, partition, wanted);
-      if (error !== null) return refusal(wanted, error);
+        : validateRequest(image, brokerId, partition, requested);
+      if (error !== null) return errorResult(requested, error);
       seen.add(partition);
-      const { record, result } = alter(image, { topic, partition, wanted, rulesOf });
+      const { record, result } = alter(image, { topic, partition, requested, rulesOf });
       if (record !== null) records.push(record);
       return result;
     });
     return { topicId, partitions: altered };
   });
-  return { records, answer };
+  return { records, response };
 }
 
 interface Alteration {
   readonly topic: TopicImage;
   readonly partition: PartitionImage;
-  readonly wanted: Wanted;
+  readonly requested: PartitionRequest;
   readonly rulesOf: RulesOf;
 }
 
 function alter(
   image: MetadataImage,
-  { topic, partition, wanted, rulesOf }: Alteration,
-): { readonly record: Buffer | null; readonly result: Altered } {
-  if (isResignation(partition, wanted)) {
-    const record = resignationRecord(image, { topic, partition, wanted, rulesOf });
+  { topic, partition, requested, rulesOf }: Alteration,
+): { readonly record: Buffer | null; readonly result: PartitionResponse } {
+  if (isResignation(partition, requested)) {
+    const record = resignationRecord(image, { topic, partition, requested, rulesOf });
     return {
       record,
-      result: refusal(wanted, record ? "NEW_LEADER_ELECTED" : "INELIGIBLE_REPLICA"),
+      result: errorResult(requested, record ? "NEW_LEADER_ELECTED" : "INELIGIBLE_REPLICA"),
     };
   }
   const change = changePartition(image, partition, rulesOf(topic), {
-    isr: wanted.newIsrWithEpochs.map(({ brokerId }) => brokerId),
-    leaderRecoveryState: wanted.leaderRecoveryState,
+    isr: requested.newIsrWithEpochs.map(({ brokerId }) => brokerId),
+    leaderRecoveryState: requested.leaderRecoveryState,
     isIsrConfirmed: true,
   });
   const record = partitionChangeRecord(topic, partition, change ?? { isr: partition.isr });
   const next = mergedWith(partition, record);
   // The leader changes if this request completed a reassignment that removes it.
   const result =
-    next.leader === partition.leader ? stateOf(next) : refusal(wanted, "NEW_LEADER_ELECTED");
+    next.leader === partition.leader ? stateOf(next) : errorResult(requested, "NEW_LEADER_ELECTED");
   return { record, result };
 }
 
@@ -120,7 +120,7 @@ function alter(
  */
 function isResignation(
   { leader, isr }: PartitionImage,
-  { newIsrWithEpochs }: Pick<Wanted, "newIsrWithEpochs">,
+  { newIsrWithEpochs }: Pick<PartitionRequest, "newIsrWithEpochs">,
 ): boolean {
   const named = new Set(newIsrWithEpochs.map(({ brokerId }) => brokerId));
   const others = isr.filter((id) => id !== leader);
@@ -134,20 +134,20 @@ function isResignation(
  */
 function resignationRecord(
   image: MetadataImage,
-  { topic, partition, wanted, rulesOf }: Alteration,
+  { topic, partition, requested, rulesOf }: Alteration,
 ): Buffer | null {
-  const { newIsrWithEpochs, leaderRecoveryState } = wanted;
+  const { newIsrWithEpochs, leaderRecoveryState } = requested;
   if (leaderRecoveryState === RECOVERING) {
-    const target = { uncleanReplica: partition.leader, raisesLeaderEpoch: true };
+    const target = { uncleanReplica: partition.leader, bumpsLeaderEpoch: true };
     const lost = changePartition(image, partition, rulesOf(topic), target);
     return lost && partitionChangeRecord(topic, partition, lost);
   }
   const staysMember = newIsrWithEpochs.some(({ brokerEpoch }) => brokerEpoch === NO_EPOCH);
   // If the leader was the last ISR member, an ELR member may be elected.
   const isr = staysMember ? partition.isr : newIsrWithEpochs.map(({ brokerId }) => brokerId);
-  const terms = { isr, election: { kind: "clean" } as const };
+  const params = { isr, election: { kind: "clean" } as const };
   const candidates = { leaving: partition.leader };
-  const change = changePartition(image, partition, rulesOf(topic), terms, candidates);
+  const change = changePartition(image, partition, rulesOf(topic), params, candidates);
   const isLed = change?.leader !== undefined && change.leader !== NO_LEADER;
   return isLed ? partitionChangeRecord(topic, partition, change) : null;
 }
@@ -157,26 +157,26 @@ function mergedWith(partition: PartitionImage, value: Buffer): PartitionImage {
   return entry.kind === "partitionChange" ? mergeChange(partition, entry.record) : partition;
 }
 
-function problemOf(
+function validateRequest(
   image: MetadataImage,
   brokerId: number,
   partition: PartitionImage,
-  wanted: Wanted,
+  requested: PartitionRequest,
 ): ErrorName | null {
-  const { leaderEpoch, partitionEpoch } = wanted;
+  const { leaderEpoch, partitionEpoch } = requested;
   // The broker has seen newer metadata than this node, so another controller must be active.
   if (leaderEpoch > partition.leaderEpoch) return "NOT_CONTROLLER";
   if (partitionEpoch > partition.partitionEpoch) return "NOT_CONTROLLER";
   if (leaderEpoch < partition.leaderEpoch) return "FENCED_LEADER_EPOCH";
   if (brokerId !== partition.leader) return "INVALID_REQUEST";
   if (partitionEpoch < partition.partitionEpoch) return "INVALID_UPDATE_VERSION";
-  return isResignation(partition, wanted) ? null : isrProblem(image, partition, wanted);
+  return isResignation(partition, requested) ? null : validateIsr(image, partition, requested);
 }
 
-function isrProblem(
+function validateIsr(
   image: MetadataImage,
   partition: PartitionImage,
-  { newIsrWithEpochs, leaderRecoveryState }: Wanted,
+  { newIsrWithEpochs, leaderRecoveryState }: PartitionRequest,
 ): ErrorName | null {
   const ids = newIsrWithEpochs.map(({ brokerId }) => brokerId);
   const isSet = ids.length > 0 && new Set(ids).size === ids.length;
@@ -192,12 +192,16 @@ function isrProblem(
   const isEligible = newIsrWithEpochs.every(({ brokerId, brokerEpoch }) => {
     const broker = image.brokers.get(brokerId);
     if (broker?.brokerEpoch !== brokerEpoch) return false;
-    return !broker.isFenced && !broker.isInControlledShutdown && holdsReplica(broker, partition);
+    return (
+      !broker.isFenced &&
+      !broker.isInControlledShutdown &&
+      isReplicaDirectoryOnline(broker, partition)
+    );
   });
   return isEligible ? null : "INELIGIBLE_REPLICA";
 }
 
-function stateOf(partition: PartitionImage): Altered {
+function stateOf(partition: PartitionImage): PartitionResponse {
   return {
     partitionIndex: partition.partitionIndex,
     errorCode: 0,
@@ -209,7 +213,7 @@ function stateOf(partition: PartitionImage): Altered {
   };
 }
 
-function refusal({ partitionIndex }: Wanted, error: ErrorName): Altered {
+function errorResult({ partitionIndex }: PartitionRequest, error: ErrorName): PartitionResponse {
   return {
     partitionIndex,
     errorCode: errorCode(error),

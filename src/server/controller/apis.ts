@@ -1,8 +1,8 @@
 import { codecFor } from "../../protocol/codec/codec.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { Infer, Message } from "../../protocol/codec/schema.ts";
-import type { ActiveController, Decided } from "./active-controller.ts";
-import type { ControllerCommand, DecisionContext } from "./commands.ts";
+import type { ActiveController, AppendedResult } from "./active-controller.ts";
+import type { ControllerCommand, ControllerContext } from "./commands.ts";
 
 /**
  * A request forwarded to the active controller: a Kafka request body with its API key and version.
@@ -14,7 +14,7 @@ export interface ControllerRequest {
 }
 
 /** The active controller's response to a forwarded request. */
-export interface ControllerAnswer {
+export interface ControllerResponse {
   /**
    * The metadata offset that a broker must apply to see the request's effect, or null if there is
    * nothing to wait for.
@@ -29,12 +29,12 @@ export interface ControllerAnswer {
  */
 export class ControllerApis {
   readonly #controller: ActiveController;
-  readonly #context: DecisionContext;
+  readonly #context: ControllerContext;
   readonly #commands: ReadonlyMap<number, ControllerCommand>;
 
   constructor(
     controller: ActiveController,
-    context: DecisionContext,
+    context: ControllerContext,
     commands: readonly ControllerCommand[],
   ) {
     this.#controller = controller;
@@ -49,10 +49,10 @@ export class ControllerApis {
   run<Req extends Message, Res extends Message>(
     command: ControllerCommand<Req, Res>,
     request: Infer<Req>,
-  ): Decided<Infer<Res>> {
+  ): AppendedResult<Infer<Res>> {
     const decided = this.#controller.run(command.decide(request, this.#context));
     const { image } = this.#controller;
-    if (image !== null) command.decided?.(request, decided.answer, image, this.#context);
+    if (image !== null) command.onAppended?.(request, decided.response, image, this.#context);
     return decided;
   }
 
@@ -61,15 +61,15 @@ export class ControllerApis {
    * Rejects with the errors of `run`, with UNSUPPORTED_VERSION for an unknown API, or with
    * ProtocolError for a malformed body.
    */
-  async serve({ apiKey, apiVersion, body }: ControllerRequest): Promise<ControllerAnswer> {
+  async serve({ apiKey, apiVersion, body }: ControllerRequest): Promise<ControllerResponse> {
     const command = this.#commands.get(apiKey);
     if (command === undefined) {
       throw new KafkaError("UNSUPPORTED_VERSION", `the controller does not serve API ${apiKey}`);
     }
     const { api } = command;
     const request = codecFor(api.request, apiVersion).decode(body);
-    const { answer, lastOffset, committed } = this.run(command, request);
+    const { response, lastOffset, committed } = this.run(command, request);
     await committed;
-    return { lastOffset, body: codecFor(api.response, apiVersion).encode(answer) };
+    return { lastOffset, body: codecFor(api.response, apiVersion).encode(response) };
   }
 }

@@ -2,7 +2,7 @@ import type { CONTROLLER_APIS } from "../../protocol/apis.ts";
 import type { Uuid } from "../../base/ids.ts";
 import { errorCode, type ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { Infer } from "../../protocol/codec/schema.ts";
-import { currentIncarnation, isSafeMember } from "./broker-fencing.ts";
+import { checkBrokerEpoch, isInIsrOrElr } from "./broker-fencing.ts";
 import type { ControllerResult } from "./controller.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import { changePartition, partitionChangeRecord } from "./partition-change.ts";
@@ -25,7 +25,7 @@ export function assignReplicasToDirs(
   { brokerId, brokerEpoch, directories }: AssignReplicasCommand,
   topicConfigs: TopicConfigs,
 ): ControllerResult<AssignedDirectories> {
-  const broker = currentIncarnation(image, { brokerId, brokerEpoch });
+  const broker = checkBrokerEpoch(image, { brokerId, brokerEpoch });
   const rulesOf = partitionRules(image, topicConfigs);
   const records: Buffer[] = [];
   const assign = (directoryId: Uuid, topicId: Uuid, index: number): ErrorName => {
@@ -34,7 +34,7 @@ export function assignReplicasToDirs(
     const partition = topic.partitions[index];
     if (partition === undefined) return "UNKNOWN_TOPIC_OR_PARTITION";
     if (!partition.replicas.includes(brokerId)) return "NOT_LEADER_OR_FOLLOWER";
-    const isLost = !broker.logDirs.includes(directoryId) && isSafeMember(partition, brokerId);
+    const isLost = !broker.logDirs.includes(directoryId) && isInIsrOrElr(partition, brokerId);
     const change = changePartition(image, partition, rulesOf(topic), {
       directory: { brokerId, directoryId },
       ...(isLost ? { uncleanReplica: brokerId } : {}),
@@ -42,7 +42,7 @@ export function assignReplicasToDirs(
     if (change !== null) records.push(partitionChangeRecord(topic, partition, change));
     return "NONE";
   };
-  const answer = directories.map(({ id, topics }) => ({
+  const response = directories.map(({ id, topics }) => ({
     id,
     topics: topics.map(({ topicId, partitions }) => ({
       topicId,
@@ -52,5 +52,5 @@ export function assignReplicasToDirs(
       }),
     })),
   }));
-  return { records, answer };
+  return { records, response };
 }

@@ -1,4 +1,4 @@
-import { type ControllerResult, type ItemError, itemError } from "./controller.ts";
+import { type ControllerResult, type ApiError, apiError } from "./controller.ts";
 import { electionRecord } from "./elect-leaders.ts";
 import {
   type MetadataImage,
@@ -12,14 +12,14 @@ import type { TopicConfigs } from "../metadata/topic-configs.ts";
 import type { Uuid } from "../../base/ids.ts";
 
 /** The end of one replica's log, as reported by its broker for a best-log election. */
-export interface LogAnswer {
+export interface ReportedLogEnd {
   /** Broker epoch of the reporting broker. The report is void once the broker has restarted. */
   readonly brokerEpoch: number;
   /** Leader epoch of the last record, or -1 if the log is empty. */
   readonly lastEpoch: number;
   readonly endOffset: number;
   /** Whether part of the log is corrupt and cannot be read. */
-  readonly isDamaged: boolean;
+  readonly isCorrupt: boolean;
 }
 
 /** The outcome of comparing the candidates' logs in a best-log election. */
@@ -31,7 +31,7 @@ export type BestLog =
   /**
    * Elect this broker. `mayLoseData` is true if a candidate did not respond or has a corrupt log.
    */
-  | { readonly kind: "elect"; readonly brokerId: number; readonly isExposed: boolean };
+  | { readonly kind: "elect"; readonly brokerId: number; readonly mayLoseData: boolean };
 
 /**
  * Chooses the last known ELR member with the most complete log, ordered by last epoch and then end
@@ -40,22 +40,22 @@ export type BestLog =
  */
 export function chooseBestLog(
   lastKnown: readonly number[],
-  answers: ReadonlyMap<number, LogAnswer>,
+  logEnds: ReadonlyMap<number, ReportedLogEnd>,
   isDeadlinePassed: boolean,
 ): BestLog {
-  const heard = lastKnown.flatMap((brokerId) => {
-    const answer = answers.get(brokerId);
-    return answer === undefined ? [] : [{ brokerId, ...answer }];
+  const responded = lastKnown.flatMap((brokerId) => {
+    const logEnd = logEnds.get(brokerId);
+    return logEnd === undefined ? [] : [{ brokerId, ...logEnd }];
   });
-  if (heard.length < lastKnown.length && !isDeadlinePassed) return { kind: "wait" };
-  const sound = heard.filter(({ isDamaged }) => !isDamaged);
+  if (responded.length < lastKnown.length && !isDeadlinePassed) return { kind: "wait" };
+  const intact = responded.filter(({ isCorrupt }) => !isCorrupt);
   // If every copy is corrupt, still elect one: its intact records can be served, and the other
   // replicas may have the rest.
-  const [first, ...others] = sound.length > 0 ? sound : heard;
+  const [first, ...others] = intact.length > 0 ? intact : responded;
   if (first === undefined) return { kind: "nobody" };
   const best = others.reduce((known, other) => (isGreater(other, known) ? other : known), first);
-  const isExposed = sound.length < lastKnown.length;
-  return { kind: "elect", brokerId: best.brokerId, isExposed };
+  const mayLoseData = intact.length < lastKnown.length;
+  return { kind: "elect", brokerId: best.brokerId, mayLoseData };
 }
 
 /**
@@ -65,17 +65,17 @@ export function chooseBestLog(
 export function chooseBestLeader(
   image: MetadataImage,
   partition: PartitionImage,
-  answers: ReadonlyMap<number, LogAnswer>,
+  logEnds: ReadonlyMap<number, ReportedLogEnd>,
   isDeadlinePassed: boolean,
 ): BestLog {
   const canLead = canLeadIn(image, partition);
-  const counting = [...answers].filter(([brokerId, { brokerEpoch }]) => {
+  const counting = [...logEnds].filter(([brokerId, { brokerEpoch }]) => {
     return image.brokers.get(brokerId)?.brokerEpoch === brokerEpoch && canLead(brokerId);
   });
   return chooseBestLog(partition.lastKnownElr, new Map(counting), isDeadlinePassed);
 }
 
-function isGreater(a: LogAnswer, b: LogAnswer): boolean {
+function isGreater(a: ReportedLogEnd, b: ReportedLogEnd): boolean {
   return a.lastEpoch === b.lastEpoch ? a.endOffset > b.endOffset : a.lastEpoch > b.lastEpoch;
 }
 
@@ -109,7 +109,7 @@ export interface ElectBestLogCommand {
    * changed.
    */
   readonly partitionEpoch: number;
-  readonly answers: ReadonlyMap<number, LogAnswer>;
+  readonly logEnds: ReadonlyMap<number, ReportedLogEnd>;
   readonly isDeadlinePassed: boolean;
 }
 
@@ -123,30 +123,31 @@ export function electBestLog(
   image: MetadataImage,
   command: ElectBestLogCommand,
   topicConfigs: TopicConfigs,
-): ControllerResult<ItemError | null> {
+): ControllerResult<ApiError | null> {
   const { topicId, partitionIndex, partitionEpoch, isDeadlinePassed } = command;
   const topic = image.topicsById.get(topicId);
   const partition = topic?.partitions[partitionIndex];
-  if (topic === undefined || partition === undefined) return refused("UNKNOWN_TOPIC_OR_PARTITION");
-  if (partition.partitionEpoch !== partitionEpoch) return refused("INVALID_UPDATE_VERSION");
-  if (!isAwaiting(partition)) return refused("ELECTION_NOT_NEEDED");
-  const best = chooseBestLeader(image, partition, command.answers, isDeadlinePassed);
+  if (topic === undefined || partition === undefined)
+    return errorResult("UNKNOWN_TOPIC_OR_PARTITION");
+  if (partition.partitionEpoch !== partitionEpoch) return errorResult("INVALID_UPDATE_VERSION");
+  if (!isAwaiting(partition)) return errorResult("ELECTION_NOT_NEEDED");
+  const best = chooseBestLeader(image, partition, command.logEnds, isDeadlinePassed);
   const rules = partitionRules(image, topicConfigs)(topic);
   const isUnclean = best.kind === "nobody" && isDeadlinePassed && rules.isUncleanElectionEnabled;
-  if (best.kind !== "elect" && !isUnclean) return refused("ELIGIBLE_LEADERS_NOT_AVAILABLE");
+  if (best.kind !== "elect" && !isUnclean) return errorResult("ELIGIBLE_LEADERS_NOT_AVAILABLE");
   const record = electionRecord(
     image,
     topic,
     partition,
     rules,
     best.kind === "elect"
-      ? { kind: "bestLog", leader: best.brokerId, isExposed: best.isExposed }
+      ? { kind: "bestLog", leader: best.brokerId, mayLoseData: best.mayLoseData }
       : { kind: "unclean" },
   );
-  if (record === null) return refused("ELIGIBLE_LEADERS_NOT_AVAILABLE");
-  return { records: [record], answer: null };
+  if (record === null) return errorResult("ELIGIBLE_LEADERS_NOT_AVAILABLE");
+  return { records: [record], response: null };
 }
 
-function refused(name: ItemError["name"]): ControllerResult<ItemError> {
-  return { records: [], answer: itemError(name) };
+function errorResult(name: ApiError["name"]): ControllerResult<ApiError> {
+  return { records: [], response: apiError(name) };
 }

@@ -9,8 +9,8 @@ import {
   registerIncarnation,
   type RegisterBrokerCommand,
 } from "./broker-registration.ts";
-import { command, type ControllerCommand, withRefusal } from "./commands.ts";
-import type { ItemError } from "./controller.ts";
+import { command, type ControllerCommand, withErrorResponse } from "./commands.ts";
+import type { ApiError } from "./controller.ts";
 import { LOST_DIRECTORY } from "../metadata/image.ts";
 import { allocateProducerIds } from "./producer-id-blocks.ts";
 
@@ -21,30 +21,34 @@ type RegistrationRequest = Infer<typeof CONTROLLER_APIS.brokerRegistration.reque
  * (INCONSISTENT_CLUSTER_ID).
  */
 export const BROKER_REGISTRATION = command(CONTROLLER_APIS.brokerRegistration, {
-  decide: (wanted, { sessions, nowMs, defaults: { topicConfigs } }) =>
-    withRefusal(
+  decide: (registration, { sessions, nowMs, defaults: { topicConfigs } }) =>
+    withErrorResponse(
       (image, nextOffset) => {
-        const old = image.brokers.get(wanted.brokerId);
+        const old = image.brokers.get(registration.brokerId);
         const hasSession = old !== undefined && sessions.has(old, nowMs());
-        const terms = { nextOffset, hasSession, topicConfigs };
-        const { records, answer } = registerIncarnation(image, registrationOf(wanted), terms);
-        return { records, answer: registered(answer.brokerEpoch) };
+        const params = { nextOffset, hasSession, topicConfigs };
+        const { records, response } = registerIncarnation(
+          image,
+          registrationOf(registration),
+          params,
+        );
+        return { records, response: registrationResponse(response.brokerEpoch) };
       },
-      (error) => registered(-1, error),
+      (error) => registrationResponse(-1, error),
     ),
-  decided: ({ brokerId }, { errorCode: code, brokerEpoch }, image, { sessions, nowMs }) => {
+  onAppended: ({ brokerId }, { errorCode: code, brokerEpoch }, image, { sessions, nowMs }) => {
     if (code !== 0) return;
     sessions.touch({ brokerId, brokerEpoch, metadataOffset: -1 }, image, nowMs());
   },
-  refuse: (_request, _response, error) => registered(-1, error),
+  errorResponse: (_request, _response, error) => registrationResponse(-1, error),
 });
 
 /**
  * Converts a BrokerRegistration request into a command. LOST_DIRECTORY among the log directories
  * means that the broker has offline directories (KIP-858).
  */
-export function registrationOf(wanted: RegistrationRequest): RegisterBrokerCommand {
-  const { brokerId, incarnationId, listeners, features, rack, logDirs } = wanted;
+export function registrationOf(registration: RegistrationRequest): RegisterBrokerCommand {
+  const { brokerId, incarnationId, listeners, features, rack, logDirs } = registration;
   return {
     brokerId,
     incarnationId,
@@ -57,53 +61,54 @@ export function registrationOf(wanted: RegistrationRequest): RegisterBrokerComma
     })),
     logDirs: logDirs.filter((id) => id !== LOST_DIRECTORY),
     hasOfflineDirectories: logDirs.includes(LOST_DIRECTORY),
-    previousBrokerEpoch: wanted.previousBrokerEpoch < 0 ? null : wanted.previousBrokerEpoch,
+    previousBrokerEpoch:
+      registration.previousBrokerEpoch < 0 ? null : registration.previousBrokerEpoch,
   };
 }
 
-function registered(brokerEpoch: number, error?: ItemError) {
+function registrationResponse(brokerEpoch: number, error?: ApiError) {
   return { throttleTimeMs: 0, errorCode: codeOf(error), brokerEpoch };
 }
 
 export const BROKER_HEARTBEAT = command(CONTROLLER_APIS.brokerHeartbeat, {
-  decide: (beat, { sessions, nowMs, quorum, defaults: { topicConfigs } }) => {
+  decide: (heartbeat, { sessions, nowMs, quorum, defaults: { topicConfigs } }) => {
     // This controller may have been paused and replaced. A response from it would renew a lease
     // that has already expired (rule `leader-lease`).
     if (nowMs() >= quorum().leadsUntilMs) throw new KafkaError("NOT_CONTROLLER");
-    return withRefusal(
+    return withErrorResponse(
       (image) => {
-        const { records, answer } = brokerHeartbeat(image, beat, { sessions, topicConfigs });
+        const { records, response } = brokerHeartbeat(image, heartbeat, { sessions, topicConfigs });
         return {
           records,
-          answer: { throttleTimeMs: 0, errorCode: 0, ...answer },
-          answersAtOnce: true,
+          response: { throttleTimeMs: 0, errorCode: 0, ...response },
+          respondsImmediately: true,
         };
       },
-      (error) => unheard(error),
+      (error) => heartbeatErrorResponse(error),
     );
   },
-  decided: (beat, { errorCode: code }, image, { sessions, nowMs }) => {
-    const { brokerId, brokerEpoch, currentMetadataOffset: metadataOffset } = beat;
+  onAppended: (heartbeat, { errorCode: code }, image, { sessions, nowMs }) => {
+    const { brokerId, brokerEpoch, currentMetadataOffset: metadataOffset } = heartbeat;
     if (code === 0) sessions.touch({ brokerId, brokerEpoch, metadataOffset }, image, nowMs());
   },
-  refuse: (_request, _response, error) => unheard(error),
+  errorResponse: (_request, _response, error) => heartbeatErrorResponse(error),
 });
 
-function unheard(error: ItemError) {
+function heartbeatErrorResponse(error: ApiError) {
   const nothing = { isCaughtUp: false, isFenced: true, shouldShutDown: false };
   return { throttleTimeMs: 0, errorCode: codeOf(error), ...nothing };
 }
 
 export const UNREGISTER_BROKER = command(APIS.unregisterBroker, {
   decide: ({ brokerId }, { defaults: { topicConfigs } }) =>
-    withRefusal(
+    withErrorResponse(
       (image) => {
         const { records } = unregisterBroker(image, brokerId, topicConfigs);
-        return { records, answer: plain() };
+        return { records, response: errorCodeResponse() };
       },
-      (error) => plain(error),
+      (error) => errorCodeResponse(error),
     ),
-  refuse: (_request, _response, error) => plain(error),
+  errorResponse: (_request, _response, error) => errorCodeResponse(error),
 });
 
 export const CONTROLLER_REGISTRATION = command(CONTROLLER_APIS.controllerRegistration, {
@@ -114,16 +119,16 @@ export const CONTROLLER_REGISTRATION = command(CONTROLLER_APIS.controllerRegistr
       minVersion: minSupportedVersion,
       maxVersion: maxSupportedVersion,
     }));
-    const told = { controllerId, incarnationId, endPoints, features: ranges };
+    const registration = { controllerId, incarnationId, endPoints, features: ranges };
     return (image) => {
-      const { records } = registerController(image, told);
-      return { records, answer: plain() };
+      const { records } = registerController(image, registration);
+      return { records, response: errorCodeResponse() };
     };
   },
-  refuse: (_request, _response, error) => plain(error),
+  errorResponse: (_request, _response, error) => errorCodeResponse(error),
 });
 
-function plain(error?: ItemError) {
+function errorCodeResponse(error?: ApiError) {
   return { throttleTimeMs: 0, errorCode: codeOf(error), errorMessage: error?.message ?? null };
 }
 
@@ -148,22 +153,22 @@ const allocateProducerIdsApi = {
 } satisfies Api;
 
 export const ALLOCATE_PRODUCER_IDS = command(allocateProducerIdsApi, {
-  decide: (demand) =>
-    withRefusal(
+  decide: (allocation) =>
+    withErrorResponse(
       (image) => {
-        const { records, answer } = allocateProducerIds(image, demand);
-        return { records, answer: allocated(answer.firstProducerId, answer.count) };
+        const { records, response } = allocateProducerIds(image, allocation);
+        return { records, response: allocationResponse(response.firstProducerId, response.count) };
       },
-      (error) => allocated(-1, 0, error),
+      (error) => allocationResponse(-1, 0, error),
     ),
-  refuse: (_request, _response, error) => allocated(-1, 0, error),
+  errorResponse: (_request, _response, error) => allocationResponse(-1, 0, error),
 });
 
-function allocated(producerIdStart: number, producerIdLen: number, error?: ItemError) {
+function allocationResponse(producerIdStart: number, producerIdLen: number, error?: ApiError) {
   return { throttleTimeMs: 0, errorCode: codeOf(error), producerIdStart, producerIdLen };
 }
 
-function codeOf(error?: ItemError): number {
+function codeOf(error?: ApiError): number {
   return errorCode(error?.name ?? "NONE");
 }
 

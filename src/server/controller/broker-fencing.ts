@@ -4,7 +4,7 @@ import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { encodeMetadataRecord, type METADATA_RECORDS } from "../../protocol/metadata-records.ts";
 import type { Encodable } from "../../protocol/codec/schema.ts";
 import { type ControllerResult, metadataRecord } from "./controller.ts";
-import { inOrder } from "./decision-chain.ts";
+import { chainOperations } from "./decision-chain.ts";
 import {
   type BrokerImage,
   type MetadataImage,
@@ -28,7 +28,7 @@ export interface BrokerIncarnation {
  * Returns the broker's registration after checking its broker epoch. Throws KafkaError
  * STALE_BROKER_EPOCH with Kafka's message.
  */
-export function currentIncarnation(
+export function checkBrokerEpoch(
   image: MetadataImage,
   { brokerId, brokerEpoch }: BrokerIncarnation,
 ): BrokerImage {
@@ -61,12 +61,12 @@ export function fenceBroker(
   topicConfigs: TopicConfigs,
 ): ControllerResult<null> {
   const broker = registeredBroker(image, brokerId);
-  if (broker.isFenced) return { records: [], answer: null };
+  if (broker.isFenced) return { records: [], response: null };
   const records = [
-    ...withoutMember(image, brokerId, topicConfigs),
+    ...removeFromIsrs(image, brokerId, topicConfigs),
     registrationChange(broker, { fenced: FENCE }),
   ];
-  return { records, answer: null };
+  return { records, response: null };
 }
 
 /**
@@ -78,18 +78,18 @@ export function fenceBroker(
  * An already fenced broker can still hold leaderships, if it restarted cleanly and died before its
  * first heartbeat.
  */
-export function fenceIncarnation(
+export function fenceDeadBroker(
   image: MetadataImage,
   { brokerId, brokerEpoch }: BrokerIncarnation,
   topicConfigs: TopicConfigs,
 ): ControllerResult<boolean> {
   const broker = image.brokers.get(brokerId);
-  if (broker?.brokerEpoch !== brokerEpoch) return { records: [], answer: false };
+  if (broker?.brokerEpoch !== brokerEpoch) return { records: [], response: false };
   const records = [
-    ...withoutMember(image, brokerId, topicConfigs, () => ({ deadReplica: brokerId })),
+    ...removeFromIsrs(image, brokerId, topicConfigs, () => ({ deadReplica: brokerId })),
     ...(broker.isFenced ? [] : [registrationChange(broker, { fenced: FENCE })]),
   ];
-  return { records, answer: records.length > 0 };
+  return { records, response: records.length > 0 };
 }
 
 /**
@@ -100,7 +100,7 @@ export function fenceIncarnation(
  * Call this only after every unfenced broker has sent a heartbeat since the last death, which
  * proves that none of them died at the same time.
  */
-export function forgetDead(
+export function clearDeadFromLastKnownElr(
   image: MetadataImage,
   topicConfigs: TopicConfigs,
 ): ControllerResult<number> {
@@ -113,7 +113,7 @@ export function forgetDead(
     const isLed = leaderRecoveryState !== RECOVERING && canLeadIn(image, partition)(leader);
     return areAllDead && isLed ? { isIsrConfirmed: true } : null;
   });
-  return { records, answer: records.length };
+  return { records, response: records.length };
 }
 
 /**
@@ -133,7 +133,7 @@ export function unfenceBroker(
     { joining: brokerId },
   );
   const unfence = registrationChange(registeredBroker(image, brokerId), { fenced: UNFENCE });
-  return { records: [unfence, ...elections], answer: null };
+  return { records: [unfence, ...elections], response: null };
 }
 
 /**
@@ -152,26 +152,34 @@ export function startControlledShutdown(
     image,
     topicConfigs,
     (_topic, partition) =>
-      partition.isr.includes(brokerId) && !isHeldBy(image, partition, brokerId)
+      partition.isr.includes(brokerId) && !isOnlyPossibleLeader(image, partition, brokerId)
         ? { isr: partition.isr.filter((id) => id !== brokerId), election: { kind: "clean" } }
         : null,
     { leaving: brokerId },
   );
-  return { records: [...(broker.isInControlledShutdown ? [] : [change]), ...moves], answer: null };
+  return {
+    records: [...(broker.isInControlledShutdown ? [] : [change]), ...moves],
+    response: null,
+  };
 }
 
 /** Whether the broker still leads a partition that another ISR member could take over. */
-export function leadsForOthers(image: MetadataImage, brokerId: number): boolean {
+export function hasMovableLeadership(image: MetadataImage, brokerId: number): boolean {
   for (const { partitions } of image.topicsById.values()) {
     for (const partition of partitions) {
-      if (partition.leader === brokerId && !isHeldBy(image, partition, brokerId)) return true;
+      if (partition.leader === brokerId && !isOnlyPossibleLeader(image, partition, brokerId))
+        return true;
     }
   }
   return false;
 }
 
 /** Whether the broker leads the partition and no other ISR member can take over. */
-function isHeldBy(image: MetadataImage, partition: PartitionImage, brokerId: number): boolean {
+function isOnlyPossibleLeader(
+  image: MetadataImage,
+  partition: PartitionImage,
+  brokerId: number,
+): boolean {
   if (partition.leader !== brokerId) return false;
   return !partition.isr.some(canLeadIn(image, partition, { leaving: brokerId }));
 }
@@ -196,13 +204,13 @@ export function unregisterBroker(
     image,
     topicConfigs,
     (_topic, partition) =>
-      isSafeMember(partition, brokerId) || partition.leader === brokerId
+      isInIsrOrElr(partition, brokerId) || partition.leader === brokerId
         ? { uncleanReplica: brokerId }
         : null,
     { leaving: brokerId },
   );
   const records = [...changes, metadataRecord("unregisterBroker", { brokerId, brokerEpoch })];
-  return { records, answer: null };
+  return { records, response: null };
 }
 
 /**
@@ -224,13 +232,13 @@ export function takeDirectoriesOffline(
     topicConfigs,
     (_topic, partition) =>
       failed.includes(replicaDirectory(partition, brokerId)) &&
-      (isSafeMember(partition, brokerId) || partition.leader === brokerId)
+      (isInIsrOrElr(partition, brokerId) || partition.leader === brokerId)
         ? { uncleanReplica: brokerId }
         : null,
     { leaving: brokerId },
   );
   if (logDirs.length > 0) return [...changes, registrationChange(broker, { logDirs })];
-  return inOrder(
+  return chainOperations(
     image,
     () => changes,
     (current) => fenceBroker(current, brokerId, topicConfigs).records,
@@ -241,7 +249,7 @@ export function takeDirectoriesOffline(
  * Returns the records that remove a broker from every ISR and from leadership. `targetOf` adds
  * further changes for a partition, or returns null to skip it.
  */
-export function withoutMember(
+export function removeFromIsrs(
   image: MetadataImage,
   brokerId: number,
   topicConfigs: TopicConfigs,
@@ -261,7 +269,7 @@ export function withoutMember(
 }
 
 /** Whether the broker is in the ISR or ELR, and so is known to have all committed records. */
-export function isSafeMember(
+export function isInIsrOrElr(
   { isr, eligibleLeaderReplicas }: PartitionImage,
   brokerId: number,
 ): boolean {

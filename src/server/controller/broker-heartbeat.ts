@@ -1,9 +1,9 @@
 import type { Uuid } from "../../base/ids.ts";
 import {
   type BrokerIncarnation,
-  currentIncarnation,
+  checkBrokerEpoch,
   fenceBroker,
-  leadsForOthers,
+  hasMovableLeadership,
   registeredBroker,
   startControlledShutdown,
   takeDirectoriesOffline,
@@ -11,7 +11,7 @@ import {
 } from "./broker-fencing.ts";
 import type { BrokerSessions } from "./broker-sessions.ts";
 import type { ControllerResult } from "./controller.ts";
-import { inOrder } from "./decision-chain.ts";
+import { chainOperations } from "./decision-chain.ts";
 import { type BrokerImage, LOST_DIRECTORY, type MetadataImage } from "../metadata/image.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
@@ -24,7 +24,7 @@ export interface HeartbeatCommand extends BrokerIncarnation {
   readonly offlineLogDirs: readonly Uuid[];
 }
 
-export interface HeartbeatAnswer {
+export interface BrokerHeartbeatReply {
   /** Whether the broker has applied its own registration record. */
   readonly isCaughtUp: boolean;
   readonly isFenced: boolean;
@@ -32,8 +32,8 @@ export interface HeartbeatAnswer {
   readonly shouldShutDown: boolean;
 }
 
-export interface HeartbeatTerms {
-  readonly sessions: Pick<BrokerSessions, "isShutdownKnown" | "fencingOffset">;
+export interface HeartbeatContext {
+  readonly sessions: Pick<BrokerSessions, "isShutdownPropagated" | "fencingOffset">;
   readonly topicConfigs: TopicConfigs;
 }
 
@@ -41,7 +41,7 @@ export interface HeartbeatTerms {
  * The state that a heartbeat moves a broker to. "leaving" is a controlled shutdown in progress, and
  * "stopping" is a completed one.
  */
-type Next = "fenced" | "unfenced" | "leaving" | "stopping";
+type NextState = "fenced" | "unfenced" | "leaving" | "stopping";
 
 /**
  * Handles BrokerHeartbeat (Kafka's BrokerHeartbeatManager). Throws KafkaError STALE_BROKER_EPOCH.
@@ -56,12 +56,12 @@ type Next = "fenced" | "unfenced" | "leaving" | "stopping";
 export function brokerHeartbeat(
   image: MetadataImage,
   command: HeartbeatCommand,
-  { sessions, topicConfigs }: HeartbeatTerms,
-): ControllerResult<HeartbeatAnswer> {
+  { sessions, topicConfigs }: HeartbeatContext,
+): ControllerResult<BrokerHeartbeatReply> {
   const { brokerId, offlineLogDirs: directoryIds } = command;
-  currentIncarnation(image, command);
-  let next: Next = "fenced";
-  const records = inOrder(
+  checkBrokerEpoch(image, command);
+  let next: NextState = "fenced";
+  const records = chainOperations(
     image,
     (current) => takeDirectoriesOffline(current, { brokerId, directoryIds }, topicConfigs),
     (current) => {
@@ -69,10 +69,14 @@ export function brokerHeartbeat(
       return transition(current, registeredBroker(current, brokerId), next, topicConfigs);
     },
   );
-  return { records, answer: answerOf(image, command, next) };
+  return { records, response: replyOf(image, command, next) };
 }
 
-function answerOf(image: MetadataImage, command: HeartbeatCommand, next: Next): HeartbeatAnswer {
+function replyOf(
+  image: MetadataImage,
+  command: HeartbeatCommand,
+  next: NextState,
+): BrokerHeartbeatReply {
   return {
     isCaughtUp: isCaughtUp(registeredBroker(image, command.brokerId), command),
     isFenced: next === "fenced" || next === "stopping",
@@ -87,23 +91,28 @@ function isCaughtUp({ brokerEpoch }: BrokerImage, command: HeartbeatCommand): bo
 function nextState(
   image: MetadataImage,
   command: HeartbeatCommand,
-  sessions: HeartbeatTerms["sessions"],
-): Next {
+  sessions: HeartbeatContext["sessions"],
+): NextState {
   const { brokerId, wantFence, wantShutDown } = command;
   const broker = registeredBroker(image, brokerId);
   if (broker.isFenced)
     return nextOfFenced(broker, command, sessions.fencingOffset(image, brokerId));
   if (broker.isInControlledShutdown) {
-    const isLet = !leadsForOthers(image, brokerId) && sessions.isShutdownKnown(image, brokerId);
-    return isLet ? "stopping" : "leaving";
+    const mayStop =
+      !hasMovableLeadership(image, brokerId) && sessions.isShutdownPropagated(image, brokerId);
+    return mayStop ? "stopping" : "leaving";
   }
   if (wantShutDown) {
-    return wantFence || !leadsForOthers(image, brokerId) ? "stopping" : "leaving";
+    return wantFence || !hasMovableLeadership(image, brokerId) ? "stopping" : "leaving";
   }
   return wantFence ? "fenced" : "unfenced";
 }
 
-function nextOfFenced(broker: BrokerImage, command: HeartbeatCommand, fencingOffset: number): Next {
+function nextOfFenced(
+  broker: BrokerImage,
+  command: HeartbeatCommand,
+  fencingOffset: number,
+): NextState {
   if (command.wantShutDown) return "stopping";
   const hasDirectory = broker.logDirs.some(
     (id) => id !== LOST_DIRECTORY && !command.offlineLogDirs.includes(id),
@@ -117,7 +126,7 @@ function nextOfFenced(broker: BrokerImage, command: HeartbeatCommand, fencingOff
 function transition(
   image: MetadataImage,
   broker: BrokerImage,
-  next: Next,
+  next: NextState,
   topicConfigs: TopicConfigs,
 ): readonly Buffer[] {
   const { brokerId, isFenced } = broker;

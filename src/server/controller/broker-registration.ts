@@ -1,7 +1,7 @@
 import { assert } from "../../base/assert.ts";
 import type { Uuid } from "../../base/ids.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
-import { isSafeMember, registeredBroker, withoutMember } from "./broker-fencing.ts";
+import { isInIsrOrElr, registeredBroker, removeFromIsrs } from "./broker-fencing.ts";
 import {
   type ControllerResult,
   MAX_RECORDS_PER_REQUEST,
@@ -9,7 +9,7 @@ import {
   metadataRecord,
   SUPPORTED_FEATURES,
 } from "./controller.ts";
-import { inOrder } from "./decision-chain.ts";
+import { chainOperations } from "./decision-chain.ts";
 import {
   type BrokerImage,
   type ControllerImage,
@@ -22,7 +22,7 @@ import {
 import { endPointFields, featureFields } from "./image-records.ts";
 import { canLeadIn } from "./partition-change.ts";
 import { updatePartitions } from "./partition-updates.ts";
-import { holdsReplica } from "../metadata/replica-directories.ts";
+import { isReplicaDirectoryOnline } from "../metadata/replica-directories.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
 export interface RegisterBrokerCommand {
@@ -60,7 +60,7 @@ export function bootstrapCluster(image: MetadataImage): ControllerResult<null> {
   );
   // If any feature is set, the cluster is already bootstrapped, and a missing one was disabled on
   // purpose.
-  return { records: image.features.size === 0 ? records : [], answer: null };
+  return { records: image.features.size === 0 ? records : [], response: null };
 }
 
 /**
@@ -93,7 +93,7 @@ export function registerBroker(
         ? [...command.logDirs, LOST_DIRECTORY]
         : command.logDirs,
   });
-  return { records: [record], answer: { brokerEpoch: nextOffset, isClean } };
+  return { records: [record], response: { brokerEpoch: nextOffset, isClean } };
 }
 
 /**
@@ -127,21 +127,21 @@ export function fenceReplicas(
   const lostReplicas: string[] = [];
   const records = updatePartitions(image, topicConfigs, (topic, partition) => {
     if (!partition.replicas.includes(brokerId)) return null;
-    const isLost = !hasOfflineDirectories && !holdsReplica(broker, partition);
+    const isLost = !hasOfflineDirectories && !isReplicaDirectoryOnline(broker, partition);
     if (isLost) lostReplicas.push(`${topic.name}-${partition.partitionIndex}`);
     if (isClean && !isLost) return null;
     const isMember =
-      isSafeMember(partition, brokerId) ||
+      isInIsrOrElr(partition, brokerId) ||
       partition.lastKnownElr.includes(brokerId) ||
       partition.leader === brokerId;
     if (!isMember) return null;
     const fate = isLost ? { lostReplica: brokerId } : { uncleanReplica: brokerId };
-    return { ...fate, raisesLeaderEpoch: true };
+    return { ...fate, bumpsLeaderEpoch: true };
   });
-  return { records, answer: { lostReplicas } };
+  return { records, response: { lostReplicas } };
 }
 
-export interface RegistrationAnswer {
+export interface RegistrationReply {
   readonly brokerEpoch: number;
   readonly isClean: boolean;
   readonly lostReplicas: readonly string[];
@@ -172,29 +172,29 @@ export function registerIncarnation(
     readonly hasSession: boolean;
     readonly topicConfigs: TopicConfigs;
   },
-): ControllerResult<RegistrationAnswer> {
+): ControllerResult<RegistrationReply> {
   const { brokerId, hasOfflineDirectories = false } = command;
   const old = image.brokers.get(brokerId);
-  refuseDuplicate(old, command, hasSession);
-  refuseInvalid(image, command);
+  checkNotDuplicate(old, command, hasSession);
+  validateRegistration(image, command);
   const isSame = old?.incarnationId === command.incarnationId;
   // If the broker is already unfenced, this is a delayed duplicate of its request.
-  if (isSame && (!old.isFenced || isOneBatch(image, brokerId))) return known(old);
-  const { records, answer } = registerBroker(image, command, nextOffset);
-  const { brokerEpoch, isClean } = answer;
+  if (isSame && (!old.isFenced || isOneBatch(image, brokerId))) return existingRegistration(old);
+  const { records, response } = registerBroker(image, command, nextOffset);
+  const { brokerEpoch, isClean } = response;
   let lostReplicas: readonly string[] = [];
-  const all = inOrder(
+  const all = chainOperations(
     image,
     () => records,
     (current) => {
       const state = { brokerId, isClean, hasOfflineDirectories };
       const fenced = fenceReplicas(current, state, topicConfigs);
-      ({ lostReplicas } = fenced.answer);
+      ({ lostReplicas } = fenced.response);
       return fenced.records;
     },
-    (current) => leadershipsMoved(current, brokerId, topicConfigs),
+    (current) => moveLeaderships(current, brokerId, topicConfigs),
   );
-  return { records: all, answer: { brokerEpoch, isClean, lostReplicas } };
+  return { records: all, response: { brokerEpoch, isClean, lostReplicas } };
 }
 
 /** Handles ControllerRegistration. Does nothing if this incarnation is already registered. */
@@ -204,7 +204,7 @@ export function registerController(
 ): ControllerResult<null> {
   const { controllerId, incarnationId, endPoints, features } = command;
   if (image.controllers.get(controllerId)?.incarnationId === incarnationId) {
-    return { records: [], answer: null };
+    return { records: [], response: null };
   }
   const record = metadataRecord("registerController", {
     controllerId,
@@ -213,7 +213,7 @@ export function registerController(
     endPoints: endPointFields(endPoints),
     features: featureFields(features),
   });
-  return { records: [record], answer: null };
+  return { records: [record], response: null };
 }
 
 /**
@@ -221,12 +221,12 @@ export function registerController(
  * incarnation was never fenced. If no other ISR member can lead, the partition is unchanged, and
  * the broker resumes in the same leader epoch once it is unfenced.
  */
-function leadershipsMoved(
+function moveLeaderships(
   image: MetadataImage,
   brokerId: number,
   topicConfigs: TopicConfigs,
 ): Buffer[] {
-  return withoutMember(image, brokerId, topicConfigs, (partition) =>
+  return removeFromIsrs(image, brokerId, topicConfigs, (partition) =>
     partition.isr.some(canLeadIn(image, partition, { leaving: brokerId })) ? {} : null,
   );
 }
@@ -243,11 +243,11 @@ function isOneBatch(image: MetadataImage, brokerId: number): boolean {
   return recordCount <= MAX_RECORDS_PER_REQUEST;
 }
 
-function known({ brokerEpoch }: BrokerImage): ControllerResult<RegistrationAnswer> {
-  return { records: [], answer: { brokerEpoch, isClean: true, lostReplicas: [] } };
+function existingRegistration({ brokerEpoch }: BrokerImage): ControllerResult<RegistrationReply> {
+  return { records: [], response: { brokerEpoch, isClean: true, lostReplicas: [] } };
 }
 
-function refuseDuplicate(
+function checkNotDuplicate(
   old: BrokerImage | undefined,
   { incarnationId, logDirs }: RegisterBrokerCommand,
   hasSession: boolean,
@@ -268,8 +268,8 @@ const RESERVED_DIRECTORIES: ReadonlySet<string> = new Set([
   "AAAAAAAAAAAAAAAAAAAAAg",
 ]);
 
-function refuseInvalid(image: MetadataImage, command: RegisterBrokerCommand): void {
-  refuseUnsupported(image, command);
+function validateRegistration(image: MetadataImage, command: RegisterBrokerCommand): void {
+  checkFeaturesSupported(image, command);
   const { brokerId, logDirs } = command;
   const invalid = (message: string) => new KafkaError("INVALID_REGISTRATION", message);
   if (logDirs.length === 0) throw invalid("No directories specified in request");
@@ -285,7 +285,7 @@ function refuseInvalid(image: MetadataImage, command: RegisterBrokerCommand): vo
 }
 
 /** Throws UNSUPPORTED_VERSION unless the broker supports every finalized feature level. */
-function refuseUnsupported(image: MetadataImage, command: RegisterBrokerCommand): void {
+function checkFeaturesSupported(image: MetadataImage, command: RegisterBrokerCommand): void {
   const { features = SUPPORTED_FEATURES } = command;
   for (const [feature, level] of image.features) {
     const { minVersion = 0, maxVersion = 0 } = features.find(({ name }) => name === feature) ?? {};

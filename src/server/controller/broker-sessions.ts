@@ -120,7 +120,7 @@ export class BrokerSessions {
    * Whether all active brokers have applied the leadership changes of this broker's controlled
    * shutdown.
    */
-  isShutdownKnown(image: MetadataImage, brokerId: number): boolean {
+  isShutdownPropagated(image: MetadataImage, brokerId: number): boolean {
     const { shutdownOffset = null } = this.#sessions.get(brokerId) ?? {};
     return shutdownOffset !== null && this.haveAllApplied(image, shutdownOffset);
   }

@@ -5,7 +5,7 @@ import {
   listType,
   splitList,
 } from "../config/types.ts";
-import { type ItemError, itemError } from "./controller.ts";
+import { type ApiError, apiError } from "./controller.ts";
 import type { ConfigImage } from "../metadata/image.ts";
 
 /** The definition of one config key of a client metrics subscription. */
@@ -47,17 +47,17 @@ const MATCH_KEYS: ReadonlySet<string> = new Set([
 ]);
 
 /** Validates a client metrics subscription. Returns Kafka's error, or null if it is valid. */
-export function clientMetricsProblem(name: string, configs: ConfigImage): ItemError | null {
-  if (name === "") return itemError("INVALID_REQUEST", "Subscription name can't be empty");
+export function validateClientMetrics(name: string, configs: ConfigImage): ApiError | null {
+  if (name === "") return apiError("INVALID_REQUEST", "Subscription name can't be empty");
   for (const key of configs.keys()) {
     if (Object.hasOwn(CLIENT_METRICS_CONFIGS, key)) continue;
-    return itemError("INVALID_REQUEST", `Unknown client metrics configuration: ${key}`);
+    return apiError("INVALID_REQUEST", `Unknown client metrics configuration: ${key}`);
   }
-  const problem = valueProblem(configs);
-  if (problem !== null) return itemError("INVALID_CONFIG", problem);
+  const problem = validateValues(configs);
+  if (problem !== null) return apiError("INVALID_CONFIG", problem);
   const intervalMs = Number(configs.get("interval.ms") ?? 1000);
   if (intervalMs < 100 || intervalMs > 3_600_000) {
-    return itemError(
+    return apiError(
       "INVALID_REQUEST",
       `Invalid value ${intervalMs} for interval.ms, interval must be between 100 and 3600000 (1 hour)`,
     );
@@ -65,10 +65,10 @@ export function clientMetricsProblem(name: string, configs: ConfigImage): ItemEr
   const illegal = splitList(configs.get("match") ?? "").find((pattern) => !isPattern(pattern));
   return illegal === undefined
     ? null
-    : itemError("INVALID_CONFIG", `Illegal client matching pattern: ${illegal}`);
+    : apiError("INVALID_CONFIG", `Illegal client matching pattern: ${illegal}`);
 }
 
-function valueProblem(configs: ConfigImage): string | null {
+function validateValues(configs: ConfigImage): string | null {
   try {
     for (const [key, text] of configs) CLIENT_METRICS_CONFIGS[key]?.type.parse(key, text);
     return null;

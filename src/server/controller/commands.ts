@@ -2,15 +2,19 @@ import { type Random, randomUuid } from "../../base/random.ts";
 import { type Api, APIS } from "../../protocol/apis.ts";
 import { errorCode, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { Infer, Message } from "../../protocol/codec/schema.ts";
-import { type AlteredResource, alterConfigs, type ConfigRules } from "./alter-configs.ts";
+import {
+  type AlteredResource,
+  alterConfigs,
+  type ConfigValidationContext,
+} from "./alter-configs.ts";
 import type { QuorumDescription } from "../../raft/raft-client.ts";
 import type { BrokerSessions } from "./broker-sessions.ts";
 import { operationOf } from "./config-operations.ts";
-import { type ControllerResult, type ItemError, itemError } from "./controller.ts";
-import { createPartitions, refusedGrowth } from "./create-partitions.ts";
-import { createTopics, type CreateTopicsDefaults, refused } from "./create-topics.ts";
-import { deleteTopics, refusedDeletion } from "./delete-topics.ts";
-import { electLeaders, type ElectionType, refusedElections } from "./elect-leaders.ts";
+import { type ControllerResult, type ApiError, apiError } from "./controller.ts";
+import { createPartitions, createPartitionsError } from "./create-partitions.ts";
+import { createTopics, type CreateTopicsDefaults, createTopicError } from "./create-topics.ts";
+import { deleteTopics, deleteTopicError } from "./delete-topics.ts";
+import { electLeaders, type ElectionType, electionErrors } from "./elect-leaders.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import { updateFeatures, type UpgradeType } from "./update-features.ts";
 
@@ -18,12 +22,12 @@ import { updateFeatures, type UpgradeType } from "./update-features.ts";
  * The controller state and services that a command can use in addition to the image and the
  * request.
  */
-export interface DecisionContext {
+export interface ControllerContext {
   /** Node id of this controller. */
   readonly nodeId: number;
   readonly random: Random;
   readonly defaults: CreateTopicsDefaults;
-  readonly configRules: ConfigRules;
+  readonly configRules: ConfigValidationContext;
   /** The broker sessions that this node tracks while it is the active controller. */
   readonly sessions: BrokerSessions;
   /** Reads the monotonic clock. */
@@ -45,24 +49,24 @@ export interface ControllerCommand<Req extends Message = Message, Res extends Me
    */
   decide(
     request: Infer<Req>,
-    context: DecisionContext,
+    context: ControllerContext,
   ): (image: MetadataImage, nextOffset: number) => ControllerResult<Infer<Res>>;
   /**
    * Called on the active controller after the command's records have been appended. `image`
    * includes them.
    */
-  decided?(
+  onAppended?(
     request: Infer<Req>,
     response: Infer<Res>,
     image: MetadataImage,
-    context: DecisionContext,
+    context: ControllerContext,
   ): void;
   /**
    * Builds the response for a request that failed or whose outcome is unknown, for example after a
    * timeout. `response` is the command's own response, if it ran. Items that it had already
    * rejected keep their original error.
    */
-  refuse(request: Infer<Req>, response: Infer<Res> | null, error: ItemError): Infer<Res>;
+  errorResponse(request: Infer<Req>, response: Infer<Res> | null, error: ApiError): Infer<Res>;
 }
 
 export function command<Req extends Message, Res extends Message>(
@@ -73,16 +77,19 @@ export function command<Req extends Message, Res extends Message>(
 }
 
 /** Wraps an operation so that a thrown KafkaError becomes an error response with no records. */
-export function withRefusal<A>(
+export function withErrorResponse<A>(
   decide: (image: MetadataImage, nextOffset: number) => ControllerResult<A>,
-  refuse: (error: ItemError) => A,
+  errorResponse: (error: ApiError) => A,
 ): (image: MetadataImage, nextOffset: number) => ControllerResult<A> {
   return (image, nextOffset) => {
     try {
       return decide(image, nextOffset);
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
-      return { records: [], answer: refuse({ name: error.errorName, message: error.message }) };
+      return {
+        records: [],
+        response: errorResponse({ name: error.errorName, message: error.message }),
+      };
     }
   };
 }
@@ -92,14 +99,15 @@ export const CREATE_TOPICS = command(APIS.createTopics, {
     const topicIds = topics.map(() => randomUuid(random));
     return (image) => {
       const decided = createTopics(image, { topics, topicIds, validateOnly }, defaults);
-      return answering(decided, { throttleTimeMs: 0, topics: [...decided.answer] });
+      return withResponse(decided, { throttleTimeMs: 0, topics: [...decided.response] });
     };
   },
-  refuse: ({ topics }, response, error) => ({
+  errorResponse: ({ topics }, response, error) => ({
     throttleTimeMs: 0,
     topics:
-      response?.topics.map((each) => (each.errorCode === 0 ? refused(each.name, error) : each)) ??
-      topics.map(({ name }) => refused(name, error)),
+      response?.topics.map((each) =>
+        each.errorCode === 0 ? createTopicError(each.name, error) : each,
+      ) ?? topics.map(({ name }) => createTopicError(name, error)),
   }),
 });
 
@@ -108,14 +116,14 @@ export const CREATE_PARTITIONS = command(APIS.createPartitions, {
     ({ topics, validateOnly }) =>
     (image) => {
       const decided = createPartitions(image, { topics, validateOnly });
-      return answering(decided, { throttleTimeMs: 0, results: [...decided.answer] });
+      return withResponse(decided, { throttleTimeMs: 0, results: [...decided.response] });
     },
-  refuse: ({ topics }, response, error) => ({
+  errorResponse: ({ topics }, response, error) => ({
     throttleTimeMs: 0,
     results:
       response?.results.map((each) =>
-        each.errorCode === 0 ? refusedGrowth(each.name, error) : each,
-      ) ?? topics.map(({ name }) => refusedGrowth(name, error)),
+        each.errorCode === 0 ? createPartitionsError(each.name, error) : each,
+      ) ?? topics.map(({ name }) => createPartitionsError(name, error)),
   }),
 });
 
@@ -125,14 +133,14 @@ export const DELETE_TOPICS = command(APIS.deleteTopics, {
     ({ topics }) =>
     (image) => {
       const decided = deleteTopics(image, topics);
-      return answering(decided, { throttleTimeMs: 0, responses: [...decided.answer] });
+      return withResponse(decided, { throttleTimeMs: 0, responses: [...decided.response] });
     },
-  refuse: ({ topics }, response, error) => ({
+  errorResponse: ({ topics }, response, error) => ({
     throttleTimeMs: 0,
     responses:
       response?.responses.map((each) =>
-        each.errorCode === 0 ? refusedDeletion(each, error) : each,
-      ) ?? topics.map((reference) => refusedDeletion(reference, error)),
+        each.errorCode === 0 ? deleteTopicError(each, error) : each,
+      ) ?? topics.map((reference) => deleteTopicError(reference, error)),
   }),
 });
 
@@ -145,19 +153,19 @@ export const ELECT_LEADERS = command(APIS.electLeaders, {
     (image) => {
       const electionType = ELECTION_TYPES[id];
       if (electionType === undefined) {
-        const error = itemError("INVALID_REQUEST", `Unknown election type ${id}`);
-        return { records: [], answer: elections(refusedElections(topicPartitions, error), error) };
+        const error = apiError("INVALID_REQUEST", `Unknown election type ${id}`);
+        return { records: [], response: elections(electionErrors(topicPartitions, error), error) };
       }
       const decided = electLeaders(image, { electionType, topicPartitions }, topicConfigs);
-      return answering(decided, elections(decided.answer));
+      return withResponse(decided, elections(decided.response));
     },
-  refuse: ({ topicPartitions }, _response, error) =>
-    elections(refusedElections(topicPartitions, error)),
+  errorResponse: ({ topicPartitions }, _response, error) =>
+    elections(electionErrors(topicPartitions, error)),
 });
 
 function elections(
   results: Infer<typeof APIS.electLeaders.response>["replicaElectionResults"],
-  error: ItemError | null = null,
+  error: ApiError | null = null,
 ): Infer<typeof APIS.electLeaders.response> {
   const code = errorCode(error?.name ?? "NONE");
   return { throttleTimeMs: 0, errorCode: code, replicaElectionResults: results };
@@ -184,12 +192,12 @@ export const UPDATE_FEATURES = command(APIS.updateFeatures, {
         upgradeType: UPGRADE_TYPES.get(upgradeType) ?? ("unknown" as const),
       }));
       const decided = updateFeatures(image, { nodeId, updates, validateOnly });
-      return answering(decided, featuresAnswer(decided.answer));
+      return withResponse(decided, featuresResponse(decided.response));
     },
-  refuse: (_request, _response, error) => featuresAnswer(error),
+  errorResponse: (_request, _response, error) => featuresResponse(error),
 });
 
-function featuresAnswer(error: ItemError | null): Infer<typeof APIS.updateFeatures.response> {
+function featuresResponse(error: ApiError | null): Infer<typeof APIS.updateFeatures.response> {
   return {
     throttleTimeMs: 0,
     errorCode: errorCode(error?.name ?? "NONE"),
@@ -210,7 +218,8 @@ export const INCREMENTAL_ALTER_CONFIGS = command(APIS.incrementalAlterConfigs, {
     });
     return alteration(altered, validateOnly, configRules);
   },
-  refuse: ({ resources }, response, error) => refusedAlterations(resources, response, error),
+  errorResponse: ({ resources }, response, error) =>
+    alterConfigsErrorResponse(resources, response, error),
 });
 
 export const ALTER_CONFIGS = command(APIS.alterConfigs, {
@@ -221,7 +230,8 @@ export const ALTER_CONFIGS = command(APIS.alterConfigs, {
     });
     return alteration(altered, validateOnly, configRules);
   },
-  refuse: ({ resources }, response, error) => refusedAlterations(resources, response, error),
+  errorResponse: ({ resources }, response, error) =>
+    alterConfigsErrorResponse(resources, response, error),
 });
 
 type Alterations = Infer<typeof APIS.alterConfigs.response>;
@@ -230,30 +240,30 @@ type Resource = Pick<AlteredResource, "resourceType" | "resourceName">;
 function alteration(
   resources: readonly AlteredResource[],
   validateOnly: boolean,
-  rules: ConfigRules,
+  rules: ConfigValidationContext,
 ): (image: MetadataImage) => ControllerResult<Alterations> {
   return (image) => {
     const decided = alterConfigs(image, { resources, validateOnly }, rules);
     const responses = resources.map((resource, index) =>
-      alterationAnswer(resource, decided.answer[index] ?? null),
+      resourceResponse(resource, decided.response[index] ?? null),
     );
-    return answering(decided, { throttleTimeMs: 0, responses });
+    return withResponse(decided, { throttleTimeMs: 0, responses });
   };
 }
 
-function refusedAlterations(
+function alterConfigsErrorResponse(
   resources: readonly Resource[],
   response: Alterations | null,
-  error: ItemError,
+  error: ApiError,
 ): Alterations {
   const responses = resources.map((resource, index) => {
     const own = response?.responses[index];
-    return own === undefined || own.errorCode === 0 ? alterationAnswer(resource, error) : own;
+    return own === undefined || own.errorCode === 0 ? resourceResponse(resource, error) : own;
   });
   return { throttleTimeMs: 0, responses };
 }
 
-function alterationAnswer({ resourceType, resourceName }: Resource, error: ItemError | null) {
+function resourceResponse({ resourceType, resourceName }: Resource, error: ApiError | null) {
   return {
     resourceType,
     resourceName,
@@ -262,6 +272,6 @@ function alterationAnswer({ resourceType, resourceName }: Resource, error: ItemE
   };
 }
 
-function answering<A>({ records }: ControllerResult<unknown>, answer: A): ControllerResult<A> {
-  return { records, answer };
+function withResponse<A>({ records }: ControllerResult<unknown>, response: A): ControllerResult<A> {
+  return { records, response };
 }

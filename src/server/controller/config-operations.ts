@@ -1,4 +1,4 @@
-import { type ItemError, itemError } from "./controller.ts";
+import { type ApiError, apiError } from "./controller.ts";
 import type { ConfigImage } from "../metadata/image.ts";
 
 /** Kafka's AlterConfigOp.OpType. */
@@ -25,16 +25,16 @@ export function operationOf(id: number): ConfigOperation["operation"] | null {
 }
 
 /** The config that results from a change, or the error that rejects the change. */
-export type Changed =
+export type ConfigChangeResult =
   | { readonly kind: "changed"; readonly configs: ConfigImage }
-  | { readonly kind: "refused"; readonly error: ItemError };
+  | { readonly kind: "refused"; readonly error: ApiError };
 
 /** Applies a change to a resource's config. Does not validate the resulting values. */
-export function changed(
+export function applyConfigChange(
   current: ConfigImage,
   change: ConfigChange,
   listDefault: ListDefault,
-): Changed {
+): ConfigChangeResult {
   if (change.kind === "replace") return { kind: "changed", configs: change.values };
   const next = new Map(current);
   for (const { name, operation, value } of change.operations) {
@@ -44,7 +44,7 @@ export function changed(
       const defaultText = listDefault(name);
       if (defaultText === null) {
         const message = `Can't ${operation} to key ${name} because its type is not LIST.`;
-        return { kind: "refused", error: itemError("INVALID_CONFIG", message) };
+        return { kind: "refused", error: apiError("INVALID_CONFIG", message) };
       }
       const items = partsOf(next.get(name) ?? defaultText);
       next.set(name, combined(items, operation, value.split(",")).join(","));

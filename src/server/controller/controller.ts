@@ -18,18 +18,18 @@ export interface ControllerResult<A> {
    * Encoded metadata records to append, as one atomic batch if they fit. Empty if nothing changes.
    */
   readonly records: readonly Buffer[];
-  readonly answer: A;
+  readonly response: A;
   /** A change to the Raft voter set, appended instead of metadata records. */
   readonly voterChange?: VoterChange;
   /**
    * If true and there are no records, respond without waiting for earlier records to commit. Used
    * for reads and heartbeats.
    */
-  readonly answersAtOnce?: boolean;
+  readonly respondsImmediately?: boolean;
 }
 
 /** The error name and message for one item of a request, such as one topic (Kafka's ApiError). */
-export interface ItemError {
+export interface ApiError {
   readonly name: ErrorName;
   readonly message: string;
 }
@@ -75,6 +75,6 @@ export function metadataRecord<K extends MetadataRecordKind>(
   return encodeMetadataRecord(kind, RECORD_VERSIONS[kind] ?? 0, record);
 }
 
-export function itemError(name: ErrorName, message = errorMessage(name)): ItemError {
+export function apiError(name: ErrorName, message = errorMessage(name)): ApiError {
   return { name, message };
 }

@@ -5,24 +5,24 @@ import type {
 } from "../../protocol/messages/37-create-partitions.ts";
 import {
   type ControllerResult,
-  type ItemError,
-  itemError,
+  type ApiError,
+  apiError,
   MAX_RECORDS_PER_REQUEST,
 } from "./controller.ts";
 import type { MetadataImage, TopicImage } from "../metadata/image.ts";
-import { type Assignment, assignmentProblem, newPartitionRecords } from "./new-partitions.ts";
+import { type Assignment, validateAssignment, newPartitionRecords } from "./new-partitions.ts";
 import { placeReplicas } from "./placement.ts";
 import { GROUP_METADATA_TOPIC } from "../metadata/topic-names.ts";
 
-export type GrowingTopic = CreatePartitionsRequest["topics"][number];
-export type GrowingTopicResult = CreatePartitionsResponse["results"][number];
+export type CreatePartitionsTopic = CreatePartitionsRequest["topics"][number];
+export type CreatePartitionsTopicResult = CreatePartitionsResponse["results"][number];
 
 export interface CreatePartitionsCommand {
-  readonly topics: readonly GrowingTopic[];
+  readonly topics: readonly CreatePartitionsTopic[];
   readonly validateOnly: boolean;
 }
 
-type Growth = { readonly assignment: Assignment } | { readonly error: ItemError };
+type Growth = { readonly assignment: Assignment } | { readonly error: ApiError };
 
 /**
  * Handles CreatePartitions with the errors and messages of Kafka's ReplicationControlManager and
@@ -32,48 +32,50 @@ type Growth = { readonly assignment: Assignment } | { readonly error: ItemError 
 export function createPartitions(
   image: MetadataImage,
   command: CreatePartitionsCommand,
-): ControllerResult<readonly GrowingTopicResult[]> {
+): ControllerResult<readonly CreatePartitionsTopicResult[]> {
   const counts = new Map<string, number>();
   for (const { name } of command.topics) counts.set(name, (counts.get(name) ?? 0) + 1);
   const records: Buffer[] = [];
-  const answer: GrowingTopicResult[] = [];
-  for (const wanted of command.topics) {
-    if (counts.get(wanted.name) !== 1) continue;
-    const topic = image.topicsByName.get(wanted.name);
+  const response: CreatePartitionsTopicResult[] = [];
+  for (const requested of command.topics) {
+    if (counts.get(requested.name) !== 1) continue;
+    const topic = image.topicsByName.get(requested.name);
     if (topic === undefined) {
-      answer.push(refusedGrowth(wanted.name, itemError("UNKNOWN_TOPIC_OR_PARTITION")));
+      response.push(createPartitionsError(requested.name, apiError("UNKNOWN_TOPIC_OR_PARTITION")));
       continue;
     }
-    const growth = growthOf(image, topic, wanted, MAX_RECORDS_PER_REQUEST - records.length);
+    const growth = growthOf(image, topic, requested, MAX_RECORDS_PER_REQUEST - records.length);
     if ("error" in growth) {
-      answer.push(refusedGrowth(wanted.name, growth.error));
+      response.push(createPartitionsError(requested.name, growth.error));
       continue;
     }
     const { topicId, partitions } = topic;
     records.push(...newPartitionRecords(image, topicId, growth.assignment, partitions.length));
-    answer.push({ name: wanted.name, errorCode: 0, errorMessage: null });
+    response.push({ name: requested.name, errorCode: 0, errorMessage: null });
   }
   for (const [name, count] of counts) {
     if (count === 1) continue;
-    answer.push(refusedGrowth(name, itemError("INVALID_REQUEST", "Duplicate topic name.")));
+    response.push(
+      createPartitionsError(name, apiError("INVALID_REQUEST", "Duplicate topic name.")),
+    );
   }
-  return { records: command.validateOnly ? [] : records, answer };
+  return { records: command.validateOnly ? [] : records, response };
 }
 
 /** Builds the CreatePartitions result for a topic that failed. */
-export function refusedGrowth(name: string, error: ItemError): GrowingTopicResult {
+export function createPartitionsError(name: string, error: ApiError): CreatePartitionsTopicResult {
   return { name, errorCode: errorCode(error.name), errorMessage: error.message };
 }
 
 function growthOf(
   image: MetadataImage,
   topic: TopicImage,
-  { name, count, assignments }: GrowingTopic,
+  { name, count, assignments }: CreatePartitionsTopic,
   recordsLeft: number,
 ): Growth {
   const before = topic.partitions.length;
   const invalid = (message: string): Growth => ({
-    error: itemError("INVALID_PARTITIONS", message),
+    error: apiError("INVALID_PARTITIONS", message),
   });
   if (name === GROUP_METADATA_TOPIC) {
     // Groups would hash to different partitions and lose their committed offsets.
@@ -90,19 +92,19 @@ function growthOf(
     const message =
       `Attempted to add ${added} additional partition(s), but only ${assignments.length} ` +
       "assignment(s) were specified.";
-    return { error: itemError("INVALID_REPLICA_ASSIGNMENT", message) };
+    return { error: apiError("INVALID_REPLICA_ASSIGNMENT", message) };
   }
   // The client controls the count, so check it before allocating anything of that size.
   if (added > recordsLeft) {
     const message = "Excessively large number of partitions per request.";
-    return { error: itemError("POLICY_VIOLATION", message) };
+    return { error: apiError("POLICY_VIOLATION", message) };
   }
   const replicationFactor = topic.partitions[0]?.replicas.length ?? 0;
   if (assignments === null) return placed(image, topic, added);
   const chosen = assignments.map(({ brokerIds }) => brokerIds);
   for (const [index, brokerIds] of chosen.entries()) {
-    const problem = assignmentProblem(image, before + index, brokerIds, replicationFactor);
-    if (problem !== null) return { error: itemError("INVALID_REPLICA_ASSIGNMENT", problem) };
+    const problem = validateAssignment(image, before + index, brokerIds, replicationFactor);
+    if (problem !== null) return { error: apiError("INVALID_REPLICA_ASSIGNMENT", problem) };
   }
   return { assignment: chosen };
 }
@@ -111,9 +113,9 @@ function placed(image: MetadataImage, topic: TopicImage, partitionCount: number)
   const existing = topic.partitions.map(({ replicas }) => replicas);
   const { topicId } = topic;
   const replicationFactor = existing[0]?.length ?? 0;
-  const terms = { partitionCount, replicationFactor, topicId, existing };
-  const result = placeReplicas(image, terms);
+  const params = { partitionCount, replicationFactor, topicId, existing };
+  const result = placeReplicas(image, params);
   return result.kind === "placed"
     ? { assignment: result.placements }
-    : { error: itemError("INVALID_REPLICATION_FACTOR", result.reason) };
+    : { error: apiError("INVALID_REPLICATION_FACTOR", result.reason) };
 }

@@ -7,20 +7,20 @@ import type {
 } from "../../protocol/messages/19-create-topics.ts";
 import {
   type ControllerResult,
-  itemError,
-  type ItemError,
+  apiError,
+  type ApiError,
   MAX_RECORDS_PER_REQUEST,
   metadataRecord,
 } from "./controller.ts";
 import { type MetadataImage, TOPIC_RESOURCE } from "../metadata/image.ts";
-import { type Assignment, assignmentProblem, newPartitionRecords } from "./new-partitions.ts";
+import { type Assignment, validateAssignment, newPartitionRecords } from "./new-partitions.ts";
 import { placeReplicas } from "./placement.ts";
 import { fitsOneBatch } from "./record-batches.ts";
 import { configSourceId, type TopicConfigs } from "../metadata/topic-configs.ts";
 import {
   CLUSTER_METADATA_TOPIC,
   hasCollisionCharacters,
-  topicNameProblem,
+  validateTopicName,
   unifyCollisionCharacters,
 } from "../metadata/topic-names.ts";
 
@@ -43,7 +43,7 @@ export interface CreateTopicsDefaults {
 
 /** The replica assignment and config overrides of a new topic, or the error that rejects it. */
 type Plan =
-  | { readonly error: ItemError }
+  | { readonly error: ApiError }
   | { readonly error: null; readonly assignment: Assignment; readonly overrides: Overrides };
 
 type Overrides = ReadonlyMap<string, string>;
@@ -59,7 +59,7 @@ export function createTopics(
   defaults: CreateTopicsDefaults,
 ): ControllerResult<readonly CreatableTopicResult[]> {
   const { unique, repeated } = splitRepeated(command.topics);
-  const topicConfigs = defaults.topicConfigs.under(image);
+  const topicConfigs = defaults.topicConfigs.forImage(image);
   const records: Buffer[] = [];
   const results: CreatableTopicResult[] = [];
   const newNames = new Map<string, string>();
@@ -67,7 +67,7 @@ export function createTopics(
     const topicId = must(command.topicIds[index], "there is an id for each topic");
     const plan = planTopic(image, topic, topicId, { ...defaults, topicConfigs }, newNames);
     if (plan.error !== null) {
-      results.push(refused(topic.name, plan.error));
+      results.push(createTopicError(topic.name, plan.error));
       continue;
     }
     if (hasCollisionCharacters(topic.name)) {
@@ -77,20 +77,23 @@ export function createTopics(
     results.push(created(topic.name, topicId, plan, topicConfigs));
   }
   for (const name of repeated) {
-    results.push(refused(name, itemError("INVALID_REQUEST", "Duplicate topic name.")));
+    results.push(createTopicError(name, apiError("INVALID_REQUEST", "Duplicate topic name.")));
   }
   if (!fitsOneBatch(records)) {
-    const error = itemError(
+    const error = apiError(
       "POLICY_VIOLATION",
       "Excessively large number of partitions per request.",
     );
-    return { records: [], answer: command.topics.map(({ name }) => refused(name, error)) };
+    return {
+      records: [],
+      response: command.topics.map(({ name }) => createTopicError(name, error)),
+    };
   }
-  return { records: command.validateOnly ? [] : records, answer: results };
+  return { records: command.validateOnly ? [] : records, response: results };
 }
 
 /** Builds the CreateTopics result for a topic that failed. */
-export function refused(name: string, error: ItemError): CreatableTopicResult {
+export function createTopicError(name: string, error: ApiError): CreatableTopicResult {
   return {
     name,
     topicId: ZERO_UUID,
@@ -158,7 +161,7 @@ function planTopic(
     return invalidConfig(`Null value not supported for topic configs: ${names}`);
   }
   const overrides = new Map(topic.configs.map(({ name, value }) => [name, value ?? ""]));
-  const problem = defaults.topicConfigs.problem(overrides);
+  const problem = defaults.topicConfigs.validate(overrides);
   if (problem !== null) return invalidConfig(problem);
   const assigned =
     topic.assignments.length > 0
@@ -173,29 +176,29 @@ function checkName(
   image: MetadataImage,
   name: string,
   newNames: ReadonlyMap<string, string>,
-): ItemError | null {
+): ApiError | null {
   if (name === CLUSTER_METADATA_TOPIC) {
-    return itemError(
+    return apiError(
       "INVALID_REQUEST",
       `Creation of internal topic ${CLUSTER_METADATA_TOPIC} is prohibited.`,
     );
   }
   if (image.topicsByName.has(name)) {
-    return itemError("TOPIC_ALREADY_EXISTS", `Topic '${name}' already exists.`);
+    return apiError("TOPIC_ALREADY_EXISTS", `Topic '${name}' already exists.`);
   }
-  const problem = topicNameProblem(name);
-  if (problem !== null) return itemError("INVALID_TOPIC_EXCEPTION", problem);
+  const problem = validateTopicName(name);
+  if (problem !== null) return apiError("INVALID_TOPIC_EXCEPTION", problem);
   if (!hasCollisionCharacters(name)) return null;
   const unified = unifyCollisionCharacters(name);
   const other = image.collidingNames.get(unified) ?? newNames.get(unified);
   if (other === undefined) return null;
-  return itemError(
+  return apiError(
     "INVALID_TOPIC_EXCEPTION",
     `Topic '${name}' collides with existing topic: ${other}`,
   );
 }
 
-type Assigned = { readonly assignment: Assignment } | { readonly error: ItemError };
+type Assigned = { readonly assignment: Assignment } | { readonly error: ApiError };
 
 function automaticAssignment(
   image: MetadataImage,
@@ -205,11 +208,11 @@ function automaticAssignment(
 ): Assigned {
   if (topic.replicationFactor < -1 || topic.replicationFactor === 0) {
     const message = "Replication factor must be larger than 0, or -1 to use the default value.";
-    return { error: itemError("INVALID_REPLICATION_FACTOR", message) };
+    return { error: apiError("INVALID_REPLICATION_FACTOR", message) };
   }
   if (topic.numPartitions < -1 || topic.numPartitions === 0) {
     const message = "Number of partitions was set to an invalid non-positive value.";
-    return { error: itemError("INVALID_PARTITIONS", message) };
+    return { error: apiError("INVALID_PARTITIONS", message) };
   }
   const partitionCount = topic.numPartitions === -1 ? defaults.numPartitions : topic.numPartitions;
   const replicationFactor =
@@ -217,30 +220,35 @@ function automaticAssignment(
   // The client controls the count, so check it before allocating anything of that size.
   if (partitionCount > MAX_RECORDS_PER_REQUEST) {
     const message = "Excessively large number of partitions per request.";
-    return { error: itemError("POLICY_VIOLATION", message) };
+    return { error: apiError("POLICY_VIOLATION", message) };
   }
-  const terms = { partitionCount, replicationFactor, topicId, existing: [] };
-  const result = placeReplicas(image, terms);
+  const params = { partitionCount, replicationFactor, topicId, existing: [] };
+  const result = placeReplicas(image, params);
   if (result.kind === "placed") return { assignment: result.placements };
   const message = `Unable to replicate the partition ${replicationFactor} time(s): ${result.reason}`;
-  return { error: itemError("INVALID_REPLICATION_FACTOR", message) };
+  return { error: apiError("INVALID_REPLICATION_FACTOR", message) };
 }
 
 function manualAssignment(image: MetadataImage, topic: CreatableTopic): Assigned {
   const manual = "A manual partition assignment was specified, but";
   if (topic.replicationFactor !== -1) {
     const message = `${manual} replication factor was not set to -1.`;
-    return { error: itemError("INVALID_REQUEST", message) };
+    return { error: apiError("INVALID_REQUEST", message) };
   }
   if (topic.numPartitions !== -1) {
-    return { error: itemError("INVALID_REQUEST", `${manual} numPartitions was not set to -1.`) };
+    return { error: apiError("INVALID_REQUEST", `${manual} numPartitions was not set to -1.`) };
   }
   const byIndex = new Map<number, readonly number[]>();
   for (const { partitionIndex, brokerIds } of topic.assignments) {
     const problem = byIndex.has(partitionIndex)
       ? `Found multiple manual partition assignments for partition ${partitionIndex}`
-      : assignmentProblem(image, partitionIndex, brokerIds, topic.assignments[0]?.brokerIds.length);
-    if (problem !== null) return { error: itemError("INVALID_REPLICA_ASSIGNMENT", problem) };
+      : validateAssignment(
+          image,
+          partitionIndex,
+          brokerIds,
+          topic.assignments[0]?.brokerIds.length,
+        );
+    if (problem !== null) return { error: apiError("INVALID_REPLICA_ASSIGNMENT", problem) };
     byIndex.set(partitionIndex, brokerIds);
   }
   const assignment: (readonly number[])[] = [];
@@ -248,7 +256,7 @@ function manualAssignment(image: MetadataImage, topic: CreatableTopic): Assigned
     const brokerIds = byIndex.get(index);
     if (brokerIds === undefined) {
       const message = "partitions should be a consecutive 0-based integer sequence";
-      return { error: itemError("INVALID_REPLICA_ASSIGNMENT", message) };
+      return { error: apiError("INVALID_REPLICA_ASSIGNMENT", message) };
     }
     assignment.push(brokerIds);
   }
@@ -276,6 +284,6 @@ function recordsFor(
   ];
 }
 
-function invalidConfig(message: string): { readonly error: ItemError } {
-  return { error: itemError("INVALID_CONFIG", message) };
+function invalidConfig(message: string): { readonly error: ApiError } {
+  return { error: apiError("INVALID_CONFIG", message) };
 }

@@ -6,16 +6,16 @@ import { ImageBuilder } from "../metadata/image-builder.ts";
  * Runs several operations in sequence and concatenates their records. Each sees an image that
  * includes the records of the earlier ones.
  */
-export function inOrder(
+export function chainOperations(
   image: MetadataImage,
-  ...decisions: ((image: MetadataImage) => readonly Buffer[])[]
+  ...operations: ((image: MetadataImage) => readonly Buffer[])[]
 ): Buffer[] {
   const records: Buffer[] = [];
   let current = image;
-  for (const [index, decide] of decisions.entries()) {
+  for (const [index, decide] of operations.entries()) {
     const decided = decide(current);
     records.push(...decided);
-    const isLast = index === decisions.length - 1;
+    const isLast = index === operations.length - 1;
     if (decided.length === 0 || isLast) continue;
     const builder = new ImageBuilder(current);
     for (const record of decided) builder.replay(decodeMetadataRecord(record));

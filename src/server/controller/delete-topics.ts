@@ -1,7 +1,7 @@
 import { type Uuid, ZERO_UUID } from "../../base/ids.ts";
 import { errorCode } from "../../protocol/errors/kafka-error.ts";
 import type { DeleteTopicsResponse } from "../../protocol/messages/20-delete-topics.ts";
-import { type ControllerResult, itemError, type ItemError, metadataRecord } from "./controller.ts";
+import { type ControllerResult, apiError, type ApiError, metadataRecord } from "./controller.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 
 export type DeletableTopicResult = DeleteTopicsResponse["responses"][number];
@@ -25,31 +25,31 @@ export function deleteTopics(
     const key = referenceKey(reference);
     counts.set(key, (counts.get(key) ?? 0) + 1);
   }
-  const given: Given = {
+  const requested: RequestedTopics = {
     names: new Set(references.flatMap(({ name }) => name ?? [])),
     ids: new Set(references.flatMap(({ name, topicId }) => (name === null ? [topicId] : []))),
   };
   const records: Buffer[] = [];
-  const answered = new Set<string>();
-  const answer: DeletableTopicResult[] = [];
+  const seen = new Set<string>();
+  const response: DeletableTopicResult[] = [];
   for (const reference of references) {
     const key = referenceKey(reference);
-    if (answered.has(key)) continue;
-    answered.add(key);
+    if (seen.has(key)) continue;
+    seen.add(key);
     const isRepeated = (counts.get(key) ?? 0) > 1;
-    const found = isRepeated ? repeatedError(reference) : find(image, reference, given);
+    const found = isRepeated ? repeatedError(reference) : find(image, reference, requested);
     if ("message" in found) {
-      answer.push(refusedDeletion(reference, found));
+      response.push(deleteTopicError(reference, found));
     } else {
       records.push(metadataRecord("removeTopic", { topicId: found.topicId }));
-      answer.push({ ...found, errorCode: 0, errorMessage: null });
+      response.push({ ...found, errorCode: 0, errorMessage: null });
     }
   }
-  return { records, answer };
+  return { records, response };
 }
 
 /** Builds the DeleteTopics result for a topic that failed. */
-export function refusedDeletion(reference: TopicReference, error: ItemError): DeletableTopicResult {
+export function deleteTopicError(reference: TopicReference, error: ApiError): DeletableTopicResult {
   return { ...reference, errorCode: errorCode(error.name), errorMessage: error.message };
 }
 
@@ -57,41 +57,41 @@ function referenceKey({ name, topicId }: TopicReference): string {
   return name === null ? `id ${topicId}` : `name ${name} ${topicId}`;
 }
 
-function repeatedError({ name, topicId }: TopicReference): ItemError {
+function repeatedError({ name, topicId }: TopicReference): ApiError {
   if (name === null && topicId === ZERO_UUID) return unnamed();
-  return itemError("INVALID_REQUEST", `Duplicate topic ${name === null ? "id" : "name"}.`);
+  return apiError("INVALID_REQUEST", `Duplicate topic ${name === null ? "id" : "name"}.`);
 }
 
 /** The topic names and topic ids that a request lists. */
-interface Given {
+interface RequestedTopics {
   readonly names: ReadonlySet<string>;
   readonly ids: ReadonlySet<Uuid>;
 }
 
-function unnamed(): ItemError {
-  return itemError("INVALID_REQUEST", "Neither topic name nor id were specified.");
+function unnamed(): ApiError {
+  return apiError("INVALID_REQUEST", "Neither topic name nor id were specified.");
 }
 
 function find(
   image: MetadataImage,
   { name, topicId }: TopicReference,
-  given: Given,
-): { readonly name: string; readonly topicId: Uuid } | ItemError {
+  requested: RequestedTopics,
+): { readonly name: string; readonly topicId: Uuid } | ApiError {
   if (name === null) {
     if (topicId === ZERO_UUID) return unnamed();
     const topic = image.topicsById.get(topicId);
-    if (topic === undefined) return itemError("UNKNOWN_TOPIC_ID");
-    return given.names.has(topic.name)
-      ? itemError("INVALID_REQUEST", "The provided topic id maps to a name that was supplied, too.")
+    if (topic === undefined) return apiError("UNKNOWN_TOPIC_ID");
+    return requested.names.has(topic.name)
+      ? apiError("INVALID_REQUEST", "The provided topic id maps to a name that was supplied, too.")
       : pick(topic);
   }
   if (topicId !== ZERO_UUID) {
-    return itemError("INVALID_REQUEST", "You may not specify both topic name and topic id.");
+    return apiError("INVALID_REQUEST", "You may not specify both topic name and topic id.");
   }
   const topic = image.topicsByName.get(name);
-  if (topic === undefined) return itemError("UNKNOWN_TOPIC_OR_PARTITION");
-  if (given.ids.has(topic.topicId)) {
-    return itemError(
+  if (topic === undefined) return apiError("UNKNOWN_TOPIC_OR_PARTITION");
+  if (requested.ids.has(topic.topicId)) {
+    return apiError(
       "INVALID_REQUEST",
       "The provided topic name maps to an ID that was already supplied.",
     );

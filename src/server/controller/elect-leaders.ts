@@ -3,7 +3,7 @@ import type {
   ElectLeadersRequest,
   ElectLeadersResponse,
 } from "../../protocol/messages/43-elect-leaders.ts";
-import { type ControllerResult, type ItemError, itemError } from "./controller.ts";
+import { type ControllerResult, type ApiError, apiError } from "./controller.ts";
 import {
   type MetadataImage,
   NO_LEADER,
@@ -32,7 +32,7 @@ export interface ElectLeadersCommand {
 
 interface Outcome {
   readonly record: Buffer | null;
-  readonly error: ItemError | null;
+  readonly error: ApiError | null;
 }
 
 /**
@@ -55,7 +55,7 @@ export function electLeaders(
       errorMessage: error?.message ?? null,
     };
   };
-  const answer =
+  const response =
     topicPartitions?.map(({ topic, partitions }) => ({
       topic,
       partitionResult: partitions.map((partitionId) => elect(topic, partitionId)),
@@ -66,13 +66,13 @@ export function electLeaders(
         .map(({ partitionIndex }) => elect(topic.name, partitionIndex))
         .filter((result) => result.errorCode !== errorCode("ELECTION_NOT_NEEDED")),
     }));
-  return { records, answer };
+  return { records, response };
 }
 
 /** Builds ElectLeaders results in which every requested partition fails with `error`. */
-export function refusedElections(
+export function electionErrors(
   topicPartitions: readonly TopicPartitions[] | null,
-  error: ItemError,
+  error: ApiError,
 ): ElectionResults {
   return (topicPartitions ?? []).map(({ topic, partitions }) => ({
     topic,
@@ -99,10 +99,10 @@ function electLeader(
     electionType === "preferred"
       ? partition.leader === partition.replicas[0]
       : partition.leader !== NO_LEADER;
-  if (isNotNeeded) return refused("ELECTION_NOT_NEEDED");
+  if (isNotNeeded) return errorOutcome("ELECTION_NOT_NEEDED");
   const record = electionRecord(image, topic, partition, rulesOf(topic), { kind: electionType });
   if (record !== null) return { record, error: null };
-  return refused(
+  return errorOutcome(
     electionType === "preferred"
       ? "PREFERRED_LEADER_NOT_AVAILABLE"
       : "ELIGIBLE_LEADERS_NOT_AVAILABLE",
@@ -127,9 +127,9 @@ export function electionRecord(
 }
 
 function unknown(message: string): Outcome {
-  return { record: null, error: itemError("UNKNOWN_TOPIC_OR_PARTITION", message) };
+  return { record: null, error: apiError("UNKNOWN_TOPIC_OR_PARTITION", message) };
 }
 
-function refused(name: ItemError["name"]): Outcome {
-  return { record: null, error: itemError(name) };
+function errorOutcome(name: ApiError["name"]): Outcome {
+  return { record: null, error: apiError(name) };
 }

@@ -7,7 +7,7 @@ import {
   oneOfType,
   STRING,
 } from "../config/types.ts";
-import { type ItemError, itemError } from "./controller.ts";
+import { type ApiError, apiError } from "./controller.ts";
 import type { ConfigImage } from "../metadata/image.ts";
 
 /** The definition of one group-level config key. */
@@ -84,20 +84,20 @@ export function brokerKeyOf(key: string): string {
 }
 
 /** Validates a group's config. Returns Kafka's error, or null if it is valid. */
-export function groupConfigProblem(
+export function validateGroupConfig(
   group: string,
   configs: ConfigImage,
   brokerText: (key: string) => string | null,
-): ItemError | null {
-  if (group === "") return itemError("INVALID_REQUEST", "Default group resources are not allowed.");
+): ApiError | null {
+  if (group === "") return apiError("INVALID_REQUEST", "Default group resources are not allowed.");
   const problem =
-    valueProblem(configs) ??
-    boundsProblem(configs, brokerText) ??
-    sessionProblem(configs, brokerText);
-  return problem === null ? null : itemError("INVALID_CONFIG", problem);
+    validateValues(configs) ??
+    validateBounds(configs, brokerText) ??
+    validateSessionTimeouts(configs, brokerText);
+  return problem === null ? null : apiError("INVALID_CONFIG", problem);
 }
 
-function valueProblem(configs: ConfigImage): string | null {
+function validateValues(configs: ConfigImage): string | null {
   try {
     for (const [key, text] of configs) {
       const spec = GROUP_CONFIGS[key];
@@ -111,7 +111,7 @@ function valueProblem(configs: ConfigImage): string | null {
   }
 }
 
-function boundsProblem(
+function validateBounds(
   configs: ConfigImage,
   brokerText: (key: string) => string | null,
 ): string | null {
@@ -131,7 +131,7 @@ function boundsProblem(
  * Checks that each session timeout exceeds its heartbeat interval. Otherwise members would always
  * time out.
  */
-function sessionProblem(
+function validateSessionTimeouts(
   configs: ConfigImage,
   brokerText: (key: string) => string | null,
 ): string | null {

@@ -6,10 +6,10 @@ import { partitionRules } from "./partition-rules.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
 /** Max elections in one run of a periodic task, as in Kafka's ReplicationControlManager. */
-export const MAX_ELECTIONS_PER_LOOK = 1000;
+export const MAX_ELECTIONS_PER_RUN = 1000;
 
 /** The result of one run of elections. `hasMore` is true if the run stopped at the limit. */
-type Look = ControllerResult<{ readonly hasMore: boolean }>;
+type ElectionRunResult = ControllerResult<{ readonly hasMore: boolean }>;
 
 /**
  * Moves leadership back to each partition's preferred replica if it has all committed records
@@ -18,22 +18,22 @@ type Look = ControllerResult<{ readonly hasMore: boolean }>;
 export function balanceLeaders(
   image: MetadataImage,
   topicConfigs: TopicConfigs,
-  maxElections = MAX_ELECTIONS_PER_LOOK,
-): Look {
+  maxElections = MAX_ELECTIONS_PER_RUN,
+): ElectionRunResult {
   const rulesOf = partitionRules(image, topicConfigs);
   const records: Buffer[] = [];
   for (const topic of image.topicsById.values()) {
     for (const partition of topic.partitions) {
       const [preferred] = partition.replicas;
       if (partition.leader === preferred) continue;
-      if (records.length === maxElections) return { records, answer: { hasMore: true } };
+      if (records.length === maxElections) return { records, response: { hasMore: true } };
       const target = { election: { kind: "preferred" } } as const;
       const change = changePartition(image, partition, rulesOf(topic), target);
       if (change?.leader !== preferred || change === null) continue;
       records.push(partitionChangeRecord(topic, partition, change));
     }
   }
-  return { records, answer: { hasMore: false } };
+  return { records, response: { hasMore: false } };
 }
 
 /**
@@ -41,20 +41,20 @@ export function balanceLeaders(
  * that failed between two batches, and picks up elections that have become possible since, such as
  * newly enabled unclean ones.
  */
-export function electWhereLeaderless(
+export function electLeaderlessPartitions(
   image: MetadataImage,
   topicConfigs: TopicConfigs,
-  maxElections = MAX_ELECTIONS_PER_LOOK,
-): Look {
+  maxElections = MAX_ELECTIONS_PER_RUN,
+): ElectionRunResult {
   const rulesOf = partitionRules(image, topicConfigs);
   const records: Buffer[] = [];
   for (const topic of image.topicsById.values()) {
     for (const partition of topic.partitions) {
       if (partition.leader !== NO_LEADER) continue;
-      if (records.length === maxElections) return { records, answer: { hasMore: true } };
+      if (records.length === maxElections) return { records, response: { hasMore: true } };
       const record = electionRecord(image, topic, partition, rulesOf(topic), { kind: "online" });
       if (record !== null) records.push(record);
     }
   }
-  return { records, answer: { hasMore: false } };
+  return { records, response: { hasMore: false } };
 }

@@ -4,7 +4,7 @@ import { NO_LEADER, type PartitionImage } from "../metadata/image.ts";
  * The three disjoint sets of leader candidates. ISR and ELR members have all committed records, and
  * last known ELR members may have them.
  */
-export type Members = Pick<PartitionImage, "isr" | "eligibleLeaderReplicas" | "lastKnownElr">;
+export type CandidateSets = Pick<PartitionImage, "isr" | "eligibleLeaderReplicas" | "lastKnownElr">;
 
 /** Tests whether a broker is currently able to lead the partition. */
 export type CanLead = (brokerId: number) => boolean;
@@ -26,19 +26,19 @@ export type Election =
    * Elects the winner of a best-log election. `mayLoseData` is true if some candidate's log could
    * not be compared.
    */
-  | { readonly kind: "bestLog"; readonly leader: number; readonly isExposed: boolean };
+  | { readonly kind: "bestLog"; readonly leader: number; readonly mayLoseData: boolean };
 
 /** Kafka's LeaderRecoveryState.RECOVERING: the leader may lack committed records. */
 export const RECOVERING = 1;
 
-export interface Elected extends Members {
+export interface ElectionResult extends CandidateSets {
   /** The elected leader, or NO_LEADER if no replica is eligible. */
   readonly leader: number;
   /** The new leader recovery state, or undefined to keep the current one. */
   readonly recoveryState?: number;
 }
 
-export interface ElectionTerms {
+export interface ElectionParams {
   readonly replicas: PartitionImage["replicas"];
   readonly election: Election;
   readonly isUncleanElectionEnabled: boolean;
@@ -54,10 +54,10 @@ export interface ElectionTerms {
  */
 export function electLeader(
   { leader }: PartitionImage,
-  members: Members,
-  terms: ElectionTerms,
-): Elected {
-  const { replicas, election, canLead } = terms;
+  members: CandidateSets,
+  params: ElectionParams,
+): ElectionResult {
+  const { replicas, election, canLead } = params;
   const { isr, eligibleLeaderReplicas: elr } = members;
   const isValid = (id: number): boolean =>
     (isr.includes(id) || (isr.length === 0 && elr.includes(id))) && canLead(id);
@@ -67,11 +67,13 @@ export function electLeader(
       ? [preferred, leader, ...replicas]
       : [leader, ...replicas];
   const clean = inOrder.find(isValid);
-  if (clean !== undefined) return cleanly(members, clean);
-  return byLastKnown(members, terms) ?? uncleanly(members, terms) ?? leaderless(members);
+  if (clean !== undefined) return electClean(members, clean);
+  return (
+    electFromLastKnownElr(members, params) ?? electUnclean(members, params) ?? leaderless(members)
+  );
 }
 
-function cleanly(members: Members, leader: number): Elected {
+function electClean(members: CandidateSets, leader: number): ElectionResult {
   if (members.isr.includes(leader)) return { ...members, leader };
   const eligibleLeaderReplicas = members.eligibleLeaderReplicas.filter((id) => id !== leader);
   return { ...members, isr: [leader], eligibleLeaderReplicas, leader };
@@ -81,28 +83,31 @@ function cleanly(members: Members, leader: number): Elected {
  * Elects a last known ELR member (rule `best-log-election`). Returns null while the ISR or ELR has
  * any member, even an offline one, because the partition waits for those.
  */
-function byLastKnown(members: Members, { election, canLead }: ElectionTerms): Elected | null {
+function electFromLastKnownElr(
+  members: CandidateSets,
+  { election, canLead }: ElectionParams,
+): ElectionResult | null {
   const { isr, eligibleLeaderReplicas, lastKnownElr } = members;
   if (isr.length + eligibleLeaderReplicas.length > 0) return null;
   const [only, ...others] = lastKnownElr;
   const sole = others.length === 0 ? only : undefined;
   const leader = election.kind === "bestLog" ? election.leader : sole;
   if (leader === undefined || !lastKnownElr.includes(leader) || !canLead(leader)) return null;
-  const isExposed = election.kind === "bestLog" && election.isExposed;
+  const mayLoseData = election.kind === "bestLog" && election.mayLoseData;
   return {
     isr: [leader],
     eligibleLeaderReplicas: [],
     // Keep the other candidates in case the new leader fails before any follower has caught up.
     lastKnownElr: lastKnownElr.filter((id) => id !== leader),
     leader,
-    ...(isExposed ? { recoveryState: RECOVERING } : {}),
+    ...(mayLoseData ? { recoveryState: RECOVERING } : {}),
   };
 }
 
-function uncleanly(
-  { isr, eligibleLeaderReplicas, lastKnownElr }: Members,
-  { replicas, election, isUncleanElectionEnabled, canLead }: ElectionTerms,
-): Elected | null {
+function electUnclean(
+  { isr, eligibleLeaderReplicas, lastKnownElr }: CandidateSets,
+  { replicas, election, isUncleanElectionEnabled, canLead }: ElectionParams,
+): ElectionResult | null {
   const isAwaited = isr.length + eligibleLeaderReplicas.length === 0 && lastKnownElr.length > 0;
   const isAllowed =
     election.kind === "unclean" ||
@@ -120,6 +125,6 @@ function uncleanly(
   };
 }
 
-function leaderless(members: Members): Elected {
+function leaderless(members: CandidateSets): ElectionResult {
   return { ...members, leader: NO_LEADER };
 }

@@ -14,13 +14,13 @@ const MANUAL = "The manual partition assignment includes";
  * replicas, like the preceding partitions, and at least one active broker. Returns Kafka's error
  * message, or null if it is valid.
  */
-export function assignmentProblem(
+export function validateAssignment(
   image: MetadataImage,
   partitionIndex: number,
   brokerIds: readonly number[],
   replicationFactor = 0,
 ): string | null {
-  const problem = replicasProblem(image, brokerIds);
+  const problem = validateReplicas(image, brokerIds);
   if (problem !== null) return problem;
   if (brokerIds.length !== replicationFactor) {
     return (
@@ -40,7 +40,10 @@ export function assignmentProblem(
  * Validates that a replica list is not empty and names distinct, registered brokers. Returns
  * Kafka's error message, or null if it is valid.
  */
-export function replicasProblem(image: MetadataImage, brokerIds: readonly number[]): string | null {
+export function validateReplicas(
+  image: MetadataImage,
+  brokerIds: readonly number[],
+): string | null {
   if (brokerIds.length === 0) return `${MANUAL} an empty replica list.`;
   const sorted = [...brokerIds].sort((a, b) => a - b);
   for (const [index, brokerId] of sorted.entries()) {

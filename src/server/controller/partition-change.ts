@@ -6,10 +6,10 @@ import {
   type TopicImage,
   UNASSIGNED_DIRECTORY,
 } from "../metadata/image.ts";
-import { type CanLead, electLeader, type Election, type Members } from "./leader-election.ts";
+import { type CanLead, electLeader, type Election, type CandidateSets } from "./leader-election.ts";
 import type { PartitionRules } from "./partition-rules.ts";
 import { directoriesFor } from "./placement.ts";
-import { holdsReplica, mayHoldReplica } from "../metadata/replica-directories.ts";
+import { isReplicaDirectoryOnline, mayHaveReplica } from "../metadata/replica-directories.ts";
 
 /**
  * The desired changes to a partition. Omitted fields keep their value unless the election or ELR
@@ -39,7 +39,7 @@ export interface PartitionTarget {
    */
   readonly lostReplica?: number;
   /** Whether to increment the leader epoch even if the leader does not change. */
-  readonly raisesLeaderEpoch?: boolean;
+  readonly bumpsLeaderEpoch?: boolean;
   /**
    * Whether the ISR is known to be alive, because the leader requested it or all members have sent
    * heartbeats. If it also meets min ISR, the last known ELR is cleared.
@@ -58,7 +58,7 @@ export type PartitionChange = Omit<
  * Overrides for brokers whose state is changing in the current operation, which the image does not
  * reflect yet.
  */
-export interface Candidates {
+export interface BrokerOverrides {
   /** A broker that is being unfenced. It may lead although the image still shows it as fenced. */
   readonly joining?: number;
   /**
@@ -75,7 +75,7 @@ export interface Candidates {
 export function canLeadIn(
   image: MetadataImage,
   partition: PartitionImage,
-  { joining, leaving }: Candidates = {},
+  { joining, leaving }: BrokerOverrides = {},
 ): CanLead {
   return (brokerId) => {
     const broker = image.brokers.get(brokerId);
@@ -85,7 +85,7 @@ export function canLeadIn(
     // A sole replica may lead even while its directory is offline, so that it is served as soon as
     // the directory is back.
     const isSole = partition.replicas.length === 1;
-    return isSole ? mayHoldReplica(broker, partition) : holdsReplica(broker, partition);
+    return isSole ? mayHaveReplica(broker, partition) : isReplicaDirectoryOnline(broker, partition);
   };
 }
 
@@ -112,22 +112,22 @@ export function changePartition(
   partition: PartitionImage,
   rules: PartitionRules,
   target: PartitionTarget,
-  candidates: Candidates = {},
+  overrides: BrokerOverrides = {},
 ): PartitionChange | null {
-  const assigned = completed(image, partition, target);
-  const members = membersAfter(partition, assigned, rules, target);
+  const assigned = targetAssignment(image, partition, target);
+  const members = candidateSetsAfter(partition, assigned, rules, target);
   const elected = electLeader(partition, members, {
     replicas: assigned.replicas,
     election: target.election ?? { kind: "online" },
     isUncleanElectionEnabled: rules.isUncleanElectionEnabled,
-    canLead: canLeadIn(image, { ...partition, ...assigned }, candidates),
+    canLead: canLeadIn(image, { ...partition, ...assigned }, overrides),
   });
   // A leader elected from the ELR may meet min ISR by itself. It can then commit, so the other ELR
   // members are no longer eligible.
-  const isFull = isFullIsr(elected.isr, assigned.replicas, rules);
-  const eligibleLeaderReplicas = isFull ? [] : elected.eligibleLeaderReplicas;
+  const hasMinIsr = meetsMinIsr(elected.isr, assigned.replicas, rules);
+  const eligibleLeaderReplicas = hasMinIsr ? [] : elected.eligibleLeaderReplicas;
   const isReplicaRemoved = partition.replicas.some((id) => !assigned.replicas.includes(id));
-  const isRaised = isReplicaRemoved || target.raisesLeaderEpoch === true;
+  const isRaised = isReplicaRemoved || target.bumpsLeaderEpoch === true;
   const recoveryState = elected.recoveryState ?? target.leaderRecoveryState;
   const change: PartitionChange = {
     ...changed("replicas", partition.replicas, assigned.replicas),
@@ -155,7 +155,7 @@ type Assigned = Pick<
  * Returns the target replica assignment and ISR. If a reassignment can complete, the replicas being
  * removed are dropped (invariant `reassignment-keeps-replicas`).
  */
-function completed(
+function targetAssignment(
   image: MetadataImage,
   partition: PartitionImage,
   target: PartitionTarget,
@@ -168,7 +168,8 @@ function completed(
   );
   const isReassigned = removingReplicas.length + addingReplicas.length > 0;
   const staying = without(replicas, removingReplicas);
-  const isComplete = isReassigned && mayRemove(removingReplicas, addingReplicas, staying, isr);
+  const isComplete =
+    isReassigned && canCompleteReassignment(removingReplicas, addingReplicas, staying, isr);
   const next = isComplete ? staying : replicas;
   return {
     replicas: next,
@@ -184,7 +185,7 @@ function completed(
  * replication factor decreases, all remaining replicas must be, so that the ISR does not shrink
  * needlessly. Otherwise a remaining replica that is offline does not block completion.
  */
-function mayRemove(
+function canCompleteReassignment(
   removing: readonly number[],
   adding: readonly number[],
   staying: readonly number[],
@@ -219,27 +220,27 @@ function directoriesOf(
  * - The last known ELR is kept until a confirmed ISR meets min ISR again. After a cluster-wide
  *   power loss the replicas return one by one, and the best-log election must compare them all.
  */
-function membersAfter(
+function candidateSetsAfter(
   partition: PartitionImage,
   { replicas, isr: wantedIsr }: Assigned,
   rules: PartitionRules,
   { uncleanReplica, deadReplica, lostReplica, isIsrConfirmed = false }: PartitionTarget,
-): Members {
+): CandidateSets {
   const isGone = (id: number) => id === lostReplica || !replicas.includes(id);
   const isUnsafe = (id: number) => isGone(id) || id === uncleanReplica;
   // With ELR disabled the ISR never becomes empty: its last members stay, even if they are offline.
   const last = partition.isr.filter((id) => !isUnsafe(id));
   const isr = wantedIsr.length === 0 && !rules.isElrEnabled ? last : wantedIsr;
-  const isFull = isFullIsr(isr, replicas, rules);
+  const hasMinIsr = meetsMinIsr(isr, replicas, rules);
   const safe = union(partition.eligibleLeaderReplicas, partition.isr);
   const eligibleLeaderReplicas =
-    isFull || !rules.isElrEnabled ? [] : without(safe, isr).filter((id) => !isUnsafe(id));
+    hasMinIsr || !rules.isElrEnabled ? [] : without(safe, isr).filter((id) => !isUnsafe(id));
   const doubtful = [...safe, partition.leader].filter(
     (id) => id === uncleanReplica || id === deadReplica,
   );
   const unsafe = union(partition.lastKnownElr, doubtful);
   const lastKnownElr =
-    isFull && isIsrConfirmed
+    hasMinIsr && isIsrConfirmed
       ? []
       : without(unsafe, [...isr, ...eligibleLeaderReplicas]).filter((id) => !isGone(id));
   return { isr, eligibleLeaderReplicas, lastKnownElr };
@@ -249,7 +250,7 @@ function membersAfter(
  * Whether the ISR is large enough to commit: it has min.insync.replicas members, or all replicas if
  * there are fewer.
  */
-function isFullIsr(
+function meetsMinIsr(
   isr: readonly number[],
   replicas: readonly number[],
   { minInsyncReplicas }: PartitionRules,

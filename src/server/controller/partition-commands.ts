@@ -2,13 +2,13 @@ import { APIS, CONTROLLER_APIS } from "../../protocol/apis.ts";
 import { errorCode } from "../../protocol/errors/kafka-error.ts";
 import { alterPartition } from "./alter-partition.ts";
 import { assignReplicasToDirs } from "./assign-replicas.ts";
-import { command, type ControllerCommand, withRefusal } from "./commands.ts";
-import type { ItemError } from "./controller.ts";
+import { command, type ControllerCommand, withErrorResponse } from "./commands.ts";
+import type { ApiError } from "./controller.ts";
 import {
   alterPartitionReassignments,
   listPartitionReassignments,
   type ReassignmentResults,
-  refusedReassignments,
+  reassignmentErrors,
 } from "./partition-reassignments.ts";
 
 /**
@@ -16,15 +16,15 @@ import {
  * epoch (KIP-903).
  */
 export const ALTER_PARTITION = command(CONTROLLER_APIS.alterPartition, {
-  decide: (wanted, { defaults: { topicConfigs } }) =>
-    withRefusal(
+  decide: (request, { defaults: { topicConfigs } }) =>
+    withErrorResponse(
       (image) => {
-        const { records, answer } = alterPartition(image, wanted, topicConfigs);
-        return { records, answer: { throttleTimeMs: 0, errorCode: 0, topics: answer } };
+        const { records, response } = alterPartition(image, request, topicConfigs);
+        return { records, response: { throttleTimeMs: 0, errorCode: 0, topics: response } };
       },
       ({ name }) => ({ throttleTimeMs: 0, errorCode: errorCode(name), topics: [] }),
     ),
-  refuse: (_request, _response, { name }) => ({
+  errorResponse: (_request, _response, { name }) => ({
     throttleTimeMs: 0,
     errorCode: errorCode(name),
     topics: [],
@@ -32,15 +32,15 @@ export const ALTER_PARTITION = command(CONTROLLER_APIS.alterPartition, {
 });
 
 export const ASSIGN_REPLICAS_TO_DIRS = command(CONTROLLER_APIS.assignReplicasToDirs, {
-  decide: (wanted, { defaults: { topicConfigs } }) =>
-    withRefusal(
+  decide: (request, { defaults: { topicConfigs } }) =>
+    withErrorResponse(
       (image) => {
-        const { records, answer } = assignReplicasToDirs(image, wanted, topicConfigs);
-        return { records, answer: { throttleTimeMs: 0, errorCode: 0, directories: answer } };
+        const { records, response } = assignReplicasToDirs(image, request, topicConfigs);
+        return { records, response: { throttleTimeMs: 0, errorCode: 0, directories: response } };
       },
       ({ name }) => ({ throttleTimeMs: 0, errorCode: errorCode(name), directories: [] }),
     ),
-  refuse: (_request, _response, { name }) => ({
+  errorResponse: (_request, _response, { name }) => ({
     throttleTimeMs: 0,
     errorCode: errorCode(name),
     directories: [],
@@ -49,20 +49,20 @@ export const ASSIGN_REPLICAS_TO_DIRS = command(CONTROLLER_APIS.assignReplicasToD
 
 export const ALTER_PARTITION_REASSIGNMENTS = command(APIS.alterPartitionReassignments, {
   decide:
-    (wanted, { defaults: { topicConfigs } }) =>
+    (request, { defaults: { topicConfigs } }) =>
     (image) => {
-      const decided = alterPartitionReassignments(image, wanted, topicConfigs);
-      const { allowReplicationFactorChange } = wanted;
-      return { ...decided, answer: reassigned(decided.answer, allowReplicationFactorChange) };
+      const decided = alterPartitionReassignments(image, request, topicConfigs);
+      const { allowReplicationFactorChange } = request;
+      return { ...decided, response: reassigned(decided.response, allowReplicationFactorChange) };
     },
   // Partitions that the command had already rejected keep their original error.
-  refuse: ({ topics, allowReplicationFactorChange }, response, error) => {
+  errorResponse: ({ topics, allowReplicationFactorChange }, response, error) => {
     const results = response?.responses ?? [];
-    const all = refusedReassignments(topics, error).map(({ name, partitions }, t) => ({
+    const all = reassignmentErrors(topics, error).map(({ name, partitions }, t) => ({
       name,
-      partitions: partitions.map((refused, p) => {
+      partitions: partitions.map((failed, p) => {
         const own = results[t]?.partitions[p];
-        return own === undefined || own.errorCode === 0 ? refused : own;
+        return own === undefined || own.errorCode === 0 ? failed : own;
       }),
     }));
     return reassigned(all, allowReplicationFactorChange);
@@ -83,13 +83,13 @@ export const LIST_PARTITION_REASSIGNMENTS = command(APIS.listPartitionReassignme
     ({ topics }) =>
     (image) => ({
       records: [],
-      answer: listed(listPartitionReassignments(image, topics)),
-      answersAtOnce: true,
+      response: listed(listPartitionReassignments(image, topics)),
+      respondsImmediately: true,
     }),
-  refuse: (_request, _response, error) => listed([], error),
+  errorResponse: (_request, _response, error) => listed([], error),
 });
 
-function listed(topics: ReturnType<typeof listPartitionReassignments>, error?: ItemError) {
+function listed(topics: ReturnType<typeof listPartitionReassignments>, error?: ApiError) {
   return {
     throttleTimeMs: 0,
     errorCode: errorCode(error?.name ?? "NONE"),

@@ -9,12 +9,12 @@ import type {
 } from "../../protocol/messages/46-list-partition-reassignments.ts";
 import {
   type ControllerResult,
-  type ItemError,
-  itemError,
+  type ApiError,
+  apiError,
   MAX_RECORDS_PER_REQUEST,
 } from "./controller.ts";
 import type { MetadataImage, PartitionImage, TopicImage } from "../metadata/image.ts";
-import { replicasProblem } from "./new-partitions.ts";
+import { validateReplicas } from "./new-partitions.ts";
 import {
   changePartition,
   partitionChangeRecord,
@@ -28,7 +28,7 @@ export type ReassignmentCommand = Pick<
   "topics" | "allowReplicationFactorChange"
 >;
 export type ReassignmentResults = AlterPartitionReassignmentsResponse["responses"];
-type Wanted = ReassignmentCommand["topics"][number]["partitions"][number];
+type PartitionRequest = ReassignmentCommand["topics"][number]["partitions"][number];
 
 /**
  * Handles AlterPartitionReassignments with the errors and messages of Kafka's
@@ -44,49 +44,49 @@ export function alterPartitionReassignments(
   const rulesOf = partitionRules(image, topicConfigs);
   const records: Buffer[] = [];
   const reassigned = new Set<PartitionImage>();
-  const reassign = (name: string, wanted: Wanted): ItemError | null => {
+  const reassign = (name: string, requested: PartitionRequest): ApiError | null => {
     const topic = image.topicsByName.get(name);
     if (topic === undefined) return unknown(`Unable to find a topic named ${name}.`);
-    const partition = topic.partitions[wanted.partitionIndex];
+    const partition = topic.partitions[requested.partitionIndex];
     if (partition === undefined) {
-      return unknown(`Unable to find partition ${name}:${wanted.partitionIndex}.`);
+      return unknown(`Unable to find partition ${name}:${requested.partitionIndex}.`);
     }
     if (reassigned.has(partition)) {
-      return itemError("INVALID_REQUEST", "The partition is named more than once.");
+      return apiError("INVALID_REQUEST", "The partition is named more than once.");
     }
     const rules = rulesOf(topic);
     const target =
-      wanted.replicas === null
+      requested.replicas === null
         ? cancellation(topic, partition, rules)
-        : reassignment(image, partition, wanted.replicas, allowReplicationFactorChange);
+        : reassignment(image, partition, requested.replicas, allowReplicationFactorChange);
     if ("message" in target) return target;
     reassigned.add(partition);
     const change = changePartition(image, partition, rules, target);
     if (change !== null) records.push(partitionChangeRecord(topic, partition, change));
     return null;
   };
-  const answer = topics.map(({ name, partitions }) => ({
+  const response = topics.map(({ name, partitions }) => ({
     name,
-    partitions: partitions.map((wanted) => resultOf(wanted, reassign(name, wanted))),
+    partitions: partitions.map((requested) => resultOf(requested, reassign(name, requested))),
   }));
-  if (records.length <= MAX_RECORDS_PER_REQUEST) return { records, answer };
-  const error = itemError(
+  if (records.length <= MAX_RECORDS_PER_REQUEST) return { records, response };
+  const error = apiError(
     "POLICY_VIOLATION",
     "Unable to perform excessively large batch operation.",
   );
-  return { records: [], answer: refusedReassignments(topics, error) };
+  return { records: [], response: reassignmentErrors(topics, error) };
 }
 
 /**
  * Builds AlterPartitionReassignments results in which every requested partition fails with `error`.
  */
-export function refusedReassignments(
+export function reassignmentErrors(
   topics: ReassignmentCommand["topics"],
-  error: ItemError,
+  error: ApiError,
 ): ReassignmentResults {
   return topics.map(({ name, partitions }) => ({
     name,
-    partitions: partitions.map((wanted) => resultOf(wanted, error)),
+    partitions: partitions.map((requested) => resultOf(requested, error)),
   }));
 }
 
@@ -128,8 +128,8 @@ function cancellation(
   topic: TopicImage,
   partition: PartitionImage,
   { isUncleanElectionEnabled }: PartitionRules,
-): PartitionTarget | ItemError {
-  if (!isReassigned(partition)) return itemError("NO_REASSIGNMENT_IN_PROGRESS");
+): PartitionTarget | ApiError {
+  if (!isReassigned(partition)) return apiError("NO_REASSIGNMENT_IN_PROGRESS");
   const isOld = (id: number) => !partition.addingReplicas.includes(id);
   const isr = partition.isr.filter(isOld);
   const { eligibleLeaderReplicas, lastKnownElr } = partition;
@@ -137,7 +137,7 @@ function cancellation(
   // These replicas may have committed records, whether or not they are online.
   const known = [...partition.isr, ...eligibleLeaderReplicas, ...lastKnownElr];
   if (!hasSafeMember && !known.every(isOld) && !isUncleanElectionEnabled) {
-    return itemError(
+    return apiError(
       "INVALID_REPLICA_ASSIGNMENT",
       `Unable to revert partition assignment for ${topic.name}:${partition.partitionIndex} because ` +
         "it would require an unclean leader election.",
@@ -150,27 +150,27 @@ function cancellation(
 function reassignment(
   image: MetadataImage,
   partition: PartitionImage,
-  wanted: readonly number[],
+  requested: readonly number[],
   allowReplicationFactorChange: boolean,
-): PartitionTarget | ItemError {
-  const problem = replicasProblem(image, wanted);
-  if (problem !== null) return itemError("INVALID_REPLICA_ASSIGNMENT", problem);
+): PartitionTarget | ApiError {
+  const problem = validateReplicas(image, requested);
+  if (problem !== null) return apiError("INVALID_REPLICA_ASSIGNMENT", problem);
   const original = partition.replicas.filter((id) => !partition.addingReplicas.includes(id));
   const leaving = new Set(partition.removingReplicas);
   const settledCount = isReassigned(partition)
     ? partition.replicas.filter((id) => !leaving.has(id)).length
     : partition.replicas.length;
-  if (!allowReplicationFactorChange && wanted.length !== settledCount) {
-    return itemError(
+  if (!allowReplicationFactorChange && requested.length !== settledCount) {
+    return apiError(
       "INVALID_REPLICATION_FACTOR",
-      `The replication factor is changed from ${settledCount} to ${wanted.length}`,
+      `The replication factor is changed from ${settledCount} to ${requested.length}`,
     );
   }
-  const removingReplicas = sorted(partition.replicas.filter((id) => !wanted.includes(id)));
+  const removingReplicas = sorted(partition.replicas.filter((id) => !requested.includes(id)));
   return {
-    replicas: [...wanted, ...removingReplicas],
+    replicas: [...requested, ...removingReplicas],
     removingReplicas,
-    addingReplicas: sorted(wanted.filter((id) => !original.includes(id))),
+    addingReplicas: sorted(requested.filter((id) => !original.includes(id))),
   };
 }
 
@@ -178,7 +178,7 @@ function sorted(ids: readonly number[]): number[] {
   return [...ids].sort((a, b) => a - b);
 }
 
-function resultOf({ partitionIndex }: Wanted, error: ItemError | null) {
+function resultOf({ partitionIndex }: PartitionRequest, error: ApiError | null) {
   return {
     partitionIndex,
     errorCode: errorCode(error?.name ?? "NONE"),
@@ -186,6 +186,6 @@ function resultOf({ partitionIndex }: Wanted, error: ItemError | null) {
   };
 }
 
-function unknown(message: string): ItemError {
-  return itemError("UNKNOWN_TOPIC_OR_PARTITION", message);
+function unknown(message: string): ApiError {
+  return apiError("UNKNOWN_TOPIC_OR_PARTITION", message);
 }

@@ -26,13 +26,13 @@ const ELR_FEATURE = "eligible.leader.replicas.version";
  * controller's defaults.
  */
 export function partitionRules(image: MetadataImage, topicConfigs: TopicConfigs): RulesOf {
-  const underImage = topicConfigs.under(image);
+  const resolver = topicConfigs.forImage(image);
   const isElrEnabled = (image.features.get(ELR_FEATURE) ?? 0) > 0;
   const known = new Map<Uuid, PartitionRules>();
   return ({ name, topicId }) => {
     let rules = known.get(topicId);
     if (rules === undefined) {
-      const config = underImage.effective(topicOverrides(image, name));
+      const config = resolver.effective(topicOverrides(image, name));
       rules = {
         minInsyncReplicas: config["min.insync.replicas"],
         isUncleanElectionEnabled: config["unclean.leader.election.enable"],

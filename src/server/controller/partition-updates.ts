@@ -1,6 +1,6 @@
 import type { MetadataImage, PartitionImage, TopicImage } from "../metadata/image.ts";
 import {
-  type Candidates,
+  type BrokerOverrides,
   changePartition,
   partitionChangeRecord,
   type PartitionTarget,
@@ -19,7 +19,7 @@ export function updatePartitions(
   image: MetadataImage,
   topicConfigs: TopicConfigs,
   targetOf: TargetOf,
-  candidates: Candidates = {},
+  candidates: BrokerOverrides = {},
 ): Buffer[] {
   const rulesOf = partitionRules(image, topicConfigs);
   const records: Buffer[] = [];

@@ -6,7 +6,7 @@ import { type BrokerImage, type MetadataImage, UNASSIGNED_DIRECTORY } from "../m
 /** The replica list of each partition, with the preferred leader first. */
 export type Placements = readonly (readonly number[])[];
 
-export interface PlacementTerms {
+export interface PlacementSpec {
   readonly partitionCount: number;
   readonly replicationFactor: number;
   /**
@@ -35,8 +35,8 @@ export function activeBrokers(image: MetadataImage): BrokerImage[] {
  * rack's brokers, with leaders spread in the same way. A fenced broker is used only when its rack
  * has no other broker left, and never as the leader. Brokers in controlled shutdown are not used.
  */
-export function placeReplicas(image: MetadataImage, terms: PlacementTerms): PlacementResult {
-  const { partitionCount, replicationFactor } = terms;
+export function placeReplicas(image: MetadataImage, params: PlacementSpec): PlacementResult {
+  const { partitionCount, replicationFactor } = params;
   const usable = [...image.brokers.values()]
     .filter((broker) => !broker.isInControlledShutdown)
     .sort((a, b) => a.brokerId - b.brokerId);
@@ -53,7 +53,7 @@ export function placeReplicas(image: MetadataImage, terms: PlacementTerms): Plac
         "directories cordoned.",
     };
   }
-  const stripes = new Stripes(usable, terms);
+  const stripes = new Stripes(usable, params);
   const placements = Array.from({ length: partitionCount }, () => stripes.next(replicationFactor));
   return { kind: "placed", placements };
 }
@@ -69,7 +69,7 @@ class Stripes {
   #firstRack: number;
   #placedCount = 0;
 
-  constructor(brokers: readonly BrokerImage[], { topicId, existing }: PlacementTerms) {
+  constructor(brokers: readonly BrokerImage[], { topicId, existing }: PlacementSpec) {
     this.#random = new SeededRandom(topicId);
     this.#activeCount = brokers.filter(({ isFenced }) => !isFenced).length;
     const rackOf = new Map(brokers.map(({ brokerId, rack }) => [brokerId, rack ?? ""]));
@@ -91,7 +91,7 @@ class Stripes {
     const count = this.#racks.length;
     const round = Math.floor(this.#placedCount / count);
     this.#placedCount += 1;
-    const inTurn = Array.from({ length: count }, (_, distance) => {
+    const rackOrder = Array.from({ length: count }, (_, distance) => {
       const rack = must(this.#racks[(this.#firstRack + distance) % count], "within the ring");
       // Shift each rack by a different amount, so that consecutive leaders get different followers.
       rack.begin(round + distance);
@@ -99,15 +99,15 @@ class Stripes {
     });
     this.#firstRack = (this.#firstRack + 1) % count;
     const replicas: number[] = [];
-    const leading = inTurn.findIndex((rack) => {
+    const leading = rackOrder.findIndex((rack) => {
       const leader = rack.nextActive();
       if (leader !== null) replicas.push(leader);
       return leader !== null;
     });
     // Skip the leader's rack in the first pass, since it has already supplied a replica.
     for (let i = leading === 0 ? 1 : 0; replicas.length < replicationFactor; i += 1) {
-      const isLeadersTurn = i === leading;
-      const broker = isLeadersTurn ? null : inTurn[i % count]?.next();
+      const isLeaderRack = i === leading;
+      const broker = isLeaderRack ? null : rackOrder[i % count]?.next();
       if (broker !== null && broker !== undefined) replicas.push(broker);
     }
     return replicas;

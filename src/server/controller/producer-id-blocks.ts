@@ -11,7 +11,7 @@ export interface ProducerIdBlock {
 /** Kafka's ProducerIdsBlock.PRODUCER_ID_BLOCK_SIZE. */
 export const PRODUCER_ID_BLOCK_SIZE = 1000;
 
-export interface ProducerIdDemand {
+export interface AllocateProducerIdsCommand {
   readonly brokerId: number;
   readonly brokerEpoch: number;
   /** The max producer id found in the broker's logs, or -1 if there is none. */
@@ -26,7 +26,7 @@ export interface ProducerIdDemand {
  */
 export function allocateProducerIds(
   image: MetadataImage,
-  { brokerId, brokerEpoch, greatestKnownId }: ProducerIdDemand,
+  { brokerId, brokerEpoch, greatestKnownId }: AllocateProducerIdsCommand,
 ): ControllerResult<ProducerIdBlock> {
   if (image.brokers.get(brokerId)?.brokerEpoch !== brokerEpoch) {
     throw new KafkaError("STALE_BROKER_EPOCH");
@@ -38,6 +38,6 @@ export function allocateProducerIds(
   }
   return {
     records: [metadataRecord("producerIds", { brokerId, brokerEpoch, nextProducerId })],
-    answer: { firstProducerId, count: PRODUCER_ID_BLOCK_SIZE },
+    response: { firstProducerId, count: PRODUCER_ID_BLOCK_SIZE },
   };
 }

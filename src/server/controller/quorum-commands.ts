@@ -3,8 +3,8 @@ import { errorCode } from "../../protocol/errors/kafka-error.ts";
 import type { DescribeQuorumResponse } from "../../protocol/messages/55-describe-quorum.ts";
 import type { ReplicaKey, VoterChange } from "../../raft/core/voters.ts";
 import type { QuorumDescription } from "../../raft/raft-client.ts";
-import { command, type ControllerCommand, type DecisionContext } from "./commands.ts";
-import type { ControllerResult, ItemError } from "./controller.ts";
+import { command, type ControllerCommand, type ControllerContext } from "./commands.ts";
+import type { ControllerResult, ApiError } from "./controller.ts";
 import { CLUSTER_METADATA_TOPIC } from "../metadata/topic-names.ts";
 
 type ReplicaState =
@@ -17,20 +17,20 @@ type ReplicaState =
 export const DESCRIBE_QUORUM = command(APIS.describeQuorum, {
   decide: (_request, context) => () => ({
     records: [],
-    answer: description(context),
-    answersAtOnce: true,
+    response: description(context),
+    respondsImmediately: true,
   }),
-  refuse: (_request, _response, error) => ({ ...told(error), topics: [], nodes: [] }),
+  errorResponse: (_request, _response, error) => ({ ...errorFields(error), topics: [], nodes: [] }),
 });
 
-function description(context: DecisionContext): DescribeQuorumResponse {
+function description(context: ControllerContext): DescribeQuorumResponse {
   const quorum = context.quorum();
   const { voters, leaderEpoch, highWatermark } = quorum;
   const isVoter = ({ nodeId, directoryId }: ReplicaKey): boolean =>
     voters.some((voter) => voter.nodeId === nodeId && voter.directoryId === directoryId);
   const partition = {
     partitionIndex: 0,
-    ...told(),
+    ...errorFields(),
     leaderId: context.nodeId,
     leaderEpoch,
     highWatermark,
@@ -40,7 +40,7 @@ function description(context: DecisionContext): DescribeQuorumResponse {
       .map((replica) => replicaState(quorum, replica, context)),
   };
   return {
-    ...told(),
+    ...errorFields(),
     topics: [{ topicName: CLUSTER_METADATA_TOPIC, partitions: [partition] }],
     nodes: voters.map(({ nodeId, endpoints }) => ({ nodeId, listeners: [...endpoints] })),
   };
@@ -53,7 +53,7 @@ function description(context: DecisionContext): DescribeQuorumResponse {
 function replicaState(
   { replicas, endOffset }: QuorumDescription,
   { nodeId, directoryId }: ReplicaKey,
-  context: DecisionContext,
+  context: ControllerContext,
 ): ReplicaState {
   const id = { replicaId: nodeId, replicaDirectoryId: directoryId };
   const { nowMs, wallMs } = context;
@@ -84,28 +84,28 @@ function replicaState(
 export const ADD_RAFT_VOTER = command(APIS.addRaftVoter, {
   decide: ({ voterId, voterDirectoryId, listeners }) => {
     const voter = { nodeId: voterId, directoryId: voterDirectoryId, endpoints: listeners };
-    return () => changed({ kind: "add", voter });
+    return () => voterChangeResult({ kind: "add", voter });
   },
-  refuse: (_request, _response, error) => ({ throttleTimeMs: 0, ...told(error) }),
+  errorResponse: (_request, _response, error) => ({ throttleTimeMs: 0, ...errorFields(error) }),
 });
 
 export const REMOVE_RAFT_VOTER = command(APIS.removeRaftVoter, {
   decide: ({ voterId, voterDirectoryId }) => {
     const voter = { nodeId: voterId, directoryId: voterDirectoryId };
-    return () => changed({ kind: "remove", voter });
+    return () => voterChangeResult({ kind: "remove", voter });
   },
-  refuse: (_request, _response, error) => ({ throttleTimeMs: 0, ...told(error) }),
+  errorResponse: (_request, _response, error) => ({ throttleTimeMs: 0, ...errorFields(error) }),
 });
 
-function changed(voterChange: VoterChange): ControllerResult<{
+function voterChangeResult(voterChange: VoterChange): ControllerResult<{
   throttleTimeMs: number;
   errorCode: number;
   errorMessage: string | null;
 }> {
-  return { records: [], voterChange, answer: { throttleTimeMs: 0, ...told() } };
+  return { records: [], voterChange, response: { throttleTimeMs: 0, ...errorFields() } };
 }
 
-function told(error?: ItemError) {
+function errorFields(error?: ApiError) {
   return {
     errorCode: errorCode(error?.name ?? "NONE"),
     errorMessage: error?.message ?? null,

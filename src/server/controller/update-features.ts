@@ -1,7 +1,7 @@
 import {
   type ControllerResult,
-  type ItemError,
-  itemError,
+  type ApiError,
+  apiError,
   KRAFT_VERSION,
   metadataRecord,
   SUPPORTED_FEATURES,
@@ -39,24 +39,24 @@ export function finalizedLevels({ features }: MetadataImage): ReadonlyMap<string
 export function updateFeatures(
   image: MetadataImage,
   { nodeId, updates, validateOnly }: UpdateFeaturesCommand,
-): ControllerResult<ItemError | null> {
+): ControllerResult<ApiError | null> {
   const levels = finalizedLevels(image);
   const records: Buffer[] = [];
   for (const update of updates) {
     const { feature, maxVersionLevel } = update;
     const level = levels.get(feature) ?? 0;
-    const problem = problemOf(image, update, level, nodeId);
+    const problem = validateUpdate(image, update, level, nodeId);
     if (problem !== null) {
       const message = `Invalid update version ${maxVersionLevel} for feature ${feature}. ${problem}`;
-      return { records: [], answer: itemError("INVALID_UPDATE_VERSION", message) };
+      return { records: [], response: apiError("INVALID_UPDATE_VERSION", message) };
     }
     if (maxVersionLevel === level) continue;
     records.push(metadataRecord("featureLevel", { name: feature, featureLevel: maxVersionLevel }));
   }
-  return { records: validateOnly ? [] : records, answer: null };
+  return { records: validateOnly ? [] : records, response: null };
 }
 
-function problemOf(
+function validateUpdate(
   image: MetadataImage,
   { feature, maxVersionLevel, upgradeType }: FeatureUpdate,
   level: number,
@@ -98,22 +98,22 @@ function unsupportedReason(
       ({ controllerId, features }) => [`Controller ${controllerId}`, features] as const,
     ),
   ];
-  for (const [what, features] of nodes) {
-    const reason = rangeProblem(what, features, feature, version);
+  for (const [nodeName, features] of nodes) {
+    const reason = validateRange(nodeName, features, feature, version);
     if (reason !== null) return reason;
   }
   return null;
 }
 
-function rangeProblem(
-  what: string,
+function validateRange(
+  nodeName: string,
   features: readonly FeatureRange[],
   feature: string,
   version: number,
 ): string | null {
   const { minVersion = 0, maxVersion = 0 } = features.find(({ name }) => name === feature) ?? {};
   if (version >= minVersion && version <= maxVersion) return null;
-  if (maxVersion === 0) return `${what} does not support this feature.`;
+  if (maxVersion === 0) return `${nodeName} does not support this feature.`;
   const versions = minVersion === maxVersion ? `${minVersion}` : `${minVersion}-${maxVersion}`;
-  return `${what} only supports versions ${versions}`;
+  return `${nodeName} only supports versions ${versions}`;
 }

@@ -1,7 +1,7 @@
 import type { CompressionType } from "../../base/offload.ts";
 import { buildBatch } from "../../protocol/records/batch-builder.ts";
 import { BATCH_OVERHEAD } from "../../protocol/records/batch.ts";
-import type { KeyValue, Outcome, Reply, TimerChange } from "./core.ts";
+import type { KeyValue, CoordinatorResult, Reply, TimerChange } from "./core.ts";
 
 /** A coordinator command, with the ticket of the request that waits for it (null if none does). */
 export interface StagedCommand<Command> {
@@ -17,7 +17,7 @@ export interface StagedCommand<Command> {
  */
 const RECORD_OVERHEAD_BYTES = 32;
 
-type AnyOutcome<Command> = Outcome<Command, unknown>;
+type AnyOutcome<Command> = CoordinatorResult<Command, unknown>;
 
 /**
  * Accumulates the records, replies and timer changes of the commands handled in one event loop
@@ -29,7 +29,7 @@ export class BatchInProgress<Command> {
   readonly commands: {
     readonly staged: StagedCommand<Command>;
     readonly hasRecords: boolean;
-    readonly onRefused: AnyOutcome<Command>["onRefused"];
+    readonly onRejected: AnyOutcome<Command>["onRejected"];
   }[] = [];
   readonly replies: Reply[] = [];
   readonly timers: TimerChange<Command>[] = [];
@@ -66,7 +66,7 @@ export class BatchInProgress<Command> {
     this.commands.push({
       staged,
       hasRecords: records.length > 0,
-      onRefused: outcome.onRefused,
+      onRejected: outcome.onRejected,
     });
     this.replies.push(...outcome.replies);
     for (const change of outcome.timers) {

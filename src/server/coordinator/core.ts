@@ -31,7 +31,7 @@ export type TimerChange<Command> =
 /**
  * The effects of one coordinator command other than its state changes (Kafka's CoordinatorResult).
  */
-export interface Outcome<Command, Rec> {
+export interface CoordinatorResult<Command, Rec> {
   readonly records: readonly Rec[];
   /** Responses to send once these records and all earlier ones are committed. */
   readonly replies: readonly Reply[];
@@ -41,7 +41,7 @@ export interface Outcome<Command, Rec> {
    * Returns a follow-up command to run if the log rejects the records, after the state has been
    * rolled back.
    */
-  readonly onRefused: ((error: KafkaError) => Command) | null;
+  readonly onRejected: ((error: KafkaError) => Command) | null;
 }
 
 export interface HandleContext {
@@ -65,10 +65,10 @@ export interface CoordinatorCore<State, Command, Rec> {
    * Replaying the records on the old state must yield the durable part of the new state. Throws
    * KafkaError to reject the command, and the runtime then rolls back its changes.
    */
-  handle(state: State, command: Command, context: HandleContext): Outcome<Command, Rec>;
+  handle(state: State, command: Command, context: HandleContext): CoordinatorResult<Command, Rec>;
   replay(state: State, record: Rec): void;
   /** Called after the whole log has been replayed. Returns the timers to start. */
-  onLoaded(state: State, nowMs: number): Outcome<Command, Rec>;
+  onLoaded(state: State, nowMs: number): CoordinatorResult<Command, Rec>;
   encode(record: Rec): KeyValue;
   /** Decodes a record, or returns null if this coordinator does not know its type. */
   decode(key: Buffer, value: Buffer | null): Rec | null;

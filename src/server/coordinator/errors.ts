@@ -30,7 +30,7 @@ export function coordinatorErrorName(error: ErrorName): ErrorName {
  * Returns the client-facing error name for a caught KafkaError. Any other exception is a bug and is
  * rethrown.
  */
-export function refusalName(error: unknown): ErrorName {
+export function clientErrorName(error: unknown): ErrorName {
   if (!(error instanceof KafkaError)) throw error;
   return coordinatorErrorName(error.errorName);
 }

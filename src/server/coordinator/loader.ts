@@ -21,7 +21,7 @@ import type { KeyValue } from "./core.ts";
  */
 const READ_BYTES = 1024 * 1024;
 /** Max decompressed size of a batch while loading, in bytes. */
-const MAX_INFLATED_BYTES = 128 * 1024 * 1024;
+const MAX_DECOMPRESSED_BYTES = 128 * 1024 * 1024;
 
 export interface LoadDependencies {
   readonly clock: Clock;
@@ -51,7 +51,7 @@ export async function loadShard(
   const { log, clock } = dependencies;
   const endOffset = log.endOffset;
   await log.whenReadable();
-  const progress = new Progress(dependencies, target);
+  const replayer = new BatchReplayer(dependencies, target);
   let offset = log.startOffset;
   while (offset < endOffset && target.isCurrent()) {
     const { records, nextOffset } = await log.read(offset, READ_BYTES);
@@ -67,16 +67,16 @@ export async function loadShard(
     }
     const slice = new TimeSlice(clock);
     for (let position = 0; position < records.length && target.isCurrent();) {
-      await progress.replayBatch(records, position);
+      await replayer.replayBatch(records, position);
       position += batchSizeBytes(records, position);
       if (slice.isOver) await slice.next();
     }
     offset = nextOffset;
   }
-  return { endOffset, count: progress.count };
+  return { endOffset, count: replayer.count };
 }
 
-class Progress {
+class BatchReplayer {
   readonly #dependencies: LoadDependencies;
   readonly #target: LoadTarget;
   #isUncommitted = false;
@@ -103,7 +103,7 @@ class Progress {
       this.#isUncommitted = true;
       this.#target.onUncommitted();
     }
-    const records = await readBatchRecords(bytes, position, offload, MAX_INFLATED_BYTES);
+    const records = await readBatchRecords(bytes, position, offload, MAX_DECOMPRESSED_BYTES);
     for (const { key, value } of records) {
       this.count += 1;
       if (key === null || !this.#target.replay({ key, value })) {

@@ -89,10 +89,10 @@ export class CoordinatorRuntime<State, Command, Rec> {
   /**
    * Calls `query` with a shard's state. Throws KafkaError if the shard is absent or still loading.
    */
-  read<T>(partitionIndex: number, look: (state: State) => T): T {
+  read<T>(partitionIndex: number, query: (state: State) => T): T {
     const shard = this.#shards.get(partitionIndex);
     if (shard === undefined) throw new KafkaError("NOT_COORDINATOR");
-    return shard.read(look);
+    return shard.read(query);
   }
 
   /**
@@ -107,13 +107,13 @@ export class CoordinatorRuntime<State, Command, Rec> {
    * Calls `query` on every shard, yielding to the event loop between them. Skips closed shards.
    * Throws COORDINATOR_LOAD_IN_PROGRESS if any shard is loading.
    */
-  async readAll<T>(look: (state: State) => T): Promise<T[]> {
+  async readAll<T>(query: (state: State) => T): Promise<T[]> {
     const found: T[] = [];
     const slice = new TimeSlice(this.#dependencies.clock);
     for (const partitionIndex of [...this.#shards.keys()]) {
       if (slice.isOver) await slice.next();
       try {
-        found.push(this.read(partitionIndex, look));
+        found.push(this.read(partitionIndex, query));
       } catch (error) {
         if (!(error instanceof KafkaError) || error.errorName !== "NOT_COORDINATOR") throw error;
       }

@@ -1,4 +1,4 @@
-import { afterForPeer, type Clock, type Timer } from "../../base/clock.ts";
+import { schedulePeerTimeout, type Clock, type Timer } from "../../base/clock.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import type { TimerChange } from "./core.ts";
 
@@ -16,7 +16,7 @@ const RETRY_MS = 500;
  */
 export class ShardTimers<Command> {
   readonly #clock: Clock;
-  readonly #isTouched: (key: string) => boolean;
+  readonly #hasPendingChange: (key: string) => boolean;
   readonly #run: (key: string, command: Command) => void;
   readonly #timers = new Map<string, Timer>();
 
@@ -24,7 +24,7 @@ export class ShardTimers<Command> {
     dependencies: { readonly clock: Clock; readonly timers: TimerQueue },
     hooks: {
       /** Whether the batch that has not been appended yet contains a change to this timer. */
-      readonly isTouched: (key: string) => boolean;
+      readonly hasPendingChange: (key: string) => boolean;
       readonly run: (key: string, command: Command) => void;
     },
   ) {
@@ -37,7 +37,7 @@ export class ShardTimers<Command> {
       after: (delayMs, callback) => timers.after(delayMs, callback),
       afterPoll: (callback) => clock.afterPoll(callback),
     };
-    this.#isTouched = hooks.isTouched;
+    this.#hasPendingChange = hooks.hasPendingChange;
     this.#run = hooks.run;
   }
 
@@ -62,10 +62,10 @@ export class ShardTimers<Command> {
 
   #schedule(key: string, delayMs: number, command: Command): void {
     this.#cancel(key);
-    const timer = afterForPeer(this.#clock, delayMs, () => {
+    const timer = schedulePeerTimeout(this.#clock, delayMs, () => {
       if (this.#timers.get(key) !== timer) return;
       this.#timers.delete(key);
-      if (this.#isTouched(key)) this.#schedule(key, RETRY_MS, command);
+      if (this.#hasPendingChange(key)) this.#schedule(key, RETRY_MS, command);
       else this.#run(key, command);
     });
     this.#timers.set(key, timer);

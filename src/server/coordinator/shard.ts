@@ -7,7 +7,7 @@ import { KafkaError, ProtocolError } from "../../protocol/errors/kafka-error.ts"
 import { loadCodec } from "../../protocol/records/compression.ts";
 import { BatchInProgress, type StagedCommand } from "./batch-in-progress.ts";
 import type { CoordinatorLog } from "./log.ts";
-import type { CoordinatorCore, KeyValue, Outcome, Reply } from "./core.ts";
+import type { CoordinatorCore, KeyValue, CoordinatorResult, Reply } from "./core.ts";
 import { loadShard } from "./loader.ts";
 import { ShardTimers } from "./shard-timers.ts";
 import { Timeline } from "./timeline.ts";
@@ -28,7 +28,7 @@ export interface ShardDependencies {
   readonly timers: TimerQueue;
 }
 
-export interface ShardPlace {
+export interface ShardPartition {
   readonly partitionIndex: number;
   readonly leaderEpoch: number;
   readonly log: CoordinatorLog;
@@ -43,7 +43,7 @@ const MAX_WAITING_REQUESTS = 100_000;
  * Max uncommitted state changes while the high watermark is stalled. Each one retains the previous
  * version of a group in memory.
  */
-const MAX_UNSETTLED_CHANGES = 1_000;
+const MAX_UNCOMMITTED_CHANGES = 1_000;
 /** Max internal commands, such as topic deletions, that are queued while the shard loads. */
 const MAX_QUEUED_COMMANDS = 10_000;
 
@@ -59,7 +59,7 @@ interface InFlight {
   readonly replies: Reply[];
   /** The timer that fails the replies with a timeout, or null if there are no replies. */
   deadline: Timer | null;
-  hasGivenUp: boolean;
+  hasTimedOut: boolean;
   isCommitted: boolean;
 }
 
@@ -97,15 +97,15 @@ export class Shard<State, Command, Rec> {
   constructor(
     dependencies: ShardDependencies,
     core: CoordinatorCore<State, Command, Rec>,
-    place: ShardPlace,
+    partition: ShardPartition,
     options: ShardOptions,
   ) {
     this.#dependencies = dependencies;
     this.#core = core;
     this.#options = options;
-    this.#log = place.log;
-    this.#leaderEpoch = place.leaderEpoch;
-    this.#logger = dependencies.logger.child({ partitionIndex: place.partitionIndex });
+    this.#log = partition.log;
+    this.#leaderEpoch = partition.leaderEpoch;
+    this.#logger = dependencies.logger.child({ partitionIndex: partition.partitionIndex });
     this.#state = core.createState(this.#timeline);
     this.#timers = this.#newTimers();
   }
@@ -141,7 +141,7 @@ export class Shard<State, Command, Rec> {
   /** Closes the shard. Waiting requests fail with NOT_COORDINATOR, and nothing more is appended. */
   close(): void {
     this.#phase = "closed";
-    this.#forget(new KafkaError("NOT_COORDINATOR"));
+    this.#failAll(new KafkaError("NOT_COORDINATOR"));
     this.#queued = [];
   }
 
@@ -150,8 +150,8 @@ export class Shard<State, Command, Rec> {
    * committed. Rejects with KafkaError.
    */
   submit(command: Command): Promise<unknown> {
-    const refusal = this.#refusal();
-    if (refusal !== null) return Promise.reject(refusal);
+    const rejection = this.#unavailableError();
+    if (rejection !== null) return Promise.reject(rejection);
     this.#lastTicket += 1;
     const ticket = this.#lastTicket;
     return new Promise((resolve, reject) => {
@@ -166,24 +166,25 @@ export class Shard<State, Command, Rec> {
    */
   enqueue(command: Command): void {
     if (this.#phase === "active") {
-      this.#runUntilTaken(command);
+      this.#runWithRetry(command);
     } else if (this.#phase === "loading" && this.#queued.length < MAX_QUEUED_COMMANDS) {
       this.#queued.push(command);
     }
   }
 
   /** Calls `query` with the shard's state. Throws KafkaError if the shard is loading or closed. */
-  read<T>(look: (state: State) => T): T {
-    if (this.#phase !== "active") throw must(this.#refusal(), "a shard that is not active refuses");
+  read<T>(query: (state: State) => T): T {
+    if (this.#phase !== "active")
+      throw must(this.#unavailableError(), "a shard that is not active refuses");
     // A new leader's high watermark can lag behind commits that the previous leader acknowledged
     // (invariant `acked-commit-survives`).
     if (this.#log.highWatermark < this.#loadedOffset) {
       throw new KafkaError("COORDINATOR_LOAD_IN_PROGRESS");
     }
-    return look(this.#state);
+    return query(this.#state);
   }
 
-  #refusal(): KafkaError | null {
+  #unavailableError(): KafkaError | null {
     switch (this.#phase) {
       case "loading":
         return new KafkaError("COORDINATOR_LOAD_IN_PROGRESS");
@@ -240,17 +241,17 @@ export class Shard<State, Command, Rec> {
     const outcome = this.#core.onLoaded(this.#state, this.#dependencies.clock.wallMs());
     assert(outcome.records.length === 0, "loading writes nothing");
     this.#timers.apply(outcome.timers);
-    this.#answerAfterLast(outcome.replies);
+    this.#replyAfterLast(outcome.replies);
     const queued = this.#queued;
     this.#queued = [];
-    for (const command of queued) this.#runUntilTaken(command);
+    for (const command of queued) this.#runWithRetry(command);
   }
 
   /**
    * Runs an internal command as if a timer had fired it, so that it is retried if the log rejects
    * its records.
    */
-  #runUntilTaken(command: Command): void {
+  #runWithRetry(command: Command): void {
     this.#lastTicket += 1;
     this.#run({ command, ticket: null, timerKey: `queued:${this.#lastTicket}` });
   }
@@ -258,18 +259,18 @@ export class Shard<State, Command, Rec> {
   #run(staged: StagedCommand<Command>): void {
     const before = this.#timeline.position;
     this.#timeline.advance(before + 1);
-    let outcome: Outcome<Command, Rec>;
+    let outcome: CoordinatorResult<Command, Rec>;
     let records: KeyValue[];
     try {
       ({ outcome, records } = this.#decide(staged));
     } catch (error) {
       this.#timeline.rollback(before);
-      this.#refuse(staged, this.#refusalOf(error), null);
+      this.#reject(staged, this.#toKafkaError(error), null);
       return;
     }
     if (records.length === 0 && this.#batch === null) {
       this.#timers.apply(outcome.timers);
-      this.#answerAfterLast(outcome.replies);
+      this.#replyAfterLast(outcome.replies);
       return;
     }
     const batch = this.#batch ?? this.#openBatch(before);
@@ -277,7 +278,7 @@ export class Shard<State, Command, Rec> {
     this.#timeline.rollback(before);
     if (batch.isEmpty) {
       this.#batch = null;
-      this.#refuse(staged, new KafkaError("MESSAGE_TOO_LARGE"), outcome.onRefused);
+      this.#reject(staged, new KafkaError("MESSAGE_TOO_LARGE"), outcome.onRejected);
     } else {
       // The batch is full. Flush it and run the command again, so that it does not depend on a
       // batch that the log rejects.
@@ -287,10 +288,10 @@ export class Shard<State, Command, Rec> {
   }
 
   #decide({ command, ticket }: StagedCommand<Command>): {
-    readonly outcome: Outcome<Command, Rec>;
+    readonly outcome: CoordinatorResult<Command, Rec>;
     readonly records: KeyValue[];
   } {
-    const { unsettledCount } = this.#timeline;
+    const { uncommittedCount } = this.#timeline;
     const nowMs = this.#dependencies.clock.wallMs();
     const outcome = this.#core.handle(this.#state, command, { nowMs, ticket });
     const records = outcome.records.map((record) => this.#core.encode(record));
@@ -298,8 +299,8 @@ export class Shard<State, Command, Rec> {
     // itself limits writes.
     const isBounded = ticket !== null && records.length === 0;
     const hasGrown =
-      this.#timeline.unsettledCount > Math.max(unsettledCount, MAX_UNSETTLED_CHANGES);
-    if (isBounded && hasGrown && this.#inFlight.some(({ hasGivenUp }) => hasGivenUp)) {
+      this.#timeline.uncommittedCount > Math.max(uncommittedCount, MAX_UNCOMMITTED_CHANGES);
+    if (isBounded && hasGrown && this.#inFlight.some(({ hasTimedOut }) => hasTimedOut)) {
       throw new KafkaError("COORDINATOR_NOT_AVAILABLE", "too many changes wait for the log");
     }
     return { outcome, records };
@@ -309,7 +310,7 @@ export class Shard<State, Command, Rec> {
    * Converts an exception from the state machine or its encoder into an error for the client.
    * Unexpected exceptions are rethrown.
    */
-  #refusalOf(error: unknown): KafkaError {
+  #toKafkaError(error: unknown): KafkaError {
     if (error instanceof KafkaError) return error;
     if (!(error instanceof ProtocolError)) throw error;
     this.#logger.warn({ err: error }, "a record cannot be written");
@@ -334,8 +335,8 @@ export class Shard<State, Command, Rec> {
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
       this.#timeline.rollback(batch.positionBefore);
-      for (const { staged, hasRecords, onRefused } of batch.commands) {
-        if (hasRecords) this.#refuse(staged, error, onRefused);
+      for (const { staged, hasRecords, onRejected } of batch.commands) {
+        if (hasRecords) this.#reject(staged, error, onRejected);
         // This command wrote nothing, but may have seen the rejected changes. Run it again without
         // them.
         else this.#run(staged);
@@ -343,7 +344,7 @@ export class Shard<State, Command, Rec> {
       return;
     }
     this.#timers.apply(batch.timers);
-    if (committed === null) this.#answerAfterLast(batch.replies);
+    if (committed === null) this.#replyAfterLast(batch.replies);
     else this.#track(this.#timeline.position, batch.replies, committed);
   }
 
@@ -351,31 +352,31 @@ export class Shard<State, Command, Rec> {
    * Fails a command whose state changes have been rolled back: rejects its request, retries its
    * timer, and runs its follow-up command.
    */
-  #refuse(
+  #reject(
     staged: StagedCommand<Command>,
     error: KafkaError,
-    onRefused: Outcome<Command, Rec>["onRefused"],
+    onRejected: CoordinatorResult<Command, Rec>["onRejected"],
   ): void {
     if (staged.ticket !== null) {
       this.#waiting.get(staged.ticket)?.reject(error);
       this.#waiting.delete(staged.ticket);
     }
     if (staged.timerKey !== null) this.#timers.retry(staged.timerKey, staged.command);
-    if (onRefused === null || this.#phase !== "active") return;
-    this.#run({ command: onRefused(error), ticket: null, timerKey: null });
+    if (onRejected === null || this.#phase !== "active") return;
+    this.#run({ command: onRejected(error), ticket: null, timerKey: null });
   }
 
   /**
    * Sends the replies once all in-flight batches are committed, or immediately if there are none.
    */
-  #answerAfterLast(replies: readonly Reply[]): void {
+  #replyAfterLast(replies: readonly Reply[]): void {
     const last = this.#inFlight.at(-1);
     if (last === undefined) {
       this.#timeline.commit(this.#timeline.position);
       this.#deliver(replies);
     } else {
       last.lastPosition = this.#timeline.position;
-      this.#answerAfter(last, replies);
+      this.#replyAfter(last, replies);
     }
   }
 
@@ -383,11 +384,11 @@ export class Shard<State, Command, Rec> {
    * Attaches replies to an in-flight batch, and starts its timeout if none is running. The high
    * watermark can stall for hours while new replies keep arriving.
    */
-  #answerAfter(entry: InFlight, replies: readonly Reply[]): void {
+  #replyAfter(entry: InFlight, replies: readonly Reply[]): void {
     if (replies.length === 0) return;
     entry.replies.push(...replies);
     const { writeTimeoutMs } = this.#options;
-    entry.deadline ??= this.#dependencies.timers.after(writeTimeoutMs, () => this.#giveUp(entry));
+    entry.deadline ??= this.#dependencies.timers.after(writeTimeoutMs, () => this.#timeOut(entry));
   }
 
   #track(lastPosition: number, replies: readonly Reply[], committed: Promise<void>): void {
@@ -395,25 +396,25 @@ export class Shard<State, Command, Rec> {
       lastPosition,
       replies: [],
       deadline: null,
-      hasGivenUp: false,
+      hasTimedOut: false,
       isCommitted: false,
     };
     this.#inFlight.push(entry);
-    this.#answerAfter(entry, replies);
+    this.#replyAfter(entry, replies);
     committed.then(
       () => {
         entry.deadline?.cancel();
         entry.isCommitted = true;
-        this.#settleCommitted();
+        this.#completeCommitted();
       },
       (error: unknown) => {
         entry.deadline?.cancel();
-        if (this.#inFlight.includes(entry)) this.#onLost(error);
+        if (this.#inFlight.includes(entry)) this.#onAppendLost(error);
       },
     );
   }
 
-  #settleCommitted(): void {
+  #completeCommitted(): void {
     for (;;) {
       const first = this.#inFlight[0];
       if (first?.isCommitted !== true) return;
@@ -427,7 +428,7 @@ export class Shard<State, Command, Rec> {
    * Fails the replies that wait for a batch with REQUEST_TIMED_OUT. The batch stays in flight and
    * may still commit.
    */
-  #giveUp(entry: InFlight): void {
+  #timeOut(entry: InFlight): void {
     const error = new KafkaError("REQUEST_TIMED_OUT");
     for (const { ticket } of entry.replies) {
       this.#waiting.get(ticket)?.reject(error);
@@ -435,7 +436,7 @@ export class Shard<State, Command, Rec> {
     }
     entry.replies.length = 0;
     entry.deadline = null;
-    entry.hasGivenUp = true;
+    entry.hasTimedOut = true;
   }
 
   /**
@@ -443,10 +444,10 @@ export class Shard<State, Command, Rec> {
    * so the state is reloaded from it. If leadership is lost or the disk has failed, the shard
    * closes instead.
    */
-  #onLost(error: unknown): void {
+  #onAppendLost(error: unknown): void {
     if (!(error instanceof KafkaError)) throw error;
     this.#logger.warn({ err: error }, "coordinator lost an append");
-    this.#forget(error);
+    this.#failAll(error);
     if (error.errorName === "NOT_LEADER_OR_FOLLOWER" || error.errorName === "KAFKA_STORAGE_ERROR") {
       this.close();
       return;
@@ -465,7 +466,7 @@ export class Shard<State, Command, Rec> {
     }
   }
 
-  #forget(error: KafkaError): void {
+  #failAll(error: KafkaError): void {
     this.#timers.close();
     this.#batch = null;
     this.#inFlight = [];
@@ -475,7 +476,7 @@ export class Shard<State, Command, Rec> {
 
   #newTimers(): ShardTimers<Command> {
     return new ShardTimers(this.#dependencies, {
-      isTouched: (key) => this.#batch?.touchesTimer(key) ?? false,
+      hasPendingChange: (key) => this.#batch?.touchesTimer(key) ?? false,
       run: (timerKey, command) => this.#run({ command, ticket: null, timerKey }),
     });
   }

@@ -3,7 +3,7 @@ import { assert } from "../../base/assert.ts";
 interface Change {
   readonly position: number;
   readonly undo: () => void;
-  readonly settle: () => void;
+  readonly commit: () => void;
 }
 
 /**
@@ -17,7 +17,7 @@ export class Timeline {
    * in-flight work.
    */
   readonly #changes: Change[] = [];
-  #settledCount = 0;
+  #committedCount = 0;
   #position = 0;
   #isRecording = false;
 
@@ -35,8 +35,8 @@ export class Timeline {
   }
 
   /** The number of uncommitted changes. Each one retains the value that it replaced. */
-  get unsettledCount(): number {
-    return this.#changes.length - this.#settledCount;
+  get uncommittedCount(): number {
+    return this.#changes.length - this.#committedCount;
   }
 
   /** Moves to a later position. Subsequent changes are attributed to it and can be rolled back. */
@@ -52,20 +52,20 @@ export class Timeline {
   /** Commits all changes up to and including `position`, making them visible to `getCommitted`. */
   commit(position: number): void {
     for (;;) {
-      const change = this.#changes[this.#settledCount];
+      const change = this.#changes[this.#committedCount];
       if (change === undefined || change.position > position) break;
-      change.settle();
-      this.#settledCount += 1;
+      change.commit();
+      this.#committedCount += 1;
     }
-    if (this.#settledCount * 2 >= this.#changes.length) {
-      this.#changes.splice(0, this.#settledCount);
-      this.#settledCount = 0;
+    if (this.#committedCount * 2 >= this.#changes.length) {
+      this.#changes.splice(0, this.#committedCount);
+      this.#committedCount = 0;
     }
   }
 
   /** Undoes all changes after `position`, newest first. They must not have been committed. */
   rollback(position: number): void {
-    while (this.#changes.length > this.#settledCount) {
+    while (this.#changes.length > this.#committedCount) {
       const change = this.#changes.at(-1);
       if (change === undefined || change.position <= position) break;
       change.undo();
@@ -77,9 +77,9 @@ export class Timeline {
    * Records a change at the current position, with callbacks to undo and to commit it. For use by
    * TimelineMap only.
    */
-  record(undo: () => void, settle: () => void): void {
+  record(undo: () => void, commit: () => void): void {
     assert(this.#isRecording, "changes are recorded at a position");
-    this.#changes.push({ position: this.#position, undo, settle });
+    this.#changes.push({ position: this.#position, undo, commit });
   }
 }
 
@@ -155,12 +155,12 @@ export class TimelineMap<K, V> {
     this.#timeline.record(
       () => {
         this.#before.get(key)?.pop();
-        this.#dropIfSettled(key);
+        this.#dropIfCommitted(key);
         this.#put(key, old);
       },
       () => {
         this.#before.get(key)?.shift();
-        this.#dropIfSettled(key);
+        this.#dropIfCommitted(key);
       },
     );
   }
@@ -170,7 +170,7 @@ export class TimelineMap<K, V> {
     else this.#latest.set(key, value);
   }
 
-  #dropIfSettled(key: K): void {
+  #dropIfCommitted(key: K): void {
     if (this.#before.get(key)?.length === 0) this.#before.delete(key);
   }
 }

@@ -98,7 +98,7 @@ export interface ClassicGroup {
    * The group's last written metadata record, which is the membership that a failover would load.
    * May be null until the group has had members.
    */
-  readonly written: GroupMetadataValue | null;
+  readonly lastWritten: GroupMetadataValue | null;
 }
 
 export const EMPTY_ASSIGNMENT = Buffer.alloc(0);
@@ -173,7 +173,7 @@ export function selectProtocol(group: ClassicGroup): string {
  * Validates a request's member id and group instance id. Returns UNKNOWN_MEMBER_ID,
  * FENCED_INSTANCE_ID, or null if they identify a current member.
  */
-export function memberError(
+export function validateMember(
   group: ClassicGroup,
   memberId: string,
   groupInstanceId: string | null,
@@ -234,7 +234,7 @@ export class GroupDraft implements Mutable<ClassicGroup> {
   awaitingJoinCount = 0;
   isMemberAdded = false;
   subscribedTopics: ReadonlySet<string> | null = null;
-  written: GroupMetadataValue | null = null;
+  lastWritten: GroupMetadataValue | null = null;
 
   private constructor(groupId: string, stateTimestampMs: number | null) {
     this.groupId = groupId;
@@ -283,7 +283,7 @@ export class GroupDraft implements Mutable<ClassicGroup> {
 
   /** Replaces the member that has the same member id. */
   update(member: GroupMember): void {
-    this.#take(this.member(member.memberId));
+    this.#uncount(this.member(member.memberId));
     this.#put(member);
   }
 
@@ -294,7 +294,7 @@ export class GroupDraft implements Mutable<ClassicGroup> {
   remove(memberId: string): void {
     const member = this.members.get(memberId);
     if (member !== undefined) {
-      this.#take(member);
+      this.#uncount(member);
       this.members.delete(memberId);
       if (member.groupInstanceId !== null) this.staticMembers.delete(member.groupInstanceId);
     }
@@ -312,7 +312,7 @@ export class GroupDraft implements Mutable<ClassicGroup> {
    */
   replaceStatic(oldMemberId: string, member: GroupMember): void {
     const old = this.member(oldMemberId);
-    this.#take(old);
+    this.#uncount(old);
     this.members.delete(oldMemberId);
     this.pendingSyncMembers.delete(oldMemberId);
     this.staticMembers.set(must(member.groupInstanceId, "it is static"), member.memberId);
@@ -326,7 +326,7 @@ export class GroupDraft implements Mutable<ClassicGroup> {
     this.#count(member, 1);
   }
 
-  #take(member: GroupMember): void {
+  #uncount(member: GroupMember): void {
     if (member.joinTicket !== null) this.awaitingJoinCount -= 1;
     this.#count(member, -1);
   }

@@ -3,7 +3,7 @@ import type { JoinGroupResponse } from "../../protocol/messages/11-join-group.ts
 import type { SyncGroupResponse } from "../../protocol/messages/14-sync-group.ts";
 import { type ErrorName, errorCode } from "../../protocol/errors/kafka-error.ts";
 import { EMPTY_ASSIGNMENT, type GroupDraft } from "./classic-group.ts";
-import type { HandleContext, Outcome, Reply, TimerChange } from "../coordinator/core.ts";
+import type { HandleContext, CoordinatorResult, Reply, TimerChange } from "../coordinator/core.ts";
 import type { GroupCommand } from "./commands.ts";
 import type { GroupRecord } from "./records.ts";
 
@@ -33,27 +33,27 @@ type TimerKind = "session" | "join" | "sync";
  * The context of one group command. It provides the config and current time, and collects the
  * command's records, replies and timer changes.
  */
-export class GroupTurn {
+export class GroupCommandContext {
   readonly options: GroupOptions;
   readonly nowMs: number;
   readonly ticket: number | null;
   readonly records: GroupRecord[] = [];
   readonly #replies: Reply[] = [];
   readonly #timers: TimerChange<GroupCommand>[] = [];
-  onRefused: ((error: KafkaError) => GroupCommand) | null = null;
+  onRejected: ((error: KafkaError) => GroupCommand) | null = null;
 
-  constructor(options: GroupOptions, context: HandleContext) {
+  constructor(options: GroupOptions, handleContext: HandleContext) {
     this.options = options;
-    this.nowMs = context.nowMs;
-    this.ticket = context.ticket;
+    this.nowMs = handleContext.nowMs;
+    this.ticket = handleContext.ticket;
   }
 
-  outcome(): Outcome<GroupCommand, GroupRecord> {
+  result(): CoordinatorResult<GroupCommand, GroupRecord> {
     return {
       records: this.records,
       replies: this.#replies,
       timers: this.#timers,
-      onRefused: this.onRefused,
+      onRejected: this.onRejected,
     };
   }
 

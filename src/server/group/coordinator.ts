@@ -8,7 +8,7 @@ import { errorCode, type ErrorName } from "../../protocol/errors/kafka-error.ts"
 import type { JoinGroupRequest, JoinGroupResponse } from "../../protocol/messages/11-join-group.ts";
 import type { HeartbeatRequest, HeartbeatResponse } from "../../protocol/messages/12-heartbeat.ts";
 import type { SyncGroupRequest, SyncGroupResponse } from "../../protocol/messages/14-sync-group.ts";
-import { refusalName } from "../coordinator/errors.ts";
+import { clientErrorName } from "../coordinator/errors.ts";
 import type { CoordinatorLog } from "../coordinator/log.ts";
 import type {
   Caller,
@@ -53,7 +53,7 @@ export type GroupCoordinatorOptions = GroupOptions & ShardOptions;
 export type CommitRequest = Omit<CommitCommand, "kind">;
 
 /** The result of a group coordinator call: a value, or a Kafka error name. */
-export type GroupAnswer<T> =
+export type GroupResult<T> =
   | { readonly error: null; readonly value: T }
   | { readonly error: ErrorName };
 
@@ -121,13 +121,13 @@ export class GroupCoordinator {
     if (sessionTimeoutMs < minSessionTimeoutMs || sessionTimeoutMs > maxSessionTimeoutMs) {
       return joinError(request.memberId, "INVALID_SESSION_TIMEOUT");
     }
-    const answer = await this.#submit<JoinGroupResponse>(request.groupId, {
+    const result = await this.#submit<JoinGroupResponse>(request.groupId, {
       kind: "join",
       request,
       caller,
       memberIdSuffix: randomHyphenatedUuid(this.#random),
     });
-    return answer.error === null ? answer.value : joinError(request.memberId, answer.error);
+    return result.error === null ? result.value : joinError(request.memberId, result.error);
   }
 
   /**
@@ -136,34 +136,34 @@ export class GroupCoordinator {
    */
   async syncGroup(request: SyncGroupRequest): Promise<SyncGroupResponse> {
     if (request.groupId === "") return syncError("INVALID_GROUP_ID");
-    const answer = await this.#submit<SyncGroupResponse>(request.groupId, {
+    const result = await this.#submit<SyncGroupResponse>(request.groupId, {
       kind: "sync",
       request,
     });
-    if (answer.error === null) return answer.value;
+    if (result.error === null) return result.value;
     // Clients treat COORDINATOR_LOAD_IN_PROGRESS as fatal here. They would have to rejoin anyway.
-    const isLoading = answer.error === "COORDINATOR_LOAD_IN_PROGRESS";
-    return syncError(isLoading ? "REBALANCE_IN_PROGRESS" : answer.error);
+    const isLoading = result.error === "COORDINATOR_LOAD_IN_PROGRESS";
+    return syncError(isLoading ? "REBALANCE_IN_PROGRESS" : result.error);
   }
 
   async heartbeat(request: HeartbeatRequest): Promise<HeartbeatResponse> {
     if (request.groupId === "") return heartbeatError("INVALID_GROUP_ID");
-    const answer = await this.#submit<HeartbeatResponse>(request.groupId, {
+    const result = await this.#submit<HeartbeatResponse>(request.groupId, {
       kind: "heartbeat",
       request,
     });
-    if (answer.error === null) return answer.value;
+    if (result.error === null) return result.value;
     // As in Kafka: clients treat COORDINATOR_LOAD_IN_PROGRESS as fatal here, and sessions start
     // only after loading.
-    const isLoading = answer.error === "COORDINATOR_LOAD_IN_PROGRESS";
-    return heartbeatError(isLoading ? "NONE" : answer.error);
+    const isLoading = result.error === "COORDINATOR_LOAD_IN_PROGRESS";
+    return heartbeatError(isLoading ? "NONE" : result.error);
   }
 
   /** Handles LeaveGroup. Returns one result per member, in order. */
   leaveGroup(
     groupId: string,
     members: LeaveCommand["members"],
-  ): Promise<GroupAnswer<readonly LeaveResult[]>> {
+  ): Promise<GroupResult<readonly LeaveResult[]>> {
     if (groupId === "") return Promise.resolve({ error: "INVALID_GROUP_ID" });
     return this.#submit(groupId, { kind: "leave", groupId, members });
   }
@@ -173,7 +173,7 @@ export class GroupCoordinator {
    * committed (invariant `acked-commit-survives`). As in Kafka, the empty group id is valid here
    * and in `fetchOffsets`, because old simple consumers use it.
    */
-  commitOffsets(request: CommitRequest): Promise<GroupAnswer<readonly number[]>> {
+  commitOffsets(request: CommitRequest): Promise<GroupResult<readonly number[]>> {
     return this.#submit(request.groupId, { kind: "commit", ...request });
   }
 
@@ -185,25 +185,26 @@ export class GroupCoordinator {
   async fetchOffsets(
     query: OffsetQuery,
     requireStable: boolean,
-  ): Promise<GroupAnswer<readonly TopicOffsets[]>> {
+  ): Promise<GroupResult<readonly TopicOffsets[]>> {
     const { groupId } = query;
-    const answer = requireStable
+    const result = requireStable
       ? await this.#submit<readonly TopicOffsets[]>(groupId, { kind: "fetch", query })
       : this.#read(groupId, (state) => findOffsets(state, query, "committed"));
     const partitionIndex = this.partitionFor(groupId);
-    const isNewest = partitionIndex !== null && this.#runtime.mayAck(partitionIndex);
-    const isAway = answer.error === null ? !isNewest : answer.error === "COORDINATOR_NOT_AVAILABLE";
+    const holdsLease = partitionIndex !== null && this.#runtime.mayAck(partitionIndex);
+    const mayHaveMoved =
+      result.error === null ? !holdsLease : result.error === "COORDINATOR_NOT_AVAILABLE";
     // Consumers older than 3.9 handle NOT_COORDINATOR here by rediscovering the coordinator.
-    return isAway ? { error: "NOT_COORDINATOR" } : answer;
+    return mayHaveMoved ? { error: "NOT_COORDINATOR" } : result;
   }
 
   /** Handles ListGroups: lists the groups on this coordinator that match the filter. */
-  async listGroups(filter: GroupFilter): Promise<GroupAnswer<readonly GroupListing[]>> {
+  async listGroups(filter: GroupFilter): Promise<GroupResult<readonly GroupListing[]>> {
     try {
       const found = await this.#runtime.readAll((state) => listGroups(state, filter));
       return { error: null, value: found.flat() };
     } catch (error) {
-      return { error: refusalName(error) };
+      return { error: clientErrorName(error) };
     }
   }
 
@@ -213,8 +214,8 @@ export class GroupCoordinator {
    */
   async describeGroups(
     groupIds: readonly string[],
-  ): Promise<readonly GroupAnswer<GroupDescription | null>[]> {
-    const found: GroupAnswer<GroupDescription | null>[] = [];
+  ): Promise<readonly GroupResult<GroupDescription | null>[]> {
+    const found: GroupResult<GroupDescription | null>[] = [];
     const slice = new TimeSlice(this.#clock);
     for (const groupId of groupIds) {
       if (slice.isOver) await slice.next();
@@ -227,11 +228,11 @@ export class GroupCoordinator {
    * Deletes an empty group and its offsets, in several batches if the tombstones exceed about 512
    * KiB. Fails with GROUP_ID_NOT_FOUND or NON_EMPTY_GROUP.
    */
-  async deleteGroup(groupId: string): Promise<GroupAnswer<true>> {
+  async deleteGroup(groupId: string): Promise<GroupResult<true>> {
     for (;;) {
-      const answer = await this.#submit<boolean>(groupId, { kind: "deleteGroup", groupId });
-      if (answer.error !== null) return answer;
-      if (answer.value) return { error: null, value: true };
+      const result = await this.#submit<boolean>(groupId, { kind: "deleteGroup", groupId });
+      if (result.error !== null) return result;
+      if (result.value) return { error: null, value: true };
     }
   }
 
@@ -244,7 +245,7 @@ export class GroupCoordinator {
   deleteOffsets(
     groupId: string,
     partitions: readonly TopicPartition[],
-  ): Promise<GroupAnswer<readonly number[]>> {
+  ): Promise<GroupResult<readonly number[]>> {
     if (groupId === "") return Promise.resolve({ error: "INVALID_GROUP_ID" });
     return this.#submit(groupId, { kind: "deleteOffsets", groupId, partitions });
   }
@@ -254,24 +255,24 @@ export class GroupCoordinator {
     return this.#runtime.close();
   }
 
-  async #submit<T>(groupId: string, command: GroupCommand): Promise<GroupAnswer<T>> {
+  async #submit<T>(groupId: string, command: GroupCommand): Promise<GroupResult<T>> {
     const partitionIndex = this.partitionFor(groupId);
     if (partitionIndex === null) return { error: "NOT_COORDINATOR" };
     try {
       // Each kind of command has one fixed response type, which the caller names as T.
       return { error: null, value: (await this.#runtime.submit(partitionIndex, command)) as T };
     } catch (error) {
-      return { error: refusalName(error) };
+      return { error: clientErrorName(error) };
     }
   }
 
-  #read<T>(groupId: string, look: (state: GroupsState) => T): GroupAnswer<T> {
+  #read<T>(groupId: string, query: (state: GroupsState) => T): GroupResult<T> {
     const partitionIndex = this.partitionFor(groupId);
     if (partitionIndex === null) return { error: "NOT_COORDINATOR" };
     try {
-      return { error: null, value: this.#runtime.read(partitionIndex, look) };
+      return { error: null, value: this.#runtime.read(partitionIndex, query) };
     } catch (error) {
-      return { error: refusalName(error) };
+      return { error: clientErrorName(error) };
     }
   }
 }

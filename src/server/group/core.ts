@@ -1,12 +1,12 @@
 import { unreachable } from "../../base/assert.ts";
 import { GroupDraft } from "./classic-group.ts";
-import type { CoordinatorCore, HandleContext, Outcome } from "../coordinator/core.ts";
+import type { CoordinatorCore, HandleContext, CoordinatorResult } from "../coordinator/core.ts";
 import { deleteTopics, expireOffsets, scheduleExpiry } from "./expiry.ts";
 import type { GroupCommand, InternalCommand } from "./commands.ts";
 import { deleteGroup, deleteOffsets } from "./deletion.ts";
 import { decodeGroupRecord, encodeGroupRecord, type GroupRecord } from "./records.ts";
 import { GroupsState } from "./state.ts";
-import { type GroupOptions, GroupTurn } from "./command-context.ts";
+import { type GroupOptions, GroupCommandContext } from "./command-context.ts";
 import { joinGroup } from "./join-group.ts";
 import { expireMember, heartbeat, leaveGroup } from "./membership.ts";
 import { commitOffsets, findOffsets } from "./offsets.ts";
@@ -15,7 +15,7 @@ import { replayGroupRecord } from "./replay.ts";
 import type { Timeline } from "../coordinator/timeline.ts";
 import { expirePendingSync, failSync, syncGroup } from "./sync-group.ts";
 
-type GroupOutcome = Outcome<GroupCommand, GroupRecord>;
+type GroupCommandResult = CoordinatorResult<GroupCommand, GroupRecord>;
 type DraftCommand = Exclude<InternalCommand, { kind: "expireOffsets" | "deleteTopics" }>;
 
 /**
@@ -34,62 +34,66 @@ export class GroupCore implements CoordinatorCore<GroupsState, GroupCommand, Gro
   readonly encode = encodeGroupRecord;
   readonly decode = decodeGroupRecord;
 
-  handle(state: GroupsState, command: GroupCommand, context: HandleContext): GroupOutcome {
-    const turn = new GroupTurn(this.#options, context);
+  handle(
+    state: GroupsState,
+    command: GroupCommand,
+    handleContext: HandleContext,
+  ): GroupCommandResult {
+    const context = new GroupCommandContext(this.#options, handleContext);
     switch (command.kind) {
       case "join":
-        joinGroup(state, command, turn);
+        joinGroup(state, command, context);
         break;
       case "sync":
-        syncGroup(state, command, turn);
+        syncGroup(state, command, context);
         break;
       case "heartbeat":
-        heartbeat(state, command, turn);
+        heartbeat(state, command, context);
         break;
       case "leave":
-        leaveGroup(state, command, turn);
+        leaveGroup(state, command, context);
         break;
       case "commit":
-        commitOffsets(state, command, turn);
+        commitOffsets(state, command, context);
         break;
       case "fetch":
-        turn.reply(findOffsets(state, command.query, "latest"));
+        context.reply(findOffsets(state, command.query, "latest"));
         break;
       case "deleteGroup":
-        deleteGroup(state, command, turn);
+        deleteGroup(state, command, context);
         break;
       case "deleteOffsets":
-        deleteOffsets(state, command, turn);
+        deleteOffsets(state, command, context);
         break;
       case "expireOffsets":
-        expireOffsets(state, command.round, turn);
+        expireOffsets(state, command.round, context);
         break;
       case "deleteTopics":
-        deleteTopics(state, command, turn);
+        deleteTopics(state, command, context);
         break;
       default:
-        changeGroup(state, command, turn);
+        handleInternalCommand(state, command, context);
     }
-    return turn.outcome();
+    return context.result();
   }
 
   /** Starts a session timer for every loaded member, and schedules offset expiration. */
-  onLoaded(state: GroupsState, nowMs: number): GroupOutcome {
-    const turn = new GroupTurn(this.#options, { nowMs, ticket: null });
+  onLoaded(state: GroupsState, nowMs: number): GroupCommandResult {
+    const context = new GroupCommandContext(this.#options, { nowMs, ticket: null });
     for (const [groupId, group] of [...state.groups.entries()]) {
       for (const { memberId, sessionTimeoutMs } of group.members.values()) {
-        turn.renewSession(groupId, memberId, sessionTimeoutMs);
+        context.renewSession(groupId, memberId, sessionTimeoutMs);
       }
       if (group.members.size > this.#options.maxSize) {
         // `group.max.size` was lowered. Rebalance, so that members commit their offsets before the
         // excess ones are rejected.
         const draft = GroupDraft.of(group);
-        prepareRebalance(turn, draft);
+        prepareRebalance(context, draft);
         state.groups.set(groupId, draft);
       }
     }
-    scheduleExpiry(turn);
-    return turn.outcome();
+    scheduleExpiry(context);
+    return context.result();
   }
 }
 
@@ -97,25 +101,29 @@ export class GroupCore implements CoordinatorCore<GroupsState, GroupCommand, Gro
  * Handles a command that a timer or a rejected append triggered for one group. The group may have
  * been deleted or moved on since.
  */
-function changeGroup(state: GroupsState, command: DraftCommand, turn: GroupTurn): void {
+function handleInternalCommand(
+  state: GroupsState,
+  command: DraftCommand,
+  context: GroupCommandContext,
+): void {
   const existing = state.groups.get(command.groupId);
   if (existing === undefined) return;
   const group = GroupDraft.of(existing);
   switch (command.kind) {
     case "expireMember":
-      expireMember(turn, group, command.memberId);
+      expireMember(context, group, command.memberId);
       break;
     case "completeJoin":
-      completeJoin(turn, group);
+      completeJoin(context, group);
       break;
     case "completeInitialJoin":
-      completeInitialJoin(turn, group, command.delayMs, command.remainingMs);
+      completeInitialJoin(context, group, command.delayMs, command.remainingMs);
       break;
     case "expirePendingSync":
-      expirePendingSync(turn, group, command.generationId);
+      expirePendingSync(context, group, command.generationId);
       break;
     case "syncRefused":
-      failSync(turn, group, command.generationId, command.error);
+      failSync(context, group, command.generationId, command.error);
       break;
     default:
       unreachable(command);

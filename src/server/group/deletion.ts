@@ -2,9 +2,9 @@ import { errorCode, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { isEmptyGroup, isSubscribedTo, usesConsumerProtocol } from "./classic-group.ts";
 import type { DeleteGroupCommand, DeleteOffsetsCommand } from "./commands.ts";
 import type { GroupsState } from "./state.ts";
-import { type GroupTurn, timerKey } from "./command-context.ts";
+import { type GroupCommandContext, timerKey } from "./command-context.ts";
 import { writeGroupRecord } from "./replay.ts";
-import { Slice } from "./slice.ts";
+import { CleanupSlice } from "./slice.ts";
 
 /**
  * Max bytes of tombstones in one batch of a group deletion: a few thousand offsets, and half the
@@ -19,24 +19,25 @@ const DELETION_BYTES = 512 * 1024;
 export function deleteGroup(
   state: GroupsState,
   { groupId }: DeleteGroupCommand,
-  turn: GroupTurn,
+  context: GroupCommandContext,
 ): void {
   const group = state.groups.get(groupId);
   if (group === undefined) throw new KafkaError("GROUP_ID_NOT_FOUND");
   if (!isEmptyGroup(group)) throw new KafkaError("NON_EMPTY_GROUP");
-  const slice = new Slice(state, turn, DELETION_BYTES);
+  const slice = new CleanupSlice(state, context, DELETION_BYTES);
   for (const [topic, partitions] of [...(state.offsets.get(groupId)?.entries() ?? [])]) {
     for (const partitionIndex of [...partitions.keys()]) {
       if (slice.isFull) {
-        turn.reply(false);
+        context.reply(false);
         return;
       }
       slice.removeOffset(groupId, topic, partitionIndex);
     }
   }
-  for (const memberId of group.pendingMembers) turn.cancel(timerKey("session", groupId, memberId));
+  for (const memberId of group.pendingMembers)
+    context.cancel(timerKey("session", groupId, memberId));
   slice.write({ kind: "group", groupId, value: null });
-  turn.reply(true);
+  context.reply(true);
 }
 
 /**
@@ -46,7 +47,7 @@ export function deleteGroup(
 export function deleteOffsets(
   state: GroupsState,
   { groupId, partitions }: DeleteOffsetsCommand,
-  turn: GroupTurn,
+  context: GroupCommandContext,
 ): void {
   const group = state.groups.get(groupId);
   if (group === undefined) throw new KafkaError("GROUP_ID_NOT_FOUND");
@@ -55,7 +56,7 @@ export function deleteOffsets(
   const codes = partitions.map(({ topic, partitionIndex }) => {
     if (isSubscribedTo(group, topic)) return errorCode("GROUP_SUBSCRIBED_TO_TOPIC");
     if (state.offset(groupId, topic, partitionIndex) !== undefined) {
-      writeGroupRecord(state, turn, {
+      writeGroupRecord(state, context, {
         kind: "offset",
         groupId,
         topic,
@@ -65,5 +66,5 @@ export function deleteOffsets(
     }
     return errorCode("NONE");
   });
-  turn.reply(codes);
+  context.reply(codes);
 }

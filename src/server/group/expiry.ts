@@ -7,15 +7,15 @@ import {
 import type { GroupCommand, SweepRound } from "./commands.ts";
 import type { CommittedOffset } from "./records.ts";
 import type { GroupsState } from "./state.ts";
-import type { GroupTurn } from "./command-context.ts";
+import type { GroupCommandContext } from "./command-context.ts";
 import { isOtherTopic } from "./offsets.ts";
-import { Slice } from "./slice.ts";
+import { CleanupSlice } from "./slice.ts";
 
 const EXPIRE_KEY = "expire-offsets";
 
 /** Schedules the next offset expiration scan after `offsets.retention.check.interval.ms`. */
-export function scheduleExpiry(turn: GroupTurn): void {
-  turn.schedule(EXPIRE_KEY, turn.options.offsetsRetentionCheckIntervalMs, {
+export function scheduleExpiry(context: GroupCommandContext): void {
+  context.schedule(EXPIRE_KEY, context.options.offsetsRetentionCheckIntervalMs, {
     kind: "expireOffsets",
     round: null,
   });
@@ -25,19 +25,23 @@ export function scheduleExpiry(turn: GroupTurn): void {
  * Deletes offsets whose retention has passed, and empty groups that have no offsets left (invariant
  * `offsets-expire-when-empty`).
  */
-export function expireOffsets(state: GroupsState, round: SweepRound | null, turn: GroupTurn): void {
-  const slice = new Slice(state, turn);
+export function expireOffsets(
+  state: GroupsState,
+  round: SweepRound | null,
+  context: GroupCommandContext,
+): void {
+  const slice = new CleanupSlice(state, context);
   const rest = sweep(state, round, slice, (group) => {
-    const isWhole = expireOffsetsOf(state, group, slice);
-    if (isWhole && isEmptyGroup(group) && group.pendingMembers.size === 0) {
+    const isComplete = expireOffsetsOf(state, group, slice);
+    if (isComplete && isEmptyGroup(group) && group.pendingMembers.size === 0) {
       if (!state.offsets.has(group.groupId)) {
         slice.write({ kind: "group", groupId: group.groupId, value: null });
       }
     }
-    return isWhole;
+    return isComplete;
   });
-  if (rest === null) scheduleExpiry(turn);
-  else turn.schedule(EXPIRE_KEY, 0, { kind: "expireOffsets", round: rest });
+  if (rest === null) scheduleExpiry(context);
+  else context.schedule(EXPIRE_KEY, 0, { kind: "expireOffsets", round: rest });
 }
 
 /**
@@ -48,9 +52,9 @@ export function expireOffsets(state: GroupsState, round: SweepRound | null, turn
 export function deleteTopics(
   state: GroupsState,
   command: Extract<GroupCommand, { kind: "deleteTopics" }>,
-  turn: GroupTurn,
+  context: GroupCommandContext,
 ): void {
-  const slice = new Slice(state, turn);
+  const slice = new CleanupSlice(state, context);
   const rest = sweep(state, command.round, slice, (group) => {
     for (const [topic, topicId] of command.topics) {
       const partitions = state.offsets.get(group.groupId)?.get(topic);
@@ -64,7 +68,7 @@ export function deleteTopics(
   });
   if (rest === null) return;
   const key = `delete-topics:${[...command.topics.values()].join(",")}`;
-  turn.schedule(key, 0, { ...command, round: rest });
+  context.schedule(key, 0, { ...command, round: rest });
 }
 
 /**
@@ -74,13 +78,13 @@ export function deleteTopics(
 function sweep(
   state: GroupsState,
   round: SweepRound | null,
-  slice: Slice,
+  slice: CleanupSlice,
   visit: (group: ClassicGroup) => boolean,
 ): SweepRound | null {
   const { groupIds, next } = round ?? { groupIds: [...state.groups.keys()], next: 0 };
   for (let index = next; index < groupIds.length; index += 1) {
     if (slice.isDone) return { groupIds, next: index };
-    slice.look();
+    slice.countScanned();
     const group = state.groups.get(groupIds[index] ?? "");
     if (group !== undefined && !visit(group)) return { groupIds, next: index };
   }
@@ -91,7 +95,7 @@ function sweep(
  * Deletes a group's expired offsets. Returns false if the slice filled up before all of them were
  * checked.
  */
-function expireOffsetsOf(state: GroupsState, group: ClassicGroup, slice: Slice): boolean {
+function expireOffsetsOf(state: GroupsState, group: ClassicGroup, slice: CleanupSlice): boolean {
   const retentionStartMs = retentionStart(group);
   const topics = state.offsets.get(group.groupId);
   if (retentionStartMs === null || topics === undefined) return true;
@@ -99,7 +103,7 @@ function expireOffsetsOf(state: GroupsState, group: ClassicGroup, slice: Slice):
     if (isSubscribedTo(group, topic)) continue;
     for (const [partitionIndex, value] of [...partitions.entries()]) {
       if (!isExpired(value, retentionStartMs(value), slice)) {
-        slice.look();
+        slice.countScanned();
         continue;
       }
       if (slice.isFull) return false;
@@ -126,7 +130,7 @@ function retentionStart(group: ClassicGroup): ((value: CommittedOffset) => numbe
   return usesConsumerProtocol(group) && isKnown ? sinceCommit : null;
 }
 
-function isExpired(value: CommittedOffset, startMs: number, slice: Slice): boolean {
+function isExpired(value: CommittedOffset, startMs: number, slice: CleanupSlice): boolean {
   if (value.expireTimestampMs !== null) {
     return BigInt(Math.trunc(slice.nowMs)) >= value.expireTimestampMs;
   }

@@ -4,14 +4,14 @@ import {
   GroupDraft,
   type GroupMember,
   hasSameProtocols,
-  memberError,
+  validateMember,
   type MemberProtocol,
   selectProtocol,
   supportsProtocols,
 } from "./classic-group.ts";
 import type { JoinCommand } from "./commands.ts";
 import type { GroupsState } from "./state.ts";
-import { type GroupTurn, joinError, syncError, timerKey } from "./command-context.ts";
+import { type GroupCommandContext, joinError, syncError, timerKey } from "./command-context.ts";
 import {
   groupMetadataOf,
   joinedResponse,
@@ -33,7 +33,7 @@ const NEW_MEMBER_JOIN_TIMEOUT_MS = 5 * 60 * 1000;
 const MAX_PENDING_MEMBERS = 10_000;
 
 interface Join {
-  readonly turn: GroupTurn;
+  readonly context: GroupCommandContext;
   readonly command: JoinCommand;
   readonly group: GroupDraft;
   /**
@@ -44,22 +44,26 @@ interface Join {
 }
 
 /** Handles JoinGroup: a member joins, rejoins, or updates its protocol metadata. */
-export function joinGroup(state: GroupsState, command: JoinCommand, turn: GroupTurn): void {
+export function joinGroup(
+  state: GroupsState,
+  command: JoinCommand,
+  context: GroupCommandContext,
+): void {
   const { groupId, memberId } = command.request;
   const existing = state.groups.get(groupId);
   if (existing === undefined && memberId !== "") {
-    turn.reply(joinError(memberId, "UNKNOWN_MEMBER_ID"));
+    context.reply(joinError(memberId, "UNKNOWN_MEMBER_ID"));
     return;
   }
   const group =
-    existing === undefined ? GroupDraft.create(groupId, turn.nowMs) : GroupDraft.of(existing);
-  const join: Join = { turn, command, group, protocols: uniqueProtocols(command) };
-  if (!acceptsJoin(group, memberId, turn.options.maxSize)) {
-    if (memberId !== "") turn.removeMember(group, memberId);
-    maybeCompleteJoin(turn, group);
-    turn.reply(joinError("", "GROUP_MAX_SIZE_REACHED"));
+    existing === undefined ? GroupDraft.create(groupId, context.nowMs) : GroupDraft.of(existing);
+  const join: Join = { context, command, group, protocols: uniqueProtocols(command) };
+  if (!acceptsJoin(group, memberId, context.options.maxSize)) {
+    if (memberId !== "") context.removeMember(group, memberId);
+    maybeCompleteJoin(context, group);
+    context.reply(joinError("", "GROUP_MAX_SIZE_REACHED"));
   } else if (!supportsProtocols(group, command.request.protocolType, join.protocols)) {
-    turn.reply(joinError(memberId, "INCONSISTENT_GROUP_PROTOCOL"));
+    context.reply(joinError(memberId, "INCONSISTENT_GROUP_PROTOCOL"));
   } else if (memberId === "") {
     joinAsNew(join);
   } else {
@@ -69,9 +73,9 @@ export function joinGroup(state: GroupsState, command: JoinCommand, turn: GroupT
   if (!isKept) return;
   state.groups.set(groupId, group);
   // Write a record for a new group right away, so that the group still exists after a failover.
-  if (existing === undefined && turn.records.length === 0) {
-    const empty = GroupDraft.create(groupId, turn.nowMs);
-    turn.records.push({ kind: "group", groupId, value: groupMetadataOf(empty) });
+  if (existing === undefined && context.records.length === 0) {
+    const empty = GroupDraft.create(groupId, context.nowMs);
+    context.records.push({ kind: "group", groupId, value: groupMetadataOf(empty) });
   }
 }
 
@@ -95,7 +99,7 @@ function acceptsJoin(group: ClassicGroup, memberId: string, maxSize: number): bo
 }
 
 function joinAsNew(join: Join): void {
-  const { turn, group, command } = join;
+  const { context, group, command } = join;
   const { groupInstanceId, sessionTimeoutMs } = command.request;
   const prefix = groupInstanceId ?? command.caller.clientId;
   const memberId = `${prefix}-${command.memberIdSuffix}`;
@@ -103,31 +107,31 @@ function joinAsNew(join: Join): void {
     const oldMemberId = group.staticMembers.get(groupInstanceId);
     if (oldMemberId === undefined) addMember(join, memberId);
     else replaceStaticMember(join, oldMemberId, memberId);
-    keepInstance(join, groupInstanceId, memberId);
+    persistStaticMemberId(join, groupInstanceId, memberId);
   } else if (command.caller.apiVersion >= 4) {
     // KIP-394: if the client never receives this response, it leaves only a pending id behind and
     // not a full member.
     group.pendingMembers.add(memberId);
-    turn.renewSession(group.groupId, memberId, sessionTimeoutMs);
-    turn.reply(joinError(memberId, "MEMBER_ID_REQUIRED"));
+    context.renewSession(group.groupId, memberId, sessionTimeoutMs);
+    context.reply(joinError(memberId, "MEMBER_ID_REQUIRED"));
   } else {
     addMember(join, memberId);
   }
 }
 
 function joinAsKnown(join: Join): void {
-  const { turn, group, command } = join;
+  const { context, group, command } = join;
   const { memberId, groupInstanceId } = command.request;
   if (group.pendingMembers.has(memberId)) {
     // Pending ids are issued to dynamic members only. Kafka also treats a group instance id here as
     // an error.
     if (groupInstanceId === null) addMember(join, memberId);
-    else turn.reply(joinError(memberId, "UNKNOWN_MEMBER_ID"));
+    else context.reply(joinError(memberId, "UNKNOWN_MEMBER_ID"));
     return;
   }
-  const error = memberError(group, memberId, groupInstanceId);
+  const error = validateMember(group, memberId, groupInstanceId);
   if (error !== null) {
-    turn.reply(joinError(memberId, error));
+    context.reply(joinError(memberId, error));
     return;
   }
   const member = group.member(memberId);
@@ -140,22 +144,22 @@ function joinAsKnown(join: Join): void {
     case "CompletingRebalance":
       // With unchanged metadata, the member probably missed the response. Resend it for the current
       // generation.
-      if (isSame) turn.reply(joinedResponse(group, memberId));
+      if (isSame) context.reply(joinedResponse(group, memberId));
       else updateMember(join, member);
       break;
     case "Stable":
       // The leader rejoins to trigger a new assignment, for example after partitions were added.
       if (isLeader || !isSame) updateMember(join, member);
-      else turn.reply({ ...joinedResponse(group, memberId), members: [] });
+      else context.reply({ ...joinedResponse(group, memberId), members: [] });
       break;
     case "Empty":
-      turn.reply(joinError(memberId, "UNKNOWN_MEMBER_ID"));
+      context.reply(joinError(memberId, "UNKNOWN_MEMBER_ID"));
       break;
   }
 }
 
 function addMember(join: Join, memberId: string): void {
-  const { turn, group, command } = join;
+  const { context, group, command } = join;
   const { request, caller } = command;
   if (group.state === "PreparingRebalance" && group.previousState === "Empty") {
     group.isMemberAdded = true;
@@ -171,17 +175,17 @@ function addMember(join: Join, memberId: string): void {
     protocols: join.protocols,
     assignment: EMPTY_ASSIGNMENT,
     isNew: true,
-    joinTicket: turn.ticket,
+    joinTicket: context.ticket,
     syncTicket: null,
   });
-  turn.renewSession(group.groupId, memberId, NEW_MEMBER_JOIN_TIMEOUT_MS);
-  rebalanceOrCompleteJoin(turn, group);
+  context.renewSession(group.groupId, memberId, NEW_MEMBER_JOIN_TIMEOUT_MS);
+  rebalanceOrCompleteJoin(context, group);
 }
 
 function updateMember(join: Join, member: GroupMember): void {
-  const { turn, group } = join;
+  const { context, group } = join;
   group.update(rejoined(join, member));
-  rebalanceOrCompleteJoin(turn, group);
+  rebalanceOrCompleteJoin(context, group);
 }
 
 /**
@@ -189,14 +193,14 @@ function updateMember(join: Join, member: GroupMember): void {
  * waiting fails with REBALANCE_IN_PROGRESS.
  */
 function rejoined(join: Join, member: GroupMember): GroupMember {
-  const { turn, command } = join;
-  turn.replyTo(member.joinTicket, joinError(member.memberId, "REBALANCE_IN_PROGRESS"));
+  const { context, command } = join;
+  context.replyTo(member.joinTicket, joinError(member.memberId, "REBALANCE_IN_PROGRESS"));
   return {
     ...member,
     protocols: join.protocols,
     rebalanceTimeoutMs: rebalanceTimeoutMsOf(command),
     sessionTimeoutMs: command.request.sessionTimeoutMs,
-    joinTicket: turn.ticket,
+    joinTicket: context.ticket,
   };
 }
 
@@ -204,30 +208,30 @@ function rejoined(join: Join, member: GroupMember): GroupMember {
  * Handles a restarted static member: it gets a new member id, and the old id is fenced (KIP-345).
  */
 function replaceStaticMember(join: Join, oldMemberId: string, memberId: string): void {
-  const { turn, group } = join;
+  const { context, group } = join;
   const oldLeaderId = group.leaderId;
   const old = group.member(oldMemberId);
-  turn.replyTo(old.joinTicket, joinError(oldMemberId, "FENCED_INSTANCE_ID"));
-  turn.replyTo(old.syncTicket, syncError("FENCED_INSTANCE_ID"));
-  turn.cancel(timerKey("session", group.groupId, oldMemberId));
+  context.replyTo(old.joinTicket, joinError(oldMemberId, "FENCED_INSTANCE_ID"));
+  context.replyTo(old.syncTicket, syncError("FENCED_INSTANCE_ID"));
+  context.cancel(timerKey("session", group.groupId, oldMemberId));
   const member = rejoined(join, { ...old, memberId, joinTicket: null, syncTicket: null });
   group.replaceStatic(oldMemberId, { ...member, isNew: false });
-  turn.renewSession(group.groupId, memberId, member.sessionTimeoutMs);
+  context.renewSession(group.groupId, memberId, member.sessionTimeoutMs);
   switch (group.state) {
     case "Stable":
       if (group.protocolName === selectProtocol(group)) {
         keepGeneration(join, memberId, oldLeaderId);
       } else {
-        prepareRebalance(turn, group);
+        prepareRebalance(context, group);
       }
       break;
     case "CompletingRebalance":
       // The leader may already have computed an assignment for the old member id.
-      prepareRebalance(turn, group);
+      prepareRebalance(context, group);
       break;
     case "PreparingRebalance":
     case "Empty":
-      maybeCompleteJoin(turn, group);
+      maybeCompleteJoin(context, group);
       break;
   }
 }
@@ -237,17 +241,17 @@ function replaceStaticMember(join: Join, oldMemberId: string, memberId: string):
  * `static-member-keeps-assignment`).
  */
 function keepGeneration(join: Join, memberId: string, oldLeaderId: string | null): void {
-  const { turn, group, command } = join;
+  const { context, group, command } = join;
   const response = joinedResponse(group, memberId);
   if (command.caller.apiVersion >= 9) {
-    turn.reply({ ...response, skipAssignment: group.leaderId === memberId });
+    context.reply({ ...response, skipAssignment: group.leaderId === memberId });
   } else {
     // Report the old leader id. An older client that saw itself as leader would compute an
     // assignment that is never used (KAFKA-13542).
-    turn.reply({ ...response, leader: oldLeaderId ?? "", members: [] });
+    context.reply({ ...response, leader: oldLeaderId ?? "", members: [] });
   }
   group.update({ ...group.member(memberId), joinTicket: null });
-  writeGroup(turn, group, groupMetadataOf(group));
+  writeGroup(context, group, groupMetadataOf(group));
 }
 
 /**
@@ -255,14 +259,18 @@ function keepGeneration(join: Join, memberId: string, oldLeaderId: string | null
  * written only once it has its assignments. A failover before then would load the old id and fence
  * the member, which clients treat as fatal.
  */
-function keepInstance({ turn, group }: Join, groupInstanceId: string, memberId: string): void {
-  const { written } = group;
-  const old = written?.members.find((member) => member.groupInstanceId === groupInstanceId);
-  if (written === null || old === undefined || old.memberId === memberId) return;
-  writeGroup(turn, group, {
-    ...written,
-    leader: written.leader === old.memberId ? memberId : written.leader,
-    members: written.members.map((member) => (member === old ? { ...old, memberId } : member)),
+function persistStaticMemberId(
+  { context, group }: Join,
+  groupInstanceId: string,
+  memberId: string,
+): void {
+  const { lastWritten } = group;
+  const old = lastWritten?.members.find((member) => member.groupInstanceId === groupInstanceId);
+  if (lastWritten === null || old === undefined || old.memberId === memberId) return;
+  writeGroup(context, group, {
+    ...lastWritten,
+    leader: lastWritten.leader === old.memberId ? memberId : lastWritten.leader,
+    members: lastWritten.members.map((member) => (member === old ? { ...old, memberId } : member)),
   });
 }
 

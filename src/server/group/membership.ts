@@ -5,11 +5,11 @@ import {
   GroupDraft,
   type GroupMember,
   hasAllMembersJoined,
-  memberError,
+  validateMember,
 } from "./classic-group.ts";
 import type { HeartbeatCommand, LeaveCommand, LeaveResult, LeavingMember } from "./commands.ts";
 import type { GroupsState } from "./state.ts";
-import type { GroupTurn } from "./command-context.ts";
+import type { GroupCommandContext } from "./command-context.ts";
 import { completeJoin, maybeCompleteJoin, prepareRebalance } from "./rebalance.ts";
 
 /**
@@ -19,28 +19,28 @@ import { completeJoin, maybeCompleteJoin, prepareRebalance } from "./rebalance.t
 export function heartbeat(
   state: GroupsState,
   { request }: HeartbeatCommand,
-  turn: GroupTurn,
+  context: GroupCommandContext,
 ): void {
   const group = state.groups.get(request.groupId);
   const error = group === undefined ? "UNKNOWN_MEMBER_ID" : heartbeatError(group, request);
   if (group === undefined || error !== null) throw new KafkaError(error ?? "UNKNOWN_MEMBER_ID");
   const member = group.members.get(request.memberId);
   if (member !== undefined) {
-    turn.renewSession(group.groupId, member.memberId, member.sessionTimeoutMs);
+    context.renewSession(group.groupId, member.memberId, member.sessionTimeoutMs);
   }
   const isRebalancing = group.state === "PreparingRebalance";
   const response: HeartbeatResponse = {
     throttleTimeMs: 0,
     errorCode: errorCode(isRebalancing ? "REBALANCE_IN_PROGRESS" : "NONE"),
   };
-  turn.reply(response);
+  context.reply(response);
 }
 
 function heartbeatError(
   group: ClassicGroup,
   request: HeartbeatCommand["request"],
 ): ErrorName | null {
-  const error = memberError(group, request.memberId, request.groupInstanceId);
+  const error = validateMember(group, request.memberId, request.groupInstanceId);
   if (error !== null) return error;
   return request.generationId === group.generationId ? null : "ILLEGAL_GENERATION";
 }
@@ -49,33 +49,39 @@ function heartbeatError(
  * Handles LeaveGroup. A member is identified by member id, group instance id, or both; admin
  * clients remove static members by instance id alone. Triggers at most one rebalance.
  */
-export function leaveGroup(state: GroupsState, command: LeaveCommand, turn: GroupTurn): void {
+export function leaveGroup(
+  state: GroupsState,
+  command: LeaveCommand,
+  context: GroupCommandContext,
+): void {
   const existing = state.groups.get(command.groupId);
   if (existing === undefined) {
-    turn.reply(command.members.map((member) => leaveResult(member, "UNKNOWN_MEMBER_ID")));
+    context.reply(command.members.map((member) => leaveResult(member, "UNKNOWN_MEMBER_ID")));
     return;
   }
   const group = GroupDraft.of(existing);
-  const results = command.members.map((member) => leaveResult(member, leave(turn, group, member)));
-  if (group.state === "PreparingRebalance") maybeCompleteJoin(turn, group);
-  else if (group.members.size < existing.members.size) prepareRebalance(turn, group);
+  const results = command.members.map((member) =>
+    leaveResult(member, leave(context, group, member)),
+  );
+  if (group.state === "PreparingRebalance") maybeCompleteJoin(context, group);
+  else if (group.members.size < existing.members.size) prepareRebalance(context, group);
   state.groups.set(group.groupId, group);
-  turn.reply(results);
+  context.reply(results);
 }
 
-function leave(turn: GroupTurn, group: GroupDraft, leaving: LeavingMember): ErrorName {
+function leave(context: GroupCommandContext, group: GroupDraft, leaving: LeavingMember): ErrorName {
   const { memberId, groupInstanceId } = leaving;
   if (memberId === "") {
     const staticId = groupInstanceId === null ? null : group.staticMembers.get(groupInstanceId);
     if (staticId === undefined || staticId === null) return "UNKNOWN_MEMBER_ID";
-    turn.removeMember(group, staticId);
+    context.removeMember(group, staticId);
     return "NONE";
   }
   if (!group.pendingMembers.has(memberId)) {
-    const error = memberError(group, memberId, groupInstanceId);
+    const error = validateMember(group, memberId, groupInstanceId);
     if (error !== null) return error;
   }
-  turn.removeMember(group, memberId);
+  context.removeMember(group, memberId);
   return "NONE";
 }
 
@@ -85,16 +91,20 @@ function leaveResult(leaving: LeavingMember, error: ErrorName): LeaveResult {
 }
 
 /** Removes a member or pending member whose session has expired, and rebalances if needed. */
-export function expireMember(turn: GroupTurn, group: GroupDraft, memberId: string): void {
+export function expireMember(
+  context: GroupCommandContext,
+  group: GroupDraft,
+  memberId: string,
+): void {
   const member = group.members.get(memberId);
   if (member === undefined && !group.pendingMembers.has(memberId)) return;
-  if (member !== undefined && isExcused(member)) return;
-  turn.removeMember(group, memberId);
+  if (member !== undefined && isAwaitingResponse(member)) return;
+  context.removeMember(group, memberId);
   if (group.state === "PreparingRebalance") {
     // This includes the initial rebalance, which may have been waiting only for the expired member.
-    if (hasAllMembersJoined(group)) completeJoin(turn, group);
+    if (hasAllMembersJoined(group)) completeJoin(context, group);
   } else if (member !== undefined) {
-    prepareRebalance(turn, group);
+    prepareRebalance(context, group);
   }
 }
 
@@ -103,6 +113,6 @@ export function expireMember(turn: GroupTurn, group: GroupDraft, memberId: strin
  * and cannot send heartbeats. New members are not exempt, since they may have disconnected
  * unnoticed.
  */
-function isExcused(member: GroupMember): boolean {
+function isAwaitingResponse(member: GroupMember): boolean {
   return !member.isNew && (member.joinTicket !== null || member.syncTicket !== null);
 }

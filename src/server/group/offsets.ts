@@ -1,6 +1,6 @@
 import { type Uuid, ZERO_UUID } from "../../base/ids.ts";
 import { errorCode, type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
-import { type ClassicGroup, memberError } from "./classic-group.ts";
+import { type ClassicGroup, validateMember } from "./classic-group.ts";
 import type {
   CommitCommand,
   OffsetQuery,
@@ -10,7 +10,7 @@ import type {
 } from "./commands.ts";
 import type { CommittedOffset, GroupRecord } from "./records.ts";
 import type { GroupsState } from "./state.ts";
-import type { GroupTurn } from "./command-context.ts";
+import type { GroupCommandContext } from "./command-context.ts";
 import { writeGroupRecord } from "./replay.ts";
 
 const INT64_MAX = 2n ** 63n - 1n;
@@ -19,23 +19,28 @@ const INT64_MAX = 2n ** 63n - 1n;
  * Handles OffsetCommit and replies with one error code per offset, in order. Throws KafkaError if
  * the sender may not commit for this group (invariant `stale-commit-rejected`).
  */
-export function commitOffsets(state: GroupsState, command: CommitCommand, turn: GroupTurn): void {
+export function commitOffsets(
+  state: GroupsState,
+  command: CommitCommand,
+  context: GroupCommandContext,
+): void {
   const group = state.groups.get(command.groupId);
-  const error = group === undefined ? unknownGroupError(command) : commitError(group, command);
+  const error =
+    group === undefined ? unknownGroupError(command) : validateOffsetCommit(group, command);
   if (error !== null) throw new KafkaError(error);
   const member = group?.members.get(command.memberId);
   if (member !== undefined) {
     // A commit also counts as a heartbeat.
-    turn.renewSession(command.groupId, member.memberId, member.sessionTimeoutMs);
+    context.renewSession(command.groupId, member.memberId, member.sessionTimeoutMs);
   }
   const codes = command.offsets.map((offset) => {
-    if (offset.metadata.length > turn.options.offsetMetadataMaxBytes) {
+    if (offset.metadata.length > context.options.offsetMetadataMaxBytes) {
       return errorCode("OFFSET_METADATA_TOO_LARGE");
     }
-    writeGroupRecord(state, turn, recordOf(command, offset, turn.nowMs));
+    writeGroupRecord(state, context, recordOf(command, offset, context.nowMs));
     return errorCode("NONE");
   });
-  turn.reply(codes);
+  context.reply(codes);
 }
 
 /**
@@ -51,11 +56,11 @@ function unknownGroupError(command: CommitCommand): ErrorName | null {
  * Validates the member and generation of a commit, as Kafka's validateOffsetCommit does. Returns
  * the error, or null.
  */
-function commitError(group: ClassicGroup, command: CommitCommand): ErrorName | null {
+function validateOffsetCommit(group: ClassicGroup, command: CommitCommand): ErrorName | null {
   const { memberId, groupInstanceId, generationId } = command;
   if (generationId < 0 && group.state === "Empty") return null;
   if (generationId < 0 && memberId === "" && groupInstanceId === null) return "UNKNOWN_MEMBER_ID";
-  const error = memberError(group, memberId, groupInstanceId);
+  const error = validateMember(group, memberId, groupInstanceId);
   if (error !== null) return error;
   if (generationId !== group.generationId) return "ILLEGAL_GENERATION";
   // The member has joined the new generation but has no assignment yet, so it owns no partitions.

@@ -11,36 +11,37 @@ import {
   selectProtocol,
   usesConsumerProtocol,
 } from "./classic-group.ts";
-import { type GroupTurn, syncError, timerKey } from "./command-context.ts";
+import { type GroupCommandContext, syncError, timerKey } from "./command-context.ts";
 import { subscribedTopicsOf } from "./subscription.ts";
 
 /**
  * Starts a rebalance or, if the group is already in the join phase, completes that phase if all
  * members have joined.
  */
-export function rebalanceOrCompleteJoin(turn: GroupTurn, group: GroupDraft): void {
-  if (group.state === "PreparingRebalance") maybeCompleteJoin(turn, group);
-  else prepareRebalance(turn, group);
+export function rebalanceOrCompleteJoin(context: GroupCommandContext, group: GroupDraft): void {
+  if (group.state === "PreparingRebalance") maybeCompleteJoin(context, group);
+  else prepareRebalance(context, group);
 }
 
 /**
  * Moves the group to PreparingRebalance, so that all members must rejoin. Waiting SyncGroup
  * requests fail with REBALANCE_IN_PROGRESS.
  */
-export function prepareRebalance(turn: GroupTurn, group: GroupDraft): void {
-  if (group.state === "CompletingRebalance") resetAssignments(turn, group, "REBALANCE_IN_PROGRESS");
+export function prepareRebalance(context: GroupCommandContext, group: GroupDraft): void {
+  if (group.state === "CompletingRebalance")
+    resetAssignments(context, group, "REBALANCE_IN_PROGRESS");
   group.pendingSyncMembers.clear();
-  turn.cancel(timerKey("sync", group.groupId));
+  context.cancel(timerKey("sync", group.groupId));
   const isInitial = group.state === "Empty";
-  group.transitionTo("PreparingRebalance", turn.nowMs);
+  group.transitionTo("PreparingRebalance", context.nowMs);
   if (isInitial) {
-    const delayMs = turn.options.initialRebalanceDelayMs;
+    const delayMs = context.options.initialRebalanceDelayMs;
     const remainingMs = Math.max(groupRebalanceTimeoutMs(group) - delayMs, 0);
-    scheduleInitialJoin(turn, group, delayMs, remainingMs);
+    scheduleInitialJoin(context, group, delayMs, remainingMs);
   } else if (hasAllMembersJoined(group)) {
-    completeJoin(turn, group);
+    completeJoin(context, group);
   } else {
-    scheduleJoin(turn, group);
+    scheduleJoin(context, group);
   }
 }
 
@@ -48,9 +49,9 @@ export function prepareRebalance(turn: GroupTurn, group: GroupDraft): void {
  * Completes the join phase if all members have joined. The initial rebalance waits for its delay
  * instead.
  */
-export function maybeCompleteJoin(turn: GroupTurn, group: GroupDraft): void {
+export function maybeCompleteJoin(context: GroupCommandContext, group: GroupDraft): void {
   if (group.state !== "PreparingRebalance" || group.previousState === "Empty") return;
-  if (hasAllMembersJoined(group)) completeJoin(turn, group);
+  if (hasAllMembersJoined(group)) completeJoin(context, group);
 }
 
 /**
@@ -58,7 +59,7 @@ export function maybeCompleteJoin(turn: GroupTurn, group: GroupDraft): void {
  * it, and otherwise completes the join phase.
  */
 export function completeInitialJoin(
-  turn: GroupTurn,
+  context: GroupCommandContext,
   group: GroupDraft,
   delayMs: number,
   remainingMs: number,
@@ -66,10 +67,10 @@ export function completeInitialJoin(
   if (group.state !== "PreparingRebalance") return;
   if (group.isMemberAdded && remainingMs > 0) {
     group.isMemberAdded = false;
-    const nextDelayMs = Math.min(turn.options.initialRebalanceDelayMs, remainingMs);
-    scheduleInitialJoin(turn, group, nextDelayMs, Math.max(remainingMs - delayMs, 0));
+    const nextDelayMs = Math.min(context.options.initialRebalanceDelayMs, remainingMs);
+    scheduleInitialJoin(context, group, nextDelayMs, Math.max(remainingMs - delayMs, 0));
   } else {
-    completeJoin(turn, group);
+    completeJoin(context, group);
   }
 }
 
@@ -78,18 +79,18 @@ export function completeInitialJoin(
  * generation, and responds to the waiting JoinGroup requests. A generation without members is
  * written immediately, since no leader will send an assignment.
  */
-export function completeJoin(turn: GroupTurn, group: GroupDraft): void {
+export function completeJoin(context: GroupCommandContext, group: GroupDraft): void {
   if (group.state !== "PreparingRebalance") return;
-  turn.cancel(timerKey("join", group.groupId));
+  context.cancel(timerKey("join", group.groupId));
   for (const member of [...group.members.values()]) {
     if (member.joinTicket === null && member.groupInstanceId === null) {
-      turn.removeMember(group, member.memberId);
+      context.removeMember(group, member.memberId);
     }
   }
   if (group.members.size > 0 && !electJoinedLeader(group)) {
     // Only static members remain and none has rejoined. Wait until they do or their sessions
     // expire.
-    scheduleJoin(turn, group);
+    scheduleJoin(context, group);
     return;
   }
   group.generationId += 1;
@@ -98,18 +99,18 @@ export function completeJoin(turn: GroupTurn, group: GroupDraft): void {
   group.protocolName = group.members.size === 0 ? null : selectProtocol(group);
   group.subscribedTopics = computeSubscribedTopics(group);
   if (group.members.size === 0) {
-    group.transitionTo("Empty", turn.nowMs);
-    writeGroup(turn, group, groupMetadataOf(group));
+    group.transitionTo("Empty", context.nowMs);
+    writeGroup(context, group, groupMetadataOf(group));
     return;
   }
-  group.transitionTo("CompletingRebalance", turn.nowMs);
+  group.transitionTo("CompletingRebalance", context.nowMs);
   for (const member of [...group.members.values()]) {
-    turn.replyTo(member.joinTicket, joinedResponse(group, member.memberId));
-    turn.renewSession(group.groupId, member.memberId, member.sessionTimeoutMs);
+    context.replyTo(member.joinTicket, joinedResponse(group, member.memberId));
+    context.renewSession(group.groupId, member.memberId, member.sessionTimeoutMs);
     group.update({ ...member, joinTicket: null, isNew: false });
     group.pendingSyncMembers.add(member.memberId);
   }
-  turn.schedule(timerKey("sync", group.groupId), groupRebalanceTimeoutMs(group), {
+  context.schedule(timerKey("sync", group.groupId), groupRebalanceTimeoutMs(group), {
     kind: "expirePendingSync",
     groupId: group.groupId,
     generationId: group.generationId,
@@ -117,11 +118,15 @@ export function completeJoin(turn: GroupTurn, group: GroupDraft): void {
 }
 
 /** Clears all assignments and fails the waiting SyncGroup requests with `error`. */
-export function resetAssignments(turn: GroupTurn, group: GroupDraft, error: ErrorName): void {
+export function resetAssignments(
+  context: GroupCommandContext,
+  group: GroupDraft,
+  error: ErrorName,
+): void {
   for (const member of [...group.members.values()]) {
     if (member.syncTicket !== null) {
-      turn.replyTo(member.syncTicket, syncError(error));
-      turn.renewSession(group.groupId, member.memberId, member.sessionTimeoutMs);
+      context.replyTo(member.syncTicket, syncError(error));
+      context.renewSession(group.groupId, member.memberId, member.sessionTimeoutMs);
     }
     group.update({ ...member, assignment: EMPTY_ASSIGNMENT, syncTicket: null });
   }
@@ -151,9 +156,13 @@ function joinedMembers(group: ClassicGroup): JoinGroupResponse["members"] {
 }
 
 /** Writes a group metadata record, and remembers it as the state that a failover would load. */
-export function writeGroup(turn: GroupTurn, group: GroupDraft, value: GroupMetadataValue): void {
-  group.written = value;
-  turn.records.push({ kind: "group", groupId: group.groupId, value });
+export function writeGroup(
+  context: GroupCommandContext,
+  group: GroupDraft,
+  value: GroupMetadataValue,
+): void {
+  group.lastWritten = value;
+  context.records.push({ kind: "group", groupId: group.groupId, value });
 }
 
 /**
@@ -209,20 +218,20 @@ function electJoinedLeader(group: GroupDraft): boolean {
   return true;
 }
 
-function scheduleJoin(turn: GroupTurn, group: ClassicGroup): void {
-  turn.schedule(timerKey("join", group.groupId), groupRebalanceTimeoutMs(group), {
+function scheduleJoin(context: GroupCommandContext, group: ClassicGroup): void {
+  context.schedule(timerKey("join", group.groupId), groupRebalanceTimeoutMs(group), {
     kind: "completeJoin",
     groupId: group.groupId,
   });
 }
 
 function scheduleInitialJoin(
-  turn: GroupTurn,
+  context: GroupCommandContext,
   group: ClassicGroup,
   delayMs: number,
   remainingMs: number,
 ): void {
-  turn.schedule(timerKey("join", group.groupId), delayMs, {
+  context.schedule(timerKey("join", group.groupId), delayMs, {
     kind: "completeInitialJoin",
     groupId: group.groupId,
     delayMs,

@@ -113,11 +113,11 @@ function encodeOffset(value: CommittedOffset): Buffer {
 
 function decodeOffset(key: Buffer, value: Buffer | null): GroupRecord {
   const { group: groupId, topic, partition } = codecFor(offsetCommitKey, 0).decode(key, 2);
-  const place = { kind: "offset", groupId, topic, partitionIndex: partition } as const;
-  if (value === null) return { ...place, value: null };
+  const base = { kind: "offset", groupId, topic, partitionIndex: partition } as const;
+  if (value === null) return { ...base, value: null };
   const decoded = codecFor(offsetCommitValue, versionOf(value)).decode(value, 2);
   return {
-    ...place,
+    ...base,
     value: {
       offset: decoded.offset,
       leaderEpoch: decoded.leaderEpoch,

@@ -11,10 +11,10 @@ import { computeSubscribedTopics, groupMetadataOf } from "./rebalance.ts";
  */
 export function writeGroupRecord(
   state: GroupsState,
-  turn: { readonly records: GroupRecord[] },
+  context: { readonly records: GroupRecord[] },
   record: GroupRecord,
 ): void {
-  turn.records.push(record);
+  context.records.push(record);
   replayGroupRecord(state, record);
 }
 
@@ -76,6 +76,6 @@ function groupOf(groupId: string, value: GroupMetadataValue): ClassicGroup {
   }
   group.subscribedTopics = computeSubscribedTopics(group);
   // Do not keep `value` itself, because its buffers point into the log read buffer.
-  group.written = groupMetadataOf(group);
+  group.lastWritten = groupMetadataOf(group);
   return group;
 }

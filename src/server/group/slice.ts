@@ -1,6 +1,6 @@
 import type { GroupRecord } from "./records.ts";
 import type { GroupsState } from "./state.ts";
-import type { GroupTurn } from "./command-context.ts";
+import type { GroupCommandContext } from "./command-context.ts";
 import { writeGroupRecord } from "./replay.ts";
 
 /**
@@ -16,26 +16,26 @@ const TOMBSTONE_BYTES = 64;
  * One bounded step of a bulk deletion. It writes tombstones and tracks how much the command has
  * scanned and written, so that large cleanups are split over several commands.
  */
-export class Slice {
+export class CleanupSlice {
   readonly #state: GroupsState;
-  readonly #turn: GroupTurn;
+  readonly #context: GroupCommandContext;
   readonly #maxBytes: number;
-  #looked = 0;
+  #scannedCount = 0;
   #bytes = 0;
 
-  constructor(state: GroupsState, turn: GroupTurn, maxBytes = SLICE_BYTES) {
+  constructor(state: GroupsState, context: GroupCommandContext, maxBytes = SLICE_BYTES) {
     this.#state = state;
-    this.#turn = turn;
+    this.#context = context;
     // Stay well below the topic's max batch size.
-    this.#maxBytes = Math.min(maxBytes, turn.options.maxBatchBytes / 2);
+    this.#maxBytes = Math.min(maxBytes, context.options.maxBatchBytes / 2);
   }
 
   get nowMs(): number {
-    return this.#turn.nowMs;
+    return this.#context.nowMs;
   }
 
   get retentionMs(): number {
-    return this.#turn.options.offsetsRetentionMs;
+    return this.#context.options.offsetsRetentionMs;
   }
 
   /** Whether the tombstones written so far have reached the byte limit. */
@@ -48,11 +48,11 @@ export class Slice {
    * next group.
    */
   get isDone(): boolean {
-    return this.isFull || this.#looked >= SLICE_OFFSETS;
+    return this.isFull || this.#scannedCount >= SLICE_OFFSETS;
   }
 
-  look(): void {
-    this.#looked += 1;
+  countScanned(): void {
+    this.#scannedCount += 1;
   }
 
   removeOffset(groupId: string, topic: string, partitionIndex: number): void {
@@ -62,6 +62,6 @@ export class Slice {
 
   write(record: GroupRecord): void {
     this.#bytes += TOMBSTONE_BYTES + 3 * record.groupId.length;
-    writeGroupRecord(this.#state, this.#turn, record);
+    writeGroupRecord(this.#state, this.#context, record);
   }
 }

@@ -6,34 +6,38 @@ import {
   EMPTY_ASSIGNMENT,
   GroupDraft,
   isEmptyGroup,
-  memberError,
+  validateMember,
 } from "./classic-group.ts";
 import { coordinatorErrorName } from "../coordinator/errors.ts";
 import type { SyncCommand } from "./commands.ts";
 import type { GroupsState } from "./state.ts";
-import { type GroupTurn, syncError, timerKey } from "./command-context.ts";
+import { type GroupCommandContext, syncError, timerKey } from "./command-context.ts";
 import { groupMetadataOf, prepareRebalance, resetAssignments, writeGroup } from "./rebalance.ts";
 
 /**
  * Handles SyncGroup: the leader supplies all assignments, and each member receives its own
  * (invariant `one-assignment-per-generation`).
  */
-export function syncGroup(state: GroupsState, command: SyncCommand, turn: GroupTurn): void {
+export function syncGroup(
+  state: GroupsState,
+  command: SyncCommand,
+  context: GroupCommandContext,
+): void {
   const { request } = command;
   const existing = state.groups.get(request.groupId);
-  const error = existing === undefined ? "UNKNOWN_MEMBER_ID" : refusalOf(existing, command);
+  const error = existing === undefined ? "UNKNOWN_MEMBER_ID" : validateSyncGroup(existing, command);
   if (existing === undefined || error !== null) {
-    turn.reply(syncError(error ?? "UNKNOWN_MEMBER_ID"));
+    context.reply(syncError(error ?? "UNKNOWN_MEMBER_ID"));
     return;
   }
   const group = GroupDraft.of(existing);
   group.pendingSyncMembers.delete(request.memberId);
-  if (group.pendingSyncMembers.size === 0) turn.cancel(timerKey("sync", group.groupId));
+  if (group.pendingSyncMembers.size === 0) context.cancel(timerKey("sync", group.groupId));
   if (group.state === "Stable") {
-    turn.reply(assignedResponse(group, group.member(request.memberId).assignment));
+    context.reply(assignedResponse(group, group.member(request.memberId).assignment));
   } else {
-    waitForAssignment(turn, group, request.memberId);
-    if (group.leaderId === request.memberId) assign(turn, group, command);
+    waitForAssignment(context, group, request.memberId);
+    if (group.leaderId === request.memberId) assign(context, group, command);
   }
   state.groups.set(group.groupId, group);
 }
@@ -43,30 +47,34 @@ export function syncGroup(state: GroupsState, command: SyncCommand, turn: GroupT
  * and starts a new rebalance.
  */
 export function failSync(
-  turn: GroupTurn,
+  context: GroupCommandContext,
   group: GroupDraft,
   generationId: number,
   error: ErrorName,
 ): void {
   if (group.state !== "CompletingRebalance" || group.generationId !== generationId) return;
-  resetAssignments(turn, group, error);
-  prepareRebalance(turn, group);
+  resetAssignments(context, group, error);
+  prepareRebalance(context, group);
 }
 
 /**
  * Removes the members that did not send SyncGroup within the rebalance timeout, and starts a new
  * rebalance.
  */
-export function expirePendingSync(turn: GroupTurn, group: GroupDraft, generationId: number): void {
+export function expirePendingSync(
+  context: GroupCommandContext,
+  group: GroupDraft,
+  generationId: number,
+): void {
   if (group.generationId !== generationId || group.pendingSyncMembers.size === 0) return;
   if (group.state !== "CompletingRebalance" && group.state !== "Stable") return;
-  for (const memberId of [...group.pendingSyncMembers]) turn.removeMember(group, memberId);
-  prepareRebalance(turn, group);
+  for (const memberId of [...group.pendingSyncMembers]) context.removeMember(group, memberId);
+  prepareRebalance(context, group);
 }
 
-function refusalOf(group: ClassicGroup, { request }: SyncCommand): ErrorName | null {
+function validateSyncGroup(group: ClassicGroup, { request }: SyncCommand): ErrorName | null {
   if (isEmptyGroup(group)) return "UNKNOWN_MEMBER_ID";
-  const error = memberError(group, request.memberId, request.groupInstanceId);
+  const error = validateMember(group, request.memberId, request.groupInstanceId);
   if (error !== null) return error;
   if (request.generationId !== group.generationId) return "ILLEGAL_GENERATION";
   if (
@@ -86,29 +94,33 @@ function differs(requested: string | null, actual: string | null): boolean {
   return requested !== null && actual !== null && requested !== actual;
 }
 
-function waitForAssignment(turn: GroupTurn, group: GroupDraft, memberId: string): void {
+function waitForAssignment(
+  context: GroupCommandContext,
+  group: GroupDraft,
+  memberId: string,
+): void {
   const member = group.member(memberId);
-  turn.replyTo(member.syncTicket, syncError("REBALANCE_IN_PROGRESS"));
-  group.update({ ...member, syncTicket: turn.ticket });
+  context.replyTo(member.syncTicket, syncError("REBALANCE_IN_PROGRESS"));
+  group.update({ ...member, syncTicket: context.ticket });
 }
 
-function assign(turn: GroupTurn, group: GroupDraft, { request }: SyncCommand): void {
+function assign(context: GroupCommandContext, group: GroupDraft, { request }: SyncCommand): void {
   const { groupId, generationId } = group;
   // Copy the assignments, because the request's buffers point into the socket's read buffer.
   const assignments = new Map(
     request.assignments.map(({ memberId, assignment }) => [memberId, Buffer.from(assignment)]),
   );
-  group.transitionTo("Stable", turn.nowMs);
+  group.transitionTo("Stable", context.nowMs);
   for (const member of [...group.members.values()]) {
     const assignment = assignments.get(member.memberId) ?? EMPTY_ASSIGNMENT;
     group.update({ ...member, assignment, syncTicket: null });
     if (member.syncTicket === null) continue;
-    turn.replyTo(member.syncTicket, assignedResponse(group, assignment));
+    context.replyTo(member.syncTicket, assignedResponse(group, assignment));
     // The session timer may have fired and been ignored while the member waited, so restart it.
-    turn.renewSession(groupId, member.memberId, member.sessionTimeoutMs);
+    context.renewSession(groupId, member.memberId, member.sessionTimeoutMs);
   }
-  writeGroup(turn, group, groupMetadataOf(group));
-  turn.onRefused = (error: KafkaError) => ({
+  writeGroup(context, group, groupMetadataOf(group));
+  context.onRejected = (error: KafkaError) => ({
     kind: "syncRefused",
     groupId,
     generationId,

@@ -73,8 +73,8 @@ export class AdminHttp {
     server.get("/metrics", async (_request, reply) => {
       const processMetrics = await (opening ??= openProcessMetrics(clock));
       void reply.type(processMetrics.registry.contentType);
-      const ofBroker = await broker.metrics();
-      return `${ofBroker}${processMetrics.idleness()}${await processMetrics.registry.metrics()}`;
+      const brokerMetrics = await broker.metrics();
+      return `${brokerMetrics}${processMetrics.idleMetrics()}${await processMetrics.registry.metrics()}`;
     });
     try {
       await server.listen({ host: address.host, port: address.port });
@@ -103,7 +103,7 @@ interface ProcessMetrics {
    * Returns, as Prometheus text, the fraction of time that the event loop was idle since the
    * previous call.
    */
-  idleness(): string;
+  idleMetrics(): string;
 }
 
 async function openProcessMetrics(clock: Clock): Promise<ProcessMetrics> {
@@ -114,7 +114,7 @@ async function openProcessMetrics(clock: Clock): Promise<ProcessMetrics> {
   let last = { idle: 0, active: 0, utilization: 0 };
   return {
     registry,
-    idleness: () => {
+    idleMetrics: () => {
       const now = performance.eventLoopUtilization();
       const idle = 1 - performance.eventLoopUtilization(now, last).utilization;
       last = now;

@@ -102,7 +102,7 @@ export class BrokerMetrics {
     const topics = [...replicas.topics];
     const byTopic: (readonly [string, Traffic])[] = [];
     for (const [index, topic] of topics.entries()) {
-      if (index % SLICE_TOPICS === SLICE_TOPICS - 1) await this.#others();
+      if (index % SLICE_TOPICS === SLICE_TOPICS - 1) await this.#yield();
       byTopic.push([topic.name, topicTraffic(topic)]);
     }
     const total = replicas.totalTraffic();
@@ -111,7 +111,7 @@ export class BrokerMetrics {
       text.family(name, "counter", help);
       text.sample(name, total[field]);
       for (const [topic, traffic] of byTopic) text.sample(name, traffic[field], { topic });
-      await this.#others();
+      await this.#yield();
     }
   }
 
@@ -130,7 +130,7 @@ export class BrokerMetrics {
     for (const [name, help, valueOf] of PARTITION_METRICS) {
       text.family(name, "gauge", help);
       for (const [index, { labels, log, partition }] of hosted.entries()) {
-        if (index % SLICE_PARTITIONS === SLICE_PARTITIONS - 1) await this.#others();
+        if (index % SLICE_PARTITIONS === SLICE_PARTITIONS - 1) await this.#yield();
         text.sample(name, valueOf(log, partition), labels);
       }
     }
@@ -211,7 +211,7 @@ export class BrokerMetrics {
       "holdfast_connections_refused_total",
       "counter",
       "Connections that a limit refused.",
-      listeners.refusedCount,
+      listeners.rejectedCount,
     );
     text.single(
       "holdfast_memory_budget_used_bytes",
@@ -221,7 +221,7 @@ export class BrokerMetrics {
     );
   }
 
-  #others(): Promise<void> {
+  #yield(): Promise<void> {
     return new Promise((resolve) => this.#parts.clock.afterPoll(resolve));
   }
 }
@@ -260,11 +260,11 @@ function countPartitions(topics: Iterable<HostedTopic>): PartitionCounts {
         continue;
       }
       const { committedIsrSize, minInsyncReplicas, replicationFactor } = partition.isrSizes;
-      const least = effectiveMinInsyncReplicas(minInsyncReplicas, replicationFactor);
+      const minIsr = effectiveMinInsyncReplicas(minInsyncReplicas, replicationFactor);
       counts.led += 1;
       if (committedIsrSize < replicationFactor) counts.underReplicated += 1;
-      if (committedIsrSize < least) counts.underMinIsr += 1;
-      if (committedIsrSize === least) counts.atMinIsr += 1;
+      if (committedIsrSize < minIsr) counts.underMinIsr += 1;
+      if (committedIsrSize === minIsr) counts.atMinIsr += 1;
     }
   }
   return counts;

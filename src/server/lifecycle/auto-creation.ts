@@ -1,15 +1,15 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
-import { QuietLogger } from "../../base/quiet-logger.ts";
-import type { ItemError } from "../controller/controller.ts";
+import { RateLimitedLogger } from "../../base/quiet-logger.ts";
+import type { ApiError } from "../controller/controller.ts";
 
 /** The part of MetadataManager that automatic topic creation uses. */
-export interface TopicMaker {
+export interface TopicCreator {
   ensureTopics(
     names: readonly string[],
     options: { readonly timeoutMs: number },
-  ): Promise<ReadonlyMap<string, ItemError>>;
+  ): Promise<ReadonlyMap<string, ApiError>>;
 }
 
 /** Timeout for creating a topic. It is long enough to outlast a controller election. */
@@ -19,36 +19,36 @@ const CREATION_TIMEOUT_MS = 10_000;
  * Max time that a client's request waits for new topics. Later requests on the same connection wait
  * behind it.
  */
-const ANSWER_TIMEOUT_MS = 1_000;
+const RESPONSE_TIMEOUT_MS = 1_000;
 
 /**
  * Max topics being created at once. Clients do not wait for the creations to finish, so they need a
  * bound.
  */
-const MAX_UNDER_WAY = 1_000;
+const MAX_IN_FLIGHT = 1_000;
 
 /** The error to return to clients for each topic that is not available, by topic name. */
-type Told = ReadonlyMap<string, ErrorName>;
+type TopicErrors = ReadonlyMap<string, ErrorName>;
 
 /** Creates missing topics when clients request their metadata (`auto.create.topics.enable`). */
-export class AutoCreation {
-  readonly #topics: TopicMaker;
+export class AutoTopicCreation {
+  readonly #topics: TopicCreator;
   readonly #clock: Clock;
-  readonly #logger: QuietLogger;
+  readonly #logger: RateLimitedLogger;
   /**
    * Creations in progress, by topic name. Each promise resolves within RESPONSE_TIMEOUT_MS, even if
    * the creation takes longer.
    */
-  readonly #underWay = new Map<string, Promise<Told>>();
+  readonly #inFlight = new Map<string, Promise<TopicErrors>>();
 
   constructor(dependencies: {
-    readonly topics: TopicMaker;
+    readonly topics: TopicCreator;
     readonly clock: Clock;
     readonly logger: Logger;
   }) {
     this.#topics = dependencies.topics;
     this.#clock = dependencies.clock;
-    this.#logger = new QuietLogger(dependencies);
+    this.#logger = new RateLimitedLogger(dependencies);
   }
 
   /**
@@ -56,31 +56,33 @@ export class AutoCreation {
    * one second from the first request for a topic; after that the creation continues in the
    * background.
    */
-  async create(names: readonly string[]): Promise<Told> {
-    const missing = names.filter((name) => !this.#underWay.has(name));
-    this.#begin(missing.slice(0, MAX_UNDER_WAY - this.#underWay.size));
-    const answers = new Set(names.flatMap((name) => this.#underWay.get(name) ?? []));
-    return new Map((await Promise.all(answers)).flatMap((told) => [...told]));
+  async create(names: readonly string[]): Promise<TopicErrors> {
+    const missing = names.filter((name) => !this.#inFlight.has(name));
+    this.#begin(missing.slice(0, MAX_IN_FLIGHT - this.#inFlight.size));
+    const results = new Set(names.flatMap((name) => this.#inFlight.get(name) ?? []));
+    return new Map((await Promise.all(results)).flatMap((topicErrors) => [...topicErrors]));
   }
 
   #begin(names: readonly string[]): void {
     if (names.length === 0) return;
-    const answer = new Promise<Told>((resolve) => {
-      const timer = this.#clock.after(ANSWER_TIMEOUT_MS, () =>
+    const result = new Promise<TopicErrors>((resolve) => {
+      const timer = this.#clock.after(RESPONSE_TIMEOUT_MS, () =>
         resolve(new Map(names.map((name) => [name, "LEADER_NOT_AVAILABLE"]))),
       );
-      void this.#make(names).then((told) => {
+      void this.#createTopics(names).then((topicErrors) => {
         timer.cancel();
-        resolve(told);
+        resolve(topicErrors);
       });
     });
-    for (const name of names) this.#underWay.set(name, answer);
+    for (const name of names) this.#inFlight.set(name, result);
   }
 
-  async #make(names: readonly string[]): Promise<Told> {
+  async #createTopics(names: readonly string[]): Promise<TopicErrors> {
     const errors = await this.#topics.ensureTopics(names, { timeoutMs: CREATION_TIMEOUT_MS });
-    for (const name of names) this.#underWay.delete(name);
-    return new Map(Array.from(errors, ([name, error]) => [name, this.#toldOf(name, error)]));
+    for (const name of names) this.#inFlight.delete(name);
+    return new Map(
+      Array.from(errors, ([name, error]) => [name, this.#errorForClient(name, error)]),
+    );
   }
 
   /**
@@ -88,7 +90,7 @@ export class AutoCreation {
    * permanent. Any other failure may be temporary, and librdkafka fails a topic's messages
    * immediately on errors other than these.
    */
-  #toldOf(topic: string, { name: error, message }: ItemError): ErrorName {
+  #errorForClient(topic: string, { name: error, message }: ApiError): ErrorName {
     if (error === "INVALID_TOPIC_EXCEPTION") return error;
     if (error === "REQUEST_TIMED_OUT" || error === "TOPIC_ALREADY_EXISTS") {
       return "LEADER_NOT_AVAILABLE";

@@ -26,18 +26,18 @@ const TIMEOUT_MS = 10_000;
  * directory id, that disk was replaced, and the stale voter is removed first. Runs until `signal`
  * is aborted.
  */
-export async function keepVote(
+export async function autoJoinQuorum(
   { raft, metadata, timers, logger, signal }: AutoJoinDependencies,
   { nodeId: voterId, directoryId: voterDirectoryId, endpoints }: Voter,
 ): Promise<void> {
   for (;;) {
     await new Promise<void>((resolve) => timers.after(INTERVAL_MS, resolve));
     if (signal.aborted) return;
-    const vote = raft.quorum.voters.find(({ nodeId }) => nodeId === voterId);
-    if (vote?.directoryId === voterDirectoryId) continue;
+    const voter = raft.quorum.voters.find(({ nodeId }) => nodeId === voterId);
+    if (voter?.directoryId === voterDirectoryId) continue;
     try {
-      if (vote !== undefined) {
-        const lost = { clusterId: null, voterId, voterDirectoryId: vote.directoryId };
+      if (voter !== undefined) {
+        const lost = { clusterId: null, voterId, voterDirectoryId: voter.directoryId };
         await metadata.submit(REMOVE_RAFT_VOTER, lost, TIMEOUT_MS);
       }
       const joining = {

@@ -12,7 +12,7 @@ import {
 } from "../controller/broker-commands.ts";
 import { ASSIGN_REPLICAS_TO_DIRS } from "../controller/partition-commands.ts";
 import type { ProducerIdBlock } from "../controller/producer-id-blocks.ts";
-import { directoriesOf, type ReplicaDirectory } from "../metadata/replica-directories.ts";
+import { groupByDirectory, type ReplicaDirectory } from "../metadata/replica-directories.ts";
 import { SUPPORTED_FEATURES } from "../controller/controller.ts";
 import { type EndPointImage, LOST_DIRECTORY, type MetadataImage } from "../metadata/image.ts";
 import { lostReplicas } from "../metadata/image-queries.ts";
@@ -70,14 +70,14 @@ const SHUTDOWN_POLL_MS = 50;
 /** Timeout for one heartbeat during a controlled shutdown. */
 const SHUTDOWN_REQUEST_MS = 1_000;
 /** Errors that mean the controller did not process a request, or that its outcome is unknown. */
-const UNDECIDED: ReadonlySet<ErrorName> = new Set([
+const RETRIABLE_ERRORS: ReadonlySet<ErrorName> = new Set([
   "NOT_CONTROLLER",
   "NETWORK_EXCEPTION",
   "REQUEST_TIMED_OUT",
   "KAFKA_STORAGE_ERROR",
 ]);
 /** Max replicas listed in one log message. */
-const MAX_NAMED = 20;
+const MAX_LOGGED_REPLICAS = 20;
 
 /**
  * Manages this broker's registration, heartbeats and controlled shutdown (Kafka's
@@ -135,15 +135,15 @@ export class BrokerLifecycle {
     await metadata.publish({
       ...registration,
       assignDirectories: (replicas) =>
-        this.#insist("the place of replicas is not noted yet", isDecided, () =>
+        this.#retry("the place of replicas is not noted yet", isDefiniteError, () =>
           this.assignDirectories(replicas),
         ),
     });
-    this.#nameLost(metadata.image, registration.broker.hasOfflineDirectories === true);
+    this.#logLostReplicas(metadata.image, registration.broker.hasOfflineDirectories === true);
     const isUnfenced = this.#whenUnfenced();
-    void this.#beat();
+    void this.#runHeartbeat();
     metadata.subscribe((image) => {
-      if (this.#isAwaited(image)) void this.#beat();
+      if (this.#isPeerShuttingDown(image)) void this.#runHeartbeat();
     });
     await isUnfenced;
     return brokerEpoch;
@@ -156,9 +156,9 @@ export class BrokerLifecycle {
   async allocateProducerIds(greatestKnownId = -1): Promise<ProducerIdBlock> {
     const request = { ...this.#incarnation(), greatestKnownId };
     const { metadata } = this.#dependencies;
-    const answer = await metadata.submit(ALLOCATE_PRODUCER_IDS, request, REQUEST_TIMEOUT_MS);
-    refuseUnlessOk(answer);
-    return { firstProducerId: answer.producerIdStart, count: answer.producerIdLen };
+    const response = await metadata.submit(ALLOCATE_PRODUCER_IDS, request, REQUEST_TIMEOUT_MS);
+    throwIfError(response);
+    return { firstProducerId: response.producerIdStart, count: response.producerIdLen };
   }
 
   /**
@@ -169,9 +169,9 @@ export class BrokerLifecycle {
     replicas: readonly ReplicaDirectory[],
     timeoutMs = REQUEST_TIMEOUT_MS,
   ): Promise<void> {
-    const request = { ...this.#incarnation(), directories: directoriesOf(replicas) };
+    const request = { ...this.#incarnation(), directories: groupByDirectory(replicas) };
     const { metadata } = this.#dependencies;
-    refuseUnlessOk(await metadata.submit(ASSIGN_REPLICAS_TO_DIRS, request, timeoutMs));
+    throwIfError(await metadata.submit(ASSIGN_REPLICAS_TO_DIRS, request, timeoutMs));
   }
 
   /**
@@ -192,9 +192,9 @@ export class BrokerLifecycle {
       }
       try {
         const leftMs = Math.max(0, deadlineMs - clock.nowMs());
-        const answer = await this.#heartbeat(Math.min(leftMs, SHUTDOWN_REQUEST_MS));
-        if (answer.shouldShutDown) return;
-        refuseUnlessOk(answer);
+        const response = await this.#sendHeartbeat(Math.min(leftMs, SHUTDOWN_REQUEST_MS));
+        if (response.shouldShutDown) return;
+        throwIfError(response);
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error;
         logger.warn({ error: error.errorName }, `leaving the cluster: ${error.message}`);
@@ -232,10 +232,10 @@ export class BrokerLifecycle {
       logDirs: [...logDirs, ...(hasOfflineDirectories === true ? [LOST_DIRECTORY] : [])],
       previousBrokerEpoch: previousBrokerEpoch ?? -1,
     };
-    return this.#insist("not registered yet", isStranger, async () => {
-      const answer = await metadata.submit(BROKER_REGISTRATION, request, REGISTRATION_TIMEOUT_MS);
-      refuseUnlessOk(answer);
-      return answer.brokerEpoch;
+    return this.#retry("not registered yet", isFatalRegistrationError, async () => {
+      const response = await metadata.submit(BROKER_REGISTRATION, request, REGISTRATION_TIMEOUT_MS);
+      throwIfError(response);
+      return response.brokerEpoch;
     });
   }
 
@@ -243,23 +243,23 @@ export class BrokerLifecycle {
    * Retries a request until it succeeds, fails with an error that `isFinal` accepts, or the
    * lifecycle is closed. Logs only the first failure. Rejects with KafkaError.
    */
-  async #insist<A>(
-    complaint: string,
+  async #retry<A>(
+    failureMessage: string,
     isFinal: (error: KafkaError) => boolean,
-    ask: () => Promise<A>,
+    send: () => Promise<A>,
   ): Promise<A> {
     const { clock, logger } = this.#dependencies;
     const { nodeId: brokerId } = this.#options;
-    let isSaid = false;
+    let isLogged = false;
     for (;;) {
       try {
-        return await ask();
+        return await send();
       } catch (error) {
         if (!(error instanceof KafkaError) || isFinal(error)) throw error;
         const { errorName: name, message } = error;
-        if (!isSaid && !this.#isClosed)
-          logger.warn({ brokerId, error: name }, `${complaint}: ${message}`);
-        isSaid = true;
+        if (!isLogged && !this.#isClosed)
+          logger.warn({ brokerId, error: name }, `${failureMessage}: ${message}`);
+        isLogged = true;
         await delay(clock, RETRY_MS);
         if (this.#isClosed) throw error;
       }
@@ -285,7 +285,7 @@ export class BrokerLifecycle {
    * Whether another broker is in controlled shutdown. It cannot stop until this broker reports
    * having applied the change, so a heartbeat should be sent right away.
    */
-  #isAwaited({ brokers }: MetadataImage): boolean {
+  #isPeerShuttingDown({ brokers }: MetadataImage): boolean {
     if (this.#isClosed || this.#wantsShutDown) return false;
     return [...brokers.values()].some(
       ({ brokerId, isInControlledShutdown, isFenced }) =>
@@ -293,20 +293,20 @@ export class BrokerLifecycle {
     );
   }
 
-  async #beat(): Promise<void> {
+  async #runHeartbeat(): Promise<void> {
     const { logger, timers } = this.#dependencies;
     const { nodeId, heartbeatIntervalMs, sessionTimeoutMs } = this.#options;
     let nextMs = heartbeatIntervalMs;
     const sentMs = this.#dependencies.clock.nowMs();
     try {
-      const answer = await this.#heartbeat(sessionTimeoutMs);
-      refuseUnlessOk(answer);
-      if (!answer.isFenced && !this.#dependencies.metadata.hasFailed) {
+      const response = await this.#sendHeartbeat(sessionTimeoutMs);
+      throwIfError(response);
+      if (!response.isFenced && !this.#dependencies.metadata.hasFailed) {
         this.#confirmedMs = sentMs;
         this.onConfirmed();
       }
       // Retry quickly, so that the broker is unfenced as soon as it has caught up.
-      if (answer.isFenced) nextMs = Math.min(nextMs, RETRY_MS);
+      if (response.isFenced) nextMs = Math.min(nextMs, RETRY_MS);
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
       nextMs = Math.min(nextMs, RETRY_MS);
@@ -317,10 +317,10 @@ export class BrokerLifecycle {
     if (this.#isClosed || this.#wantsShutDown) return;
     // A concurrent heartbeat may have set a timer already.
     this.#timer?.cancel();
-    this.#timer = timers.after(nextMs, () => void this.#beat());
+    this.#timer = timers.after(nextMs, () => void this.#runHeartbeat());
   }
 
-  #heartbeat(timeoutMs: number) {
+  #sendHeartbeat(timeoutMs: number) {
     const { metadata } = this.#dependencies;
     const request = {
       ...this.#incarnation(),
@@ -340,27 +340,27 @@ export class BrokerLifecycle {
     return { brokerId: this.#options.nodeId, brokerEpoch };
   }
 
-  #nameLost(image: MetadataImage, hasOfflineDirectories: boolean): void {
+  #logLostReplicas(image: MetadataImage, hasOfflineDirectories: boolean): void {
     const lost = hasOfflineDirectories ? [] : lostReplicas(image, this.#options.nodeId);
     if (lost.length === 0) return;
     this.#dependencies.logger.error(
-      { lostReplicas: lost.slice(0, MAX_NAMED), lostCount: lost.length },
+      { lostReplicas: lost.slice(0, MAX_LOGGED_REPLICAS), lostCount: lost.length },
       "the directory of these replicas is gone, and their data with it: where no other replica is " +
         "left, the partition stays offline until its topic is deleted",
     );
   }
 }
 
-function refuseUnlessOk({ errorCode }: { readonly errorCode: number }): void {
+function throwIfError({ errorCode }: { readonly errorCode: number }): void {
   if (errorCode !== 0) throw new KafkaError(errorName(errorCode));
 }
 
 /** Whether a registration error is permanent, so that retrying cannot help. */
-function isStranger({ errorName: name }: KafkaError): boolean {
+function isFatalRegistrationError({ errorName: name }: KafkaError): boolean {
   return name === "INCONSISTENT_CLUSTER_ID" || name === "UNSUPPORTED_VERSION";
 }
 
 /** Whether the error is the controller's definite rejection rather than a retriable failure. */
-function isDecided({ errorName: name }: KafkaError): boolean {
-  return !UNDECIDED.has(name);
+function isDefiniteError({ errorName: name }: KafkaError): boolean {
+  return !RETRIABLE_ERRORS.has(name);
 }

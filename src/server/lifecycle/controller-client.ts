@@ -3,8 +3,8 @@ import type { TimerQueue } from "../../base/timer-queue.ts";
 import { codecFor } from "../../protocol/codec/codec.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
-import type { Decided } from "../controller/active-controller.ts";
-import type { ControllerAnswer, ControllerApis, ControllerRequest } from "../controller/apis.ts";
+import type { AppendedResult } from "../controller/active-controller.ts";
+import type { ControllerResponse, ControllerApis, ControllerRequest } from "../controller/apis.ts";
 import type { ControllerCommand } from "../controller/commands.ts";
 
 /** The transport for sending requests to the active controller on another node. */
@@ -17,7 +17,7 @@ export interface ControllerChannel {
    * - NETWORK_EXCEPTION or REQUEST_TIMED_OUT: the outcome is unknown.
    * - Any error with which the controller rejected the request.
    */
-  request(request: ControllerRequest, timeoutMs: number): Promise<ControllerAnswer>;
+  request(request: ControllerRequest, timeoutMs: number): Promise<ControllerResponse>;
 }
 
 export interface ControllerClientDependencies {
@@ -37,7 +37,7 @@ const RETRY_BACKOFF_MS = 50;
  * Errors after which a request is retried. As in Kafka's forwarding, that includes those with an
  * unknown outcome.
  */
-const RETRIED: ReadonlySet<ErrorName> = new Set(["NOT_CONTROLLER", "NETWORK_EXCEPTION"]);
+const RETRIABLE_ERRORS: ReadonlySet<ErrorName> = new Set(["NOT_CONTROLLER", "NETWORK_EXCEPTION"]);
 
 /**
  * Sends commands to the active controller, whether that is this node or another one, and retries
@@ -62,18 +62,18 @@ export class ControllerClient {
     command: ControllerCommand<Req, Res>,
     request: Infer<Req>,
     timeoutMs: number,
-  ): Promise<Decided<Infer<Res>>> {
+  ): Promise<AppendedResult<Infer<Res>>> {
     const { apis, channel } = this.#dependencies;
     if (channel === null) return new Promise((resolve) => resolve(apis.run(command, request)));
-    return this.#ask(channel, command, request, timeoutMs);
+    return this.#runWithRetries(channel, command, request, timeoutMs);
   }
 
-  async #ask<Req extends Message, Res extends Message>(
+  async #runWithRetries<Req extends Message, Res extends Message>(
     channel: ControllerChannel,
     command: ControllerCommand<Req, Res>,
     request: Infer<Req>,
     timeoutMs: number,
-  ): Promise<Decided<Infer<Res>>> {
+  ): Promise<AppendedResult<Infer<Res>>> {
     const { apis, clock, isActive } = this.#dependencies;
     const { key: apiKey, maxVersion: apiVersion, response } = command.api;
     const deadlineMs = clock.nowMs() + timeoutMs;
@@ -86,14 +86,14 @@ export class ControllerClient {
         // generic message.
         const body = codecFor(command.api.request, apiVersion).encode(request as Encodable<Req>);
         const leftMs = Math.max(0, deadlineMs - clock.nowMs());
-        const answer = await channel.request({ apiKey, apiVersion, body }, leftMs);
+        const forwarded = await channel.request({ apiKey, apiVersion, body }, leftMs);
         return {
-          answer: codecFor(response, apiVersion).decode(answer.body),
-          lastOffset: answer.lastOffset,
+          response: codecFor(response, apiVersion).decode(forwarded.body),
+          lastOffset: forwarded.lastOffset,
           committed: Promise.resolve(),
         };
       } catch (error) {
-        if (!(error instanceof KafkaError) || !RETRIED.has(error.errorName)) throw error;
+        if (!(error instanceof KafkaError) || !RETRIABLE_ERRORS.has(error.errorName)) throw error;
         if (clock.nowMs() + RETRY_BACKOFF_MS >= deadlineMs) {
           const message = `no controller has answered in ${timeoutMs} ms: ${error.message}`;
           throw new KafkaError("REQUEST_TIMED_OUT", message, { cause: error });

@@ -10,7 +10,7 @@ import {
   deltaBetween,
   ImageBuilder,
   type MetadataDelta,
-  wholeImage,
+  deltaFromEmpty,
 } from "../metadata/image-builder.ts";
 import { OffsetWaiters } from "./offset-waiters.ts";
 import type { MetadataPublisher } from "./publisher.ts";
@@ -29,25 +29,25 @@ interface Target {
  * delta. `image` advances only after its delta has been applied, because clients act immediately on
  * the metadata that they receive.
  */
-export class ImagePublication {
+export class MetadataLoader {
   readonly #nodeId: number;
   readonly #listeners = new Set<Listener>();
   readonly #waiters = new OffsetWaiters();
   readonly #committedWaiters = new OffsetWaiters();
   #image = EMPTY_IMAGE;
-  #begunImage = EMPTY_IMAGE;
+  #pendingImage = EMPTY_IMAGE;
   /** Accumulates the committed records that follow `#pendingImage`. Null if there are none. */
   #next: ImageBuilder | null = null;
   /**
    * Whether `#next` is based on an image other than `#pendingImage`, so that its delta must be
    * computed by comparison.
    */
-  #isNextApart = false;
+  #needsFullDiff = false;
   /** Accumulates the parts of a snapshot that is being loaded. */
   #loading: ImageBuilder | null = null;
   #committedTimestampMs = -1;
   /** Whether `start` has taken its first image. Every later change must then be published. */
-  #isBegun = false;
+  #isStarted = false;
   #target: Target | null = null;
   #running: Promise<void> | null = null;
   #isClosed = false;
@@ -68,20 +68,20 @@ export class ImagePublication {
    * The image that is being applied, or else the last one applied. Partitions may already act on it
    * before `image` advances.
    */
-  get begunImage(): MetadataImage {
-    return this.#begunImage;
+  get pendingImage(): MetadataImage {
+    return this.#pendingImage;
   }
 
   /** Returns an image of all committed records, including those not yet applied to this broker. */
   committedImage(): MetadataImage {
-    if (this.#next === null) return this.#begunImage;
+    if (this.#next === null) return this.#pendingImage;
     const { image } = this.#takeNext();
-    if (this.#isBegun) {
+    if (this.#isStarted) {
       // This image still has to be published, so keep building on top of it.
       this.#next = new ImageBuilder(image);
-      this.#isNextApart = true;
+      this.#needsFullDiff = true;
     } else {
-      this.#begunImage = image;
+      this.#pendingImage = image;
     }
     return image;
   }
@@ -93,7 +93,7 @@ export class ImagePublication {
 
   /** Accepts committed batches, in log order. */
   add(batches: readonly CommittedBatch[]): void {
-    this.#next ??= new ImageBuilder(this.#begunImage);
+    this.#next ??= new ImageBuilder(this.#pendingImage);
     for (const batch of batches) {
       this.#next.replayBatch(batch);
       this.#committedTimestampMs = batch.timestampMs;
@@ -111,9 +111,9 @@ export class ImagePublication {
     for (const value of records) loading.replay(decodeMetadataRecord(value));
     if (!isLast) return;
     this.#loading = null;
-    loading.moveTo(endOffset - 1, leaderEpoch);
+    loading.setOffsetAndEpoch(endOffset - 1, leaderEpoch);
     this.#next = new ImageBuilder(loading.build().image);
-    this.#isNextApart = true;
+    this.#needsFullDiff = true;
     this.#committedTimestampMs = timestampMs;
     this.#committedWaiters.reach(endOffset - 1);
     if (this.#target !== null) this.#run(this.#target);
@@ -133,10 +133,10 @@ export class ImagePublication {
     const image = this.committedImage();
     // The following steps are slow, and the controller on this node may call `committedImage` in
     // the meantime.
-    this.#isBegun = true;
+    this.#isStarted = true;
     await prepare({ image, removedTopicIds: this.#removedTopicIds });
     this.#removedTopicIds = new Set();
-    await this.#apply(target, wholeImage(image));
+    await this.#apply(target, deltaFromEmpty(image));
     this.#target = target;
     if (this.#next !== null) this.#run(target);
   }
@@ -145,7 +145,7 @@ export class ImagePublication {
    * Resolves when this broker has applied the metadata up to `offset`. Rejects with the error
    * passed to `fail`.
    */
-  when(offset: number): Promise<void> {
+  whenApplied(offset: number): Promise<void> {
     return this.#waiters.wait(offset);
   }
 
@@ -198,17 +198,17 @@ export class ImagePublication {
   async #applyAll(target: Target): Promise<void> {
     while (this.#next !== null && !this.#isClosed) {
       const delta = this.#takeNext();
-      this.#begunImage = delta.image;
+      this.#pendingImage = delta.image;
       await this.#apply(target, delta);
     }
   }
 
   #takeNext(): MetadataDelta {
     const built = must(this.#next, "there is something to apply").build();
-    const delta = this.#isNextApart ? deltaBetween(this.#begunImage, built.image) : built;
+    const delta = this.#needsFullDiff ? deltaBetween(this.#pendingImage, built.image) : built;
     this.#next = null;
-    this.#isNextApart = false;
-    if (!this.#isBegun) {
+    this.#needsFullDiff = false;
+    if (!this.#isStarted) {
       // Count explicit deletions only. A snapshot restored from a backup may lack topics that were
       // never deleted.
       this.#removedTopicIds = new Set([...this.#removedTopicIds, ...built.removedTopicIds]);

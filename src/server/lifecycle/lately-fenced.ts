@@ -5,7 +5,7 @@ import type { MetadataManager } from "./metadata-manager.ts";
  * How long a fenced broker is still advertised. Clients that are looking for a new leader refresh
  * at least once a second.
  */
-const KEPT_MS = 5_000;
+const RETENTION_MS = 5_000;
 
 /**
  * Tracks brokers that were fenced in the last few seconds, so that Metadata responses can still
@@ -13,7 +13,7 @@ const KEPT_MS = 5_000;
  * the new leaders that the same response gives for its partitions. Producing then stalls until its
  * next refresh a second later.
  */
-export class LatelyFenced {
+export class RecentlyFencedBrokers {
   readonly #clock: Pick<Clock, "nowMs">;
   readonly #fencedAtMs = new Map<number, number>();
 
@@ -33,6 +33,6 @@ export class LatelyFenced {
    */
   has(brokerId: number): boolean {
     const fencedAtMs = this.#fencedAtMs.get(brokerId) ?? -Infinity;
-    return this.#clock.nowMs() < fencedAtMs + KEPT_MS;
+    return this.#clock.nowMs() < fencedAtMs + RETENTION_MS;
   }
 }

@@ -7,16 +7,16 @@ import { errorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { LeaderAndEpoch, RaftClient } from "../../raft/raft-client.ts";
 import type { CommittedBatch } from "../../raft/log/committed-batches.ts";
 import type { Infer, Message } from "../../protocol/codec/schema.ts";
-import type { AskLogEnds } from "../controller/best-log-elections.ts";
-import { type BalanceSettings, ControllerDuties } from "../controller/duties.ts";
+import type { FetchLogEnds } from "../controller/best-log-elections.ts";
+import { type ElectionConfig, PeriodicTasks } from "../controller/duties.ts";
 import type { BrokerIncarnation } from "../controller/broker-fencing.ts";
 import type { ReplicaDirectory } from "../metadata/replica-directories.ts";
-import { ActiveController, type Decided } from "../controller/active-controller.ts";
+import { ActiveController, type AppendedResult } from "../controller/active-controller.ts";
 import { BrokerSessions } from "../controller/broker-sessions.ts";
-import type { ConfigRules } from "../controller/alter-configs.ts";
-import { type ItemError, itemError } from "../controller/controller.ts";
+import type { ConfigValidationContext } from "../controller/alter-configs.ts";
+import { type ApiError, apiError } from "../controller/controller.ts";
 import {
-  type ControllerAnswer,
+  type ControllerResponse,
   ControllerApis,
   type ControllerRequest,
 } from "../controller/apis.ts";
@@ -27,7 +27,7 @@ import type { CreateTopicsDefaults } from "../controller/create-topics.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import { imageRecords } from "../controller/image-records.ts";
 import type { MetadataDelta } from "../metadata/image-builder.ts";
-import { ImagePublication } from "./image-publication.ts";
+import { MetadataLoader } from "./image-publication.ts";
 import { type InternalTopicOptions, newTopic } from "./new-topic.ts";
 import type { MetadataPublisher } from "./publisher.ts";
 import { removeStrays, type StoredPartitions } from "./strays.ts";
@@ -46,16 +46,16 @@ export interface MetadataManagerDependencies {
   /** Called with the committed image when this node becomes the active controller. */
   readonly onActive?: (image: MetadataImage) => void;
   /** Requests log ends from a broker for best-log elections. Null in a single-node cluster. */
-  readonly askLogEnds: AskLogEnds | null;
+  readonly fetchLogEnds: FetchLogEnds | null;
 }
 
 export interface MetadataManagerOptions {
   readonly nodeId: number;
   readonly defaults: CreateTopicsDefaults;
-  readonly configRules: ConfigRules;
+  readonly configRules: ConfigValidationContext;
   /** Time without a heartbeat after which the controller fences a broker. */
   readonly sessionTimeoutMs: number;
-  readonly balance: () => BalanceSettings;
+  readonly electionConfig: () => ElectionConfig;
   readonly internalTopics: InternalTopicOptions;
 }
 
@@ -88,7 +88,7 @@ export class MetadataManager {
   readonly #controller: ActiveController;
   readonly #apis: ControllerApis;
   readonly #client: ControllerClient;
-  readonly #publication: ImagePublication;
+  readonly #loader: MetadataLoader;
   readonly #raft: RaftClient;
   readonly #clock: Pick<Clock, "nowMs">;
   readonly #timers: TimerQueue;
@@ -96,7 +96,7 @@ export class MetadataManager {
   readonly #notifyLeaderChange: () => void;
   readonly #notifyActive: (image: MetadataImage) => void;
   readonly #options: MetadataManagerOptions;
-  readonly #duties: ControllerDuties;
+  readonly #periodicTasks: PeriodicTasks;
   #hasFailed = false;
   #isClosed = false;
 
@@ -128,11 +128,11 @@ export class MetadataManager {
       apis,
       isActive: () => controller.image !== null,
     });
-    this.#publication = new ImagePublication({ nodeId });
+    this.#loader = new MetadataLoader({ nodeId });
     const { sessions } = context;
     const { topicConfigs } = defaults;
-    this.#duties = new ControllerDuties(
-      { ...dependencies, controller, sessions, topicConfigs, settings: options.balance },
+    this.#periodicTasks = new PeriodicTasks(
+      { ...dependencies, controller, sessions, topicConfigs, config: options.electionConfig },
       { nodeId },
     );
   }
@@ -147,8 +147,8 @@ export class MetadataManager {
   ): Promise<MetadataManager> {
     const manager = new MetadataManager(dependencies, options);
     await dependencies.raft.start({
-      onCommitted: (batches: readonly CommittedBatch[]) => manager.#publication.add(batches),
-      onSnapshot: (part) => manager.#publication.load(part),
+      onCommitted: (batches: readonly CommittedBatch[]) => manager.#loader.add(batches),
+      onSnapshot: (part) => manager.#loader.load(part),
       onSnapshotDue: () => void manager.#takeSnapshot(),
       onLeaderChange: (leader) => manager.#onLeaderChange(leader),
       onFailure: (error) => manager.#onFailure(error),
@@ -158,12 +158,12 @@ export class MetadataManager {
 
   /** The metadata that this broker has applied and serves to clients. */
   get image(): MetadataImage {
-    return this.#publication.image;
+    return this.#loader.image;
   }
 
   /** The image that is being applied, or else the last one applied. It may be ahead of `image`. */
-  get begunImage(): MetadataImage {
-    return this.#publication.begunImage;
+  get pendingImage(): MetadataImage {
+    return this.#loader.pendingImage;
   }
 
   /** Node id of the active controller as far as this node knows, or null if there is none. */
@@ -181,7 +181,7 @@ export class MetadataManager {
 
   /** The last committed offset of the metadata log and the timestamp of its batch. */
   get committed(): { readonly offset: number; readonly timestampMs: number } {
-    const { committedTimestampMs } = this.#publication;
+    const { committedTimestampMs } = this.#loader;
     return { offset: this.#raft.highWatermark - 1, timestampMs: committedTimestampMs };
   }
 
@@ -190,7 +190,7 @@ export class MetadataManager {
    * unsubscribes.
    */
   subscribe(listener: (image: MetadataImage, delta: MetadataDelta) => void): () => void {
-    return this.#publication.subscribe(listener);
+    return this.#loader.subscribe(listener);
   }
 
   /**
@@ -200,21 +200,21 @@ export class MetadataManager {
    */
   publish(target: PublicationTarget): Promise<void> {
     const { nodeId } = this.#options;
-    return this.#publication.start(target, (state) =>
+    return this.#loader.start(target, (state) =>
       removeStrays(target.storedPartitions, state, { nodeId, logger: this.#logger }),
     );
   }
 
   /** Resolves when this node learns that `offset` is committed. Rejects with KafkaError. */
   whenCommitted(offset: number): Promise<void> {
-    return this.#publication.whenCommitted(offset);
+    return this.#loader.whenCommitted(offset);
   }
 
   /**
    * Handles a request that another node forwarded to this one as the active controller. See
    * `ControllerApis.serve`.
    */
-  serve(request: ControllerRequest): Promise<ControllerAnswer> {
+  serve(request: ControllerRequest): Promise<ControllerResponse> {
     return this.#apis.serve(request);
   }
 
@@ -223,7 +223,7 @@ export class MetadataManager {
    * `fast-failure-detection`).
    */
   brokerGone(incarnation: BrokerIncarnation): void {
-    this.#duties.brokerGone(incarnation);
+    this.#periodicTasks.brokerGone(incarnation);
   }
 
   /**
@@ -236,9 +236,9 @@ export class MetadataManager {
     request: Infer<Req>,
     timeoutMs: number,
   ): Promise<Infer<Res>> {
-    const { answer, committed } = await this.#client.run(command, request, timeoutMs);
-    await this.#within(timeoutMs, committed);
-    return answer;
+    const { response, committed } = await this.#client.run(command, request, timeoutMs);
+    await this.#withTimeout(timeoutMs, committed);
+    return response;
   }
 
   /**
@@ -255,16 +255,17 @@ export class MetadataManager {
   ): Promise<Infer<Res>> {
     const startMs = this.#clock.nowMs();
     try {
-      const decided = await this.#client.run(command, request, timeoutMs);
-      if (decided.lastOffset === null) return decided.answer;
-      const failure = await this.#whenServed(decided, timeoutMs);
-      if (failure === null) return decided.answer;
+      const result = await this.#client.run(command, request, timeoutMs);
+      if (result.lastOffset === null) return result.response;
+      const failure = await this.#whenApplied(result, timeoutMs);
+      if (failure === null) return result.response;
       const isDeposed = failure.name === "NOT_CONTROLLER" && !this.#isClosed;
-      if (!isDeposed) return command.refuse(request, decided.answer, failure);
+      if (!isDeposed) return command.errorResponse(request, result.response, failure);
       const leftMs = Math.max(0, timeoutMs - (this.#clock.nowMs() - startMs));
       return await this.execute(command, request, leftMs);
     } catch (error) {
-      if (error instanceof KafkaError) return command.refuse(request, null, itemOf(error));
+      if (error instanceof KafkaError)
+        return command.errorResponse(request, null, toApiError(error));
       throw error;
     }
   }
@@ -276,24 +277,24 @@ export class MetadataManager {
   async ensureTopics(
     names: readonly string[],
     options: { readonly timeoutMs: number },
-  ): Promise<ReadonlyMap<string, ItemError>> {
+  ): Promise<ReadonlyMap<string, ApiError>> {
     const image = this.#controller.image ?? this.image;
     const topics = names
       .filter((name) => !image.topicsByName.has(name))
       .map((name) => newTopic(name, this.#options.internalTopics));
-    const errors = new Map<string, ItemError>();
+    const errors = new Map<string, ApiError>();
     const { timeoutMs } = options;
     const request = { topics, timeoutMs, validateOnly: false };
     const created = await this.execute(CREATE_TOPICS, request, timeoutMs);
     for (const result of created.topics) {
       if (result.errorCode === 0) continue;
-      const error = itemError(errorName(result.errorCode), result.errorMessage ?? undefined);
+      const error = apiError(errorName(result.errorCode), result.errorMessage ?? undefined);
       errors.set(result.name, error);
     }
     // Another request may have created one of the topics, and this broker may not have applied that
     // yet.
     const known = { lastOffset: image.offset, committed: Promise.resolve() };
-    const failure = await this.#whenServed(known, timeoutMs);
+    const failure = await this.#whenApplied(known, timeoutMs);
     if (failure !== null) {
       for (const name of names) if (!errors.has(name)) errors.set(name, failure);
     }
@@ -318,34 +319,34 @@ export class MetadataManager {
    */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#duties.end();
+    this.#periodicTasks.stop();
     await this.#raft.close();
     this.#controller.deactivate();
-    await this.#publication.close(new KafkaError("NOT_CONTROLLER", "the node is shutting down"));
+    await this.#loader.close(new KafkaError("NOT_CONTROLLER", "the node is shutting down"));
   }
 
   /**
    * Waits until a command's records are committed and applied on this broker. Returns null on
    * success, or the error that ended the wait.
    */
-  async #whenServed(
-    { lastOffset, committed }: Pick<Decided<unknown>, "lastOffset" | "committed">,
+  async #whenApplied(
+    { lastOffset, committed }: Pick<AppendedResult<unknown>, "lastOffset" | "committed">,
     timeoutMs: number,
-  ): Promise<ItemError | null> {
+  ): Promise<ApiError | null> {
     try {
       // Wait for the commit first. After a leader change, a different record may occupy the same
       // offset.
-      const served = committed.then(() => this.#publication.when(lastOffset ?? -1));
-      await this.#within(timeoutMs, served);
+      const served = committed.then(() => this.#loader.whenApplied(lastOffset ?? -1));
+      await this.#withTimeout(timeoutMs, served);
       return null;
     } catch (error) {
-      if (error instanceof KafkaError) return itemOf(error);
+      if (error instanceof KafkaError) return toApiError(error);
       throw error;
     }
   }
 
   /** Waits for `promise`, and rejects with REQUEST_TIMED_OUT after `timeoutMs`. */
-  async #within(timeoutMs: number, promise: Promise<void>): Promise<void> {
+  async #withTimeout(timeoutMs: number, promise: Promise<void>): Promise<void> {
     const timeout = new Promise<never>((_resolve, reject) => {
       const timer = this.#timers.after(timeoutMs, () =>
         reject(new KafkaError("REQUEST_TIMED_OUT")),
@@ -361,23 +362,23 @@ export class MetadataManager {
   #onLeaderChange({ leaderId, leaderEpoch }: LeaderAndEpoch): void {
     // Raft reports leader changes only while its log works, so any earlier failure is over.
     this.#hasFailed = false;
-    this.#publication.resume();
+    this.#loader.resume();
     if (leaderId === this.#options.nodeId) {
-      const image = this.#publication.committedImage();
+      const image = this.#loader.committedImage();
       this.#controller.activate(leaderEpoch, image);
-      this.#duties.begin();
+      this.#periodicTasks.start();
       this.#notifyActive(image);
       this.#logger.debug({ leaderEpoch }, "this node is the active controller");
     } else {
-      this.#duties.end();
+      this.#periodicTasks.stop();
       this.#controller.deactivate();
     }
     this.#notifyLeaderChange();
   }
 
   async #takeSnapshot(): Promise<void> {
-    const image = this.#publication.committedImage();
-    const { committedTimestampMs } = this.#publication;
+    const image = this.#loader.committedImage();
+    const { committedTimestampMs } = this.#loader;
     // Raft logs any failure, continues without the snapshot, and requests another one later.
     await this.#raft.createSnapshot(image.offset + 1, committedTimestampMs, imageRecords(image));
   }
@@ -389,12 +390,12 @@ export class MetadataManager {
       { error },
       `${message}: no topic is created, deleted or changed; others are served`,
     );
-    this.#duties.end();
+    this.#periodicTasks.stop();
     this.#controller.deactivate();
-    this.#publication.fail(new KafkaError("KAFKA_STORAGE_ERROR", message, { cause: error }));
+    this.#loader.fail(new KafkaError("KAFKA_STORAGE_ERROR", message, { cause: error }));
   }
 }
 
-function itemOf(error: KafkaError): ItemError {
+function toApiError(error: KafkaError): ApiError {
   return { name: error.errorName, message: error.message };
 }

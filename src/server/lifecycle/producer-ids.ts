@@ -5,9 +5,9 @@ import type { ProducerIdBlock } from "../controller/producer-id-blocks.ts";
  * first id is used, and the rest of it is abandoned when the process exits (invariant
  * `unique-producer-ids`).
  */
-export class ProducerIds {
+export class ProducerIdManager {
   readonly #allocate: () => Promise<ProducerIdBlock>;
-  readonly #greatestForeignId: () => number;
+  readonly #maxForeignId: () => number;
   #nextId = 0;
   #endId = 0;
   /**
@@ -19,9 +19,9 @@ export class ProducerIds {
    * `maxForeignId` returns the max producer id in the local logs that this cluster did not
    * allocate, or -1. Any lower id may be in use too.
    */
-  constructor(allocate: () => Promise<ProducerIdBlock>, greatestForeignId = () => -1) {
+  constructor(allocate: () => Promise<ProducerIdBlock>, maxForeignId = () => -1) {
     this.#allocate = allocate;
-    this.#greatestForeignId = greatestForeignId;
+    this.#maxForeignId = maxForeignId;
   }
 
   /**
@@ -29,7 +29,7 @@ export class ProducerIds {
    * allocating a block fails.
    */
   async next(): Promise<number> {
-    while (this.#nextId >= this.#endId || this.#greatestForeignId() >= this.#endId) {
+    while (this.#nextId >= this.#endId || this.#maxForeignId() >= this.#endId) {
       this.#refill ??= this.#fill();
       await this.#refill;
     }

@@ -22,14 +22,14 @@ import { toLogConfig, type TopicConfigs } from "../metadata/topic-configs.ts";
 import { GROUP_METADATA_TOPIC } from "../metadata/topic-names.ts";
 
 /** The part of a topic's config that its replicas need. */
-export interface PublishedSettings {
+export interface PublishedConfig {
   readonly config: LogConfig;
   readonly minInsyncReplicas: number;
   readonly isUncleanElectionEnabled: boolean;
 }
 
 /** A replica assigned to this broker, as passed to ReplicaManager. */
-export interface PublishedReplica extends PublishedSettings {
+export interface PublishedReplica extends PublishedConfig {
   readonly topic: string;
   readonly partitionIndex: number;
   readonly topicId: Uuid;
@@ -58,7 +58,7 @@ export interface PublishedFollower extends PublishedReplica {
 /** The part of ReplicaManager that the metadata publisher calls. `P` is its partition type. */
 export interface ReplicaHost<P> {
   /** Sets the image in which topics are looked up from now on. */
-  follow(image: MetadataImage): void;
+  setClusterTopics(image: MetadataImage): void;
   becomeLeader(leadership: PublishedLeadership): Promise<P>;
   /**
    * Takes leadership of a new partition but defers creating its log until first use. Returns false,
@@ -66,14 +66,14 @@ export interface ReplicaHost<P> {
    */
   maybeLeadDeferred(leadership: PublishedLeadership): boolean;
   /** Creates the deferred partitions that no request has used yet. */
-  makeDeferred(): Promise<void>;
+  createDeferred(): Promise<void>;
   becomeFollower(follower: PublishedFollower): Promise<void>;
   /**
    * Removes a replica and deletes its log. Later operations on a partition with the same name wait
    * for the deletion.
    */
   remove(topic: string, partitionIndex: number): Promise<void>;
-  updateConfig(topic: string, settings: PublishedSettings): void;
+  updateConfig(topic: string, topicConfig: PublishedConfig): void;
   /** Whether the replica is assigned to this broker but its log could not be opened. */
   isOffline(topicId: Uuid, partitionIndex: number): boolean;
   /** Returns the local replica, leader or follower, or undefined if its log is not open. */
@@ -120,7 +120,7 @@ const DEFAULT_CONCURRENCY = 32;
  * Number of partitions of a new topic that are created before the topic becomes visible, which
  * takes a few milliseconds. The rest are deferred.
  */
-const UNDEFERRED_COUNT = 64;
+const EAGER_PARTITION_COUNT = 64;
 
 type Task = () => Promise<void>;
 
@@ -128,7 +128,7 @@ type Task = () => Promise<void>;
  * Applies metadata changes to this broker's replicas and group coordinator (Kafka's
  * BrokerMetadataPublisher).
  */
-export class Publisher<P> implements MetadataPublisher {
+export class BrokerMetadataPublisher<P> implements MetadataPublisher {
   readonly #replicas: ReplicaHost<P>;
   readonly #coordinator: CoordinatorHost<P>;
   readonly #topicConfigs: TopicConfigs;
@@ -156,7 +156,7 @@ export class Publisher<P> implements MetadataPublisher {
    */
   async apply(delta: MetadataDelta): Promise<void> {
     this.#image = delta.image;
-    this.#replicas.follow(delta.image);
+    this.#replicas.setClusterTopics(delta.image);
     await this.#removeTopics(delta.removedTopics);
     const changes = delta.changedTopics.flatMap((topic) =>
       this.#changes(delta.image, delta.previous.topicsById.get(topic.topicId), topic),
@@ -166,7 +166,7 @@ export class Publisher<P> implements MetadataPublisher {
   }
 
   finish(): Promise<void> {
-    return this.#replicas.makeDeferred();
+    return this.#replicas.createDeferred();
   }
 
   /** Retries opening all offline replicas. Called when disk space is available again. */
@@ -203,14 +203,14 @@ export class Publisher<P> implements MetadataPublisher {
       brokerOverrides(previous, this.#nodeId) !== brokerOverrides(image, this.#nodeId);
     const topics = isBrokerChanged ? image.topicsByName.keys() : reconfiguredTopics;
     for (const topic of topics) {
-      this.#replicas.updateConfig(topic, this.#settings(image, topic));
+      this.#replicas.updateConfig(topic, this.#configOf(image, topic));
     }
   }
 
   /** Reapplies the topic's config if any config changed while its log was being opened. */
   #maybeReconfigure(topic: string, configs: MetadataImage["configs"]): void {
     if (this.#image.configs === configs) return;
-    this.#replicas.updateConfig(topic, this.#settings(this.#image, topic));
+    this.#replicas.updateConfig(topic, this.#configOf(this.#image, topic));
   }
 
   /**
@@ -229,11 +229,11 @@ export class Publisher<P> implements MetadataPublisher {
 
   #changes(image: MetadataImage, before: TopicImage | undefined, topic: TopicImage): Task[] {
     // Resolve the config once per topic rather than once per partition.
-    const settings = this.#settings(image, topic.name);
+    const topicConfig = this.#configOf(image, topic.name);
     return topic.partitions.flatMap((partition) => {
       const old = before?.partitions[partition.partitionIndex];
       if (old === partition) return [];
-      if (this.#isLed(partition)) return this.#leadOrDefer(topic, old, partition, settings);
+      if (this.#isLeader(partition)) return this.#leadOrDefer(topic, old, partition, topicConfig);
       const wasReplica = old?.replicas.includes(this.#nodeId) === true;
       if (!partition.replicas.includes(this.#nodeId)) {
         return wasReplica ? [() => this.#remove(topic, partition)] : [];
@@ -242,7 +242,7 @@ export class Publisher<P> implements MetadataPublisher {
       // replica needs no such election.
       const isAlone = partition.replicas.length === 1 && (!wasReplica || old.leader === NO_LEADER);
       const isUntouched = partition.leader === NO_LEADER && isAlone;
-      return isUntouched ? [] : [() => this.#follow(topic, old, partition, settings)];
+      return isUntouched ? [] : [() => this.#follow(topic, old, partition, topicConfig)];
     });
   }
 
@@ -255,18 +255,18 @@ export class Publisher<P> implements MetadataPublisher {
     topic: TopicImage,
     old: PartitionImage | undefined,
     partition: PartitionImage,
-    settings: PublishedSettings,
+    topicConfig: PublishedConfig,
   ): Task[] {
     const isDeferred =
       old === undefined &&
-      partition.partitionIndex >= UNDEFERRED_COUNT &&
+      partition.partitionIndex >= EAGER_PARTITION_COUNT &&
       // The group coordinator needs its partitions immediately.
       topic.name !== GROUP_METADATA_TOPIC &&
-      this.#replicas.maybeLeadDeferred(this.#leadership(topic, partition, settings));
-    return isDeferred ? [] : [() => this.#lead(topic, old, partition, settings)];
+      this.#replicas.maybeLeadDeferred(this.#leadership(topic, partition, topicConfig));
+    return isDeferred ? [] : [() => this.#lead(topic, old, partition, topicConfig)];
   }
 
-  #isLed({ leader }: PartitionImage): boolean {
+  #isLeader({ leader }: PartitionImage): boolean {
     return leader === this.#nodeId;
   }
 
@@ -278,12 +278,12 @@ export class Publisher<P> implements MetadataPublisher {
     topic: TopicImage,
     old: PartitionImage | undefined,
     partition: PartitionImage,
-    settings: PublishedSettings,
+    topicConfig: PublishedConfig,
   ): Promise<void> {
     const { partitionIndex, leaderEpoch } = partition;
     const wasOffline = this.#replicas.isOffline(topic.topicId, partitionIndex);
     await this.#guard(topic.name, partitionIndex, "led", async () => {
-      const leadership = this.#leadership(topic, partition, settings);
+      const leadership = this.#leadership(topic, partition, topicConfig);
       const { configs } = this.#image;
       const led = await this.#replicas.becomeLeader(leadership);
       this.#maybeReconfigure(topic.name, configs);
@@ -291,9 +291,9 @@ export class Publisher<P> implements MetadataPublisher {
       // Leadership may have moved while the log was opening. The coordinator has then been notified
       // already.
       const current = findPartition(this.#image, { topicId: topic.topicId, partitionIndex });
-      if (current === undefined || !this.#isLed(current)) return;
+      if (current === undefined || !this.#isLeader(current)) return;
       if (current.leaderEpoch !== leaderEpoch) return;
-      const wasLed = old !== undefined && this.#isLed(old) && old.leaderEpoch === leaderEpoch;
+      const wasLed = old !== undefined && this.#isLeader(old) && old.leaderEpoch === leaderEpoch;
       // The coordinator may still hold a shard of this epoch from before the partition went
       // offline.
       if (wasOffline) this.#coordinator.onResignation(partitionIndex);
@@ -307,14 +307,14 @@ export class Publisher<P> implements MetadataPublisher {
     topic: TopicImage,
     old: PartitionImage | undefined,
     partition: PartitionImage,
-    settings: PublishedSettings,
+    topicConfig: PublishedConfig,
   ): Promise<void> {
     const { partitionIndex, leader } = partition;
-    if (old !== undefined && this.#isLed(old)) this.#end(topic, partition);
+    if (old !== undefined && this.#isLeader(old)) this.#resignCoordinator(topic, partition);
     const isOpen = this.#replicas.replica(topic.topicId, partitionIndex) !== undefined;
     const { configs } = this.#image;
     const followed = this.#guard(topic.name, partitionIndex, "followed", async () => {
-      const replica = this.#replica(topic, partition, settings);
+      const replica = this.#replica(topic, partition, topicConfig);
       const isInSync = partition.isr.includes(this.#nodeId);
       await this.#replicas.becomeFollower({ leaderId: leader, isInSync, ...replica });
       this.#maybeReconfigure(topic.name, configs);
@@ -332,7 +332,7 @@ export class Publisher<P> implements MetadataPublisher {
    * the deletion.
    */
   #remove(topic: TopicImage, partition: PartitionImage): Promise<void> {
-    this.#end(topic, partition);
+    this.#resignCoordinator(topic, partition);
     void this.#guard(topic.name, partition.partitionIndex, "removed", () =>
       this.#replicas.remove(topic.name, partition.partitionIndex),
     );
@@ -340,14 +340,14 @@ export class Publisher<P> implements MetadataPublisher {
   }
 
   /** Unloads the group coordinator's shard if this is a partition of __consumer_offsets. */
-  #end(topic: TopicImage, { partitionIndex }: PartitionImage): void {
+  #resignCoordinator(topic: TopicImage, { partitionIndex }: PartitionImage): void {
     if (topic.name === GROUP_METADATA_TOPIC) this.#coordinator.onResignation(partitionIndex);
   }
 
   #leadership(
     topic: TopicImage,
     partition: PartitionImage,
-    settings: PublishedSettings,
+    topicConfig: PublishedConfig,
   ): PublishedLeadership {
     const { partitionEpoch, replicas, isr, eligibleLeaderReplicas } = partition;
     const others = replicas.filter((brokerId) => brokerId !== this.#nodeId);
@@ -358,14 +358,14 @@ export class Publisher<P> implements MetadataPublisher {
       replicas,
       isr,
       isElectableElsewhere: others.some(isEligible),
-      ...this.#replica(topic, partition, settings),
+      ...this.#replica(topic, partition, topicConfig),
     };
   }
 
   #replica(
     topic: TopicImage,
     partition: PartitionImage,
-    settings: PublishedSettings,
+    topicConfig: PublishedConfig,
   ): PublishedReplica {
     const { partitionIndex, leaderEpoch } = partition;
     return {
@@ -374,12 +374,12 @@ export class Publisher<P> implements MetadataPublisher {
       directoryId: this.#directoryOf(partition),
       partitionIndex,
       leaderEpoch,
-      ...settings,
+      ...topicConfig,
     };
   }
 
-  #settings(image: MetadataImage, topic: string): PublishedSettings {
-    const topicConfigs = this.#topicConfigs.under(image);
+  #configOf(image: MetadataImage, topic: string): PublishedConfig {
+    const topicConfigs = this.#topicConfigs.forImage(image);
     const effective = topicConfigs.effective(topicOverrides(image, topic));
     return {
       config: toLogConfig(effective),
@@ -388,7 +388,7 @@ export class Publisher<P> implements MetadataPublisher {
     };
   }
 
-  async #guard(topic: string, partitionIndex: number, what: string, task: Task): Promise<void> {
+  async #guard(topic: string, partitionIndex: number, action: string, task: Task): Promise<void> {
     try {
       await task();
     } catch (error) {
@@ -397,7 +397,7 @@ export class Publisher<P> implements MetadataPublisher {
       if (error instanceof MailboxClosedError) return;
       // The partition returns errors to its own clients. One bad disk must not stop the other
       // partitions.
-      this.#logger.error({ topic, partitionIndex, err: error }, `partition could not be ${what}`);
+      this.#logger.error({ topic, partitionIndex, err: error }, `partition could not be ${action}`);
     }
   }
 

@@ -36,16 +36,16 @@ export async function removeStrays(
   { nodeId, logger }: { readonly nodeId: number; readonly logger: Logger },
 ): Promise<void> {
   for (const { topic, partitionIndex, topicId } of stored.partitionsOnDisk()) {
-    const facts = { topic, partitionIndex, topicId };
+    const fields = { topic, partitionIndex, topicId };
     if (removedTopicIds.has(topicId)) {
       await stored.deleteLog(topic, partitionIndex, topicId);
-      logger.info(facts, "deleted what was left of a deleted topic");
+      logger.info(fields, "deleted what was left of a deleted topic");
       continue;
     }
     const current = image.topicsByName.get(topic)?.partitions[partitionIndex];
     if (current?.replicas.includes(nodeId) === true) continue;
-    const isElsewhere = findPartition(image, facts) !== undefined;
+    const isElsewhere = findPartition(image, fields) !== undefined;
     if (isElsewhere) await stored.setAside(topic, partitionIndex, topicId);
-    else logger.warn(facts, "this partition is not known here: it stays, and takes room");
+    else logger.warn(fields, "this partition is not known here: it stays, and takes room");
   }
 }

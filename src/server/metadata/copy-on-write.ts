@@ -4,7 +4,7 @@
  */
 export class CopyOnWrite<K, V> {
   #map: ReadonlyMap<K, V>;
-  #own: Map<K, V> | null = null;
+  #copy: Map<K, V> | null = null;
 
   constructor(map: ReadonlyMap<K, V>) {
     this.#map = map;
@@ -15,8 +15,8 @@ export class CopyOnWrite<K, V> {
   }
 
   /** Returns the current map for use in an immutable image. The next write makes a new copy. */
-  handOut(): ReadonlyMap<K, V> {
-    this.#own = null;
+  freeze(): ReadonlyMap<K, V> {
+    this.#copy = null;
     return this.#map;
   }
 
@@ -29,10 +29,10 @@ export class CopyOnWrite<K, V> {
   }
 
   #writable(): Map<K, V> {
-    if (this.#own === null) {
-      this.#own = new Map(this.#map);
-      this.#map = this.#own;
+    if (this.#copy === null) {
+      this.#copy = new Map(this.#map);
+      this.#map = this.#copy;
     }
-    return this.#own;
+    return this.#copy;
   }
 }

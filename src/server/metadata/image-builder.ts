@@ -46,7 +46,7 @@ export interface MetadataDelta {
 }
 
 /** Returns the delta from the empty image to `image`, in which every topic counts as changed. */
-export function wholeImage(image: MetadataImage): MetadataDelta {
+export function deltaFromEmpty(image: MetadataImage): MetadataDelta {
   return {
     previous: EMPTY_IMAGE,
     image,
@@ -134,7 +134,7 @@ export class ImageBuilder {
    * Sets the last log offset and epoch that the image covers. Called after replaying a snapshot's
    * records.
    */
-  moveTo(offset: number, epoch: number): void {
+  setOffsetAndEpoch(offset: number, epoch: number): void {
     assert(offset >= this.#offset, "an image never goes back (K17)");
     this.#offset = offset;
     this.#epoch = epoch;
@@ -144,7 +144,7 @@ export class ImageBuilder {
   replay(entry: MetadataRecord): void {
     if (isTopicRecord(entry)) this.#replayTopic(entry);
     else if (isBrokerRecord(entry)) this.#replayBroker(entry);
-    else this.#replaySetting(entry);
+    else this.#replayOther(entry);
   }
 
   /** Returns the new image and its delta. The builder must not be used afterwards. */
@@ -154,13 +154,13 @@ export class ImageBuilder {
     const image: MetadataImage = {
       offset: this.#offset,
       epoch: this.#epoch,
-      features: this.#features.handOut(),
-      brokers: this.#brokers.handOut(),
-      controllers: this.#controllers.handOut(),
-      topicsByName: this.#topicsByName.handOut(),
-      topicsById: this.#topicsById.handOut(),
-      collidingNames: this.#collidingNames.handOut(),
-      configs: this.#configs.handOut(),
+      features: this.#features.freeze(),
+      brokers: this.#brokers.freeze(),
+      controllers: this.#controllers.freeze(),
+      topicsByName: this.#topicsByName.freeze(),
+      topicsById: this.#topicsById.freeze(),
+      collidingNames: this.#collidingNames.freeze(),
+      configs: this.#configs.freeze(),
       nextProducerId: this.#nextProducerId,
     };
     const previous = this.#previous;
@@ -203,7 +203,7 @@ export class ImageBuilder {
     }
   }
 
-  #replaySetting({ kind, record }: Exclude<MetadataRecord, TopicRecord | BrokerRecord>): void {
+  #replayOther({ kind, record }: Exclude<MetadataRecord, TopicRecord | BrokerRecord>): void {
     switch (kind) {
       case "config":
         this.#replayConfig(record);

@@ -1,5 +1,5 @@
 import type { Uuid } from "../../base/ids.ts";
-import { holdsReplica, mayHoldReplica } from "./replica-directories.ts";
+import { isReplicaDirectoryOnline, mayHaveReplica } from "./replica-directories.ts";
 import {
   type BrokerImage,
   type EndPointImage,
@@ -69,7 +69,7 @@ export function offlineReplicas(
   return partition.replicas.filter((brokerId) => {
     const broker = image.brokers.get(brokerId);
     if (broker === undefined || !isReachableBy(broker, listenerName)) return true;
-    return !holdsReplica(broker, partition);
+    return !isReplicaDirectoryOnline(broker, partition);
   });
 }
 
@@ -82,7 +82,7 @@ export function lostReplicas(image: MetadataImage, brokerId: number): string[] {
   if (broker === undefined) return [];
   return [...image.topicsById.values()].flatMap(({ name, partitions }) =>
     partitions
-      .filter((each) => each.replicas.includes(brokerId) && !mayHoldReplica(broker, each))
+      .filter((each) => each.replicas.includes(brokerId) && !mayHaveReplica(broker, each))
       .map(({ partitionIndex }) => `${name}-${partitionIndex}`),
   );
 }

@@ -20,7 +20,7 @@ export function replicaDirectory(partition: PartitionImage, brokerId: number): U
  * Whether the broker's replica is in one of its registered log directories, or has no directory
  * assigned yet.
  */
-export function holdsReplica(broker: BrokerImage, partition: PartitionImage): boolean {
+export function isReplicaDirectoryOnline(broker: BrokerImage, partition: PartitionImage): boolean {
   const directoryId = replicaDirectory(partition, broker.brokerId);
   return directoryId === UNASSIGNED_DIRECTORY || broker.logDirs.includes(directoryId);
 }
@@ -29,8 +29,8 @@ export function holdsReplica(broker: BrokerImage, partition: PartitionImage): bo
  * Whether the broker may still have its replica: the replica's directory is online, or the broker
  * has an offline directory that could contain it.
  */
-export function mayHoldReplica(broker: BrokerImage, partition: PartitionImage): boolean {
-  return holdsReplica(broker, partition) || broker.logDirs.includes(LOST_DIRECTORY);
+export function mayHaveReplica(broker: BrokerImage, partition: PartitionImage): boolean {
+  return isReplicaDirectoryOnline(broker, partition) || broker.logDirs.includes(LOST_DIRECTORY);
 }
 
 /** The log directory that a broker with several directories chose for one replica. */
@@ -41,7 +41,7 @@ export interface ReplicaDirectory {
 }
 
 /** Groups replicas by directory and topic, in the shape of an AssignReplicasToDirs request. */
-export function directoriesOf(
+export function groupByDirectory(
   replicas: readonly ReplicaDirectory[],
 ): AssignReplicasToDirsRequest["directories"] {
   const directories = new Map<Uuid, Map<Uuid, { readonly partitionIndex: number }[]>>();

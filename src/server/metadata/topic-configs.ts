@@ -57,15 +57,15 @@ export function configSourceId(source: ConfigSource): number {
  * Looks up a key in the broker's static config (its properties file). Returns the raw text, or null
  * if the key is not set.
  */
-export type BrokerSetting = (key: string) => string | null;
+export type StaticConfigLookup = (key: string) => string | null;
 
 /** The dynamic broker configs: the cluster-wide defaults and this broker's own overrides. */
-interface Dynamic {
+interface DynamicConfigs {
   readonly cluster: ConfigImage;
   readonly broker: ConfigImage;
 }
 
-const NOTHING: ConfigImage = new Map();
+const NO_CONFIG: ConfigImage = new Map();
 
 /**
  * Resolves and validates topic configs. In order of precedence: topic overrides, this broker's
@@ -73,44 +73,44 @@ const NOTHING: ConfigImage = new Map();
  * defaults. Immutable.
  */
 export class TopicConfigs {
-  readonly #brokerSetting: BrokerSetting;
+  readonly #staticConfig: StaticConfigLookup;
   readonly #nodeId: number;
-  readonly #dynamic: Dynamic;
+  readonly #dynamic: DynamicConfigs;
   readonly #defaults: ReadonlyMap<TopicConfigKey, TopicConfigEntry>;
   readonly #inherited: TopicConfig;
   /** Cached result of `forImage`. Dynamic broker configs rarely change. */
-  #under: TopicConfigs | null = null;
+  #cached: TopicConfigs | null = null;
 
   constructor(
-    brokerSetting: BrokerSetting,
+    staticConfig: StaticConfigLookup,
     nodeId = -1,
-    dynamic: Dynamic = { cluster: NOTHING, broker: NOTHING },
+    dynamic: DynamicConfigs = { cluster: NO_CONFIG, broker: NO_CONFIG },
   ) {
-    this.#brokerSetting = brokerSetting;
+    this.#staticConfig = staticConfig;
     this.#nodeId = nodeId;
     this.#dynamic = dynamic;
     this.#defaults = new Map(
-      TOPIC_CONFIG_KEYS.map((name) => [name, inherited(name, brokerSetting, dynamic)]),
+      TOPIC_CONFIG_KEYS.map((name) => [name, inherited(name, staticConfig, dynamic)]),
     );
     const texts = [...this.#defaults].map(([name, { value }]) => [name, value] as const);
     this.#inherited = valuesOf(texts) as TopicConfig; // `texts` covers every key.
   }
 
   /** Returns a resolver that also applies the dynamic broker configs in `image`. */
-  under(image: MetadataImage): TopicConfigs {
+  forImage(image: MetadataImage): TopicConfigs {
     const dynamic = {
       cluster: clusterOverrides(image),
       broker: brokerOverrides(image, this.#nodeId),
     };
-    const known = this.#under ?? this;
+    const known = this.#cached ?? this;
     const { cluster, broker } = known.#dynamic;
     if (cluster === dynamic.cluster && broker === dynamic.broker) return known;
-    this.#under = new TopicConfigs(this.#brokerSetting, this.#nodeId, dynamic);
-    return this.#under;
+    this.#cached = new TopicConfigs(this.#staticConfig, this.#nodeId, dynamic);
+    return this.#cached;
   }
 
   /** Validates topic overrides. Returns Kafka's error message, or null if they are valid. */
-  problem(overrides: ReadonlyMap<string, string>): string | null {
+  validate(overrides: ReadonlyMap<string, string>): string | null {
     for (const name of overrides.keys()) {
       if (!isTopicConfigKey(name)) return `Unknown topic config name: ${name}`;
     }
@@ -156,13 +156,13 @@ function valuesOf(texts: readonly (readonly [string, string])[]): Partial<TopicC
  */
 function inherited(
   name: TopicConfigKey,
-  brokerSetting: BrokerSetting,
-  dynamic: Dynamic,
+  staticConfig: StaticConfigLookup,
+  dynamic: DynamicConfigs,
 ): TopicConfigEntry {
   const { defaultText, synonyms, type }: TopicConfigSpec<unknown> = TOPIC_CONFIGS[name];
   for (const synonym of synonyms) {
     const [key, factor] = typeof synonym === "string" ? [synonym, 1] : synonym;
-    const found = lookUp(key, brokerSetting, dynamic);
+    const found = lookUp(key, staticConfig, dynamic);
     if (found === null) continue;
     // A negative duration means unlimited, whatever its unit.
     const value =
@@ -176,13 +176,13 @@ function inherited(
 
 function lookUp(
   key: string,
-  brokerSetting: BrokerSetting,
-  { broker, cluster }: Dynamic,
+  staticConfig: StaticConfigLookup,
+  { broker, cluster }: DynamicConfigs,
 ): { readonly text: string; readonly source: ConfigSource } | null {
   const layers = [
     ["dynamicBroker", broker.get(key)],
     ["dynamicDefault", cluster.get(key)],
-    ["staticBroker", brokerSetting(key)],
+    ["staticBroker", staticConfig(key)],
   ] as const;
   for (const [source, text] of layers) {
     if (text !== undefined && text !== null) return { text, source };

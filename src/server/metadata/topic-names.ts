@@ -21,7 +21,7 @@ export function isInternalTopic(name: string): boolean {
 }
 
 /** Validates a topic name. Returns Kafka's error message, or null if the name is valid. */
-export function topicNameProblem(name: string): string | null {
+export function validateTopicName(name: string): string | null {
   const reason = reasonOf(name);
   return reason === null ? null : `Topic name is invalid: ${reason}`;
 }

@@ -11,14 +11,14 @@ export interface ConnectionLimits extends ListenerLimits {
   /** Per-address overrides of `maxConnectionsPerIp`. */
   readonly maxConnectionsPerIpOverrides: ReadonlyMap<string, number>;
   /** Returns a listener's own limits. A limit that is not configured is Infinity. */
-  ofListener(listenerName: string): ListenerLimits;
+  forListener(listenerName: string): ListenerLimits;
 }
 
 /**
  * The limit that rejects a new connection: the broker's or listener's maximum (`full`), the per-IP
  * maximum (`too-many`) or the creation rate (`too-fast`).
  */
-export interface ConnectionRefusal {
+export interface ConnectionRejection {
   readonly kind: "full" | "too-many" | "too-fast";
   readonly reason: string;
 }
@@ -32,13 +32,13 @@ const BURST_MS = 1_000;
  * The max time that the creation rate limit delays a connection. One that would wait longer is
  * rejected.
  */
-export const MAX_HOLD_MS = 5_000;
+export const MAX_THROTTLE_MS = 5_000;
 
 /**
  * Counts connections by listener and address, and enforces their limits, like Kafka's
  * ConnectionQuotas.
  */
-export class ConnectionCounts {
+export class ConnectionQuotas {
   readonly #clock: { nowMs(): number };
   readonly #limits: ConnectionLimits;
   #count = 0;
@@ -58,14 +58,14 @@ export class ConnectionCounts {
   }
 
   /** Returns the limit that a new connection would violate, or null if it can be accepted. */
-  refusal(host: string, listenerName: string): ConnectionRefusal | null {
+  rejection(host: string, listenerName: string): ConnectionRejection | null {
     const { maxConnections, maxConnectionsPerIp, maxConnectionsPerIpOverrides } = this.#limits;
     const perIp = maxConnectionsPerIpOverrides.get(host) ?? maxConnectionsPerIp;
     if ((this.#countByHost.get(host) ?? 0) >= perIp) {
       const reason = `there are ${perIp} from this address (max.connections.per.ip)`;
       return { kind: "too-many", reason };
     }
-    const own = this.#limits.ofListener(listenerName).maxConnections;
+    const own = this.#limits.forListener(listenerName).maxConnections;
     if (this.countOf(listenerName) >= own) {
       const reason = `there are ${own} on this listener (listener.name.….max.connections)`;
       return { kind: "full", reason };
@@ -73,7 +73,7 @@ export class ConnectionCounts {
     if (this.#count >= maxConnections) {
       return { kind: "full", reason: `there are ${maxConnections} (max.connections)` };
     }
-    return this.#holdMs(listenerName) > MAX_HOLD_MS
+    return this.#throttleMs(listenerName) > MAX_THROTTLE_MS
       ? { kind: "too-fast", reason: "they come too fast (max.connection.creation.rate)" }
       : null;
   }
@@ -83,33 +83,33 @@ export class ConnectionCounts {
    * the creation rate.
    */
   add(host: string, listenerName: string): number {
-    const holdMs = this.#holdMs(listenerName);
+    const throttleMs = this.#throttleMs(listenerName);
     this.#count += 1;
     this.#countByHost.set(host, (this.#countByHost.get(host) ?? 0) + 1);
     this.#countByListener.set(listenerName, this.countOf(listenerName) + 1);
     const nowMs = this.#clock.nowMs();
-    this.#nextMs = Math.max(this.#nextMs, nowMs) + pauseMs(this.#limits.maxCreationRate);
-    const { maxCreationRate } = this.#limits.ofListener(listenerName);
+    this.#nextMs = Math.max(this.#nextMs, nowMs) + intervalMs(this.#limits.maxCreationRate);
+    const { maxCreationRate } = this.#limits.forListener(listenerName);
     const nextMs = Math.max(this.#nextMsByListener.get(listenerName) ?? -Infinity, nowMs);
-    this.#nextMsByListener.set(listenerName, nextMs + pauseMs(maxCreationRate));
-    return holdMs;
+    this.#nextMsByListener.set(listenerName, nextMs + intervalMs(maxCreationRate));
+    return throttleMs;
   }
 
   remove(host: string, listenerName: string): void {
     this.#count -= 1;
-    const ofHost = (this.#countByHost.get(host) ?? 1) - 1;
-    if (ofHost === 0) this.#countByHost.delete(host);
-    else this.#countByHost.set(host, ofHost);
+    const hostCount = (this.#countByHost.get(host) ?? 1) - 1;
+    if (hostCount === 0) this.#countByHost.delete(host);
+    else this.#countByHost.set(host, hostCount);
     this.#countByListener.set(listenerName, this.countOf(listenerName) - 1);
   }
 
-  #holdMs(listenerName: string): number {
+  #throttleMs(listenerName: string): number {
     const nextMs = Math.max(this.#nextMs, this.#nextMsByListener.get(listenerName) ?? -Infinity);
     return Math.max(0, nextMs - BURST_MS - this.#clock.nowMs());
   }
 }
 
 /** Returns the interval in milliseconds between connections at the given rate. */
-function pauseMs(ratePerSecond: number): number {
+function intervalMs(ratePerSecond: number): number {
   return 1000 / Math.max(1, ratePerSecond);
 }

@@ -2,23 +2,23 @@ import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock, Timer } from "../../base/clock.ts";
 import type { MemoryBudget } from "../../base/memory-budget.ts";
 import type { Connection } from "../../base/net.ts";
-import type { TurnTime } from "../../base/time-slice.ts";
+import type { TickBudget } from "../../base/time-slice.ts";
 import { ProtocolError } from "../../protocol/errors/kafka-error.ts";
 import { FrameDecoder } from "../../protocol/frame.ts";
 import { guessProtocol } from "./guess-protocol.ts";
-import type { FrameReader, ReadingTurns } from "./reading-turns.ts";
-import { Slot } from "./slot.ts";
-import { TRICKLE, Trickle } from "./trickle.ts";
-import { UnsentAnswers } from "./unsent-responses.ts";
+import type { FrameReader, PartialFrameQueue } from "./reading-turns.ts";
+import { InFlightRequest } from "./slot.ts";
+import { SLOWLORIS_REASON, SlowlorisDetector } from "./trickle.ts";
+import { UnsentResponses } from "./unsent-responses.ts";
 import { WaitingRequests } from "./waiting-requests.ts";
 
 /** Max in-flight requests per connection. Further requests stay unread in the socket. */
-export const MAX_REQUESTS_IN_WORK = 64;
+export const MAX_IN_FLIGHT_REQUESTS = 64;
 
 /**
  * Max bytes of in-flight requests per connection. A single larger request is processed on its own.
  */
-export const MAX_REQUEST_BYTES_IN_WORK = 16 * 1024 * 1024;
+export const MAX_IN_FLIGHT_REQUEST_BYTES = 16 * 1024 * 1024;
 
 /** How long to wait for the client to close its side after we have closed ours. */
 const LINGER_MS = 5_000;
@@ -27,10 +27,10 @@ const LINGER_MS = 5_000;
  * How long a client may take to send one frame while other connections wait for memory. It is well
  * below the 30 s (`request.timeout.ms`) after which those other clients would give up.
  */
-const MAX_HELD_MS = 10_000;
+const MAX_PARTIAL_FRAME_MS = 10_000;
 
 /** The result of a request: a response frame to send, no response, or closing the connection. */
-export type Outcome =
+export type RequestOutcome =
   | { readonly kind: "response"; readonly chunks: readonly Buffer[] }
   | { readonly kind: "none" }
   | { readonly kind: "close" };
@@ -67,15 +67,15 @@ export type StartRequest = (
   frame: Buffer,
   connection: ConnectionInfo,
   hooks: RequestHooks,
-) => Outcome | Promise<Outcome>;
+) => RequestOutcome | Promise<RequestOutcome>;
 
 export interface ClientConnectionDependencies {
   readonly connection: Connection;
   readonly clock: Clock;
   readonly logger: ConnectionLogger;
   readonly budget: MemoryBudget;
-  readonly turns: ReadingTurns;
-  readonly turnTime: TurnTime;
+  readonly partialFrames: PartialFrameQueue;
+  readonly tickBudget: TickBudget;
   /** Supplies the buffers into which request frames are read. */
   readonly pool: BufferPool;
   readonly startRequest: StartRequest;
@@ -91,23 +91,23 @@ export interface ClientConnectionDependencies {
    * Whether a request may start although the memory budget is exhausted, because its response is
    * small or other requests depend on it.
    */
-  readonly needsNoRoom: (frame: Buffer) => boolean;
+  readonly bypassesMemoryBudget: (frame: Buffer) => boolean;
   /** Checks the first bytes of a large frame before memory is allocated for the rest of it. */
   readonly admitsLarge: (head: Buffer) => boolean;
   /** Called once, on the first response, which proves that the client speaks the Kafka protocol. */
-  readonly onKnown: () => void;
+  readonly onVerified: () => void;
   /**
    * Called at most once, when an unverified client sends invalid data or trickles its first
    * request. The connection is no longer served and stays open until `drain` is called.
    */
-  readonly onOffence: () => void;
+  readonly onMisbehavior: () => void;
   /** Called once, when the connection has closed. */
   readonly onClosed: () => void;
 }
 
 /** The logger to which a connection reports client misbehavior. */
 export interface ConnectionLogger {
-  warn(facts: object, message: string): void;
+  warn(fields: object, message: string): void;
 }
 
 export interface ClientConnectionOptions {
@@ -136,8 +136,8 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   readonly #maxIdleMs: number;
   readonly #waiting: WaitingRequests;
   /** The in-flight requests, in the order in which their responses must be sent. */
-  readonly #slots: Slot[] = [];
-  #bytesInWork = 0;
+  readonly #inFlight: InFlightRequest[] = [];
+  #inFlightBytes = 0;
   /**
    * `open` reads and starts requests, `draining` only completes those in flight, and `ending` waits
    * for the socket to flush and close.
@@ -145,25 +145,25 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   #state: "open" | "draining" | "ending" | "closed" = "open";
   #isPaused = false;
   #isListeningForEnd = false;
-  #isPeerSlow = false;
+  #isWriteBlocked = false;
   /** Whether the connection is still being delayed by the connection creation rate limit. */
-  #isHeldBack = false;
+  #isThrottled = false;
   /**
    * True until the first response: the client has not yet shown that it speaks the Kafka protocol.
    */
-  #isStranger = true;
-  readonly #trickle = new Trickle();
+  #isUnverified = true;
+  readonly #slowlorisDetector = new SlowlorisDetector();
   #lastActivityMs: number;
   /** The throttle delay, the idle timeout or the linger timeout, depending on the state. */
   #timer: Timer | null = null;
   /** Bytes allocated for the partially received frame, which began at `#partialFrameSinceMs`. */
-  #placeBytes = 0;
-  #placeSinceMs = 0;
-  readonly #unsent: UnsentAnswers;
-  readonly #onRoom = (): boolean => {
-    const slotCount = this.#slots.length;
+  #partialFrameBytes = 0;
+  #partialFrameSinceMs = 0;
+  readonly #unsent: UnsentResponses;
+  readonly #onMemoryAvailable = (): boolean => {
+    const inFlightCount = this.#inFlight.length;
     this.#startWaiting();
-    return this.#slots.length > slotCount;
+    return this.#inFlight.length > inFlightCount;
   };
   /**
    * Guards `#startWaiting` against recursion: requests that complete synchronously call it again.
@@ -184,13 +184,13 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
       dependencies.admitsLarge,
     );
     this.#waiting = new WaitingRequests(dependencies.budget);
-    this.#unsent = new UnsentAnswers(dependencies.clock);
+    this.#unsent = new UnsentResponses(dependencies.clock);
     this.#maxIdleMs = options.maxIdleMs;
     this.#lastActivityMs = dependencies.clock.nowMs();
   }
 
   /** Starts reading, after a delay of `throttleMs`. */
-  start(holdMs = 0): void {
+  start(throttleMs = 0): void {
     this.#connection.listen({
       readTarget: () => this.#decoder.target,
       onData: (chunk) => this.#onData(chunk),
@@ -199,14 +199,14 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
       onEnd: () => this.destroy(),
       onClose: () => this.#onClose(),
     });
-    if (holdMs === 0) {
+    if (throttleMs === 0) {
       this.#watchIdle(this.#maxIdleMs);
       return;
     }
-    this.#isHeldBack = true;
+    this.#isThrottled = true;
     this.#pause();
-    this.#timer = this.#dependencies.clock.after(holdMs, () => {
-      this.#isHeldBack = false;
+    this.#timer = this.#dependencies.clock.after(throttleMs, () => {
+      this.#isThrottled = false;
       this.#watchIdle(this.#maxIdleMs);
       this.#startWaiting();
     });
@@ -216,11 +216,12 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
    * Closes the connection if it has held memory for too long by sending or reading slowly. Called
    * periodically while memory is tight.
    */
-  maybeCutOff(): void {
+  closeIfHoldingMemory(): void {
     const { budget, clock, logger } = this.#dependencies;
-    const placeMs = this.#placeBytes === 0 ? 0 : clock.nowMs() - this.#placeSinceMs;
-    const isSlowWriter = budget.isShort && placeMs > MAX_HELD_MS;
-    const isSlowReader = this.#unsent.isStuck(this.#connection, budget.isShort);
+    const partialFrameMs =
+      this.#partialFrameBytes === 0 ? 0 : clock.nowMs() - this.#partialFrameSinceMs;
+    const isSlowWriter = budget.hasWaiters && partialFrameMs > MAX_PARTIAL_FRAME_MS;
+    const isSlowReader = this.#unsent.isStuck(this.#connection, budget.hasWaiters);
     if (!isSlowWriter && !isSlowReader) return;
     logger.warn(
       { connectionId: this.connectionId, clientHost: this.clientHost },
@@ -239,7 +240,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
    */
   drain(): void {
     this.#stopReading();
-    this.#letGo();
+    this.#cancelInFlight();
     this.#maybeEnd();
   }
 
@@ -268,35 +269,35 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
       for (const frame of this.#decoder.received(chunk.length)) this.#waiting.add(frame);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      this.#refuseStream(error.message + guessProtocol(chunk));
+      this.#rejectStream(error.message + guessProtocol(chunk));
       return;
     }
     if (
-      this.#isStranger &&
+      this.#isUnverified &&
       this.#waiting.isEmpty &&
-      this.#trickle.goesOn(chunk.length, silenceMs)
+      this.#slowlorisDetector.recordRead(chunk.length, silenceMs)
     ) {
-      this.#refuseStream(TRICKLE);
+      this.#rejectStream(SLOWLORIS_REASON);
       return;
     }
-    this.#countPlace(this.#decoder.placeBytes);
+    this.#trackPartialFrame(this.#decoder.allocatedBytes);
     this.#startWaiting();
   }
 
   /** Updates the memory budget with the bytes now allocated for the partially received frame. */
-  #countPlace(placeBytes: number): void {
-    const { budget, clock, turns } = this.#dependencies;
-    const oldBytes = this.#placeBytes;
-    if (placeBytes === oldBytes) return;
-    this.#placeBytes = placeBytes;
+  #trackPartialFrame(frameBytes: number): void {
+    const { budget, clock, partialFrames } = this.#dependencies;
+    const oldBytes = this.#partialFrameBytes;
+    if (frameBytes === oldBytes) return;
+    this.#partialFrameBytes = frameBytes;
     if (oldBytes === 0) {
-      this.#placeSinceMs = clock.nowMs();
-      turns.begin(this);
-    } else if (placeBytes === 0) {
-      turns.end(this);
+      this.#partialFrameSinceMs = clock.nowMs();
+      partialFrames.begin(this);
+    } else if (frameBytes === 0) {
+      partialFrames.end(this);
     }
-    if (placeBytes > oldBytes) budget.take(placeBytes - oldBytes);
-    else budget.release(oldBytes - placeBytes);
+    if (frameBytes > oldBytes) budget.take(frameBytes - oldBytes);
+    else budget.release(oldBytes - frameBytes);
   }
 
   #startWaiting(): void {
@@ -306,7 +307,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
       this.#start(this.#waiting.take());
       // Fairness: once this tick's time is used up, yield so that a pipelining client cannot starve
       // others.
-      if (!this.#waiting.isEmpty && this.#dependencies.turnTime.isOver) this.#yield();
+      if (!this.#waiting.isEmpty && this.#dependencies.tickBudget.isOver) this.#yield();
     }
     this.#isStarting = false;
     this.#pauseOrResume();
@@ -324,23 +325,23 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   /** Whether the next queued request may start now. */
   #mayStart(): boolean {
     const next = this.#waiting.next;
-    if (next === undefined || this.#isPeerSlow || this.#isHeldBack || this.#isYielding)
+    if (next === undefined || this.#isWriteBlocked || this.#isThrottled || this.#isYielding)
       return false;
-    const { budget, mayOverlap, needsNoRoom } = this.#dependencies;
+    const { budget, mayOverlap, bypassesMemoryBudget } = this.#dependencies;
     // Backpressure: while memory is tight, start no request for a client that has unsent responses.
-    if (budget.isTight && this.#unsent.bytes > 0) return false;
-    const last = this.#slots.at(-1);
+    if (budget.isUnderPressure && this.#unsent.bytes > 0) return false;
+    const last = this.#inFlight.at(-1);
     // Most requests may start on an idle connection even without memory. Otherwise requests that
     // wait for each other could deadlock.
-    if (last === undefined) return budget.hasRoom || needsNoRoom(next);
-    return last.mayOverlap && this.#hasRoomForMore() && mayOverlap(next);
+    if (last === undefined) return budget.hasCapacity || bypassesMemoryBudget(next);
+    return last.mayOverlap && this.#hasCapacity() && mayOverlap(next);
   }
 
-  #hasRoomForMore(): boolean {
+  #hasCapacity(): boolean {
     return (
-      this.#slots.length < MAX_REQUESTS_IN_WORK &&
-      this.#bytesInWork < MAX_REQUEST_BYTES_IN_WORK &&
-      this.#dependencies.budget.hasRoom
+      this.#inFlight.length < MAX_IN_FLIGHT_REQUESTS &&
+      this.#inFlightBytes < MAX_IN_FLIGHT_REQUEST_BYTES &&
+      this.#dependencies.budget.hasCapacity
     );
   }
 
@@ -349,60 +350,64 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
    * its responses.
    */
   #mayRead(): boolean {
-    if (!this.#waiting.isEmpty || this.#isPeerSlow || this.#isHeldBack) return false;
-    if (this.#slots.length > 0 && !this.#hasRoomForMore()) return false;
-    const { budget, turns } = this.#dependencies;
-    return this.#placeBytes === 0 || budget.hasRoom || turns.isFirst(this);
+    if (!this.#waiting.isEmpty || this.#isWriteBlocked || this.#isThrottled) return false;
+    if (this.#inFlight.length > 0 && !this.#hasCapacity()) return false;
+    const { budget, partialFrames } = this.#dependencies;
+    return this.#partialFrameBytes === 0 || budget.hasCapacity || partialFrames.isFirst(this);
   }
 
   #start(frame: Buffer): void {
-    const slot = new Slot(
+    const request = new InFlightRequest(
       frame,
       this.#dependencies.mayOverlap(frame),
       () => this.#state === "open",
     );
-    this.#slots.push(slot);
-    this.#bytesInWork += frame.length;
-    const outcome = this.#dependencies.startRequest(frame, this, slot);
-    if (outcome instanceof Promise) void outcome.then((value) => this.#finish(slot, value));
-    else this.#finish(slot, outcome);
+    this.#inFlight.push(request);
+    this.#inFlightBytes += frame.length;
+    const outcome = this.#dependencies.startRequest(frame, this, request);
+    if (outcome instanceof Promise) void outcome.then((value) => this.#finish(request, value));
+    else this.#finish(request, outcome);
   }
 
-  #finish(slot: Slot, outcome: Outcome): void {
-    slot.finish(outcome);
-    if (slot.mayOverlap) this.#dependencies.pool.release(slot.frame);
-    this.#dependencies.budget.release(slot.requestBytes);
+  #finish(request: InFlightRequest, outcome: RequestOutcome): void {
+    request.finish(outcome);
+    if (request.mayOverlap) this.#dependencies.pool.release(request.frame);
+    this.#dependencies.budget.release(request.requestBytes);
     if (this.#state === "closed") {
-      slot.sent();
+      request.sent();
       return;
     }
     // Start no later requests. Earlier ones still get their responses.
     if (outcome.kind === "close") this.#stopReading();
-    if (this.#slots[0] !== slot) return;
-    this.#answer();
+    if (this.#inFlight[0] !== request) return;
+    this.#sendCompleted();
     this.#startWaiting();
     this.#maybeEnd();
   }
 
   /** Sends the completed responses at the head of the queue in one write. */
-  #answer(): void {
+  #sendCompleted(): void {
     const chunks: Buffer[] = [];
-    const answered: Slot[] = [];
+    const completed: InFlightRequest[] = [];
     let isLast = false;
-    for (let slot = this.#slots[0]; slot !== undefined && !isLast; slot = this.#slots[0]) {
-      const { outcome, requestBytes } = slot;
+    for (
+      let request = this.#inFlight[0];
+      request !== undefined && !isLast;
+      request = this.#inFlight[0]
+    ) {
+      const { outcome, requestBytes } = request;
       if (outcome === null) break;
-      this.#slots.shift();
-      answered.push(slot);
-      this.#bytesInWork -= requestBytes;
+      this.#inFlight.shift();
+      completed.push(request);
+      this.#inFlightBytes -= requestBytes;
       if (outcome.kind === "response") {
-        this.#becomeKnown();
+        this.#markVerified();
         chunks.push(...outcome.chunks);
       }
       isLast = outcome.kind === "close";
     }
     this.#send(chunks, () => {
-      for (const slot of answered) slot.sent();
+      for (const request of completed) request.sent();
     });
     if (isLast) this.#end();
   }
@@ -419,25 +424,25 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     budget.take(byteCount);
     this.#lastActivityMs = clock.nowMs();
     this.#unsent.written(byteCount);
-    const isTaken = this.#connection.write(chunks, (error) => {
+    const canWriteMore = this.#connection.write(chunks, (error) => {
       // The client is gone, so do not process the requests that it still has queued.
       if (error !== undefined && error !== null) this.#stopReading();
-      this.#unsent.left(byteCount);
+      this.#unsent.sent(byteCount);
       budget.release(byteCount);
       onSent();
       if (this.#unsent.bytes === 0 && !this.#waiting.isEmpty) this.#startWaiting();
     });
-    if (!isTaken) this.#isPeerSlow = true;
+    if (!canWriteMore) this.#isWriteBlocked = true;
   }
 
-  #becomeKnown(): void {
-    if (!this.#isStranger) return;
-    this.#isStranger = false;
-    this.#dependencies.onKnown();
+  #markVerified(): void {
+    if (!this.#isUnverified) return;
+    this.#isUnverified = false;
+    this.#dependencies.onVerified();
   }
 
   #onDrain(): void {
-    this.#isPeerSlow = false;
+    this.#isWriteBlocked = false;
     this.#startWaiting();
   }
 
@@ -454,7 +459,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   /** If the node's memory budget is exhausted, resumes when other connections release some. */
   #waitForBudget(): void {
     const { budget } = this.#dependencies;
-    if (!budget.hasRoom) budget.whenRoom(this.#onRoom);
+    if (!budget.hasCapacity) budget.whenAvailable(this.#onMemoryAvailable);
   }
 
   #pause(): void {
@@ -472,13 +477,13 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   #stopReading(): void {
     if (this.#state !== "open") return;
     this.#state = "draining";
-    this.#dependencies.budget.forget(this.#onRoom);
+    this.#dependencies.budget.removeWaiter(this.#onMemoryAvailable);
     this.#waiting.drop();
     this.#pause();
   }
 
   #maybeEnd(): void {
-    if (this.#state === "draining" && this.#slots.length === 0) this.#end();
+    if (this.#state === "draining" && this.#inFlight.length === 0) this.#end();
   }
 
   /**
@@ -494,44 +499,44 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     this.#resume();
   }
 
-  #refuseStream(reason: string): void {
+  #rejectStream(reason: string): void {
     this.#dependencies.logger.warn(
       { connectionId: this.connectionId, clientHost: this.clientHost },
       `closing a connection that does not speak Kafka's protocol: ${reason}`,
     );
     this.#decoder.close();
-    this.#countPlace(0);
-    if (!this.#isStranger || this.#slots.length > 0) {
+    this.#trackPartialFrame(0);
+    if (!this.#isUnverified || this.#inFlight.length > 0) {
       this.drain();
       return;
     }
     this.#stopReading();
     // Keep reading until more data arrives, to notice if the client disconnects.
     this.#resume();
-    this.#dependencies.onOffence();
+    this.#dependencies.onMisbehavior();
   }
 
   #onClose(): void {
     this.#state = "closed";
-    this.#dependencies.budget.forget(this.#onRoom);
+    this.#dependencies.budget.removeWaiter(this.#onMemoryAvailable);
     this.#stopTimer();
     this.#waiting.drop();
     this.#decoder.close();
-    this.#countPlace(0);
-    this.#letGo();
-    for (const slot of this.#slots.splice(0)) if (slot.outcome !== null) slot.sent();
+    this.#trackPartialFrame(0);
+    this.#cancelInFlight();
+    for (const request of this.#inFlight.splice(0)) if (request.outcome !== null) request.sent();
     this.#dependencies.onClosed();
   }
 
-  #letGo(): void {
-    for (const slot of [...this.#slots]) slot.letGo();
+  #cancelInFlight(): void {
+    for (const request of [...this.#inFlight]) request.cancel();
   }
 
   #watchIdle(delayMs: number): void {
     if (this.#maxIdleMs <= 0) return;
     const { clock } = this.#dependencies;
     this.#timer = clock.after(delayMs, () => {
-      const idleMs = this.#slots.length > 0 ? 0 : clock.nowMs() - this.#lastActivityMs;
+      const idleMs = this.#inFlight.length > 0 ? 0 : clock.nowMs() - this.#lastActivityMs;
       if (idleMs < this.#maxIdleMs) this.#watchIdle(this.#maxIdleMs - idleMs);
       else this.destroy();
     });

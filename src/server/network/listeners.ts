@@ -4,17 +4,17 @@ import type { Logger } from "../../base/logger.ts";
 import type { Connection, Listener, Net } from "../../base/net.ts";
 import type { EndPoint, ListenerConfig } from "../config/listeners.ts";
 import { MemoryBudget } from "../../base/memory-budget.ts";
-import { TurnTime } from "../../base/time-slice.ts";
+import { TickBudget } from "../../base/time-slice.ts";
 import { APIS, apiByKey } from "../../protocol/apis.ts";
 import { includesVersion } from "../../protocol/codec/schema.ts";
-import { QuietLogger } from "../../base/quiet-logger.ts";
+import { RateLimitedLogger } from "../../base/quiet-logger.ts";
 import { ClientConnection, type StartRequest } from "./connection.ts";
 import {
-  ConnectionCounts,
+  ConnectionQuotas,
   type ConnectionLimits,
-  type ConnectionRefusal,
+  type ConnectionRejection,
 } from "./connection-limits.ts";
-import { ReadingTurns } from "./reading-turns.ts";
+import { PartialFrameQueue } from "./reading-turns.ts";
 import { Tarpit } from "./tarpit.ts";
 
 /** The name and advertised address of a bound listener. */
@@ -62,7 +62,7 @@ const PRESSURE_CHECK_MS = 1_000;
  * The APIs whose response size depends on the cluster's state rather than on the request. They wait
  * for the memory budget.
  */
-const LARGE_ANSWERS: ReadonlySet<number> = new Set(
+const LARGE_RESPONSE_APIS: ReadonlySet<number> = new Set(
   [
     APIS.metadata,
     APIS.describeTopicPartitions,
@@ -81,18 +81,18 @@ const LARGE_ANSWERS: ReadonlySet<number> = new Set(
 export class Listeners {
   readonly #dependencies: ListenersDependencies;
   readonly #options: ListenersOptions;
-  readonly #logger: QuietLogger;
-  readonly #counts: ConnectionCounts;
+  readonly #logger: RateLimitedLogger;
+  readonly #quotas: ConnectionQuotas;
   /** The node-wide memory budget for requests and responses. Fetches also reserve from it. */
   readonly budget: MemoryBudget;
-  readonly #turns = new ReadingTurns();
-  readonly #turnTime: TurnTime;
+  readonly #partialFrames = new PartialFrameQueue();
+  readonly #tickBudget: TickBudget;
   readonly #pool = new BufferPool({ maxFreeBytes: MAX_FREE_FRAME_BYTES });
   readonly #connections = new Set<ClientConnection>();
   /** The connections that have not yet shown that they speak the Kafka protocol, oldest first. */
-  readonly #strangers = new Set<ClientConnection>();
+  readonly #unverified = new Set<ClientConnection>();
   readonly #tarpit: Tarpit<ClientConnection>;
-  #refusedCount = 0;
+  #rejectedCount = 0;
   readonly #whenEmpty: (() => void)[] = [];
   readonly #bound = new Map<string, Listener>();
   #startRequest: StartRequest | null = null;
@@ -104,22 +104,22 @@ export class Listeners {
   constructor(dependencies: ListenersDependencies, options: ListenersOptions) {
     this.#dependencies = dependencies;
     this.#options = options;
-    this.#logger = new QuietLogger(dependencies);
-    this.#counts = new ConnectionCounts(dependencies.clock, options.limits);
+    this.#logger = new RateLimitedLogger(dependencies);
+    this.#quotas = new ConnectionQuotas(dependencies.clock, options.limits);
     this.budget = new MemoryBudget(options.maxQueuedRequestBytes);
-    this.#turnTime = new TurnTime(dependencies.clock);
+    this.#tickBudget = new TickBudget(dependencies.clock);
     this.#tarpit = new Tarpit(dependencies.clock);
     this.budget.setPressureListener(() => this.#watchPressure());
   }
 
   /** The number of open connections, by listener name. */
   get connectionCounts(): ReadonlyMap<string, number> {
-    return new Map(this.#options.listeners.map(({ name }) => [name, this.#counts.countOf(name)]));
+    return new Map(this.#options.listeners.map(({ name }) => [name, this.#quotas.countOf(name)]));
   }
 
   /** The number of connections rejected since startup. */
-  get refusedCount(): number {
-    return this.#refusedCount;
+  get rejectedCount(): number {
+    return this.#rejectedCount;
   }
 
   /**
@@ -199,11 +199,11 @@ export class Listeners {
 
   #accept(connection: Connection, listenerName: string): void {
     const host = connection.remoteAddress;
-    const refusal = this.#refusal(host, listenerName);
-    if (refusal !== null) {
-      this.#refusedCount += 1;
-      const facts = { clientHost: host, listenerName };
-      this.#logger.warn(facts, `refusing a connection: ${refusal}`);
+    const rejection = this.#rejection(host, listenerName);
+    if (rejection !== null) {
+      this.#rejectedCount += 1;
+      const fields = { clientHost: host, listenerName };
+      this.#logger.warn(fields, `refusing a connection: ${rejection}`);
       connection.destroy();
       return;
     }
@@ -213,15 +213,15 @@ export class Listeners {
         clock: this.#dependencies.clock,
         logger: this.#logger,
         budget: this.budget,
-        turns: this.#turns,
-        turnTime: this.#turnTime,
+        partialFrames: this.#partialFrames,
+        tickBudget: this.#tickBudget,
         pool: this.#pool,
         startRequest: (frame, info, hooks) => this.#request(frame, info, hooks),
         mayOverlap: isProduce,
-        needsNoRoom: (frame) => !LARGE_ANSWERS.has(apiKeyOf(frame)),
-        admitsLarge: beginsLikeARequest,
-        onKnown: () => this.#strangers.delete(client),
-        onOffence: () => this.#tarpit.add(client),
+        bypassesMemoryBudget: (frame) => !LARGE_RESPONSE_APIS.has(apiKeyOf(frame)),
+        admitsLarge: hasValidRequestHeader,
+        onVerified: () => this.#unverified.delete(client),
+        onMisbehavior: () => this.#tarpit.add(client),
         onClosed: () => this.#forget(client),
       },
       {
@@ -232,19 +232,19 @@ export class Listeners {
       },
     );
     this.#connections.add(client);
-    this.#strangers.add(client);
-    client.start(this.#counts.add(host, listenerName));
+    this.#unverified.add(client);
+    client.start(this.#quotas.add(host, listenerName));
   }
 
-  #refusal(host: string, listenerName: string): string | null {
+  #rejection(host: string, listenerName: string): string | null {
     if (this.#isDraining) return "the broker is stopping";
-    const refusal = this.#counts.refusal(host, listenerName);
-    if (refusal === null) return null;
-    const inTheWay = this.#inTheWay(refusal, host, listenerName);
-    if (inTheWay === undefined) return refusal.reason;
-    inTheWay.destroy();
-    this.#forget(inTheWay);
-    return this.#counts.refusal(host, listenerName)?.reason ?? null;
+    const rejection = this.#quotas.rejection(host, listenerName);
+    if (rejection === null) return null;
+    const evicted = this.#evictionCandidate(rejection, host, listenerName);
+    if (evicted === undefined) return rejection.reason;
+    evicted.destroy();
+    this.#forget(evicted);
+    return this.#quotas.rejection(host, listenerName)?.reason ?? null;
   }
 
   /**
@@ -252,15 +252,15 @@ export class Listeners {
    * tarpitted connection from that address. At the broker or listener limit it is the listener's
    * oldest unverified connection.
    */
-  #inTheWay(
-    { kind }: ConnectionRefusal,
+  #evictionCandidate(
+    { kind }: ConnectionRejection,
     host: string,
     listenerName: string,
   ): ClientConnection | undefined {
     if (kind === "too-fast") return undefined;
     if (kind === "too-many") return this.#tarpit.oldestOf(host);
-    for (const stranger of this.#strangers) {
-      if (stranger.listenerName === listenerName) return stranger;
+    for (const candidate of this.#unverified) {
+      if (candidate.listenerName === listenerName) return candidate;
     }
     return undefined;
   }
@@ -268,8 +268,8 @@ export class Listeners {
   #watchPressure(): void {
     this.#pressureTimer ??= this.#dependencies.clock.after(PRESSURE_CHECK_MS, () => {
       this.#pressureTimer = null;
-      if (!this.budget.isTight) return;
-      for (const connection of [...this.#connections]) connection.maybeCutOff();
+      if (!this.budget.isUnderPressure) return;
+      for (const connection of [...this.#connections]) connection.closeIfHoldingMemory();
       this.#watchPressure();
     });
   }
@@ -285,9 +285,9 @@ export class Listeners {
   /** Removes a closed or evicted connection from all bookkeeping. Idempotent. */
   #forget(client: ClientConnection): void {
     if (!this.#connections.delete(client)) return;
-    this.#strangers.delete(client);
+    this.#unverified.delete(client);
     this.#tarpit.delete(client);
-    this.#counts.remove(client.clientHost, client.listenerName);
+    this.#quotas.remove(client.clientHost, client.listenerName);
     if (this.#connections.size > 0) return;
     for (const wake of this.#whenEmpty.splice(0)) wake();
   }
@@ -310,7 +310,7 @@ function apiKeyOf(frame: Buffer): number {
  * Whether a frame starts with a known API key and version. Clients are not authenticated, so this
  * keeps a stream of garbage from making the broker allocate a large buffer.
  */
-function beginsLikeARequest(head: Buffer): boolean {
+function hasValidRequestHeader(head: Buffer): boolean {
   const api = apiByKey(apiKeyOf(head));
   return api !== undefined && includesVersion(api.request.versions, head.readInt16BE(2));
 }
@@ -333,7 +333,7 @@ export function listenError(
   key = "listeners",
 ): ListenError {
   const code = error instanceof Error && "code" in error ? String(error.code) : "unknown";
-  const place = `${host === "" ? "*" : host}:${port}`;
+  const address = `${host === "" ? "*" : host}:${port}`;
   const reasons: Readonly<Record<string, string>> = {
     EADDRINUSE: `is in use: stop the other process, or choose another port in ${key}`,
     EACCES: `may not be bound by this user: choose a port from 1024 up in ${key}`,
@@ -342,7 +342,7 @@ export function listenError(
   };
   const reason = reasons[code] ?? `cannot be bound (${code})`;
   const isBadConfiguration = code in reasons && code !== "EADDRINUSE";
-  return new ListenError(`listener ${name}: ${place} ${reason}`, isBadConfiguration, {
+  return new ListenError(`listener ${name}: ${address} ${reason}`, isBadConfiguration, {
     cause: error,
   });
 }

@@ -14,7 +14,7 @@ export interface FrameReader {
  * memory until they complete, so pausing every one would deadlock. Reading therefore exceeds the
  * budget by at most one frame.
  */
-export class ReadingTurns {
+export class PartialFrameQueue {
   readonly #readers = new Set<FrameReader>();
 
   isFirst(reader: FrameReader): boolean {

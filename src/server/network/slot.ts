@@ -1,12 +1,12 @@
-import type { Outcome, RequestHooks } from "./connection.ts";
+import type { RequestOutcome, RequestHooks } from "./connection.ts";
 
 /** A request that has started but whose response has not been written yet. */
-export class Slot implements RequestHooks {
+export class InFlightRequest implements RequestHooks {
   readonly frame: Buffer;
   readonly requestBytes: number;
   readonly mayOverlap: boolean;
   readonly #isOpen: () => boolean;
-  #outcome: Outcome | null = null;
+  #outcome: RequestOutcome | null = null;
   #isSent = false;
   #closeCallbacks: (() => void)[] | null = null;
   #sentCallbacks: (() => void)[] | null = null;
@@ -19,7 +19,7 @@ export class Slot implements RequestHooks {
   }
 
   /** The request's outcome, or null while it is still being processed. */
-  get outcome(): Outcome | null {
+  get outcome(): RequestOutcome | null {
     return this.#outcome;
   }
 
@@ -33,7 +33,7 @@ export class Slot implements RequestHooks {
     else (this.#sentCallbacks ??= []).push(callback);
   }
 
-  finish(outcome: Outcome): void {
+  finish(outcome: RequestOutcome): void {
     this.#outcome = outcome;
     this.#closeCallbacks = null;
   }
@@ -47,7 +47,7 @@ export class Slot implements RequestHooks {
   }
 
   /** Runs the `onClose` callbacks: the response is no longer wanted. */
-  letGo(): void {
+  cancel(): void {
     const callbacks = this.#closeCallbacks ?? [];
     this.#closeCallbacks = null;
     for (const callback of callbacks) callback();

@@ -1,6 +1,6 @@
 import { writevSync } from "node:fs";
 import type { Socket } from "node:net";
-import { withoutFirst } from "../../base/vectors.ts";
+import { skipBytes } from "../../base/vectors.ts";
 import type { OnSent } from "../../base/net.ts";
 
 /** Bytes that may wait before `write` says so. */
@@ -83,7 +83,7 @@ export class SocketWriter {
       return;
     }
     this.#enqueuedBytes += leftBytes;
-    this.#enqueue(withoutFirst(buffers, takenBytes), (error) => {
+    this.#enqueue(skipBytes(buffers, takenBytes), (error) => {
       this.#enqueuedBytes -= leftBytes;
       this.#sent(callbacks, error);
     });

@@ -3,7 +3,7 @@ import type { Clock, Timer } from "../../base/clock.ts";
 /** How many connections may be released without delay after an idle period. */
 export const TARPIT_BURST = 100;
 /** The interval between releases once the burst is used up. */
-export const TARPIT_PACE_MS = 20;
+export const TARPIT_INTERVAL_MS = 20;
 /**
  * Max connections held. Beyond it they are closed immediately, because each holds a file descriptor
  * even if its client has already left.
@@ -13,7 +13,7 @@ export const TARPIT_CAPACITY = 16_384;
 /**
  * A connection that is no longer served because it sent invalid data or trickled its first request.
  */
-export interface Offender {
+export interface TarpitConnection {
   readonly clientHost: string;
   /**
    * Called when the connection is next in line. It should read and discard its input, to notice
@@ -32,7 +32,7 @@ export interface Offender {
  * round-robin, so a flood from one does not delay the others. A client that leaves on its own does
  * not count against the rate.
  */
-export class Tarpit<T extends Offender> {
+export class Tarpit<T extends TarpitConnection> {
   readonly #clock: Pick<Clock, "nowMs" | "after">;
   /**
    * The held connections by address. Addresses are in round-robin order and connections oldest
@@ -49,15 +49,15 @@ export class Tarpit<T extends Offender> {
   }
 
   /** Holds a connection until the rate limit allows draining it, which may be immediately. */
-  add(offender: T): void {
+  add(connection: T): void {
     if (this.#count === TARPIT_CAPACITY) {
-      offender.drain();
+      connection.drain();
       return;
     }
     this.#count += 1;
-    const ofHost = this.#waiting.get(offender.clientHost) ?? new Set();
-    this.#waiting.set(offender.clientHost, ofHost.add(offender));
-    if (this.#timer === null) this.#letGo();
+    const hostConnections = this.#waiting.get(connection.clientHost) ?? new Set();
+    this.#waiting.set(connection.clientHost, hostConnections.add(connection));
+    if (this.#timer === null) this.#releaseDue();
   }
 
   /** Returns the connection from `host` that has been held the longest. */
@@ -66,8 +66,8 @@ export class Tarpit<T extends Offender> {
   }
 
   /** Forgets a connection that has closed. Does nothing if it is not held. */
-  delete(offender: T): void {
-    if (!this.#remove(offender)) return;
+  delete(connection: T): void {
+    if (!this.#remove(connection)) return;
     this.#next()?.listenForEnd();
     if (this.#count > 0) return;
     this.#timer?.cancel();
@@ -81,34 +81,34 @@ export class Tarpit<T extends Offender> {
   }
 
   /** Removes a connection and returns whether it was held. */
-  #remove(offender: T): boolean {
-    const ofHost = this.#waiting.get(offender.clientHost);
-    if (ofHost?.delete(offender) !== true) return false;
+  #remove(connection: T): boolean {
+    const hostConnections = this.#waiting.get(connection.clientHost);
+    if (hostConnections?.delete(connection) !== true) return false;
     this.#count -= 1;
-    if (ofHost.size === 0) this.#waiting.delete(offender.clientHost);
+    if (hostConnections.size === 0) this.#waiting.delete(connection.clientHost);
     return true;
   }
 
-  #letGo(): void {
+  #releaseDue(): void {
     const nowMs = this.#clock.nowMs();
     this.#timer = null;
-    this.#nextMs = Math.max(this.#nextMs, nowMs - (TARPIT_BURST - 1) * TARPIT_PACE_MS);
-    for (let offender = this.#next(); offender !== undefined; offender = this.#next()) {
+    this.#nextMs = Math.max(this.#nextMs, nowMs - (TARPIT_BURST - 1) * TARPIT_INTERVAL_MS);
+    for (let connection = this.#next(); connection !== undefined; connection = this.#next()) {
       if (this.#nextMs > nowMs) {
-        this.#timer = this.#clock.after(this.#nextMs - nowMs, () => this.#letGo());
-        offender.listenForEnd();
+        this.#timer = this.#clock.after(this.#nextMs - nowMs, () => this.#releaseDue());
+        connection.listenForEnd();
         return;
       }
-      this.#nextMs += TARPIT_PACE_MS;
-      this.#remove(offender);
-      this.#sendToBack(offender.clientHost);
-      offender.drain();
+      this.#nextMs += TARPIT_INTERVAL_MS;
+      this.#remove(connection);
+      this.#sendToBack(connection.clientHost);
+      connection.drain();
     }
   }
 
   #sendToBack(host: string): void {
-    const ofHost = this.#waiting.get(host);
+    const hostConnections = this.#waiting.get(host);
     this.#waiting.delete(host);
-    if (ofHost !== undefined) this.#waiting.set(host, ofHost);
+    if (hostConnections !== undefined) this.#waiting.set(host, hostConnections);
   }
 }

@@ -3,32 +3,32 @@
  * MIN_SILENCE_MS. Networks do not fragment a stream that finely: the default TCP segment size is
  * 536 bytes.
  */
-const DROP_BYTES = 16;
-const DROP_SILENCE_MS = 500;
+const MIN_READ_BYTES = 16;
+const MIN_SILENCE_MS = 500;
 /**
  * How many consecutive suspicious reads indicate an attack. A single one may be the delayed tail of
  * a request.
  */
-const TRICKLE_DROPS = 2;
+const MAX_SUSPICIOUS_READS = 2;
 
 /** The reason logged when a connection is closed for trickling. */
-export const TRICKLE = `it sends its first request by fewer than ${DROP_BYTES} bytes in ${DROP_SILENCE_MS} ms`;
+export const SLOWLORIS_REASON = `it sends its first request by fewer than ${MIN_READ_BYTES} bytes in ${MIN_SILENCE_MS} ms`;
 
 /**
  * Detects a client that keeps a request incomplete by sending a few bytes at a time (Slowloris;
  * decision 0015). It looks at individual reads rather than a rate, so time during which the broker
  * itself was not reading is not held against the client.
  */
-export class Trickle {
-  #dropCount = 0;
+export class SlowlorisDetector {
+  #suspiciousReads = 0;
 
   /**
    * Records a read of `byteCount` bytes that followed `silenceMs` of silence and did not complete a
    * frame. Returns whether the client is now considered to be trickling.
    */
-  goesOn(byteCount: number, silenceMs: number): boolean {
-    const isDrop = byteCount < DROP_BYTES && silenceMs > DROP_SILENCE_MS;
-    this.#dropCount = isDrop ? this.#dropCount + 1 : 0;
-    return this.#dropCount >= TRICKLE_DROPS;
+  recordRead(byteCount: number, silenceMs: number): boolean {
+    const isSuspicious = byteCount < MIN_READ_BYTES && silenceMs > MIN_SILENCE_MS;
+    this.#suspiciousReads = isSuspicious ? this.#suspiciousReads + 1 : 0;
+    return this.#suspiciousReads >= MAX_SUSPICIOUS_READS;
   }
 }

@@ -7,7 +7,7 @@ import type { Hello } from "../../rpc/hello.ts";
 import { PeerLink, type PeerLinkDependencies } from "../../rpc/peer-link.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";
 import type { LeaderAndEpoch } from "../../raft/raft-client.ts";
-import type { ControllerAnswer, ControllerRequest } from "../controller/apis.ts";
+import type { ControllerResponse, ControllerRequest } from "../controller/apis.ts";
 import type { ControllerChannel } from "../lifecycle/controller-client.ts";
 import {
   CONTROL_SERVICE,
@@ -34,7 +34,7 @@ export interface ControlClientOptions {
 
 /** A request that has been sent and is waiting for its response. */
 interface Pending {
-  readonly resolve: (answer: ControllerAnswer) => void;
+  readonly resolve: (response: ControllerResponse) => void;
   readonly reject: (error: KafkaError) => void;
   readonly timer: Timer;
 }
@@ -73,26 +73,27 @@ export class ControlClient implements ControllerChannel {
   follow(): void {
     if (this.#isClosed) return;
     const leaderId = this.#leaderId();
-    if (leaderId === this.#options.hello().nodeId) this.#leave("this node leads now");
-    else this.#goTo(leaderId);
+    if (leaderId === this.#options.hello().nodeId) this.#disconnect("this node leads now");
+    else this.#connectTo(leaderId);
   }
 
-  #goTo(leaderId: number | null): void {
+  #connectTo(leaderId: number | null): void {
     const address = leaderId === null ? null : this.#options.addressOf(leaderId);
     if (leaderId === null || address === null) return;
     const current = this.#link;
-    const isThere = current !== null && addressText(current.link.address) === addressText(address);
-    if (isThere && current.leaderId === leaderId) return;
-    this.#leave("another controller has taken over");
+    const isSameAddress =
+      current !== null && addressText(current.link.address) === addressText(address);
+    if (isSameAddress && current.leaderId === leaderId) return;
+    this.#disconnect("another controller has taken over");
     this.#link = { leaderId, link: this.#open(leaderId, address) };
     this.#link.link.start();
   }
 
-  request(request: ControllerRequest, timeoutMs: number): Promise<ControllerAnswer> {
+  request(request: ControllerRequest, timeoutMs: number): Promise<ControllerResponse> {
     this.follow();
     const { hello } = this.#options;
     const link = this.#link?.link;
-    const problem = this.#problem();
+    const problem = this.#unavailableReason();
     if (problem !== null || link === undefined) {
       return Promise.reject(new KafkaError("NOT_CONTROLLER", problem ?? "no controller is known"));
     }
@@ -112,16 +113,16 @@ export class ControlClient implements ControllerChannel {
   /** Closes the stream and rejects pending requests with NETWORK_EXCEPTION. Idempotent. */
   close(): void {
     this.#isClosed = true;
-    this.#leave("this node is stopping");
+    this.#disconnect("this node is stopping");
   }
 
-  #leave(reason: string): void {
+  #disconnect(reason: string): void {
     this.#link?.link.close();
     this.#link = null;
     this.#failAll("NETWORK_EXCEPTION", reason);
   }
 
-  #problem(): string | null {
+  #unavailableReason(): string | null {
     if (this.#isClosed) return "this node is stopping";
     if (this.#leaderId() === null || this.#link === null) return "no controller is known";
     if (!this.#link.link.isConnecting) return "the controller is not reached";
@@ -146,18 +147,18 @@ export class ControlClient implements ControllerChannel {
   }
 
   #onMessage(link: PeerLink, bytes: Buffer): void {
-    let answer: ControlAnswer;
+    let response: ControlAnswer;
     try {
-      answer = decodeControlAnswer(bytes);
+      response = decodeControlAnswer(bytes);
     } catch (error) {
       if (!(error instanceof ProtobufError)) throw error;
       link.reject(`a damaged answer of the controller: ${error.message}`);
       return;
     }
-    const { correlationId, outcome } = answer;
+    const { correlationId, outcome } = response;
     const pending = this.#take(correlationId);
     if (outcome.kind === "answered") {
-      pending?.resolve(outcome.answer);
+      pending?.resolve(outcome.response);
       return;
     }
     if (outcome.error === "NOT_CONTROLLER") {
@@ -170,8 +171,8 @@ export class ControlClient implements ControllerChannel {
   #onEnd({ kind, message }: RpcEnd): void {
     // If the stream was never accepted, the requests cannot have been executed and are safe to
     // retry.
-    const isUndone = kind === "refused" || kind === "rejected";
-    this.#failAll(isUndone ? "NOT_CONTROLLER" : "NETWORK_EXCEPTION", message);
+    const wasNotExecuted = kind === "refused" || kind === "rejected";
+    this.#failAll(wasNotExecuted ? "NOT_CONTROLLER" : "NETWORK_EXCEPTION", message);
     // A new leader may be known by now.
     this.follow();
   }

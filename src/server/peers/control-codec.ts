@@ -1,7 +1,7 @@
 import { type ErrorName, errorNamed } from "../../protocol/errors/kafka-error.ts";
 import { ProtobufReader, ProtobufWriter } from "../../rpc/protobuf.ts";
 import type { LeaderAndEpoch } from "../../raft/raft-client.ts";
-import type { ControllerAnswer, ControllerRequest } from "../controller/apis.ts";
+import type { ControllerResponse, ControllerRequest } from "../controller/apis.ts";
 
 /** As control.proto names it. */
 export const CONTROL_SERVICE = "holdfast.Control/Exchange";
@@ -16,7 +16,7 @@ export interface ControlRequest extends ControllerRequest {
 export interface ControlAnswer {
   readonly correlationId: number;
   readonly outcome:
-    | { readonly kind: "answered"; readonly answer: ControllerAnswer }
+    | { readonly kind: "answered"; readonly response: ControllerResponse }
     | {
         readonly kind: "refused";
         readonly error: ErrorName;
@@ -53,8 +53,8 @@ export function encodeControlAnswer({ correlationId, outcome }: ControlAnswer): 
   writer.uint(1, correlationId);
   switch (outcome.kind) {
     case "answered":
-      writer.optionalUint(4, outcome.answer.lastOffset);
-      writer.bytes(5, outcome.answer.body);
+      writer.optionalUint(4, outcome.response.lastOffset);
+      writer.bytes(5, outcome.response.body);
       break;
     case "refused":
       writer.string(2, outcome.error);
@@ -72,8 +72,8 @@ export function decodeControlAnswer(bytes: Buffer): ControlAnswer {
   const correlationId = reader.uint(1);
   const error = reader.string(2);
   if (error === "") {
-    const answer = { lastOffset: reader.optionalUint(4), body: reader.bytes(5) };
-    return { correlationId, outcome: { kind: "answered", answer } };
+    const response = { lastOffset: reader.optionalUint(4), body: reader.bytes(5) };
+    return { correlationId, outcome: { kind: "answered", response } };
   }
   const leader = { leaderId: reader.optionalUint(6), leaderEpoch: reader.uint(7) };
   return {

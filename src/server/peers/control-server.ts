@@ -12,7 +12,7 @@ import { type ErrorName, KafkaError, ProtocolError } from "../../protocol/errors
 import { encodeHello, type Hello, judgeHello } from "../../rpc/hello.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";
 import type { LeaderAndEpoch } from "../../raft/raft-client.ts";
-import type { ControllerAnswer, ControllerRequest } from "../controller/apis.ts";
+import type { ControllerResponse, ControllerRequest } from "../controller/apis.ts";
 import {
   type ControlAnswer,
   type ControlRequest,
@@ -57,7 +57,7 @@ export interface ControlServerOptions {
    */
   readonly leader: () => LeaderAndEpoch;
   /** Executes a request on the controller. Rejects with KafkaError or ProtocolError. */
-  readonly serve: (request: ControllerRequest, from: Hello) => Promise<ControllerAnswer>;
+  readonly serve: (request: ControllerRequest, from: Hello) => Promise<ControllerResponse>;
   readonly onSessionLost: (session: LostSession) => void;
 }
 
@@ -98,7 +98,7 @@ export class ControlServer {
   readonly #sessions = new Map<number, Session>();
   readonly #probes = new Map<number, Probe>();
   #expecting: Timer | null = null;
-  #complaint = "";
+  #lastRejection = "";
   #isClosed = false;
 
   constructor(dependencies: ControlServerDependencies, options: ControlServerOptions) {
@@ -133,24 +133,24 @@ export class ControlServer {
   #admit({ bytes, remote }: RpcOpening): RpcAdmission {
     if (this.#isClosed) return { kind: "rejected", message: "this node is stopping" };
     const self = this.#options.hello();
-    const verdict = judgeHello(bytes, self);
-    if (verdict.kind === "stranger") {
-      const { message } = verdict;
-      if (message !== this.#complaint) {
-        this.#complaint = message;
+    const result = judgeHello(bytes, self);
+    if (result.kind === "stranger") {
+      const { message } = result;
+      if (message !== this.#lastRejection) {
+        this.#lastRejection = message;
         this.#dependencies.logger.warn({ remote }, `a stream was refused: ${message}`);
       }
       return { kind: "rejected", message };
     }
-    const { hello } = verdict;
+    const { hello } = result;
     return {
       kind: "admitted",
-      answer: encodeHello(self),
-      onStream: (stream) => this.#welcome(hello, stream),
+      response: encodeHello(self),
+      onStream: (stream) => this.#openSession(hello, stream),
     };
   }
 
-  #welcome(hello: Hello, stream: RpcStream) {
+  #openSession(hello: Hello, stream: RpcStream) {
     const { nodeId, brokerEpoch } = hello;
     const session: Session = { hello, stream, brokerEpoch, requestCount: 0 };
     // The node is evidently alive, so cancel any probe and replace its old stream.
@@ -171,11 +171,11 @@ export class ControlServer {
       request = decodeControlRequest(bytes);
     } catch (error) {
       if (!(error instanceof ProtobufError)) throw error;
-      this.#turnOut(session, `a damaged request: ${error.message}`);
+      this.#closeSession(session, `a damaged request: ${error.message}`);
       return;
     }
     if (session.requestCount === MAX_REQUESTS) {
-      this.#turnOut(session, `more than ${MAX_REQUESTS} requests at a time`);
+      this.#closeSession(session, `more than ${MAX_REQUESTS} requests at a time`);
       return;
     }
     if (request.brokerEpoch !== null) session.brokerEpoch = request.brokerEpoch;
@@ -193,14 +193,14 @@ export class ControlServer {
   ): Promise<ControlAnswer["outcome"]> {
     const { serve, leader } = this.#options;
     try {
-      const answer = await serve({ apiKey, apiVersion, body }, from);
-      return { kind: "answered", answer };
+      const response = await serve({ apiKey, apiVersion, body }, from);
+      return { kind: "answered", response };
     } catch (error) {
-      return { kind: "refused", ...this.#refusalOf(error), leader: leader() };
+      return { kind: "refused", ...this.#errorOf(error), leader: leader() };
     }
   }
 
-  #refusalOf(error: unknown): { readonly error: ErrorName; readonly message: string } {
+  #errorOf(error: unknown): { readonly error: ErrorName; readonly message: string } {
     if (error instanceof KafkaError) return { error: error.errorName, message: error.message };
     if (error instanceof ProtocolError) return { error: "INVALID_REQUEST", message: error.message };
     this.#dependencies.logger.error({ error }, "a request of another node failed");
@@ -208,7 +208,7 @@ export class ControlServer {
   }
 
   /** Closes the stream of a node that violated the protocol. */
-  #turnOut(session: Session, message: string): void {
+  #closeSession(session: Session, message: string): void {
     const { nodeId } = session.hello;
     this.#dependencies.logger.warn({ nodeId }, `the stream of node ${nodeId} has ${message}`);
     session.stream.destroy();
@@ -241,21 +241,21 @@ export class ControlServer {
 class Probe {
   readonly #dependencies: ControlServerDependencies;
   readonly #target: { readonly address: NonNullable<Hello["address"]>; readonly opening: Buffer };
-  readonly #onVerdict: (isGone: boolean) => void;
+  readonly #onResult: (isGone: boolean) => void;
   #stream: RpcStream | null = null;
   #timer: Timer | null = null;
 
   constructor(
     dependencies: ControlServerDependencies,
     target: { readonly address: NonNullable<Hello["address"]>; readonly opening: Buffer },
-    onVerdict: (isGone: boolean) => void,
+    onResult: (isGone: boolean) => void,
   ) {
     this.#dependencies = dependencies;
     this.#target = target;
-    this.#onVerdict = onVerdict;
-    this.#look(() => {
+    this.#onResult = onResult;
+    this.#attempt(() => {
       this.#timer = dependencies.clock.after(SECOND_PROBE_MS, () => {
-        this.#look(() => this.#onVerdict(true));
+        this.#attempt(() => this.#onResult(true));
       });
     });
   }
@@ -265,13 +265,13 @@ class Probe {
     this.#timer?.cancel();
   }
 
-  #look(onRefused: () => void): void {
+  #attempt(onRefused: () => void): void {
     const { address, opening } = this.#target;
     this.#stream = this.#dependencies.rpc.open(address, PROBE_SERVICE, opening, {
       onMessage: () => undefined,
       onEnd: ({ kind }) => {
         if (kind === "refused") onRefused();
-        else this.#onVerdict(false);
+        else this.#onResult(false);
       },
     });
   }

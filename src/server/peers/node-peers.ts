@@ -12,22 +12,22 @@ import { encodeHello, type Hello } from "../../rpc/hello.ts";
 import { PeerTransport, RAFT_SERVICE } from "../../raft/transport/peer-transport.ts";
 import type { Voter } from "../../raft/core/voters.ts";
 import type { LeaderAndEpoch } from "../../raft/raft-client.ts";
-import type { ControllerAnswer, ControllerRequest } from "../controller/apis.ts";
+import type { ControllerResponse, ControllerRequest } from "../controller/apis.ts";
 import {
-  type AskedLog,
-  decodeAskedLogs,
+  type TopicIdPartition,
+  decodeLogEndsRequest,
   decodeLogEnds,
-  encodeAskedLogs,
+  encodeLogEndsRequest,
   encodeLogEnds,
   LOG_ENDS_SERVICE,
   type LogEnd,
   type LogEnds,
 } from "../../replica/partition/log-ends.ts";
 import {
-  type AskedBatches,
-  decodeAskedBatches,
+  type MissingBatchesRequest,
+  decodeMissingBatchesRequest,
   decodeFetchedBatches,
-  encodeAskedBatches,
+  encodeMissingBatchesRequest,
   encodeFetchedBatches,
   MISSING_BATCHES_SERVICE,
 } from "../../replica/missing-batches.ts";
@@ -69,17 +69,19 @@ export interface NodeState {
 }
 
 /** Returns the end offset and last epoch of each requested log that is open on this node. */
-export type LogEndsSource = (asked: readonly AskedLog[]) => readonly LogEnd[];
+export type LogEndsSource = (request: readonly TopicIdPartition[]) => readonly LogEnd[];
 
 /**
  * Reads batches that another replica needs to repair its log. Resolves to null if the local replica
  * has no matching batches.
  */
-export type MissingSource = (asked: AskedBatches) => Promise<LogReadResult | null>;
+export type MissingBatchesSource = (
+  request: MissingBatchesRequest,
+) => Promise<LogReadResult | null>;
 
 /** The controller operations that other nodes trigger through the control streams. */
 export interface ControllerService {
-  serve(request: ControllerRequest): Promise<ControllerAnswer>;
+  serve(request: ControllerRequest): Promise<ControllerResponse>;
   brokerGone(session: LostSession): void;
 }
 
@@ -99,7 +101,7 @@ export class NodePeers {
   #listener: Listener | null = null;
   #replication: RpcService | null = null;
   #logEnds: LogEndsSource | null = null;
-  #missing: MissingSource | null = null;
+  #missing: MissingBatchesSource | null = null;
 
   private constructor(
     dependencies: NodePeersDependencies,
@@ -157,11 +159,13 @@ export class NodePeers {
       [REPLICATION_SERVICE, this.#replicate],
       [
         LOG_ENDS_SERVICE,
-        answering(this.hello, (asked) => encodeLogEnds(this.#logEndsOf(decodeAskedLogs(asked)))),
+        answering(this.hello, (request) =>
+          encodeLogEnds(this.#logEndsOf(decodeLogEndsRequest(request))),
+        ),
       ],
       [
         MISSING_BATCHES_SERVICE,
-        answering(this.hello, (asked) => this.#missingOf(decodeAskedBatches(asked))),
+        answering(this.hello, (request) => this.#missingOf(decodeMissingBatchesRequest(request))),
       ],
     ]);
     this.#listener = await this.rpc.listen(this.#options.listen, services);
@@ -185,22 +189,22 @@ export class NodePeers {
    * Asks a broker for its log end offsets, so that the controller can elect the most complete log
    * (rule `best-log-election`). Rejects with RpcError or ProtobufError.
    */
-  async askLogEnds(
+  async fetchLogEnds(
     { brokerId, address }: ActiveBroker,
-    asked: readonly AskedLog[],
+    request: readonly TopicIdPartition[],
   ): Promise<LogEnds> {
-    if (brokerId === this.#options.nodeId) return this.#logEndsOf(asked);
+    if (brokerId === this.#options.nodeId) return this.#logEndsOf(request);
     const opening = encodeHello(this.hello());
-    const call = { service: LOG_ENDS_SERVICE, opening, message: encodeAskedLogs(asked) };
+    const call = { service: LOG_ENDS_SERVICE, opening, message: encodeLogEndsRequest(request) };
     return decodeLogEnds(await callOnce(this.rpc, address, call));
   }
 
-  #logEndsOf(asked: readonly AskedLog[]): LogEnds {
-    return { brokerEpoch: this.hello().brokerEpoch ?? 0, ends: this.#logEnds?.(asked) ?? [] };
+  #logEndsOf(request: readonly TopicIdPartition[]): LogEnds {
+    return { brokerEpoch: this.hello().brokerEpoch ?? 0, ends: this.#logEnds?.(request) ?? [] };
   }
 
   /** Starts serving batches to replicas that are repairing their logs. */
-  serveMissing(source: MissingSource): void {
+  serveMissingBatches(source: MissingBatchesSource): void {
     this.#missing = source;
   }
 
@@ -208,22 +212,22 @@ export class NodePeers {
    * Fetches from another broker the batches that the local replica lost to corruption (rule
    * `repair-from-replica`). Rejects with RpcError or ProtobufError.
    */
-  async askMissing(
+  async fetchMissingBatches(
     { address }: Pick<ActiveBroker, "address">,
-    asked: AskedBatches,
+    request: MissingBatchesRequest,
     signal: AbortSignal,
   ): Promise<FetchedBatches | null> {
     const opening = encodeHello(this.hello());
-    const message = encodeAskedBatches(asked);
+    const message = encodeMissingBatchesRequest(request);
     const call = { service: MISSING_BATCHES_SERVICE, opening, message, signal };
-    return decodeFetchedBatches(await callOnce(this.rpc, address, call), asked.offset);
+    return decodeFetchedBatches(await callOnce(this.rpc, address, call), request.offset);
   }
 
-  async #missingOf(asked: AskedBatches): Promise<Buffer> {
-    const found = (await this.#missing?.(asked)) ?? null;
-    const answer = encodeFetchedBatches(found);
+  async #missingOf(request: MissingBatchesRequest): Promise<Buffer> {
+    const found = (await this.#missing?.(request)) ?? null;
+    const response = encodeFetchedBatches(found);
     found?.release?.();
-    return answer;
+    return response;
   }
 
   /**
@@ -231,11 +235,12 @@ export class NodePeers {
    * and reconnects the control stream.
    */
   follow(voters: readonly Voter[]): void {
-    const isNamed = (id: number): boolean =>
+    const isConfigured = (id: number): boolean =>
       this.#options.voters.some(({ nodeId }) => nodeId === id);
     for (const { nodeId, endpoints } of voters) {
       const [endpoint] = endpoints;
-      if (endpoint !== undefined && !isNamed(nodeId)) this.transport.setAddress(nodeId, endpoint);
+      if (endpoint !== undefined && !isConfigured(nodeId))
+        this.transport.setAddress(nodeId, endpoint);
     }
     this.channel.follow();
   }

@@ -2,7 +2,7 @@ import type { Clock } from "../../base/clock.ts";
 import { RpcError } from "../../base/rpc.ts";
 import { errorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";
-import type { AskedBatches } from "../../replica/missing-batches.ts";
+import type { MissingBatchesRequest } from "../../replica/missing-batches.ts";
 import type { RepairPeers } from "../../replica/repairs.ts";
 import type { BrokerLifecycle } from "../lifecycle/broker-lifecycle.ts";
 import type { PartitionImage } from "../metadata/image.ts";
@@ -12,14 +12,14 @@ import { ALTER_PARTITION } from "../controller/partition-commands.ts";
 import type { NodePeers } from "./node-peers.ts";
 
 export interface RepairPeersParts {
-  readonly peers: Pick<NodePeers, "askMissing">;
+  readonly peers: Pick<NodePeers, "fetchMissingBatches">;
   readonly metadata: MetadataManager;
   readonly lifecycle: BrokerLifecycle;
   readonly clock: Clock;
 }
 
 /** How long to wait for another replica to return the missing batches. */
-const ASK_TIMEOUT_MS = 10_000;
+const FETCH_TIMEOUT_MS = 10_000;
 const RESIGN_TIMEOUT_MS = 10_000;
 
 /**
@@ -37,13 +37,17 @@ export function repairPeersOf(
       const replicas = findPartition(metadata.image, id)?.replicas ?? null;
       return replicas && replicas.filter((each) => each !== nodeId && active.has(each));
     },
-    fetch: async (brokerId, asked) => {
+    fetch: async (brokerId, request) => {
       const broker = activeBrokers(metadata.image).find((each) => each.brokerId === brokerId);
       if (broker === undefined) return null;
       const timeout = new AbortController();
-      const timer = clock.after(ASK_TIMEOUT_MS, () => timeout.abort());
+      const timer = clock.after(FETCH_TIMEOUT_MS, () => timeout.abort());
       try {
-        return await peers.askMissing(broker, asked, AbortSignal.any([signal, timeout.signal]));
+        return await peers.fetchMissingBatches(
+          broker,
+          request,
+          AbortSignal.any([signal, timeout.signal]),
+        );
       } catch (error) {
         if (error instanceof RpcError || error instanceof ProtobufError) return null;
         throw error;
@@ -57,8 +61,8 @@ export function repairPeersOf(
       if (partition?.leader !== nodeId || brokerEpoch === null) return false;
       const request = resignation({ nodeId, brokerEpoch }, id, partition);
       try {
-        const answer = await metadata.submit(ALTER_PARTITION, request, RESIGN_TIMEOUT_MS);
-        const outcome = answer.topics[0]?.partitions[0]?.errorCode ?? answer.errorCode;
+        const response = await metadata.submit(ALTER_PARTITION, request, RESIGN_TIMEOUT_MS);
+        const outcome = response.topics[0]?.partitions[0]?.errorCode ?? response.errorCode;
         return errorName(outcome) === "NEW_LEADER_ELECTED";
       } catch (error) {
         if (error instanceof KafkaError) return false;
@@ -74,7 +78,7 @@ export function repairPeersOf(
  */
 function resignation(
   { nodeId, brokerEpoch }: { readonly nodeId: number; readonly brokerEpoch: number },
-  { topicId }: Pick<AskedBatches, "topicId">,
+  { topicId }: Pick<MissingBatchesRequest, "topicId">,
   { partitionIndex, leaderEpoch, partitionEpoch, isr }: PartitionImage,
 ) {
   const others = isr.filter((brokerId) => brokerId !== nodeId);

@@ -1,6 +1,6 @@
 import type { Clock } from "../../base/clock.ts";
 import { Throttle, type ThrottledPartition } from "../../replica/stream/throttle.ts";
-import { CopyPace } from "../../storage/manager/copy-throttle.ts";
+import { CopyThrottle } from "../../storage/manager/copy-throttle.ts";
 import type { BrokerConfig } from "../config/keys.ts";
 import { type ConfigImage, type MetadataImage, topicOverrides } from "../metadata/image.ts";
 
@@ -33,8 +33,11 @@ export function replicationThrottles(
 }
 
 /** Creates the throttle for moving replicas between this broker's log directories (KIP-113). */
-export function copyPaceOf(clock: Clock, config: BrokerConfig): CopyPace {
-  return new CopyPace(clock, () => config["replica.alter.log.dirs.io.max.bytes.per.second"].value);
+export function logDirMoveThrottle(clock: Clock, config: BrokerConfig): CopyThrottle {
+  return new CopyThrottle(
+    clock,
+    () => config["replica.alter.log.dirs.io.max.bytes.per.second"].value,
+  );
 }
 
 /**

@@ -36,7 +36,7 @@ const ALTER_PARTITION_TIMEOUT_MS = 10_000;
  * from them. Sent immediately, these updates are a third of all messages between brokers. In Kafka
  * the delay can reach `replica.fetch.wait.max.ms` (500 ms).
  */
-const MARKS_LINGER_MS = 50;
+const HIGH_WATERMARK_LINGER_MS = 50;
 
 export interface NodeReplicationParts {
   readonly peers: NodePeers;
@@ -55,7 +55,7 @@ export interface NodeReplicationOptions {
   readonly lagMaxMs: number;
   readonly sessionTimeoutMs: number;
   /** Whether consumers may be directed to fetch from followers (KIP-392). */
-  readonly areFollowersRead: boolean;
+  readonly isFollowerFetchEnabled: boolean;
 }
 
 /**
@@ -101,27 +101,30 @@ export class NodeReplication {
         hello: peers.hello,
         partitions: replicas,
         throttle: this.#options.throttles.leader,
-        marksLingerMs: this.#options.areFollowersRead ? 0 : MARKS_LINGER_MS,
+        watermarkLingerMs: this.#options.isFollowerFetchEnabled ? 0 : HIGH_WATERMARK_LINGER_MS,
       },
     );
     peers.serveReplication(this.#followers.service);
-    peers.serveLogEnds((asked) => replicas.logEnds(asked));
-    peers.serveMissing(async (asked) => {
-      const replica = replicas.replica(asked.topicId, asked.partitionIndex);
-      return replica === undefined ? null : await readMissing(replica.log, asked);
+    peers.serveLogEnds((request) => replicas.logEnds(request));
+    peers.serveMissingBatches(async (request) => {
+      const replica = replicas.replica(request.topicId, request.partitionIndex);
+      return replica === undefined ? null : await readMissing(replica.log, request);
     });
     const others = repairPeersOf(this.#parts, this.#options.nodeId, this.#stop.signal);
     const repairs = new Repairs({ ...this.#parts, replicas, peers: others });
     this.#repairs = repairs;
     const { replication } = this;
     const { nodeId } = this.#options;
-    this.#stuckLeaders = new StuckLeaders({ replicas, replication, isDeaf, clock, logger }, nodeId);
-    lifecycle.onConfirmed = () => replicas.onLease();
+    this.#stuckLeaders = new StuckLeaders(
+      { replicas, replication, hasMetadataLogFailed: isDeaf, clock, logger },
+      nodeId,
+    );
+    lifecycle.onConfirmed = () => replicas.onLeaseRenewed();
     metadata.subscribe((image, { previous }) => {
       repairs.retry((id) => findPartition(image, id) !== findPartition(previous, id));
       if (image.brokers === previous.brokers) return;
       this.#leaders.retry();
-      replicas.onBrokers();
+      replicas.onBrokersChanged();
       repairs.retry();
     });
   }
@@ -150,9 +153,9 @@ function replicationOf(
 ): Replication {
   const leaseMs = sessionTimeoutMs - LEASE_MARGIN_MS;
   const brokers: BrokerIncarnations = {
-    brokerEpoch: (brokerId) => metadata.begunImage.brokers.get(brokerId)?.brokerEpoch ?? null,
+    brokerEpoch: (brokerId) => metadata.pendingImage.brokers.get(brokerId)?.brokerEpoch ?? null,
     isActive: (brokerId) => {
-      const broker = metadata.begunImage.brokers.get(brokerId);
+      const broker = metadata.pendingImage.brokers.get(brokerId);
       return broker !== undefined && !broker.isFenced && !broker.isInControlledShutdown;
     },
   };
@@ -160,9 +163,9 @@ function replicationOf(
     const { brokerEpoch } = lifecycle;
     if (brokerEpoch === null) throw new KafkaError("STALE_BROKER_EPOCH", "not registered yet");
     const request = requestOf({ nodeId, brokerEpoch }, changes);
-    const answer = await metadata.submit(ALTER_PARTITION, request, ALTER_PARTITION_TIMEOUT_MS);
-    if (answer.errorCode !== 0) throw new KafkaError(errorName(answer.errorCode));
-    return changes.map((change) => outcomeOf(answer.topics, change));
+    const response = await metadata.submit(ALTER_PARTITION, request, ALTER_PARTITION_TIMEOUT_MS);
+    if (response.errorCode !== 0) throw new KafkaError(errorName(response.errorCode));
+    return changes.map((change) => outcomeOf(response.topics, change));
   };
   return {
     streams,
@@ -195,12 +198,12 @@ function requestOf(
   return { brokerId: nodeId, brokerEpoch, topics: [...topics.values()] };
 }
 
-type Answered = readonly {
+type TopicResults = readonly {
   readonly topicId: string;
   readonly partitions: readonly { readonly partitionIndex: number; readonly errorCode: number }[];
 }[];
 
-function outcomeOf(topics: Answered, change: IsrChange): ErrorName | null {
+function outcomeOf(topics: TopicResults, change: IsrChange): ErrorName | null {
   const partition = topics
     .find(({ topicId }) => topicId === change.topicId)
     ?.partitions.find(({ partitionIndex }) => partitionIndex === change.partitionIndex);

@@ -19,20 +19,20 @@ export async function openAdminPort(
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): Promise<void> {
   if (address === "") return;
-  const place = parseAdminAddress(address);
-  if (place === null) {
+  const bindAddress = parseAdminAddress(address);
+  if (bindAddress === null) {
     logger.error({}, `holdfast.admin.address=${address} is no host:port: there is no admin port`);
     return;
   }
   await delay(clock, LOADING_DELAY_MS);
   try {
-    const { port } = await AdminHttp.open(broker, place, clock);
-    const url = `http://${place.host.includes(":") ? `[${place.host}]` : place.host}:${port}`;
+    const { port } = await AdminHttp.open(broker, bindAddress, clock);
+    const url = `http://${bindAddress.host.includes(":") ? `[${bindAddress.host}]` : bindAddress.host}:${port}`;
     logger.info({ adminPort: port }, `health and metrics: ${url}/readyz and ${url}/metrics`);
   } catch (error) {
     const code = error instanceof Error && "code" in error ? String(error.code) : String(error);
-    const way = "choose another in holdfast.admin.address, or leave that empty for none";
-    const what = code === "EADDRINUSE" ? "is in use" : `cannot be bound (${code})`;
-    logger.warn({}, `there is no admin port: ${address} ${what}; ${way}`);
+    const remedy = "choose another in holdfast.admin.address, or leave that empty for none";
+    const cause = code === "EADDRINUSE" ? "is in use" : `cannot be bound (${code})`;
+    logger.warn({}, `there is no admin port: ${address} ${cause}; ${remedy}`);
   }
 }

@@ -1,13 +1,13 @@
 import { createRequire } from "node:module";
 import { hostname } from "node:os";
 import { parseArgs } from "node:util";
-import { environmentSettings } from "../config/environment.ts";
+import { configFromEnvironment } from "../config/environment.ts";
 import { ConfigError } from "../config/error.ts";
 import { configurationHelp } from "../config/page.ts";
 import {
-  EMBEDDED_SETTINGS,
+  BUILT_IN_CONFIG,
   type LoadedConfig,
-  readSettingsFile,
+  readPropertiesFile,
   resolveConfig,
   type Setting,
 } from "../config/config.ts";
@@ -54,17 +54,17 @@ export function readCommandLine(
     });
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
-    return wrongUsage(error.message.split(". To specify")[0] ?? error.message);
+    return usageError(error.message.split(". To specify")[0] ?? error.message);
   }
   const { values, positionals } = parsed;
-  const text = answerOf(values, positionals);
+  const text = informationalOutput(values, positionals);
   if (text !== null) return { kind: "exit", code: EXIT_CODES.clean, text };
-  if (positionals.length > 1) return wrongUsage(`one file at most, not ${positionals.join(" ")}`);
+  if (positionals.length > 1) return usageError(`one file at most, not ${positionals.join(" ")}`);
   const overrides = (values.override ?? []).map(overrideOf);
   const bad = overrides.find((override) => typeof override === "string");
-  if (bad !== undefined) return wrongUsage(bad);
+  if (bad !== undefined) return usageError(bad);
   try {
-    const own = [...environmentSettings(environment), ...(overrides as Setting[])]; // Safe: error strings were handled above.
+    const own = [...configFromEnvironment(environment), ...(overrides as Setting[])]; // Safe: error strings were handled above.
     return load(positionals[0], own);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
@@ -80,7 +80,7 @@ export function readCommandLine(
  * Returns the output of `--help`, `--version` or `--help-config`, or null if none of them was
  * given.
  */
-function answerOf(
+function informationalOutput(
   values: { readonly help?: boolean; readonly version?: boolean; readonly "help-config"?: boolean },
   positionals: readonly string[],
 ): string | null {
@@ -90,7 +90,7 @@ function answerOf(
 }
 
 function load(path: string | undefined, own: readonly Setting[]): CommandLine {
-  const settings = path === undefined ? EMBEDDED_SETTINGS : readSettingsFile(path);
+  const settings = path === undefined ? BUILT_IN_CONFIG : readPropertiesFile(path);
   const loaded = resolveConfig([...settings, ...own], hostname());
   return { kind: "run", loaded, version: packageVersion() };
 }
@@ -105,7 +105,7 @@ function overrideOf(text: string): Setting | string {
   };
 }
 
-function wrongUsage(reason: string): CommandLine {
+function usageError(reason: string): CommandLine {
   return {
     kind: "exit",
     code: EXIT_CODES.usage,

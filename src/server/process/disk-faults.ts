@@ -10,7 +10,7 @@ export interface DiskFaultsOptions {
   /** The rules file named by `holdfast.disk.faults`. */
   readonly path: string;
   /** Whether the page cache is emulated, so that faults can also be injected below it. */
-  readonly hasPlatter: boolean;
+  readonly isPageCacheEmulated: boolean;
 }
 
 /**
@@ -30,7 +30,7 @@ export class DiskFaults {
     this.#dependencies = dependencies;
     this.#options = options;
     this.#rules = this.#read();
-    this.#say();
+    this.#logRules();
   }
 
   /** Loads the rules file. Throws FaultRuleError, whose message names the file. */
@@ -59,15 +59,15 @@ export class DiskFaults {
       return;
     }
     for (const { at, disk } of this.#disks) disk.setRules(this.#rulesAt(at));
-    this.#say();
+    this.#logRules();
   }
 
   #read(): readonly FaultRule[] {
-    const { path, hasPlatter } = this.#options;
+    const { path, isPageCacheEmulated } = this.#options;
     try {
       const rules = parseFaultRules(readText(path));
       const index = rules.findIndex(({ at }) => at === "platter");
-      if (index >= 0 && !hasPlatter) {
+      if (index >= 0 && !isPageCacheEmulated) {
         throw new FaultRuleError(
           `rule ${index + 1}: at "platter" needs holdfast.disk.page.cache=process: the platter of ` +
             "the system's own cache is out of reach",
@@ -84,7 +84,7 @@ export class DiskFaults {
     return this.#rules.filter((rule) => rule.at === at);
   }
 
-  #say(): void {
+  #logRules(): void {
     const rules = this.#rules.map(describeRule);
     this.#dependencies.logger.warn(
       { file: this.#options.path, rules },

@@ -1,6 +1,6 @@
 import { closeSync, openSync, renameSync, unlinkSync, writevSync } from "node:fs";
 import type { Logger } from "../../base/logger.ts";
-import { withoutFirst } from "../../base/vectors.ts";
+import { skipBytes } from "../../base/vectors.ts";
 import { PAGE_CACHE_FILE, pageCacheImage } from "../../storage/disk/page-cache-image.ts";
 import type { VolatileDisk } from "../../storage/disk/volatile-disk.ts";
 import { EXIT_CODES } from "./command-line.ts";
@@ -14,11 +14,11 @@ const MAX_VECTORS = 1024;
  *
  * It is entirely synchronous, so no request makes progress once it has been called.
  */
-export function dieLeavingPageCache(volatileDisk: VolatileDisk | null, logger: Logger): void {
+export function crashKeepingPageCache(volatileDisk: VolatileDisk | null, logger: Logger): void {
   try {
     for (const root of volatileDisk?.roots ?? []) {
       const image = pageCacheImage(root);
-      if (image.length > 0) leave(`${root.path}/${PAGE_CACHE_FILE}`, image);
+      if (image.length > 0) writeAtomically(`${root.path}/${PAGE_CACHE_FILE}`, image);
     }
   } catch (error) {
     logger.fatal({ error }, "the page cache could not be left: this death was a power cut");
@@ -29,21 +29,21 @@ export function dieLeavingPageCache(volatileDisk: VolatileDisk | null, logger: L
   process.exit(EXIT_CODES.fatal);
 }
 
-function leave(path: string, image: readonly Buffer[]): void {
-  const unfinished = `${path}.new`;
-  const descriptor = openSync(unfinished, "w");
+function writeAtomically(path: string, image: readonly Buffer[]): void {
+  const temporaryPath = `${path}.new`;
+  const descriptor = openSync(temporaryPath, "w");
   try {
     for (let index = 0; index < image.length; index += MAX_VECTORS) {
       let rest: readonly Uint8Array[] = image.slice(index, index + MAX_VECTORS);
-      while (rest.length > 0) rest = withoutFirst(rest, writevSync(descriptor, rest));
+      while (rest.length > 0) rest = skipBytes(rest, writevSync(descriptor, rest));
     }
   } catch (error) {
     // On a full disk, the partial file would occupy space that the next startup needs.
-    unlinkSync(unfinished);
+    unlinkSync(temporaryPath);
     throw error;
   } finally {
     closeSync(descriptor);
   }
   // The rename makes the file appear atomically.
-  renameSync(unfinished, path);
+  renameSync(temporaryPath, path);
 }

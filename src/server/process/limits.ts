@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
  * The open-file limit below which startup logs a warning. Each open segment uses three descriptors
  * and each connection one.
  */
-const WANTED_OPEN_FILES = 4096;
+const RECOMMENDED_OPEN_FILES = 4096;
 
 /**
  * Returns the process's open-file limit, or null if it is unknown or unlimited. Node has already
@@ -17,10 +17,10 @@ export function openFilesLimit(limits: string | null = readLimits()): number | n
 
 /** Returns a warning if the open-file limit is too low, or null. */
 export function openFilesWarning(limit: number | null): string | null {
-  if (limit === null || limit >= WANTED_OPEN_FILES) return null;
+  if (limit === null || limit >= RECOMMENDED_OPEN_FILES) return null;
   return (
     `this process may open only ${limit} files, for partitions and connections together: ` +
-    `raise the hard limit (ulimit -Hn) to ${WANTED_OPEN_FILES} or more`
+    `raise the hard limit (ulimit -Hn) to ${RECOMMENDED_OPEN_FILES} or more`
   );
 }
 

@@ -73,27 +73,27 @@ export class LeveledLogger implements Logger {
     this.#level = level;
   }
 
-  debug(facts: object, message: string): void {
-    if (this.#level.allows("DEBUG")) this.#logger.debug(facts, message);
+  debug(fields: object, message: string): void {
+    if (this.#level.allows("DEBUG")) this.#logger.debug(fields, message);
   }
 
-  info(facts: object, message: string): void {
-    if (this.#level.allows("INFO")) this.#logger.info(facts, message);
+  info(fields: object, message: string): void {
+    if (this.#level.allows("INFO")) this.#logger.info(fields, message);
   }
 
-  warn(facts: object, message: string): void {
-    if (this.#level.allows("WARN")) this.#logger.warn(facts, message);
+  warn(fields: object, message: string): void {
+    if (this.#level.allows("WARN")) this.#logger.warn(fields, message);
   }
 
-  error(facts: object, message: string): void {
-    if (this.#level.allows("ERROR")) this.#logger.error(facts, message);
+  error(fields: object, message: string): void {
+    if (this.#level.allows("ERROR")) this.#logger.error(fields, message);
   }
 
-  fatal(facts: object, message: string): void {
-    this.#logger.fatal(facts, message);
+  fatal(fields: object, message: string): void {
+    this.#logger.fatal(fields, message);
   }
 
-  child(facts: object): Logger {
-    return new LeveledLogger(this.#logger.child(facts), this.#level);
+  child(fields: object): Logger {
+    return new LeveledLogger(this.#logger.child(fields), this.#level);
   }
 }

@@ -11,15 +11,15 @@ import { type CommandLine, EXIT_CODES } from "./command-line.ts";
 import type { BrokerConfig } from "../config/keys.ts";
 import { describeDurability, durabilityOf } from "../config/durability.ts";
 import { openAdminPort } from "./admin.ts";
-import { dieLeavingPageCache } from "./killed.ts";
+import { crashKeepingPageCache } from "./killed.ts";
 import { openFilesLimit, openFilesWarning } from "./limits.ts";
 import { createLogger } from "./logger.ts";
-import { tellParent } from "./parent.ts";
+import { notifyParent } from "./parent.ts";
 import { nameSourcesInStacks } from "./stacks.ts";
 import { ListenError } from "../network/listeners.ts";
 import { reachabilityWarning } from "../network/reachability.ts";
 import { type FileFaults, type NodePorts, nodePorts } from "./node-ports.ts";
-import { startWithRoom } from "./start-when-disk-has-space.ts";
+import { startWhenDiskHasSpace } from "./start-when-disk-has-space.ts";
 
 /** The time limit for a graceful shutdown. Docker sends SIGKILL after 10 seconds. */
 const STOP_TIMEOUT_MS = 9_500;
@@ -45,8 +45,8 @@ export async function main(command: CommandLine & { readonly kind: "run" }): Pro
   // If fault files are configured, SIGHUP means "reload them", unless the terminal has really hung
   // up.
   const isHangUp = (): boolean =>
-    !followsFaults(config) || TERMINALS.some((descriptor) => !isatty(descriptor));
-  const life = new Process({ clock: ports.clock, logger, volatileDisk, isHangUp });
+    !hasFaultFiles(config) || TERMINALS.some((descriptor) => !isatty(descriptor));
+  const lifecycle = new ProcessLifecycle({ clock: ports.clock, logger, volatileDisk, isHangUp });
   for (const { level, message } of notices) logger[level]({}, message);
   const maxOpenFiles = openFilesLimit();
   const warning = openFilesWarning(maxOpenFiles);
@@ -54,26 +54,26 @@ export async function main(command: CommandLine & { readonly kind: "run" }): Pro
   const limits = {
     logLevels: levels,
     ...(maxOpenFiles === null ? {} : { maxOpenFiles }),
-    onMetadataLost: (error: DiskError) => void life.metadataLost(error),
+    onMetadataLost: (error: DiskError) => void lifecycle.metadataLost(error),
   };
   const [directory = ""] = config["log.dirs"];
   try {
-    const broker = await startWithRoom(
+    const broker = await startWhenDiskHasSpace(
       ports,
-      { directory, isWanted: () => !life.isStopping },
+      { directory, isWanted: () => !lifecycle.isStopping },
       async () => {
         const attempt = await createBroker(ports, config, limits);
-        life.watch(attempt);
+        lifecycle.watch(attempt);
         await attempt.start();
         return attempt;
       },
     );
     if (broker === null) return;
-    sayStarted(logger, command, broker);
-    void sayUnreachable(broker, { clock: ports.clock, logger });
+    logStarted(logger, command, broker);
+    void warnIfUnreachable(broker, { clock: ports.clock, logger });
     void openAdminPort(broker, config["holdfast.admin.address"], { clock: ports.clock, logger });
   } catch (error) {
-    await life.startFailed(error);
+    await lifecycle.startFailed(error);
   }
 }
 
@@ -81,11 +81,11 @@ async function openPorts(config: BrokerConfig, logger: Logger): Promise<NodePort
   const faults: FileFaults[] = [];
   // Install the handler before logging any faults: a SIGHUP without a handler would kill the
   // process.
-  if (followsFaults(config)) {
+  if (hasFaultFiles(config)) {
     process.on("SIGHUP", () => {
       for (const each of faults) each.reload();
     });
-    tellParent({ kind: "follows-faults" });
+    notifyParent({ kind: "follows-faults" });
   }
   try {
     return await nodePorts(config, logger, (each) => faults.push(each));
@@ -100,22 +100,22 @@ async function openPorts(config: BrokerConfig, logger: Logger): Promise<NodePort
   }
 }
 
-function followsFaults(config: BrokerConfig): boolean {
+function hasFaultFiles(config: BrokerConfig): boolean {
   return config["holdfast.disk.faults"] !== null || config["holdfast.peer.faults"] !== null;
 }
 
-function sayStarted(
+function logStarted(
   logger: Logger,
   { loaded: { config }, version }: CommandLine & { readonly kind: "run" },
   broker: Broker,
 ): void {
   const { listeners, clusterId } = broker;
-  const places = listeners.map(({ name, host, port }) => `${host}:${port} (${name})`).join(", ");
+  const addresses = listeners.map(({ name, host, port }) => `${host}:${port} (${name})`).join(", ");
   logger.info(
     { listeners, version, clusterId, nodeId: config["node.id"], directories: config["log.dirs"] },
-    `listening on ${places}`,
+    `listening on ${addresses}`,
   );
-  tellParent({ kind: "listening", listeners });
+  notifyParent({ kind: "listening", listeners });
   logger.info({}, describeDurability(durabilityOf(broker.config)));
   const [first] = listeners;
   if (first === undefined) return;
@@ -130,7 +130,7 @@ function sayStarted(
  * Warns about advertised addresses that cannot be reached. It must run after the listeners are
  * open.
  */
-async function sayUnreachable(
+async function warnIfUnreachable(
   { listeners }: Broker,
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): Promise<void> {
@@ -152,7 +152,7 @@ interface ProcessDependencies {
  * Handles signals and fatal errors, and exits the process. Every exit except a kill writes back the
  * emulated page cache first, as the kernel would.
  */
-class Process {
+class ProcessLifecycle {
   readonly #dependencies: ProcessDependencies;
   #broker: Broker | null = null;
   #stoppingSinceMs: number | null = null;
@@ -166,7 +166,7 @@ class Process {
     process.on("SIGHUP", () => {
       if (isHangUp()) void this.#onSignal("SIGHUP");
     });
-    process.on("SIGUSR2", () => dieLeavingPageCache(volatileDisk, logger));
+    process.on("SIGUSR2", () => crashKeepingPageCache(volatileDisk, logger));
     // Shut down when a parent with an IPC channel exits, so that the broker is not left running as
     // an orphan.
     const onOrphaned = (): void => void this.#onSignal("the end of whoever started this process");
@@ -189,11 +189,11 @@ class Process {
   async startFailed(error: unknown): Promise<void> {
     const { logger } = this.#dependencies;
     // These errors explain the cause and the remedy. Log any other with its stack trace.
-    const isPlain =
+    const isSelfExplanatory =
       error instanceof DirectoryError ||
       error instanceof QuorumStateError ||
       error instanceof ListenError;
-    if (isPlain) logger.fatal({}, error.message);
+    if (isSelfExplanatory) logger.fatal({}, error.message);
     else logger.fatal({ error }, "the broker cannot start");
     await this.#exit(isBadConfiguration(error) ? EXIT_CODES.badConfiguration : EXIT_CODES.fatal);
   }

@@ -51,8 +51,8 @@ export async function nodePorts(
       logger.info({ directory }, "the page cache of the process before was brought to the files");
     }
   }
-  const platter = diskFaults?.over(nodeDisk, "platter") ?? nodeDisk;
-  const volatileDisk = maybeVolatile(config, { disk: platter, clock, random });
+  const device = diskFaults?.over(nodeDisk, "platter") ?? nodeDisk;
+  const volatileDisk = maybeVolatile(config, { disk: device, clock, random });
   const cached: Disk = volatileDisk ?? nodeDisk;
   const disk = diskFaults?.over(cached, "call") ?? cached;
   const net = new NodeNet();
@@ -75,7 +75,7 @@ function maybeDiskFaults(
   const path = config["holdfast.disk.faults"];
   if (path === null) return null;
   const hasPlatter = config["holdfast.disk.page.cache"] === "process";
-  return DiskFaults.load(dependencies, { path, hasPlatter });
+  return DiskFaults.load(dependencies, { path, isPageCacheEmulated: hasPlatter });
 }
 
 function maybePeerFaults(

@@ -3,9 +3,9 @@ import { promisify } from "node:util";
 import { gunzip, gzip } from "node:zlib";
 import {
   asCorrupt,
-  deflateSync,
+  compressSync,
   gzipOptions,
-  inflateSync,
+  decompressSync,
   loadCodec,
 } from "../../protocol/records/compression.ts";
 
@@ -22,7 +22,7 @@ const THREAD_MIN_BYTES = 4096;
  * implementation without a native package, so they run inline, at 2 to 5 ms per MiB.
  */
 export class NodeOffload implements Offload {
-  async inflate(type: CompressionType, bytes: Buffer, maxBytes: number): Promise<Buffer> {
+  async decompress(type: CompressionType, bytes: Buffer, maxBytes: number): Promise<Buffer> {
     if (type === "gzip" && bytes.length >= THREAD_MIN_BYTES) {
       try {
         return await gunzipAsync(bytes, { maxOutputLength: Math.max(1, maxBytes) });
@@ -31,15 +31,15 @@ export class NodeOffload implements Offload {
       }
     }
     await loadCodec(type);
-    return inflateSync(type, bytes, maxBytes);
+    return decompressSync(type, bytes, maxBytes);
   }
 
-  async deflate(type: CompressionType, bytes: Buffer, level: number | null): Promise<Buffer> {
+  async compress(type: CompressionType, bytes: Buffer, level: number | null): Promise<Buffer> {
     if (type === "gzip" && bytes.length >= THREAD_MIN_BYTES) {
       return await gzipAsync(bytes, gzipOptions(level));
     }
     await loadCodec(type);
-    return deflateSync(type, bytes, level);
+    return compressSync(type, bytes, level);
   }
 }
 
@@ -58,15 +58,15 @@ export class InlineOffload implements Offload {
     return new InlineOffload();
   }
 
-  inflate(type: CompressionType, bytes: Buffer, maxBytes: number): Promise<Buffer> {
+  decompress(type: CompressionType, bytes: Buffer, maxBytes: number): Promise<Buffer> {
     return new Promise((resolve) => {
-      resolve(inflateSync(type, bytes, maxBytes));
+      resolve(decompressSync(type, bytes, maxBytes));
     });
   }
 
-  deflate(type: CompressionType, bytes: Buffer, level: number | null): Promise<Buffer> {
+  compress(type: CompressionType, bytes: Buffer, level: number | null): Promise<Buffer> {
     return new Promise((resolve) => {
-      resolve(deflateSync(type, bytes, level));
+      resolve(compressSync(type, bytes, level));
     });
   }
 }

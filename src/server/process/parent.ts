@@ -10,7 +10,7 @@ export type BrokerMessage =
   | { readonly kind: "listening"; readonly listeners: Broker["listeners"] };
 
 /** Sends a message to the parent process, if there is an IPC channel. */
-export function tellParent(message: BrokerMessage): void {
+export function notifyParent(message: BrokerMessage): void {
   // Ignore send errors: the "disconnect" event reports a parent that has exited.
   process.send?.(message, undefined, undefined, () => undefined);
 }

@@ -14,7 +14,7 @@ export class PeerFaults {
   readonly #dependencies: { readonly clock: Clock; readonly logger: Logger };
   readonly #path: string;
   readonly #rpcs: CutRpc[] = [];
-  #cuts: readonly PeerCut[];
+  #blockedLinks: readonly PeerCut[];
 
   private constructor(
     dependencies: { readonly clock: Clock; readonly logger: Logger },
@@ -22,8 +22,8 @@ export class PeerFaults {
   ) {
     this.#dependencies = dependencies;
     this.#path = path;
-    this.#cuts = this.#read();
-    this.#say();
+    this.#blockedLinks = this.#read();
+    this.#logFaults();
   }
 
   /** Loads the file. Throws FaultRuleError, whose message names the file. */
@@ -37,7 +37,7 @@ export class PeerFaults {
   /** Wraps `rpc` so that it drops the blocked traffic. */
   over(rpc: Rpc, options: CutRpcOptions): Rpc {
     const cut = new CutRpc({ rpc, clock: this.#dependencies.clock }, options);
-    cut.setCuts(this.#cuts);
+    cut.setCuts(this.#blockedLinks);
     this.#rpcs.push(cut);
     return cut;
   }
@@ -45,33 +45,33 @@ export class PeerFaults {
   /** Reloads the file. If it is invalid, logs the error and keeps the current faults. */
   reload(): void {
     try {
-      this.#cuts = this.#read();
+      this.#blockedLinks = this.#read();
     } catch (error) {
       if (!(error instanceof FaultRuleError)) throw error;
       this.#dependencies.logger.error({}, `${error.message}; the cuts stay as they were`);
       return;
     }
-    for (const rpc of this.#rpcs) rpc.setCuts(this.#cuts);
-    this.#say();
+    for (const rpc of this.#rpcs) rpc.setCuts(this.#blockedLinks);
+    this.#logFaults();
   }
 
   #read(): readonly PeerCut[] {
     try {
-      return parseCuts(JSON.parse(readFileSync(this.#path, "utf8")));
+      return parseBlockedLinks(JSON.parse(readFileSync(this.#path, "utf8")));
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       throw new FaultRuleError(`holdfast.peer.faults=${this.#path}: ${reason}`, { cause: error });
     }
   }
 
-  #say(): void {
+  #logFaults(): void {
     const { logger } = this.#dependencies;
-    const cuts = this.#cuts.map(({ from, to }) => `${from ?? "*"} to ${to ?? "*"}`);
-    const facts = { file: this.#path, cuts };
-    if (cuts.length === 0) logger.info(facts, "no cuts between nodes are active");
+    const cuts = this.#blockedLinks.map(({ from, to }) => `${from ?? "*"} to ${to ?? "*"}`);
+    const fields = { file: this.#path, cuts };
+    if (cuts.length === 0) logger.info(fields, "no cuts between nodes are active");
     else {
       logger.warn(
-        facts,
+        fields,
         "cuts between nodes are active, for tests: this node will not hear, or not be heard",
       );
     }
@@ -79,7 +79,7 @@ export class PeerFaults {
 }
 
 /** Validates the parsed JSON of a peer faults file. Throws FaultRuleError. */
-export function parseCuts(value: unknown): readonly PeerCut[] {
+export function parseBlockedLinks(value: unknown): readonly PeerCut[] {
   if (!Array.isArray(value)) {
     throw new FaultRuleError('it must be a list of cuts, such as [{"from": 1, "to": 2}]');
   }

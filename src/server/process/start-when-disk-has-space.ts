@@ -1,7 +1,7 @@
 import { type Clock, delay } from "../../base/clock.ts";
 import { type Disk, DiskError, isOutOfSpace } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
-import { hasRoom, PROBE_INTERVAL_MS } from "../../storage/manager/directory-health.ts";
+import { hasFreeSpace, PROBE_INTERVAL_MS } from "../../storage/manager/directory-health.ts";
 
 export interface StartDependencies {
   readonly clock: Clock;
@@ -10,7 +10,7 @@ export interface StartDependencies {
 }
 
 /** How often to log that startup is waiting for disk space. */
-const SAY_INTERVAL_MS = 10_000;
+const LOG_INTERVAL_MS = 10_000;
 
 /**
  * Calls `start`, and retries it for as long as it fails because the disk is full, checking for free
@@ -20,36 +20,36 @@ const SAY_INTERVAL_MS = 10_000;
  * A failed `start` must close whatever it opened. Any other error is rethrown. Resolves to null if
  * `isWanted` becomes false first.
  */
-export async function startWithRoom<T>(
+export async function startWhenDiskHasSpace<T>(
   { clock, disk, logger }: StartDependencies,
   { directory, isWanted }: { readonly directory: string; readonly isWanted: () => boolean },
   start: () => Promise<T>,
 ): Promise<T | null> {
-  let saidMs = -Infinity;
+  let lastLoggedMs = -Infinity;
   while (isWanted()) {
     try {
       return await start();
     } catch (error) {
-      const refusal = lackOfRoom(error);
-      if (refusal === null) throw error;
+      const diskError = outOfSpaceCause(error);
+      if (diskError === null) throw error;
       do {
-        if (clock.nowMs() - saidMs >= SAY_INTERVAL_MS) {
-          saidMs = clock.nowMs();
+        if (clock.nowMs() - lastLoggedMs >= LOG_INTERVAL_MS) {
+          lastLoggedMs = clock.nowMs();
           logger.error(
-            { directory, error: refusal },
+            { directory, error: diskError },
             `the start waits for room in log directory ${directory}, which holds the metadata: make ` +
               "room, it goes on by itself",
           );
         }
         await delay(clock, PROBE_INTERVAL_MS);
-      } while (isWanted() && !(await hasRoom(disk, directory)));
+      } while (isWanted() && !(await hasFreeSpace(disk, directory)));
     }
   }
   return null;
 }
 
 /** Returns the out-of-space error in an error's cause chain, or null if there is none. */
-function lackOfRoom(error: unknown): DiskError | null {
+function outOfSpaceCause(error: unknown): DiskError | null {
   for (let each = error; each instanceof Error; each = each.cause) {
     if (each instanceof DiskError && isOutOfSpace(each)) return each;
   }

@@ -12,7 +12,8 @@ export function busyOffload(
   const turn = (): Promise<void> =>
     new Promise((resolve) => void clock.after(randomBelow(random, MAX_DELAY_MS), resolve));
   return {
-    inflate: (type, bytes, maxBytes) => turn().then(() => offload.inflate(type, bytes, maxBytes)),
-    deflate: (type, bytes, level) => turn().then(() => offload.deflate(type, bytes, level)),
+    decompress: (type, bytes, maxBytes) =>
+      turn().then(() => offload.decompress(type, bytes, maxBytes)),
+    compress: (type, bytes, level) => turn().then(() => offload.compress(type, bytes, level)),
   };
 }

@@ -1,4 +1,4 @@
-import { takeInTurns } from "../../base/clock.ts";
+import { runOneStepPerTick } from "../../base/clock.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
 import { Guard } from "../runtime/guard.ts";
 import type { Finding } from "./verdict.ts";
@@ -32,7 +32,7 @@ export async function driveWorld(
   const guard = new Guard();
   const stop = watchRejections(world);
   try {
-    await guard.run(() => takeInTurns(drive(world, random, scenario())));
+    await guard.run(() => runOneStepPerTick(drive(world, random, scenario())));
   } finally {
     stop();
   }

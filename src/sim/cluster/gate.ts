@@ -140,8 +140,8 @@ function gatedFile(file: DiskFile, later: Gate["later"]): DiskFile {
 
 function gatedOffload(offload: Offload, { later }: Gate): Offload {
   return {
-    inflate: (type, bytes, maxBytes) => later(offload.inflate(type, bytes, maxBytes)),
-    deflate: (type, bytes, level) => later(offload.deflate(type, bytes, level)),
+    decompress: (type, bytes, maxBytes) => later(offload.decompress(type, bytes, maxBytes)),
+    compress: (type, bytes, level) => later(offload.compress(type, bytes, level)),
   };
 }
 

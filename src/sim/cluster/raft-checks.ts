@@ -1,7 +1,7 @@
 import { decodeMetadataRecord } from "../../protocol/metadata-records.ts";
 import type { RaftClient, RaftListener, SnapshotPart } from "../../raft/raft-client.ts";
 import type { CommittedBatch } from "../../raft/log/committed-batches.ts";
-import { type ReplicaKey, replicaText } from "../../raft/core/voters.ts";
+import { type ReplicaKey, replicaKeyString } from "../../raft/core/voters.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../server/metadata/image.ts";
 import { ImageBuilder } from "../../server/metadata/image-builder.ts";
 import { imageText } from "./image-text.ts";
@@ -245,7 +245,8 @@ export class RaftChecks {
     const { voters } = raft.quorum;
     if (voters.length === 0) return;
     wire.voters ??= voters;
-    const textOf = (keys: readonly ReplicaKey[]): string => keys.map(replicaText).sort().join();
+    const textOf = (keys: readonly ReplicaKey[]): string =>
+      keys.map(replicaKeyString).sort().join();
     const [known, said] = [textOf(wire.voters), textOf(voters)];
     verdict.that("K13", known === said, () => `node ${node.id} goes by ${said}, not ${known}`);
     verdict.that(

@@ -82,7 +82,7 @@ export class ReferenceLog {
       this.#listener.onRecord({ offset, entry, before, after: this.#image });
     }
     const builder = new ImageBuilder(this.#image);
-    builder.moveTo(batch.lastOffset, batch.leaderEpoch);
+    builder.setOffsetAndEpoch(batch.lastOffset, batch.leaderEpoch);
     this.#image = builder.build().image;
     this.#endOffset = batch.lastOffset + 1;
     this.#images.set(this.#endOffset, this.#image);

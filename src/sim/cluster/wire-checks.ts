@@ -2,7 +2,7 @@ import { ZERO_UUID } from "../../base/ids.ts";
 import type { Rpc, RpcService, RpcStream, RpcStreamListener } from "../../base/rpc.ts";
 import { type Hello, judgeHello } from "../../rpc/hello.ts";
 import type { ReplicaKey } from "../../raft/core/voters.ts";
-import { isSameReplica, replicaText } from "../../raft/core/voters.ts";
+import { isSameReplica, replicaKeyString } from "../../raft/core/voters.ts";
 import { RAFT_SERVICE } from "../../raft/transport/peer-transport.ts";
 import { decodeRaftMessage } from "../../raft/transport/raft-codec.ts";
 import type { RaftMessage } from "../../raft/transport/transport.ts";
@@ -68,7 +68,7 @@ export class WireChecks {
       (opening) => {
         const admission = inner(opening);
         if (admission.kind !== "admitted") return admission;
-        this.#learn(node, admission.answer);
+        this.#learn(node, admission.response);
         const peer = this.#helloOf(opening.bytes)?.nodeId ?? null;
         return {
           ...admission,
@@ -140,7 +140,7 @@ export class WireChecks {
 
   #onSaid(node: ClusterNode, process: NodeProcess, to: number, message: RaftMessage): void {
     if (!("epoch" in message) || node.directoryId === null) return;
-    const key = replicaText({ nodeId: node.id, directoryId: node.directoryId });
+    const key = replicaKeyString({ nodeId: node.id, directoryId: node.directoryId });
     const { epoch } = message;
     const state = node.platter.state();
     const durable = state?.leaderEpoch ?? 0;
@@ -164,7 +164,7 @@ export class WireChecks {
   }
 
   #onRole(node: ClusterNode, process: NodeProcess, to: number, message: RaftMessage): void {
-    const key = replicaText({ nodeId: node.id, directoryId: node.directoryId ?? ZERO_UUID });
+    const key = replicaKeyString({ nodeId: node.id, directoryId: node.directoryId ?? ZERO_UUID });
     switch (message.kind) {
       case "beginQuorumEpoch":
         this.onLeader(`node ${node.id}`, node.id, message.epoch);
@@ -200,7 +200,7 @@ export class WireChecks {
   }
 
   #onCandidacy(node: ClusterNode, process: NodeProcess, { epoch }: Vote): void {
-    const key = replicaText({ nodeId: node.id, directoryId: node.directoryId ?? ZERO_UUID });
+    const key = replicaKeyString({ nodeId: node.id, directoryId: node.directoryId ?? ZERO_UUID });
     const vote = `${key}/${epoch}`;
     if (!this.#votes.has(vote)) {
       const granted = this.#preVotes.get(process)?.size ?? 0;

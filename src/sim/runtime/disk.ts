@@ -88,10 +88,10 @@ export class SimDisk {
     for (const change of survivingNames(tree.journal, this.#random)) {
       // A directory that was synced before its own name was lies where the next start sweeps it.
       for (const directory of directoriesOf(change)) {
-        if (directory.place !== null) continue;
-        const place = tree.unlinkedPlace();
-        void this.platter.mkdir(must(tree.placePath(place), "the root has a place"));
-        directory.place = place;
+        if (directory.location !== null) continue;
+        const place = tree.temporaryLocation();
+        void this.platter.mkdir(must(tree.locationPath(place), "the root has a place"));
+        directory.location = place;
       }
       const step = tree.stepFor(change);
       switch (step.kind) {

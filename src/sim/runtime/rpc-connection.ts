@@ -11,7 +11,7 @@ import {
   type RpcService,
   type RpcStream,
   type RpcStreamListener,
-  UNANSWERED,
+  OPEN_TIMED_OUT,
 } from "../../base/rpc.ts";
 import type { SimClock } from "./clock.ts";
 import type { SimLinks } from "./links.ts";
@@ -79,7 +79,7 @@ export class SimRpcConnection {
     there.push(0, () => this.#onOpening());
     dependencies.clock.schedule("timer", OPEN_TIMEOUT_MS, () => {
       if (this.opener.isAnswered) return;
-      this.opener.giveUp(UNANSWERED);
+      this.opener.giveUp(OPEN_TIMED_OUT);
     });
   }
 
@@ -161,7 +161,7 @@ export class SimRpcConnection {
       return;
     }
     this.#accepter = accepter.owner;
-    this.#accepting.pushAnswer(admission.answer);
+    this.#accepting.pushAnswer(admission.response);
     this.#accepting.listen(admission.onStream(this.#accepting));
   }
 

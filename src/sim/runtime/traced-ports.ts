@@ -200,14 +200,14 @@ function tracedRandom(random: Random, trace: Trace): Random {
 
 function tracedOffload(offload: Offload, trace: Trace): Offload {
   return {
-    inflate: async (type, bytes, maxBytes) => {
-      const inflate = () => offload.inflate(type, bytes, maxBytes);
+    decompress: async (type, bytes, maxBytes) => {
+      const inflate = () => offload.decompress(type, bytes, maxBytes);
       const inflated = await toldLater(trace, inflate, "inflate", type, bytes, maxBytes);
       trace.add("inflated", inflated);
       return inflated;
     },
-    deflate: async (type, bytes, level) => {
-      const deflate = () => offload.deflate(type, bytes, level);
+    compress: async (type, bytes, level) => {
+      const deflate = () => offload.compress(type, bytes, level);
       const deflated = await toldLater(trace, deflate, "deflate", type, bytes, level ?? "default");
       trace.add("deflated", deflated);
       return deflated;

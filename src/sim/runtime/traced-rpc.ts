@@ -23,7 +23,7 @@ function tracedRpc(rpc: Rpc, trace: Trace): Rpc {
           }
           const onStream = (stream: RpcStream): RpcStreamListener =>
             tracedListener(admission.onStream(tracedStream(stream, trace)), trace);
-          trace.add("rpc admitted", admission.answer);
+          trace.add("rpc admitted", admission.response);
           return { ...admission, onStream };
         };
         return [name, admit] as const;

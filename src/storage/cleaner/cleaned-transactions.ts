@@ -16,19 +16,19 @@ export type MarkerType = "COMMIT" | "ABORT";
  */
 export class CleanedTransactions {
   /** Aborted transactions that the scan has not reached yet, sorted by first offset. */
-  #coming: AbortedTransaction[] = [];
+  #upcoming: AbortedTransaction[] = [];
   readonly #aborting = new Map<number, OpenAbort>();
   readonly #committing = new Set<number>();
   #kept: AbortedTransaction[] = [];
 
   /** Registers aborted transactions from the transaction indexes of the segments to be scanned. */
-  expect(aborted: readonly AbortedTransaction[]): void {
-    this.#coming = [...this.#coming, ...aborted].sort((a, b) => a.firstOffset - b.firstOffset);
+  addAborted(aborted: readonly AbortedTransaction[]): void {
+    this.#upcoming = [...this.#upcoming, ...aborted].sort((a, b) => a.firstOffset - b.firstOffset);
   }
 
   /** Processes a data batch. Returns true if it belongs to an aborted transaction. */
-  sawData(bytes: Buffer, at: number): boolean {
-    this.#reach(batchLastOffset(bytes, at));
+  onDataBatch(bytes: Buffer, at: number): boolean {
+    this.#advanceTo(batchLastOffset(bytes, at));
     if (!isTransactional(bytes, at)) return false;
     const producerId = batchProducerId(bytes, at);
     const abort = this.#aborting.get(producerId);
@@ -41,8 +41,8 @@ export class CleanedTransactions {
   }
 
   /** Processes a transaction marker. Returns true if no batch of its transaction remains. */
-  sawMarker(bytes: Buffer, at: number, type: MarkerType): boolean {
-    this.#reach(batchLastOffset(bytes, at));
+  onMarker(bytes: Buffer, at: number, type: MarkerType): boolean {
+    this.#advanceTo(batchLastOffset(bytes, at));
     const producerId = batchProducerId(bytes, at);
     if (type === "COMMIT") return !this.#committing.delete(producerId);
     const abort = this.#aborting.get(producerId);
@@ -62,10 +62,10 @@ export class CleanedTransactions {
     return kept;
   }
 
-  #reach(offset: number): void {
-    while (this.#coming[0] !== undefined && this.#coming[0].firstOffset <= offset) {
-      const transaction = this.#coming[0];
-      this.#coming.shift();
+  #advanceTo(offset: number): void {
+    while (this.#upcoming[0] !== undefined && this.#upcoming[0].firstOffset <= offset) {
+      const transaction = this.#upcoming[0];
+      this.#upcoming.shift();
       if (!this.#aborting.has(transaction.producerId)) {
         this.#aborting.set(transaction.producerId, { transaction, hasBatches: false });
       }

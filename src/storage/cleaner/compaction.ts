@@ -20,7 +20,7 @@ import {
 } from "../../protocol/records/batch.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { type BatchHeader, encodeBatch } from "../../protocol/records/batch-builder.ts";
-import { inflateBatch } from "../../protocol/records/record.ts";
+import { decompressBatch } from "../../protocol/records/record.ts";
 import {
   RecordCursor,
   varintBytes,
@@ -31,7 +31,7 @@ import {
 import type { CleanedTransactions } from "./cleaned-transactions.ts";
 
 /** Max decompressed size of a batch. A log that contains a larger one cannot be compacted. */
-const MAX_INFLATED_BYTES = 64 * 1024 * 1024;
+const MAX_DECOMPRESSED_BYTES = 64 * 1024 * 1024;
 const ABORT = 0;
 const COMMIT = 1;
 
@@ -58,7 +58,7 @@ export interface CompactionContext {
   readonly transactions: CleanedTransactions;
   readonly offload: Offload;
   /** Whether to keep the batch even if all its records are removed, to preserve its offsets. */
-  readonly keepsPlace: boolean;
+  readonly retainsEmptyBatch: boolean;
 }
 
 /**
@@ -93,11 +93,12 @@ export async function compactBatch(
   at: number,
   context: CompactionContext,
 ): Promise<Buffer | null> {
-  const keepsPlace = context.keepsPlace || context.rules.isNeededByProducer(bytes, at);
-  const left = isControl(bytes, at)
+  const retainsEmptyBatch =
+    context.retainsEmptyBatch || context.rules.isNeededByProducer(bytes, at);
+  const remaining = isControl(bytes, at)
     ? await compactMarker(bytes, at, context)
     : await compactData(bytes, at, context);
-  return left === null && keepsPlace ? emptyBatch(bytes, at) : left;
+  return remaining === null && retainsEmptyBatch ? emptyBatch(bytes, at) : remaining;
 }
 
 async function compactMarker(
@@ -105,9 +106,9 @@ async function compactMarker(
   at: number,
   { rules, transactions, offload }: CompactionContext,
 ): Promise<Buffer | null> {
-  const body = await inflateBatch(bytes, at, offload, MAX_INFLATED_BYTES);
+  const body = await decompressBatch(bytes, at, offload, MAX_DECOMPRESSED_BYTES);
   const records = readSpans(body, batchRecordCount(bytes, at));
-  if (!isOver(bytes, at, records, transactions)) return whole(bytes, at);
+  if (!isMarkerObsolete(bytes, at, records, transactions)) return whole(bytes, at);
   const horizonMs = batchDeleteHorizonMs(bytes, at);
   if (records.length === 0 || (horizonMs !== null && horizonMs <= rules.nowMs)) return null;
   if (horizonMs !== null) return whole(bytes, at);
@@ -121,8 +122,8 @@ async function compactData(
   { rules, transactions, offload }: CompactionContext,
 ): Promise<Buffer | null> {
   const recordCount = batchRecordCount(bytes, at);
-  if (transactions.sawData(bytes, at) || recordCount === 0) return null;
-  const body = await inflateBatch(bytes, at, offload, MAX_INFLATED_BYTES);
+  if (transactions.onDataBatch(bytes, at) || recordCount === 0) return null;
+  const body = await decompressBatch(bytes, at, offload, MAX_DECOMPRESSED_BYTES);
   const all = readSpans(body, recordCount);
   const baseOffset = batchBaseOffset(bytes, at);
   const horizonMs = batchDeleteHorizonMs(bytes, at);
@@ -145,7 +146,7 @@ export async function visitKeys(
   offload: Offload,
   visit: (key: Buffer, offset: number) => "go on" | "stop",
 ): Promise<"visited" | "stopped"> {
-  const body = await inflateBatch(bytes, at, offload, MAX_INFLATED_BYTES);
+  const body = await decompressBatch(bytes, at, offload, MAX_DECOMPRESSED_BYTES);
   const baseOffset = batchBaseOffset(bytes, at);
   for (const { key, offsetDelta } of readSpans(body, batchRecordCount(bytes, at))) {
     if (key !== null && visit(key, baseOffset + offsetDelta) === "stop") return "stopped";
@@ -157,15 +158,15 @@ export async function visitKeys(
  * Updates `transactions` with a batch, without compacting it. Returns true if the batch holds
  * aborted data.
  */
-export async function followTransactions(
+export async function trackTransactions(
   bytes: Buffer,
   at: number,
   transactions: CleanedTransactions,
   offload: Offload,
 ): Promise<boolean> {
-  if (!isControl(bytes, at)) return transactions.sawData(bytes, at);
-  const body = await inflateBatch(bytes, at, offload, MAX_INFLATED_BYTES);
-  isOver(bytes, at, readSpans(body, batchRecordCount(bytes, at)), transactions);
+  if (!isControl(bytes, at)) return transactions.onDataBatch(bytes, at);
+  const body = await decompressBatch(bytes, at, offload, MAX_DECOMPRESSED_BYTES);
+  isMarkerObsolete(bytes, at, readSpans(body, batchRecordCount(bytes, at)), transactions);
   return false;
 }
 
@@ -173,7 +174,7 @@ export async function followTransactions(
  * Passes a control batch to `transactions`, and returns whether it is obsolete: it is empty, or its
  * transaction has no batches left.
  */
-function isOver(
+function isMarkerObsolete(
   bytes: Buffer,
   at: number,
   records: readonly RecordSpan[],
@@ -181,10 +182,10 @@ function isOver(
 ): boolean {
   const key = records[0]?.key;
   if (key === undefined) return true;
-  if (key === null || key.length < 4) throw corrupt("a control record has no type");
+  if (key === null || key.length < 4) throw corruptMessageError("a control record has no type");
   const type = key.readInt16BE(2);
   if (type !== ABORT && type !== COMMIT) return false;
-  return transactions.sawMarker(bytes, at, type === ABORT ? "ABORT" : "COMMIT");
+  return transactions.onMarker(bytes, at, type === ABORT ? "ABORT" : "COMMIT");
 }
 
 function isKept(
@@ -259,7 +260,7 @@ async function rebuild(
       maxTimestamp,
       recordCount: kept.records.length,
     },
-    await kept.offload.deflate(batchCompression(bytes, at), body, null),
+    await kept.offload.compress(batchCompression(bytes, at), body, null),
   );
 }
 
@@ -304,9 +305,9 @@ function readSpans(body: Buffer, count: number): RecordSpan[] {
   try {
     for (let i = 0; i < count; i += 1) spans.push(readSpan(cursor));
   } catch (error) {
-    throw corrupt(error instanceof Error ? error.message : String(error), error);
+    throw corruptMessageError(error instanceof Error ? error.message : String(error), error);
   }
-  if (cursor.position !== body.length) throw corrupt("bytes follow the last record");
+  if (cursor.position !== body.length) throw corruptMessageError("bytes follow the last record");
   return spans;
 }
 
@@ -328,6 +329,6 @@ function readSpan(cursor: RecordCursor): RecordSpan {
   return { start, restStart, end, timestampDelta, offsetDelta, key, isTombstone };
 }
 
-function corrupt(message: string, cause?: unknown): KafkaError {
+function corruptMessageError(message: string, cause?: unknown): KafkaError {
   return new KafkaError("CORRUPT_MESSAGE", message, { cause });
 }

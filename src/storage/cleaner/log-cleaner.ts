@@ -1,5 +1,5 @@
 import type { Clock } from "../../base/clock.ts";
-import { type Disk, DiskError, isNotFound, isShortage } from "../../base/disk.ts";
+import { type Disk, DiskError, isNotFound, isResourceExhausted } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
 import { MailboxClosedError } from "../../base/mailbox.ts";
 import type { Offload } from "../../base/offload.ts";
@@ -13,7 +13,7 @@ import {
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { readFirstHeader } from "../segment/batch-source.ts";
 import { CleanedTransactions } from "./cleaned-transactions.ts";
-import { CleaningAbortedError, CleaningPace } from "./throttle.ts";
+import { CleaningAbortedError, CleanerThrottle } from "./throttle.ts";
 import {
   type CleanableSegment,
   type CleaningPlan,
@@ -26,7 +26,7 @@ import type { LogSegments } from "../log/segments.ts";
 import { OffsetMap } from "./offset-map.ts";
 import type { ProducerSnapshotEntry } from "../format/producer-snapshot.ts";
 import type { Segment } from "../segment/segment.ts";
-import { cleanGroup, mapKeys } from "./segment-cleaner.ts";
+import { cleanGroup, buildOffsetMap } from "./segment-cleaner.ts";
 import { removeCleaned, swapSegments } from "../segment/swap.ts";
 
 export interface LogCleanerDependencies {
@@ -79,7 +79,7 @@ export interface CleanableLogs {
 }
 
 /** Max number of segments whose indexes are loaded concurrently. */
-const OPENED_AT_ONCE = 16;
+const MAX_CONCURRENT_INDEX_LOADS = 16;
 
 /** A log that needs cleaning, with its segments at the time the plan was made. */
 interface DirtyLog {
@@ -98,13 +98,13 @@ export class LogCleaner {
   readonly #dependencies: LogCleanerDependencies;
   readonly #options: LogCleanerOptions;
   readonly #logs: CleanableLogs;
-  readonly #pace: CleaningPace;
+  readonly #throttle: CleanerThrottle;
   readonly #uncleanable = new WeakSet<Log>();
   /**
    * Logs whose cleaning failed for lack of disk space. They are skipped until no other log needs
    * cleaning.
    */
-  readonly #withoutRoom = new Set<Log>();
+  readonly #outOfSpace = new Set<Log>();
   #running: Promise<void> | null = null;
 
   constructor(
@@ -115,7 +115,7 @@ export class LogCleaner {
     this.#dependencies = dependencies;
     this.#logs = logs;
     this.#options = options;
-    this.#pace = new CleaningPace(dependencies.clock, options);
+    this.#throttle = new CleanerThrottle(dependencies.clock, options);
   }
 
   start(): void {
@@ -127,7 +127,7 @@ export class LogCleaner {
    * Idempotent.
    */
   async close(): Promise<void> {
-    this.#pace.stop();
+    this.#throttle.stop();
     await this.#running;
   }
 
@@ -138,49 +138,49 @@ export class LogCleaner {
   async cleanDirtiest(): Promise<boolean> {
     const found = await this.#findDirtiest();
     if (found === null) {
-      this.#withoutRoom.clear();
+      this.#outOfSpace.clear();
       return false;
     }
     try {
       await found.log.rewrites.run(() => this.#clean(found));
       return true;
     } catch (error) {
-      if (isDamage(error)) await noteDamage(found);
-      this.#refused(found.log, error);
+      if (isCorruptMessage(error)) await locateCorruption(found);
+      this.#handleError(found.log, error);
       // If this log ran out of disk space, try the other logs before backing off.
-      return this.#withoutRoom.has(found.log);
+      return this.#outOfSpace.has(found.log);
     }
   }
 
   async #run(): Promise<void> {
-    await this.#pace.wait(this.#options.initialDelayMs);
-    while (!this.#pace.isStopped) {
-      if (!(await this.cleanDirtiest())) await this.#pace.wait(this.#options.backoffMs);
+    await this.#throttle.wait(this.#options.initialDelayMs);
+    while (!this.#throttle.isStopped) {
+      if (!(await this.cleanDirtiest())) await this.#throttle.wait(this.#options.backoffMs);
     }
   }
 
   async #findDirtiest(): Promise<DirtyLog | null> {
     let dirtiest: DirtyLog | null = null;
     for (const log of this.#logs.logsOnline()) {
-      const isLeftAlone = this.#uncleanable.has(log) || this.#withoutRoom.has(log);
-      if (!log.config.cleanupPolicy.compacts || isLeftAlone) continue;
+      const isSkipped = this.#uncleanable.has(log) || this.#outOfSpace.has(log);
+      if (!log.config.cleanupPolicy.compacts || isSkipped) continue;
       // Skip a corrupt log until it has been repaired.
-      if (log.damage.length > 0) continue;
+      if (log.corruptRanges.length > 0) continue;
       try {
-        const found = await this.#look(log);
+        const found = await this.#planIfDue(log);
         if (found !== null && found.plan.dirtyRatio > (dirtiest?.plan.dirtyRatio ?? -1)) {
           dirtiest = found;
         }
       } catch (error) {
-        this.#refused(log, error);
+        this.#handleError(log, error);
       }
-      if (this.#pace.isStopped) return null;
+      if (this.#throttle.isStopped) return null;
     }
     return dirtiest;
   }
 
   /** Plans a round for the log. Returns null if the log does not need cleaning yet. */
-  async #look(log: Log): Promise<DirtyLog | null> {
+  async #planIfDue(log: Log): Promise<DirtyLog | null> {
     // Records past max.compaction.lag.ms must not wait for an append to roll the active segment.
     if (await this.#isOverdue(log, log.segments.active)) log.rollSegment();
     const { segments } = log;
@@ -228,14 +228,14 @@ export class LogCleaner {
     await log.flush();
     await this.#logs.checkpointFlushed(log);
     let rest: readonly Segment[] = segmentsOf(log, plan);
-    const checkWanted = (): void => this.#checkWanted(log, segments, rest);
-    checkWanted();
-    const dependencies = { ...this.#dependencies, pace: this.#pace, checkWanted };
+    const checkAborted = (): void => this.#checkAborted(log, segments, rest);
+    checkAborted();
+    const dependencies = { ...this.#dependencies, throttle: this.#throttle, checkAborted };
     const map = new OffsetMap({
       keyCount: firstUncleanableOffset - firstDirtyOffset,
       maxBytes: this.#options.dedupeBufferBytes,
     });
-    const mappedOffset = await mapKeys(dependencies, directory, {
+    const mappedOffset = await buildOffsetMap(dependencies, directory, {
       segments: plan.segments,
       startOffset: firstDirtyOffset,
       map,
@@ -252,7 +252,7 @@ export class LogCleaner {
         transactions,
         indexIntervalBytes: log.config.indexIntervalBytes,
       });
-      checkWanted();
+      checkAborted();
       if (cleaned.isUnchanged) {
         await removeCleaned(this.#dependencies.disk, directory, cleaned.baseOffset);
       } else {
@@ -263,8 +263,8 @@ export class LogCleaner {
       rest = rest.filter((segment) => !group.includes(segment));
     }
     // Exclude concurrent truncation: the checkpoint must never be above the log end offset.
-    await log.undisturbed(() => {
-      checkWanted();
+    await log.withSegmentsLocked(() => {
+      checkAborted();
       return this.#logs.checkpointCleaned(log, mappedOffset);
     });
     logger.info(
@@ -300,8 +300,8 @@ export class LogCleaner {
       return { ...summary, ...sizes, segment };
     };
     const groupable = [];
-    for (let start = 0; start < segments.length; start += OPENED_AT_ONCE) {
-      const some = segments.slice(start, start + OPENED_AT_ONCE);
+    for (let start = 0; start < segments.length; start += MAX_CONCURRENT_INDEX_LOADS) {
+      const some = segments.slice(start, start + MAX_CONCURRENT_INDEX_LOADS);
       groupable.push(...(await Promise.all(some.map(measure))));
     }
     const groups = groupSegments(groupable, log.config);
@@ -321,13 +321,13 @@ export class LogCleaner {
    * Throws CleaningAbortedError if the log has gone offline or its segments have changed. Called
    * after each I/O wait.
    */
-  #checkWanted(log: Log, segments: LogSegments, rest: readonly Segment[]): void {
+  #checkAborted(log: Log, segments: LogSegments, rest: readonly Segment[]): void {
     const isOnline = log.failure === null && [...this.#logs.logsOnline()].includes(log);
     // A different LogSegments object means that the log was truncated, even if it has grown back
     // since.
-    const isSame = log.segments === segments && log.damage.length === 0;
-    const there = new Set(segments.list);
-    if (isOnline && isSame && rest.every((segment) => there.has(segment))) return;
+    const isSame = log.segments === segments && log.corruptRanges.length === 0;
+    const currentSegments = new Set(segments.list);
+    if (isOnline && isSame && rest.every((segment) => currentSegments.has(segment))) return;
     throw new CleaningAbortedError("the log has changed");
   }
 
@@ -335,13 +335,13 @@ export class LogCleaner {
    * Handles a failed round. Interruptions and resource shortages are retried later, other disk
    * errors fail the log, and unreadable data makes the log uncleanable.
    */
-  #refused(log: Log, error: unknown): void {
+  #handleError(log: Log, error: unknown): void {
     const { logger } = this.#dependencies;
     const { directory } = log;
-    if (isOutrun(error)) {
+    if (isCleaningInterrupted(error)) {
       logger.info({ directory, reason: (error as Error).message }, "the compaction was given up");
-    } else if (error instanceof DiskError && isShortage(error)) {
-      this.#withoutRoom.add(log);
+    } else if (error instanceof DiskError && isResourceExhausted(error)) {
+      this.#outOfSpace.add(log);
       logger.warn({ directory, error }, "no room to compact the log: it is tried again");
     } else if (error instanceof DiskError) {
       log.fail(error);
@@ -350,7 +350,7 @@ export class LogCleaner {
       if (log.failure !== null || isClosed) return;
       // Known corruption may still be repaired from another replica, so do not give up on such a
       // log.
-      if (log.damage.length === 0) this.#uncleanable.add(log);
+      if (log.corruptRanges.length === 0) this.#uncleanable.add(log);
       logger.error(
         { directory, error },
         "the log cannot be compacted and grows: if no other replica has what is damaged, repair or remove " +
@@ -366,7 +366,7 @@ export class LogCleaner {
  * Whether an error only means that the log or one of its files was closed or removed during
  * cleaning, and not that the disk is faulty.
  */
-export function isOutrun(error: unknown): boolean {
+export function isCleaningInterrupted(error: unknown): boolean {
   return (
     error instanceof CleaningAbortedError ||
     error instanceof MailboxClosedError ||
@@ -391,7 +391,7 @@ async function cleanableSegments(log: Log): Promise<readonly CleanableSegment[]>
   }));
 }
 
-function isDamage(error: unknown): boolean {
+function isCorruptMessage(error: unknown): boolean {
   return error instanceof KafkaError && error.errorName === "CORRUPT_MESSAGE";
 }
 
@@ -399,7 +399,7 @@ function isDamage(error: unknown): boolean {
  * Rescans the planned segments to record their corrupt offset ranges. The cleaner knows only a file
  * position, but repair needs offsets. Read errors are ignored.
  */
-async function noteDamage({ log, plan }: DirtyLog): Promise<void> {
+async function locateCorruption({ log, plan }: DirtyLog): Promise<void> {
   const epochAt = (offset: number): number => log.leaderEpochAt(offset);
   for (const segment of segmentsOf(log, plan)) {
     // The segment may have been deleted in the meantime.
@@ -424,7 +424,7 @@ async function transactionsOf(
   endOffset: number,
 ): Promise<CleanedTransactions> {
   const transactions = new CleanedTransactions();
-  transactions.expect(await log.abortedTransactions(startOffset, endOffset));
+  transactions.addAborted(await log.abortedTransactions(startOffset, endOffset));
   return transactions;
 }
 

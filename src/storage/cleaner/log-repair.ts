@@ -1,9 +1,9 @@
 import type { Clock } from "../../base/clock.ts";
-import { type Disk, DiskError, isShortage } from "../../base/disk.ts";
+import { type Disk, DiskError, isResourceExhausted } from "../../base/disk.ts";
 import type { Log } from "../log/log.ts";
-import { isOutrun } from "./log-cleaner.ts";
+import { isCleaningInterrupted } from "./log-cleaner.ts";
 import type { Segment } from "../segment/segment.ts";
-import type { DamagedStretch } from "../segment/corruption.ts";
+import type { CorruptRange } from "../segment/corruption.ts";
 import {
   type FetchMissing,
   type Gap,
@@ -41,7 +41,7 @@ export function repairLog(
       }
       return repaired;
     } catch (error) {
-      if (error instanceof DiskError && isFinal(error)) log.fail(error);
+      if (error instanceof DiskError && isFatal(error)) log.fail(error);
       throw error;
     }
   });
@@ -51,8 +51,8 @@ export function repairLog(
  * Whether a disk error during repair must fail the log. Read errors are expected on corrupt data,
  * and files may be deleted concurrently.
  */
-function isFinal(error: DiskError): boolean {
-  return error.operation !== "read" && !isShortage(error) && !isOutrun(error);
+function isFatal(error: DiskError): boolean {
+  return error.operation !== "read" && !isResourceExhausted(error) && !isCleaningInterrupted(error);
 }
 
 /**
@@ -61,13 +61,13 @@ function isFinal(error: DiskError): boolean {
  */
 async function inactiveSegment(log: Log, baseOffset: number): Promise<Segment | null> {
   const segment = log.segments.list.find((each) => each.baseOffset === baseOffset);
-  if (segment === undefined || damageIn(log, segment).length === 0) return null;
+  if (segment === undefined || corruptRangesIn(log, segment).length === 0) return null;
   return (await log.retireSegment(segment)) ? segment : null;
 }
 
 /** Returns the segment's corrupt ranges, except those entirely below the log start offset. */
-function damageIn(log: Log, { damage }: Segment): readonly DamagedStretch[] {
-  return damage.all.filter(({ endOffset }) => endOffset > log.logStartOffset);
+function corruptRangesIn(log: Log, { corruptRanges }: Segment): readonly CorruptRange[] {
+  return corruptRanges.all.filter(({ endOffset }) => endOffset > log.logStartOffset);
 }
 
 class SegmentRepair {
@@ -82,9 +82,9 @@ class SegmentRepair {
   }
 
   async repair(segment: Segment): Promise<readonly MissingRange[]> {
-    const stretches = damageIn(this.#log, segment);
-    if (!this.#log.isCompacted) return await this.#replace(segment, stretches, "gapless");
-    const repaired = await this.#replace(segment, stretches, "same batch");
+    const corruptRanges = corruptRangesIn(this.#log, segment);
+    if (!this.#log.isCompacted) return await this.#replace(segment, corruptRanges, "gapless");
+    const repaired = await this.#replace(segment, corruptRanges, "same batch");
     return repaired.length > 0 ? repaired : await this.#replaceFrom(segment);
   }
 
@@ -96,7 +96,7 @@ class SegmentRepair {
    */
   async #replaceFrom({ baseOffset: firstOffset }: Segment): Promise<readonly MissingRange[]> {
     const log = this.#log;
-    await log.forgetCleaning(firstOffset);
+    await log.lowerCleanerCheckpoint(firstOffset);
     const { list } = log.segments;
     const repaired: MissingRange[] = [];
     for (const segment of list.toReversed()) {
@@ -113,7 +113,7 @@ class SegmentRepair {
 
   async #replace(
     segment: Segment,
-    stretches: readonly DamagedStretch[],
+    corruptRanges: readonly CorruptRange[],
     rule: RepairRule,
   ): Promise<readonly MissingRange[]> {
     const log = this.#log;
@@ -124,25 +124,25 @@ class SegmentRepair {
     const found = await repairSegment(this.#dependencies, segment, this.#fetch, {
       directory,
       rule,
-      gaps: stretches.map((stretch) => this.#gap(stretch)),
+      gaps: corruptRanges.map((corruptRange) => this.#gap(corruptRange)),
       endOffset: log.segments.endOffsetOf(segment, log.logEndOffset),
       epochAt: (offset) => log.leaderEpochAt(offset),
     });
     if (found === null) return [];
-    const isReplaced = await log.replaceDamaged(segment, found.left, () =>
+    const isReplaced = await log.replaceRepairedSegment(segment, found.remaining, () =>
       swapSegments(disk, directory, [segment.baseOffset]),
     );
     return isReplaced ? found.repaired.map(({ range }) => range) : [];
   }
 
-  #gap(stretch: DamagedStretch): Gap {
+  #gap(corruptRange: CorruptRange): Gap {
     const log = this.#log;
-    const { endOffset } = stretch;
+    const { endOffset } = corruptRange;
     // Anchor just after the corrupt range, or on the last offset if the range ends the log. That is
     // the earliest record that a lagging replica must have.
     const anchorOffset = Math.min(endOffset, log.logEndOffset - 1);
     const anchor = { offset: anchorOffset, leaderEpoch: log.leaderEpochAt(anchorOffset) };
-    const offset = Math.max(stretch.offset, log.logStartOffset);
-    return { ...stretch, range: { offset, endOffset, anchor } };
+    const offset = Math.max(corruptRange.offset, log.logStartOffset);
+    return { ...corruptRange, range: { offset, endOffset, anchor } };
   }
 }

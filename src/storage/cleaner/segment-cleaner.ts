@@ -13,12 +13,12 @@ import {
   MAGIC_V2,
 } from "../../protocol/records/batch.ts";
 import type { CleanedTransactions } from "./cleaned-transactions.ts";
-import { CleaningAbortedError, type CleaningPace } from "./throttle.ts";
-import { compactBatch, type CompactionRules, followTransactions, visitKeys } from "./compaction.ts";
+import { CleaningAbortedError, type CleanerThrottle } from "./throttle.ts";
+import { compactBatch, type CompactionRules, trackTransactions, visitKeys } from "./compaction.ts";
 import { offsetFileName } from "../format/file-names.ts";
 import type { OffsetMap } from "./offset-map.ts";
 import { SegmentIndexes } from "../segment/indexes.ts";
-import { cleanedPath, makeRoomAgain } from "../segment/swap.ts";
+import { cleanedPath, removeCleanedAfterShortage } from "../segment/swap.ts";
 import { encodeTxnIndex } from "../format/txn-index.ts";
 
 const CHUNK_BYTES = 1024 * 1024;
@@ -27,9 +27,9 @@ export interface SegmentCleanerDependencies {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly offload: Offload;
-  readonly pace: CleaningPace;
+  readonly throttle: CleanerThrottle;
   /** Throws CleaningAbortedError if the log has changed so that the round must stop. */
-  readonly checkWanted: () => void;
+  readonly checkAborted: () => void;
 }
 
 /**
@@ -37,7 +37,7 @@ export interface SegmentCleanerDependencies {
  * records. Stops when the map is full, and returns the offset up to which the map is complete.
  * Throws KafkaError CORRUPT_MESSAGE, CleaningAbortedError or DiskError.
  */
-export async function mapKeys(
+export async function buildOffsetMap(
   dependencies: SegmentCleanerDependencies,
   directory: string,
   options: {
@@ -53,7 +53,7 @@ export async function mapKeys(
     if (endOffset <= startOffset) continue;
     const reached = { isFull: false };
     await visitBatches(dependencies, directory, baseOffset, async (bytes, at) => {
-      const isAborted = await followTransactions(bytes, at, transactions, dependencies.offload);
+      const isAborted = await trackTransactions(bytes, at, transactions, dependencies.offload);
       if (batchLastOffset(bytes, at) < startOffset) return "go on";
       if (!isAborted && !isControl(bytes, at)) {
         const end = await visitKeys(bytes, at, dependencies.offload, (key, offset) => {
@@ -119,16 +119,21 @@ export async function cleanGroup(
         directory,
         sourceBase,
         async (bytes, at, isLast) => {
-          const keepsPlace = isLast && isLastSegment;
-          const left = await compactBatch(bytes, at, { rules, transactions, offload, keepsPlace });
-          if (left === null) isUnchanged = false;
+          const retainsEmptyBatch = isLast && isLastSegment;
+          const remaining = await compactBatch(bytes, at, {
+            rules,
+            transactions,
+            offload,
+            retainsEmptyBatch,
+          });
+          if (remaining === null) isUnchanged = false;
           else {
             // An unchanged batch is a slice of the input. Compare the byte offset too, because
             // small buffers can share one pooled ArrayBuffer.
             const isSame =
-              left.buffer === bytes.buffer && left.byteOffset === bytes.byteOffset + at;
-            if (!isSame || left.length !== batchSizeBytes(bytes, at)) isUnchanged = false;
-            target.add(left);
+              remaining.buffer === bytes.buffer && remaining.byteOffset === bytes.byteOffset + at;
+            if (!isSame || remaining.length !== batchSizeBytes(bytes, at)) isUnchanged = false;
+            target.add(remaining);
           }
           return "go on";
         },
@@ -138,7 +143,7 @@ export async function cleanGroup(
     await target.finish(directory, encodeTxnIndex(transactions.takeKept()));
     return { baseOffset, sizeBytes: target.sizeBytes, oldSizeBytes, isUnchanged };
   } catch (error) {
-    await makeRoomAgain(disk, directory, baseOffset, error);
+    await removeCleanedAfterShortage(disk, directory, baseOffset, error);
     throw error;
   } finally {
     await file.close();
@@ -174,7 +179,7 @@ class CleanedFile {
   }
 
   add(batch: Buffer): void {
-    this.#indexes.note(batch, 0, this.#sizeBytes, this.#indexIntervalBytes);
+    this.#indexes.addBatch(batch, 0, this.#sizeBytes, this.#indexIntervalBytes);
     this.#pending.push(batch);
     this.#sizeBytes += batch.length;
   }
@@ -186,7 +191,7 @@ class CleanedFile {
     const position = this.#writtenBytes;
     this.#writtenBytes = this.#sizeBytes;
     await this.#file.writev(pending, position);
-    await this.#dependencies.pace.spend(this.#writtenBytes - position);
+    await this.#dependencies.throttle.spend(this.#writtenBytes - position);
   }
 
   async finish(directory: string, txnIndex: Buffer): Promise<void> {
@@ -210,7 +215,7 @@ export async function finishSegment(
   }: { readonly file: DiskFile; readonly indexes: SegmentIndexes; readonly txnIndex: Buffer },
 ): Promise<void> {
   await logFile.datasync();
-  indexes.noteEnd();
+  indexes.appendMaxTimestamp();
   const pathOf = (suffix: ".index" | ".timeindex" | ".txnindex"): string =>
     cleanedPath(directory, baseOffset, suffix);
   const paths = { offsets: pathOf(".index"), times: pathOf(".timeindex") };
@@ -240,7 +245,7 @@ async function visitBatches(
   visit: AsyncBatchVisitor,
   afterChunk: () => Promise<void> = () => Promise.resolve(),
 ): Promise<number> {
-  const { disk, pace } = dependencies;
+  const { disk, throttle } = dependencies;
   const path = `${directory}/${offsetFileName(baseOffset, ".log")}`;
   const file = await openSource(disk, path);
   try {
@@ -248,15 +253,15 @@ async function visitBatches(
     let position = 0;
     let chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, endPosition));
     while (position < endPosition) {
-      dependencies.checkWanted();
+      dependencies.checkAborted();
       const wantedBytes = Math.min(chunk.length, endPosition - position);
       const readBytes = await readSource(file, chunk.subarray(0, wantedBytes), position);
-      await pace.spend(readBytes);
+      await throttle.spend(readBytes);
       const bytes = chunk.subarray(0, readBytes);
       let at = 0;
       for (; isBatchWhole(bytes, at); at += batchSizeBytes(bytes, at)) {
-        await pace.breathe();
-        if (!isBatchCrcValid(bytes, at)) throw damaged(path, position + at);
+        await throttle.maybeYield();
+        if (!isBatchCrcValid(bytes, at)) throw corruptBatchError(path, position + at);
         const isLast = position + at + batchSizeBytes(bytes, at) === endPosition;
         if ((await visit(bytes, at, isLast)) === "stop") return endPosition;
       }
@@ -305,10 +310,10 @@ function isBatchWhole(bytes: Buffer, at: number): boolean {
 function largerChunk(bytes: Buffer, endPosition: number, position: number, path: string): number {
   const sizeBytes = bytes.length < BATCH_OVERHEAD ? 0 : batchSizeBytes(bytes);
   const isPossible = sizeBytes > bytes.length && sizeBytes <= endPosition - position;
-  if (!isPossible || batchMagic(bytes) !== MAGIC_V2) throw damaged(path, position);
+  if (!isPossible || batchMagic(bytes) !== MAGIC_V2) throw corruptBatchError(path, position);
   return sizeBytes;
 }
 
-function damaged(path: string, position: number): KafkaError {
+function corruptBatchError(path: string, position: number): KafkaError {
   return new KafkaError("CORRUPT_MESSAGE", `${path}: no good batch begins at position ${position}`);
 }

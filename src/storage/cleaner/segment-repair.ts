@@ -9,9 +9,9 @@ import {
 import { readUnlessMissing } from "../format/log-files.ts";
 import { finishSegment } from "./segment-cleaner.ts";
 import type { Segment } from "../segment/segment.ts";
-import type { DamagedStretch } from "../segment/corruption.ts";
+import type { CorruptRange } from "../segment/corruption.ts";
 import { scanIndexes } from "../segment/indexes.ts";
-import { cleanedPath, makeRoomAgain, removeCleaned } from "../segment/swap.ts";
+import { cleanedPath, removeCleanedAfterShortage, removeCleaned } from "../segment/swap.ts";
 
 /** A range of offsets whose batches must be fetched from another replica. */
 export interface MissingRange {
@@ -40,7 +40,7 @@ export interface FetchedBatches {
 export type FetchMissing = (range: MissingRange, offset: number) => Promise<FetchedBatches | null>;
 
 /** A part of a segment file that is to be replaced with batches from another replica. */
-export interface Gap extends DamagedStretch {
+export interface Gap extends CorruptRange {
   readonly range: MissingRange;
 }
 
@@ -75,7 +75,7 @@ export interface SegmentRepairOptions {
 export interface RepairedSegment {
   readonly repaired: readonly Gap[];
   /** The ranges that are still corrupt in the new file. */
-  readonly left: readonly DamagedStretch[];
+  readonly remaining: readonly CorruptRange[];
 }
 
 const CHUNK_BYTES = 1024 * 1024;
@@ -97,7 +97,7 @@ export async function repairSegment(
   const gaps: FilledGap[] = [];
   for (const gap of options.gaps) {
     const first = await fetch(gap.range, gap.range.offset);
-    const filled = first === null ? null : await judge(segment, gap, first, rule);
+    const filled = first === null ? null : await validateFetched(segment, gap, first, rule);
     if (filled !== null) gaps.push(filled);
   }
   if (gaps.length === 0) return null;
@@ -107,14 +107,14 @@ export async function repairSegment(
   });
   try {
     const target = new RepairedFile(file, segment, fetch);
-    const left = (await target.fill(gaps, rule))
+    const remaining = (await target.fill(gaps, rule))
       ? await finish(dependencies, segment, target, options)
       : null;
-    if (left !== null && !gaps.some((gap) => isDamagedIn(left, gap))) {
-      return { repaired: gaps, left };
+    if (remaining !== null && !gaps.some((gap) => isStillCorrupt(remaining, gap))) {
+      return { repaired: gaps, remaining };
     }
   } catch (error) {
-    await makeRoomAgain(disk, directory, segment.baseOffset, error);
+    await removeCleanedAfterShortage(disk, directory, segment.baseOffset, error);
     throw error;
   } finally {
     await file.close();
@@ -127,7 +127,7 @@ export async function repairSegment(
  * Checks the first fetched batches against the repair rule. Returns null if they must not replace
  * the gap.
  */
-async function judge(
+async function validateFetched(
   segment: Segment,
   gap: Gap,
   first: FetchedBatches,
@@ -156,7 +156,7 @@ async function finish(
   segment: Segment,
   { file, sizeBytes }: RepairedFile,
   { directory, endOffset, epochAt }: SegmentRepairOptions,
-): Promise<readonly DamagedStretch[]> {
+): Promise<readonly CorruptRange[]> {
   const { baseOffset, indexIntervalBytes: intervalBytes } = segment;
   const { indexes, scan } = await scanIndexes(
     { file, clock },
@@ -173,11 +173,11 @@ async function finish(
   // Copy the old transaction index as is. `loadTxnIndex` rebuilds its entries on the next read.
   const txnIndex = (await readUnlessMissing(disk, segment.path(".txnindex"))) ?? Buffer.alloc(0);
   await finishSegment(disk, directory, baseOffset, { file, indexes, txnIndex });
-  return scan.stretches;
+  return scan.corruptRanges;
 }
 
-function isDamagedIn(stretches: readonly DamagedStretch[], { range }: Gap): boolean {
-  return stretches.some(
+function isStillCorrupt(corruptRanges: readonly CorruptRange[], { range }: Gap): boolean {
+  return corruptRanges.some(
     ({ offset, endOffset }) => offset < range.endOffset && range.offset < endOffset,
   );
 }

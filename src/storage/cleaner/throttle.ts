@@ -10,7 +10,7 @@ export class CleaningAbortedError extends Error {
 }
 
 /** Limits the cleaner's disk bandwidth and makes it yield to the event loop regularly. */
-export class CleaningPace {
+export class CleanerThrottle {
   readonly #clock: Clock;
   readonly #options: { readonly maxBytesPerSecond: number };
   #slice: TimeSlice;
@@ -42,7 +42,7 @@ export class CleaningPace {
    * Yields to the event loop if the time slice is used up. Call it often. Throws
    * CleaningAbortedError after `stop`.
    */
-  async breathe(): Promise<void> {
+  async maybeYield(): Promise<void> {
     if (this.#isStopped) throw new CleaningAbortedError("the cleaner stops");
     if (this.#slice.isOver) await this.#slice.next();
   }

@@ -9,14 +9,14 @@ const LOCK_NAME = ".lock";
  */
 const CONTENDER = /^\.lock-[0-9a-f]{16}$/;
 /** Matches the temporary name of a contender's socket, used until it is listening. */
-const UNBORN = /^\.lock-[0-9a-f]{16}\.new$/;
+const TEMPORARY_SOCKET = /^\.lock-[0-9a-f]{16}\.new$/;
 /** Size of `sun_path` without the terminating NUL. libuv silently truncates longer paths. */
 const MAX_SOCKET_PATH_BYTES = 107;
 /**
  * How long to wait for another contender that neither wins, yields nor exits, for example because
  * it is suspended.
  */
-const CONTENDER_PATIENCE_MS = 5_000;
+const CONTENDER_TIMEOUT_MS = 5_000;
 
 /** The file system calls that the lock protocol uses. Each one is atomic. */
 export interface LockFiles {
@@ -51,37 +51,37 @@ export async function takeDirectoryLock(
   options: { readonly directory: string; readonly procDirectory: string | null },
 ): Promise<DiskLock> {
   const { files, random } = dependencies;
-  const place = socketPlace(files, options);
+  const sockets = openSocketDirectory(files, options);
   const ownName = `${LOCK_NAME}-${random.bytes(8).toString("hex")}`;
   try {
-    const own = await ContenderSocket.open(place, files, ownName);
+    const own = await ContenderSocket.open(sockets, files, ownName);
     try {
-      await passContenders(place, files, ownName);
-      const owner = await probe(place, LOCK_NAME);
-      if (owner === "alive") throw busy(place.directory);
+      await waitForContenders(sockets, files, ownName);
+      const owner = await probe(sockets, LOCK_NAME);
+      if (owner === "alive") throw busy(sockets.directory);
       own.becomeOwner();
-      removeDead(files, place.directory, ownName);
+      removeDead(files, sockets.directory, ownName);
       return own;
     } catch (error) {
       await own.release();
       throw error;
     }
   } finally {
-    place.close();
+    sockets.close();
   }
 }
 
-interface Place {
+interface SocketDirectory {
   readonly directory: string;
   /** Returns a path to `name` in the directory that is short enough for a Unix socket. */
   socketPath(name: string): string;
   close(): void;
 }
 
-function socketPlace(
+function openSocketDirectory(
   files: LockFiles,
   options: { readonly directory: string; readonly procDirectory: string | null },
-): Place {
+): SocketDirectory {
   const { directory, procDirectory } = options;
   const longestName = `${LOCK_NAME}-0123456789abcdef.new`;
   if (Buffer.byteLength(`${directory}/${longestName}`) <= MAX_SOCKET_PATH_BYTES) {
@@ -128,7 +128,11 @@ class ContenderSocket implements DiskLock {
     this.#name = name;
   }
 
-  static async open(place: Place, files: LockFiles, name: string): Promise<ContenderSocket> {
+  static async open(
+    sockets: SocketDirectory,
+    files: LockFiles,
+    name: string,
+  ): Promise<ContenderSocket> {
     const connections = new Set<net.Socket>();
     const server = net.createServer((connection) => {
       connections.add(connection);
@@ -138,15 +142,15 @@ class ContenderSocket implements DiskLock {
     });
     // The file appears at bind(), before listen(). A probe in between would take this contender for
     // dead.
-    const unborn = `${name}.new`;
-    await listening(server, place.socketPath(unborn), place.directory);
-    const own = new ContenderSocket(server, connections, files, place.directory, unborn);
+    const temporaryName = `${name}.new`;
+    await listen(server, sockets.socketPath(temporaryName), sockets.directory);
+    const own = new ContenderSocket(server, connections, files, sockets.directory, temporaryName);
     try {
       own.#moveTo(name);
     } catch (error) {
       await own.release();
       // A process that won the lock has removed our socket while it still had its temporary name.
-      throw isNotFound(error) ? busy(place.directory) : error;
+      throw isNotFound(error) ? busy(sockets.directory) : error;
     }
     return own;
   }
@@ -180,7 +184,7 @@ class ContenderSocket implements DiskLock {
   }
 }
 
-function listening(server: net.Server, path: string, directory: string): Promise<void> {
+function listen(server: net.Server, path: string, directory: string): Promise<void> {
   return new Promise((resolve, reject) => {
     // Once listening, a failed accept (EMFILE) is harmless: the kernel has already completed the
     // connect.
@@ -191,16 +195,20 @@ function listening(server: net.Server, path: string, directory: string): Promise
   });
 }
 
-async function passContenders(place: Place, files: LockFiles, ownName: string): Promise<void> {
+async function waitForContenders(
+  sockets: SocketDirectory,
+  files: LockFiles,
+  ownName: string,
+): Promise<void> {
   const others = files
-    .list(place.directory)
+    .list(sockets.directory)
     .filter((name) => CONTENDER.test(name) && name !== ownName)
     .sort();
   for (const name of others) {
     const isSmaller = name < ownName;
-    const state = isSmaller ? await probe(place, name) : await outlive(place, name);
-    if (state === "alive") throw busy(place.directory);
-    if (state === "dead") files.unlink(`${place.directory}/${name}`);
+    const state = isSmaller ? await probe(sockets, name) : await waitUntilGone(sockets, name);
+    if (state === "alive") throw busy(sockets.directory);
+    if (state === "dead") files.unlink(`${sockets.directory}/${name}`);
   }
 }
 
@@ -210,9 +218,9 @@ type Liveness = "alive" | "dead" | "absent";
  * Checks whether a process is listening on the socket. An unexpected error counts as alive, to be
  * safe.
  */
-function probe(place: Place, name: string): Promise<Liveness> {
+function probe(sockets: SocketDirectory, name: string): Promise<Liveness> {
   return new Promise((resolve) => {
-    const socket = net.connect({ path: place.socketPath(name) });
+    const socket = net.connect({ path: sockets.socketPath(name) });
     socket.once("connect", () => {
       resolve("alive");
       socket.destroy();
@@ -225,9 +233,9 @@ function probe(place: Place, name: string): Promise<Liveness> {
  * Waits for the socket's listener to go away. Returns "alive" if it is still there after the
  * timeout.
  */
-function outlive(place: Place, name: string): Promise<Liveness> {
+function waitUntilGone(sockets: SocketDirectory, name: string): Promise<Liveness> {
   return new Promise((resolve) => {
-    const socket = net.connect({ path: place.socketPath(name) });
+    const socket = net.connect({ path: sockets.socketPath(name) });
     let isConnected = false;
     socket.once("connect", () => {
       isConnected = true;
@@ -237,7 +245,7 @@ function outlive(place: Place, name: string): Promise<Liveness> {
       if (!isConnected && error.code !== "ECONNRESET") resolve(livenessAfter(error));
     });
     socket.once("close", () => resolve("absent"));
-    socket.setTimeout(CONTENDER_PATIENCE_MS, () => {
+    socket.setTimeout(CONTENDER_TIMEOUT_MS, () => {
       resolve("alive");
       socket.destroy();
     });
@@ -253,7 +261,8 @@ function livenessAfter(error: NodeJS.ErrnoException): Liveness {
 /** Removes the temporary sockets of contenders that were killed before they became visible. */
 function removeDead(files: LockFiles, directory: string, ownName: string): void {
   for (const name of files.list(directory)) {
-    if (UNBORN.test(name) && !name.startsWith(ownName)) files.unlink(`${directory}/${name}`);
+    if (TEMPORARY_SOCKET.test(name) && !name.startsWith(ownName))
+      files.unlink(`${directory}/${name}`);
   }
 }
 

@@ -7,7 +7,7 @@ const MAX_SYNCS = 4;
 export type Callback<T> = (error: NodeJS.ErrnoException | null, result: T) => void;
 
 /** A FIFO queue that limits how many disk calls are in flight. */
-class Lane {
+class IoQueue {
   readonly #limit: number;
   readonly #waiting: (() => void)[] = [];
   #inFlight = 0;
@@ -33,9 +33,9 @@ class Lane {
 }
 
 /** The I/O queues of one log directory: one for fsyncs, and one for all other operations. */
-export class Lanes {
-  readonly operations = new Lane(MAX_OPERATIONS);
-  readonly syncs = new Lane(MAX_SYNCS);
+export class DirectoryQueues {
+  readonly operations = new IoQueue(MAX_OPERATIONS);
+  readonly syncs = new IoQueue(MAX_SYNCS);
   /**
    * Until this time, writes use the thread pool, because a recent synchronous write blocked the
    * event loop.
@@ -47,15 +47,15 @@ export class Lanes {
     path: string,
     start: (done: (error: NodeJS.ErrnoException | null) => void) => void,
   ): Promise<void> {
-    await perform<undefined>(this.syncs, operation, path, (done) =>
+    await runQueued<undefined>(this.syncs, operation, path, (done) =>
       start((error) => done(error, undefined)),
     );
   }
 }
 
 /** Runs one system call through the queue, retrying on EINTR. Rejects with DiskError. */
-export function perform<T>(
-  lane: Lane,
+export function runQueued<T>(
+  queue: IoQueue,
   operation: string,
   path: string,
   start: (done: Callback<T>) => void,
@@ -68,17 +68,17 @@ export function perform<T>(
             attempt();
             return;
           }
-          lane.leave();
-          if (error) reject(translated(error, operation, path));
+          queue.leave();
+          if (error) reject(toDiskError(error, operation, path));
           else settle(result);
         });
       } catch (error) {
         // Node throws synchronously for invalid arguments, such as a NUL byte in a path.
-        lane.leave();
-        reject(translated(error, operation, path));
+        queue.leave();
+        reject(toDiskError(error, operation, path));
       }
     };
-    lane.enter(attempt);
+    queue.enter(attempt);
   });
 }
 
@@ -90,6 +90,6 @@ export function codeOf(error: unknown): string {
   return "EIO";
 }
 
-export function translated(error: unknown, operation: string, path: string): DiskError {
+export function toDiskError(error: unknown, operation: string, path: string): DiskError {
   return new DiskError(codeOf(error), path, operation, { cause: error });
 }

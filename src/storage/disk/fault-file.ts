@@ -30,7 +30,7 @@ const RULE_KEYS: readonly string[] = [
  * Typed access to one JSON object in the rules file. `where` identifies the object in error
  * messages.
  */
-class Item {
+class JsonObject {
   readonly where: string;
   readonly #values: ReadonlyMap<string, unknown>;
 
@@ -54,34 +54,34 @@ class Item {
     return this.#values.has(key);
   }
 
-  text(key: string, otherwise: string): string {
-    return this.#value(key, otherwise, isText, "a text");
+  text(key: string, defaultValue: string): string {
+    return this.#value(key, defaultValue, isText, "a text");
   }
 
-  count(key: string, otherwise: number | null, max = Number.MAX_SAFE_INTEGER): number {
+  count(key: string, defaultValue: number | null, max = Number.MAX_SAFE_INTEGER): number {
     const isCount = (value: unknown): value is number =>
       Number.isSafeInteger(value) && Number(value) >= 0 && Number(value) <= max;
     const range = max === Number.MAX_SAFE_INTEGER ? "from 0 on" : `from 0 to ${max}`;
-    return this.#value(key, otherwise, isCount, `a whole number ${range}`);
+    return this.#value(key, defaultValue, isCount, `a whole number ${range}`);
   }
 
   flag(key: string): boolean {
     return this.#value(key, false, (value) => typeof value === "boolean", "true or false");
   }
 
-  refuse(key: string, allowed: string): never {
+  reject(key: string, allowed: string): never {
     const value = JSON.stringify(this.get(key)) as string | undefined;
     throw new FaultRuleError(`${this.where}: ${key} is ${value ?? "missing"}, must be ${allowed}`);
   }
 
   #value<T>(
     key: string,
-    otherwise: T | null,
+    defaultValue: T | null,
     isValid: (value: unknown) => value is T,
     allowed: string,
   ): T {
-    const value = this.has(key) ? this.get(key) : otherwise;
-    return isValid(value) ? value : this.refuse(key, allowed);
+    const value = this.has(key) ? this.get(key) : defaultValue;
+    return isValid(value) ? value : this.reject(key, allowed);
   }
 }
 
@@ -108,7 +108,7 @@ export function parseFaultRules(text: string): readonly FaultRule[] {
 }
 
 function parseRule(value: unknown, where: string): FaultRule {
-  const item = new Item(where, value, RULE_KEYS);
+  const item = new JsonObject(where, value, RULE_KEYS);
   const fault = parseFault(item.get("fault"), `${where}: fault`);
   const isSticky = item.flag("sticky");
   if (isSticky && item.has("times")) {
@@ -116,7 +116,7 @@ function parseRule(value: unknown, where: string): FaultRule {
   }
   const rule = faultRule({
     fault,
-    at: parsePlace(item),
+    at: parseLayer(item),
     operations: parseOperations(item),
     path: item.text("path", "**"),
     callSite: item.has("callSite") ? item.text("callSite", "") : null,
@@ -126,17 +126,17 @@ function parseRule(value: unknown, where: string): FaultRule {
   return item.has("name") ? { ...rule, name: item.text("name", "") } : rule;
 }
 
-function parsePlace(item: Item): FaultRule["at"] {
+function parseLayer(item: JsonObject): FaultRule["at"] {
   const at = item.text("at", "call");
-  return at === "call" || at === "platter" ? at : item.refuse("at", '"call" or "platter"');
+  return at === "call" || at === "platter" ? at : item.reject("at", '"call" or "platter"');
 }
 
-function parseOperations(item: Item): readonly FaultOperation[] {
+function parseOperations(item: JsonObject): readonly FaultOperation[] {
   const value = item.has("operation") ? item.get("operation") : [];
   const names: readonly unknown[] = Array.isArray(value) ? value : [value];
   return names.map((name) => {
     const operation = FAULT_OPERATIONS.find((known) => known === name);
-    return operation ?? item.refuse("operation", `one or a list of ${FAULT_OPERATIONS.join(", ")}`);
+    return operation ?? item.reject("operation", `one or a list of ${FAULT_OPERATIONS.join(", ")}`);
   });
 }
 
@@ -146,26 +146,26 @@ function parseFault(value: unknown, where: string): Fault {
   const { kind } = new Object(value) as { kind?: unknown };
   switch (kind) {
     case "error":
-      return { kind, code: parseCode(new Item(where, value, ["kind", "code"]), "EIO") };
+      return { kind, code: parseCode(new JsonObject(where, value, ["kind", "code"]), "EIO") };
     case "delay":
-      return { kind, ms: new Item(where, value, ["kind", "ms"]).count("ms", null) };
+      return { kind, ms: new JsonObject(where, value, ["kind", "ms"]).count("ms", null) };
     case "shortWrite": {
-      const item = new Item(where, value, ["kind", "bytes", "code"]);
+      const item = new JsonObject(where, value, ["kind", "bytes", "code"]);
       return { kind, bytes: item.count("bytes", 0), code: parseCode(item, "ENOSPC") };
     }
     case "flipBit": {
-      const item = new Item(where, value, ["kind", "position", "bit"]);
+      const item = new JsonObject(where, value, ["kind", "position", "bit"]);
       const position = item.has("position") ? item.count("position", null) : null;
       return { kind, position, bit: item.count("bit", 0, 7) };
     }
     default:
-      return new Item(where, value, ["kind"]).refuse("kind", FAULT_KINDS);
+      return new JsonObject(where, value, ["kind"]).reject("kind", FAULT_KINDS);
   }
 }
 
-function parseCode(item: Item, otherwise: string): string {
-  const code = item.text("code", otherwise);
-  return /^E[A-Z0-9]+$/.test(code) ? code : item.refuse("code", "a name such as EIO or ENOSPC");
+function parseCode(item: JsonObject, defaultValue: string): string {
+  const code = item.text("code", defaultValue);
+  return /^E[A-Z0-9]+$/.test(code) ? code : item.reject("code", "a name such as EIO or ENOSPC");
 }
 
 function isText(value: unknown): value is string {

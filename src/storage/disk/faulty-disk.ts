@@ -161,9 +161,9 @@ export class FaultyDisk implements Disk {
       // Work on a copy, so that a bit flip does not modify the caller's buffers.
       const bytes = Buffer.concat(buffers);
       for (const fault of faults) if (fault.kind === "flipBit") flip(bytes, position, fault);
-      const cut = faults.find((fault) => fault.kind === "shortWrite");
-      await inner.writev([bytes.subarray(0, cut?.bytes ?? length)], position);
-      if (cut !== undefined) throw new DiskError(cut.code, inner.path, "writev");
+      const shortWrite = faults.find((fault) => fault.kind === "shortWrite");
+      await inner.writev([bytes.subarray(0, shortWrite?.bytes ?? length)], position);
+      if (shortWrite !== undefined) throw new DiskError(shortWrite.code, inner.path, "writev");
     });
   }
 
@@ -184,18 +184,18 @@ export class FaultyDisk implements Disk {
     path: string,
     call: () => Promise<T>,
   ): Promise<T> {
-    const refusal = faults.find((fault) => fault.kind === "error");
+    const errorFault = faults.find((fault) => fault.kind === "error");
     let delayMs = 0;
     for (const fault of faults) if (fault.kind === "delay") delayMs += fault.ms;
     // Start a delayed fsync now, so that it does not cover writes made during the delay.
     const isSync = operation === "datasync" || operation === "syncDir";
-    const early = isSync && refusal === undefined ? settled(call()) : null;
+    const early = isSync && errorFault === undefined ? settled(call()) : null;
     if (delayMs > 0) {
       this.#delayedCount += 1;
       await new Promise<void>((resume) => this.#clock.after(delayMs, resume));
       this.#delayedCount -= 1;
     }
-    if (refusal !== undefined) throw new DiskError(refusal.code, path, operation);
+    if (errorFault !== undefined) throw new DiskError(errorFault.code, path, operation);
     return await (early === null ? call() : early());
   }
 
@@ -205,10 +205,10 @@ export class FaultyDisk implements Disk {
   #isFull(path: string): boolean {
     return this.#rules.some(({ rule, matchesPath, matchedCount }) => {
       const { fault } = rule;
-      const isNoRoom =
+      const isOutOfSpace =
         (fault.kind === "error" || fault.kind === "shortWrite") && fault.code === "ENOSPC";
       const isActive = rule.times === Infinity && matchedCount >= rule.after;
-      return isNoRoom && isActive && matchesPath(path);
+      return isOutOfSpace && isActive && matchesPath(path);
     });
   }
 

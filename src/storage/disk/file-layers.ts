@@ -45,7 +45,7 @@ export class DirtyExtents {
     const isAppend = last === undefined || endOf(last) <= position;
     if (!isAppend) this.#clear(position, position + source.length);
     const before = isAppend ? last : undefined;
-    if (before !== undefined && endOf(before) === position && hasRoom(before, source.length)) {
+    if (before !== undefined && endOf(before) === position && hasCapacity(before, source.length)) {
       before.buffer.set(source, before.usedBytes);
       before.usedBytes += source.length;
     } else {
@@ -60,7 +60,7 @@ export class DirtyExtents {
   }
 
   /** Drops all dirty bytes at or beyond `length`. */
-  cut(length: number): void {
+  truncate(length: number): void {
     this.#clear(length, Infinity);
   }
 
@@ -121,7 +121,7 @@ function endOf(slab: Slab): number {
   return slab.position + slab.usedBytes;
 }
 
-function hasRoom(slab: Slab, bytes: number): boolean {
+function hasCapacity(slab: Slab, bytes: number): boolean {
   return slab.buffer.length - slab.usedBytes >= bytes;
 }
 
@@ -194,7 +194,7 @@ export class FileLayers {
   truncate(length: number): void {
     const layer = this.#openLayer();
     layer.cutTo = Math.min(layer.cutTo, length);
-    layer.dirty.cut(length);
+    layer.dirty.truncate(length);
     layer.length = length;
   }
 

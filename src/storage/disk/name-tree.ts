@@ -4,7 +4,7 @@ import { assert, must } from "../../base/assert.ts";
  * The location of a node on the inner disk: its parent directory and name. `directory` is null for
  * the root itself.
  */
-export interface Place {
+export interface Location {
   readonly directory: TreeNode | null;
   readonly name: string;
 }
@@ -19,7 +19,7 @@ export interface TreeNode<T = unknown> {
    */
   kind: "unknown" | "file" | "directory";
   /** The node's location on the inner disk, or null if it does not exist there. */
-  place: Place | null;
+  location: Location | null;
   /**
    * The directory's entries as the process sees them, or null until they are loaded from the inner
    * disk.
@@ -89,7 +89,7 @@ export class NameTree<T> {
     this.rootPath = rootPath;
     this.root = {
       kind: "directory",
-      place: { directory: null, name: "" },
+      location: { directory: null, name: "" },
       entries: null,
       isLinked: true,
       payload: null,
@@ -104,7 +104,7 @@ export class NameTree<T> {
   link(kind: "file" | "directory", to: Slot<T>, atMs: number): TreeNode<T> {
     const node: TreeNode<T> = {
       kind,
-      place: null,
+      location: null,
       entries: kind === "directory" ? new Map() : null,
       isLinked: true,
       payload: null,
@@ -163,7 +163,7 @@ export class NameTree<T> {
     switch (change.kind) {
       case "link": {
         const to = this.#slotPath(change.to);
-        if (change.node.place !== null) {
+        if (change.node.location !== null) {
           return { kind: "rename", from: this.pathOf(change.node), to };
         }
         return change.node.kind === "directory"
@@ -186,29 +186,29 @@ export class NameTree<T> {
     const index = this.#journal.indexOf(change);
     assert(index >= 0, "a change is settled once");
     this.#journal.splice(index, 1);
-    if (change.kind === "move" && change.replaced !== null) change.replaced.place = null;
-    change.node.place = change.kind === "unlink" ? null : change.to;
+    if (change.kind === "move" && change.replaced !== null) change.replaced.location = null;
+    change.node.location = change.kind === "unlink" ? null : change.to;
   }
 
   /**
    * Allocates a temporary location for a node that must be written before its directory entry is
    * durable.
    */
-  unlinkedPlace(): Place {
+  temporaryLocation(): Location {
     this.#unlinkedCount += 1;
     return { directory: this.root, name: `${UNLINKED_PREFIX}${this.#unlinkedCount}` };
   }
 
   /** Returns the node's path on the inner disk, or null if it does not exist there. */
   findPath(node: TreeNode): string | null {
-    if (node.place === null) return null;
-    return this.placePath(node.place);
+    if (node.location === null) return null;
+    return this.locationPath(node.location);
   }
 
-  placePath(place: Place): string | null {
-    if (place.directory === null) return this.rootPath;
-    const parentPath = this.findPath(place.directory);
-    return parentPath === null ? null : `${parentPath}/${place.name}`;
+  locationPath(location: Location): string | null {
+    if (location.directory === null) return this.rootPath;
+    const parentPath = this.findPath(location.directory);
+    return parentPath === null ? null : `${parentPath}/${location.name}`;
   }
 
   pathOf(node: TreeNode): string {

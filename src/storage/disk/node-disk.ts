@@ -11,9 +11,9 @@ import {
   type OpenOptions,
 } from "../../base/disk.ts";
 import { type Random, SystemRandom } from "../../base/random.ts";
-import { withoutFirst } from "../../base/vectors.ts";
+import { skipBytes } from "../../base/vectors.ts";
 import { type LockFiles, takeDirectoryLock } from "./directory-lock.ts";
-import { type Callback, codeOf, Lanes, perform, translated } from "./disk-lanes.ts";
+import { type Callback, codeOf, DirectoryQueues, runQueued, toDiskError } from "./disk-lanes.ts";
 import { SyncDescriptors } from "./sync-descriptors.ts";
 
 /** Max number of buffers that the kernel accepts in one writev (IOV_MAX). */
@@ -45,8 +45,8 @@ export interface NodeDiskDependencies {
 export class NodeDisk implements Disk {
   readonly #clock: Clock;
   readonly #random: Random;
-  readonly #lanes = new Map<string, Lanes>();
-  readonly #commonLanes = new Lanes();
+  readonly #queues = new Map<string, DirectoryQueues>();
+  readonly #defaultQueues = new DirectoryQueues();
   /** Real paths of the directories that this process has locked. */
   readonly #locked = new Set<string>();
 
@@ -62,11 +62,11 @@ export class NodeDisk implements Disk {
     const { O_RDWR, O_CREAT, O_TRUNC } = fs.constants;
     const flags =
       O_RDWR | (options.create === true ? O_CREAT : 0) | (options.truncate === true ? O_TRUNC : 0);
-    const lanes = this.#lanesOf(path);
-    const descriptor = await perform<number>(lanes.operations, "open", path, (done) =>
+    const queues = this.#queuesFor(path);
+    const descriptor = await runQueued<number>(queues.operations, "open", path, (done) =>
       fs.open(path, flags, 0o644, done),
     );
-    return new NodeFile(this.#clock, lanes, path, descriptor);
+    return new NodeFile(this.#clock, queues, path, descriptor);
   }
 
   async rename(from: string, to: string): Promise<void> {
@@ -110,28 +110,31 @@ export class NodeDisk implements Disk {
   }
 
   async list(path: string): Promise<readonly string[]> {
-    const names = await perform<string[]>(this.#lanesOf(path).operations, "list", path, (done) =>
-      fs.readdir(path, done),
+    const names = await runQueued<string[]>(
+      this.#queuesFor(path).operations,
+      "list",
+      path,
+      (done) => fs.readdir(path, done),
     );
     return names.sort();
   }
 
   async syncDir(path: string): Promise<void> {
-    const lanes = this.#lanesOf(path);
+    const queues = this.#queuesFor(path);
     const { O_RDONLY, O_DIRECTORY } = fs.constants;
-    const descriptor = await perform<number>(lanes.operations, "open", path, (done) =>
+    const descriptor = await runQueued<number>(queues.operations, "open", path, (done) =>
       fs.open(path, O_RDONLY | O_DIRECTORY, done),
     );
     try {
-      await lanes.sync("syncDir", path, (done) => fs.fsync(descriptor, (error) => done(error)));
+      await queues.sync("syncDir", path, (done) => fs.fsync(descriptor, (error) => done(error)));
     } finally {
-      await closeDescriptor(lanes, path, descriptor);
+      await closeDescriptor(queues, path, descriptor);
     }
   }
 
   async statfs(path: string): Promise<DiskSpace> {
-    const stats = await perform<fs.StatsFs>(
-      this.#lanesOf(path).operations,
+    const stats = await runQueued<fs.StatsFs>(
+      this.#queuesFor(path).operations,
       "statfs",
       path,
       (done) => fs.statfs(path, done),
@@ -140,30 +143,30 @@ export class NodeDisk implements Disk {
   }
 
   async lock(directory: string): Promise<DiskLock> {
-    const place = attemptSync("lock", directory, () => fs.realpathSync(directory));
-    if (this.#locked.has(place)) throw new DiskError("EDEADLK", directory, "lock");
+    const realPath = attemptSync("lock", directory, () => fs.realpathSync(directory));
+    if (this.#locked.has(realPath)) throw new DiskError("EDEADLK", directory, "lock");
     const lock = await takeDirectoryLock(
       { files: LOCK_FILES, random: this.#random },
       { directory, procDirectory: fs.existsSync("/proc/self/fd") ? "/proc/self/fd" : null },
     );
     const root = resolve(directory);
-    this.#lanes.set(root, new Lanes());
-    this.#locked.add(place);
+    this.#queues.set(root, new DirectoryQueues());
+    this.#locked.add(realPath);
     return {
       release: async () => {
-        this.#lanes.delete(root);
-        this.#locked.delete(place);
+        this.#queues.delete(root);
+        this.#locked.delete(realPath);
         await lock.release();
       },
     };
   }
 
-  #lanesOf(path: string): Lanes {
+  #queuesFor(path: string): DirectoryQueues {
     const absolute = resolve(path);
-    for (const [root, lanes] of this.#lanes) {
-      if (absolute === root || absolute.startsWith(`${root}/`)) return lanes;
+    for (const [root, queues] of this.#queues) {
+      if (absolute === root || absolute.startsWith(`${root}/`)) return queues;
     }
-    return this.#commonLanes;
+    return this.#defaultQueues;
   }
 
   async #run(
@@ -171,7 +174,7 @@ export class NodeDisk implements Disk {
     path: string,
     start: (done: (error: NodeJS.ErrnoException | null) => void) => void,
   ): Promise<void> {
-    await perform<undefined>(this.#lanesOf(path).operations, operation, path, (done) =>
+    await runQueued<undefined>(this.#queuesFor(path).operations, operation, path, (done) =>
       start((error) => done(error, undefined)),
     );
   }
@@ -180,7 +183,7 @@ export class NodeDisk implements Disk {
 class NodeFile implements DiskFile {
   readonly path: string;
   readonly #clock: Clock;
-  readonly #lanes: Lanes;
+  readonly #queues: DirectoryQueues;
   readonly #descriptor: number;
   readonly #syncDescriptors: SyncDescriptors;
   #isClosed = false;
@@ -191,10 +194,10 @@ class NodeFile implements DiskFile {
   #inUseCount = 0;
   #whenUnused: (() => void) | null = null;
 
-  constructor(clock: Clock, lanes: Lanes, path: string, descriptor: number) {
+  constructor(clock: Clock, queues: DirectoryQueues, path: string, descriptor: number) {
     this.path = path;
     this.#clock = clock;
-    this.#lanes = lanes;
+    this.#queues = queues;
     this.#descriptor = descriptor;
     this.#syncDescriptors = new SyncDescriptors(descriptor, () => this.#reopen());
   }
@@ -224,11 +227,13 @@ class NodeFile implements DiskFile {
       let rest = buffers.filter((buffer) => buffer.length > 0);
       let at = position;
       while (rest.length > 0) {
-        const first = this.#maySynchronously() ? firstOf(rest, SYNCHRONOUS_WRITE_BYTES) : [];
+        const first = this.#canWriteSynchronously()
+          ? prefixWithin(rest, SYNCHRONOUS_WRITE_BYTES)
+          : [];
         const writtenBytes =
           first.length > 0 ? this.#writeNow(first, at) : await this.#writeInPool(rest, at);
         // Continue after a short write. If its cause persists, the next write reports the error.
-        rest = withoutFirst(rest, writtenBytes);
+        rest = skipBytes(rest, writtenBytes);
         at += writtenBytes;
         // Yield, so that pending input is read between chunks. Using the thread pool would let even
         // more queue up.
@@ -242,7 +247,7 @@ class NodeFile implements DiskFile {
   /** Writes a prefix of the buffers on the thread pool, and returns the number of bytes written. */
   #writeInPool(buffers: readonly Uint8Array[], position: number): Promise<number> {
     const all = buffers.slice(0, MAX_VECTORS);
-    return perform<number>(this.#lanes.operations, "write", this.path, (done) =>
+    return runQueued<number>(this.#queues.operations, "write", this.path, (done) =>
       fs.writev(this.#descriptor, all, position, done),
     );
   }
@@ -251,7 +256,7 @@ class NodeFile implements DiskFile {
     this.#enter("datasync");
     const descriptor = await this.#syncDescriptors.take();
     try {
-      await this.#lanes.sync("datasync", this.path, (done) =>
+      await this.#queues.sync("datasync", this.path, (done) =>
         fs.fdatasync(descriptor, (error) => done(error)),
       );
     } finally {
@@ -268,7 +273,7 @@ class NodeFile implements DiskFile {
     // Reopen through /proc, because the original path may refer to another file by now.
     const path = `/proc/self/fd/${this.#descriptor}`;
     try {
-      return await perform<number>(this.#lanes.operations, "open", path, (done) =>
+      return await runQueued<number>(this.#queues.operations, "open", path, (done) =>
         fs.open(path, fs.constants.O_RDWR, done),
       );
     } catch (error) {
@@ -297,12 +302,12 @@ class NodeFile implements DiskFile {
       });
     }
     for (const descriptor of this.#syncDescriptors.all) {
-      await closeDescriptor(this.#lanes, this.path, descriptor);
+      await closeDescriptor(this.#queues, this.path, descriptor);
     }
   }
 
-  #maySynchronously(): boolean {
-    return this.#lanes.asyncUntilMs <= this.#clock.nowMs();
+  #canWriteSynchronously(): boolean {
+    return this.#queues.asyncUntilMs <= this.#clock.nowMs();
   }
 
   #writeNow(buffers: readonly Uint8Array[], position: number): number {
@@ -311,17 +316,17 @@ class NodeFile implements DiskFile {
       return fs.writevSync(this.#descriptor, buffers, position);
     } catch (error) {
       if (codeOf(error) === "EINTR") return 0;
-      throw translated(error, "write", this.path);
+      throw toDiskError(error, "write", this.path);
     } finally {
       const endMs = this.#clock.nowMs();
-      if (endMs - startMs > SLOW_WRITE_MS) this.#lanes.asyncUntilMs = endMs + SLOW_PAUSE_MS;
+      if (endMs - startMs > SLOW_WRITE_MS) this.#queues.asyncUntilMs = endMs + SLOW_PAUSE_MS;
     }
   }
 
   async #run<T>(operation: string, start: (done: Callback<T>) => void): Promise<T> {
     this.#enter(operation);
     try {
-      return await perform(this.#lanes.operations, operation, this.path, start);
+      return await runQueued(this.#queues.operations, operation, this.path, start);
     } finally {
       this.#leave();
     }
@@ -338,13 +343,17 @@ class NodeFile implements DiskFile {
   }
 }
 
-async function closeDescriptor(lanes: Lanes, path: string, descriptor: number): Promise<void> {
+async function closeDescriptor(
+  queues: DirectoryQueues,
+  path: string,
+  descriptor: number,
+): Promise<void> {
   await new Promise<void>((settle, reject) => {
-    lanes.operations.enter(() =>
+    queues.operations.enter(() =>
       fs.close(descriptor, (error) => {
-        lanes.operations.leave();
+        queues.operations.leave();
         // The descriptor is closed even after EINTR. Retrying could close another file.
-        if (error && error.code !== "EINTR") reject(translated(error, "close", path));
+        if (error && error.code !== "EINTR") reject(toDiskError(error, "close", path));
         else settle();
       }),
     );
@@ -352,7 +361,7 @@ async function closeDescriptor(lanes: Lanes, path: string, descriptor: number): 
 }
 
 /** Returns the longest prefix of the buffers that fits in `maxBytes`, which may be empty. */
-function firstOf(buffers: readonly Uint8Array[], maxBytes: number): readonly Uint8Array[] {
+function prefixWithin(buffers: readonly Uint8Array[], maxBytes: number): readonly Uint8Array[] {
   let bytes = 0;
   const count = buffers.findIndex((buffer, index) => {
     bytes += buffer.length;
@@ -386,6 +395,6 @@ function attemptSync<T>(operation: string, path: string, call: () => T): T {
   try {
     return call();
   } catch (error) {
-    throw translated(error, operation, path);
+    throw toDiskError(error, operation, path);
   }
 }

@@ -13,7 +13,7 @@ export const PAGE_CACHE_FILE = ".page-cache";
  * Matches an image that is being restored. The suffix counts the completed steps, and is updated by
  * an atomic rename.
  */
-const IN_WORK = /^\.page-cache-(\d+)$/;
+const PARTLY_RESTORED = /^\.page-cache-(\d+)$/;
 
 /**
  * One layer of a file in the image: truncate to `cutTo`, write the extents, then extend to
@@ -101,9 +101,9 @@ async function maybeLock(disk: Disk, directory: string): Promise<DiskLock | null
   try {
     return await disk.lock(directory);
   } catch (error) {
-    const refusal = asDirectoryError(directory, error);
-    const isLocked = refusal instanceof DirectoryError && refusal.code === "LOCKED";
-    if (isLocked || (await imageIn(disk, directory)) !== null) throw refusal;
+    const directoryError = asDirectoryError(directory, error);
+    const isLocked = directoryError instanceof DirectoryError && directoryError.code === "LOCKED";
+    if (isLocked || (await imageIn(disk, directory)) !== null) throw directoryError;
     // The error is reported later, when the logs in this directory are opened.
     return null;
   }
@@ -112,7 +112,7 @@ async function maybeLock(disk: Disk, directory: string): Promise<DiskLock | null
 async function imageIn(disk: Disk, directory: string): Promise<string | null> {
   try {
     const names = await disk.list(directory);
-    return names.find((name) => name === PAGE_CACHE_FILE || IN_WORK.test(name)) ?? null;
+    return names.find((name) => name === PAGE_CACHE_FILE || PARTLY_RESTORED.test(name)) ?? null;
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     return null;
@@ -125,7 +125,7 @@ async function restore(disk: Disk, directory: string, name: string): Promise<voi
   const file = await disk.open(image);
   try {
     const { header, bytesAt } = await readHeader(file);
-    const doneCount = Number(IN_WORK.exec(name)?.[1] ?? 0);
+    const doneCount = Number(PARTLY_RESTORED.exec(name)?.[1] ?? 0);
     for (const [index, step] of header.steps.entries()) {
       if (index < doneCount) continue;
       await redo(disk, stepWith(step, inDirectory));
@@ -169,8 +169,8 @@ async function redo(disk: Disk, step: NameStep): Promise<void> {
         return;
     }
   } catch (error) {
-    const isTaking = step.kind === "rename" || step.kind === "remove";
-    if (!isTaking || !isNotFound(error)) throw error;
+    const removesSource = step.kind === "rename" || step.kind === "remove";
+    if (!removesSource || !isNotFound(error)) throw error;
   }
 }
 

@@ -33,7 +33,7 @@ export interface VolatileDiskOptions {
 }
 
 /** Retry interval for writeback while the inner disk is full. */
-const FULL_MS = 1_000;
+const DISK_FULL_RETRY_MS = 1_000;
 
 /**
  * A Disk that emulates the page cache in process memory, so that `kill -9` acts as a power loss.
@@ -209,17 +209,17 @@ export class VolatileDisk implements Disk {
     const { ageMs, capacityBytes } = this.#options;
     let hasMore = true;
     while (hasMore && !this.#isClosed) {
-      const isTight = this.#dirtyBytes > capacityBytes / 2;
+      const isUnderPressure = this.#dirtyBytes > capacityBytes / 2;
       const nowMs = this.#clock.nowMs();
       // Use the same sum as when the timer was armed, or rounding could re-arm it with no delay.
-      const isOld = (sinceMs: number): boolean => isTight || sinceMs + ageMs <= nowMs;
+      const isOld = (sinceMs: number): boolean => isUnderPressure || sinceMs + ageMs <= nowMs;
       hasMore = false;
       for (const root of this.#roots) {
         if (await root.maybeWriteBack(isOld)) hasMore = true;
       }
       if (!this.#roots.some((root) => root.isFull)) continue;
       this.#wakeWriters();
-      await delay(this.#clock, FULL_MS);
+      await delay(this.#clock, DISK_FULL_RETRY_MS);
     }
     this.#isWritingBack = false;
     this.#wakeWriters();

@@ -1,4 +1,4 @@
-import { DiskError, type DiskFile, isShortage } from "../../base/disk.ts";
+import { DiskError, type DiskFile, isResourceExhausted } from "../../base/disk.ts";
 import { Mailbox } from "../../base/mailbox.ts";
 import { randomBelow, type Random } from "../../base/random.ts";
 import {
@@ -126,7 +126,7 @@ export class CachedFile {
     } catch (error) {
       // Running out of space or descriptors is recoverable: the data is still cached and was never
       // reported as durable.
-      if (!(error instanceof DiskError) || isShortage(error)) throw error;
+      if (!(error instanceof DiskError) || isResourceExhausted(error)) throw error;
       // Report any other error of the inner disk as a failed fsync.
       this.#failure = new DiskError(error.code, error.path, "datasync", { cause: error });
       throw this.#failure;

@@ -5,7 +5,7 @@ import {
   DiskError,
   type DiskFile,
   type DiskSpace,
-  isShortage,
+  isResourceExhausted,
   type OpenOptions,
 } from "../../base/disk.ts";
 import { Mailbox } from "../../base/mailbox.ts";
@@ -42,16 +42,16 @@ type Node = TreeNode<CachedFile>;
  * Assumed number of nodes that share the device. Each of them may hold as much unwritten data as
  * this one.
  */
-const SHARERS = 4;
+const NODES_PER_DEVICE = 4;
 /** Disk space reserved for directory entries and for concurrent writes by other processes. */
-const KEPT_BYTES = 2 * 1024 * 1024;
+const RESERVED_BYTES = 2 * 1024 * 1024;
 /**
  * Free space that `statfs` hides, so that a full disk counts as recovered only when more than one
  * batch fits.
  */
 const SLACK_BYTES = 2 * 1024 * 1024;
 /** Interval between free space checks while there appears to be enough. */
-const ROOM_MS = 1_000;
+const SPACE_CHECK_INTERVAL_MS = 1_000;
 
 /** The cached directory entries and files of one log directory in a VolatileDisk. */
 export class VolatileRoot {
@@ -74,7 +74,7 @@ export class VolatileRoot {
    * The write allowance from the last free space check. Once `bytes` is used up, writes wait for a
    * new check. After `untilMs`, a write starts one in the background.
    */
-  readonly #found = { bytes: Infinity, untilMs: -Infinity };
+  readonly #allowance = { bytes: Infinity, untilMs: -Infinity };
 
   constructor(dependencies: VolatileRootDependencies, path: string) {
     this.path = path;
@@ -168,7 +168,7 @@ export class VolatileRoot {
 
   /** Returns the disk space that is still writable after reserving space for all cached data. */
   async statfs(): Promise<DiskSpace> {
-    const { totalBytes, usableBytes } = await this.#room();
+    const { totalBytes, usableBytes } = await this.#freeSpace();
     return { totalBytes, usableBytes: Math.max(0, usableBytes - SLACK_BYTES) };
   }
 
@@ -188,7 +188,7 @@ export class VolatileRoot {
       if (!(error instanceof DiskError)) throw error;
       // Any other error is recorded on the file or directory, and its next fsync reports it (rule
       // `fsync-failure-is-final`).
-      this.#isFull = isShortage(error);
+      this.#isFull = isResourceExhausted(error);
     }
     return true;
   }
@@ -227,21 +227,21 @@ export class VolatileRoot {
    * DiskError ENOSPC.
    */
   #admitBytes(path: string, bytes: number): Promise<void> | null {
-    if (this.#found.untilMs < this.#nowMs()) void this.#findRoom();
-    this.#found.bytes -= bytes;
-    if (this.#found.bytes >= 0) return null;
-    return this.#findRoom().then((usableBytes) => {
+    if (this.#allowance.untilMs < this.#nowMs()) void this.#refreshAllowance();
+    this.#allowance.bytes -= bytes;
+    if (this.#allowance.bytes >= 0) return null;
+    return this.#refreshAllowance().then((usableBytes) => {
       if (usableBytes < bytes) throw new DiskError("ENOSPC", path, "write");
     });
   }
 
-  async #findRoom(): Promise<number> {
-    this.#found.untilMs = this.#nowMs() + ROOM_MS;
+  async #refreshAllowance(): Promise<number> {
+    this.#allowance.untilMs = this.#nowMs() + SPACE_CHECK_INTERVAL_MS;
     try {
-      const { totalBytes, usableBytes } = await this.#room();
+      const { totalBytes, usableBytes } = await this.#freeSpace();
       // Some file systems, notably FUSE ones, do not report their size.
       const bytes = totalBytes === 0 ? Infinity : usableBytes;
-      this.#found.bytes = bytes / SHARERS;
+      this.#allowance.bytes = bytes / NODES_PER_DEVICE;
       return bytes;
     } catch (error) {
       // Ignore the error: the writes themselves will report a broken disk.
@@ -250,10 +250,13 @@ export class VolatileRoot {
     }
   }
 
-  async #room(): Promise<DiskSpace> {
+  async #freeSpace(): Promise<DiskSpace> {
     const { disk, owner } = this.#dependencies;
     const { totalBytes, usableBytes } = await disk.statfs(this.path);
-    return { totalBytes, usableBytes: usableBytes - SHARERS * owner.dirtyBytes() - KEPT_BYTES };
+    return {
+      totalBytes,
+      usableBytes: usableBytes - NODES_PER_DEVICE * owner.dirtyBytes() - RESERVED_BYTES,
+    };
   }
 
   // --- Directory entries ---
@@ -303,8 +306,14 @@ export class VolatileRoot {
         await disk.remove(`${path}/${name}`);
         continue;
       }
-      const place = { directory: node, name };
-      entries.set(name, { kind: "unknown", place, entries: null, isLinked: true, payload: null });
+      const location = { directory: node, name };
+      entries.set(name, {
+        kind: "unknown",
+        location,
+        entries: null,
+        isLinked: true,
+        payload: null,
+      });
     }
     node.kind = "directory";
     node.entries = entries;
@@ -321,7 +330,7 @@ export class VolatileRoot {
         // Another commit may already have applied this change.
         if (!this.tree.journal.includes(change)) continue;
         for (const directory of directoriesOf(change)) {
-          await this.#givePlace(directory);
+          await this.#ensureOnInnerDisk(directory);
           this.#unsynced.add(directory);
         }
         await runStep(this.#dependencies.disk, this.tree.stepFor(change));
@@ -334,20 +343,20 @@ export class VolatileRoot {
       }
     } catch (error) {
       // Recoverable: the remaining changes stay in the journal and are retried later.
-      if (!(error instanceof DiskError) || isShortage(error)) throw error;
+      if (!(error instanceof DiskError) || isResourceExhausted(error)) throw error;
       // Report any other error of the inner disk as a failed fsync.
       this.#failure = new DiskError(error.code, error.path, "syncDir", { cause: error });
       throw this.#failure;
     }
   }
 
-  async #givePlace(node: Node): Promise<void> {
-    if (node.place !== null) return;
-    const place = this.tree.unlinkedPlace();
-    const path = must(this.tree.placePath(place), "the root has a place");
+  async #ensureOnInnerDisk(node: Node): Promise<void> {
+    if (node.location !== null) return;
+    const location = this.tree.temporaryLocation();
+    const path = must(this.tree.locationPath(location), "the root has a place");
     if (node.kind === "directory") await this.#dependencies.disk.mkdir(path);
     else await (await this.#dependencies.disk.open(path, { create: true })).close();
-    node.place = place;
+    node.location = location;
   }
 
   // --- Files ---
@@ -356,7 +365,7 @@ export class VolatileRoot {
   async #acquire(node: Node, path: string): Promise<CachedFile> {
     let inner: DiskFile | null = null;
     let baseLength = 0;
-    if (node.payload === null && node.place !== null) {
+    if (node.payload === null && node.location !== null) {
       inner = await this.#innerNames.run(() =>
         this.#dependencies.disk.open(this.#innerPath(node, path, "open")),
       );
@@ -392,7 +401,7 @@ export class VolatileRoot {
   }
 
   async #openInner(node: Node): Promise<DiskFile> {
-    await this.#givePlace(node);
+    await this.#ensureOnInnerDisk(node);
     return this.#dependencies.disk.open(this.tree.pathOf(node));
   }
 

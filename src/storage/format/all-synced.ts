@@ -1,4 +1,4 @@
-import { DiskError, isShortage } from "../../base/disk.ts";
+import { DiskError, isResourceExhausted } from "../../base/disk.ts";
 
 /**
  * Waits for all parts of a flush. A fatal error is thrown at once. A resource shortage (disk full,
@@ -9,7 +9,7 @@ import { DiskError, isShortage } from "../../base/disk.ts";
 export async function allSynced(parts: readonly Promise<unknown>[]): Promise<void> {
   const shortages: DiskError[] = [];
   const noteShortage = (error: unknown): void => {
-    if (!(error instanceof DiskError && isShortage(error))) throw error;
+    if (!(error instanceof DiskError && isResourceExhausted(error))) throw error;
     shortages.push(error);
   };
   await Promise.all(parts.map((part) => part.catch(noteShortage)));

@@ -4,7 +4,7 @@ import { crc32c } from "../../base/crc32c.ts";
  * Thrown when a checkpoint, snapshot, index or properties file fails to decode. Most callers
  * rebuild the content from the log.
  */
-export class DamagedFileError extends Error {
+export class CorruptFileError extends Error {
   override readonly name = "DamagedFileError";
 }
 
@@ -37,8 +37,8 @@ export function encodeOffsetCheckpoint(entries: readonly PartitionOffset[]): Buf
 export function decodeOffsetCheckpoint(bytes: Buffer): PartitionOffset[] {
   return decodeCheckpoint(bytes, 3).map(([topic = "", partition = "", offset = ""]) => ({
     topic,
-    partitionIndex: wholeNumber(partition),
-    offset: wholeNumber(offset),
+    partitionIndex: parseNonNegativeInteger(partition),
+    offset: parseNonNegativeInteger(offset),
   }));
 }
 
@@ -53,13 +53,13 @@ export function encodeEpochCheckpoint(entries: readonly EpochStart[]): Buffer {
  */
 export function decodeEpochCheckpoint(bytes: Buffer): EpochStart[] {
   const entries = decodeCheckpoint(bytes, 2).map(([epoch = "", startOffset = ""]) => ({
-    epoch: wholeNumber(epoch),
-    startOffset: wholeNumber(startOffset),
+    epoch: parseNonNegativeInteger(epoch),
+    startOffset: parseNonNegativeInteger(startOffset),
   }));
   let last: EpochStart = { epoch: -1, startOffset: -1 };
   for (const entry of entries) {
     if (entry.epoch <= last.epoch || entry.startOffset <= last.startOffset) {
-      throw new DamagedFileError("leader epochs or their start offsets do not rise");
+      throw new CorruptFileError("leader epochs or their start offsets do not rise");
     }
     last = entry;
   }
@@ -96,34 +96,34 @@ export function hasChecksum(bytes: Buffer): boolean {
 }
 
 /** Verifies and strips the checksum. A file without one, as written by Kafka, is accepted as is. */
-function checked(bytes: Buffer): string {
+function verifyAndStripChecksum(bytes: Buffer): string {
   const text = bytes.toString("utf8");
   const content = text.replace(/[ \t]+\n$/, "");
   if (content.length === text.length) return text;
   if (text !== `${content}${checksumOf(content)}\n`) {
-    throw new DamagedFileError("the checksum is wrong");
+    throw new CorruptFileError("the checksum is wrong");
   }
   return `${content}\n`;
 }
 
 function decodeCheckpoint(bytes: Buffer, fieldCount: number): string[][] {
-  const [version, count, ...lines] = checked(bytes).split("\n");
-  if (version !== VERSION) throw new DamagedFileError("the version is not 0");
+  const [version, count, ...lines] = verifyAndStripChecksum(bytes).split("\n");
+  if (version !== VERSION) throw new CorruptFileError("the version is not 0");
   // Every line ends with a newline, including the last, so a truncated file is detected.
-  if (lines.pop() !== "" || wholeNumber(count ?? "") !== lines.length) {
-    throw new DamagedFileError("the number of entries is not as stated");
+  if (lines.pop() !== "" || parseNonNegativeInteger(count ?? "") !== lines.length) {
+    throw new CorruptFileError("the number of entries is not as stated");
   }
   return lines.map((line) => {
     const fields = line.split(" ");
-    if (fields.length !== fieldCount) throw new DamagedFileError("an entry has other fields");
+    if (fields.length !== fieldCount) throw new CorruptFileError("an entry has other fields");
     return fields;
   });
 }
 
-function wholeNumber(text: string): number {
+function parseNonNegativeInteger(text: string): number {
   const value = Number(text);
   if (!/^\d+$/.test(text) || !Number.isSafeInteger(value)) {
-    throw new DamagedFileError("there is something else where a number should be");
+    throw new CorruptFileError("there is something else where a number should be");
   }
   return value;
 }

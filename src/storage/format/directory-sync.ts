@@ -1,4 +1,4 @@
-import { type Disk, DiskError, isShortage } from "../../base/disk.ts";
+import { type Disk, DiskError, isResourceExhausted } from "../../base/disk.ts";
 
 /**
  * Coalesces fsyncs of one directory. Callers that arrive while an fsync is running share the next
@@ -49,7 +49,7 @@ export class DirectorySync {
     } catch (error) {
       // A resource shortage means that the directory could not be opened. No fsync failed, so a
       // retry is safe.
-      if (!(error instanceof DiskError && isShortage(error))) this.#failure = { error };
+      if (!(error instanceof DiskError && isResourceExhausted(error))) this.#failure = { error };
       throw error;
     } finally {
       this.#running = null;

@@ -42,7 +42,7 @@ export function parentDirectory(path: string): string {
 }
 
 /** Strips trailing slashes from a directory path. */
-export function withoutSlash(path: string): string {
+export function withoutTrailingSlash(path: string): string {
   return path.length > 1 ? path.replace(/\/+$/, "") : path;
 }
 
@@ -64,16 +64,20 @@ export function parsePartitionDirectoryName(
 }
 
 /** The suffixes that Kafka gives to partition directories that are not being served. */
-export type DirectoryMark = "delete" | "stray" | "future";
+export type DirectorySuffix = "delete" | "stray" | "future";
 
 /**
  * Returns the unique name of a deleted, stray or future partition directory, in Kafka's format.
  * Deleted and stray names are shortened to the file name limit. Future names are not, because they
  * are parsed again after a restart (see `fitsFutureName`).
  */
-export function markedDirectoryName(name: string, uniqueId: string, mark: DirectoryMark): string {
-  const suffix = `.${uniqueId}-${mark}`;
-  if (mark === "future") return `${name}${suffix}`;
+export function suffixedDirectoryName(
+  name: string,
+  uniqueId: string,
+  kind: DirectorySuffix,
+): string {
+  const suffix = `.${uniqueId}-${kind}`;
+  if (kind === "future") return `${name}${suffix}`;
   return `${name.slice(0, MAX_NAME_BYTES - suffix.length)}${suffix}`;
 }
 
@@ -81,14 +85,14 @@ export function isMarkedForDeletion(name: string): boolean {
   return /\.[0-9a-f]{32}-delete$/.test(name);
 }
 
-export function isSetAside(name: string): boolean {
+export function isStrayDirectoryName(name: string): boolean {
   return /\.[0-9a-f]{32}-stray$/.test(name);
 }
 
 /** Whether the name of the partition's future directory fits in the 255-byte file name limit. */
 export function fitsFutureName(topic: string, partitionIndex: number): boolean {
   const name = partitionDirectoryName(topic, partitionIndex);
-  return markedDirectoryName(name, "0".repeat(32), "future").length <= MAX_NAME_BYTES;
+  return suffixedDirectoryName(name, "0".repeat(32), "future").length <= MAX_NAME_BYTES;
 }
 
 /** Parses the partition from the name of a `-future` directory. Returns null for any other name. */

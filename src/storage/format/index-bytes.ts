@@ -1,4 +1,4 @@
-import { DamagedFileError } from "./checkpoint.ts";
+import { CorruptFileError } from "./checkpoint.ts";
 
 const FIRST_ENTRY_COUNT = 64;
 const NO_BYTES = Buffer.alloc(0);
@@ -32,7 +32,7 @@ export class IndexBytes {
    */
   static decode(entryBytes: number, content: Buffer): IndexBytes {
     if (content.length % entryBytes !== 0) {
-      throw new DamagedFileError("the last entry of the index is cut off");
+      throw new CorruptFileError("the last entry of the index is cut off");
     }
     return new IndexBytes(entryBytes, content, content.length / entryBytes);
   }
@@ -70,7 +70,7 @@ export class IndexBytes {
   }
 
   /** Marks all entries as unwritten, so that the next store rewrites the whole file. */
-  forgetStored(): void {
+  markAllUnstored(): void {
     this.#storedCount = 0;
   }
 }

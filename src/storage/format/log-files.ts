@@ -1,7 +1,7 @@
 import type { Disk } from "../../base/disk.ts";
 import { isNotFound } from "../../base/disk.ts";
 import { readSmallFile, TEMPORARY_SUFFIX } from "./atomic-file.ts";
-import { DamagedFileError, decodeEpochCheckpoint, hasChecksum } from "./checkpoint.ts";
+import { CorruptFileError, decodeEpochCheckpoint, hasChecksum } from "./checkpoint.ts";
 import {
   EPOCH_CHECKPOINT,
   offsetFileName,
@@ -103,7 +103,7 @@ export interface StoredEpochs {
    * Whether the file had a valid checksum. If so, a batch that contradicts it is corrupt. Files
    * written by Kafka have no checksum.
    */
-  readonly isCertain: boolean;
+  readonly isVerified: boolean;
 }
 
 /**
@@ -118,9 +118,9 @@ export async function loadLeaderEpochs(
   if (bytes === null) return null;
   try {
     const epochs = new LeaderEpochs(decodeEpochCheckpoint(bytes));
-    return { epochs, isCertain: hasChecksum(bytes) };
+    return { epochs, isVerified: hasChecksum(bytes) };
   } catch (error) {
-    if (error instanceof DamagedFileError) return null;
+    if (error instanceof CorruptFileError) return null;
     throw error;
   }
 }
@@ -169,7 +169,7 @@ export async function loadProducers(
       return { offset, state: ProducerState.restore(entries, options.nowMs) };
     } catch (error) {
       // Fall back to the previous snapshot. That only makes the replay longer.
-      if (!(error instanceof DamagedFileError)) throw error;
+      if (!(error instanceof CorruptFileError)) throw error;
     }
   }
   return { offset: 0, state: new ProducerState() };

@@ -1,6 +1,6 @@
 import { crc32c } from "../../base/crc32c.ts";
 import { isUuid, type Uuid } from "../../base/ids.ts";
-import { DamagedFileError } from "./checkpoint.ts";
+import { CorruptFileError } from "./checkpoint.ts";
 
 export const META_PROPERTIES = "meta.properties";
 
@@ -41,11 +41,11 @@ export function decodeMetaProperties(bytes: Buffer): MetaProperties {
   checkChecksum(text);
   const values = parseProperties(text);
   const version = required(values, "version");
-  if (version !== "1") throw new DamagedFileError(`the version is ${version}, not 1`);
+  if (version !== "1") throw new CorruptFileError(`the version is ${version}, not 1`);
   const nodeId = required(values, "node.id");
-  if (!/^\d{1,10}$/.test(nodeId)) throw new DamagedFileError(`node.id is ${nodeId}`);
+  if (!/^\d{1,10}$/.test(nodeId)) throw new CorruptFileError(`node.id is ${nodeId}`);
   const directoryId = required(values, "directory.id");
-  if (!isUuid(directoryId)) throw new DamagedFileError(`directory.id is ${directoryId}`);
+  if (!isUuid(directoryId)) throw new CorruptFileError(`directory.id is ${directoryId}`);
   return { nodeId: Number(nodeId), directoryId, clusterId: required(values, "cluster.id") };
 }
 
@@ -57,13 +57,13 @@ function checkChecksum(text: string): void {
   const at = text.indexOf(CHECKSUM);
   if (at < 0) return;
   if (text.slice(at) !== `${CHECKSUM}${checksumOf(text.slice(0, at))}\n`) {
-    throw new DamagedFileError("its checksum is wrong; after a change by hand remove that line");
+    throw new CorruptFileError("its checksum is wrong; after a change by hand remove that line");
   }
 }
 
 function required(values: ReadonlyMap<string, string>, key: string): string {
   const value = values.get(key);
-  if (value === undefined || value === "") throw new DamagedFileError(`there is no ${key}`);
+  if (value === undefined || value === "") throw new CorruptFileError(`there is no ${key}`);
   return value;
 }
 
@@ -73,7 +73,7 @@ function parseProperties(text: string): Map<string, string> {
     const trimmed = line.trim();
     if (trimmed === "" || trimmed.startsWith("#")) continue;
     const equals = trimmed.indexOf("=");
-    if (equals < 0) throw new DamagedFileError(`"${trimmed}" is no property`);
+    if (equals < 0) throw new CorruptFileError(`"${trimmed}" is no property`);
     values.set(trimmed.slice(0, equals).trim(), trimmed.slice(equals + 1).trim());
   }
   return values;

@@ -1,5 +1,5 @@
 import { assert } from "../../base/assert.ts";
-import { DamagedFileError } from "./checkpoint.ts";
+import { CorruptFileError } from "./checkpoint.ts";
 import { IndexBytes } from "./index-bytes.ts";
 
 const ENTRY_BYTES = 8;
@@ -43,12 +43,12 @@ export class OffsetIndex {
     for (let i = 0; i < bytes.entryCount; i += 1) {
       const entry = index.entry(i);
       if (entry.offset <= last.offset || entry.position <= last.position) {
-        throw new DamagedFileError("the entries of the offset index do not rise");
+        throw new CorruptFileError("the entries of the offset index do not rise");
       }
       last = entry;
     }
     if (last.position >= endPosition) {
-      throw new DamagedFileError("the offset index goes beyond its segment");
+      throw new CorruptFileError("the offset index goes beyond its segment");
     }
     return index;
   }

@@ -1,5 +1,5 @@
 import { isUuid, type Uuid } from "../../base/ids.ts";
-import { DamagedFileError } from "./checkpoint.ts";
+import { CorruptFileError } from "./checkpoint.ts";
 
 /**
  * Encodes `partition.metadata`, which records the topic id of a partition directory. As in Kafka,
@@ -13,7 +13,7 @@ export function encodePartitionMetadata(topicId: Uuid): Buffer {
 export function decodePartitionMetadata(bytes: Buffer): Uuid {
   const match = /^version: 0\ntopic_id: ([A-Za-z0-9_-]{22})\n?$/.exec(bytes.toString("utf8"));
   const topicId = match?.[1] ?? "";
-  if (!isUuid(topicId)) throw new DamagedFileError("there is no topic id");
+  if (!isUuid(topicId)) throw new CorruptFileError("there is no topic id");
   return topicId;
 }
 
@@ -23,7 +23,7 @@ export function decodePartitionMetadata(bytes: Buffer): Uuid {
  * belong to another topic. Treating it as a stray would make the broker lead the partition with an
  * empty log.
  */
-export function isDamagedMetadataOf(topicId: Uuid, bytes: Buffer): boolean {
+export function isMetadataWithinOneBit(topicId: Uuid, bytes: Buffer): boolean {
   const expected = encodePartitionMetadata(topicId);
   if (bytes.length !== expected.length) return false;
   const differing = expected.map((byte, index) => byte ^ bytes.readUInt8(index)).filter(Boolean);

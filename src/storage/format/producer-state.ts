@@ -88,13 +88,13 @@ export interface CompletedTransaction {
  */
 export class ProducerState {
   readonly #producers = new Map<number, Producer>();
-  #greatestProducerId = -1;
+  #maxProducerId = -1;
   /**
    * Maps the first offset of each open transaction to its producer id, in ascending offset order.
    */
   readonly #open = new Map<number, number>();
   /** Completed transactions whose marker is not yet below the high watermark, in marker order. */
-  #ended: CompletedTransaction[] = [];
+  #unreplicated: CompletedTransaction[] = [];
 
   get producerCount(): number {
     return this.#producers.size;
@@ -104,8 +104,8 @@ export class ProducerState {
    * The largest producer id seen in this log, or -1. Implausibly large ids are ignored: new ids are
    * allocated above this value, so a single forged batch could exhaust them.
    */
-  get greatestProducerId(): number {
-    return this.#greatestProducerId;
+  get maxProducerId(): number {
+    return this.#maxProducerId;
   }
 
   /**
@@ -176,16 +176,16 @@ export class ProducerState {
    * calls.
    */
   firstUnstableOffset(highWatermark: number): number | null {
-    this.forgetEndedBelow(highWatermark);
+    this.removeCompletedBelow(highWatermark);
     let first = firstKey(this.#open) ?? Infinity;
-    for (const { firstOffset } of this.#ended) first = Math.min(first, firstOffset);
+    for (const { firstOffset } of this.#unreplicated) first = Math.min(first, firstOffset);
     return first === Infinity ? null : first;
   }
 
   /** Drops the completed transactions whose markers are below the high watermark. */
-  forgetEndedBelow(highWatermark: number): void {
-    const keptIndex = this.#ended.findIndex(({ lastOffset }) => lastOffset >= highWatermark);
-    this.#ended = keptIndex === -1 ? [] : this.#ended.slice(keptIndex);
+  removeCompletedBelow(highWatermark: number): void {
+    const keptIndex = this.#unreplicated.findIndex(({ lastOffset }) => lastOffset >= highWatermark);
+    this.#unreplicated = keptIndex === -1 ? [] : this.#unreplicated.slice(keptIndex);
   }
 
   /** Expires the producers that have no open transaction and have not written since `limitMs`. */
@@ -256,7 +256,7 @@ export class ProducerState {
       producer = newProducer(epoch, nowMs);
       this.#producers.set(producerId, producer);
       if (producerId < MIN_IMPLAUSIBLE_PRODUCER_ID) {
-        this.#greatestProducerId = Math.max(this.#greatestProducerId, producerId);
+        this.#maxProducerId = Math.max(this.#maxProducerId, producerId);
       }
     } else if (epoch !== producer.epoch) {
       producer.epoch = epoch;
@@ -278,7 +278,7 @@ export class ProducerState {
       lastStableOffset: firstKey(this.#open) ?? marker.offset + 1,
       isAborted: marker.isAbort,
     };
-    this.#ended.push(completed);
+    this.#unreplicated.push(completed);
     return completed;
   }
 }
@@ -362,6 +362,6 @@ function firstSequence(batch: StoredBatch): number {
   return sequence >= 0 ? sequence : sequence + INT32_MAX + 1;
 }
 
-function outOfOrder(producerId: number, what: string): KafkaError {
-  return new KafkaError("OUT_OF_ORDER_SEQUENCE_NUMBER", `producer ${producerId}: ${what}`);
+function outOfOrder(producerId: number, detail: string): KafkaError {
+  return new KafkaError("OUT_OF_ORDER_SEQUENCE_NUMBER", `producer ${producerId}: ${detail}`);
 }

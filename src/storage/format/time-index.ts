@@ -1,6 +1,6 @@
 import { assert } from "../../base/assert.ts";
 import { int32At, int64At, setInt64 } from "../../base/big-endian.ts";
-import { DamagedFileError } from "./checkpoint.ts";
+import { CorruptFileError } from "./checkpoint.ts";
 import { IndexBytes } from "./index-bytes.ts";
 
 const ENTRY_BYTES = 12;
@@ -40,7 +40,7 @@ export class TimeIndex {
       const entry = index.entry(i);
       const isZero = entry.timestampMs === 0 && entry.offset === baseOffset;
       if (isZero || entry.timestampMs <= last.timestampMs || entry.offset <= last.offset) {
-        throw new DamagedFileError("the entries of the time index do not rise");
+        throw new CorruptFileError("the entries of the time index do not rise");
       }
       last = entry;
     }

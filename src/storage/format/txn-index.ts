@@ -1,5 +1,5 @@
 import type { Disk } from "../../base/disk.ts";
-import { DamagedFileError } from "./checkpoint.ts";
+import { CorruptFileError } from "./checkpoint.ts";
 import { removeFile } from "./log-files.ts";
 
 const ENTRY_BYTES = 34;
@@ -92,14 +92,14 @@ export function encodeTxnIndex(entries: readonly AbortedTransaction[]): Buffer {
 
 /** Decodes a `.txnindex` file. Throws CorruptFileError. */
 export function decodeTxnIndex(bytes: Buffer): AbortedTransaction[] {
-  if (bytes.length % ENTRY_BYTES !== 0) throw new DamagedFileError("the last entry is cut off");
+  if (bytes.length % ENTRY_BYTES !== 0) throw new CorruptFileError("the last entry is cut off");
   const entries: AbortedTransaction[] = [];
   for (let at = 0; at < bytes.length; at += ENTRY_BYTES) {
-    if (bytes.readInt16BE(at) !== VERSION) throw new DamagedFileError("the version is not 0");
+    if (bytes.readInt16BE(at) !== VERSION) throw new CorruptFileError("the version is not 0");
     const [producerId = -1, firstOffset = -1, lastOffset = -1, lastStableOffset = -1] = [
       2, 10, 18, 26,
     ].map((field) => Number(bytes.readBigInt64BE(at + field)));
-    if (lastOffset < firstOffset) throw new DamagedFileError("a transaction ends before it begins");
+    if (lastOffset < firstOffset) throw new CorruptFileError("a transaction ends before it begins");
     entries.push({ producerId, firstOffset, lastOffset, lastStableOffset });
   }
   return entries;

@@ -1,17 +1,17 @@
 import { assert, must } from "../../base/assert.ts";
-import { DiskError, isShortage } from "../../base/disk.ts";
+import { DiskError, isResourceExhausted } from "../../base/disk.ts";
 import { Mailbox } from "../../base/mailbox.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { DeletedFiles, markDeleted } from "./deleted-files.ts";
 import type { DirectorySync } from "../format/directory-sync.ts";
 import type { LogConfig, LogOptions, TruncationLimits } from "../segment/log-config.ts";
-import { cutSegments, findCut, startAnew } from "./truncation.ts";
+import { truncateSegments, findTruncationPoint, replaceWithEmptySegment } from "./truncation.ts";
 import { listLogFiles, removeSnapshots } from "../format/log-files.ts";
 import type { LogState } from "./state.ts";
 import { type RecoveredLog, recoverLog } from "./recovery.ts";
 import { Segment, type SegmentDependencies } from "../segment/segment.ts";
-import type { DamagedStretch } from "../segment/corruption.ts";
+import type { CorruptRange } from "../segment/corruption.ts";
 
 /** The view of a Log that LogChanges needs in order to modify its segments. */
 export interface ChangeableLog {
@@ -22,15 +22,15 @@ export interface ChangeableLog {
    * Throws KafkaError KAFKA_STORAGE_ERROR if the log has failed, or NOT_LEADER_OR_FOLLOWER if it is
    * closed.
    */
-  refuseUnlessUsable(): void;
+  ensureUsable(): void;
   newState(
     recovered: RecoveredLog,
     options: { readonly logStartOffset: number; readonly isDirectoryDurable: boolean },
   ): LogState;
   /** Replaces the log's state and clears its tail cache. */
-  adopt(state: LogState): void;
+  replaceState(state: LogState): void;
   /** Invalidates the cached batches below `offset`, which have been rewritten. */
-  forgetCachedBelow(offset: number): void;
+  invalidateCacheBelow(offset: number): void;
 }
 
 export interface LogChangesDependencies extends SegmentDependencies {
@@ -53,7 +53,7 @@ export class LogChanges {
   readonly #log: ChangeableLog;
   readonly #deleted: DeletedFiles;
   readonly #mailbox = new Mailbox();
-  #isCutting = false;
+  #isTruncating = false;
 
   constructor(dependencies: LogChangesDependencies, log: ChangeableLog) {
     this.#dependencies = dependencies;
@@ -62,8 +62,8 @@ export class LogChanges {
   }
 
   /** Whether a truncation or repair is in progress. Appends are not allowed meanwhile. */
-  get isCutting(): boolean {
-    return this.#isCutting;
+  get isTruncating(): boolean {
+    return this.#isTruncating;
   }
 
   removeSegmentsBelow(offset: number, reason: string): Promise<number> {
@@ -74,46 +74,47 @@ export class LogChanges {
         (each) =>
           each.state !== "inactive" || segments.endOffsetOf(each, state.logEndOffset) > limit,
       );
-      const gone = segments.list.slice(0, kept);
+      const removedSegments = segments.list.slice(0, kept);
       const first = must(segments.list[kept], "the active segment stays");
-      if (gone.length === 0) return 0;
+      if (removedSegments.length === 0) return 0;
       state.logStartOffset = Math.max(state.logStartOffset, first.baseOffset);
       const { directory } = this.#log.options;
-      const bases = gone.map(({ baseOffset }) => baseOffset);
+      const bases = removedSegments.map(({ baseOffset }) => baseOffset);
       this.#dependencies.logger.info({ directory, segments: bases, reason }, "removing segments");
       // The first remaining segment must be durable first. Otherwise a power loss could leave an
       // empty directory, and offsets would restart at 0.
-      await state.writer.nameDurably(first);
+      await state.writer.ensureFileDurable(first);
       // Delete one at a time, oldest first: renames become durable in any order, and the log must
       // not have a gap.
-      for (const segment of gone) await this.#removeOldest(state, segment);
+      for (const segment of removedSegments) await this.#removeOldest(state, segment);
       if (first.baseOffset < state.logEndOffset) state.epochs.truncateFromStart(first.baseOffset);
-      return gone.length;
+      return removedSegments.length;
     });
   }
 
   replaceSegments(
     old: readonly Segment[],
-    putInPlace: () => Promise<readonly string[]>,
+    swapFiles: () => Promise<readonly string[]>,
   ): Promise<boolean> {
-    return this.#run((state) => this.#replace(state, old, [], putInPlace));
+    return this.#run((state) => this.#replace(state, old, [], swapFiles));
   }
 
-  replaceDamaged(
+  replaceRepairedSegment(
     old: Segment,
-    left: readonly DamagedStretch[],
-    putInPlace: () => Promise<readonly string[]>,
+    remaining: readonly CorruptRange[],
+    swapFiles: () => Promise<readonly string[]>,
   ): Promise<boolean> {
     return this.#run(async (state) => {
-      const isDerivedRight = !state.hasPassedDamage || old.damage.all.length === 0;
-      if (isDerivedRight) return await this.#replace(state, [old], left, putInPlace);
+      const isProducerStateComplete =
+        !state.hasSkippedCorruption || old.corruptRanges.all.length === 0;
+      if (isProducerStateComplete) return await this.#replace(state, [old], remaining, swapFiles);
       const { segments, logEndOffset, logStartOffset } = state;
       if (!segments.list.includes(old)) return false;
       const limits = { endOffset: logEndOffset, logStartOffset };
-      await this.#cut(state, limits, async () => {
+      await this.#truncate(state, limits, async () => {
         await Promise.all(segments.list.map((segment) => segment.freeze()));
         await this.#removeSnapshotsAbove(old.baseOffset);
-        await putInPlace();
+        await swapFiles();
         return { ...limits, scanOffset: old.baseOffset };
       });
       return true;
@@ -125,34 +126,38 @@ export class LogChanges {
       if (endOffset >= state.logEndOffset) return;
       const { segments } = state;
       if (endOffset < segments.firstBaseOffset) {
-        await this.#startAnew(state, endOffset);
+        await this.#truncateFully(state, endOffset);
         return;
       }
       const { disk, clock } = this.#dependencies;
       const { directory } = this.#log.options;
-      await state.settle();
+      await state.drain();
       const [segment] = segments.from(endOffset);
       // A batch that spans `endOffset` is removed whole, so the checkpoints must drop to the actual
       // new end of the log.
-      const place = await findCut(clock, must(segment, "there is a segment"), endOffset);
+      const point = await findTruncationPoint(
+        clock,
+        must(segment, "there is a segment"),
+        endOffset,
+      );
       const limits = {
-        endOffset: place.endOffset,
-        logStartOffset: Math.min(place.endOffset, state.logStartOffset),
+        endOffset: point.endOffset,
+        logStartOffset: Math.min(point.endOffset, state.logStartOffset),
       };
-      await this.#cut(state, limits, async () => {
+      await this.#truncate(state, limits, async () => {
         await Promise.all(segments.list.map((each) => each.freeze()));
-        await cutSegments(disk, directory, segments.list, place);
+        await truncateSegments(disk, directory, segments.list, point);
         return limits;
       });
     });
   }
 
   truncateFullyAndStartAt(offset: number): Promise<void> {
-    return this.#run((state) => this.#startAnew(state, offset));
+    return this.#run((state) => this.#truncateFully(state, offset));
   }
 
   /** Runs `task` while no segment change is in progress. */
-  undisturbed<T>(task: () => Promise<T>): Promise<T> {
+  withSegmentsLocked<T>(task: () => Promise<T>): Promise<T> {
     return this.#run(task);
   }
 
@@ -160,11 +165,11 @@ export class LogChanges {
    * Reopens a log that failed because of a resource shortage. Returns false if the log had not
    * failed. Throws DiskError.
    */
-  heal(): Promise<boolean> {
+  recover(): Promise<boolean> {
     return this.#mailbox.run(async () => {
       const state = this.#log.state();
       if (state.failure === null) return false;
-      if (!isShortage(state.failure)) throw state.failure;
+      if (!isResourceExhausted(state.failure)) throw state.failure;
       await state.release();
       await this.#reopen(state, {
         endOffset: state.writer.flushedEndOffset,
@@ -177,8 +182,8 @@ export class LogChanges {
   async #replace(
     state: LogState,
     old: readonly Segment[],
-    damage: readonly DamagedStretch[],
-    putInPlace: () => Promise<readonly string[]>,
+    corruptRanges: readonly CorruptRange[],
+    swapFiles: () => Promise<readonly string[]>,
   ): Promise<boolean> {
     const { segments } = state;
     const first = must(old[0], "a segment is replaced");
@@ -190,16 +195,16 @@ export class LogChanges {
     if (at < 0 || !areThere) return false;
     for (const segment of old) await segment.freeze();
     try {
-      const deletedPaths = await putInPlace();
+      const deletedPaths = await swapFiles();
       const fresh = Segment.inactive(this.#dependencies, {
         directory: this.#log.options.directory,
         baseOffset: first.baseOffset,
         indexIntervalBytes: this.#log.config().indexIntervalBytes,
       });
-      await fresh.measure();
-      for (const stretch of damage) fresh.damage.add(stretch);
+      await fresh.loadSize();
+      for (const range of corruptRanges) fresh.corruptRanges.add(range);
       const last = must(old.at(-1), "a segment is replaced");
-      this.#log.forgetCachedBelow(segments.endOffsetOf(last, state.logEndOffset));
+      this.#log.invalidateCacheBelow(segments.endOffsetOf(last, state.logEndOffset));
       segments.replaceAll(segments.list.toSpliced(at, old.length, fresh));
       this.#deleted.removeAfter(this.#log.config().fileDeleteDelayMs, deletedPaths);
     } finally {
@@ -232,7 +237,7 @@ export class LogChanges {
    */
   #run<T>(task: (state: LogState) => Promise<T>): Promise<T> {
     return this.#mailbox.run(async () => {
-      this.#log.refuseUnlessUsable();
+      this.#log.ensureUsable();
       const state = this.#log.state();
       try {
         return await task(state);
@@ -257,13 +262,18 @@ export class LogChanges {
     }
   }
 
-  async #startAnew(state: LogState, offset: number): Promise<void> {
+  async #truncateFully(state: LogState, offset: number): Promise<void> {
     const lowest = Math.min(offset, state.logStartOffset);
-    await this.#cut(state, { endOffset: lowest, logStartOffset: lowest }, async () => {
+    await this.#truncate(state, { endOffset: lowest, logStartOffset: lowest }, async () => {
       const { list } = state.segments;
       await Promise.all(list.map((segment) => segment.freeze()));
-      await state.syncNames();
-      await startAnew(this.#dependencies.disk, this.#log.options.directory, list, offset);
+      await state.syncDirectory();
+      await replaceWithEmptySegment(
+        this.#dependencies.disk,
+        this.#log.options.directory,
+        list,
+        offset,
+      );
       return { endOffset: offset, logStartOffset: offset };
     });
   }
@@ -272,27 +282,27 @@ export class LogChanges {
    * Performs a truncation in a crash-safe order: lower the flushed offset and the checkpoints, stop
    * the writer and readers, truncate the files, then recover what is left as after a crash.
    */
-  async #cut(
+  async #truncate(
     state: LogState,
     limits: TruncationLimits,
-    cutFiles: () => Promise<ReopeningOptions>,
+    truncateFiles: () => Promise<ReopeningOptions>,
   ): Promise<void> {
-    assert(!this.#isCutting, "a log is cut by one at a time");
-    this.#isCutting = true;
+    assert(!this.#isTruncating, "a log is cut by one at a time");
+    this.#isTruncating = true;
     try {
-      await state.settle();
-      state.writer.distrustFrom(limits.endOffset);
+      await state.drain();
+      state.writer.markUnflushedFrom(limits.endOffset);
       await this.#log.options.beforeTruncation?.(limits);
       state.writer.stop();
       try {
-        await state.writer.quiet();
-        await this.#reopen(state, await cutFiles());
+        await state.writer.waitUntilIdle();
+        await this.#reopen(state, await truncateFiles());
       } finally {
         // Reads that are waiting on an old segment now retry on the new ones, or fail.
         await state.release();
       }
     } finally {
-      this.#isCutting = false;
+      this.#isTruncating = false;
     }
   }
 
@@ -310,14 +320,14 @@ export class LogChanges {
     const { isDirectoryDurable } = old;
     const state = this.#log.newState(recovered, { logStartOffset, isDirectoryDurable });
     try {
-      await state.measure();
-      await state.settle();
+      await state.loadSegmentSizes();
+      await state.drain();
       // The log directory may have gone offline in the meantime.
-      if (old.failure !== null && !isShortage(old.failure)) throw old.failure;
+      if (old.failure !== null && !isResourceExhausted(old.failure)) throw old.failure;
     } catch (error) {
       await state.release();
       throw error;
     }
-    this.#log.adopt(state);
+    this.#log.replaceState(state);
   }
 }

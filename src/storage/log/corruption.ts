@@ -4,7 +4,7 @@ import type { DiskFile } from "../../base/disk.ts";
 import { BATCH_OVERHEAD, batchSizeBytes, isBatchCrcValid } from "../../protocol/records/batch.ts";
 import type { LogOptions } from "../segment/log-config.ts";
 import type { LogFiles } from "../format/log-files.ts";
-import type { DamagedStretch } from "../segment/corruption.ts";
+import type { CorruptRange } from "../segment/corruption.ts";
 import type { SegmentIndexes } from "../segment/indexes.ts";
 import type { TxnIndex } from "../format/txn-index.ts";
 import { findZeroTail } from "../segment/zero-tail.ts";
@@ -13,7 +13,7 @@ import { findZeroTail } from "../segment/zero-tail.ts";
  * The point at which recovery truncates a log: the first invalid or missing batch at or above the
  * recovery point.
  */
-export interface Cut {
+export interface RecoveryTruncation {
   /** The offset that was expected next, which becomes the log end offset. */
   readonly offset: number;
   readonly reason: string;
@@ -27,9 +27,9 @@ export interface Cut {
 }
 
 /** Max number of bytes read after an invalid batch to check whether a valid one follows. */
-const MAX_LOOK_BYTES = 8 * 1024 * 1024;
+const MAX_LOOKAHEAD_BYTES = 8 * 1024 * 1024;
 /** Max number of corrupt ranges listed in one log message. */
-const MAX_NAMED = 20;
+const MAX_LOGGED_RANGES = 20;
 
 /** A segment that recovery has scanned, with its open file and rebuilt indexes. */
 export interface ScannedSegment {
@@ -42,19 +42,19 @@ export interface ScannedSegment {
   readonly fileBytes: number;
   nextOffset: number;
   /** Corrupt ranges below the recovery point, ascending. They are kept on disk for repair. */
-  readonly stretches: DamagedStretch[];
+  readonly corruptRanges: CorruptRange[];
   /** Encoded producer snapshot as of the end of the segment. */
   readonly producers: Buffer;
 }
 
 /** A corrupt range together with its file, for logging. */
-export interface FoundDamage extends DamagedStretch {
+export interface CorruptFileRange extends CorruptRange {
   /** Path of the segment file. */
   readonly file: string;
 }
 
 /** Fields common to the log messages about one log's recovery. */
-export interface RecoveryFacts {
+export interface RecoveryLogFields {
   readonly directory: string;
   readonly logEndOffset: number;
   readonly recoveryPoint: number;
@@ -65,26 +65,33 @@ export interface RecoveryFacts {
  * valid data after it gets a distinct warning. Returns the number of bytes truncated, or 0 if they
  * are all zeros.
  */
-export async function reportCut(
+export async function reportTruncation(
   { logger, clock }: { readonly logger: Logger; readonly clock: Clock },
-  { segment, reason }: Cut,
+  { segment, reason }: RecoveryTruncation,
   removedSegments: readonly number[],
-  facts: RecoveryFacts,
+  fields: RecoveryLogFields,
 ): Promise<number> {
-  const cutBytes = segment === null ? 0 : segment.fileBytes - segment.sizeBytes;
+  const truncatedBytes = segment === null ? 0 : segment.fileBytes - segment.sizeBytes;
   const zeroBytes = segment === null ? 0 : await countZeros(clock, segment);
-  if (removedSegments.length === 0 && zeroBytes === cutBytes) {
-    logger.info({ ...facts, zeroBytes }, "recovery cut off the zeros behind the end of the log");
+  if (removedSegments.length === 0 && zeroBytes === truncatedBytes) {
+    logger.info({ ...fields, zeroBytes }, "recovery cut off the zeros behind the end of the log");
     return 0;
   }
   const isFollowed = segment !== null && (await isFollowedByBatch(segment));
   logger.warn(
-    { ...facts, reason, cutBytes, zeroBytes, removedSegments, isFollowedByValidBatch: isFollowed },
+    {
+      ...fields,
+      reason,
+      cutBytes: truncatedBytes,
+      zeroBytes,
+      removedSegments,
+      isFollowedByValidBatch: isFollowed,
+    },
     removedSegments.length > 0 || isFollowed
       ? "recovery cut the log, with data behind the cut that was never known to be durable"
       : "recovery cut a torn tail",
   );
-  return cutBytes;
+  return truncatedBytes;
 }
 
 /** Counts the trailing zeros in the part of the file that will be truncated. */
@@ -99,14 +106,14 @@ async function countZeros(
  * Logs the corruption found below the recovery point. That data was durable, so it is not a torn
  * write and is never truncated (invariant `corruption-is-not-torn-tail`).
  */
-export function reportDamage(
+export function reportCorruption(
   logger: Logger,
-  damaged: readonly FoundDamage[],
-  facts: RecoveryFacts,
+  corrupt: readonly CorruptFileRange[],
+  fields: RecoveryLogFields,
 ): void {
-  if (damaged.length === 0) return;
+  if (corrupt.length === 0) return;
   logger.error(
-    { ...facts, damaged: damaged.slice(0, MAX_NAMED), damagedCount: damaged.length },
+    { ...fields, damaged: corrupt.slice(0, MAX_LOGGED_RANGES), damagedCount: corrupt.length },
     "the log is damaged below its durable point: nothing of it was cut; another replica is asked for the " +
       "offsets named; until one has given them, reads of them are answered with CORRUPT_MESSAGE, all others " +
       "are served; without another replica, restore the files while the broker is stopped",
@@ -143,7 +150,7 @@ export function reportMissing(
  * than a torn write.
  */
 async function isFollowedByBatch({ file, sizeBytes, fileBytes }: ScannedSegment): Promise<boolean> {
-  const rest = Buffer.alloc(Math.min(fileBytes - sizeBytes, MAX_LOOK_BYTES));
+  const rest = Buffer.alloc(Math.min(fileBytes - sizeBytes, MAX_LOOKAHEAD_BYTES));
   const bytes = rest.subarray(0, await file.read(rest, sizeBytes));
   if (bytes.length < BATCH_OVERHEAD) return false;
   const at = batchSizeBytes(bytes);

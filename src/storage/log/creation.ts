@@ -23,10 +23,10 @@ export interface LogOwner {
 /** Derives the dependencies of a log's segments from those of the log. */
 export function segmentDependenciesOf(
   { disk, clock, logger, segmentCache, recoveryReport: report }: LogDependencies,
-  { onDamage }: LogOptions,
+  { onCorruption }: LogOptions,
 ): SegmentDependencies {
   const cache = segmentCache ?? new SegmentCache(OWN_CACHE_COUNT);
-  return { disk, clock, logger, cache, report, onDamage };
+  return { disk, clock, logger, cache, report, onCorruption };
 }
 
 /** Creates a private DirectorySync for the parent of a partition directory. */
@@ -56,7 +56,7 @@ export function emptyLog(options: LogOptions): RecoveredLog {
  * crash left unfinished. This must precede the first segment, because a directory without a topic
  * id cannot be matched to its partition. Throws DiskError.
  */
-export async function makeLogDirectory(
+export async function createPartitionDirectory(
   disk: Disk,
   directory: string,
   { topicId, parentSync }: LogOwner,

@@ -52,7 +52,7 @@ export class FlushPolicy {
   }
 
   /** Whether flush.messages is set. */
-  get isCounting(): boolean {
+  get hasMessageLimit(): boolean {
     return this.#flushMessages !== Infinity;
   }
 
@@ -115,7 +115,7 @@ export class FlushPolicy {
    * Treats everything from `endOffset` on as unflushed, such as the data that recovery found above
    * the recovery point.
    */
-  distrustFrom(endOffset: number, nowMs: number): void {
+  markUnflushedFrom(endOffset: number, nowMs: number): void {
     this.#flushedEndOffset = Math.min(this.#flushedEndOffset, endOffset);
     this.#coveredEndOffset = Math.min(this.#coveredEndOffset, endOffset);
     if (this.#flushedEndOffset < this.#writtenEndOffset) this.#oldestMs[0] = nowMs;
@@ -141,12 +141,12 @@ export class FlushPolicy {
       const unflushedMs = nowMs - oldestUnflushedMs;
       if (unflushedMs > STALE_INTERVALS * this.#flushMs) return this.#flushedEndOffset;
     }
-    if (!this.isCounting) return this.#writtenEndOffset;
+    if (!this.hasMessageLimit) return this.#writtenEndOffset;
     const limit = this.#flushedEndOffset + this.#flushMessages - 1;
     return this.#unflushedEnds.findLast((end) => end <= limit) ?? this.#flushedEndOffset;
   }
 
   #keepsEnds(): boolean {
-    return this.#flushMessages > 1 && this.isCounting;
+    return this.#flushMessages > 1 && this.hasMessageLimit;
   }
 }

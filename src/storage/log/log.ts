@@ -34,7 +34,7 @@ import { LogState, type LogStateDependencies } from "./state.ts";
 import type { ProducerSnapshotEntry } from "../format/producer-snapshot.ts";
 import { type RecoveredLog, recoverLog } from "./recovery.ts";
 import type { Segment, SegmentDependencies } from "../segment/segment.ts";
-import type { DamagedStretch } from "../segment/corruption.ts";
+import type { CorruptRange } from "../segment/corruption.ts";
 import { type LogTail, TailCache } from "../segment/tail-cache.ts";
 import type { AbortedTransaction } from "../format/txn-index.ts";
 
@@ -82,7 +82,7 @@ export class Log {
   readonly #reads: LogReads;
   readonly #tail: LogTail;
   /** Created on first use, because most logs are only ever appended to. */
-  #madeChanges: LogChanges | null = null;
+  #lazyChanges: LogChanges | null = null;
   #config: LogConfig;
   #listener: LogListener | null = null;
   #state: LogState;
@@ -121,7 +121,7 @@ export class Log {
     const recovered = await recoverLog(segmentDependencies, options);
     const log = new Log(dependencies, segmentDependencies, options, recovered);
     try {
-      await log.#state.measure();
+      await log.#state.loadSegmentSizes();
       if (recovered.flushedEndOffset < recovered.logEndOffset) await log.flush();
     } catch (error) {
       await log.abandon();
@@ -195,14 +195,14 @@ export class Log {
   }
 
   /** The known corrupt ranges that end above the log start offset, oldest first. */
-  get damage(): readonly DamagedStretch[] {
-    const all = this.segments.list.flatMap(({ damage }) => damage.all);
+  get corruptRanges(): readonly CorruptRange[] {
+    const all = this.segments.list.flatMap(({ corruptRanges }) => corruptRanges.all);
     return all.filter(({ endOffset }) => endOffset > this.logStartOffset);
   }
 
   /** Whether a truncation or repair is modifying the files. Appends are rejected meanwhile. */
-  get isCutting(): boolean {
-    return this.#madeChanges?.isCutting === true;
+  get isTruncating(): boolean {
+    return this.#lazyChanges?.isTruncating === true;
   }
 
   /**
@@ -254,11 +254,11 @@ export class Log {
    * being repaired.
    */
   append(batch: Buffer, options: LogAppendOptions): LogAppendResult {
-    this.refuseUnlessUsable();
+    this.ensureUsable();
     // A corrupt range may hold a producer's last batch, so a retry of it would be appended as a
     // duplicate.
-    const hidesProducers = this.awaitsRepair && this.#state.hasPassedDamage;
-    if (this.isCutting || (hidesProducers && batchProducerId(batch) >= 0)) {
+    const isProducerStateIncomplete = this.awaitsRepair && this.#state.hasSkippedCorruption;
+    if (this.isTruncating || (isProducerStateIncomplete && batchProducerId(batch) >= 0)) {
       throw new KafkaError("NOT_LEADER_OR_FOLLOWER", "the log is being repaired");
     }
     assert(batch.length === batchSizeBytes(batch), "one whole batch is appended");
@@ -296,8 +296,8 @@ export class Log {
    * KAFKA_STORAGE_ERROR, or NOT_LEADER_OR_FOLLOWER if the log is closed.
    */
   appendReplicated(batch: Buffer): void {
-    this.refuseUnlessUsable();
-    assert(!this.isCutting, "nothing is appended to a log while it is cut");
+    this.ensureUsable();
+    assert(!this.isTruncating, "nothing is appended to a log while it is cut");
     assert(batch.length === batchSizeBytes(batch), "one whole batch is appended");
     assert(batchBaseOffset(batch) >= this.logEndOffset, "a log's offsets increase (S1)");
     const endOffset = batchLastOffset(batch) + 1;
@@ -366,8 +366,8 @@ export class Log {
    * Drops the completed transactions below the high watermark, so that they do not pile up if
    * `firstUnstableOffset` is never called.
    */
-  forgetTransactionsBelow(highWatermark: number): void {
-    this.#state.producers.forgetEndedBelow(highWatermark);
+  pruneCompletedTransactions(highWatermark: number): void {
+    this.#state.producers.removeCompletedBelow(highWatermark);
   }
 
   /**
@@ -382,8 +382,8 @@ export class Log {
   }
 
   /** The largest producer id that the log's producer state has seen since it was loaded, or -1. */
-  get greatestProducerId(): number {
-    return this.#state.producers.greatestProducerId;
+  get maxProducerId(): number {
+    return this.#state.producers.maxProducerId;
   }
 
   /**
@@ -399,7 +399,7 @@ export class Log {
    * KAFKA_STORAGE_ERROR.
    */
   async flush(): Promise<void> {
-    this.refuseUnlessUsable();
+    this.ensureUsable();
     await this.#state.writer.flush(this.logEndOffset);
   }
 
@@ -435,8 +435,8 @@ export class Log {
    * active segment is empty or a truncation is in progress.
    */
   rollSegment(): boolean {
-    this.refuseUnlessUsable();
-    return !this.isCutting && this.#state.maybeRoll();
+    this.ensureUsable();
+    return !this.isTruncating && this.#state.maybeRoll();
   }
 
   /**
@@ -457,7 +457,7 @@ export class Log {
    * Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   async advanceLogStartOffset(offset: number): Promise<void> {
-    this.refuseUnlessUsable();
+    this.ensureUsable();
     if (offset <= this.logStartOffset) return;
     assert(offset <= this.logEndOffset, "a log starts within its bounds (S12)");
     this.#state.logStartOffset = offset;
@@ -470,7 +470,7 @@ export class Log {
    * for the log message. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   async removeSegmentsBelow(offset: number, reason: string): Promise<number> {
-    this.refuseUnlessUsable();
+    this.ensureUsable();
     const removedCount = await this.#changes().removeSegmentsBelow(offset, reason);
     if (removedCount > 0) this.#listener?.onAdvance();
     return removedCount;
@@ -483,9 +483,9 @@ export class Log {
    */
   replaceSegments(
     old: readonly Segment[],
-    putInPlace: () => Promise<readonly string[]>,
+    swapFiles: () => Promise<readonly string[]>,
   ): Promise<boolean> {
-    return this.#changes().replaceSegments(old, putInPlace);
+    return this.#changes().replaceSegments(old, swapFiles);
   }
 
   /**
@@ -493,13 +493,13 @@ export class Log {
    * ranges that are still corrupt. If recovery had to skip corrupt batches, the producer state is
    * rebuilt, and appends are rejected meanwhile.
    */
-  async replaceDamaged(
+  async replaceRepairedSegment(
     old: Segment,
-    left: readonly DamagedStretch[],
-    putInPlace: () => Promise<readonly string[]>,
+    remaining: readonly CorruptRange[],
+    swapFiles: () => Promise<readonly string[]>,
   ): Promise<boolean> {
-    const isReplaced = await this.#changes().replaceDamaged(old, left, putInPlace);
-    if (isReplaced) this.#listener?.onHealed?.();
+    const isReplaced = await this.#changes().replaceRepairedSegment(old, remaining, swapFiles);
+    if (isReplaced) this.#listener?.onRecovered?.();
     return isReplaced;
   }
 
@@ -507,16 +507,16 @@ export class Log {
    * Durably lowers the cleaner checkpoint to `offset`, before repair replaces the segments from
    * there on with another replica's. Throws DiskError.
    */
-  async forgetCleaning(offset: number): Promise<void> {
-    await this.#options.forgetCleaning?.(offset);
+  async lowerCleanerCheckpoint(offset: number): Promise<void> {
+    await this.#options.lowerCleanerCheckpoint?.(offset);
   }
 
   /**
    * Runs `task` while no truncation, segment deletion or segment replacement can run. Throws the
    * task's error, or KafkaError KAFKA_STORAGE_ERROR.
    */
-  undisturbed<T>(task: () => Promise<T>): Promise<T> {
-    return this.#changes().undisturbed(task);
+  withSegmentsLocked<T>(task: () => Promise<T>): Promise<T> {
+    return this.#changes().withSegmentsLocked(task);
   }
 
   /**
@@ -544,30 +544,30 @@ export class Log {
    * Throws DiskError, leaving the log failed, if the original failure is permanent or the recovery
    * fails.
    */
-  async heal(): Promise<void> {
+  async recover(): Promise<void> {
     if (this.failure === null || this.#isClosed) return;
-    if (await this.#changes().heal()) this.#listener?.onHealed?.();
+    if (await this.#changes().recover()) this.#listener?.onRecovered?.();
   }
 
   #changes(): LogChanges {
-    if (this.#madeChanges !== null) return this.#madeChanges;
+    if (this.#lazyChanges !== null) return this.#lazyChanges;
     const { timers } = this.#dependencies;
     const dependencies = { timers, parentSync: this.#parentSync, ...this.#segmentDependencies };
-    this.#madeChanges = new LogChanges(dependencies, {
+    this.#lazyChanges = new LogChanges(dependencies, {
       state: () => this.#state,
       config: () => this.#config,
       options: this.#options,
-      refuseUnlessUsable: () => this.refuseUnlessUsable(),
+      ensureUsable: () => this.ensureUsable(),
       newState: (recovered, options) => this.#newState(recovered, options),
-      adopt: (state) => {
+      replaceState: (state) => {
         this.#tail.clear();
         this.#state = state;
       },
-      forgetCachedBelow: (offset) => {
-        this.#tail.forgetBelow(offset);
+      invalidateCacheBelow: (offset) => {
+        this.#tail.invalidateBelow(offset);
       },
     });
-    return this.#madeChanges;
+    return this.#lazyChanges;
   }
 
   #newState(
@@ -596,14 +596,14 @@ export class Log {
     return state;
   }
 
-  async #close(isOrderly: boolean): Promise<void> {
+  async #close(isClean: boolean): Promise<void> {
     this.#isClosed = true;
     // Stop the writer first, so that a change in progress does not wait for an fsync that is no
     // longer needed.
-    if (!isOrderly) this.#state.writer.stop();
+    if (!isClean) this.#state.writer.stop();
     await this.#changes().close();
     try {
-      if (isOrderly) await this.#settle();
+      if (isClean) await this.#settle();
     } finally {
       await this.#state.release();
       this.#tail.clear();
@@ -611,10 +611,10 @@ export class Log {
   }
 
   async #settle(): Promise<void> {
-    await this.#state.writer.settle();
+    await this.#state.writer.drain();
     if (this.failure !== null) return;
     try {
-      await this.#state.storeEnd();
+      await this.#state.storeForCleanShutdown();
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       this.#state.writer.fail(error);
@@ -632,7 +632,7 @@ export class Log {
    * Throws KafkaError KAFKA_STORAGE_ERROR if the log has failed, or NOT_LEADER_OR_FOLLOWER if it is
    * closed.
    */
-  refuseUnlessUsable(): void {
+  ensureUsable(): void {
     if (this.failure !== null) {
       throw new KafkaError("KAFKA_STORAGE_ERROR", this.failure.message, { cause: this.failure });
     }

@@ -11,7 +11,11 @@ import type {
 import type { LogSegments } from "./segments.ts";
 import { readSegment } from "../segment/reader.ts";
 import type { LogTail } from "../segment/tail-cache.ts";
-import { findFirstAtOrAfter, findGreatest, type SearchRange } from "../segment/timestamp-search.ts";
+import {
+  findFirstAtOrAfter,
+  findMaxTimestamp,
+  type SearchRange,
+} from "../segment/timestamp-search.ts";
 import type { AbortedTransaction } from "../format/txn-index.ts";
 
 const NO_BYTES = Buffer.alloc(0);
@@ -28,7 +32,7 @@ export interface ReadableLog {
    * Throws KafkaError KAFKA_STORAGE_ERROR if the log has failed, or NOT_LEADER_OR_FOLLOWER if it is
    * closed.
    */
-  refuseUnlessUsable(): void;
+  ensureUsable(): void;
 }
 
 /**
@@ -48,7 +52,7 @@ export class LogReads {
 
   read(options: LogReadOptions): Promise<LogReadResult> {
     const { offset, maxBytes, minOneBatch, mayLend = false } = options;
-    return this.#reading(async () => {
+    return this.#runRead(async () => {
       const { logStartOffset, logEndOffset } = this.#log;
       if (offset < logStartOffset || offset > logEndOffset) {
         const range = `${logStartOffset} to ${logEndOffset}`;
@@ -87,15 +91,15 @@ export class LogReads {
     // Record timestamps are clamped to the safe integer range too.
     const target = Math.min(Math.max(Number(timestampMs), -1), Number.MAX_SAFE_INTEGER);
     const dependencies = { clock: this.#clock, offload };
-    return await this.#reading(() =>
+    return await this.#runRead(() =>
       findFirstAtOrAfter(dependencies, this.#log.segments.list, target, this.#range(endOffset)),
     );
   }
 
   async findMaxTimestamp(endOffset: number, offload: Offload): Promise<TimestampedOffset | null> {
     const dependencies = { clock: this.#clock, offload };
-    return await this.#reading(() =>
-      findGreatest(dependencies, this.#log.segments.list, this.#range(endOffset)),
+    return await this.#runRead(() =>
+      findMaxTimestamp(dependencies, this.#log.segments.list, this.#range(endOffset)),
     );
   }
 
@@ -103,7 +107,7 @@ export class LogReads {
     startOffset: number,
     endOffset: number,
   ): Promise<readonly AbortedTransaction[]> {
-    return await this.#reading(async () => {
+    return await this.#runRead(async () => {
       const found: AbortedTransaction[] = [];
       for (const segment of this.#log.segments.from(startOffset)) {
         for (const aborted of await segment.abortedTransactions()) {
@@ -118,7 +122,7 @@ export class LogReads {
   }
 
   async segmentSummaries(): Promise<readonly SegmentSummary[]> {
-    return await this.#reading(async () => {
+    return await this.#runRead(async () => {
       const { list } = this.#log.segments;
       const summaries: SegmentSummary[] = [];
       for (const segment of list) {
@@ -145,14 +149,14 @@ export class LogReads {
     };
   }
 
-  async #reading<T>(task: () => Promise<T>): Promise<T> {
+  async #runRead<T>(task: () => Promise<T>): Promise<T> {
     for (;;) {
-      this.#log.refuseUnlessUsable();
+      this.#log.ensureUsable();
       const { list } = this.#log.segments;
       try {
         return await task();
       } catch (error) {
-        if (isDamage(error) && this.#log.awaitsRepair) {
+        if (isCorruptMessage(error) && this.#log.awaitsRepair) {
           // This error is retriable: clients refresh their metadata and fetch again.
           throw new KafkaError("NOT_LEADER_OR_FOLLOWER", error.message, { cause: error });
         }
@@ -160,7 +164,7 @@ export class LogReads {
         // A segment may have been removed or replaced during the read. Retry on the current
         // segments.
         if (list !== this.#log.segments.list) continue;
-        this.#log.refuseUnlessUsable();
+        this.#log.ensureUsable();
         throw new KafkaError("KAFKA_STORAGE_ERROR", `cannot read: ${error.message}`, {
           cause: error,
         });
@@ -169,6 +173,6 @@ export class LogReads {
   }
 }
 
-function isDamage(error: unknown): error is KafkaError {
+function isCorruptMessage(error: unknown): error is KafkaError {
   return error instanceof KafkaError && error.errorName === "CORRUPT_MESSAGE";
 }

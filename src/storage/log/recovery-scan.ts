@@ -2,7 +2,7 @@ import { must } from "../../base/assert.ts";
 import type { DiskFile } from "../../base/disk.ts";
 import { batchBaseOffset, batchLeaderEpoch, batchSizeBytes } from "../../protocol/records/batch.ts";
 import { CHUNK_BYTES } from "../segment/batch-source.ts";
-import type { Cut, ScannedSegment } from "./corruption.ts";
+import type { RecoveryTruncation, ScannedSegment } from "./corruption.ts";
 import { parentDirectory } from "../format/file-names.ts";
 import type { LeaderEpochs } from "../format/leader-epochs.ts";
 import type { LogConfig, LogOptions } from "../segment/log-config.ts";
@@ -27,7 +27,7 @@ export interface ScanStart {
    * Whether `epochs` passed its checksum. If so, a batch below the recovery point that contradicts
    * it is corrupt.
    */
-  readonly areEpochsCertain: boolean;
+  readonly areEpochsVerified: boolean;
   readonly producers: StoredProducers;
 }
 
@@ -35,7 +35,7 @@ export interface ScanStart {
 export interface LogScan {
   readonly segments: readonly ScannedSegment[];
   /** The point at which to truncate the log, or null if the files are valid to their end. */
-  readonly cut: Cut | null;
+  readonly truncation: RecoveryTruncation | null;
 }
 
 /**
@@ -56,22 +56,27 @@ export async function scanSegments(
     const baseOffset = must(segmentBases[index], "the index is in range");
     const before = segments.at(-1);
     if (before !== undefined && before.nextOffset !== baseOffset) {
-      const cut = goOverGap(before, baseOffset, index, options);
-      if (cut !== null) return { segments, cut };
+      const truncation = handleSegmentGap(before, baseOffset, index, options);
+      if (truncation !== null) return { segments, truncation };
     }
-    const { segment, damage } = await scanSegment(dependencies, options, start, index);
+    const { segment, corruption } = await scanSegment(dependencies, options, start, index);
     segments.push(segment);
-    if (damage !== null) {
-      const cut = { offset: segment.nextOffset, reason: damage, segment, nextIndex: index + 1 };
-      return { segments, cut };
+    if (corruption !== null) {
+      const truncation = {
+        offset: segment.nextOffset,
+        reason: corruption,
+        segment,
+        nextIndex: index + 1,
+      };
+      return { segments, truncation };
     }
   }
   const last = must(segments.at(-1), "one segment at least was scanned");
   if (last.nextOffset < durableOffset) addMissing(last, durableOffset, "the end of the log");
-  return { segments, cut: null };
+  return { segments, truncation: null };
 }
 
-function promisesSyncs({ flushMessages, flushMs }: LogConfig): boolean {
+function hasFlushPolicy({ flushMessages, flushMs }: LogConfig): boolean {
   return flushMessages !== Infinity || flushMs !== Infinity;
 }
 
@@ -82,9 +87,9 @@ function promisesSyncs({ flushMessages, flushMs }: LogConfig): boolean {
  * exact bytes that were validated, in large chunks, because a second read could return different
  * data.
  */
-class Rewriting {
+class TailRewriter {
   readonly #file: DiskFile;
-  #portion = Buffer.alloc(0);
+  #chunk = Buffer.alloc(0);
   #byteCount = 0;
   #position = 0;
 
@@ -99,20 +104,20 @@ class Rewriting {
   add(bytes: Buffer, at: number, position: number): "go on" | Promise<void> {
     const sizeBytes = batchSizeBytes(bytes, at);
     const endBytes = this.#byteCount + sizeBytes;
-    if (endBytes > this.#portion.length) {
+    if (endBytes > this.#chunk.length) {
       const larger = Buffer.allocUnsafe(CHUNK_BYTES + sizeBytes);
-      this.#portion.copy(larger, 0, 0, this.#byteCount);
-      this.#portion = larger;
+      this.#chunk.copy(larger, 0, 0, this.#byteCount);
+      this.#chunk = larger;
     }
     if (this.#byteCount === 0) this.#position = position;
-    bytes.copy(this.#portion, this.#byteCount, at, at + sizeBytes);
+    bytes.copy(this.#chunk, this.#byteCount, at, at + sizeBytes);
     this.#byteCount = endBytes;
     return endBytes < CHUNK_BYTES ? "go on" : this.write();
   }
 
   /** Writes the buffered batches. Do not call `add` until it resolves. Throws DiskError. */
   async write(): Promise<void> {
-    const bytes = this.#portion.subarray(0, this.#byteCount);
+    const bytes = this.#chunk.subarray(0, this.#byteCount);
     this.#byteCount = 0;
     if (bytes.length > 0) await this.#file.writev([bytes], this.#position);
   }
@@ -123,12 +128,12 @@ class Rewriting {
  * offsets below the recovery point are recorded as corrupt. Returns a truncation if the gap extends
  * above the recovery point.
  */
-function goOverGap(
+function handleSegmentGap(
   before: ScannedSegment,
   baseOffset: number,
   index: number,
   { config, recoveryPoint = 0, cleanedOffset = 0 }: LogOptions,
-): Cut | null {
+): RecoveryTruncation | null {
   const isCompacted =
     baseOffset <= cleanedOffset || (config.cleanupPolicy.compacts && baseOffset <= recoveryPoint);
   if (isCompacted) return null;
@@ -146,7 +151,7 @@ function goOverGap(
 function addMissing(segment: ScannedSegment, endOffset: number, what: string): void {
   const { sizeBytes: position, nextOffset: offset } = segment;
   const reason = `${what} is missing`;
-  segment.stretches.push({ position, endPosition: position, offset, endOffset, reason });
+  segment.corruptRanges.push({ position, endPosition: position, offset, endOffset, reason });
   segment.nextOffset = endOffset;
 }
 
@@ -155,9 +160,9 @@ async function scanSegment(
   options: LogOptions,
   start: ScanStart,
   index: number,
-): Promise<{ readonly segment: ScannedSegment; readonly damage: string | null }> {
+): Promise<{ readonly segment: ScannedSegment; readonly corruption: string | null }> {
   const { directory, config, recoveryPoint: durableOffset = 0 } = options;
-  const { epochs, areEpochsCertain, producers } = start;
+  const { epochs, areEpochsVerified, producers } = start;
   const logDirectory = parentDirectory(directory);
   const baseOffset = must(start.segmentBases[index], "the index is in range");
   const nextBase = start.segmentBases[index + 1];
@@ -165,21 +170,21 @@ async function scanSegment(
   const fileBytes = await file.size();
   const nowMs = clock.nowMs();
   const txns = new TxnIndex([]);
-  const rewriting = new Rewriting(file);
+  const rewriter = new TailRewriter(file);
   const { indexes, scan } = await scanIndexes(
     { file, clock },
     {
       baseOffset,
       endPosition: fileBytes,
       intervalBytes: config.indexIntervalBytes,
-      minLeaderEpoch: areEpochsCertain && baseOffset < durableOffset ? -1 : epochs.latestEpoch,
+      minLeaderEpoch: areEpochsVerified && baseOffset < durableOffset ? -1 : epochs.latestEpoch,
       epochAt: (offset) =>
-        areEpochsCertain && offset < durableOffset ? epochs.epochAt(offset) : -1,
+        areEpochsVerified && offset < durableOffset ? epochs.epochAt(offset) : -1,
       // The active segment is never compacted. Older ones may be, even if the cleaner checkpoint
       // does not show it yet.
       gaplessFrom:
         config.cleanupPolicy.compacts && nextBase !== undefined ? Infinity : durableOffset,
-      borderOffset: durableOffset,
+      boundaryOffset: durableOffset,
       durableOffset,
       checksCrc: true,
       ...(nextBase === undefined ? {} : { endOffset: nextBase }),
@@ -193,11 +198,11 @@ async function scanSegment(
         const completed = producers.state.update(bytes, at, nowMs);
         if (completed?.isAborted === true) txns.add(completed);
       }
-      if (offset < durableOffset || !promisesSyncs(config)) return "go on";
-      return rewriting.add(bytes, at, position);
+      if (offset < durableOffset || !hasFlushPolicy(config)) return "go on";
+      return rewriter.add(bytes, at, position);
     },
   );
-  await rewriting.write();
+  await rewriter.write();
   const segment = {
     baseOffset,
     file,
@@ -207,7 +212,7 @@ async function scanSegment(
     producers: encodeProducerSnapshot(producers.state.snapshot()),
     sizeBytes: scan.endPosition,
     nextOffset: scan.nextOffset,
-    stretches: [...scan.stretches],
+    corruptRanges: [...scan.corruptRanges],
   };
-  return { segment, damage: scan.damage };
+  return { segment, corruption: scan.corruption };
 }

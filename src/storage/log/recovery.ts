@@ -9,16 +9,16 @@ import { writeSynced } from "../format/atomic-file.ts";
 import { scanBatches } from "../segment/batch-scanner.ts";
 import { isBatchStart, readFirstHeader } from "../segment/batch-source.ts";
 import {
-  type Cut,
-  reportCut,
-  reportDamage,
+  type RecoveryTruncation,
+  reportTruncation,
+  reportCorruption,
   reportMissing,
   type ScannedSegment,
 } from "./corruption.ts";
 import { offsetFileName, parentDirectory } from "../format/file-names.ts";
 import { LeaderEpochs } from "../format/leader-epochs.ts";
 import type { LogOptions } from "../segment/log-config.ts";
-import { beginAtStart } from "./truncation.ts";
+import { restartAtLogStartOffset } from "./truncation.ts";
 import {
   listLogFiles,
   loadLeaderEpochs,
@@ -33,9 +33,9 @@ import {
 import { emptyLog } from "./creation.ts";
 import type { ProducerState } from "../format/producer-state.ts";
 import { scanSegments } from "./recovery-scan.ts";
-import { scanOverDamage } from "../segment/resync.ts";
+import { scanSkippingCorruption } from "../segment/resync.ts";
 import { Segment, type SegmentDependencies, type SegmentOptions } from "../segment/segment.ts";
-import type { DamagedStretch } from "../segment/corruption.ts";
+import type { CorruptRange } from "../segment/corruption.ts";
 import { loadIndexes, type SegmentIndexes } from "../segment/indexes.ts";
 import { completeSwaps } from "../segment/swap.ts";
 import { loadTxnIndex } from "../segment/transactions.ts";
@@ -69,7 +69,7 @@ export async function recoverLog(
 ): Promise<RecoveredLog> {
   const found = await findLog(dependencies, options);
   if (found.logEndOffset >= (options.logStartOffset ?? 0)) return found;
-  await beginAtStart(dependencies, options, found);
+  await restartAtLogStartOffset(dependencies, options, found);
   // The report has already counted this log.
   return await recoverLog({ ...dependencies, report: undefined }, { ...options, isClean: false });
 }
@@ -93,7 +93,7 @@ async function findLog(
     return emptyLog(options);
   }
   const stored = await loadLeaderEpochs(disk, directory);
-  const recovery = new Recovery(dependencies, withSafePoint(options, files), files);
+  const recovery = new Recovery(dependencies, withInferredRecoveryPoint(options, files), files);
   try {
     if (options.isClean === true && stored !== null) {
       const found = await recovery.openClean(stored);
@@ -114,7 +114,7 @@ async function findLog(
  * Infers a recovery point if none was checkpointed. A clean shutdown fsyncs all segments, so
  * everything before the last segment is durable, and a gap there is not a torn tail.
  */
-function withSafePoint(options: LogOptions, { segmentBases }: LogFiles): LogOptions {
+function withInferredRecoveryPoint(options: LogOptions, { segmentBases }: LogFiles): LogOptions {
   const { isClean = false, recoveryPoint = 0 } = options;
   const lastBase = must(segmentBases.at(-1), "there is a segment");
   return isClean && recoveryPoint === 0 ? { ...options, recoveryPoint: lastBase } : options;
@@ -127,7 +127,7 @@ class Recovery {
   readonly #files: LogFiles;
   readonly #recoveryPoint: number;
   /** Corrupt ranges skipped while replaying the producer state, by segment base offset. */
-  readonly #passedDamage = new Map<number, readonly DamagedStretch[]>();
+  readonly #skippedCorruption = new Map<number, readonly CorruptRange[]>();
   /** All files opened for the recovered log. Some may already be closed. */
   readonly #openFiles: DiskFile[] = [];
   #areEpochsWrong = false;
@@ -164,9 +164,9 @@ class Recovery {
     }
     epochs.truncateFromEnd(end.logEndOffset);
     // Rewrite the checkpoint, so that it gets a checksum.
-    if (!stored.isCertain && epochs.entries.length > 0) epochs.markDirty();
+    if (!stored.isVerified && epochs.entries.length > 0) epochs.markDirty();
     const producers = await this.#replayProducers(end.logEndOffset, Infinity);
-    if (this.#passedDamage.size > 0) {
+    if (this.#skippedCorruption.size > 0) {
       await file.close();
       return null;
     }
@@ -196,7 +196,7 @@ class Recovery {
   async #findEnd(
     file: DiskFile,
     baseOffset: number,
-    { epochs, isCertain }: StoredEpochs,
+    { epochs, isVerified }: StoredEpochs,
   ): Promise<{ logEndOffset: number; indexes: SegmentIndexes; sizeBytes: number } | null> {
     const { disk, clock } = this.#dependencies;
     const sizeBytes = await file.size();
@@ -210,7 +210,7 @@ class Recovery {
     const entry = indexes.offsets.last();
     // Without a checkpointed recovery point, a gap before the last batch of a compacted log may be
     // legitimate.
-    const isGapKnown =
+    const canDetectGaps =
       this.#recoveryPoint > baseOffset || !this.#options.config.cleanupPolicy.compacts;
     let leaderEpoch = epochs.epochAt(baseOffset - 1);
     const scan = await scanBatches(
@@ -220,19 +220,19 @@ class Recovery {
         endPosition: sizeBytes,
         minOffset: baseOffset,
         checksCrc: true,
-        borderOffset: this.#recoveryPoint,
-        gaplessFrom: isGapKnown ? this.#recoveryPoint : Infinity,
+        boundaryOffset: this.#recoveryPoint,
+        gaplessFrom: canDetectGaps ? this.#recoveryPoint : Infinity,
       },
       (bytes, at) => {
         leaderEpoch = batchLeaderEpoch(bytes, at);
         return "go on";
       },
     );
-    if (scan.damage !== null) return null;
+    if (scan.corruption !== null) return null;
     // Do not compare with the latest epoch: a Kafka leader records its epoch on election, before it
     // has any batches.
     if (leaderEpoch !== epochs.epochAt(scan.nextOffset - 1)) {
-      this.#areEpochsWrong = !isCertain;
+      this.#areEpochsWrong = !isVerified;
       return null;
     }
     const first = await readFirstHeader(file);
@@ -249,22 +249,22 @@ class Recovery {
    */
   async scan(stored: StoredEpochs | null): Promise<RecoveredLog> {
     const { segmentBases } = this.#files;
-    const { firstIndex, epochs, isCertain } = await this.#chooseStart(stored);
+    const { firstIndex, epochs, isVerified } = await this.#chooseStart(stored);
     const firstBase = must(segmentBases[firstIndex], "there is a segment");
     const producers = await this.#replayProducers(firstBase, firstIndex);
-    const { segments, cut } = await scanSegments(this.#dependencies, this.#options, {
+    const { segments, truncation } = await scanSegments(this.#dependencies, this.#options, {
       open: (baseOffset) => this.#open(baseOffset),
       segmentBases,
       firstIndex,
       epochs,
-      areEpochsCertain: isCertain,
+      areEpochsVerified: isVerified,
       producers,
     });
     const last = must(segments.at(-1), "one segment at least was scanned");
     const logEndOffset = last.nextOffset;
-    await this.#say(segments, cut, logEndOffset);
-    await this.#cut(cut, logEndOffset);
-    await this.#settle(last);
+    await this.#report(segments, truncation, logEndOffset);
+    await this.#truncate(truncation, logEndOffset);
+    await this.#syncRecovered(last);
     if (epochs.entries.length > 0) epochs.markDirty();
     return {
       segments: await this.#reopen(firstIndex, segments, logEndOffset),
@@ -288,7 +288,7 @@ class Recovery {
       const options = this.#segmentOptions(each.baseOffset);
       // Never append directly after a corrupt range: a later scan could not reliably find where the
       // new batches start.
-      const isActive = each === last && each.stretches.at(-1)?.endPosition !== each.sizeBytes;
+      const isActive = each === last && each.corruptRanges.at(-1)?.endPosition !== each.sizeBytes;
       const endOffset = scanned[index + 1]?.baseOffset ?? logEndOffset;
       if (!isActive) {
         await this.#finish(each, endOffset);
@@ -298,7 +298,7 @@ class Recovery {
       const segment = isActive
         ? Segment.reopened(this.#dependencies, options, { ...each, flushedBytes })
         : Segment.inactive(this.#dependencies, options);
-      for (const stretch of each.stretches) segment.damage.add(stretch);
+      for (const range of each.corruptRanges) segment.corruptRanges.add(range);
       segments.push(segment);
       if (each === last && !isActive) {
         const next = this.#segmentOptions(logEndOffset);
@@ -318,50 +318,53 @@ class Recovery {
   async #chooseStart(stored: StoredEpochs | null): Promise<{
     readonly firstIndex: number;
     readonly epochs: LeaderEpochs;
-    readonly isCertain: boolean;
+    readonly isVerified: boolean;
   }> {
     const { segmentBases } = this.#files;
     const startOffset = Math.min(this.#recoveryPoint, this.#options.scanOffset ?? Infinity);
     const found = segmentBases.findLastIndex((base) => base <= startOffset);
     const firstIndex = Math.max(0, found);
     const firstBase = must(segmentBases[firstIndex], "there is a segment");
-    const fromStart = { firstIndex: 0, epochs: new LeaderEpochs(), isCertain: false };
+    const fromStart = { firstIndex: 0, epochs: new LeaderEpochs(), isVerified: false };
     if (stored === null) return fromStart;
-    const { epochs, isCertain } = stored;
-    epochs.truncateFromEnd(isCertain ? Math.max(firstBase, this.#recoveryPoint) : firstBase);
-    if (isCertain) return { firstIndex, epochs, isCertain };
+    const { epochs, isVerified } = stored;
+    epochs.truncateFromEnd(isVerified ? Math.max(firstBase, this.#recoveryPoint) : firstBase);
+    if (isVerified) return { firstIndex, epochs, isVerified };
     const file = await this.#dependencies.disk.open(this.#logPath(firstBase));
     try {
       const first = await readFirstHeader(file);
       // This checkpoint has no checksum. A bit flip in it must not make valid batches look corrupt.
       const isBelow = first !== null && batchLeaderEpoch(first) < epochs.latestEpoch;
-      return isBelow && isBatchStart(first) ? fromStart : { firstIndex, epochs, isCertain };
+      return isBelow && isBatchStart(first) ? fromStart : { firstIndex, epochs, isVerified };
     } finally {
       await file.close();
     }
   }
 
-  async #say(
+  async #report(
     segments: readonly ScannedSegment[],
-    cut: Cut | null,
+    truncation: RecoveryTruncation | null,
     logEndOffset: number,
   ): Promise<void> {
     const { logger, report } = this.#dependencies;
     const { directory } = this.#options;
-    const facts = { directory, logEndOffset, recoveryPoint: this.#recoveryPoint };
-    const removed = cut === null ? [] : this.#files.segmentBases.slice(cut.nextIndex);
-    const cutBytes = cut === null ? 0 : await reportCut(this.#dependencies, cut, removed, facts);
-    const damaged = [
-      ...[...this.#passedDamage].map(([base, all]) => ({ file: this.#logPath(base), all })),
-      ...segments.map(({ file, stretches: all }) => ({ file: file.path, all })),
-    ].flatMap(({ file, all }) => all.map((stretch) => ({ file, ...stretch })));
-    reportDamage(logger, damaged, facts);
+    const fields = { directory, logEndOffset, recoveryPoint: this.#recoveryPoint };
+    const removed = truncation === null ? [] : this.#files.segmentBases.slice(truncation.nextIndex);
+    const truncatedBytes =
+      truncation === null
+        ? 0
+        : await reportTruncation(this.#dependencies, truncation, removed, fields);
+    const corrupt = [
+      ...[...this.#skippedCorruption].map(([base, all]) => ({ file: this.#logPath(base), all })),
+      ...segments.map(({ file, corruptRanges: all }) => ({ file: file.path, all })),
+    ].flatMap(({ file, all }) => all.map((range) => ({ file, ...range })));
+    reportCorruption(logger, corrupt, fields);
     const outcome = {
       scannedBytes: segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
-      cutBytes,
-      damagedStretches: damaged.length,
+      truncatedBytes,
+      corruptRangeCount: corrupt.length,
     };
-    logger.info({ ...facts, ...outcome, removedSegments: removed.length }, "recovered a log");
+    logger.info({ ...fields, ...outcome, removedSegments: removed.length }, "recovered a log");
     report?.opened(parentDirectory(directory), outcome);
   }
 
@@ -369,16 +372,17 @@ class Recovery {
    * Deletes the segments and snapshots after the truncation point, and truncates the last remaining
    * segment.
    */
-  async #cut(cut: Cut | null, logEndOffset: number): Promise<void> {
+  async #truncate(truncation: RecoveryTruncation | null, logEndOffset: number): Promise<void> {
     const { disk } = this.#dependencies;
     const { directory } = this.#options;
-    const gone = cut === null ? [] : this.#files.segmentBases.slice(cut.nextIndex);
+    const removedSegments =
+      truncation === null ? [] : this.#files.segmentBases.slice(truncation.nextIndex);
     // Delete newest first, so that a crash in between leaves no gap in the log.
-    for (const baseOffset of gone.toReversed()) {
+    for (const baseOffset of removedSegments.toReversed()) {
       await removeSegmentFiles(disk, directory, baseOffset);
     }
     await this.#removeSnapshotsAbove(logEndOffset);
-    const segment = cut?.segment ?? null;
+    const segment = truncation?.segment ?? null;
     if (segment === null || segment.sizeBytes === segment.fileBytes) return;
     await segment.file.truncate(segment.sizeBytes);
   }
@@ -388,7 +392,7 @@ class Recovery {
    * this recovery, by `truncateTo` or by a process that crashed midway. It must precede the first
    * append, or a power loss could bring the old tail back after the new batches.
    */
-  async #settle({ file }: ScannedSegment): Promise<void> {
+  async #syncRecovered({ file }: ScannedSegment): Promise<void> {
     await file.datasync();
     await this.#dependencies.disk.syncDir(this.#options.directory);
   }
@@ -400,7 +404,7 @@ class Recovery {
   async #finish({ baseOffset, file, indexes, txns, producers }: ScannedSegment, endOffset: number) {
     const { disk } = this.#dependencies;
     const segment = Segment.inactive(this.#dependencies, this.#segmentOptions(baseOffset));
-    indexes.noteEnd();
+    indexes.appendMaxTimestamp();
     await indexes.store(disk, segment.indexPaths, true, true);
     await txns.store(disk, segment.path(".txnindex"), true, true);
     const path = `${this.#options.directory}/${offsetFileName(endOffset, ".snapshot")}`;
@@ -419,7 +423,7 @@ class Recovery {
     const { directory } = this.#options;
     const options = { maxOffset: endOffset, nowMs };
     const producers = await loadProducers(disk, directory, this.#files, options);
-    this.#passedDamage.clear();
+    this.#skippedCorruption.clear();
     const bases = this.#files.segmentBases;
     const firstIndex = Math.max(
       0,
@@ -430,7 +434,7 @@ class Recovery {
       if (producers.offset >= Math.min(endOffset, bases[index + 1] ?? Infinity)) continue;
       const file = await disk.open(this.#logPath(base));
       try {
-        const { stretches } = await scanOverDamage(
+        const { corruptRanges } = await scanSkippingCorruption(
           { file, clock },
           {
             startPosition: 0,
@@ -446,7 +450,7 @@ class Recovery {
             return "go on";
           },
         );
-        if (stretches.length > 0) this.#passedDamage.set(base, stretches);
+        if (corruptRanges.length > 0) this.#skippedCorruption.set(base, corruptRanges);
       } finally {
         await file.close();
       }
@@ -473,14 +477,14 @@ class Recovery {
   }
 
   #removeSnapshots(isRemoved: (offset: number) => boolean): Promise<boolean> {
-    const gone = this.#files.snapshotOffsets.filter(isRemoved);
-    return removeSnapshots(this.#dependencies.disk, this.#options.directory, gone);
+    const offsets = this.#files.snapshotOffsets.filter(isRemoved);
+    return removeSnapshots(this.#dependencies.disk, this.#options.directory, offsets);
   }
 
   #inactiveSegments(count: number): Segment[] {
     return this.#files.segmentBases.slice(0, count).map((base) => {
       const segment = Segment.inactive(this.#dependencies, this.#segmentOptions(base));
-      for (const stretch of this.#passedDamage.get(base) ?? []) segment.damage.add(stretch);
+      for (const range of this.#skippedCorruption.get(base) ?? []) segment.corruptRanges.add(range);
       return segment;
     });
   }

@@ -15,7 +15,7 @@ import type { DirectorySync } from "../format/directory-sync.ts";
 import { EPOCH_CHECKPOINT, offsetFileName } from "../format/file-names.ts";
 import type { LeaderEpochs } from "../format/leader-epochs.ts";
 import type { LogConfig } from "../segment/log-config.ts";
-import { makeLogDirectory } from "./creation.ts";
+import { createPartitionDirectory } from "./creation.ts";
 import { LogSegments } from "./segments.ts";
 import { LogWriter } from "./writer.ts";
 import { encodeProducerSnapshot } from "../format/producer-snapshot.ts";
@@ -55,7 +55,7 @@ export class LogState {
    * Whether recovery skipped corrupt batches, so that the producer and transaction state may be
    * incomplete.
    */
-  readonly hasPassedDamage: boolean;
+  readonly hasSkippedCorruption: boolean;
   /**
    * Invariant: logStartOffset <= flushedEndOffset <= writtenEndOffset <= logEndOffset
    * (`log-offsets-ordered`).
@@ -82,7 +82,9 @@ export class LogState {
     this.#isDirectoryDurable = options.isDirectoryDurable;
     this.epochs = recovered.epochs;
     this.producers = recovered.producers;
-    this.hasPassedDamage = recovered.segments.some(({ damage }) => damage.all.length > 0);
+    this.hasSkippedCorruption = recovered.segments.some(
+      ({ corruptRanges }) => corruptRanges.all.length > 0,
+    );
     this.logEndOffset = recovered.logEndOffset;
     const firstBase = recovered.segments[0]?.baseOffset ?? recovered.logEndOffset;
     this.logStartOffset = Math.max(options.logStartOffset, firstBase);
@@ -96,7 +98,7 @@ export class LogState {
         timers: dependencies.timers,
         hasDirtyFiles: () => this.epochs.isDirty,
         syncFiles: () => this.#syncFiles(),
-        syncNames: () => this.syncNames(),
+        syncDirectory: () => this.syncDirectory(),
         onAdvance: dependencies.onAdvance,
         onFailure: dependencies.onFailure,
       },
@@ -104,7 +106,7 @@ export class LogState {
         segment: this.segments.active,
         endOffset: recovered.logEndOffset,
         flushedEndOffset: recovered.flushedEndOffset,
-        hasNewNames: !options.isDirectoryDurable,
+        isDirectoryDirty: !options.isDirectoryDurable,
         config: options.config,
       },
     );
@@ -138,7 +140,7 @@ export class LogState {
     const completed = this.producers.update(batch, 0, this.#dependencies.clock.nowMs());
     const { active } = this.segments;
     active.add(batch);
-    if (completed?.isAborted === true) active.noteAborted(completed);
+    if (completed?.isAborted === true) active.addAbortedTransaction(completed);
     this.logEndOffset = lastOffset + 1;
     this.writer.write(active, bytes, lastOffset + 1);
   }
@@ -159,8 +161,8 @@ export class LogState {
    * not append meanwhile. Throws DiskError, or KafkaError NOT_LEADER_OR_FOLLOWER if the log is
    * closed first.
    */
-  async settle(): Promise<void> {
-    await this.writer.settle();
+  async drain(): Promise<void> {
+    await this.writer.drain();
     if (this.failure !== null) throw this.failure;
     if (this.writer.isStopped) {
       throw new KafkaError("NOT_LEADER_OR_FOLLOWER", "the log is closed");
@@ -171,7 +173,7 @@ export class LogState {
    * Writes the active segment's indexes and a producer snapshot, so that a start after a clean
    * shutdown needs no scan. Throws DiskError.
    */
-  async storeEnd(): Promise<void> {
+  async storeForCleanShutdown(): Promise<void> {
     const { active } = this.segments;
     if (!active.isCreated) return;
     // Kafka believes the mark of a clean stop, and would append behind the zeros.
@@ -190,24 +192,24 @@ export class LogState {
   }
 
   /** Reads the file sizes of the segments that recovery did not scan. Throws DiskError. */
-  async measure(): Promise<void> {
-    await Promise.all(this.segments.list.map((segment) => segment.measure()));
+  async loadSegmentSizes(): Promise<void> {
+    await Promise.all(this.segments.list.map((segment) => segment.loadSize()));
   }
 
   /** Stops the writer, waits for its I/O in flight, and closes all segments. */
   async release(): Promise<void> {
     this.writer.stop();
-    await this.writer.quiet();
+    await this.writer.waitUntilIdle();
     await Promise.all(this.segments.list.map((segment) => segment.close()));
   }
 
   /** Fsyncs the partition directory, creating it first if necessary. Throws DiskError. */
-  async syncNames(): Promise<void> {
+  async syncDirectory(): Promise<void> {
     const { disk, parentSync } = this.#dependencies;
     const directory = this.#directory;
     // Segments are only created in a durable directory, so an existing segment implies one.
     if (this.#isDirectoryDurable || this.#hasFiles) await disk.syncDir(directory);
-    else await makeLogDirectory(disk, directory, { topicId: this.#topicId, parentSync });
+    else await createPartitionDirectory(disk, directory, { topicId: this.#topicId, parentSync });
     this.#isDirectoryDurable = true;
   }
 

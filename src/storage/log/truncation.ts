@@ -6,14 +6,14 @@ import { EPOCH_CHECKPOINT, offsetFileName } from "../format/file-names.ts";
 import { removeFile, removeSegmentFiles } from "../format/log-files.ts";
 import type { LogOptions } from "../segment/log-config.ts";
 import type { OffsetPosition } from "../format/offset-index.ts";
-import { scanOverDamage } from "../segment/resync.ts";
+import { scanSkippingCorruption } from "../segment/resync.ts";
 import type { Segment, SegmentDependencies } from "../segment/segment.ts";
 
 /**
  * The position at which a log is truncated: just before the first batch that contains offsets at or
  * above the target.
  */
-export interface CutPlace {
+export interface TruncationPoint {
   readonly segment: Segment;
   readonly position: number;
   /** The offset after the last remaining batch. */
@@ -24,15 +24,22 @@ export interface CutPlace {
  * Finds the truncation point for `endOffset` in a segment, by scanning from the nearest index
  * entry. Throws DiskError.
  */
-export function findCut(clock: Clock, segment: Segment, endOffset: number): Promise<CutPlace> {
+export function findTruncationPoint(
+  clock: Clock,
+  segment: Segment,
+  endOffset: number,
+): Promise<TruncationPoint> {
   return segment.use(async ({ file, indexes }) => {
     const entry = indexes.offsets.floor(endOffset - 1);
     const found =
-      entry === null ? null : await scanToCut({ file, clock }, segment, endOffset, entry);
+      entry === null
+        ? null
+        : await scanToTruncationPoint({ file, clock }, segment, endOffset, entry);
     // If the index entry does not match its batch, the index is corrupt. Scan from the start of the
     // segment instead.
     return (
-      found ?? must(await scanToCut({ file, clock }, segment, endOffset, null), "it begins at 0")
+      found ??
+      must(await scanToTruncationPoint({ file, clock }, segment, endOffset, null), "it begins at 0")
     );
   });
 }
@@ -41,15 +48,15 @@ export function findCut(clock: Clock, segment: Segment, endOffset: number): Prom
  * Scans for the truncation point from an index entry, or from the start if `entry` is null. Returns
  * null if the entry does not match its batch.
  */
-async function scanToCut(
+async function scanToTruncationPoint(
   dependencies: { readonly file: DiskFile; readonly clock: Clock },
   segment: Segment,
   endOffset: number,
   entry: OffsetPosition | null,
-): Promise<CutPlace | null> {
+): Promise<TruncationPoint | null> {
   const startPosition = entry?.position ?? 0;
-  const cut = { position: startPosition, endOffset: segment.baseOffset, isRight: entry === null };
-  await scanOverDamage(
+  const point = { position: startPosition, endOffset: segment.baseOffset, isRight: entry === null };
+  await scanSkippingCorruption(
     dependencies,
     {
       startPosition,
@@ -61,22 +68,22 @@ async function scanToCut(
     },
     (bytes, at, position) => {
       const lastOffset = batchLastOffset(bytes, at);
-      if (position === startPosition) cut.isRight ||= lastOffset === entry?.offset;
-      if (!cut.isRight) return "stop";
+      if (position === startPosition) point.isRight ||= lastOffset === entry?.offset;
+      if (!point.isRight) return "stop";
       if (lastOffset < endOffset) {
-        cut.position = position + batchSizeBytes(bytes, at);
-        cut.endOffset = lastOffset + 1;
+        point.position = position + batchSizeBytes(bytes, at);
+        point.endOffset = lastOffset + 1;
         return "go on";
       }
       // Keep a corrupt range that ends exactly at the target offset, since it can be repaired.
-      if (position > cut.position && batchBaseOffset(bytes, at) === endOffset) {
-        cut.position = position;
-        cut.endOffset = endOffset;
+      if (position > point.position && batchBaseOffset(bytes, at) === endOffset) {
+        point.position = position;
+        point.endOffset = endOffset;
       }
       return "stop";
     },
   );
-  return cut.isRight ? { segment, position: cut.position, endOffset: cut.endOffset } : null;
+  return point.isRight ? { segment, position: point.position, endOffset: point.endOffset } : null;
 }
 
 /**
@@ -84,20 +91,22 @@ async function scanToCut(
  * that a crash leaves no gap. The caller must freeze the segments before, and run recovery
  * afterwards, which makes the truncation durable. Throws DiskError.
  */
-export async function cutSegments(
+export async function truncateSegments(
   disk: Disk,
   directory: string,
   segments: readonly Segment[],
-  cut: CutPlace,
+  point: TruncationPoint,
 ): Promise<void> {
-  const gone = segments.filter((segment) => segment.baseOffset > cut.segment.baseOffset);
-  for (const { baseOffset } of gone.toReversed()) {
+  const removedSegments = segments.filter(
+    (segment) => segment.baseOffset > point.segment.baseOffset,
+  );
+  for (const { baseOffset } of removedSegments.toReversed()) {
     await removeSegmentFiles(disk, directory, baseOffset);
     await removeFile(disk, `${directory}/${offsetFileName(baseOffset, ".snapshot")}`);
   }
-  const file = await disk.open(cut.segment.path(".log"));
+  const file = await disk.open(point.segment.path(".log"));
   try {
-    await file.truncate(cut.position);
+    await file.truncate(point.position);
   } finally {
     await file.close();
   }
@@ -108,7 +117,7 @@ export async function cutSegments(
  * caller runs recovery afterwards, which makes this durable. A power loss before then can leave
  * some old segments, of which recovery keeps a gap-free prefix. Throws DiskError.
  */
-export async function startAnew(
+export async function replaceWithEmptySegment(
   disk: Disk,
   directory: string,
   segments: readonly Segment[],
@@ -133,7 +142,7 @@ export async function startAnew(
  * offsets must not be reused, because consumers that have passed them would miss the new records.
  * Throws DiskError.
  */
-export async function beginAtStart(
+export async function restartAtLogStartOffset(
   { disk, logger }: SegmentDependencies,
   { directory, logStartOffset = 0 }: LogOptions,
   {
@@ -141,8 +150,8 @@ export async function beginAtStart(
     logEndOffset,
   }: { readonly segments: readonly Segment[]; readonly logEndOffset: number },
 ): Promise<void> {
-  const facts = { directory, logEndOffset, logStartOffset };
-  logger.warn(facts, "the log ends below its start, where it begins anew");
+  const fields = { directory, logEndOffset, logStartOffset };
+  logger.warn(fields, "the log ends below its start, where it begins anew");
   await Promise.all(segments.map((segment) => segment.close()));
   const path = `${directory}/${offsetFileName(logStartOffset, ".log")}`;
   await (await disk.open(path, { create: true, truncate: true })).close();

@@ -1,6 +1,6 @@
 import { assert } from "../../base/assert.ts";
 import type { Clock, Timer } from "../../base/clock.ts";
-import { DiskError, isShortage } from "../../base/disk.ts";
+import { DiskError, isResourceExhausted } from "../../base/disk.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { allSynced } from "../format/all-synced.ts";
@@ -18,7 +18,7 @@ export interface LogWriterDependencies {
    */
   readonly syncFiles: () => Promise<boolean>;
   /** Fsyncs the partition directory, creating it first if necessary. */
-  readonly syncNames: () => Promise<void>;
+  readonly syncDirectory: () => Promise<void>;
   readonly onAdvance: () => void;
   readonly onFailure: (error: DiskError) => void;
 }
@@ -72,14 +72,14 @@ export class LogWriter {
    * Bytes queued since this writer was created. The next two fields count the bytes written and
    * fsynced.
    */
-  #takenBytes = 0;
+  #queuedBytes = 0;
   #writtenBytes = 0;
   #flushedBytes = 0;
   #isPumping = false;
   #isFlushWanted = false;
   /** Number of flushes in flight. Only data-only flushes run concurrently. */
   #flushCount = 0;
-  #isFlushOfBatches = false;
+  #isDataOnlyFlush = false;
   /** The most recently started flush. */
   #lastFlush: Promise<void> = Promise.resolve();
   #flushTimer: Timer | null = null;
@@ -90,9 +90,9 @@ export class LogWriter {
   #bug: { readonly error: unknown } | null = null;
   #isStopped = false;
   /** Whether files have been created since the last directory fsync started. */
-  #hasNewNames: boolean;
+  #isDirectoryDirty: boolean;
   /** The segments whose directory entry is not durable yet. */
-  readonly #unnamed = new Set<Segment>();
+  readonly #unsyncedEntries = new Set<Segment>();
 
   constructor(
     dependencies: LogWriterDependencies,
@@ -104,17 +104,18 @@ export class LogWriter {
        */
       readonly flushedEndOffset: number;
       /** Whether the directory may have entries that are not durable. */
-      readonly hasNewNames: boolean;
+      readonly isDirectoryDirty: boolean;
       readonly config: LogConfig;
     },
   ) {
     this.#dependencies = dependencies;
     this.#segments = [options.segment];
-    this.#hasNewNames = options.hasNewNames;
-    if (options.hasNewNames && options.segment.isCreated) this.#unnamed.add(options.segment);
+    this.#isDirectoryDirty = options.isDirectoryDirty;
+    if (options.isDirectoryDirty && options.segment.isCreated)
+      this.#unsyncedEntries.add(options.segment);
     this.#policy = new FlushPolicy(options.config, options.endOffset);
     this.#preallocatedBytes = preallocatedBytes(options.config);
-    this.#policy.distrustFrom(options.flushedEndOffset, dependencies.clock.nowMs());
+    this.#policy.markUnflushedFrom(options.flushedEndOffset, dependencies.clock.nowMs());
   }
 
   get writtenEndOffset(): number {
@@ -133,7 +134,7 @@ export class LogWriter {
 
   /** Size of the batches that have been queued but not fsynced yet. */
   get unsyncedBytes(): number {
-    return this.#takenBytes - this.#flushedBytes;
+    return this.#queuedBytes - this.#flushedBytes;
   }
 
   get isStopped(): boolean {
@@ -170,24 +171,24 @@ export class LogWriter {
     run.buffers.push(batch);
     run.batchEnds.push(endOffset);
     run.byteCount += batch.length;
-    this.#takenBytes += batch.length;
-    this.#startPump(batch.length >= MIN_PROMPT_BYTES && !this.#policy.isCounting);
+    this.#queuedBytes += batch.length;
+    this.#startPump(batch.length >= MIN_PROMPT_BYTES && !this.#policy.hasMessageLimit);
   }
 
   /** Registers a new, empty segment and queues the creation of its file. */
   begin(segment: Segment): void {
     this.#segments.push(segment);
-    this.#makeFile(segment);
+    this.#queueFileCreation(segment);
   }
 
   /**
    * Resolves once the segment's file exists and its directory entry is durable. Throws KafkaError.
    */
-  nameDurably(segment: Segment): Promise<void> {
+  ensureFileDurable(segment: Segment): Promise<void> {
     // After trailing corruption, recovery starts a new segment whose file would only be created by
     // the next append.
-    if (!segment.isCreated) this.#makeFile(segment);
-    return this.#waitFor(() => segment.isCreated && !this.#unnamed.has(segment));
+    if (!segment.isCreated) this.#queueFileCreation(segment);
+    return this.#waitFor(() => segment.isCreated && !this.#unsyncedEntries.has(segment));
   }
 
   /** Resolves once the rolled segment is fully durable and inactive. Throws KafkaError. */
@@ -214,8 +215,8 @@ export class LogWriter {
   }
 
   /** Treats everything from `endOffset` on as unflushed, because it is about to be truncated. */
-  distrustFrom(endOffset: number): void {
-    this.#policy.distrustFrom(endOffset, this.#dependencies.clock.nowMs());
+  markUnflushedFrom(endOffset: number): void {
+    this.#policy.markUnflushedFrom(endOffset, this.#dependencies.clock.nowMs());
   }
 
   /**
@@ -223,8 +224,8 @@ export class LogWriter {
    * writer has stopped. The caller must not queue batches meanwhile. Rethrows an unexpected error
    * that stopped the writer, so that a half-finished state is never recorded as a clean shutdown.
    */
-  async settle(): Promise<void> {
-    while (!this.#isStopped && !this.#isSettled()) {
+  async drain(): Promise<void> {
+    while (!this.#isStopped && !this.#isDrained()) {
       const isUnflushed = this.writtenEndOffset > this.flushedEndOffset || this.#isDirty();
       if (isUnflushed && this.#flushCount === 0) this.#requestFlush();
       await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
@@ -235,10 +236,11 @@ export class LogWriter {
   /** Stops the writer because of a disk error, rejects the pending flushes and notifies the log. */
   fail(error: DiskError): void {
     // A permanent failure replaces a recoverable one.
-    const isWorse = this.#failure !== null && isShortage(this.#failure) && !isShortage(error);
+    const isWorse =
+      this.#failure !== null && isResourceExhausted(this.#failure) && !isResourceExhausted(error);
     if (this.#failure !== null && !isWorse) return;
     this.#failure = error;
-    this.#refuseWaiters(storageError(error));
+    this.#rejectWaiters(storageError(error));
     this.stop();
     this.#dependencies.onFailure(error);
   }
@@ -246,7 +248,7 @@ export class LogWriter {
   /** Stops all further writes and fsyncs, and rejects the pending flushes. */
   stop(): void {
     this.#isStopped = true;
-    this.#refuseWaiters(closedError());
+    this.#rejectWaiters(closedError());
     this.#wake();
     this.#queue = [];
     this.#flushTimer?.cancel();
@@ -254,7 +256,7 @@ export class LogWriter {
   }
 
   /** Resolves once no write or fsync is in flight. Call it after `stop`. */
-  async quiet(): Promise<void> {
+  async waitUntilIdle(): Promise<void> {
     while (this.#isPumping || this.#flushCount > 0) {
       await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
     }
@@ -264,7 +266,7 @@ export class LogWriter {
    * Queues the creation of the segment's file. Has no effect if an earlier write creates the file
    * first.
    */
-  #makeFile(segment: Segment): void {
+  #queueFileCreation(segment: Segment): void {
     assert(!this.#isStopped, "a writer that was stopped makes no files");
     this.#queue.push({ segment, buffers: [], batchEnds: [], byteCount: 0 });
     this.#startPump();
@@ -297,7 +299,7 @@ export class LogWriter {
         }
       }
     } catch (error) {
-      this.#failed(error);
+      this.#handleError(error);
     } finally {
       this.#isPumping = false;
       this.#wake();
@@ -307,30 +309,30 @@ export class LogWriter {
   async #createSegment(segment: Segment): Promise<void> {
     // Directory entries become durable in any order. Sync the earlier ones first, so that a power
     // loss cannot keep this segment while losing its predecessor or `partition.metadata`.
-    if (this.#hasNewNames || this.#unnamed.size > 0) await this.#nameAll();
+    if (this.#isDirectoryDirty || this.#unsyncedEntries.size > 0) await this.#syncNewEntries();
     // What ends in zeros is not followed: the death of the process would leave a log with a hole (R1).
     for (const before of this.#segments) if (before !== segment) await before.trim();
     if (this.#hasEnded()) return;
     await segment.create();
-    this.#hasNewNames = true;
-    this.#unnamed.add(segment);
+    this.#isDirectoryDirty = true;
+    this.#unsyncedEntries.add(segment);
     // The previous segment is complete. Finish it concurrently with the writes to this one.
     if (this.#segments.length > 1 || this.#waiters.length > 0) this.#requestFlush();
   }
 
-  async #nameAll(): Promise<void> {
-    const unnamed = [...this.#unnamed];
-    this.#hasNewNames = false;
-    await this.#dependencies.syncNames();
-    for (const segment of unnamed) this.#unnamed.delete(segment);
+  async #syncNewEntries(): Promise<void> {
+    const unsyncedEntries = [...this.#unsyncedEntries];
+    this.#isDirectoryDirty = false;
+    await this.#dependencies.syncDirectory();
+    for (const segment of unsyncedEntries) this.#unsyncedEntries.delete(segment);
   }
 
   #afterWrite(run: Run): void {
     this.#writtenBytes += run.byteCount;
     this.#policy.wrote(run.batchEnds, this.#dependencies.clock.nowMs());
-    if (run.segment.hasIndexPortion) {
+    if (run.segment.needsIndexWrite) {
       run.segment.storeIndexes(false).catch((error: unknown) => {
-        this.#failed(error);
+        this.#handleError(error);
       });
     }
     if (this.#waiters.length > 0 || this.#policy.isFlushDue()) this.#requestFlush();
@@ -362,11 +364,11 @@ export class LogWriter {
   /** Starts the requested flush, if there is one and it may run alongside those in flight. */
   #startFlush(): void {
     if (!this.#isFlushWanted || this.#isStopped) return;
-    const isOfBatches = this.#isOfBatches();
-    const maxCount = isOfBatches && this.#isFlushOfBatches ? MAX_SYNCS : 1;
+    const isDataOnly = this.#isDataOnly();
+    const maxCount = isDataOnly && this.#isDataOnlyFlush ? MAX_SYNCS : 1;
     if (this.#flushCount >= maxCount) return;
     this.#isFlushWanted = false;
-    this.#isFlushOfBatches = isOfBatches;
+    this.#isDataOnlyFlush = isDataOnly;
     this.#flushCount += 1;
     this.#lastFlush = this.#flush(this.#lastFlush);
   }
@@ -383,7 +385,7 @@ export class LogWriter {
       await Promise.all([before, this.#sync(parts)]);
       if (!this.#hasEnded()) this.#flushed(endOffset, flushedBytes);
     } catch (error) {
-      this.#failed(error);
+      this.#handleError(error);
     } finally {
       // The first error is reported at once, but the other parts may still be doing I/O.
       if (this.#hasEnded()) await Promise.allSettled(parts);
@@ -411,15 +413,15 @@ export class LogWriter {
     if (!this.#segments.some((segment) => segment.isCreated)) return;
     const dirty = this.#segments.filter((segment) => segment.needsFlush);
     const hasFinished = dirty.some((segment) => segment.isFinishable);
-    const hasNewNames = this.#hasNewNames || hasFinished;
-    const unnamed = [...this.#unnamed];
-    this.#hasNewNames = false;
+    const isDirectoryDirty = this.#isDirectoryDirty || hasFinished;
+    const unsyncedEntries = [...this.#unsyncedEntries];
+    this.#isDirectoryDirty = false;
     const files = this.#dependencies.syncFiles();
     const segments = dirty.map((one) => (one.isFinishable ? one.finish() : one.datasync()));
     parts.push(files, ...segments);
     await allSynced(parts);
-    if (hasNewNames || (await files)) await this.#dependencies.syncNames();
-    for (const segment of unnamed) this.#unnamed.delete(segment);
+    if (isDirectoryDirty || (await files)) await this.#dependencies.syncDirectory();
+    for (const segment of unsyncedEntries) this.#unsyncedEntries.delete(segment);
     if (hasFinished) {
       const rest = this.#segments.filter((segment) => segment.state !== "inactive");
       this.#segments.splice(0, this.#segments.length, ...rest);
@@ -430,12 +432,12 @@ export class LogWriter {
    * Whether a flush would only fsync one segment's data, with no indexes, checkpoints or directory
    * entries.
    */
-  #isOfBatches(): boolean {
-    const hasNames = this.#hasNewNames || this.#unnamed.size > 0;
+  #isDataOnly(): boolean {
+    const hasNames = this.#isDirectoryDirty || this.#unsyncedEntries.size > 0;
     return this.#segments.length === 1 && !hasNames && !this.#dependencies.hasDirtyFiles();
   }
 
-  #isSettled(): boolean {
+  #isDrained(): boolean {
     const isIdle = !this.#isPumping && this.#flushCount === 0;
     return isIdle && this.#segments.length === 1 && !this.#isDirty();
   }
@@ -466,7 +468,7 @@ export class LogWriter {
     for (const waiter of ready) waiter.resolve();
   }
 
-  #refuseWaiters(error: unknown): void {
+  #rejectWaiters(error: unknown): void {
     const waiters = this.#waiters;
     this.#waiters = [];
     for (const waiter of waiters) waiter.reject(error);
@@ -476,14 +478,14 @@ export class LogWriter {
    * Fails the writer on a DiskError. Any other error is a bug and is rethrown, which crashes the
    * process as an unhandled rejection.
    */
-  #failed(error: unknown): void {
+  #handleError(error: unknown): void {
     if (error instanceof DiskError) {
       // An fsync that was in flight during a recoverable failure may still fail permanently.
       if (!this.#isStopped || this.#failure !== null) this.fail(error);
       return;
     }
     this.#bug ??= { error };
-    this.#refuseWaiters(error);
+    this.#rejectWaiters(error);
     this.stop();
     throw error;
   }

@@ -5,7 +5,7 @@ import { RateLimit } from "../../base/rate-limit.ts";
 const MAX_WAIT_MS = 200;
 
 /** Limits the combined rate of all log copies between the broker's log directories (KIP-113). */
-export class CopyPace {
+export class CopyThrottle {
   readonly #clock: Clock;
   readonly #limit: RateLimit;
 

@@ -4,7 +4,7 @@ import type { Logger } from "../../base/logger.ts";
 import { Mailbox } from "../../base/mailbox.ts";
 import { replaceFile } from "../format/atomic-file.ts";
 import {
-  DamagedFileError,
+  CorruptFileError,
   decodeOffsetCheckpoint,
   encodeOffsetCheckpoint,
   type PartitionOffset,
@@ -60,7 +60,9 @@ export class DirectoryCheckpoints {
    * The entries of each checkpoint: the last value written for open logs, and the value loaded at
    * startup for the others.
    */
-  readonly #noted = new Map(CHECKPOINTS.map((name) => [name, new Map<string, PartitionOffset>()]));
+  readonly #entries = new Map(
+    CHECKPOINTS.map((name) => [name, new Map<string, PartitionOffset>()]),
+  );
   /** Partitions that no longer exist here but are still listed in a checkpoint file. */
   readonly #staleKeys = new Set<string>();
   readonly #mailbox = new Mailbox();
@@ -73,8 +75,8 @@ export class DirectoryCheckpoints {
    * Number of calls to `writeStartOffsets`. The next field counts those that a completed write has
    * covered.
    */
-  #startsAskedCount = 0;
-  #startsNotedCount = 0;
+  #startWritesRequested = 0;
+  #startWritesCompleted = 0;
 
   constructor(dependencies: CheckpointsDependencies, directory: CheckpointedDirectory) {
     this.#dependencies = dependencies;
@@ -86,7 +88,7 @@ export class DirectoryCheckpoints {
    * the partitions that have a nonzero recovery point but no directory.
    */
   async load(): Promise<readonly string[]> {
-    const gone: string[] = [];
+    const missing: string[] = [];
     for (const name of CHECKPOINTS) {
       const bytes = await readUnlessMissing(this.#dependencies.disk, this.#pathOf(name));
       if (bytes === null) continue;
@@ -98,10 +100,10 @@ export class DirectoryCheckpoints {
           continue;
         }
         this.#staleKeys.add(key);
-        if (name === "recovery-point-offset-checkpoint" && entry.offset > 0) gone.push(key);
+        if (name === "recovery-point-offset-checkpoint" && entry.offset > 0) missing.push(key);
       }
     }
-    return gone;
+    return missing;
   }
 
   offsetOf(name: CheckpointName, partition: Partition): number | undefined {
@@ -128,12 +130,12 @@ export class DirectoryCheckpoints {
   async lower(partition: Partition, limits: TruncationLimits): Promise<void> {
     const key = keyOf(partition);
     await this.#mailbox.run(async () => {
-      for (const [name, values] of this.#noted) {
-        const noted = values.get(key);
+      for (const [name, values] of this.#entries) {
+        const entry = values.get(key);
         const limit =
           name === "log-start-offset-checkpoint" ? limits.logStartOffset : limits.endOffset;
-        if (noted !== undefined && noted.offset > limit) {
-          values.set(key, { ...noted, offset: limit });
+        if (entry !== undefined && entry.offset > limit) {
+          values.set(key, { ...entry, offset: limit });
         } else if (this.#written.get(name) !== null) {
           continue;
         }
@@ -144,14 +146,14 @@ export class DirectoryCheckpoints {
 
   /** Writes one checkpoint file with the current offsets of the open logs. */
   async write(name: CheckpointName, offsetOf: OffsetOf): Promise<void> {
-    await this.#mailbox.run(() => this.#noteOffsets(name, offsetOf));
+    await this.#mailbox.run(() => this.#updateOffsets(name, offsetOf));
   }
 
   /**
    * Durably sets the given checkpointed offsets of one partition, for example before it is moved
    * into this directory.
    */
-  async note(
+  async setOffsets(
     { topic, partitionIndex }: Partition,
     offsets: ReadonlyMap<CheckpointName, number>,
   ): Promise<void> {
@@ -167,14 +169,14 @@ export class DirectoryCheckpoints {
   }
 
   /** Durably lowers the partition's cleaner checkpoint to `offset`, if it is higher. */
-  async forgetCleaning(partition: Partition, offset: number): Promise<void> {
+  async lowerCleanerCheckpoint(partition: Partition, offset: number): Promise<void> {
     if ((this.offsetOf("cleaner-offset-checkpoint", partition) ?? 0) <= offset) return;
-    await this.note(partition, new Map([["cleaner-offset-checkpoint", offset]]));
+    await this.setOffsets(partition, new Map([["cleaner-offset-checkpoint", offset]]));
   }
 
   /** Removes a partition's entries from memory. `dropStale` removes them from the files. */
-  forget(key: string): void {
-    for (const values of this.#noted.values()) if (values.delete(key)) this.#staleKeys.add(key);
+  remove(key: string): void {
+    for (const values of this.#entries.values()) if (values.delete(key)) this.#staleKeys.add(key);
   }
 
   /** Whether a checkpoint file still has an entry for an earlier log with this directory name. */
@@ -200,10 +202,10 @@ export class DirectoryCheckpoints {
    * Checkpoints the high watermarks and recovery points. Also prunes each log's completed
    * transactions below its high watermark.
    */
-  async writeEnds(highWatermarkOf: HighWatermarkOf): Promise<void> {
+  async writeEndOffsets(highWatermarkOf: HighWatermarkOf): Promise<void> {
     await this.write("replication-offset-checkpoint", (log, { topic, partitionIndex }) => {
       const highWatermark = highWatermarkOf(topic, partitionIndex) ?? log.safeEndOffset;
-      log.forgetTransactionsBelow(highWatermark);
+      log.pruneCompletedTransactions(highWatermark);
       return highWatermark;
     });
     await this.write("recovery-point-offset-checkpoint", (log) => log.flushedEndOffset);
@@ -213,24 +215,24 @@ export class DirectoryCheckpoints {
    * Checkpoints the nonzero log start offsets. Concurrent calls share one write, because retention
    * on a leader advances the start offsets of many follower logs at once.
    */
-  async writeStarts(): Promise<void> {
-    this.#startsAskedCount += 1;
-    const call = this.#startsAskedCount;
+  async writeStartOffsets(): Promise<void> {
+    this.#startWritesRequested += 1;
+    const call = this.#startWritesRequested;
     await this.#mailbox.run(async () => {
-      if (call <= this.#startsNotedCount) return;
-      const askedCount = this.#startsAskedCount;
-      await this.#noteOffsets("log-start-offset-checkpoint", (log) =>
+      if (call <= this.#startWritesCompleted) return;
+      const requestedCount = this.#startWritesRequested;
+      await this.#updateOffsets("log-start-offset-checkpoint", (log) =>
         log.logStartOffset > 0 ? log.logStartOffset : null,
       );
-      this.#startsNotedCount = askedCount;
+      this.#startWritesCompleted = requestedCount;
     });
   }
 
   /** Rewrites the checkpoints that may have failed to be written while the disk was full. */
   async rewrite(highWatermarkOf: HighWatermarkOf): Promise<void> {
     await this.dropStale();
-    await this.writeEnds(highWatermarkOf);
-    await this.writeStarts();
+    await this.writeEndOffsets(highWatermarkOf);
+    await this.writeStartOffsets();
   }
 
   /** Rejects further writes, and resolves when those already started have finished. */
@@ -242,7 +244,7 @@ export class DirectoryCheckpoints {
     try {
       return decodeOffsetCheckpoint(bytes);
     } catch (error) {
-      if (!(error instanceof DamagedFileError)) throw error;
+      if (!(error instanceof CorruptFileError)) throw error;
       // Losing a checkpoint only makes recovery scan more.
       this.#dependencies.logger.warn(
         { file: this.#pathOf(name), reason: error.message },
@@ -252,13 +254,13 @@ export class DirectoryCheckpoints {
     }
   }
 
-  async #noteOffsets(name: CheckpointName, offsetOf: OffsetOf): Promise<void> {
+  async #updateOffsets(name: CheckpointName, offsetOf: OffsetOf): Promise<void> {
     const values = this.#valuesOf(name);
     for (const [key, log] of this.#directory.logs) {
       const partition = this.#directory.partitions.get(key);
       // Skip a log that is being truncated. Its entries were just lowered, and `offsetOf` may still
       // return the old value.
-      if (partition === undefined || log.failure !== null || log.isCutting) continue;
+      if (partition === undefined || log.failure !== null || log.isTruncating) continue;
       const { topic, partitionIndex } = partition;
       const offset = offsetOf(log, partition);
       if (offset === null) values.delete(key);
@@ -277,7 +279,7 @@ export class DirectoryCheckpoints {
   }
 
   #valuesOf(name: CheckpointName): Map<string, PartitionOffset> {
-    return must(this.#noted.get(name), "every checkpoint has a map");
+    return must(this.#entries.get(name), "every checkpoint has a map");
   }
 
   #pathOf(name: CheckpointName): string {

@@ -21,7 +21,7 @@ interface Directories {
  * Creates the log cleaner for the given directories. Returns null if cleaning is disabled or there
  * is no Offload to decompress batches with.
  */
-export function cleanerOf(
+export function createCleaner(
   dependencies: LogManagerDependencies,
   options: LogCleanerOptions | undefined,
   directories: Directories,
@@ -38,7 +38,7 @@ function cleanableLogs({
   logsOnline,
   highWatermarkOf,
 }: Directories): CleanableLogs {
-  const placeOf = (log: Log): { directory: LogDirectory; partition: StoredPartition } => {
+  const locate = (log: Log): { directory: LogDirectory; partition: StoredPartition } => {
     for (const directory of directories) {
       for (const [key, each] of directory.logs) {
         if (each !== log) continue;
@@ -53,7 +53,7 @@ function cleanableLogs({
     log: Log,
     task: (directory: LogDirectory) => Promise<void>,
   ): Promise<void> => {
-    const { directory } = placeOf(log);
+    const { directory } = locate(log);
     const isWritten = await health.guard(directory, async () => {
       await task(directory);
       return true;
@@ -63,16 +63,16 @@ function cleanableLogs({
   return {
     logsOnline,
     cleanedOffset: (log) => {
-      const { directory, partition } = placeOf(log);
+      const { directory, partition } = locate(log);
       return directory.checkpoints.offsetOf("cleaner-offset-checkpoint", partition) ?? 0;
     },
     stableEndOffset: (log) => {
-      const { topic, partitionIndex } = placeOf(log).partition;
+      const { topic, partitionIndex } = locate(log).partition;
       const highWatermark = highWatermarkOf(topic, partitionIndex) ?? log.safeEndOffset;
       return Math.min(highWatermark, log.firstUnstableOffset(highWatermark) ?? highWatermark);
     },
     checkpointFlushed: (log) =>
-      write(log, (directory) => directory.checkpoints.writeEnds(highWatermarkOf)),
+      write(log, (directory) => directory.checkpoints.writeEndOffsets(highWatermarkOf)),
     checkpointCleaned: (log, cleanedOffset) =>
       write(log, (directory) =>
         directory.checkpoints.write("cleaner-offset-checkpoint", (each, partition) =>

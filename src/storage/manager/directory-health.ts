@@ -1,5 +1,5 @@
 import type { Timer } from "../../base/clock.ts";
-import { type Disk, DiskError, isOutOfSpace, isShortage } from "../../base/disk.ts";
+import { type Disk, DiskError, isOutOfSpace, isResourceExhausted } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
@@ -16,7 +16,7 @@ const HARMLESS_CODES: ReadonlySet<string> = new Set(["EUCLEAN", "EMFILE", "ENFIL
 export interface DirectoryLog {
   readonly failure: DiskError | null;
   fail(error: DiskError): void;
-  heal(): Promise<void>;
+  recover(): Promise<void>;
 }
 
 export interface DirectoryHealthDependencies {
@@ -27,7 +27,7 @@ export interface DirectoryHealthDependencies {
   readonly logsOf: (directory: LogDirectory) => Iterable<DirectoryLog>;
   /** Rewrites the directory's checkpoint files once space is available again. Throws DiskError. */
   readonly rewrite: (directory: LogDirectory) => Promise<void>;
-  readonly onHealed: () => void;
+  readonly onRecovered: () => void;
 }
 
 /**
@@ -67,7 +67,7 @@ export class DirectoryHealth {
    */
   failed(directory: LogDirectory, error: DiskError): void {
     if (directory.failure !== null) return;
-    if (isShortage(error)) this.#becomeFull(directory, error);
+    if (isResourceExhausted(error)) this.#becomeFull(directory, error);
     else if (!HARMLESS_CODES.has(error.code)) this.#becomeOffline(directory, error);
   }
 
@@ -92,7 +92,7 @@ export class DirectoryHealth {
   }
 
   #becomeFull(directory: LogDirectory, error: DiskError): void {
-    if (directory.fullness === null) {
+    if (directory.shortage === null) {
       const [state, remedy] = isOutOfSpace(error)
         ? ["is full", "make room"]
         : ["can open no more files", "raise the limit"];
@@ -102,7 +102,7 @@ export class DirectoryHealth {
           `lost; ${remedy}, it goes on by itself`,
       );
     }
-    directory.fullness = error;
+    directory.shortage = error;
     this.#probeLater(directory);
   }
 
@@ -112,7 +112,7 @@ export class DirectoryHealth {
       const probe = this.#probe(directory).finally(() => {
         this.#probes.delete(probe);
         this.#timers.delete(directory);
-        const isFull = directory.fullness !== null && directory.failure === null;
+        const isFull = directory.shortage !== null && directory.failure === null;
         if (isFull) this.#probeLater(directory);
       });
       this.#probes.add(probe);
@@ -121,35 +121,35 @@ export class DirectoryHealth {
   }
 
   async #probe(directory: LogDirectory): Promise<void> {
-    const { disk, logger, logsOf, rewrite, onHealed } = this.#dependencies;
-    const { fullness } = directory;
+    const { disk, logger, logsOf, rewrite, onRecovered } = this.#dependencies;
+    const { shortage } = directory;
     // statfs does not show quotas or the open file limit. If one of those is the cause, the next
     // write fails again.
-    if (!(await hasRoom(disk, directory.path))) return;
-    const isHealed = await this.guard(directory, async () => {
+    if (!(await hasFreeSpace(disk, directory.path))) return;
+    const isRecovered = await this.guard(directory, async () => {
       for (const log of logsOf(directory)) {
         if (this.#isClosed) return false;
-        if (log.failure !== null && isShortage(log.failure)) await log.heal();
+        if (log.failure !== null && isResourceExhausted(log.failure)) await log.recover();
       }
       await rewrite(directory);
       return true;
     });
     // Another operation may have hit a shortage in the meantime.
-    if (isHealed !== true || this.#isClosed || directory.fullness !== fullness) return;
-    directory.fullness = null;
+    if (isRecovered !== true || this.#isClosed || directory.shortage !== shortage) return;
+    directory.shortage = null;
     logger.warn({ directory: directory.path }, "there is room again in the log directory");
-    onHealed();
+    onRecovered();
   }
 }
 
 /** Builds the KAFKA_STORAGE_ERROR that clients receive for a full or offline log directory. */
-export function storageError({ path, failure, fullness }: LogDirectory): KafkaError {
-  const reason = failure?.message ?? fullness?.message ?? "it was refused";
+export function storageError({ path, failure, shortage }: LogDirectory): KafkaError {
+  const reason = failure?.message ?? shortage?.message ?? "it was refused";
   return new KafkaError("KAFKA_STORAGE_ERROR", `log directory ${path} cannot be used: ${reason}`);
 }
 
 /** Whether the directory has enough free space to be worth a write attempt. */
-export async function hasRoom(disk: Pick<Disk, "statfs">, path: string): Promise<boolean> {
+export async function hasFreeSpace(disk: Pick<Disk, "statfs">, path: string): Promise<boolean> {
   try {
     return (await disk.statfs(path)).usableBytes >= MIN_USABLE_BYTES;
   } catch (error) {

@@ -1,7 +1,7 @@
 import { must } from "../../base/assert.ts";
 import { type Random, randomUuid } from "../../base/random.ts";
 import { asDirectoryError, DirectoryError } from "../format/directory-error.ts";
-import { withoutSlash } from "../format/file-names.ts";
+import { withoutTrailingSlash } from "../format/file-names.ts";
 import type { Limiter } from "../../base/limiter.ts";
 import { LogDirectory, type LogDirectoryDependencies } from "./log-directory.ts";
 
@@ -26,7 +26,7 @@ export interface DirectoryOpeningOptions {
   /**
    * Whether a random cluster id may be generated if none is configured or stored. Default: true.
    */
-  readonly mayMakeClusterId?: boolean;
+  readonly mayGenerateClusterId?: boolean;
 }
 
 export interface DirectoryOpeningDependencies extends LogDirectoryDependencies {
@@ -46,7 +46,7 @@ export async function openDirectories(
 ): Promise<OpenedDirectories> {
   const locked: LogDirectory[] = [];
   const unusable: UnusableDirectory[] = [];
-  const logDirs = options.logDirs.map(withoutSlash);
+  const logDirs = options.logDirs.map(withoutTrailingSlash);
   const first = must(logDirs[0], "there is a log directory");
   /** Runs one step of opening a directory. Returns false if the directory is unusable. */
   const attempt = async (path: string, step: () => Promise<void>): Promise<boolean> => {
@@ -54,19 +54,20 @@ export async function openDirectories(
       await step();
       return true;
     } catch (error) {
-      const refusal = asDirectoryError(path, error);
-      const isRefused =
-        refusal instanceof DirectoryError && ["NOT_WRITABLE", "NO_ROOM"].includes(refusal.code);
-      if (!isRefused || path === first) throw refusal;
-      unusable.push({ path, error: refusal });
-      const wayOut =
-        refusal.code === "NO_ROOM"
+      const directoryError = asDirectoryError(path, error);
+      const isDiskError =
+        directoryError instanceof DirectoryError &&
+        ["NOT_WRITABLE", "NO_ROOM"].includes(directoryError.code);
+      if (!isDiskError || path === first) throw directoryError;
+      unusable.push({ path, error: directoryError });
+      const remedy =
+        directoryError.code === "NO_ROOM"
           ? "make room, it goes on by itself"
           : "check the disk, then restart";
       dependencies.logger.error(
-        { directory: path, error: refusal },
+        { directory: path, error: directoryError },
         "the log directory is offline, and the partitions in it: it could not be opened; the " +
-          `others are served; ${wayOut}`,
+          `others are served; ${remedy}`,
       );
       return false;
     }
@@ -79,7 +80,7 @@ export async function openDirectories(
     }
     const found = locked.find((directory) => directory.clusterId !== null)?.clusterId;
     const known = options.clusterId ?? found;
-    if (known === undefined && options.mayMakeClusterId === false) {
+    if (known === undefined && options.mayGenerateClusterId === false) {
       throw new DirectoryError("NO_CLUSTER_ID", noClusterId(first));
     }
     const clusterId = known ?? randomUuid(dependencies.random);
@@ -113,7 +114,7 @@ function noClusterId(directory: string): string {
 }
 
 /** Retries opening a directory that `openDirectories` skipped. Throws DirectoryError. */
-export async function openLeftOut(
+export async function openSkippedDirectory(
   dependencies: DirectoryOpeningDependencies,
   path: string,
   { nodeId, clusterId }: { readonly nodeId: number; readonly clusterId: string },

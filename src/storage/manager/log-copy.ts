@@ -1,5 +1,5 @@
 import { type Disk, isNotFound } from "../../base/disk.ts";
-import type { CopyPace } from "./copy-throttle.ts";
+import type { CopyThrottle } from "./copy-throttle.ts";
 import {
   EPOCH_CHECKPOINT,
   offsetFileName,
@@ -39,7 +39,7 @@ export class LogCopy {
   readonly #to: string;
   /** Checked before each chunk. The copy aborts if it returns false. */
   readonly #isWanted: () => boolean;
-  readonly #pace: CopyPace | undefined;
+  readonly #throttle: CopyThrottle | undefined;
   /** Set during the final phase, which blocks appends and is therefore not throttled. */
   #isFinishing = false;
   /** The files that have been copied completely, by name. */
@@ -50,10 +50,10 @@ export class LogCopy {
     disk: Disk,
     directories: { readonly from: string; readonly to: string },
     isWanted: () => boolean,
-    pace?: CopyPace,
+    throttle?: CopyThrottle,
   ) {
     this.#disk = disk;
-    this.#pace = pace;
+    this.#throttle = throttle;
     this.#from = directories.from;
     this.#to = directories.to;
     this.#isWanted = isWanted;
@@ -73,13 +73,13 @@ export class LogCopy {
 
   /** Copies the inactive segments that have not been copied yet. */
   async copyInactive(log: Log): Promise<void> {
-    this.#forgetCut(log);
+    this.#discardStale(log);
     const { list } = log.segments;
     for (const [index, segment] of list.entries()) {
       if (segment.state !== "inactive") break;
       for (const suffix of SEGMENT_SUFFIXES) {
         const name = offsetFileName(segment.baseOffset, suffix);
-        if (!this.#copied.has(name)) await this.#copyUnlessGone(name, segment);
+        if (!this.#copied.has(name)) await this.#copyIfExists(name, segment);
       }
       this.#endOffset = list[index + 1]?.baseOffset ?? log.logEndOffset;
     }
@@ -88,12 +88,12 @@ export class LogCopy {
   /** Completes the copy so that it matches the log, which must be closed. */
   async finish(log: Log): Promise<void> {
     this.#isFinishing = true;
-    this.#forgetCut(log);
+    this.#discardStale(log);
     // A log that was never written to has no directory.
-    const names = ((await listUnlessMissing(this.#disk, this.#from)) ?? []).filter(isOfALog);
+    const names = ((await listUnlessMissing(this.#disk, this.#from)) ?? []).filter(shouldCopy);
     for (const name of names) {
       const sizeBytes = await this.#sizeOf(name);
-      if (this.#copied.get(name)?.sizeBytes !== sizeBytes) await this.#copyUnlessGone(name, null);
+      if (this.#copied.get(name)?.sizeBytes !== sizeBytes) await this.#copyIfExists(name, null);
     }
     // Delete the files that retention removed from the source during the copy.
     const wanted = new Set([...names, PARTITION_METADATA]);
@@ -107,10 +107,10 @@ export class LogCopy {
    * Discards the record of copied files whose segment has left the log. A follower's log may be
    * truncated and grow again during the copy.
    */
-  #forgetCut({ segments }: Log): void {
-    const there = new Set<Segment | null>(segments.list);
+  #discardStale({ segments }: Log): void {
+    const currentSegments = new Set<Segment | null>(segments.list);
     for (const [name, { segment }] of this.#copied) {
-      if (!there.has(segment)) this.#copied.delete(name);
+      if (!currentSegments.has(segment)) this.#copied.delete(name);
     }
   }
 
@@ -127,7 +127,7 @@ export class LogCopy {
    * Copies a file if it exists. Retention may have renamed it, and not every segment has every type
    * of file.
    */
-  async #copyUnlessGone(name: string, segment: Segment | null): Promise<void> {
+  async #copyIfExists(name: string, segment: Segment | null): Promise<void> {
     try {
       this.#copied.set(name, { sizeBytes: await this.#copyFile(name), segment });
     } catch (error) {
@@ -149,7 +149,7 @@ export class LogCopy {
           if (readBytes === 0) break;
           await targetFile.writev([chunk.subarray(0, readBytes)], position);
           position += readBytes;
-          if (!this.#isFinishing) await this.#pace?.spend(readBytes, this.#isWanted);
+          if (!this.#isFinishing) await this.#throttle?.spend(readBytes, this.#isWanted);
         }
         await targetFile.datasync();
         return position;
@@ -167,7 +167,7 @@ export class LogCopy {
  * deleted files. `partition.metadata` is excluded because the copy already has it, and a crash
  * while rewriting it would lose the topic id.
  */
-function isOfALog(name: string): boolean {
+function shouldCopy(name: string): boolean {
   return (
     name === EPOCH_CHECKPOINT ||
     SEGMENT_SUFFIXES.some((suffix) => offsetOfFileName(name, suffix) !== null)

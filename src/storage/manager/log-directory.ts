@@ -4,7 +4,7 @@ import type { Uuid } from "../../base/ids.ts";
 import type { Logger } from "../../base/logger.ts";
 import { type Random, randomUuid } from "../../base/random.ts";
 import { replaceFile } from "../format/atomic-file.ts";
-import { DamagedFileError } from "../format/checkpoint.ts";
+import { CorruptFileError } from "../format/checkpoint.ts";
 import { type CleanShutdown, putCleanShutdown, takeCleanShutdown } from "./clean-shutdown.ts";
 import { DirectoryCheckpoints } from "./directory-checkpoints.ts";
 import { asDirectoryError, DirectoryError } from "../format/directory-error.ts";
@@ -12,7 +12,7 @@ import { removeDirectory, sizeOf, syncParents } from "./directory-files.ts";
 import { DirectorySync } from "../format/directory-sync.ts";
 import {
   isMarkedForDeletion,
-  isSetAside,
+  isStrayDirectoryName,
   parseFutureDirectoryName,
   parsePartitionDirectoryName,
   PARTITION_METADATA,
@@ -30,7 +30,7 @@ import {
 import { decodePartitionMetadata } from "../format/partition-metadata.ts";
 
 /** Max number of partitions listed in one log message. */
-const MAX_NAMED = 20;
+const MAX_LOGGED_PARTITIONS = 20;
 
 /** Topic name of the metadata log, which the Raft driver opens rather than the LogManager. */
 const METADATA_LOG = "__cluster_metadata";
@@ -65,14 +65,14 @@ export class LogDirectory {
    */
   readonly futures: StoredPartition[] = [];
   /** For each partition whose log was closed since startup, whether it was closed cleanly. */
-  readonly closedInOrder = new Map<string, boolean>();
+  readonly closedCleanly = new Map<string, boolean>();
   /**
    * The disk error that took the directory offline. It stays set until restart (rule
    * `fsync-failure-is-final`).
    */
   failure: DiskError | null = null;
   /** The error that marked the directory as full. Null while it has space. */
-  fullness: DiskError | null = null;
+  shortage: DiskError | null = null;
 
   readonly #dependencies: LogDirectoryDependencies;
   readonly #lock: DiskLock;
@@ -80,7 +80,7 @@ export class LogDirectory {
   #cleanShutdown: CleanShutdown | null = null;
   readonly #wasEmpty: boolean;
   #namesToRemove: readonly string[] = [];
-  #namesSetAside: readonly string[] = [];
+  #strayNames: readonly string[] = [];
 
   private constructor(
     dependencies: LogDirectoryDependencies,
@@ -113,12 +113,12 @@ export class LogDirectory {
       lock = await disk.lock(path);
       const bytes = await readUnlessMissing(disk, `${path}/${META_PROPERTIES}`);
       const meta = bytes === null ? null : decodeMetaProperties(bytes);
-      if (meta === null) await refuseUnlessEmpty(disk, path);
-      else if (!isFirst) await refuseMetadataLog(disk, path);
+      if (meta === null) await ensureNoPartitions(disk, path);
+      else if (!isFirst) await ensureNoMetadataLog(disk, path);
       return new LogDirectory(dependencies, path, lock, meta);
     } catch (error) {
       await lock?.release();
-      if (!(error instanceof DamagedFileError)) throw asDirectoryError(path, error);
+      if (!(error instanceof CorruptFileError)) throw asDirectoryError(path, error);
       throw new DirectoryError(
         "DAMAGED_META",
         `${path}/${META_PROPERTIES} cannot be read (${error.message}): restore it, or give ` +
@@ -143,8 +143,8 @@ export class LogDirectory {
   }
 
   /** Whether the partition's closed log can be opened without recovery. */
-  isInOrder(key: string): boolean {
-    return this.closedInOrder.get(key) ?? this.isClean;
+  isLogClean(key: string): boolean {
+    return this.closedCleanly.get(key) ?? this.isClean;
   }
 
   get cleanShutdown(): CleanShutdown | null {
@@ -197,7 +197,7 @@ export class LogDirectory {
     // before the fsync. A power loss must not leave logs without that file.
     await this.sync.sync();
     const names = await disk.list(this.path);
-    this.#namesSetAside = names.filter(isSetAside);
+    this.#strayNames = names.filter(isStrayDirectoryName);
     const toRemove = names.filter(isMarkedForDeletion);
     for (const name of names) {
       const id = parseFutureDirectoryName(name);
@@ -214,13 +214,17 @@ export class LogDirectory {
         this.partitions.set(name, { ...id, topicId });
       }),
     );
-    const gone = await this.checkpoints.load();
-    if (this.#cleanShutdown === null || gone.length === 0) return;
+    const missing = await this.checkpoints.load();
+    if (this.#cleanShutdown === null || missing.length === 0) return;
     // Partition directories were removed while the broker was down. The remaining logs are clean,
     // but the broker has less data than the controller assumes, so it must register as unclean.
     this.#cleanShutdown = { brokerEpoch: null };
     this.#dependencies.logger.warn(
-      { directory: this.path, count: gone.length, logs: gone.slice(0, MAX_NAMED) },
+      {
+        directory: this.path,
+        count: missing.length,
+        logs: missing.slice(0, MAX_LOGGED_PARTITIONS),
+      },
       "logs that were here at the last stop are gone: this node is in no ISR until it has caught up",
     );
   }
@@ -236,10 +240,10 @@ export class LogDirectory {
    * Unregisters a partition whose directory was just renamed, and makes the rename durable. Throws
    * DiskError.
    */
-  async forget(key: string): Promise<void> {
+  async removePartition(key: string): Promise<void> {
     this.partitions.delete(key);
     this.logs.delete(key);
-    this.checkpoints.forget(key);
+    this.checkpoints.remove(key);
     await this.sync.sync();
   }
 
@@ -259,12 +263,12 @@ export class LogDirectory {
    * Logs a warning with the disk usage of `-stray` directories, which are never deleted
    * automatically.
    */
-  async nameSetAside(): Promise<void> {
-    const count = this.#namesSetAside.length;
+  async reportStrayDirectories(): Promise<void> {
+    const count = this.#strayNames.length;
     if (count === 0) return;
     const { disk, logger } = this.#dependencies;
     let sizeBytes = 0;
-    for (const name of this.#namesSetAside) sizeBytes += await sizeOf(disk, `${this.path}/${name}`);
+    for (const name of this.#strayNames) sizeBytes += await sizeOf(disk, `${this.path}/${name}`);
     logger.warn(
       { directory: this.path, count, sizeBytes },
       "logs that were set aside (*-stray) take room here until somebody removes them",
@@ -288,7 +292,7 @@ export class LogDirectory {
     try {
       return bytes === null ? null : decodePartitionMetadata(bytes);
     } catch (error) {
-      if (error instanceof DamagedFileError) return null;
+      if (error instanceof CorruptFileError) return null;
       throw error;
     }
   }
@@ -298,7 +302,7 @@ export class LogDirectory {
  * Throws DirectoryError if a directory other than the first contains a metadata log. The broker
  * would otherwise start with empty metadata and know none of its topics.
  */
-async function refuseMetadataLog(disk: Disk, path: string): Promise<void> {
+async function ensureNoMetadataLog(disk: Disk, path: string): Promise<void> {
   const metadataPath = `${path}/${partitionDirectoryName(METADATA_LOG, 0)}`;
   if ((await listUnlessMissing(disk, metadataPath)) === null) return;
   throw new DirectoryError(
@@ -308,7 +312,7 @@ async function refuseMetadataLog(disk: Disk, path: string): Promise<void> {
   );
 }
 
-async function refuseUnlessEmpty(disk: Disk, path: string): Promise<void> {
+async function ensureNoPartitions(disk: Disk, path: string): Promise<void> {
   const names = await disk.list(path);
   const found = names.find((name) => parsePartitionDirectoryName(name) !== null);
   if (found === undefined) return;

@@ -1,12 +1,16 @@
 import { assert } from "../../base/assert.ts";
 import type { DiskError } from "../../base/disk.ts";
 import type { Uuid } from "../../base/ids.ts";
-import { TurnTime } from "../../base/time-slice.ts";
+import { TickBudget } from "../../base/time-slice.ts";
 import { BackgroundTasks } from "./background-tasks.ts";
-import { cleanerOf } from "./directory-cleaning.ts";
+import { createCleaner } from "./directory-cleaning.ts";
 import { DirectoryHealth, type DirectoryLog, storageError } from "./directory-health.ts";
 import { directoryStates } from "./directory-states.ts";
-import { type OpenedDirectories, openDirectories, openLeftOut } from "./directory-opening.ts";
+import {
+  type OpenedDirectories,
+  openDirectories,
+  openSkippedDirectory,
+} from "./directory-opening.ts";
 import { partitionDirectoryName } from "../format/file-names.ts";
 import { Limiter } from "../../base/limiter.ts";
 import { Log, type LogConfig } from "../log/log.ts";
@@ -14,7 +18,7 @@ import type { LogCleaner } from "../cleaner/log-cleaner.ts";
 import type { LogDirectory, StoredPartition } from "./log-directory.ts";
 import { type LogMove, LogMoves } from "./log-moves.ts";
 import { LogRemoval } from "./log-removal.ts";
-import { findDamagedPartition } from "./partition-repair.ts";
+import { findAndRepairPartition } from "./partition-repair.ts";
 import { RecoveryReport } from "../segment/recovery-report.ts";
 import { retainedLogs, Retention } from "./retention.ts";
 import { SegmentCache } from "../segment/cache.ts";
@@ -29,7 +33,7 @@ import { LogPlacement } from "./log-placement.ts";
 import { partitionsOf, type StoredLog, storedLogsOf } from "./stored-logs.ts";
 import { TailCache } from "../segment/tail-cache.ts";
 import { recoverUnopened } from "./unopened-logs.ts";
-import { Turns } from "../../base/keyed-mutex.ts";
+import { KeyedMutex } from "../../base/keyed-mutex.ts";
 import { UnusableDirectories } from "./unusable-directories.ts";
 
 export { DirectoryError, type DirectoryErrorCode } from "../format/directory-error.ts";
@@ -77,18 +81,18 @@ export class LogManager {
   readonly #placement: LogPlacement;
   readonly #health: DirectoryHealth;
   readonly #limiter: Limiter;
-  readonly #turnTime: TurnTime;
+  readonly #tickBudget: TickBudget;
   readonly #segmentCache: SegmentCache;
   readonly #tailCache: TailCache;
   /** Serializes the operations on each partition, keyed by partition directory name. */
-  readonly #turns = new Turns();
+  readonly #partitionLocks = new KeyedMutex();
   readonly #background: BackgroundTasks;
   readonly #cleaner: LogCleaner | null;
   readonly #removal: LogRemoval;
   readonly #moves: LogMoves;
   #highWatermarks: HighWatermarkSource = () => undefined;
-  #onHealed: () => void = () => undefined;
-  #onDamage: (id: PartitionId) => void = () => undefined;
+  #onRecovered: () => void = () => undefined;
+  #onCorruption: (id: PartitionId) => void = () => undefined;
   /** Logs in these directories that another component opened, namely the metadata log. */
   readonly #adopted = new Map<LogDirectory, DirectoryLog>();
   readonly #recoveryReport: RecoveryReport;
@@ -105,7 +109,7 @@ export class LogManager {
     this.#recoveryReport = new RecoveryReport(dependencies);
     for (const { path, partitions } of usable) this.#recoveryReport.expect(path, partitions.size);
     this.#limiter = limiter;
-    this.#turnTime = new TurnTime(dependencies.clock);
+    this.#tickBudget = new TickBudget(dependencies.clock);
     this.#background = new BackgroundTasks(dependencies.timers);
     this.#tailCache = new TailCache({ capacityBytes: options.tailCacheBytes ?? 0 });
     const share = Math.floor((options.maxOpenFiles ?? Infinity) * OPEN_SEGMENTS_SHARE);
@@ -117,7 +121,10 @@ export class LogManager {
         ...dependencies,
         background: this.#background,
         open: (path) =>
-          openLeftOut({ ...dependencies, limiter }, path, { nodeId: options.nodeId, clusterId }),
+          openSkippedDirectory({ ...dependencies, limiter }, path, {
+            nodeId: options.nodeId,
+            clusterId,
+          }),
         onOpened: (directory) => this.#onOpenedLate(directory),
       },
       unusable,
@@ -130,7 +137,7 @@ export class LogManager {
       ...dependencies,
       logsOf: (directory) => this.#logsOf(directory),
       rewrite: (directory) => directory.checkpoints.rewrite(this.#highWatermarks),
-      onHealed: () => this.#onHealed(),
+      onRecovered: () => this.#onRecovered(),
     });
     this.#removal = new LogRemoval({
       ...dependencies,
@@ -141,11 +148,11 @@ export class LogManager {
     this.#moves = new LogMoves({
       ...dependencies,
       health: this.#health,
-      inTurn: (key, task) => this.#inTurn(key, task),
-      open: (...place) => Log.open(...this.#openingOf(...place)),
+      withPartitionLock: (key, task) => this.#withPartitionLock(key, task),
+      open: (...args) => Log.open(...this.#openArguments(...args)),
       removal: this.#removal,
     });
-    this.#cleaner = cleanerOf(dependencies, options.cleaner, {
+    this.#cleaner = createCleaner(dependencies, options.cleaner, {
       directories: this.#directories,
       health: this.#health,
       logsOnline: () => [...this.logsOnline()].filter((log) => !this.#moves.isMoving(log)),
@@ -224,13 +231,13 @@ export class LogManager {
    * Sets the callback for when a full directory has space again, so that logs that failed to open
    * can be retried.
    */
-  setHealListener(onHealed: () => void): void {
-    this.#onHealed = onHealed;
+  setRecoveryListener(onRecovered: () => void): void {
+    this.#onRecovered = onRecovered;
   }
 
   /** Sets the callback for when new corruption is found in a partition's log. */
-  setDamageListener(onDamage: (id: PartitionId) => void): void {
-    this.#onDamage = onDamage;
+  setCorruptionListener(onCorruption: (id: PartitionId) => void): void {
+    this.#onCorruption = onCorruption;
   }
 
   /**
@@ -279,7 +286,7 @@ export class LogManager {
    * crash. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   checkpointLogStart(log: Log): Promise<void> {
-    return this.#note(log, (directory) => directory.checkpoints.writeStarts());
+    return this.#writeCheckpoint(log, (directory) => directory.checkpoints.writeStartOffsets());
   }
 
   /**
@@ -287,7 +294,9 @@ export class LogManager {
    * only below that point. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   checkpointRecoveryPoint(log: Log): Promise<void> {
-    return this.#note(log, (directory) => directory.checkpoints.writeEnds(this.#highWatermarks));
+    return this.#writeCheckpoint(log, (directory) =>
+      directory.checkpoints.writeEndOffsets(this.#highWatermarks),
+    );
   }
 
   /**
@@ -323,7 +332,9 @@ export class LogManager {
    */
   openLog(id: PartitionId, config: LogConfig): Promise<Log> {
     const key = partitionDirectoryName(id.topic, id.partitionIndex);
-    return this.#inTurn(key, () => this.#limiter.run(() => this.#openLog(key, id, config)));
+    return this.#withPartitionLock(key, () =>
+      this.#limiter.run(() => this.#openLog(key, id, config)),
+    );
   }
 
   /**
@@ -331,12 +342,14 @@ export class LogManager {
    * `openLog`. The caller may defer the call, but must not use the partition in any other way
    * first. Returns null if creating the log needs disk I/O or its directory is not assigned yet.
    */
-  creatorOf(id: PartitionId): ((config: LogConfig) => Log) | null {
+  syncLogFactory(id: PartitionId): ((config: LogConfig) => Log) | null {
     const key = partitionDirectoryName(id.topic, id.partitionIndex);
-    const directory = this.#turns.has(key) ? undefined : this.#placement.placeAtOnce(key, id);
+    const directory = this.#partitionLocks.has(key)
+      ? undefined
+      : this.#placement.placeWithoutIo(key, id);
     if (directory === undefined) return null;
     return (config) => {
-      const log = Log.create(...this.#openingOf(directory, key, id, config));
+      const log = Log.create(...this.#openArguments(directory, key, id, config));
       directory.partitions.set(key, id);
       directory.addLog(key, log);
       return log;
@@ -349,12 +362,12 @@ export class LogManager {
    * the same name.
    */
   deleteLog(topic: string, partitionIndex: number, topicId?: Uuid): Promise<void> {
-    return this.#takeAway("remove", partitionDirectoryName(topic, partitionIndex), topicId);
+    return this.#removeLog("remove", partitionDirectoryName(topic, partitionIndex), topicId);
   }
 
   /** Closes the partition's log and renames its directory to `-stray`, keeping the data on disk. */
   setAside(topic: string, partitionIndex: number, topicId: Uuid): Promise<void> {
-    return this.#takeAway("setAside", partitionDirectoryName(topic, partitionIndex), topicId);
+    return this.#removeLog("setAside", partitionDirectoryName(topic, partitionIndex), topicId);
   }
 
   /**
@@ -367,18 +380,18 @@ export class LogManager {
   }
 
   async #close(brokerEpoch: number | null): Promise<void> {
-    await this.#turns.settled();
+    await this.#partitionLocks.settled();
     await Promise.all([this.#health.close(), this.#background.close(), this.#cleaner?.close()]);
     const logs = this.#directories.flatMap((directory) => [...directory.logs.values()]);
     await Promise.all(logs.map((log) => this.#limiter.run(() => log.close())));
     for (const directory of this.#directories) {
       await this.#checkpoint(directory, true);
-      const isInOrder = [...directory.logs.values()].every((log) => log.failure === null);
+      const isHealthy = [...directory.logs.values()].every((log) => log.failure === null);
       // A partition that has not been opened since an unclean shutdown still needs recovery.
       const isAllRecovered = [...directory.partitions.keys()].every(
-        (key) => directory.logs.has(key) || directory.isInOrder(key),
+        (key) => directory.logs.has(key) || directory.isLogClean(key),
       );
-      if (isInOrder && directory.fullness === null && isAllRecovered) {
+      if (isHealthy && directory.shortage === null && isAllRecovered) {
         await this.#health.guard(directory, () => directory.markClean(brokerEpoch));
       }
       await directory.unlock();
@@ -388,31 +401,31 @@ export class LogManager {
   async #openLog(key: string, id: PartitionId, config: LogConfig): Promise<Log> {
     // Creating a log does no I/O, so thousands of them could otherwise block the event loop in one
     // tick.
-    if (this.#turnTime.isOver) await this.#turnTime.next();
+    if (this.#tickBudget.isOver) await this.#tickBudget.next();
     const repair = { health: this.#health, ...this.#dependencies };
     const directory =
       this.#placement.holderOf(id) ??
-      (await findDamagedPartition(repair, this.#directories, key, id.topicId));
+      (await findAndRepairPartition(repair, this.#directories, key, id.topicId));
     const open = directory?.logs.get(key);
     if (open !== undefined) return open;
     const isNew = this.#placement.find(key) === undefined;
-    await this.#removal.makeWay(this.#directories, directory, key, id);
+    await this.#removal.clearConflicts(this.#directories, directory, key, id);
     const chosen = directory ?? this.#placement.place(id);
     // Register the partition before awaiting, so that partitions created together are spread across
     // directories.
     chosen.partitions.set(key, id);
     const log = await this.#health.guard(chosen, async () => {
       await chosen.checkpoints.dropStale();
-      const opening = this.#openingOf(chosen, key, id, config);
-      return isNew ? Log.create(...opening) : await Log.open(...opening);
+      const args = this.#openArguments(chosen, key, id, config);
+      return isNew ? Log.create(...args) : await Log.open(...args);
     });
     if (log === null) throw storageError(chosen);
     chosen.addLog(key, log);
-    if (log.damage.length > 0) this.#onDamage(id);
+    if (log.corruptRanges.length > 0) this.#onCorruption(id);
     return log;
   }
 
-  #openingOf(
+  #openArguments(
     directory: LogDirectory,
     key: string,
     id: PartitionId,
@@ -434,19 +447,20 @@ export class LogManager {
       {
         directory: `${directory.path}/${key}`,
         config,
-        isClean: directory.isInOrder(key),
+        isClean: directory.isLogClean(key),
         topicId: id.topicId,
         onFailure: (error) => this.#health.failed(directory, error),
         beforeTruncation: (limits) => directory.checkpoints.lower(id, limits),
-        forgetCleaning: (offset) => directory.checkpoints.forgetCleaning(id, offset),
-        onDamage: () => this.#onDamage(id),
+        lowerCleanerCheckpoint: (offset) =>
+          directory.checkpoints.lowerCleanerCheckpoint(id, offset),
+        onCorruption: () => this.#onCorruption(id),
         ...directory.checkpoints.forOpening(id),
       },
     ];
   }
 
-  #takeAway(how: "remove" | "setAside", key: string, topicId?: Uuid): Promise<void> {
-    return this.#inTurn(key, async () => {
+  #removeLog(how: "remove" | "setAside", key: string, topicId?: Uuid): Promise<void> {
+    return this.#withPartitionLock(key, async () => {
       const directory = this.#placement.find(key, topicId);
       if (directory !== undefined) await this.#removal[how](directory, key);
     });
@@ -467,7 +481,7 @@ export class LogManager {
     for (const directory of directories) {
       for (const key of directory.isClean ? [] : directory.partitions.keys()) {
         if (this.#closing !== null) return;
-        await this.#inTurn(key, () =>
+        await this.#withPartitionLock(key, () =>
           this.#health.guard(directory, () =>
             recoverUnopened({ disk, clock, logger, timers }, directory, key),
           ),
@@ -495,7 +509,7 @@ export class LogManager {
       retention.apply(retainedLogs(this.#directories, this.#highWatermarkOf));
     this.#background.every(retentionCheckIntervalMs, retain, initialTaskDelayMs);
     this.#cleaner?.start();
-    for (const directory of this.#directories) this.#tidy(directory);
+    for (const directory of this.#directories) this.#cleanUp(directory);
     this.#unusable.start();
   }
 
@@ -504,23 +518,26 @@ export class LogManager {
     this.#placement.addLate(directory);
     this.#directories.push(directory);
     this.#recoveryReport.expect(directory.path, directory.partitions.size);
-    this.#tidy(directory);
-    this.#onHealed();
+    this.#cleanUp(directory);
+    this.#onRecovered();
     // During startup, `finishStart` takes care of this.
     if (this.#placement.hasStarted)
       this.#background.start(() => this.#recoverUnopened([directory]));
   }
 
-  #tidy(directory: LogDirectory): void {
+  #cleanUp(directory: LogDirectory): void {
     this.#background.start(async () => {
       await this.#health.guard(directory, () =>
         directory.removeLeftovers(() => this.#closing === null),
       );
-      await directory.nameSetAside();
+      await directory.reportStrayDirectories();
     });
   }
 
-  async #note(log: Log, write: (directory: LogDirectory) => Promise<void>): Promise<void> {
+  async #writeCheckpoint(
+    log: Log,
+    write: (directory: LogDirectory) => Promise<void>,
+  ): Promise<void> {
     const directory = this.#directories.find(({ path }) => log.directory.startsWith(`${path}/`));
     assert(directory !== undefined, "a log lies in one of the directories");
     const written = await this.#health.guard(directory, async () => {
@@ -533,8 +550,9 @@ export class LogManager {
   readonly #highWatermarkOf = (log: Log, { topic, partitionIndex }: StoredPartition): number =>
     this.#highWatermarks(topic, partitionIndex) ?? log.safeEndOffset;
 
-  async #checkpointAll(hasStarts: boolean): Promise<void> {
-    for (const directory of this.#directories) await this.#checkpoint(directory, hasStarts);
+  async #checkpointAll(includeStartOffsets: boolean): Promise<void> {
+    for (const directory of this.#directories)
+      await this.#checkpoint(directory, includeStartOffsets);
   }
 
   /**
@@ -542,16 +560,16 @@ export class LogManager {
    * rather than on the slower schedule of log start offsets. They distinguish corruption from a
    * torn tail, so a stale one could make recovery truncate durable data.
    */
-  async #checkpoint(directory: LogDirectory, hasStarts: boolean): Promise<void> {
+  async #checkpoint(directory: LogDirectory, includeStartOffsets: boolean): Promise<void> {
     await this.#health.guard(directory, async () => {
-      await directory.checkpoints.writeEnds(this.#highWatermarks);
-      if (hasStarts) await directory.checkpoints.writeStarts();
+      await directory.checkpoints.writeEndOffsets(this.#highWatermarks);
+      if (includeStartOffsets) await directory.checkpoints.writeStartOffsets();
     });
   }
 
   /** Runs `task` after all earlier operations on the partition have finished. */
-  #inTurn<T>(key: string, task: () => Promise<T>): Promise<T> {
+  #withPartitionLock<T>(key: string, task: () => Promise<T>): Promise<T> {
     assert(this.#closing === null, "a closed manager opens and deletes no logs");
-    return this.#turns.run(key, task);
+    return this.#partitionLocks.run(key, task);
   }
 }

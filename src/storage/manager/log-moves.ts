@@ -7,10 +7,10 @@ import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { CheckpointName } from "./directory-checkpoints.ts";
 import { removeDirectory } from "./directory-files.ts";
 import type { DirectoryHealth } from "./directory-health.ts";
-import { markedDirectoryName, partitionDirectoryName } from "../format/file-names.ts";
+import { suffixedDirectoryName, partitionDirectoryName } from "../format/file-names.ts";
 import { CopyAbortedError, LogCopy } from "./log-copy.ts";
-import type { CopyPace } from "./copy-throttle.ts";
-import { makeLogDirectory } from "../log/creation.ts";
+import type { CopyThrottle } from "./copy-throttle.ts";
+import { createPartitionDirectory } from "../log/creation.ts";
 import type { LogDirectory } from "./log-directory.ts";
 import type { Log, LogConfig } from "../log/log.ts";
 import type { PartitionId } from "./options.ts";
@@ -44,9 +44,9 @@ export interface LogMovesDependencies {
   readonly random: Random;
   readonly logger: Logger;
   readonly health: DirectoryHealth;
-  readonly copyPace?: CopyPace;
+  readonly copyThrottle?: CopyThrottle;
   /** Runs `task` after all earlier operations on the partition have finished. */
-  readonly inTurn: <T>(key: string, task: () => Promise<T>) => Promise<T>;
+  readonly withPartitionLock: <T>(key: string, task: () => Promise<T>) => Promise<T>;
   /** Opens the partition's existing log in the given directory. Throws DiskError. */
   readonly open: (
     directory: LogDirectory,
@@ -100,7 +100,7 @@ export class LogMoves {
       await move.begin();
       return move;
     } catch (error) {
-      await move.giveUp();
+      await move.abort();
       throw error;
     }
   }
@@ -129,7 +129,7 @@ export class LogMove {
   readonly #onEnd: () => void;
   #isStopped = false;
   /** Whether the copy has been renamed from its `-future` name to the partition's name. */
-  #isNamed = false;
+  #isRenamed = false;
   /** Whether the controller has recorded the new directory. */
   #isAssigned = false;
 
@@ -141,10 +141,10 @@ export class LogMove {
     this.from = route.from;
     this.to = route.to;
     const uniqueId = dependencies.random.bytes(16).toString("hex");
-    this.#futurePath = `${route.to.path}/${markedDirectoryName(route.key, uniqueId, "future")}`;
+    this.#futurePath = `${route.to.path}/${suffixedDirectoryName(route.key, uniqueId, "future")}`;
     const directories = { from: route.log.directory, to: this.#futurePath };
     const isWanted = (): boolean => this.isWanted;
-    this.#copy = new LogCopy(dependencies.disk, directories, isWanted, dependencies.copyPace);
+    this.#copy = new LogCopy(dependencies.disk, directories, isWanted, dependencies.copyThrottle);
   }
 
   /** The progress of the copy, as reported by DescribeLogDirs. */
@@ -172,11 +172,11 @@ export class LogMove {
     const { key, id } = this.#route;
     // An earlier move may have left a directory with this name, if the disk was too full to remove
     // it.
-    await this.#dependencies.removal.makeWay([this.to], undefined, key, id);
+    await this.#dependencies.removal.clearConflicts([this.to], undefined, key, id);
     await this.#inDestination(async () => {
       // Record the topic id, so that the move is resumed after a restart only for the same topic.
       const owner = { topicId: id.topicId, parentSync: this.to.sync };
-      await makeLogDirectory(this.#dependencies.disk, this.#futurePath, owner);
+      await createPartitionDirectory(this.#dependencies.disk, this.#futurePath, owner);
     });
     // Wait for a segment swap in progress. The cleaner starts no new one on a log that is being
     // moved.
@@ -205,13 +205,13 @@ export class LogMove {
   }
 
   /** Ends the move and deletes the partial copy. */
-  async giveUp(): Promise<void> {
+  async abort(): Promise<void> {
     this.#onEnd();
     const { disk, health } = this.#dependencies;
     await health.guard(this.to, async () => {
       await removeDirectory(disk, this.#futurePath, () => true);
       // Drop its checkpoint entries, so that a later log with the same name does not inherit them.
-      if (!this.to.partitions.has(this.#route.key)) await this.to.forget(this.#route.key);
+      if (!this.to.partitions.has(this.#route.key)) await this.to.removePartition(this.#route.key);
     });
   }
 
@@ -222,15 +222,15 @@ export class LogMove {
    */
   complete(served: MovedLog): Promise<Log> {
     const { key, from } = this.#route;
-    return this.#dependencies.inTurn(key, async () => {
+    return this.#dependencies.withPartitionLock(key, async () => {
       if (!this.isWanted) throw new CopyAbortedError("the log is not there any more");
       await this.log.close();
       // Needed if the move fails and the source is reopened. A log that hit a full disk was not
       // fsynced and needs recovery.
-      from.closedInOrder.set(key, this.log.failure === null);
+      from.closedCleanly.set(key, this.log.failure === null);
       try {
         if (this.log.failure !== null) throw this.log.failure;
-        return await this.#takePlace(served);
+        return await this.#switchOver(served);
       } catch (error) {
         from.logs.delete(key);
         throw error;
@@ -238,7 +238,7 @@ export class LogMove {
     });
   }
 
-  async #takePlace(served: MovedLog): Promise<Log> {
+  async #switchOver(served: MovedLog): Promise<Log> {
     const { key, id, from } = this.#route;
     const { logger, open, removal } = this.#dependencies;
     let log: Log | null = null;
@@ -247,12 +247,12 @@ export class LogMove {
       log = await this.#inDestination(() => open(this.to, key, id, this.log.config));
       await served.assign(this.to.directoryId);
       // Do not leave the only copy on a disk that has just failed.
-      this.#refuseFailed();
+      this.#ensureDestinationOnline();
     } catch (error) {
       // Keep the source, even if the controller has recorded the destination. The broker reports
       // the actual directory again.
       await log?.abandon();
-      if (this.#isNamed) await removal.remove(this.to, key);
+      if (this.#isRenamed) await removal.remove(this.to, key);
       throw error;
     }
     this.#isAssigned = true;
@@ -274,11 +274,11 @@ export class LogMove {
   async #rename(highWatermark: number): Promise<void> {
     const { key, id } = this.#route;
     await this.#copy.finish(this.log);
-    await this.to.checkpoints.note(id, this.#checkpoints(highWatermark));
+    await this.to.checkpoints.setOffsets(id, this.#checkpoints(highWatermark));
     await this.#dependencies.disk.rename(this.#futurePath, `${this.to.path}/${key}`);
-    this.#isNamed = true;
+    this.#isRenamed = true;
     await this.to.sync.sync();
-    this.to.closedInOrder.set(key, true);
+    this.to.closedCleanly.set(key, true);
   }
 
   #checkpoints(highWatermark: number): ReadonlyMap<CheckpointName, number> {
@@ -297,7 +297,7 @@ export class LogMove {
    * destination directory if it occurred there.
    */
   async #inDestination<T>(task: () => Promise<T>): Promise<T> {
-    this.#refuseFailed();
+    this.#ensureDestinationOnline();
     try {
       return await task();
     } catch (error) {
@@ -309,7 +309,7 @@ export class LogMove {
     }
   }
 
-  #refuseFailed(): void {
+  #ensureDestinationOnline(): void {
     if (this.to.failure !== null) throw storageError(this.to.failure);
   }
 }

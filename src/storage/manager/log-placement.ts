@@ -20,10 +20,10 @@ export class LogPlacement {
    * Partitions that may be in a directory that was unreadable at startup. They are never created
    * empty in this run.
    */
-  readonly #outOfSight = new Set<string>();
+  readonly #possiblyOffline = new Set<string>();
   /** The log directory requested by AlterReplicaLogDirs for each partition that has no log yet. */
   readonly #preferredPaths = new Map<string, string>();
-  #mayMakeAll: boolean;
+  #isStartupComplete: boolean;
 
   /**
    * Both arguments are live views. `unusablePaths` returns the log directories that could not be
@@ -32,7 +32,7 @@ export class LogPlacement {
   constructor(directories: readonly LogDirectory[], unusablePaths: () => readonly string[]) {
     this.#directories = directories;
     this.#unusablePaths = unusablePaths;
-    this.#mayMakeAll = unusablePaths().length === 0;
+    this.#isStartupComplete = unusablePaths().length === 0;
   }
 
   /**
@@ -40,7 +40,7 @@ export class LogPlacement {
    * unreadable.
    */
   get hasStarted(): boolean {
-    return this.#mayMakeAll;
+    return this.#isStartupComplete;
   }
 
   /**
@@ -48,7 +48,7 @@ export class LogPlacement {
    * new.
    */
   finishStart(): void {
-    this.#mayMakeAll = true;
+    this.#isStartupComplete = true;
   }
 
   addLate(directory: LogDirectory): void {
@@ -93,9 +93,9 @@ export class LogPlacement {
     const known = holders.find((each) => each.directoryId === directoryId);
     if (known !== undefined || holders.length === 0) return known;
     const isAssigned = directoryId !== undefined && directoryId !== ZERO_UUID;
-    const isInSight = this.#directories.some((each) => each.directoryId === directoryId);
+    const isAssignedOpen = this.#directories.some((each) => each.directoryId === directoryId);
     const paths = this.#unusablePaths();
-    if (isAssigned && !isInSight && paths.length > 0) throw outOfSight(paths);
+    if (isAssigned && !isAssignedOpen && paths.length > 0) throw possiblyOfflineError(paths);
     return holders[0];
   }
 
@@ -103,7 +103,7 @@ export class LogPlacement {
    * Returns the partition's assigned log directory if the log can be created there without I/O: no
    * directory has a partition of that name, and the checkpoints have no stale entry for it.
    */
-  placeAtOnce(key: string, { directoryId }: PartitionId): LogDirectory | undefined {
+  placeWithoutIo(key: string, { directoryId }: PartitionId): LogDirectory | undefined {
     const assigned = this.#directories.find((each) => each.directoryId === directoryId);
     const isReady = assigned?.failure === null && !assigned.checkpoints.isStale(key);
     return isReady && this.find(key) === undefined ? assigned : undefined;
@@ -117,8 +117,8 @@ export class LogPlacement {
     const assigned = this.#directories.find((each) => each.directoryId === directoryId);
     if (assigned?.failure === null) return assigned;
     const name = `${topicId}-${partitionIndex}`;
-    if (!this.#mayMakeAll) this.#outOfSight.add(name);
-    if (!this.#outOfSight.has(name)) {
+    if (!this.#isStartupComplete) this.#possiblyOffline.add(name);
+    if (!this.#possiblyOffline.has(name)) {
       const candidates = this.#directories.filter((directory) => !this.#late.has(directory));
       const wanted = this.#preferredPaths.get(partitionDirectoryName(topic, partitionIndex));
       const preferred = candidates.find(({ path, failure }) => path === wanted && failure === null);
@@ -127,7 +127,7 @@ export class LogPlacement {
     // The log may have been in a directory that could not be opened. Do not replace it with an
     // empty one, even if that directory has since been opened without it (rule `restart-fencing`).
     const paths = this.#unusablePaths();
-    if (paths.length > 0) throw outOfSight(paths);
+    if (paths.length > 0) throw possiblyOfflineError(paths);
     throw new KafkaError(
       "KAFKA_STORAGE_ERROR",
       "it was not found while a log directory could not be opened: restart",
@@ -135,7 +135,7 @@ export class LogPlacement {
   }
 }
 
-function outOfSight(paths: readonly string[]): KafkaError {
+function possiblyOfflineError(paths: readonly string[]): KafkaError {
   const where = paths.join(", ");
   return new KafkaError("KAFKA_STORAGE_ERROR", `it may lie in ${where}, which is offline`);
 }
@@ -146,8 +146,8 @@ function outOfSight(paths: readonly string[]): KafkaError {
  */
 function leastFilled(directories: readonly LogDirectory[]): LogDirectory {
   const online = directories.filter(({ failure }) => failure === null);
-  const roomy = online.filter(({ fullness }) => fullness === null);
-  const candidates = roomy.length > 0 ? roomy : online;
+  const withSpace = online.filter(({ shortage }) => shortage === null);
+  const candidates = withSpace.length > 0 ? withSpace : online;
   const [first] = candidates;
   if (first === undefined) {
     throw new KafkaError("KAFKA_STORAGE_ERROR", "every log directory is offline");

@@ -6,8 +6,8 @@ import type { BackgroundTasks } from "./background-tasks.ts";
 import { removeDirectory } from "./directory-files.ts";
 import { type DirectoryHealth, storageError } from "./directory-health.ts";
 import {
-  type DirectoryMark,
-  markedDirectoryName,
+  type DirectorySuffix,
+  suffixedDirectoryName,
   PARTITION_METADATA,
 } from "../format/file-names.ts";
 import type { LogDirectory } from "./log-directory.ts";
@@ -62,7 +62,7 @@ export class LogRemoval {
    * cannot be cleared throws KafkaError KAFKA_STORAGE_ERROR: a deleted topic's data must not
    * reappear in a new topic (invariant `deleted-topic-stays-deleted`).
    */
-  async makeWay(
+  async clearConflicts(
     directories: readonly LogDirectory[],
     home: LogDirectory | undefined,
     key: string,
@@ -94,7 +94,7 @@ export class LogRemoval {
       }
       // This may be the partition's own log. Leading with an empty one instead would make all
       // followers truncate theirs.
-      if (!isFound) throw unnamed(path, id);
+      if (!isFound) throw missingTopicIdError(path, id);
     }
     if (stored?.topicId === id.topicId) {
       // A crash or a full disk interrupted a move, and the other copy is authoritative.
@@ -120,12 +120,12 @@ export class LogRemoval {
   async #moveAside(
     directory: LogDirectory,
     key: string,
-    mark: DirectoryMark,
+    suffix: DirectorySuffix,
   ): Promise<string | null> {
     const { disk, health, random } = this.#dependencies;
     await directory.logs.get(key)?.abandon();
     const uniqueId = random.bytes(16).toString("hex");
-    const path = `${directory.path}/${markedDirectoryName(key, uniqueId, mark)}`;
+    const path = `${directory.path}/${suffixedDirectoryName(key, uniqueId, suffix)}`;
     const moved = await health.guard(directory, async () => {
       try {
         await disk.rename(`${directory.path}/${key}`, path);
@@ -133,7 +133,7 @@ export class LogRemoval {
         // A log that was never written to has no directory to rename.
         if (!isNotFound(error)) throw error;
       }
-      await directory.forget(key);
+      await directory.removePartition(key);
       return path;
     });
     if (moved === null) directory.logs.delete(key);
@@ -144,7 +144,7 @@ export class LogRemoval {
   }
 }
 
-function unnamed(path: string, { topicId }: PartitionId): KafkaError {
+function missingTopicIdError(path: string, { topicId }: PartitionId): KafkaError {
   return new KafkaError(
     "KAFKA_STORAGE_ERROR",
     `${path} holds records, and its ${PARTITION_METADATA} does not say of which topic: if they are of ` +

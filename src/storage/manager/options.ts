@@ -5,7 +5,7 @@ import type { Logger } from "../../base/logger.ts";
 import type { Offload } from "../../base/offload.ts";
 import type { Random } from "../../base/random.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
-import type { CopyPace } from "./copy-throttle.ts";
+import type { CopyThrottle } from "./copy-throttle.ts";
 import type { LogCleanerOptions } from "../cleaner/log-cleaner.ts";
 
 export interface LogManagerDependencies {
@@ -17,7 +17,7 @@ export interface LogManagerDependencies {
   /** Compresses and decompresses batches for the cleaner. Compaction is disabled without it. */
   readonly offload?: Offload;
   /** Throttles moves between log directories. Default: no limit. */
-  readonly copyPace?: CopyPace;
+  readonly copyThrottle?: CopyThrottle;
 }
 
 /** The broker configs of the LogManager. */
@@ -29,7 +29,7 @@ export interface LogManagerOptions {
   /**
    * Whether a random cluster id may be generated if none is configured or stored. Default: true.
    */
-  readonly mayMakeClusterId?: boolean;
+  readonly mayGenerateClusterId?: boolean;
   /** log.flush.offset.checkpoint.interval.ms. Default: 60000. */
   readonly checkpointIntervalMs?: number;
   /** replica.high.watermark.checkpoint.interval.ms. Default: 5000. */

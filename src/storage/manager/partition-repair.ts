@@ -6,7 +6,7 @@ import type { DirectoryHealth } from "./directory-health.ts";
 import { PARTITION_METADATA } from "../format/file-names.ts";
 import type { LogDirectory } from "./log-directory.ts";
 import { readUnlessMissing } from "../format/log-files.ts";
-import { encodePartitionMetadata, isDamagedMetadataOf } from "../format/partition-metadata.ts";
+import { encodePartitionMetadata, isMetadataWithinOneBit } from "../format/partition-metadata.ts";
 
 export interface PartitionRepairDependencies {
   readonly disk: Disk;
@@ -18,7 +18,7 @@ export interface PartitionRepairDependencies {
  * Looks for a partition directory whose `partition.metadata` holds `topicId` with one flipped bit,
  * and repairs the file. Returns the log directory that contains it, if any.
  */
-export async function findDamagedPartition(
+export async function findAndRepairPartition(
   dependencies: PartitionRepairDependencies,
   directories: readonly LogDirectory[],
   key: string,
@@ -47,7 +47,7 @@ async function repairPartitionMetadata(
 ): Promise<boolean> {
   const path = `${directory}/${PARTITION_METADATA}`;
   const bytes = await readUnlessMissing(disk, path);
-  if (bytes === null || !isDamagedMetadataOf(topicId, bytes)) return false;
+  if (bytes === null || !isMetadataWithinOneBit(topicId, bytes)) return false;
   // No directory fsync is needed. If a power loss brings the old file back, it is repaired again.
   await replaceFile(disk, path, encodePartitionMetadata(topicId));
   logger.error({ file: path, topicId }, "a bit of the topic's id was flipped: put right");

@@ -1,12 +1,12 @@
 import type { Clock } from "../../base/clock.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
-import { Slices } from "../segment/batch-scanner.ts";
+import { BatchTimeSlice } from "../segment/batch-scanner.ts";
 import type { Log } from "../log/log.ts";
 import type { LogDirectory, StoredPartition } from "./log-directory.ts";
 import type { LogConfig, SegmentSummary } from "../segment/log-config.ts";
 
 /** The offsets and times that retention needs in addition to a log's segments and config. */
-export interface RetentionMarks {
+export interface RetentionContext {
   /** The current wall clock time, which is compared with record timestamps. */
   readonly nowMs: number;
   readonly logStartOffset: number;
@@ -16,10 +16,10 @@ export interface RetentionMarks {
 }
 
 /** The segments that retention may delete: all those below `endOffset`. */
-export interface RetentionCut {
+export interface DeletableSegments {
   readonly endOffset: number;
   /** Whether the active segment is included, in which case it must be rolled first. */
-  readonly hasActive: boolean;
+  readonly includesActive: boolean;
   /** The reason for deleting the last of the segments, for the log message. */
   readonly reason: string;
 }
@@ -36,32 +36,32 @@ type RetentionConfig = Pick<LogConfig, "cleanupPolicy" | "retentionBytes" | "ret
  * been observed unchanged. Kafka instead keeps such a segment until the future timestamp has
  * expired.
  */
-export function retentionCut(
+export function findDeletableSegments(
   segments: readonly SegmentSummary[],
   config: RetentionConfig,
-  marks: RetentionMarks,
-): RetentionCut | null {
+  context: RetentionContext,
+): DeletableSegments | null {
   const sizeBytes = segments.reduce((sum, segment) => sum + segment.sizeBytes, 0);
   let excessBytes = sizeBytes - config.retentionBytes;
-  let cut: RetentionCut | null = null;
+  let deletable: DeletableSegments | null = null;
   for (const segment of segments) {
-    if (segment.endOffset > marks.highWatermark) break;
+    if (segment.endOffset > context.highWatermark) break;
     if (segment.isActive && segment.sizeBytes === 0) break;
-    const reason = reasonToGo(segment, excessBytes, config, marks);
+    const reason = deletionReason(segment, excessBytes, config, context);
     if (reason === null) break;
     excessBytes -= segment.sizeBytes;
-    cut = { endOffset: segment.endOffset, hasActive: segment.isActive, reason };
+    deletable = { endOffset: segment.endOffset, includesActive: segment.isActive, reason };
   }
-  return cut;
+  return deletable;
 }
 
-function reasonToGo(
+function deletionReason(
   segment: SegmentSummary,
   excessBytes: number,
   config: RetentionConfig,
-  marks: RetentionMarks,
+  context: RetentionContext,
 ): string | null {
-  const { logStartOffset } = marks;
+  const { logStartOffset } = context;
   if (!segment.isActive && segment.endOffset <= logStartOffset) {
     return `all of it is below the log's start at ${logStartOffset}`;
   }
@@ -70,19 +70,21 @@ function reasonToGo(
     return `the log has retention.bytes=${config.retentionBytes} without it`;
   }
   const { maxTimestampMs } = segment;
-  const isTold = maxTimestampMs >= 0 && maxTimestampMs <= marks.nowMs;
-  const ageMs = isTold ? marks.nowMs - maxTimestampMs : marks.unchangedForMs(segment);
+  const hasUsableTimestamp = maxTimestampMs >= 0 && maxTimestampMs <= context.nowMs;
+  const ageMs = hasUsableTimestamp
+    ? context.nowMs - maxTimestampMs
+    : context.unchangedForMs(segment);
   if (ageMs <= config.retentionMs) return null;
-  const what = isTold
+  const age = hasUsableTimestamp
     ? `its newest record is ${ageMs} ms old`
     : `it was written ${Math.floor(ageMs)} ms ago at least (its timestamp, ${maxTimestampMs}, does not tell)`;
-  return `${what}, retention.ms=${config.retentionMs}`;
+  return `${age}, retention.ms=${config.retentionMs}`;
 }
 
 /**
  * The end offset and size of a segment, and the monotonic time at which they were first observed.
  */
-interface Sighting {
+interface SegmentObservation {
   readonly endOffset: number;
   readonly sizeBytes: number;
   readonly sinceMs: number;
@@ -121,7 +123,7 @@ export class Retention {
    * The observations of each log's segments, by base offset. A restart loses them, so a segment
    * with a future timestamp may be kept for another retention.ms.
    */
-  readonly #sightings = new WeakMap<Log, ReadonlyMap<number, Sighting>>();
+  readonly #observations = new WeakMap<Log, ReadonlyMap<number, SegmentObservation>>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -131,7 +133,7 @@ export class Retention {
    * Deletes the expired segments of each log in turn. Skips logs that fail or are closed meanwhile.
    */
   async apply(logs: Iterable<RetainedLog>): Promise<void> {
-    const slices = new Slices(this.#clock);
+    const slices = new BatchTimeSlice(this.#clock);
     for (const each of logs) {
       if (slices.isOver()) await slices.next();
       try {
@@ -145,23 +147,23 @@ export class Retention {
 
   async #applyTo({ log, highWatermark }: RetainedLog): Promise<void> {
     const segments = await log.segmentSummaries();
-    const sightings = this.#look(log, segments);
+    const observations = this.#observe(log, segments);
     const nowMs = this.#clock.nowMs();
-    const cut = retentionCut(segments, log.config, {
+    const deletable = findDeletableSegments(segments, log.config, {
       nowMs: this.#clock.wallMs(),
       logStartOffset: log.logStartOffset,
       highWatermark,
-      unchangedForMs: ({ baseOffset }) => nowMs - (sightings.get(baseOffset)?.sinceMs ?? nowMs),
+      unchangedForMs: ({ baseOffset }) => nowMs - (observations.get(baseOffset)?.sinceMs ?? nowMs),
     });
-    if (cut === null) return;
+    if (deletable === null) return;
     // A rolled segment can be deleted only once it is durable. If it is not yet, the next check
     // deletes it.
-    if (cut.hasActive && log.rollSegment()) await log.flush();
-    await log.removeSegmentsBelow(cut.endOffset, cut.reason);
+    if (deletable.includesActive && log.rollSegment()) await log.flush();
+    await log.removeSegmentsBelow(deletable.endOffset, deletable.reason);
   }
 
-  #look(log: Log, segments: readonly SegmentSummary[]): ReadonlyMap<number, Sighting> {
-    const before = this.#sightings.get(log);
+  #observe(log: Log, segments: readonly SegmentSummary[]): ReadonlyMap<number, SegmentObservation> {
+    const before = this.#observations.get(log);
     const sinceMs = this.#clock.nowMs();
     const now = new Map(
       segments.map(({ baseOffset, endOffset, sizeBytes }) => {
@@ -170,7 +172,7 @@ export class Retention {
         return [baseOffset, isSame ? known : { endOffset, sizeBytes, sinceMs }];
       }),
     );
-    this.#sightings.set(log, now);
+    this.#observations.set(log, now);
     return now;
   }
 }

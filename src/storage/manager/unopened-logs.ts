@@ -23,5 +23,5 @@ export async function recoverUnopened(
   );
   await log.close();
   if (log.failure !== null) throw log.failure;
-  directory.closedInOrder.set(key, true);
+  directory.closedCleanly.set(key, true);
 }

@@ -2,7 +2,7 @@ import type { Disk } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { BackgroundTasks } from "./background-tasks.ts";
 import { DirectoryError } from "../format/directory-error.ts";
-import { hasRoom, PROBE_INTERVAL_MS } from "./directory-health.ts";
+import { hasFreeSpace, PROBE_INTERVAL_MS } from "./directory-health.ts";
 import type { UnusableDirectory } from "./directory-opening.ts";
 import type { LogDirectory } from "./log-directory.ts";
 
@@ -44,7 +44,7 @@ export class UnusableDirectories {
   async #retry(directory: UnusableDirectory): Promise<void> {
     const { disk, logger, open, onOpened } = this.#dependencies;
     const { path } = directory;
-    if (!(await hasRoom(disk, path))) return;
+    if (!(await hasFreeSpace(disk, path))) return;
     const others = this.#list.filter((each) => each !== directory);
     try {
       const opened = await open(path);

@@ -38,7 +38,7 @@ export interface BatchRange {
  * Thrown when the bytes at a file position are not the expected batch: either the batch is corrupt
  * or the index that led there is wrong.
  */
-export class MisplacedError extends Error {
+export class UnexpectedBatchError extends Error {
   override readonly name = "MisplacedError";
   readonly position: number;
 
@@ -119,7 +119,7 @@ export class BatchReader {
       this.#at = 0;
       this.#bytes = memory.subarray(0, readBytes);
     }
-    if (this.hasBatch) this.#check();
+    if (this.hasBatch) this.#validateHeader();
   }
 
   /**
@@ -129,7 +129,7 @@ export class BatchReader {
   expect(lastOffset: number): void {
     this.#isExpected = this.hasBatch && this.lastOffset === lastOffset;
     if (this.#isExpected) return;
-    throw new MisplacedError(this.position, "an index entry does not lead to its batch");
+    throw new UnexpectedBatchError(this.position, "an index entry does not lead to its batch");
   }
 
   /**
@@ -138,8 +138,8 @@ export class BatchReader {
    */
   async findOffset(offset: number, byteCount: number): Promise<boolean> {
     while (this.hasBatch && this.lastOffset < offset) {
-      this.#passBatch();
-      await this.#reach(byteCount);
+      this.#skipBatch();
+      await this.#loadHeader(byteCount);
     }
     return this.hasBatch;
   }
@@ -151,13 +151,13 @@ export class BatchReader {
    */
   take(limitOffset: number, maxBytes: number): LogReadResult {
     const from = this.#at;
-    this.checkWhole();
+    this.validateBatch();
     for (;;) {
-      this.#passBatch();
-      if (!this.hasBatch || this.#headerDamage() !== null) break;
+      this.#skipBatch();
+      if (!this.hasBatch || this.#findHeaderCorruption() !== null) break;
       const endBytes = this.#at + this.sizeBytes;
       if (endBytes > this.#bytes.length || endBytes - from > maxBytes) break;
-      if (this.lastOffset >= limitOffset || this.#damage() !== null) break;
+      if (this.lastOffset >= limitOffset || this.#findBatchCorruption() !== null) break;
     }
     const memory = this.#memory;
     this.#memory = null;
@@ -171,9 +171,9 @@ export class BatchReader {
   }
 
   /** Validates the current batch, which must be fully in memory. Throws UnexpectedBatchError. */
-  checkWhole(): void {
-    const damage = this.#damage();
-    if (damage !== null) throw new MisplacedError(this.position, damage);
+  validateBatch(): void {
+    const corruption = this.#findBatchCorruption();
+    if (corruption !== null) throw new UnexpectedBatchError(this.position, corruption);
   }
 
   /** Returns the buffer to the pool, unless `take` has passed it on to the caller. */
@@ -183,24 +183,24 @@ export class BatchReader {
   }
 
   /** Ensures that the header of the current batch is in memory, and validates it. */
-  async #reach(byteCount: number): Promise<void> {
+  async #loadHeader(byteCount: number): Promise<void> {
     if (this.#bytes.length - this.#at < BATCH_OVERHEAD) await this.fill(byteCount);
-    else if (this.hasBatch) this.#check();
+    else if (this.hasBatch) this.#validateHeader();
   }
 
-  #passBatch(): void {
+  #skipBatch(): void {
     this.#minOffset = batchNextOffset(this.#bytes, this.#at);
     this.#at += this.sizeBytes;
     this.#isExpected = false;
   }
 
-  #check(): void {
-    const damage = this.#headerDamage();
-    if (damage !== null) throw new MisplacedError(this.position, damage);
+  #validateHeader(): void {
+    const corruption = this.#findHeaderCorruption();
+    if (corruption !== null) throw new UnexpectedBatchError(this.position, corruption);
   }
 
   /** Returns what is wrong with the header of the current batch, or null if it is plausible. */
-  #headerDamage(): string | null {
+  #findHeaderCorruption(): string | null {
     const bytes = this.#bytes;
     const at = this.#at;
     const sizeBytes = bytes.length - at >= BATCH_OVERHEAD ? batchSizeBytes(bytes, at) : 0;
@@ -218,7 +218,7 @@ export class BatchReader {
    * Returns what is wrong with the current batch, which must be fully in memory, or null if it is
    * valid.
    */
-  #damage(): string | null {
+  #findBatchCorruption(): string | null {
     const bytes = this.#bytes;
     const at = this.#at;
     if (!isBatchCrcValid(bytes, at)) return "the checksum of a batch is wrong";

@@ -19,7 +19,7 @@ import { BatchSource, CHUNK_BYTES } from "./batch-source.ts";
 /** Largest offset, relative to the segment's base offset, that an index entry can hold. */
 const MAX_RELATIVE_OFFSET = 0x7fffffff;
 /** Number of batches processed between clock reads. */
-const BATCHES_PER_LOOK = 64;
+const BATCHES_PER_CLOCK_CHECK = 64;
 
 /** The byte range that `scanBatches` reads and the constraints that its batches must satisfy. */
 export interface ScanOptions {
@@ -43,7 +43,7 @@ export interface ScanOptions {
    * An offset known to be a batch boundary, such as the recovery point. A batch that spans it is
    * corrupt.
    */
-  readonly borderOffset?: number;
+  readonly boundaryOffset?: number;
   /**
    * An offset gap before the last batch of the file counts as corruption if that batch starts above
    * this offset.
@@ -73,7 +73,7 @@ export interface ScanResult {
    * Description of the corruption that stopped the scan. Null if the scan reached the end or the
    * visitor stopped it.
    */
-  readonly damage: string | null;
+  readonly corruption: string | null;
 }
 
 /**
@@ -83,7 +83,7 @@ export interface ScanResult {
 export type BatchVisitor = (bytes: Buffer, at: number, position: number) => "go on" | "stop";
 
 /** A BatchVisitor that may return a promise. The scan continues when the promise resolves. */
-export type SlowBatchVisitor = (
+export type AwaitableBatchVisitor = (
   ...batch: Parameters<BatchVisitor>
 ) => "go on" | "stop" | Promise<void>;
 
@@ -99,15 +99,15 @@ export type SlowBatchVisitor = (
 export async function scanBatches(
   { file, clock }: { readonly file: DiskFile; readonly clock: Clock },
   options: ScanOptions,
-  visit: SlowBatchVisitor,
+  visit: AwaitableBatchVisitor,
 ): Promise<ScanResult> {
   const source = new BatchSource(file, {
     endPosition: options.endPosition,
     chunkBytes: options.chunkBytes ?? CHUNK_BYTES,
     readsAhead: options.readsAhead === true,
   });
-  const slices = new Slices(clock);
-  const reached = {
+  const slices = new BatchTimeSlice(clock);
+  const cursor = {
     position: options.startPosition,
     nextOffset: options.minOffset,
     leaderEpoch: options.minLeaderEpoch ?? -1,
@@ -115,13 +115,13 @@ export async function scanBatches(
   let suspectedPosition = -1;
   try {
     for (;;) {
-      const damage = await scan(source, slices, options, reached, visit);
-      const { position: endPosition, nextOffset } = reached;
-      if (damage === null || endPosition === suspectedPosition) {
-        return { endPosition, nextOffset, damage };
+      const corruption = await scan(source, slices, options, cursor, visit);
+      const { position: endPosition, nextOffset } = cursor;
+      if (corruption === null || endPosition === suspectedPosition) {
+        return { endPosition, nextOffset, corruption };
       }
       suspectedPosition = endPosition;
-      source.forget();
+      source.invalidate();
     }
   } finally {
     await source.close();
@@ -129,7 +129,7 @@ export async function scanBatches(
 }
 
 /** The current position of a scan. Everything before it is valid. */
-interface Reached {
+interface ScanCursor {
   position: number;
   nextOffset: number;
   leaderEpoch: number;
@@ -141,14 +141,14 @@ interface Reached {
  */
 async function scan(
   source: BatchSource,
-  slices: Slices,
+  slices: BatchTimeSlice,
   options: ScanOptions,
-  reached: Reached,
-  visit: SlowBatchVisitor,
+  cursor: ScanCursor,
+  visit: AwaitableBatchVisitor,
 ): Promise<string | null> {
   const { endPosition } = options;
-  while (reached.position < endPosition) {
-    const { position } = reached;
+  while (cursor.position < endPosition) {
+    const { position } = cursor;
     const fit = batchFit(source.bytes, position - source.start, endPosition - position);
     if (fit.kind === "damaged") return fit.reason;
     if (fit.kind === "more") {
@@ -156,16 +156,16 @@ async function scan(
       return "the file ended while it was read";
     }
     const at = position - source.start;
-    let damage = batchDamage(source.bytes, at, reached, options);
-    if (damage === null && batchBaseOffset(source.bytes, at) > reached.nextOffset) {
-      damage = await gapDamage(source, position, options);
+    let corruption = findBatchCorruption(source.bytes, at, cursor, options);
+    if (corruption === null && batchBaseOffset(source.bytes, at) > cursor.nextOffset) {
+      corruption = await findGapCorruption(source, position, options);
     }
-    if (damage !== null) return damage;
+    if (corruption !== null) return corruption;
     // Checking the next batch may have moved the read window.
     const { bytes, start } = source;
-    reached.nextOffset = batchNextOffset(bytes, position - start);
-    reached.leaderEpoch = batchLeaderEpoch(bytes, position - start);
-    reached.position += fit.sizeBytes;
+    cursor.nextOffset = batchNextOffset(bytes, position - start);
+    cursor.leaderEpoch = batchLeaderEpoch(bytes, position - start);
+    cursor.position += fit.sizeBytes;
     const next = visit(bytes, position - start, position);
     if (next === "stop") break;
     if (next !== "go on") await next;
@@ -175,10 +175,10 @@ async function scan(
 }
 
 /** Returns what is wrong with a batch that is fully in `bytes`, or null if it is valid. */
-function batchDamage(
+function findBatchCorruption(
   bytes: Buffer,
   at: number,
-  before: Readonly<Reached>,
+  before: Readonly<ScanCursor>,
   options: ScanOptions,
 ): string | null {
   if (batchMagic(bytes, at) !== MAGIC_V2) return "the format of a batch is not 2";
@@ -186,15 +186,15 @@ function batchDamage(
   const baseOffset = batchBaseOffset(bytes, at);
   if (baseOffset < before.nextOffset) return "the offsets of batches do not rise";
   const lastOffset = batchLastOffset(bytes, at);
-  if (isBeyond(baseOffset, lastOffset, options)) return "a batch reaches beyond its place";
+  if (isOutOfBounds(baseOffset, lastOffset, options)) return "a batch reaches beyond its place";
   if (options.checksCrc && !isBatchCrcValid(bytes, at)) return "the checksum of a batch is wrong";
-  return epochDamage(batchLeaderEpoch(bytes, at), baseOffset, before, options);
+  return findEpochCorruption(batchLeaderEpoch(bytes, at), baseOffset, before, options);
 }
 
-function epochDamage(
+function findEpochCorruption(
   leaderEpoch: number,
   baseOffset: number,
-  before: Readonly<Reached>,
+  before: Readonly<ScanCursor>,
   { epochAt }: ScanOptions,
 ): string | null {
   if (leaderEpoch < before.leaderEpoch) return "the leader epoch of a batch falls";
@@ -203,12 +203,12 @@ function epochDamage(
   return isWrong ? "the leader epoch of a batch is wrong" : null;
 }
 
-function isBeyond(baseOffset: number, lastOffset: number, options: ScanOptions): boolean {
-  const { minOffset, endOffset = Infinity, borderOffset = Infinity } = options;
+function isOutOfBounds(baseOffset: number, lastOffset: number, options: ScanOptions): boolean {
+  const { minOffset, endOffset = Infinity, boundaryOffset = Infinity } = options;
   return (
     lastOffset - minOffset > MAX_RELATIVE_OFFSET ||
     lastOffset >= endOffset ||
-    (baseOffset < borderOffset && lastOffset >= borderOffset)
+    (baseOffset < boundaryOffset && lastOffset >= boundaryOffset)
   );
 }
 
@@ -216,7 +216,7 @@ function isBeyond(baseOffset: number, lastOffset: number, options: ScanOptions):
  * Checks a batch that follows an offset gap. Only compaction leaves legitimate gaps. Otherwise the
  * base offset, which the CRC does not cover, is corrupt, and the next batch contradicts it.
  */
-async function gapDamage(
+async function findGapCorruption(
   source: BatchSource,
   position: number,
   { endPosition, gaplessFrom = Infinity }: ScanOptions,
@@ -267,7 +267,7 @@ function batchFit(bytes: Buffer, at: number, restBytes: number): Fit {
  * A TimeSlice for per-batch loops. It reads the clock only every 64 batches, because a clock read
  * per batch would be a measurable cost.
  */
-export class Slices {
+export class BatchTimeSlice {
   readonly #slice: TimeSlice;
   #batchCount = 0;
 
@@ -278,7 +278,7 @@ export class Slices {
   /** Whether it is time to yield to the event loop. Call once per batch. */
   isOver(): boolean {
     this.#batchCount += 1;
-    return this.#batchCount % BATCHES_PER_LOOK === 0 && this.#slice.isOver;
+    return this.#batchCount % BATCHES_PER_CLOCK_CHECK === 0 && this.#slice.isOver;
   }
 
   next(): Promise<void> {

@@ -22,7 +22,7 @@ export interface SourceOptions {
   readonly readsAhead: boolean;
 }
 
-interface Ahead {
+interface Prefetch {
   readonly buffer: Buffer;
   readonly position: number;
   readonly reading: Promise<number>;
@@ -40,7 +40,7 @@ export class BatchSource {
   /** The buffer that backs `bytes`. `#spare` is reused for the next prefetch. */
   #buffer: Buffer = Buffer.alloc(0);
   #spare: Buffer = Buffer.alloc(0);
-  #ahead: Ahead | null = null;
+  #ahead: Prefetch | null = null;
 
   constructor(file: DiskFile, options: SourceOptions) {
     this.#file = file;
@@ -62,7 +62,7 @@ export class BatchSource {
   }
 
   /** Discards the window, so that the next `moveTo` reads the bytes from the file again. */
-  forget(): void {
+  invalidate(): void {
     this.bytes = this.bytes.subarray(0, 0);
   }
 
@@ -79,7 +79,7 @@ export class BatchSource {
   async #read(position: number, byteCount: number): Promise<void> {
     const restBytes = this.#options.endPosition - position;
     const wantedBytes = Math.max(byteCount, Math.min(this.#options.chunkBytes, restBytes));
-    this.#buffer = withRoom(this.#buffer, this.#headBytes + wantedBytes);
+    this.#buffer = withCapacity(this.#buffer, this.#headBytes + wantedBytes);
     const target = this.#buffer.subarray(this.#headBytes, this.#headBytes + wantedBytes);
     const readBytes = await this.#file.read(target, position);
     this.bytes = target.subarray(0, readBytes);
@@ -115,7 +115,7 @@ export class BatchSource {
     const position = this.start + this.bytes.length;
     const wantedBytes = Math.min(this.#options.chunkBytes, this.#options.endPosition - position);
     if (wantedBytes <= 0) return;
-    const buffer = withRoom(this.#spare, this.#headBytes + wantedBytes);
+    const buffer = withCapacity(this.#spare, this.#headBytes + wantedBytes);
     const target = buffer.subarray(this.#headBytes, this.#headBytes + wantedBytes);
     const reading = this.#file.read(target, position);
     // The promise is awaited later. Until then, a failure must not count as an unhandled rejection.
@@ -124,7 +124,7 @@ export class BatchSource {
   }
 }
 
-function withRoom(buffer: Buffer, byteCount: number): Buffer {
+function withCapacity(buffer: Buffer, byteCount: number): Buffer {
   return buffer.length >= byteCount ? buffer : Buffer.allocUnsafe(byteCount);
 }
 

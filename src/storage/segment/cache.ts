@@ -29,7 +29,7 @@ export class SegmentCache {
   }
 
   /** Removes a permanently closed segment from the cache. */
-  forget(segment: Unloadable): void {
+  remove(segment: Unloadable): void {
     this.#open.delete(segment);
   }
 }

@@ -4,7 +4,7 @@ import { assert } from "../../base/assert.ts";
  * A byte range of a segment file that holds no valid batch, with the offsets that it should hold.
  * The bytes stay on disk until they are repaired from another replica (rule `repair-from-replica`).
  */
-export interface DamagedStretch {
+export interface CorruptRange {
   readonly position: number;
   /**
    * End of the corrupt bytes (exclusive): the start of the next valid batch, or the end of the
@@ -26,31 +26,28 @@ export interface DamagedStretch {
  * point. Reads and index rebuilds add more later. Reading an offset inside a range fails with
  * CORRUPT_MESSAGE, while the batches around it are still served.
  */
-export class DamagedStretches {
+export class CorruptRanges {
   readonly #onFound: () => void;
   /** Sorted by position, and disjoint. */
-  #stretches: readonly DamagedStretch[] = [];
+  #ranges: readonly CorruptRange[] = [];
 
   /** `onFound` is called synchronously whenever new corruption is added. */
   constructor(onFound: () => void = () => undefined) {
     this.#onFound = onFound;
   }
 
-  get all(): readonly DamagedStretch[] {
-    return this.#stretches;
+  get all(): readonly CorruptRange[] {
+    return this.#ranges;
   }
 
   /** Adds a range, merging it with any ranges that it overlaps or touches. */
-  add(stretch: DamagedStretch): void {
+  add(range: CorruptRange): void {
     // A range may have zero bytes, which means that its batches are missing from the file.
-    assert(
-      stretch.position <= stretch.endPosition,
-      "a damaged stretch does not end before it begins",
+    assert(range.position <= range.endPosition, "a damaged stretch does not end before it begins");
+    const apart = this.#ranges.filter(
+      (one) => one.endPosition < range.position || one.position > range.endPosition,
     );
-    const apart = this.#stretches.filter(
-      (one) => one.endPosition < stretch.position || one.position > stretch.endPosition,
-    );
-    const joined = this.#stretches.filter((one) => !apart.includes(one));
+    const joined = this.#ranges.filter((one) => !apart.includes(one));
     const whole = joined.reduce(
       (all, one) => ({
         position: Math.min(all.position, one.position),
@@ -59,26 +56,26 @@ export class DamagedStretches {
         endOffset: Math.max(all.endOffset, one.endOffset),
         reason: all.reason,
       }),
-      stretch,
+      range,
     );
     const isKnown = joined.some((one) => isWithin(whole, one));
-    this.#stretches = [...apart, whole].sort((a, b) => a.position - b.position);
+    this.#ranges = [...apart, whole].sort((a, b) => a.position - b.position);
     if (!isKnown) this.#onFound();
   }
 
   /** Returns the corrupt range that contains the offset, or null. */
-  at(offset: number): DamagedStretch | null {
-    return this.#stretches.find((one) => one.offset <= offset && offset < one.endOffset) ?? null;
+  at(offset: number): CorruptRange | null {
+    return this.#ranges.find((one) => one.offset <= offset && offset < one.endOffset) ?? null;
   }
 
   /** Returns the corrupt range that contains the file position, or null. */
-  atPosition(position: number): DamagedStretch | null {
-    const holds = (one: DamagedStretch): boolean =>
+  atPosition(position: number): CorruptRange | null {
+    const holds = (one: CorruptRange): boolean =>
       one.position <= position && position < one.endPosition;
-    return this.#stretches.find(holds) ?? null;
+    return this.#ranges.find(holds) ?? null;
   }
 }
 
-function isWithin(inner: DamagedStretch, outer: DamagedStretch): boolean {
+function isWithin(inner: CorruptRange, outer: CorruptRange): boolean {
   return inner.offset >= outer.offset && inner.endOffset <= outer.endOffset;
 }

@@ -8,14 +8,14 @@ import {
   batchSizeBytes,
 } from "../../protocol/records/batch.ts";
 import { readSmallFile } from "../format/atomic-file.ts";
-import { scanBatches, type ScanOptions, type SlowBatchVisitor } from "./batch-scanner.ts";
-import { DamagedFileError } from "../format/checkpoint.ts";
+import { scanBatches, type ScanOptions, type AwaitableBatchVisitor } from "./batch-scanner.ts";
+import { CorruptFileError } from "../format/checkpoint.ts";
 import { OffsetIndex } from "../format/offset-index.ts";
-import { type KeepingScan, scanOverDamage } from "./resync.ts";
+import { type TolerantScanResult, scanSkippingCorruption } from "./resync.ts";
 import { TimeIndex, type TimestampOffset } from "../format/time-index.ts";
 
 /** Scan options for validating an index, which needs only the headers of a few batches. */
-const CHECKING = { checksCrc: false, chunkBytes: 16 * 1024 } as const;
+const INDEX_VALIDATION_SCAN = { checksCrc: false, chunkBytes: 16 * 1024 } as const;
 
 /** Paths of a segment's offset index and time index. */
 export interface IndexPaths {
@@ -54,7 +54,7 @@ export class SegmentIndexes {
    * Indexes the batch at `position` of the segment. As in Kafka, an entry is added once more than
    * `intervalBytes` have been appended since the last one.
    */
-  note(bytes: Buffer, at: number, position: number, intervalBytes: number): void {
+  addBatch(bytes: Buffer, at: number, position: number, intervalBytes: number): void {
     const timestampMs = batchMaxTimestamp(bytes, at);
     const lastOffset = batchLastOffset(bytes, at);
     if (position === 0) this.firstTimestampMs = timestampMs >= 0 ? timestampMs : null;
@@ -73,7 +73,7 @@ export class SegmentIndexes {
    * Appends the max timestamp to the time index, so that it can be found without a scan. Called
    * when the segment is rolled or closed.
    */
-  noteEnd(): void {
+  appendMaxTimestamp(): void {
     this.times.maybeAppend(this.maxTimestamp);
   }
 
@@ -172,12 +172,12 @@ export async function loadIndexes(
       logBytes,
     );
     const times = TimeIndex.decode(baseOffset, await readSmallFile(disk, paths.times));
-    const isRight =
-      (await isTailRight(dependencies, offsets, times, segment)) &&
-      (await isLastTimeRight(dependencies, offsets, times, logBytes));
-    return isRight ? new SegmentIndexes(offsets, times) : null;
+    const isValid =
+      (await isTailValid(dependencies, offsets, times, segment)) &&
+      (await isLastTimeEntryValid(dependencies, offsets, times, logBytes));
+    return isValid ? new SegmentIndexes(offsets, times) : null;
   } catch (error) {
-    if (isNotFound(error) || error instanceof DamagedFileError) return null;
+    if (isNotFound(error) || error instanceof CorruptFileError) return null;
     throw error;
   }
 }
@@ -197,7 +197,7 @@ export async function loadOrScanIndexes(
   const { logBytes: endPosition, ...options } = segment;
   const scanOptions = { ...options, endPosition, checksCrc: false };
   const { indexes } = await scanIndexes(dependencies, scanOptions);
-  indexes.noteEnd();
+  indexes.appendMaxTimestamp();
   await indexes.store(dependencies.disk, paths, true, false);
   return indexes;
 }
@@ -206,7 +206,7 @@ export async function loadOrScanIndexes(
  * Checks that the last offset index entry matches its batch, and that the batches after it needed
  * no further index entry.
  */
-async function isTailRight(
+async function isTailValid(
   dependencies: { readonly file: DiskFile; readonly clock: Clock },
   offsets: OffsetIndex,
   times: TimeIndex,
@@ -214,25 +214,30 @@ async function isTailRight(
 ): Promise<boolean> {
   const entry = offsets.last();
   const startPosition = entry?.position ?? 0;
-  const greatestMs = times.last()?.timestampMs ?? -1;
+  const maxMs = times.last()?.timestampMs ?? -1;
   const found = { isRight: true };
   const scan = await scanBatches(
     dependencies,
-    { ...CHECKING, startPosition, endPosition: segment.logBytes, minOffset: offsets.baseOffset },
+    {
+      ...INDEX_VALIDATION_SCAN,
+      startPosition,
+      endPosition: segment.logBytes,
+      minOffset: offsets.baseOffset,
+    },
     (bytes, at, position) => {
       const isMisplaced =
         entry !== null && position === startPosition && batchLastOffset(bytes, at) !== entry.offset;
       const isDue = position - startPosition > segment.intervalBytes;
-      const isNewer = batchMaxTimestamp(bytes, at) > greatestMs;
+      const isNewer = batchMaxTimestamp(bytes, at) > maxMs;
       found.isRight = !isMisplaced && !isDue && !isNewer;
       return found.isRight ? "go on" : "stop";
     },
   );
-  return found.isRight && scan.damage === null;
+  return found.isRight && scan.corruption === null;
 }
 
 /** Checks that the last time index entry holds the max timestamp of the batch that it points to. */
-async function isLastTimeRight(
+async function isLastTimeEntryValid(
   dependencies: { readonly file: DiskFile; readonly clock: Clock },
   offsets: OffsetIndex,
   times: TimeIndex,
@@ -244,7 +249,12 @@ async function isLastTimeRight(
   const found = { isRight: false };
   await scanBatches(
     dependencies,
-    { ...CHECKING, startPosition, endPosition: logBytes, minOffset: offsets.baseOffset },
+    {
+      ...INDEX_VALIDATION_SCAN,
+      startPosition,
+      endPosition: logBytes,
+      minOffset: offsets.baseOffset,
+    },
     (bytes, at) => {
       if (batchLastOffset(bytes, at) < entry.offset) return "go on";
       found.isRight =
@@ -276,11 +286,11 @@ export interface IndexScanOptions extends Partial<ScanOptions> {
 export async function scanIndexes(
   dependencies: { readonly file: DiskFile; readonly clock: Clock },
   options: IndexScanOptions,
-  visit: SlowBatchVisitor = () => "go on",
-): Promise<{ readonly indexes: SegmentIndexes; readonly scan: KeepingScan }> {
+  visit: AwaitableBatchVisitor = () => "go on",
+): Promise<{ readonly indexes: SegmentIndexes; readonly scan: TolerantScanResult }> {
   const indexes = SegmentIndexes.empty(options.baseOffset);
   let endPosition = 0;
-  const scan = await scanOverDamage(
+  const scan = await scanSkippingCorruption(
     dependencies,
     {
       startPosition: 0,
@@ -290,13 +300,13 @@ export async function scanIndexes(
       ...options,
     },
     (bytes, at, position) => {
-      const isBehindDamage = position > endPosition;
-      indexes.note(bytes, at, position, isBehindDamage ? -1 : options.intervalBytes);
+      const followsCorruption = position > endPosition;
+      indexes.addBatch(bytes, at, position, followsCorruption ? -1 : options.intervalBytes);
       endPosition = position + batchSizeBytes(bytes, at);
       return visit(bytes, at, position);
     },
   );
-  indexes.offsets.bytes.forgetStored();
-  indexes.times.bytes.forgetStored();
+  indexes.offsets.bytes.markAllUnstored();
+  indexes.times.bytes.markAllUnstored();
   return { indexes, scan };
 }

@@ -96,7 +96,7 @@ export interface LogListener {
   /**
    * Called when the log is usable again after a full disk, or when corruption has been repaired.
    */
-  onHealed?(): void;
+  onRecovered?(): void;
 }
 
 /**
@@ -225,12 +225,12 @@ export interface LogOptions {
   /**
    * Called when new corruption is found, either by a read or by recovery (before the log is open).
    */
-  readonly onDamage?: () => void;
+  readonly onCorruption?: () => void;
   /**
    * Durably lowers the cleaner checkpoint to `offset`, so that the rest of the log is compacted
    * again.
    */
-  readonly forgetCleaning?: (offset: number) => Promise<void>;
+  readonly lowerCleanerCheckpoint?: (offset: number) => Promise<void>;
 }
 
 /** The upper bounds that checkpointed offsets must respect before a log is truncated. */

@@ -42,9 +42,9 @@ export class ReadAhead {
   }
 
   /** Begins to read it, if that is worth it and there is room. Of more readers than places some are served: they do not drive each other out. */
-  start(stretch: Stretch, clock: Clock): void {
-    if (stretch.sizeBytes < MIN_BYTES || stretch.sizeBytes > MAX_BYTES) return;
-    if (this.#indexOf(stretch.segment, stretch.position) !== -1) return;
+  start(range: Stretch, clock: Clock): void {
+    if (range.sizeBytes < MIN_BYTES || range.sizeBytes > MAX_BYTES) return;
+    if (this.#indexOf(range.segment, range.position) !== -1) return;
     const nowMs = clock.nowMs();
     const [oldest] = this.#pieces;
     if (oldest !== undefined && this.#pieces.length === MAX_COUNT) {
@@ -52,7 +52,7 @@ export class ReadAhead {
       // Its memory is left to the collector: it may still be read into.
       this.#pieces.shift();
     }
-    this.#pieces.push({ ...stretch, startMs: nowMs, bytes: this.#read(stretch) });
+    this.#pieces.push({ ...range, startMs: nowMs, bytes: this.#read(range) });
   }
 
   /**

@@ -2,7 +2,7 @@ import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { BATCH_OVERHEAD } from "../../protocol/records/batch.ts";
-import { BatchReader, type BatchRange, MisplacedError } from "./batch-reader.ts";
+import { BatchReader, type BatchRange, UnexpectedBatchError } from "./batch-reader.ts";
 import type { LogReadResult } from "./log-config.ts";
 import type { ReadAhead, Stretch } from "./read-ahead.ts";
 import type { Segment, SegmentView } from "./segment.ts";
@@ -56,50 +56,54 @@ export async function readSegment(
   options: SegmentReadOptions,
   context: SegmentReadContext,
 ): Promise<LogReadResult | null> {
-  refuseDamaged(segment, options.offset);
+  throwIfCorrupt(segment, options.offset);
   try {
     return await locateAndRead(segment, options, context);
   } catch (error) {
-    if (!(error instanceof MisplacedError)) throw error;
+    if (!(error instanceof UnexpectedBatchError)) throw error;
   }
   segment.hints.clear();
   const limits = { endOffset: context.endOffset(), epochAt: context.leaderEpochAt };
   await segment.rebuildIndexes(limits);
-  refuseDamaged(segment, options.offset);
+  throwIfCorrupt(segment, options.offset);
   try {
     return await locateAndRead(segment, options, context);
   } catch (error) {
-    if (!(error instanceof MisplacedError)) throw error;
+    if (!(error instanceof UnexpectedBatchError)) throw error;
     const { position, message: reason } = error;
     // Record the corruption, so that the next read of this offset does not rescan the segment.
     const { offset } = options;
-    segment.damage.add({
+    segment.corruptRanges.add({
       position,
       endPosition: position + 1,
       offset,
       endOffset: offset + 1,
       reason,
     });
-    throw corrupt(segment, offset, position, reason, error);
+    throw corruptMessageError(segment, offset, position, reason, error);
   }
 }
 
-function refuseDamaged(segment: Segment, offset: number): void {
-  const stretch = segment.damage.at(offset);
-  if (stretch !== null) throw corrupt(segment, offset, stretch.position, stretch.reason);
+function throwIfCorrupt(segment: Segment, offset: number): void {
+  const range = segment.corruptRanges.at(offset);
+  if (range !== null) throw corruptMessageError(segment, offset, range.position, range.reason);
 }
 
-function corrupt(
+function corruptMessageError(
   segment: Segment,
   offset: number,
   position: number,
   reason: string,
   cause?: Error,
 ): KafkaError {
-  const place = `${segment.path(".log")} is damaged at position ${position}`;
-  return new KafkaError("CORRUPT_MESSAGE", `${place}, where offset ${offset} belongs: ${reason}`, {
-    cause,
-  });
+  const location = `${segment.path(".log")} is damaged at position ${position}`;
+  return new KafkaError(
+    "CORRUPT_MESSAGE",
+    `${location}, where offset ${offset} belongs: ${reason}`,
+    {
+      cause,
+    },
+  );
 }
 
 async function locateAndRead(
@@ -112,7 +116,7 @@ async function locateAndRead(
   const ahead = hint === undefined ? null : context.readAhead.take(segment, hint);
   const first = ahead === null ? null : await ahead;
   return await segment.use(async (view) => {
-    const good = goodRange(segment, offset, context);
+    const good = validRangeAround(segment, offset, context);
     const { range, entryOffset, slackBytes } =
       hint === undefined
         ? locate(segment, view, offset, good)
@@ -160,7 +164,7 @@ async function takeBatches(
   if (reader.lastOffset >= options.limitOffset) {
     // A consumer retries after an empty response, so a corrupt offset in this header would stall it
     // forever.
-    reader.checkWhole();
+    reader.validateBatch();
     return nothing;
   }
   return reader.take(options.limitOffset, options.maxBytes);
@@ -196,13 +200,13 @@ function locate(
 /**
  * Returns the part of the segment between the nearest corrupt ranges before and after the offset.
  */
-function goodRange(
+function validRangeAround(
   segment: Segment,
   offset: number,
   { endOffset, leaderEpochAt }: SegmentReadContext,
 ): BatchRange {
-  const before = segment.damage.all.findLast((stretch) => stretch.endOffset <= offset);
-  const after = segment.damage.all.find((stretch) => stretch.offset > offset);
+  const before = segment.corruptRanges.all.findLast((range) => range.endOffset <= offset);
+  const after = segment.corruptRanges.all.find((range) => range.offset > offset);
   return {
     position: before?.endPosition ?? 0,
     offset: before?.endOffset ?? segment.baseOffset,

@@ -4,13 +4,13 @@ import type { Logger } from "../../base/logger.ts";
 /** Statistics of one log's recovery. */
 export interface RecoveryOutcome {
   readonly scannedBytes: number;
-  readonly cutBytes: number;
-  readonly damagedStretches: number;
+  readonly truncatedBytes: number;
+  readonly corruptRangeCount: number;
 }
 
 const PROGRESS_INTERVAL_MS = 5_000;
 /** Number of batches scanned between clock reads. */
-const BATCHES_PER_LOOK = 256;
+const BATCHES_PER_CLOCK_CHECK = 256;
 
 /**
  * Aggregates the recovery of all logs during startup. Logs progress periodically, and a summary at
@@ -20,14 +20,14 @@ export class RecoveryReport {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #startMs: number;
-  #saidMs: number;
+  #lastLoggedMs: number;
   #batchCount = 0;
   #scannedBytes = 0;
-  #cutBytes = 0;
-  #damagedStretches = 0;
-  #damagedLogs = 0;
+  #truncatedBytes = 0;
+  #corruptRangeCount = 0;
+  #corruptLogs = 0;
   #recoveredLogs = 0;
-  #cutLogs = 0;
+  #truncatedLogs = 0;
   /** Number of logs still to be opened, per log directory. */
   readonly #logsLeft = new Map<string, number>();
 
@@ -35,7 +35,7 @@ export class RecoveryReport {
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger;
     this.#startMs = dependencies.clock.nowMs();
-    this.#saidMs = this.#startMs;
+    this.#lastLoggedMs = this.#startMs;
   }
 
   /** Sets the number of logs to be opened in a log directory. */
@@ -47,10 +47,10 @@ export class RecoveryReport {
   scanned(logDirectory: string, byteCount: number): void {
     this.#scannedBytes += byteCount;
     this.#batchCount += 1;
-    if (this.#batchCount % BATCHES_PER_LOOK !== 0) return;
+    if (this.#batchCount % BATCHES_PER_CLOCK_CHECK !== 0) return;
     const nowMs = this.#clock.nowMs();
-    if (nowMs - this.#saidMs < PROGRESS_INTERVAL_MS) return;
-    this.#saidMs = nowMs;
+    if (nowMs - this.#lastLoggedMs < PROGRESS_INTERVAL_MS) return;
+    this.#lastLoggedMs = nowMs;
     this.#logger.info(
       {
         directory: logDirectory,
@@ -67,28 +67,28 @@ export class RecoveryReport {
     this.#logsLeft.set(logDirectory, Math.max(0, (this.#logsLeft.get(logDirectory) ?? 0) - 1));
     if (outcome === null) return;
     this.#recoveredLogs += 1;
-    this.#cutBytes += outcome.cutBytes;
-    this.#damagedStretches += outcome.damagedStretches;
-    if (outcome.cutBytes > 0) this.#cutLogs += 1;
-    if (outcome.damagedStretches > 0) this.#damagedLogs += 1;
+    this.#truncatedBytes += outcome.truncatedBytes;
+    this.#corruptRangeCount += outcome.corruptRangeCount;
+    if (outcome.truncatedBytes > 0) this.#truncatedLogs += 1;
+    if (outcome.corruptRangeCount > 0) this.#corruptLogs += 1;
   }
 
   /** Logs a summary if any log was recovered. Call it once all logs are open. */
   summarize(): void {
     if (this.#recoveredLogs === 0) return;
-    const facts = {
+    const fields = {
       recoveredLogs: this.#recoveredLogs,
       scannedBytes: this.#scannedBytes,
-      cutLogs: this.#cutLogs,
-      cutBytes: this.#cutBytes,
-      damagedLogs: this.#damagedLogs,
-      damagedStretches: this.#damagedStretches,
+      cutLogs: this.#truncatedLogs,
+      cutBytes: this.#truncatedBytes,
+      damagedLogs: this.#corruptLogs,
+      damagedStretches: this.#corruptRangeCount,
       elapsedMs: Math.round(this.#clock.nowMs() - this.#startMs),
     };
-    if (this.#damagedLogs > 0) {
-      this.#logger.error(facts, "recovered; some logs are damaged where they were durable");
+    if (this.#corruptLogs > 0) {
+      this.#logger.error(fields, "recovered; some logs are damaged where they were durable");
     } else {
-      this.#logger.info(facts, "recovered the logs that were not stopped in order");
+      this.#logger.info(fields, "recovered the logs that were not stopped in order");
     }
   }
 }

@@ -10,9 +10,14 @@ import {
   isBatchCrcValid,
   MAGIC_V2,
 } from "../../protocol/records/batch.ts";
-import { scanBatches, type ScanOptions, Slices, type SlowBatchVisitor } from "./batch-scanner.ts";
+import {
+  scanBatches,
+  type ScanOptions,
+  BatchTimeSlice,
+  type AwaitableBatchVisitor,
+} from "./batch-scanner.ts";
 import { BatchSource, CHUNK_BYTES, isBatchStart } from "./batch-source.ts";
-import type { DamagedStretch } from "./corruption.ts";
+import type { CorruptRange } from "./corruption.ts";
 import { findZeroTail } from "./zero-tail.ts";
 
 /**
@@ -45,13 +50,13 @@ export async function findNextBatch(
 ): Promise<{ readonly position: number; readonly baseOffset: number } | null> {
   const { endPosition } = options;
   const source = new BatchSource(file, { endPosition, chunkBytes: CHUNK_BYTES, readsAhead: false });
-  const slices = new Slices(clock);
+  const slices = new BatchTimeSlice(clock);
   const stated = await statedEnd(source, options);
   if (stated !== null) {
     // Trailing zeros count as the end of the file only here. In the byte search they could be part
     // of a record's value.
     const zerosFrom = await findZeroTail({ file, clock }, stated, endPosition);
-    if (await isGoodBatch(source, stated, options, zerosFrom)) return found(source, stated);
+    if (await isValidBatch(source, stated, options, zerosFrom)) return found(source, stated);
   }
   let position = options.position + 1;
   while (position + BATCH_OVERHEAD <= endPosition) {
@@ -62,7 +67,7 @@ export async function findNextBatch(
       continue;
     }
     position = source.start + at - MAGIC_AT;
-    if (await isGoodBatch(source, position, options)) return found(source, position);
+    if (await isValidBatch(source, position, options)) return found(source, position);
     position += 1;
     if (slices.isOver()) await slices.next();
   }
@@ -88,7 +93,7 @@ async function statedEnd(
 }
 
 /** Whether a valid batch starts at `position`. If so, the source's window holds it afterwards. */
-async function isGoodBatch(
+async function isValidBatch(
   source: BatchSource,
   position: number,
   options: ResyncOptions,
@@ -98,7 +103,7 @@ async function isGoodBatch(
   if (position + BATCH_OVERHEAD > endPosition) return false;
   if (!(await source.moveTo(position, BATCH_OVERHEAD))) return false;
   const at = position - source.start;
-  if (!isPossible(source.bytes, at, options)) return false;
+  if (!isPlausibleHeader(source.bytes, at, options)) return false;
   const sizeBytes = batchSizeBytes(source.bytes, at);
   const end = position + sizeBytes;
   if (end > endPosition) return false;
@@ -109,14 +114,14 @@ async function isGoodBatch(
   if (end >= logEndPosition) return true;
   if (restBytes < BATCH_OVERHEAD) return false;
   const minOffset = batchLastOffset(bytes, position - start) + 1;
-  return isPossible(bytes, end - start, { ...options, minOffset });
+  return isPlausibleHeader(bytes, end - start, { ...options, minOffset });
 }
 
 /**
  * Whether the bytes at `at` are a plausible batch header with offsets and leader epoch in the
  * expected range.
  */
-function isPossible(
+function isPlausibleHeader(
   bytes: Buffer,
   at: number,
   { minOffset, endOffset = Infinity, epochAt }: ResyncOptions,
@@ -130,7 +135,7 @@ function isPossible(
 }
 
 /** Options of `scanSkippingCorruption`. */
-export interface KeepingScanOptions extends ScanOptions {
+export interface TolerantScanOptions extends ScanOptions {
   /**
    * Data below this offset was durable, so corruption there is skipped and recorded. At or above
    * it, corruption ends the scan.
@@ -139,12 +144,12 @@ export interface KeepingScanOptions extends ScanOptions {
 }
 
 /** A scan result together with the corrupt ranges that the scan skipped. */
-export interface KeepingScan {
+export interface TolerantScanResult {
   readonly endPosition: number;
   readonly nextOffset: number;
-  readonly damage: string | null;
+  readonly corruption: string | null;
   /** The corrupt ranges that were skipped, in ascending order. */
-  readonly stretches: readonly DamagedStretch[];
+  readonly corruptRanges: readonly CorruptRange[];
 }
 
 /**
@@ -153,18 +158,19 @@ export interface KeepingScan {
  * the range extends to the end of the file, and its offsets extend to `durableOffset` or the next
  * segment, whichever comes first. Throws DiskError.
  */
-export async function scanOverDamage(
+export async function scanSkippingCorruption(
   dependencies: { readonly file: DiskFile; readonly clock: Clock },
-  options: KeepingScanOptions,
-  visit: SlowBatchVisitor,
-): Promise<KeepingScan> {
+  options: TolerantScanOptions,
+  visit: AwaitableBatchVisitor,
+): Promise<TolerantScanResult> {
   const { endPosition, durableOffset, endOffset = Infinity } = options;
-  const stretches: DamagedStretch[] = [];
+  const corruptRanges: CorruptRange[] = [];
   let from: ScanOptions = options;
   for (;;) {
     const scan = await scanBatches(dependencies, from, visit);
-    if (scan.damage === null || scan.nextOffset >= durableOffset) return { ...scan, stretches };
-    const { endPosition: position, nextOffset: offset, damage: reason } = scan;
+    if (scan.corruption === null || scan.nextOffset >= durableOffset)
+      return { ...scan, corruptRanges };
+    const { endPosition: position, nextOffset: offset, corruption: reason } = scan;
     const next = await findNextBatch(dependencies, {
       ...options,
       position,
@@ -176,11 +182,11 @@ export async function scanOverDamage(
     if (next === null || next.baseOffset > durableOffset) {
       const end = Math.min(durableOffset, endOffset);
       const tailPosition = next?.position ?? endPosition;
-      stretches.push({ position, endPosition: tailPosition, offset, endOffset: end, reason });
-      const damage = next === null ? null : "offsets are missing";
-      return { endPosition: tailPosition, nextOffset: end, damage, stretches };
+      corruptRanges.push({ position, endPosition: tailPosition, offset, endOffset: end, reason });
+      const corruption = next === null ? null : "offsets are missing";
+      return { endPosition: tailPosition, nextOffset: end, corruption, corruptRanges };
     }
-    stretches.push({
+    corruptRanges.push({
       position,
       endPosition: next.position,
       offset,

@@ -9,7 +9,7 @@ import { offsetFileName, type SegmentSuffix } from "../format/file-names.ts";
 import { Preallocation } from "./preallocation.ts";
 import { ReadHints } from "./read-hints.ts";
 import type { RecoveryReport } from "./recovery-report.ts";
-import { DamagedStretches } from "./corruption.ts";
+import { CorruptRanges } from "./corruption.ts";
 import type { SegmentCache, Unloadable } from "./cache.ts";
 import { loadTxnIndex } from "./transactions.ts";
 import { type IndexPaths, loadOrScanIndexes, scanIndexes, SegmentIndexes } from "./indexes.ts";
@@ -20,7 +20,7 @@ const MAX_RELATIVE_OFFSET = 0x7fffffff;
  * Index entries are written in chunks of this size. Entries lost in a crash are rebuilt from the
  * log.
  */
-const INDEX_PORTION_BYTES = 4096;
+const INDEX_WRITE_CHUNK_BYTES = 4096;
 
 export interface SegmentDependencies {
   readonly disk: Disk;
@@ -30,7 +30,7 @@ export interface SegmentDependencies {
   /** Collects recovery progress. */
   readonly report?: RecoveryReport | undefined;
   /** Called when new corruption is found. */
-  readonly onDamage?: (() => void) | undefined;
+  readonly onCorruption?: (() => void) | undefined;
 }
 
 export interface SegmentOptions {
@@ -83,7 +83,7 @@ export class Segment implements Unloadable {
   readonly baseOffset: number;
   readonly directory: string;
   readonly hints = new ReadHints();
-  readonly damage: DamagedStretches;
+  readonly corruptRanges: CorruptRanges;
   indexIntervalBytes: number;
   /** The random amount subtracted from segment.ms for this segment (segment.jitter.ms). */
   rollJitterMs = 0;
@@ -129,7 +129,7 @@ export class Segment implements Unloadable {
     state: "active" | "inactive",
   ) {
     this.#dependencies = dependencies;
-    this.damage = new DamagedStretches(dependencies.onDamage);
+    this.corruptRanges = new CorruptRanges(dependencies.onCorruption);
     this.directory = options.directory;
     this.baseOffset = options.baseOffset;
     this.indexIntervalBytes = options.indexIntervalBytes;
@@ -242,7 +242,7 @@ export class Segment implements Unloadable {
    */
   add(batch: Buffer): void {
     assert(this.#state === "active", "only the active segment takes batches");
-    this.#activeIndexes().note(batch, 0, this.#sizeBytes, this.indexIntervalBytes);
+    this.#activeIndexes().addBatch(batch, 0, this.#sizeBytes, this.indexIntervalBytes);
     this.#sizeBytes += batchSizeBytes(batch);
   }
 
@@ -301,17 +301,17 @@ export class Segment implements Unloadable {
    * Whether enough index entries have accumulated to be worth writing, and no index write is in
    * progress.
    */
-  get hasIndexPortion(): boolean {
+  get needsIndexWrite(): boolean {
     if (this.#storing !== null) return false;
     const unstoredBytes = this.#indexes?.offsets.bytes.unstoredBytes ?? 0;
-    return unstoredBytes >= INDEX_PORTION_BYTES || this.#txns?.hasUnstored === true;
+    return unstoredBytes >= INDEX_WRITE_CHUNK_BYTES || this.#txns?.hasUnstored === true;
   }
 
   /** Writes the unwritten index entries to the index files. Throws DiskError. */
   async storeIndexes(isFinal: boolean, isSynced = false): Promise<void> {
     await this.#storing;
     const indexes = this.#activeIndexes();
-    if (isFinal) indexes.noteEnd();
+    if (isFinal) indexes.appendMaxTimestamp();
     this.#storing = this.#store(indexes, isFinal, isSynced).finally(() => {
       this.#storing = null;
     });
@@ -386,8 +386,8 @@ export class Segment implements Unloadable {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.thaw();
-    this.#dependencies.cache.forget(this);
-    await this.#unused();
+    this.#dependencies.cache.remove(this);
+    await this.#waitUntilUnused();
     await this.#finishing;
     await this.#storing?.catch(() => undefined);
     await this.#closeFile();
@@ -404,7 +404,7 @@ export class Segment implements Unloadable {
       open = resolve;
     });
     this.#gate = { opened, open };
-    await this.#unused();
+    await this.#waitUntilUnused();
     await this.#storing?.catch(() => undefined);
   }
 
@@ -415,7 +415,7 @@ export class Segment implements Unloadable {
   }
 
   /** Reads the file size of an inactive segment that has not been loaded yet. Throws DiskError. */
-  async measure(): Promise<void> {
+  async loadSize(): Promise<void> {
     if (this.#sizeBytes > 0 || this.#state !== "inactive") return;
     const file = await this.#dependencies.disk.open(this.path(".log"));
     try {
@@ -442,20 +442,20 @@ export class Segment implements Unloadable {
   /**
    * Adds a transaction to the transaction index after its abort marker was added to this segment.
    */
-  noteAborted(aborted: AbortedTransaction): void {
+  addAbortedTransaction(aborted: AbortedTransaction): void {
     must(this.#txns, "the segment takes batches").add(aborted);
   }
 
   /** Returns the transactions whose abort marker is in this segment. Throws DiskError. */
   async abortedTransactions(): Promise<readonly AbortedTransaction[]> {
     this.#txns ??= await this.#hold(() => {
-      this.#refuseIfClosed();
+      this.#throwIfClosed();
       return loadTxnIndex(this.#dependencies, this, async () => (await this.#opened()).file);
     });
     return this.#txns.entries;
   }
 
-  async #unused(): Promise<void> {
+  async #waitUntilUnused(): Promise<void> {
     while (this.#useCount > 0) {
       await new Promise<void>((resolve) => this.#whenUnused.push(resolve));
     }
@@ -470,12 +470,12 @@ export class Segment implements Unloadable {
     return view;
   }
 
-  #refuseIfClosed(): void {
+  #throwIfClosed(): void {
     if (this.#isClosed) throw new DiskError("EBADF", this.path(".log"), "read");
   }
 
   #view(): SegmentView | null {
-    this.#refuseIfClosed();
+    this.#throwIfClosed();
     if (this.#file === null || this.#indexes === null) return null;
     return { file: this.#file, indexes: this.#indexes };
   }
@@ -523,7 +523,7 @@ export class Segment implements Unloadable {
           ...limits,
         },
       );
-      for (const stretch of scan.stretches) this.damage.add(stretch);
+      for (const range of scan.corruptRanges) this.corruptRanges.add(range);
       indexes.addTail(older, scan.endPosition, scan.nextOffset);
       this.#indexes = indexes;
       if (this.#state === "inactive") await this.storeIndexes(true);

@@ -1,6 +1,6 @@
 import { must } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
-import { type Disk, DiskError, isNotFound, isShortage } from "../../base/disk.ts";
+import { type Disk, DiskError, isNotFound, isResourceExhausted } from "../../base/disk.ts";
 import { scanBatches } from "./batch-scanner.ts";
 import {
   offsetFileName,
@@ -55,14 +55,14 @@ export async function swapSegments(
   // aborted transactions.
   await disk.syncDir(directory);
   await renameToSwap(disk, directory, baseOffset, ".log");
-  await keepDecision(disk, directory);
+  await syncSwapCommit(disk, directory);
   const others = oldBaseOffsets.slice(1);
   const deletedPaths: string[] = [];
   for (const other of others.toReversed()) {
     const renames = ([".log", ...INDEX_SUFFIXES] as const).map(async (suffix) => {
       const path = `${directory}/${offsetFileName(other, suffix)}`;
       const deletedPath = `${path}${DELETED_SUFFIX}`;
-      if (await renameIfThere(disk, path, deletedPath)) deletedPaths.push(deletedPath);
+      if (await renameIfExists(disk, path, deletedPath)) deletedPaths.push(deletedPath);
     });
     // Snapshots are kept at segment boundaries, and this offset is no longer one.
     const snapshot = removeFile(disk, `${directory}/${offsetFileName(other, ".snapshot")}`);
@@ -71,7 +71,7 @@ export async function swapSegments(
     await Promise.allSettled(done);
     await Promise.all(done);
   }
-  await putInPlace(disk, directory, baseOffset);
+  await renameSwapToFinal(disk, directory, baseOffset);
   return deletedPaths;
 }
 
@@ -79,13 +79,13 @@ export async function swapSegments(
  * Deletes the partial `.cleaned` files of a segment if writing them failed because of a resource
  * shortage, to free the disk space.
  */
-export async function makeRoomAgain(
+export async function removeCleanedAfterShortage(
   disk: Disk,
   directory: string,
   baseOffset: number,
   error: unknown,
 ): Promise<void> {
-  if (!(error instanceof DiskError) || !isShortage(error)) return;
+  if (!(error instanceof DiskError) || !isResourceExhausted(error)) return;
   try {
     await removeCleaned(disk, directory, baseOffset);
   } catch (second) {
@@ -119,13 +119,13 @@ export async function completeSwaps(
   const remove = async (isGone: (name: string) => boolean): Promise<void> => {
     for (const name of names.filter(isGone)) await removeFile(disk, `${directory}/${name}`);
   };
-  const decided = names.flatMap((name) => offsetOfLog(name, SWAP_SUFFIX) ?? []);
+  const committed = names.flatMap((name) => offsetOfLog(name, SWAP_SUFFIX) ?? []);
   // Also make renames to `.deleted` durable. Otherwise a power loss could bring a segment back
   // without the files deleted below.
   const isRemoving = names.some((name) => offsetOfLog(name, DELETED_SUFFIX) !== null);
-  if (decided.length > 0 || isRemoving) await keepDecision(disk, directory);
+  if (committed.length > 0 || isRemoving) await syncSwapCommit(disk, directory);
   await remove((name) => name.endsWith(CLEANED_SUFFIX) || name.endsWith(DELETED_SUFFIX));
-  for (const baseOffset of decided) {
+  for (const baseOffset of committed) {
     const endOffset = await findEnd({ disk, clock }, directory, baseOffset);
     await remove((name) => {
       const other = offsetOfName(name);
@@ -133,7 +133,7 @@ export async function completeSwaps(
       // ones.
       return other !== null && other > baseOffset && other < endOffset;
     });
-    await putInPlace(disk, directory, baseOffset);
+    await renameSwapToFinal(disk, directory, baseOffset);
   }
   // Delete the indexes of uncommitted swaps. Those of committed swaps have already been renamed.
   await remove((name) => name.endsWith(SWAP_SUFFIX));
@@ -143,7 +143,7 @@ export async function completeSwaps(
  * Makes the rename that commits a swap durable, even if a crashed process performed it. All later
  * steps depend on it.
  */
-async function keepDecision(disk: Disk, directory: string): Promise<void> {
+async function syncSwapCommit(disk: Disk, directory: string): Promise<void> {
   await disk.syncDir(directory);
 }
 
@@ -151,10 +151,10 @@ async function keepDecision(disk: Disk, directory: string): Promise<void> {
  * Renames a segment's `.swap` files to their final names. The indexes go first, because the
  * `.log.swap` file is what tells recovery that the swap is unfinished.
  */
-async function putInPlace(disk: Disk, directory: string, baseOffset: number): Promise<void> {
+async function renameSwapToFinal(disk: Disk, directory: string, baseOffset: number): Promise<void> {
   for (const suffix of INDEX_SUFFIXES) {
     const path = `${directory}/${offsetFileName(baseOffset, suffix)}`;
-    await renameIfThere(disk, `${path}${SWAP_SUFFIX}`, path);
+    await renameIfExists(disk, `${path}${SWAP_SUFFIX}`, path);
   }
   await disk.syncDir(directory);
   const path = `${directory}/${offsetFileName(baseOffset, ".log")}`;
@@ -174,7 +174,7 @@ async function renameToSwap(
 }
 
 /** Renames a file if it exists. Returns whether it did. */
-async function renameIfThere(disk: Disk, from: string, to: string): Promise<boolean> {
+async function renameIfExists(disk: Disk, from: string, to: string): Promise<boolean> {
   try {
     await disk.rename(from, to);
     return true;

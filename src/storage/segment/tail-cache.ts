@@ -18,7 +18,7 @@ const MAX_FREE_READ_BYTES = 16 * 1024 * 1024;
 const MIN_LENT_BYTES = 16 * 1024;
 
 /** Max number of eviction attempts before a batch is left uncached. */
-const MAX_ASKED = 8;
+const MAX_EVICTION_ATTEMPTS = 8;
 
 /** Options of a read from the tail cache. For `mayLend`, see LogReadOptions. */
 export type TailReadOptions = SegmentReadOptions & { readonly mayLend: boolean };
@@ -36,7 +36,7 @@ interface Slab {
    */
   readerCount: number;
   /** Whether the slab has been removed from its log's tail. */
-  isGivenUp: boolean;
+  isEvicted: boolean;
   /** Whether the memory can be reused once the slab has no readers. */
   isReusable: boolean;
 }
@@ -91,7 +91,7 @@ export class TailCache {
     this.#tails.add(tail);
   }
 
-  forget(tail: LogTail): void {
+  remove(tail: LogTail): void {
     this.#newest = null;
     this.#tails.delete(tail);
   }
@@ -106,8 +106,8 @@ export class TailCache {
       const free = this.#free.pop();
       if (free !== undefined) return free;
     }
-    for (let asked = 0; this.#heldBytes + slabBytes > this.#capacityBytes; asked += 1) {
-      if (asked === MAX_ASKED || !this.#makeRoom()) return null;
+    for (let attempts = 0; this.#heldBytes + slabBytes > this.#capacityBytes; attempts += 1) {
+      if (attempts === MAX_EVICTION_ATTEMPTS || !this.#evictOne()) return null;
       const free = slabBytes === SLAB_BYTES ? this.#free.pop() : undefined;
       if (free !== undefined) return free;
     }
@@ -116,10 +116,10 @@ export class TailCache {
   }
 
   /** Takes back a slab that a tail has dropped. Its memory is reclaimed once it has no readers. */
-  giveUp(slab: Slab, isReusable: boolean): void {
-    slab.isGivenUp = true;
+  evict(slab: Slab, isReusable: boolean): void {
+    slab.isEvicted = true;
     slab.isReusable = isReusable && slab.bytes.length === SLAB_BYTES;
-    this.#maybeTakeBack(slab);
+    this.#maybeReclaim(slab);
   }
 
   /**
@@ -141,27 +141,27 @@ export class TailCache {
       slab.readerCount -= 1;
       if (slab.readerCount > 0) return;
       this.#lentBytes -= slab.bytes.length;
-      this.#maybeTakeBack(slab);
+      this.#maybeReclaim(slab);
     };
     return { records, nextOffset, release };
   }
 
   /** Reuses or frees the slab's memory if it has been evicted and has no readers. */
-  #maybeTakeBack(slab: Slab): void {
-    if (!slab.isGivenUp || slab.readerCount > 0) return;
+  #maybeReclaim(slab: Slab): void {
+    if (!slab.isEvicted || slab.readerCount > 0) return;
     if (slab.isReusable) this.#free.push(slab.bytes);
     else this.#heldBytes -= slab.bytes.length;
   }
 
-  #makeRoom(): boolean {
+  #evictOne(): boolean {
     if (this.#free.pop() !== undefined) {
       this.#heldBytes -= SLAB_BYTES;
       return true;
     }
-    let left = Math.min(MAX_ASKED, this.#tails.size);
+    let left = Math.min(MAX_EVICTION_ATTEMPTS, this.#tails.size);
     for (const tail of this.#tails) {
       if (left === 0) break;
-      if (tail.maybeGiveUp()) return true;
+      if (tail.tryEvict()) return true;
       // This tail has nothing to evict. Move it to the back, so that it does not block the others.
       this.touch(tail);
       left -= 1;
@@ -244,32 +244,32 @@ export class LogTail {
   /** Drops all cached batches, for example after a truncation or when the log is closed. */
   clear(): void {
     this.#validFrom = 0;
-    while (this.#slabs.length > 0) this.#giveUp(0);
+    while (this.#slabs.length > 0) this.#evict(0);
   }
 
   /** Stops serving batches below `offset`, because compaction or repair has rewritten them. */
-  forgetBelow(offset: number): void {
+  invalidateBelow(offset: number): void {
     this.#validFrom = Math.max(this.#validFrom, offset);
-    while ((this.#slabs[0]?.endOffsets.at(-1) ?? Infinity) <= offset) this.#giveUp(0);
+    while ((this.#slabs[0]?.endOffsets.at(-1) ?? Infinity) <= offset) this.#evict(0);
   }
 
   /**
    * Evicts the oldest slab without readers, unless it is still being written to the file. Returns
    * whether it did.
    */
-  maybeGiveUp(): boolean {
+  tryEvict(): boolean {
     const index = this.#slabs.findIndex(({ readerCount }) => readerCount === 0);
     const slab = this.#slabs[index];
     if (slab === undefined || endOffsetOf(slab) > this.#writtenEndOffset()) return false;
-    this.#giveUp(index);
+    this.#evict(index);
     return true;
   }
 
-  #giveUp(index: number): void {
+  #evict(index: number): void {
     const [slab] = this.#slabs.splice(index, 1);
     if (slab === undefined) return;
-    this.#cache.giveUp(slab, endOffsetOf(slab) <= this.#writtenEndOffset());
-    if (this.#slabs.length === 0) this.#cache.forget(this);
+    this.#cache.evict(slab, endOffsetOf(slab) <= this.#writtenEndOffset());
+    if (this.#slabs.length === 0) this.#cache.remove(this);
   }
 
   /** Returns the slab to which the batch should be added, or null if the cache has no space. */
@@ -288,7 +288,7 @@ export class LogTail {
       endOffsets: [],
       endPositions: [],
       readerCount: 0,
-      isGivenUp: false,
+      isEvicted: false,
       isReusable: false,
     };
     this.#slabs.push(slab);

@@ -9,14 +9,14 @@ import {
   batchRecordCount,
   batchSizeBytes,
 } from "../../protocol/records/batch.ts";
-import { inflateBatch, iterateBatchRecords } from "../../protocol/records/record.ts";
-import { type BatchVisitor, scanBatches, Slices } from "./batch-scanner.ts";
+import { decompressBatch, iterateBatchRecords } from "../../protocol/records/record.ts";
+import { type BatchVisitor, scanBatches, BatchTimeSlice } from "./batch-scanner.ts";
 import type { TimestampedOffset } from "./log-config.ts";
 import type { Segment, SegmentView } from "./segment.ts";
 import type { TimestampOffset } from "../format/time-index.ts";
 
 /** Max decompressed size of a batch during a timestamp lookup. */
-const MAX_INFLATED_BYTES = 64 * 1024 * 1024;
+const MAX_DECOMPRESSED_BYTES = 64 * 1024 * 1024;
 
 export interface SearchDependencies {
   readonly clock: Clock;
@@ -35,7 +35,7 @@ export interface SearchRange {
  * Thrown when an index entry contradicts the batches, or a scan hits unknown corruption. The caller
  * rebuilds the indexes and retries.
  */
-class MisleadError extends Error {
+class IndexMismatchError extends Error {
   override readonly name = "MisleadError";
 }
 
@@ -62,7 +62,7 @@ export async function findFirstAtOrAfter(
  * Returns the first record in the range that has the max timestamp, or null. Throws KafkaError
  * CORRUPT_MESSAGE or DiskError.
  */
-export async function findGreatest(
+export async function findMaxTimestamp(
   dependencies: SearchDependencies,
   segments: readonly Segment[],
   range: SearchRange,
@@ -71,9 +71,9 @@ export async function findGreatest(
   // Search newest first. The max is usually there, and the indexes then rule out the older
   // segments.
   for (const segment of segmentsIn(segments, range).reverse()) {
-    const leastMs: number = best?.timestampMs ?? 0;
+    const minMs: number = best?.timestampMs ?? 0;
     const found = await withRebuild(segment, (view) =>
-      searchGreatest(dependencies, segment, view, leastMs, range),
+      searchMaxTimestamp(dependencies, segment, view, minMs, range),
     );
     best = found ?? best;
   }
@@ -94,14 +94,14 @@ async function withRebuild<T>(
   try {
     return await segment.use(search);
   } catch (error) {
-    if (!(error instanceof MisleadError)) throw error;
+    if (!(error instanceof IndexMismatchError)) throw error;
   }
   segment.hints.clear();
   await segment.rebuildIndexes();
   try {
     return await segment.use(search);
   } catch (error) {
-    if (!(error instanceof MisleadError)) throw error;
+    if (!(error instanceof IndexMismatchError)) throw error;
     throw new KafkaError("CORRUPT_MESSAGE", `${segment.path(".log")}: ${error.message}`, {
       cause: error,
     });
@@ -150,9 +150,9 @@ async function* recordsIn(
   batch: Buffer,
   { startOffset, endOffset }: SearchRange,
 ): AsyncGenerator<TimestampOffset> {
-  const slices = new Slices(clock);
+  const slices = new BatchTimeSlice(clock);
   try {
-    const body = await inflateBatch(batch, 0, offload, MAX_INFLATED_BYTES);
+    const body = await decompressBatch(batch, 0, offload, MAX_DECOMPRESSED_BYTES);
     for (const { offset, timestamp: timestampMs } of iterateBatchRecords(batch, 0, body)) {
       if (offset >= startOffset && offset < endOffset) yield { offset, timestampMs };
       if (slices.isOver()) await slices.next();
@@ -181,22 +181,22 @@ async function nextCandidate(
 ): Promise<{ readonly batch: Buffer | null; readonly endPosition: number }> {
   // Wrapped in an object because TypeScript's narrowing ignores assignments in callbacks.
   const found: { batch: Buffer | null } = { batch: null };
-  const claim = new Claim(from.entry);
-  const endPosition = await visitGoodBatches(
+  const entryCheck = new TimeEntryCheck(from.entry);
+  const endPosition = await visitValidBatches(
     dependencies,
     segment,
     view,
     from.position,
     (bytes, at) => {
       if (batchBaseOffset(bytes, at) >= from.range.endOffset) return "stop";
-      claim.check(bytes, at);
+      entryCheck.check(bytes, at);
       const isEarlier = batchMaxTimestamp(bytes, at) < from.timestampMs;
       if (isEarlier || batchLastOffset(bytes, at) < from.range.startOffset) return "go on";
       found.batch = copyOf(bytes, at);
       return "stop";
     },
   );
-  claim.checkEnd();
+  entryCheck.checkEnd();
   return { batch: found.batch, endPosition };
 }
 
@@ -208,31 +208,31 @@ function copyOf(bytes: Buffer, at: number): Buffer {
  * Returns the first record in the range with the segment's max timestamp, or null if that is below
  * `minMs`.
  */
-async function searchGreatest(
+async function searchMaxTimestamp(
   dependencies: SearchDependencies,
   segment: Segment,
   view: SegmentView,
-  leastMs: number,
+  minMs: number,
   range: SearchRange,
 ): Promise<TimestampedOffset | null> {
-  const greatest = await greatestBatch(dependencies, segment, view, range);
-  if (greatest.timestampMs < leastMs) return null;
-  if (greatest.offset >= range.startOffset) {
-    const { timestampMs } = greatest;
+  const max = await maxBatchTimestamp(dependencies, segment, view, range);
+  if (max.timestampMs < minMs) return null;
+  if (max.offset >= range.startOffset) {
+    const { timestampMs } = max;
     const found = await searchSegment(dependencies, segment, view, timestampMs, range);
     if (found !== null) return found;
   }
   // The record with the max timestamp was deleted or compacted away.
-  const leftMs = await greatestLeftMs(dependencies, segment, view, range);
-  if (leftMs < leastMs) return null;
-  return await searchSegment(dependencies, segment, view, leftMs, range);
+  const remainingMaxMs = await scanMaxTimestamp(dependencies, segment, view, range);
+  if (remainingMaxMs < minMs) return null;
+  return await searchSegment(dependencies, segment, view, remainingMaxMs, range);
 }
 
 /**
  * Scans the segment for the max timestamp of the records that remain in the range, which no index
  * provides. Returns -1 if there is none.
  */
-async function greatestLeftMs(
+async function scanMaxTimestamp(
   dependencies: SearchDependencies,
   segment: Segment,
   view: SegmentView,
@@ -240,28 +240,28 @@ async function greatestLeftMs(
 ): Promise<number> {
   const entry = view.indexes.offsets.floor(range.startOffset);
   const startPosition = entry?.position ?? 0;
-  const found: { cutBatch: Buffer | null } = { cutBatch: null };
-  let greatestMs = -1;
-  await visitGoodBatches(dependencies, segment, view, startPosition, (bytes, at, position) => {
+  const found: { partialBatch: Buffer | null } = { partialBatch: null };
+  let maxMs = -1;
+  await visitValidBatches(dependencies, segment, view, startPosition, (bytes, at, position) => {
     const lastOffset = batchLastOffset(bytes, at);
-    if (position === entry?.position && lastOffset !== entry.offset) contradicted("offset");
+    if (position === entry?.position && lastOffset !== entry.offset) throwIndexMismatch("offset");
     if (batchBaseOffset(bytes, at) >= range.endOffset) return "stop";
     if (lastOffset < range.startOffset || batchRecordCount(bytes, at) === 0) return "go on";
-    if (batchBaseOffset(bytes, at) < range.startOffset) found.cutBatch = copyOf(bytes, at);
-    else greatestMs = Math.max(greatestMs, batchMaxTimestamp(bytes, at));
+    if (batchBaseOffset(bytes, at) < range.startOffset) found.partialBatch = copyOf(bytes, at);
+    else maxMs = Math.max(maxMs, batchMaxTimestamp(bytes, at));
     return "go on";
   });
-  if (found.cutBatch === null) return greatestMs;
-  for await (const { timestampMs } of recordsIn(dependencies, found.cutBatch, range)) {
-    greatestMs = Math.max(greatestMs, timestampMs);
+  if (found.partialBatch === null) return maxMs;
+  for await (const { timestampMs } of recordsIn(dependencies, found.partialBatch, range)) {
+    maxMs = Math.max(maxMs, timestampMs);
   }
-  return greatestMs;
+  return maxMs;
 }
 
 /**
  * Returns the max timestamp, with its offset, of the segment's batches below the end of the range.
  */
-async function greatestBatch(
+async function maxBatchTimestamp(
   dependencies: SearchDependencies,
   segment: Segment,
   view: SegmentView,
@@ -271,23 +271,23 @@ async function greatestBatch(
   if (maxTimestamp.offset < range.endOffset) return maxTimestamp;
   const entry = times.lastBelowOffset(range.endOffset);
   let best: TimestampOffset = entry ?? { timestampMs: -1, offset: segment.baseOffset };
-  const claim = new Claim(entry);
+  const entryCheck = new TimeEntryCheck(entry);
   const position = offsets.floor(best.offset)?.position ?? 0;
-  await visitGoodBatches(dependencies, segment, view, position, (bytes, at) => {
+  await visitValidBatches(dependencies, segment, view, position, (bytes, at) => {
     if (batchBaseOffset(bytes, at) >= range.endOffset) return "stop";
-    claim.check(bytes, at);
+    entryCheck.check(bytes, at);
     const timestampMs = batchMaxTimestamp(bytes, at);
     if (timestampMs > best.timestampMs) best = { timestampMs, offset: batchLastOffset(bytes, at) };
     return "go on";
   });
-  claim.checkEnd();
+  entryCheck.checkEnd();
   return best;
 }
 
 /**
  * Validates a time index entry against the batches of a scan, because the index has no checksum.
  */
-class Claim {
+class TimeEntryCheck {
   #entry: TimestampOffset | null;
 
   constructor(entry: TimestampOffset | null) {
@@ -299,21 +299,21 @@ class Claim {
     if (this.#entry === null) return;
     const timestampMs = batchMaxTimestamp(bytes, at);
     const holdsOffset = batchLastOffset(bytes, at) >= this.#entry.offset;
-    if (timestampMs > this.#entry.timestampMs) contradicted("time");
+    if (timestampMs > this.#entry.timestampMs) throwIndexMismatch("time");
     if (!holdsOffset) return;
     const isThere = batchBaseOffset(bytes, at) <= this.#entry.offset;
-    if (!isThere || timestampMs !== this.#entry.timestampMs) contradicted("time");
+    if (!isThere || timestampMs !== this.#entry.timestampMs) throwIndexMismatch("time");
     this.#entry = null;
   }
 
   /** Throws IndexMismatchError if the scan ended without reaching the entry's batch. */
   checkEnd(): void {
-    if (this.#entry !== null) contradicted("time");
+    if (this.#entry !== null) throwIndexMismatch("time");
   }
 }
 
-function contradicted(index: "time" | "offset"): never {
-  throw new MisleadError(`the ${index} index contradicts the batches`);
+function throwIndexMismatch(index: "time" | "offset"): never {
+  throw new IndexMismatchError(`the ${index} index contradicts the batches`);
 }
 
 /**
@@ -321,7 +321,7 @@ function contradicted(index: "time" | "offset"): never {
  * Returns the position at which it stopped. Throws IndexMismatchError for corruption that was not
  * known yet.
  */
-async function visitGoodBatches(
+async function visitValidBatches(
   { clock }: SearchDependencies,
   segment: Segment,
   { file }: SegmentView,
@@ -332,16 +332,16 @@ async function visitGoodBatches(
   let position = startPosition;
   while (position < segment.writtenBytes && !visited.isStopped) {
     const start = position;
-    const stretch = segment.damage.all.find(({ endPosition }) => endPosition > start);
-    if (stretch !== undefined && stretch.position <= start) {
-      position = stretch.endPosition;
+    const range = segment.corruptRanges.all.find(({ endPosition }) => endPosition > start);
+    if (range !== undefined && range.position <= start) {
+      position = range.endPosition;
       continue;
     }
     const scan = await scanBatches(
       { file, clock },
       {
         startPosition: start,
-        endPosition: Math.min(segment.writtenBytes, stretch?.position ?? Infinity),
+        endPosition: Math.min(segment.writtenBytes, range?.position ?? Infinity),
         minOffset: segment.baseOffset,
         checksCrc: true,
       },
@@ -351,7 +351,7 @@ async function visitGoodBatches(
         return next;
       },
     );
-    if (scan.damage !== null) throw new MisleadError(scan.damage);
+    if (scan.corruption !== null) throw new IndexMismatchError(scan.corruption);
     position = scan.endPosition;
   }
   return position;

@@ -1,7 +1,7 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Disk, DiskFile } from "../../base/disk.ts";
 import { scanBatches } from "./batch-scanner.ts";
-import { DamagedFileError } from "../format/checkpoint.ts";
+import { CorruptFileError } from "../format/checkpoint.ts";
 import { readUnlessMissing } from "../format/log-files.ts";
 import { decodeProducerSnapshot } from "../format/producer-snapshot.ts";
 import { ProducerState } from "../format/producer-state.ts";
@@ -58,7 +58,7 @@ async function derive(
       return "go on";
     },
   );
-  return scan.damage === null ? aborted : null;
+  return scan.corruption === null ? aborted : null;
 }
 
 function restore(baseOffset: number, snapshot: Buffer | null): ProducerState | null {
@@ -67,7 +67,7 @@ function restore(baseOffset: number, snapshot: Buffer | null): ProducerState | n
   try {
     return ProducerState.restore(decodeProducerSnapshot(snapshot), 0);
   } catch (error) {
-    if (error instanceof DamagedFileError) return null;
+    if (error instanceof CorruptFileError) return null;
     throw error;
   }
 }
@@ -76,7 +76,7 @@ function storedEntries(stored: Buffer): readonly AbortedTransaction[] {
   try {
     return decodeTxnIndex(stored);
   } catch (error) {
-    if (error instanceof DamagedFileError) return [];
+    if (error instanceof CorruptFileError) return [];
     throw error;
   }
 }

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { TRICKLE } from "../../../src/server/network/trickle.ts";
+import { SLOWLORIS_REASON } from "../../../src/server/network/trickle.ts";
 import { until } from "../../support/until.ts";
 import { canOpenFiles, MIB, Target } from "./support.ts";
 
@@ -27,7 +27,8 @@ describe.runIf(canOpenFiles(2 * ATTACKERS)).each([
       console.log(`${kind}: ${(growth / MIB).toFixed(1)} MiB for ${count} connections`);
       expect(growth).toBeLessThan(ATTACKERS * MAX_BYTES_EACH);
       if (kind !== "garbage") expect(await target.connections()).toBeGreaterThan(ATTACKERS / 2);
-      if (kind === "trickle") await until(() => target.output.includes(TRICKLE), "one is told of");
+      if (kind === "trickle")
+        await until(() => target.output.includes(SLOWLORIS_REASON), "one is told of");
     });
   });
 

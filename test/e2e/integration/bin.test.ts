@@ -298,7 +298,9 @@ describe("a broker", () => {
           "advertised.listeners": "PLAINTEXT://no-such-host.invalid:9092",
         },
       });
-      await broker.printed("clients are told to connect to no-such-host.invalid:9092 (PLAINTEXT)");
+      await broker.waitForOutput(
+        "clients are told to connect to no-such-host.invalid:9092 (PLAINTEXT)",
+      );
       expect(await broker.stop()).toBe(0);
     });
   });
@@ -384,7 +386,7 @@ describe("a broker", () => {
       const broker = await BrokerProcess.start({ dataDirectory, overrides });
       await write(kafkaClient(broker.bootstrap), "t", ["not synced"]);
       await symlink("/dev/full", join(dataDirectory, ".page-cache.new"));
-      expect(await broker.killLeavingPageCache()).toBe(false);
+      expect(await broker.killPreservingPageCache()).toBe(false);
       expect(broker.output).toContain("this death was a power cut");
       expect(await readdir(dataDirectory)).not.toContain(".page-cache.new");
     });

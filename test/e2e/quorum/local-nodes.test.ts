@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import type { LocalNodes } from "../../../src/cluster/local-nodes.ts";
-import { statusOf } from "../../../src/cluster/status.ts";
+import { fetchClusterStatus } from "../../../src/cluster/status.ts";
 import { withTemporaryFolder } from "../../support/broker-process.ts";
 import { isAlive } from "../../support/child-processes.ts";
 import { ended, say, start, valuesIn, write } from "../../support/cluster-process.ts";
@@ -14,7 +14,7 @@ import { threeNodes } from "./nodes.ts";
 async function startAll(nodes: LocalNodes): Promise<void> {
   await nodes.start();
   await until(async () => {
-    const { partitions } = await statusOf(nodes);
+    const { partitions } = await fetchClusterStatus(nodes);
     return partitions.length > 0 && partitions.every(({ leaderId }) => leaderId !== -1);
   }, "each partition has a leader");
 }
@@ -35,7 +35,7 @@ describe("what can be done to nodes", () => {
       await startAll(nodes);
       expect(await valuesIn(kafka, "t")).toEqual(["1", "2", "3"]);
       await write(kafka, "t", ["4", "5"]);
-      await nodes.cutPower(nodes.ids);
+      await nodes.powerOff(nodes.ids);
       await startAll(nodes);
       expect(await valuesIn(kafka, "t")).toEqual(["1", "2", "3"]);
       await nodes.close();

@@ -47,6 +47,6 @@ export async function threeNodes(folder: string, overrides: Overrides = {}): Pro
     },
   });
   const nodes = testNodes(options);
-  nodes.setCuts([]);
+  nodes.setBlockedLinks([]);
   return nodes;
 }

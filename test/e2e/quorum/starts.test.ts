@@ -51,7 +51,7 @@ describe("nodes that find each other", () => {
   test("one of three waits, and says for whom, until the others are there (R14)", async () => {
     await withNodes(three, async (nodes) => {
       const first = nodes.spawn(1);
-      await first.printed('"waitsFor":[2,3]');
+      await first.waitForOutput('"waitsFor":[2,3]');
       expect(first.output).not.toContain("the quorum is formed");
       await nodes.start([2, 3]);
       await first.listening();
@@ -92,7 +92,7 @@ describe("nodes that find each other", () => {
         },
       ]);
       const process = second.spawn(3);
-      await process.printed("waitsFor");
+      await process.waitForOutput("waitsFor");
       await createTopics(nodes.bootstrap, ["goes-on"]);
       const { voters: found } = await quorumBy(nodes.portOf(1));
       expect(found.map(({ replicaId }) => replicaId)).toEqual([1, 2, 3]);
@@ -109,7 +109,7 @@ describe("nodes that find each other", () => {
       await nodes.stop(3);
       await rm(nodes.optionsOf(3).dataDirectory, { recursive: true });
       await nodes.start([3]);
-      await nodes.node(3).printed("is an observer");
+      await nodes.node(3).waitForOutput("is an observer");
       await until(async () => {
         const { observers } = await quorumBy(nodes.portOf(1));
         return observers.some(({ replicaId }) => replicaId === 3);
@@ -218,7 +218,7 @@ test("a node whose metadata log has failed for good ends: it would not hear that
     const broken = { operation: "datasync", path: `${directories[0]!}/**`, sticky: true, fault };
     await writeFile(faults, JSON.stringify([broken]));
     await node.reloadFaults();
-    await node.printed("will fail on purpose");
+    await node.waitForOutput("will fail on purpose");
     const admin = new WireAdmin(nodes, 0);
     await admin.create("news", 1);
     await admin.close();

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { must } from "../../../src/base/assert.ts";
-import type { Cut, LocalNodes } from "../../../src/cluster/local-nodes.ts";
+import type { BlockedLink, LocalNodes } from "../../../src/cluster/local-nodes.ts";
 import { freePorts } from "../../../src/cluster/ports.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import {
@@ -79,7 +79,7 @@ export class CellCluster {
         };
       }),
     );
-    nodes.setCuts([]);
+    nodes.setBlockedLinks([]);
     const cluster = new CellCluster(nodes);
     await cluster.start(nodes.ids);
     return cluster;
@@ -130,13 +130,13 @@ export class CellCluster {
 
   /** What L says to these is not heard: its answers to their fetches. */
   holdBack(replicas: readonly Replica[]): void {
-    this.nodes.setCuts(replicas.map((each) => ({ from: NODE_OF.L, to: NODE_OF[each] })));
+    this.nodes.setBlockedLinks(replicas.map((each) => ({ from: NODE_OF.L, to: NODE_OF[each] })));
   }
 
   isolateLeader(): void {
     const others = [...FOLLOWERS, CONTROLLER];
-    this.nodes.setCuts(
-      others.flatMap((other): Cut[] => [
+    this.nodes.setBlockedLinks(
+      others.flatMap((other): BlockedLink[] => [
         { from: NODE_OF.L, to: other },
         { from: other, to: NODE_OF.L },
       ]),

@@ -22,11 +22,11 @@ export function strike(cluster: CellCluster, kind: Kind): Promise<void> {
     case "kill-leader":
       return nodes.kill([NODE_OF.L]);
     case "power-leader":
-      return nodes.cutPower([NODE_OF.L]);
+      return nodes.powerOff([NODE_OF.L]);
     case "kill-all":
       return nodes.kill(nodes.ids);
     case "power-all":
-      return nodes.cutPower(nodes.ids);
+      return nodes.powerOff(nodes.ids);
     case "partition-leader":
       cluster.isolateLeader();
       return Promise.resolve();
@@ -45,7 +45,7 @@ export async function last(
   if (kind === "kill-all" || kind === "power-all") {
     if (course === "all return") return;
     const first = BACK_FIRST[course as keyof typeof BACK_FIRST];
-    cluster.nodes.setCuts([]);
+    cluster.nodes.setBlockedLinks([]);
     await cluster.start([CONTROLLER, first]);
     // Where it may not lead, all wait for L.
     await cluster.within(ALONE_MS, (partitions) =>
@@ -60,7 +60,7 @@ export async function last(
 
 export async function heal(cluster: CellCluster): Promise<void> {
   const { nodes } = cluster;
-  nodes.setCuts([]);
+  nodes.setBlockedLinks([]);
   for (const nodeId of nodes.runningIds)
     if (nodes.node(nodeId).isPaused) nodes.node(nodeId).resume();
   await cluster.start(nodes.ids.filter((nodeId) => !nodes.runningIds.includes(nodeId)));

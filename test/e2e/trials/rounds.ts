@@ -1,4 +1,4 @@
-import { NodeEndedError } from "../../../src/cluster/node-process.ts";
+import { NodeExitedError } from "../../../src/cluster/node-process.ts";
 import type { TopicReport } from "../kill/audit.ts";
 import {
   type ClusterKillReport,
@@ -111,7 +111,7 @@ async function runBatch(
       const report = await killClusterRounds(nodes, { ...PACE, rounds: rounds(), onRound });
       return batchOf(report, crashes);
     } catch (error) {
-      const refusedStarts = error instanceof NodeEndedError ? 1 : 0;
+      const refusedStarts = error instanceof NodeExitedError ? 1 : 0;
       const violations = [...crashes, error instanceof Error ? error.message : String(error)];
       return { ...NOTHING, rounds: done - first, refusedStarts, violations };
     }

@@ -172,7 +172,7 @@ async function areIndexesRight(
       checksCrc: false,
     },
   );
-  indexes.noteEnd();
+  indexes.appendMaxTimestamp();
   const pairs = [
     { path: path(".index"), bytes: indexes.offsets.bytes },
     { path: path(".timeindex"), bytes: indexes.times.bytes },

@@ -1,5 +1,5 @@
 import { must } from "../../../src/base/assert.ts";
-import { loopTurn } from "../../../src/base/clock.ts";
+import { eventLoopTick } from "../../../src/base/clock.ts";
 import type { Disk } from "../../../src/base/disk.ts";
 import type { Uuid } from "../../../src/base/ids.ts";
 import type { MemoryDisk } from "../../../src/sim/runtime/memory-disk.ts";
@@ -159,7 +159,7 @@ async function life(from: Image, setup: Setup): Promise<Life> {
   const node = await start(disk, setup);
   const logs = await node.openAll();
   const found = { ...(await readAll(logs)), ...metadataOf(node, from) };
-  await loopTurn();
+  await eventLoopTick();
   return { disk, node, logs, found, image: imageOf(disk, from) };
 }
 

@@ -52,7 +52,9 @@ async function readOver(log: Log, offset: number, endOffset: number): Promise<Lo
   try {
     return await log.read({ offset, endOffset, maxBytes: 1 << 16, minOneBatch: true });
   } catch (error) {
-    const stretch = log.damage.find((each) => each.offset <= offset && offset < each.endOffset);
+    const stretch = log.corruptRanges.find(
+      (each) => each.offset <= offset && offset < each.endOffset,
+    );
     if (!(error instanceof KafkaError) || stretch === undefined) throw error;
     return await readOver(log, stretch.endOffset, endOffset);
   }

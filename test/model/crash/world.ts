@@ -1,5 +1,5 @@
 import { assert, must } from "../../../src/base/assert.ts";
-import { type Clock, loopTurn, type Timer } from "../../../src/base/clock.ts";
+import { type Clock, eventLoopTick, type Timer } from "../../../src/base/clock.ts";
 import type { Uuid } from "../../../src/base/ids.ts";
 import type { Random } from "../../../src/base/random.ts";
 import {
@@ -341,10 +341,10 @@ export class World {
     );
     const reading = log.read({ offset, endOffset: Infinity, maxBytes: 1, minOneBatch: true });
     await this.run(reading.catch(() => undefined));
-    assert(log.damage[0]?.offset === offset, "the reader has found it");
+    assert(log.corruptRanges[0]?.offset === offset, "the reader has found it");
     const fetch = () => Promise.resolve({ records, nextOffset: batchNextOffset(records) });
     await this.run(repairLog({ disk: this.disk, clock: this.#clock }, log, fetch));
-    assert(log.damage.length === 0, "it is repaired");
+    assert(log.corruptRanges.length === 0, "it is repaired");
     this.#note({ kind: "repaired", topicId, offset });
   }
 
@@ -388,13 +388,13 @@ export class World {
 
   /** One call takes effect, or what came after a poll runs. Returns whether there was anything. */
   async step(): Promise<boolean> {
-    await loopTurn();
+    await eventLoopTick();
     this.observe();
     if (this.disk.events.length >= this.stopAt) throw new Interrupted();
     if (this.#clock.runPolls()) return true;
     if (this.disk.pendingCount === 0) return false;
     this.disk.performOne(this.#random);
-    await loopTurn();
+    await eventLoopTick();
     this.observe();
     return true;
   }

@@ -1,11 +1,11 @@
-import { loopTurn } from "../../../src/base/clock.ts";
+import { eventLoopTick } from "../../../src/base/clock.ts";
 import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
 import { TimerQueue } from "../../../src/base/timer-queue.ts";
 import { must } from "../../../src/base/assert.ts";
 import { RaftDriver } from "../../../src/raft/driver.ts";
 import { InlineOffload } from "../../../src/server/process/offload.ts";
-import { startWithRoom } from "../../../src/server/process/start-when-disk-has-space.ts";
+import { startWhenDiskHasSpace } from "../../../src/server/process/start-when-disk-has-space.ts";
 import { MemoryDisk } from "../../../src/sim/runtime/memory-disk.ts";
 import { type DiskCall, FaultyDisk } from "../../../src/storage/disk/faulty-disk.ts";
 import { LogManager } from "../../../src/storage/manager/log-manager.ts";
@@ -77,7 +77,7 @@ export class Machine {
     this.#processCount += 1;
     const { clock, disk } = this;
     const life = await this.run(
-      startWithRoom(
+      startWhenDiskHasSpace(
         { clock, disk, logger: SILENT_LOGGER },
         { directory: DIRECTORIES[0], isWanted: () => true },
         () => this.#start(new TimerQueue(clock)),
@@ -113,7 +113,7 @@ export class Machine {
   }
 
   async turns(count: number): Promise<void> {
-    for (let turn = 0; turn < count; turn += 1) await loopTurn();
+    for (let turn = 0; turn < count; turn += 1) await eventLoopTick();
   }
 
   /** Awaits a promise of the broker; rejects with StuckError when it never settles. */
@@ -126,7 +126,7 @@ export class Machine {
     const startMs = this.clock.nowMs();
     while (this.clock.nowMs() - startMs < STUCK_AFTER_MS) {
       for (let turn = 0; turn < 50; turn += 1) {
-        await loopTurn();
+        await eventLoopTick();
         if (state.isSettled) return promise;
       }
       await this.clock.advance(20);

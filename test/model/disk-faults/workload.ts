@@ -301,7 +301,7 @@ export class Workload {
     const found = await machine.run(log.read(options));
     const { records, nextOffset: endOffset } = found;
     const place = { position: 0, endPosition: records.length, offset, endOffset };
-    segment.damage.add({ ...place, reason: "a bit has rotten" });
+    segment.corruptRanges.add({ ...place, reason: "a bit has rotten" });
     const { clock, disk } = machine;
     await machine.run(repairLog({ clock, disk }, log, () => Promise.resolve(found)));
   }
@@ -330,7 +330,7 @@ export class Workload {
       const served = { highWatermark: () => log.logEndOffset, assign: () => Promise.resolve() };
       shelf.log = await machine.run(move.complete(served));
     } catch (error) {
-      await machine.run(move.giveUp());
+      await machine.run(move.abort());
       // It is where it was, if its directory still takes anything.
       if (shelf.log === null) await this.open(shelf);
       throw error;

@@ -5,7 +5,7 @@ import {
   batchSizeBytes,
   isBatchCrcValid,
 } from "../../../src/protocol/records/batch.ts";
-import { isSameReplica, type ReplicaKey, replicaText } from "../../../src/raft/core/voters.ts";
+import { isSameReplica, type ReplicaKey, replicaKeyString } from "../../../src/raft/core/voters.ts";
 import { FORMATION_FILE } from "../../../src/raft/bootstrap/formation-state.ts";
 import { parseQuorumState } from "../../../src/raft/log/quorum-state.ts";
 import type { LeaderAndEpoch } from "../../../src/raft/raft-client.ts";
@@ -109,7 +109,7 @@ export class QuorumChecks {
 
   /** A process goes on where the one before it has been. */
   onStarted({ key }: Machine, epoch: number): void {
-    const saidEpoch = this.#saidEpochs.get(replicaText(key)) ?? 0;
+    const saidEpoch = this.#saidEpochs.get(replicaKeyString(key)) ?? 0;
     this.#that(
       epoch >= saidEpoch,
       "K7",
@@ -131,8 +131,8 @@ export class QuorumChecks {
       "K7",
       `${key.nodeId} says ${epoch}, its disk ${durableEpoch}`,
     );
-    const saidEpoch = this.#saidEpochs.get(replicaText(key)) ?? 0;
-    this.#saidEpochs.set(replicaText(key), Math.max(epoch, saidEpoch));
+    const saidEpoch = this.#saidEpochs.get(replicaKeyString(key)) ?? 0;
+    this.#saidEpochs.set(replicaKeyString(key), Math.max(epoch, saidEpoch));
     if (message.kind === "beginQuorumEpoch")
       this.#onLeader(machine, { leaderId: key.nodeId, leaderEpoch: epoch });
     if (message.kind === "fetchSnapshot" && message.position === 0) this.fetchedSnapshotCount += 1;
@@ -152,7 +152,7 @@ export class QuorumChecks {
     const isVoter = this.voters.some((voter) => isSameReplica(voter, key));
     this.#that(isVoter, "K14", `observer ${key.nodeId} votes`);
     const candidateId = isVote ? to : key.nodeId;
-    const vote = `${replicaText(key)}/${epoch}`;
+    const vote = `${replicaKeyString(key)}/${epoch}`;
     const first = this.#votes.get(vote) ?? candidateId;
     this.#that(first === candidateId, "K6", `${vote} is given to ${first} and ${candidateId}`);
     this.#votes.set(vote, first);

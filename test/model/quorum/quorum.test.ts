@@ -6,7 +6,7 @@ import { DEFAULT_TIMING } from "../../../src/raft/core/state.ts";
 import type { VoterChange } from "../../../src/raft/core/voters.ts";
 import { RaftDriver } from "../../../src/raft/driver.ts";
 import { QuorumStateError } from "../../../src/raft/log/quorum-state.ts";
-import { Snapshots } from "../../../src/raft/log/snapshots.ts";
+import { SnapshotStore } from "../../../src/raft/log/snapshots.ts";
 import { agree, mend, runFaults } from "./faults.ts";
 import { type Machine, METADATA_DIRECTORY, QuorumWorld } from "./world.ts";
 import { LOG_DIRECTORY } from "../../unit/raft/sim-world.ts";
@@ -314,7 +314,7 @@ describe("snapshots", () => {
       const file = await disk.open(`${METADATA_DIRECTORY}/${newest}`);
       await file.writev([Buffer.from("!")], 100);
       const ports = { disk, clock: world.ports().clock, logger: SILENT_LOGGER };
-      const found = await Snapshots.open(ports, METADATA_DIRECTORY);
+      const found = await SnapshotStore.open(ports, METADATA_DIRECTORY);
       expect(found.newest?.id.endOffset).toBeLessThan(Number(newest.slice(0, 20)));
     });
     world.start(machine);

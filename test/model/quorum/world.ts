@@ -93,7 +93,7 @@ export interface Machine {
 
 /** Best effort in virtual time: each message takes its own way. */
 class SimTransport implements RaftTransport {
-  readonly metIds = [];
+  readonly discoveredIds = [];
   listener: RaftTransportListener | null = null;
   isClosed = false;
   readonly #world: QuorumWorld;
@@ -313,7 +313,7 @@ export class QuorumWorld {
     process?.faults.setRules([]);
     const driver = process?.driver;
     if (driver === null || driver === undefined || driver.log.failure === null) return;
-    await this.run(driver.log.heal());
+    await this.run(driver.log.recover());
   }
 
   send(from: Machine, to: number, message: RaftMessage): void {

@@ -5,7 +5,7 @@ import { DEFAULT_TIMING as TIMING } from "../../../src/raft/core/state.ts";
 import {
   isSameReplica,
   type ReplicaKey,
-  replicaText,
+  replicaKeyString,
   VoterSet,
 } from "../../../src/raft/core/voters.ts";
 import { isSameBatch, type ModelDisk } from "./disk.ts";
@@ -111,12 +111,13 @@ export class Checks {
     if (event.kind !== "message" || event.message.epoch !== node.epoch) return;
     const { from, message } = event;
     const isFetch = message.kind === "fetch" || message.kind === "fetchSnapshot";
-    if (isFetch && node.role === "leader") watch.fetchedAtMs.set(replicaText(from), nowMs);
+    if (isFetch && node.role === "leader") watch.fetchedAtMs.set(replicaKeyString(from), nowMs);
     const isAnswer = ANSWERS.has(message.kind);
     if (isAnswer && from.nodeId === node.leaderId) watch.heardAtMs = nowMs;
     if (isAnswer && from.nodeId === node.leaderId) this.#checkDiverging(replica, node, message);
     const isPreVote = message.kind === "voteAnswer" && message.isPreVote && message.isGranted;
-    if (isPreVote && replica.disk.votersNow.voters.has(from)) watch.preVotes.add(replicaText(from));
+    if (isPreVote && replica.disk.votersNow.voters.has(from))
+      watch.preVotes.add(replicaKeyString(from));
   }
 
   #checkDiverging({ key, watch }: CheckedReplica, node: RaftNode, message: Message): void {
@@ -129,7 +130,7 @@ export class Checks {
   }
 
   onStart({ key, disk }: CheckedReplica, node: RaftNode): void {
-    const said = this.#saidEpochs.get(replicaText(key)) ?? 0;
+    const said = this.#saidEpochs.get(replicaKeyString(key)) ?? 0;
     this.#that(node.epoch >= said, "K7", `${key.nodeId} was in epoch ${said}, is in ${node.epoch}`);
     const { quorumState } = disk;
     const epoch = quorumState?.leaderEpoch ?? 0;
@@ -207,8 +208,8 @@ export class Checks {
       `observer ${key.nodeId} is ${node.role}`,
     );
     if (node.role === "leader") {
-      const leader = this.#leaders.get(node.epoch) ?? replicaText(key);
-      this.#that(leader === replicaText(key), "K1", `two leaders in ${node.epoch}`);
+      const leader = this.#leaders.get(node.epoch) ?? replicaKeyString(key);
+      this.#that(leader === replicaKeyString(key), "K1", `two leaders in ${node.epoch}`);
       this.#leaders.set(node.epoch, leader);
       if (watch.role !== "leader" || isNewEpoch) {
         watch.ledSinceMs = nowMs;
@@ -249,8 +250,10 @@ export class Checks {
     if (node.role !== "leader") return;
     const { voters } = disk.votersNow;
     const contactMs = voters.reachedByMajority((voter) => {
-      const text = replicaText(voter);
-      return text === replicaText(key) ? nowMs : (watch.fetchedAtMs.get(text) ?? watch.ledSinceMs);
+      const text = replicaKeyString(voter);
+      return text === replicaKeyString(key)
+        ? nowMs
+        : (watch.fetchedAtMs.get(text) ?? watch.ledSinceMs);
     });
     const message = `${key.nodeId} leads without a majority since ${contactMs}`;
     this.#that(nowMs - contactMs < CHECK_QUORUM_MS, "K15", message);
@@ -329,7 +332,7 @@ export class Checks {
 
   #noteVoters(endOffset: number, voters: VoterSet): void {
     this.appendedVoters.push({ endOffset, voters });
-    for (const voter of voters.all) this.#everVoters.add(replicaText(voter));
+    for (const voter of voters.all) this.#everVoters.add(replicaKeyString(voter));
   }
 
   /** Before it is appended: one at a time, each on top of a committed one, and of the epoch's own record. */
@@ -349,7 +352,7 @@ export class Checks {
     const isOwn = this.committed.hasEpoch(node.epoch);
     this.#that(isOwn, "K13", `${name}, and nothing of epoch ${node.epoch} is committed`);
     for (const added of next.others(key).filter((voter) => !voters.has(voter))) {
-      const silentMs = nowMs - (watch.fetchedAtMs.get(replicaText(added)) ?? -Infinity);
+      const silentMs = nowMs - (watch.fetchedAtMs.get(replicaKeyString(added)) ?? -Infinity);
       this.#that(silentMs <= TIMING.fetchTimeoutMs, "K13", `${name}, silent for ${silentMs} ms`);
     }
   }
@@ -360,8 +363,8 @@ export class Checks {
     const durableEpoch = durable?.leaderEpoch ?? 0;
     const isDurable = durableEpoch >= message.epoch;
     this.#that(isDurable, "K7", `${key.nodeId} says ${message.epoch}, its disk ${durableEpoch}`);
-    const said = this.#saidEpochs.get(replicaText(key)) ?? 0;
-    this.#saidEpochs.set(replicaText(key), Math.max(said, message.epoch));
+    const said = this.#saidEpochs.get(replicaKeyString(key)) ?? 0;
+    this.#saidEpochs.set(replicaKeyString(key), Math.max(said, message.epoch));
     if (message.kind === "fetch") {
       const isSynced = disk.durableEndOffset >= message.fetchOffset;
       this.#that(isSynced, "K9", `${key.nodeId} promised ${message.fetchOffset} unsynced`);
@@ -370,10 +373,10 @@ export class Checks {
     const isCandidacy = message.kind === "vote" && !message.isPreVote;
     if (!isVote && !isCandidacy) return;
     // One that was added may not know it yet, when it is asked by one that does.
-    const isVoter = this.#everVoters.has(replicaText(key));
+    const isVoter = this.#everVoters.has(replicaKeyString(key));
     this.#that(isVoter, "K14", `observer ${key.nodeId} votes`);
     const candidateId = isVote ? to : key.nodeId;
-    const vote = `${replicaText(key)}/${message.epoch}`;
+    const vote = `${replicaKeyString(key)}/${message.epoch}`;
     const first = this.#votes.get(vote) ?? String(candidateId);
     this.#that(first === String(candidateId), "K6", `${vote} voted twice`);
     this.#votes.set(vote, first);

@@ -5,7 +5,7 @@ import { RaftNode } from "../../../src/raft/core/node.ts";
 import { DEFAULT_TIMING, type RaftNodeOptions } from "../../../src/raft/core/state.ts";
 import {
   type ReplicaKey,
-  replicaText,
+  replicaKeyString,
   type Voter,
   type VoterChange,
   VoterSet,
@@ -239,11 +239,11 @@ export class ModelCluster {
 
   /** Whether those that are not lost for good, and not the one given, are a majority. */
   #isTolerable(voters: VoterSet, without: ReplicaKey | null): boolean {
-    const lost = new Set(without === null ? [] : [replicaText(without)]);
+    const lost = new Set(without === null ? [] : [replicaKeyString(without)]);
     for (const replica of this.replicas) {
-      if (replica.lost !== null) lost.add(replicaText(replica.lost.key));
+      if (replica.lost !== null) lost.add(replicaKeyString(replica.lost.key));
     }
-    const left = voters.all.filter((voter) => !lost.has(replicaText(voter)));
+    const left = voters.all.filter((voter) => !lost.has(replicaKeyString(voter)));
     return left.length >= voters.majority;
   }
 

@@ -98,7 +98,7 @@ export class ModelProcess {
 
   changeVoters(change: VoterChange): void {
     this.#whenRunning(() => {
-      const refusal = this.node.voterChangeRefusal(change, this.#ports.queue.nowMs);
+      const refusal = this.node.validateVoterChange(change, this.#ports.queue.nowMs);
       if (refusal === null) this.#step({ kind: "proposeVoters", change });
     });
   }

@@ -27,7 +27,7 @@ function rot(node: ClusterNode, byte = 65): void {
 }
 
 const damageOf = (cluster: DataCluster, node: ClusterNode) =>
-  cluster.replica(node, PLACE)?.log.damage ?? [];
+  cluster.replica(node, PLACE)?.log.corruptRanges ?? [];
 
 /** Somebody reads all that the replica has. */
 async function readAll(cluster: DataCluster, node: ClusterNode): Promise<string | null> {

@@ -1,4 +1,4 @@
-import { loopTurn } from "../../../src/base/clock.ts";
+import { eventLoopTick } from "../../../src/base/clock.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
 import { ProcessClock, SimClock } from "../../../src/sim/runtime/clock.ts";
 import { type SimRpcHost, SimRpcNet } from "../../../src/sim/runtime/rpc.ts";
@@ -24,7 +24,7 @@ export class SimNodes {
       const event = this.clock.next();
       if (event === null) throw new Error("nothing will ever happen any more");
       event();
-      await loopTurn();
+      await eventLoopTick();
     }
   }
 

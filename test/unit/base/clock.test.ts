@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { afterForPeer, delay, loopTurn, SystemClock } from "../../../src/base/clock.ts";
+import { schedulePeerTimeout, delay, eventLoopTick, SystemClock } from "../../../src/base/clock.ts";
 import { ManualClock } from "./manual-clock.ts";
 
 describe("afterForPeer", () => {
   test("fires in time without waiting for the poll", async () => {
     const clock = new ManualClock();
     const log: string[] = [];
-    afterForPeer(clock, 1000, () => log.push(`fired@${clock.nowMs()}`));
+    schedulePeerTimeout(clock, 1000, () => log.push(`fired@${clock.nowMs()}`));
     await clock.advance(1000);
     expect(log).toEqual(["fired@1000"]);
   });
@@ -15,7 +15,7 @@ describe("afterForPeer", () => {
     const clock = new ManualClock();
     const log: string[] = [];
     // The heartbeat has arrived during the stall, and is read in the same turn of the loop.
-    afterForPeer(clock, 1000, () => log.push("peer judged"));
+    schedulePeerTimeout(clock, 1000, () => log.push("peer judged"));
     clock.afterPoll(() => log.push("heartbeat read"));
     await clock.stall(5000);
     expect(log).toEqual(["heartbeat read", "peer judged"]);
@@ -28,7 +28,7 @@ describe("afterForPeer", () => {
     ] as const) {
       const clock = new ManualClock();
       const log: string[] = [];
-      afterForPeer(clock, 1000, () => log.push("judged"));
+      schedulePeerTimeout(clock, 1000, () => log.push("judged"));
       clock.afterPoll(() => log.push("read"));
       await clock.stall(1000 + lateMs);
       expect(log).toEqual(order);
@@ -38,9 +38,9 @@ describe("afterForPeer", () => {
   test("cancelled before, or between the late timer and the poll, it never fires", async () => {
     const clock = new ManualClock();
     const log: string[] = [];
-    const early = afterForPeer(clock, 10, () => log.push("early"));
+    const early = schedulePeerTimeout(clock, 10, () => log.push("early"));
     early.cancel();
-    const late = afterForPeer(clock, 10, () => log.push("late"));
+    const late = schedulePeerTimeout(clock, 10, () => log.push("late"));
     clock.afterPoll(() => {
       late.cancel();
       late.cancel();
@@ -73,8 +73,8 @@ describe("SystemClock", () => {
     void Promise.resolve()
       .then(() => undefined)
       .then(() => log.push("promise"));
-    await loopTurn();
-    await loopTurn();
+    await eventLoopTick();
+    await eventLoopTick();
     expect(log).toEqual(["promise", "poll"]);
   });
 });

@@ -4,7 +4,7 @@ import { MemoryBudget } from "../../../src/base/memory-budget.ts";
 test("many readers get a share of the room, and together no more than there is", () => {
   const budget = new MemoryBudget(256_000);
   const shares: number[] = [];
-  while (budget.hasRoom) {
+  while (budget.hasCapacity) {
     shares.push(budget.shareBytes);
     budget.take(budget.shareBytes);
   }
@@ -18,7 +18,7 @@ test("many readers get a share of the room, and together no more than there is",
 test("no limit is never tight, and shares all of it", () => {
   const budget = new MemoryBudget(-1);
   budget.take(Number.MAX_SAFE_INTEGER);
-  expect(budget.isTight).toBe(false);
+  expect(budget.isUnderPressure).toBe(false);
   expect(budget.shareBytes).toBe(Infinity);
 });
 
@@ -27,13 +27,13 @@ test("it is told each time that more than half is in use", () => {
   let toldCount = 0;
   budget.setPressureListener(() => (toldCount += 1));
   budget.take(500);
-  expect([budget.isTight, toldCount]).toEqual([false, 0]);
+  expect([budget.isUnderPressure, toldCount]).toEqual([false, 0]);
   budget.take(1);
   budget.take(100);
-  expect([budget.isTight, toldCount]).toEqual([true, 1]);
+  expect([budget.isUnderPressure, toldCount]).toEqual([true, 1]);
   budget.release(101);
   budget.take(1);
-  expect([budget.isTight, toldCount]).toEqual([true, 2]);
+  expect([budget.isUnderPressure, toldCount]).toEqual([true, 2]);
 });
 
 /** A waiter that counts its calls, and says whether it will take some. */
@@ -50,22 +50,22 @@ test("who waits for room is called once there is some, once", () => {
   const budget = new MemoryBudget(10);
   budget.take(12);
   const { called, onRoom } = waiter(true);
-  budget.whenRoom(onRoom);
-  expect(budget.isShort).toBe(true);
+  budget.whenAvailable(onRoom);
+  expect(budget.hasWaiters).toBe(true);
   budget.release(2);
-  expect([budget.isShort, called.count]).toEqual([true, 0]);
+  expect([budget.hasWaiters, called.count]).toEqual([true, 0]);
   budget.release(1);
   budget.release(1);
-  expect([budget.isShort, called.count]).toEqual([false, 1]);
+  expect([budget.hasWaiters, called.count]).toEqual([false, 1]);
 });
 
 test("who has gone is not called, and waits no more", () => {
   const budget = new MemoryBudget(10);
   budget.take(10);
   const { called, onRoom } = waiter(true);
-  budget.whenRoom(onRoom);
-  budget.forget(onRoom);
-  expect(budget.isShort).toBe(false);
+  budget.whenAvailable(onRoom);
+  budget.removeWaiter(onRoom);
+  expect(budget.hasWaiters).toBe(false);
   budget.release(10);
   expect(called.count).toBe(0);
 });
@@ -75,7 +75,7 @@ test("as many takers are called as can have a share, the first ones; who takes n
   budget.take(256_000);
   const called: number[] = [];
   for (let id = 0; id < 1_000; id += 1) {
-    budget.whenRoom(() => {
+    budget.whenAvailable(() => {
       called.push(id);
       return id % 2 === 1;
     });
@@ -89,8 +89,8 @@ test("who is served at once wakes the next one, however many there are", () => {
   budget.take(10);
   let servedCount = 0;
   const serve = (): boolean => {
-    if (!budget.hasRoom) {
-      budget.whenRoom(serve);
+    if (!budget.hasCapacity) {
+      budget.whenAvailable(serve);
       return false;
     }
     budget.take(10);
@@ -98,8 +98,8 @@ test("who is served at once wakes the next one, however many there are", () => {
     budget.release(10);
     return false;
   };
-  for (let count = 0; count < 100_000; count += 1) budget.whenRoom(() => serve());
+  for (let count = 0; count < 100_000; count += 1) budget.whenAvailable(() => serve());
   budget.release(10);
   expect(servedCount).toBe(100_000);
-  expect(budget.isShort).toBe(false);
+  expect(budget.hasWaiters).toBe(false);
 });

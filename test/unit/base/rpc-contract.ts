@@ -67,7 +67,7 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
 
   const admitAll: RpcService = ({ bytes }) => ({
     kind: "admitted",
-    answer: Buffer.from(`welcome ${bytes.toString()}`),
+    response: Buffer.from(`welcome ${bytes.toString()}`),
     onStream: (stream) => {
       const side = new Side();
       side.stream = stream;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { complaintsIn, dyingWords } from "../../../src/cluster/last-log-message.ts";
+import { warningsIn, exitReason } from "../../../src/cluster/last-log-message.ts";
 
 const line = (level: string, msg: string, more = {}) => JSON.stringify({ level, ...more, msg });
 const OUTPUT = [
@@ -10,11 +10,11 @@ const OUTPUT = [
 ].join("\n");
 
 test("a node that has ended is told of by what it called fatal, or else by its last line", () => {
-  expect(dyingWords(OUTPUT)).toBe("exiting: EIO");
-  expect(dyingWords("broker: bad configuration: x\n")).toBe("broker: bad configuration: x");
-  expect(dyingWords("")).toBe("it has said nothing");
+  expect(exitReason(OUTPUT)).toBe("exiting: EIO");
+  expect(exitReason("broker: bad configuration: x\n")).toBe("broker: bad configuration: x");
+  expect(exitReason("")).toBe("it has said nothing");
 });
 
 test("what a node complains of is told, and nothing else", () => {
-  expect(complaintsIn(OUTPUT)).toEqual(["a slip", "nothing is decided"]);
+  expect(warningsIn(OUTPUT)).toEqual(["a slip", "nothing is decided"]);
 });

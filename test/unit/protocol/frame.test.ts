@@ -69,19 +69,19 @@ describe("frames", () => {
     for (let at = 0; at < stream.length - 1; at += 1) {
       const frames = decoder.push(stream.subarray(at, at + 1));
       isLittle &&= frames.length === 0;
-      isLittle &&= decoder.placeBytes <= 1024 + 16 * decoder.pendingBytes;
+      isLittle &&= decoder.allocatedBytes <= 1024 + 16 * decoder.pendingBytes;
     }
     expect(isLittle).toBe(true);
     const frames = decoder.push(stream.subarray(-1));
     expect(frames).toHaveLength(1);
     expect(frames[0]!.equals(body)).toBe(true);
-    expect(decoder.placeBytes).toBe(0);
+    expect(decoder.allocatedBytes).toBe(0);
   });
 
   test("whose size alone has come cost next to nothing", () => {
     const decoder = new FrameDecoder(100 * 1024 * 1024);
     decoder.push(Buffer.from("06400000", "hex"));
-    expect(decoder.placeBytes).toBe(1024);
+    expect(decoder.allocatedBytes).toBe(1024);
   });
 
   test("that are large are read into their own place, and the next one is not", () => {

@@ -282,7 +282,7 @@ describe("the quorum of one", () => {
     expect(failures).toEqual(["ENOSPC"]);
     expect(recorder.leaders).toHaveLength(1);
     full.setFull(false);
-    await world.run(driver.log.heal());
+    await world.run(driver.log.recover());
     while (recorder.leaders.length === 1 && (await world.steps(1)) > 0);
     expect(recorder.leaders).toHaveLength(2);
     // What was refused may be lost although an observer has read it: its offsets are not used twice.
@@ -339,7 +339,7 @@ describe("the quorum of one", () => {
     // The note is due, and its sync takes a while.
     await clock.advance(1_000);
     await expect(driver.append(1, values("refused")).committed).rejects.toThrow(KafkaError);
-    const healing = driver.log.heal();
+    const healing = driver.log.recover();
     await settle();
     for (let seconds = 0; seconds < 3; seconds += 1) await clock.advance(1_000);
     await healing;

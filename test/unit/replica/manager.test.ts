@@ -4,7 +4,7 @@ import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { KafkaError } from "../../../src/protocol/errors/kafka-error.ts";
 import type { AlterIsr } from "../../../src/replica/partition/isr-changes.ts";
 import { ReplicaManager } from "../../../src/replica/manager.ts";
-import { ALONE } from "../../../src/replica/replication.ts";
+import { SINGLE_NODE } from "../../../src/replica/replication.ts";
 import {
   assignmentOf,
   batch,
@@ -75,7 +75,7 @@ describe("ReplicaManager", () => {
   test("what the cluster has elsewhere is not led here, what it has not is unknown", () => {
     const { replicas } = new Node();
     const topic = { name: "t", topicId: TOPIC_ID, partitions: [{}, {}] };
-    replicas.follow({
+    replicas.setClusterTopics({
       topicsByName: new Map([["t", topic]]),
       topicsById: new Map([[TOPIC_ID, topic]]),
     });
@@ -105,7 +105,7 @@ describe("ReplicaManager", () => {
     expect(node.logs.deleted).toEqual([]);
     const second = await node.lead({ leaderEpoch: 5 });
     expect(second).not.toBe(first);
-    expect(first.refusal(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
+    expect(first.rejection(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
     // The records and their advances are the new leader's.
     expect(second.logEndOffset).toBe(1);
     node.log().makeSafe();
@@ -145,7 +145,10 @@ describe("ReplicaManager", () => {
     const { clock, logs } = new Node();
     const streams = { follow: vi.fn(), unfollow: vi.fn() };
     const dependencies = { clock, logs, logger: SILENT_LOGGER, nodeId: 1 };
-    const replicas = new ReplicaManager({ ...dependencies, replication: { ...ALONE, streams } });
+    const replicas = new ReplicaManager({
+      ...dependencies,
+      replication: { ...SINGLE_NODE, streams },
+    });
     await replicas.becomeLeader(assignmentOf({ replicas: [1, 2] }));
     logs.log("t", 0).fail("ENOSPC");
     const following = { ...assignmentOf({ leaderEpoch: 4 }), leaderId: 2, isInSync: false };
@@ -159,7 +162,10 @@ describe("ReplicaManager", () => {
     const { clock, logs } = new Node();
     const streams = { follow: vi.fn(), unfollow: vi.fn() };
     const dependencies = { clock, logs, logger: SILENT_LOGGER, nodeId: 1 };
-    const replicas = new ReplicaManager({ ...dependencies, replication: { ...ALONE, streams } });
+    const replicas = new ReplicaManager({
+      ...dependencies,
+      replication: { ...SINGLE_NODE, streams },
+    });
     await replicas.becomeFollower({ ...assignmentOf(), leaderId: 2, isInSync: true });
     const replica = replicas.replica(TOPIC_ID, 0)!;
     await replicas.replaceLog(replica, () => Promise.resolve(logs.log("t", 0)));
@@ -174,24 +180,24 @@ describe("ReplicaManager", () => {
     let holdsLease = false;
     const alterIsr = vi.fn<AlterIsr>(() => Promise.resolve([null]));
     const brokers = { brokerEpoch: (id: number) => 10 * id, isActive: () => true };
-    const replication = { ...ALONE, alterIsr, brokers, holdsLease: () => holdsLease };
+    const replication = { ...SINGLE_NODE, alterIsr, brokers, holdsLease: () => holdsLease };
     const dependencies = { clock, logs, logger: SILENT_LOGGER, nodeId: 1 };
     const replicas = new ReplicaManager({ ...dependencies, replication });
     const partition = await replicas.becomeLeader(assignmentOf({ replicas: [1, 2] }));
     const statement = { fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, leaderEpoch: 3 };
-    const watcher = { onNews: vi.fn(), onEnd: vi.fn() };
+    const watcher = { onUpdate: vi.fn(), onEnd: vi.fn() };
     const session = partition.follow({ brokerId: 2, brokerEpoch: 20 }, statement, watcher);
     if ("kind" in session) throw new Error(`no session: ${session.kind}`);
-    session.noteProgress(0, 0);
+    session.reportProgress(0, 0);
     await settle();
     const { acked } = partition.appendAsLeader(batch(), { requiredAcks: 1, origin: "client" });
     logs.log("t", 0).makeSafe();
     expect(await stateOf(acked)).toBe("resolved");
-    session.noteProgress(1, 1);
+    session.reportProgress(1, 1);
     await settle();
     expect(alterIsr).not.toHaveBeenCalled();
     holdsLease = true;
-    replicas.onLease();
+    replicas.onLeaseRenewed();
     await settle();
     expect(alterIsr).toHaveBeenCalledOnce();
   });
@@ -204,9 +210,9 @@ describe("ReplicaManager", () => {
     node.log().fail("ENOSPC");
     node.log().heal();
     expect(await node.lead({ leaderEpoch: 3, partitionEpoch: 9, ...replicated })).toBe(before);
-    expect(before.refusal(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
+    expect(before.rejection(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
     const after = await node.lead({ leaderEpoch: 4, ...replicated });
-    expect(after.refusal(-1)).toBeNull();
+    expect(after.rejection(-1)).toBeNull();
     expect(after.logEndOffset).toBe(0);
   });
 
@@ -283,7 +289,7 @@ describe("ReplicaManager", () => {
     await settle();
     const removed = replicas.remove("t", 1);
     const topic = { name: "t", topicId: OTHER_TOPIC_ID, partitions: [{}] };
-    replicas.follow({
+    replicas.setClusterTopics({
       topicsByName: new Map([["t", topic]]),
       topicsById: new Map([[OTHER_TOPIC_ID, topic]]),
     });
@@ -358,7 +364,7 @@ describe("ReplicaManager", () => {
     await closed;
     await node.replicas.close();
     await expect(node.lead({ partitionIndex: 2 })).rejects.toThrow("closed");
-    expect(partition.refusal(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
+    expect(partition.rejection(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
     expect(node.clock.pendingCount).toBe(0);
   });
 });
@@ -368,7 +374,7 @@ describe("a partition that is deferred", () => {
     const node = new Node();
     const wide = { name: "t", topicId: TOPIC_ID, partitions: Array.from({ length: count }) };
     const { replicas } = node;
-    replicas.follow({
+    replicas.setClusterTopics({
       topicsByName: new Map([["t", wide]]),
       topicsById: new Map([[TOPIC_ID, wide]]),
     });
@@ -401,7 +407,7 @@ describe("a partition that is deferred", () => {
     node.clock.nowMs = () => logs.size;
     const turns: (() => void)[] = [];
     node.clock.afterPoll = (callback) => void turns.push(callback);
-    const made = replicas.makeDeferred();
+    const made = replicas.createDeferred();
     expect(logs.size).toBe(1);
     for (let turn = turns.shift(); turn !== undefined; turn = turns.shift()) {
       const before = logs.size;

@@ -50,7 +50,12 @@ async function damaged(answer: (sound: FetchedBatches) => Promise<FetchedBatches
     run(log.read({ offset, endOffset: 6, maxBytes: 1, minOneBatch: true }));
   const sound = await read();
   const place = { position: sound.records.length, endPosition: 2 * sound.records.length };
-  log.segments.active.damage.add({ ...place, offset: 2, endOffset: 4, reason: "a bit has rotten" });
+  log.segments.active.corruptRanges.add({
+    ...place,
+    offset: 2,
+    endOffset: 4,
+    reason: "a bit has rotten",
+  });
   const errorOf = async (): Promise<string | null> => {
     try {
       await read();
@@ -82,13 +87,13 @@ test("readers are told to ask again until the batch is there, and get it then", 
   const { errorOf, until, asked, log, resign, partition, run, replicas } = await damaged(fetch);
   expect(await errorOf()).toBe("NOT_LEADER_OR_FOLLOWER");
   const isDamaged = (): boolean | undefined =>
-    replicas.logEnds([{ topicId: TOPIC_ID, partitionIndex: 0 }])[0]?.isDamaged;
+    replicas.logEnds([{ topicId: TOPIC_ID, partitionIndex: 0 }])[0]?.isCorrupt;
   // R11: another one is elected, if there is one.
   expect(isDamaged()).toBe(true);
   await until(() => asked.mock.calls.length > 0);
   expect(resign).toHaveBeenCalledOnce();
   answer();
-  await until(() => log.damage.length === 0);
+  await until(() => log.corruptRanges.length === 0);
   expect(await errorOf()).toBeNull();
   expect(isDamaged()).toBe(false);
   await run(partition.appendAsLeader(batch(1), { ...CLIENT, requiredAcks: 1 }).acked);
@@ -101,7 +106,7 @@ test("when no replica has it, readers are told that it is damaged; it is asked f
   );
   await until(() => asked.mock.calls.length === 1 && !log.awaitsRepair);
   expect(await errorOf()).toBe("CORRUPT_MESSAGE");
-  await until(() => log.damage.length === 0);
+  await until(() => log.corruptRanges.length === 0);
   expect(await errorOf()).toBeNull();
 });
 
@@ -115,7 +120,7 @@ test("damage that retention takes before anybody can be asked is waited for no m
   expect(log.awaitsRepair).toBe(true);
   await run(log.advanceLogStartOffset(4));
   await until(() => !log.awaitsRepair);
-  expect(log.damage).toEqual([]);
+  expect(log.corruptRanges).toEqual([]);
   expect(asked).not.toHaveBeenCalled();
 });
 
@@ -138,7 +143,7 @@ test("a leader that is deposed while another replica is asked is repaired as a f
   const assignment = assignmentOf({ config: LOG_CONFIG, replicas: [1, OTHER], leaderEpoch: 4 });
   await run(replicas.becomeFollower({ ...assignment, leaderId: OTHER, isInSync: true }));
   answer();
-  await until(() => log.damage.length === 0);
+  await until(() => log.corruptRanges.length === 0);
   expect(replicas.replica(TOPIC_ID, 0)?.log).toBe(log);
 });
 

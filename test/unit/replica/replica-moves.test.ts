@@ -10,7 +10,7 @@ import { ReplicaManager } from "../../../src/replica/manager.ts";
 import { ReplicaMoves } from "../../../src/replica/replica-moves.ts";
 import { ProcessClock } from "../../../src/sim/runtime/clock.ts";
 import { LogManager } from "../../../src/storage/manager/log-manager.ts";
-import { CopyPace } from "../../../src/storage/manager/copy-throttle.ts";
+import { CopyThrottle } from "../../../src/storage/manager/copy-throttle.ts";
 import { FaultyDisk } from "../../../src/storage/disk/faulty-disk.ts";
 import { DIRECTORY, diskWorld } from "../../model/sim/support/world.ts";
 import { assignmentOf, batch, LOG_CONFIG, TOPIC_ID } from "./support.ts";
@@ -28,9 +28,9 @@ async function start(
   const clock = new ProcessClock(world.clock);
   const disk = new FaultyDisk({ disk: world.disk.process(), clock });
   const timers = new TimerQueue(clock);
-  const copyPace = new CopyPace(clock, () => copyBytesPerSecond);
+  const copyPace = new CopyThrottle(clock, () => copyBytesPerSecond);
   const dependencies = {
-    ...{ disk, clock, timers, copyPace },
+    ...{ disk, clock, timers, copyThrottle: copyPace },
     ...{ logger: SILENT_LOGGER, random: new SeededRandom(1) },
   };
   const logs = await run(LogManager.open(dependencies, { logDirs, nodeId: 1, clusterId: null }));
@@ -95,7 +95,7 @@ async function follow() {
   const take = async (records: Buffer): Promise<void> => {
     stampBatch(records, 0, partition.position.fetchOffset, 3);
     const marks = { highWatermark: 0, logStartOffset: 0 };
-    void partition.takeIn({ slot: 0, session: 1, leaderEpoch: 3, ...marks, records });
+    void partition.appendFrame({ slot: 0, session: 1, leaderEpoch: 3, ...marks, records });
     await node.steps(5);
   };
   return { ...node, assignment, partition, take, ...placesOf(node) };
@@ -183,7 +183,7 @@ test("a move takes no more bytes a second than it may, and appends wait for none
 test("a coordinator is told, since what it was writing may have been refused", async () => {
   const { run, partition, moves, there, until } = await lead();
   let healed = 0;
-  partition.setHealListener(() => (healed += 1));
+  partition.setRecoveryListener(() => (healed += 1));
   await run(moves.alter("t", 0, there));
   await until(there);
   expect(healed).toBe(1);
@@ -263,7 +263,7 @@ test("a partition that is not here yet is made where it was wanted", async () =>
 test("for one that the cluster has, and that is not open here yet, tools are told to ask again", async () => {
   const { run, moves, replicas, there } = await lead();
   const topic = { name: "t", topicId: TOPIC_ID, partitions: [{}, {}] };
-  replicas.follow({
+  replicas.setClusterTopics({
     topicsByName: new Map([["t", topic]]),
     topicsById: new Map([[TOPIC_ID, topic]]),
   });

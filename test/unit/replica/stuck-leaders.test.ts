@@ -19,7 +19,7 @@ async function led(outcome: ErrorName = "NEW_LEADER_ELECTED", members = [1, 2, 3
   const { clock, replicas } = node;
   const replication = { alterIsr, brokers };
   const leaders = new StuckLeaders(
-    { clock, replicas, replication, isDeaf: () => isDeaf, logger: SILENT_LOGGER },
+    { clock, replicas, replication, hasMetadataLogFailed: () => isDeaf, logger: SILENT_LOGGER },
     1,
   );
   const run = async (ms: number): Promise<void> => {

@@ -24,7 +24,7 @@ import { ReplicaManager } from "../../../src/replica/manager.ts";
 import type { LeaderContext } from "../../../src/replica/partition/leader-context.ts";
 import type { Partition } from "../../../src/replica/partition/partition.ts";
 import type { PartitionLog } from "../../../src/replica/partition/partition-log.ts";
-import { ALONE } from "../../../src/replica/replication.ts";
+import { SINGLE_NODE } from "../../../src/replica/replication.ts";
 import type {
   LogAppendOptions,
   LogAppendResult,
@@ -107,8 +107,8 @@ export class FakeLog implements PartitionLog {
   safeEndOffset = 0;
   unsyncedBytes = 0;
   failure: DiskError | null = null;
-  readonly damage = [];
-  isCutting = false;
+  readonly corruptRanges = [];
+  isTruncating = false;
   /** Nothing from here on is written. */
   writeLimit = Infinity;
   config: LogConfig | null = null;
@@ -269,7 +269,7 @@ export class FakeLog implements PartitionLog {
     this.failure = null;
     const lost = this.batches.findIndex((each) => batchNextOffset(each) > this.safeEndOffset);
     if (lost >= 0) this.batches.splice(lost);
-    this.#listener?.onHealed?.();
+    this.#listener?.onRecovered?.();
   }
 
   /** All that was appended, or all below `endOffset`, is now safe (R4). */
@@ -306,7 +306,7 @@ export class FakeLogStore implements LogStore {
     return log;
   }
 
-  creatorOf(id: { topic: string; partitionIndex: number }): (() => FakeLog) | null {
+  syncLogFactory(id: { topic: string; partitionIndex: number }): (() => FakeLog) | null {
     const key = `${id.topic}-${id.partitionIndex}`;
     if (this.logs.has(key)) return null;
     return () => {
@@ -356,7 +356,7 @@ export class Node {
   /** Of batches that need no opening. */
   readonly clientBatches = new ClientBatches({ clock: this.clock, offload: NO_OFFLOAD });
 
-  constructor(replication = ALONE) {
+  constructor(replication = SINGLE_NODE) {
     const { clock, logs } = this;
     const dependencies = { clock, logs, logger: SILENT_LOGGER, replication };
     this.replicas = new ReplicaManager({ ...dependencies, nodeId: 1 });
@@ -400,8 +400,8 @@ export function leaderContext(context: Partial<LeaderContext> = {}): LeaderConte
     nowMs: () => 0,
     brokers: { brokerEpoch: () => null, isActive: () => true },
     holdsLease: () => true,
-    onHeldBack: noop,
-    onIsrNews: noop,
+    onAcksWithheld: noop,
+    onIsrMayExpand: noop,
     ...context,
   };
 }

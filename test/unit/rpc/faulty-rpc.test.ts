@@ -46,7 +46,7 @@ async function world(minding: readonly number[] = [1, 2]) {
         SERVICE,
         () => ({
           kind: "admitted" as const,
-          answer: hello(2),
+          response: hello(2),
           onStream: (stream: RpcStream) => {
             const side = new Side();
             side.stream = stream;

@@ -51,7 +51,7 @@ async function echo(clock: Clock = new SystemClock()) {
   const ends: RpcEnd[] = [];
   const service: RpcService = ({ bytes }) => ({
     kind: "admitted",
-    answer: Buffer.from(`welcome ${bytes.toString()}`),
+    response: Buffer.from(`welcome ${bytes.toString()}`),
     onStream: (stream) => ({
       onMessage: (message) => stream.send(message),
       onEnd: (end) => void ends.push(end),

@@ -43,7 +43,7 @@ describe("streams between nodes with certificates of both sides", () => {
           "test.Any/Exchange",
           () => ({
             kind: "admitted",
-            answer: Buffer.from("welcome"),
+            response: Buffer.from("welcome"),
             onStream: () => {
               admitted += 1;
               return { onMessage: () => undefined, onEnd: () => undefined };

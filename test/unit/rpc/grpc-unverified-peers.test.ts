@@ -33,7 +33,7 @@ describe("a stranger at the port of the nodes", () => {
     if (verdict.kind === "stranger") return { kind: "rejected", message: verdict.message };
     return {
       kind: "admitted",
-      answer: encodeHello(SELF),
+      response: encodeHello(SELF),
       onStream: (stream) => {
         admitted += 1;
         return { onMessage: (message) => stream.send(message), onEnd: () => undefined };

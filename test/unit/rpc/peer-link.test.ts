@@ -23,7 +23,7 @@ test.each([
     const verdict = judgeHello(opening.bytes, there);
     if (verdict.kind === "stranger") return { kind: "rejected", message: verdict.message } as const;
     const onStream = () => ({ onMessage: () => undefined, onEnd: () => undefined });
-    return { kind: "admitted", answer: encodeHello(there), onStream } as const;
+    return { kind: "admitted", response: encodeHello(there), onStream } as const;
   };
   await nodes.process("there").rpc.listen(ADDRESS, new Map([["s", service]]));
   const { rpc, clock } = nodes.process("here");

@@ -6,7 +6,7 @@ import {
   isTransactional,
   validateClientBatch,
 } from "../../../protocol/records/batch.ts";
-import { RecordsRefusedError } from "../../../protocol/records/validate-records.ts";
+import { RecordValidationError } from "../../../protocol/records/validate-records.ts";
 import type { ClientBatches } from "../../../replica/client-batches.ts";
 import {
   AckGroup,
@@ -16,7 +16,7 @@ import {
 import type { HostedTopic } from "../../../replica/hosted-topic.ts";
 import type { ReplicaManager } from "../../../replica/manager.ts";
 import type { Partition } from "../../../replica/partition/partition.ts";
-import { refusalOf } from "../../../replica/partition/rejection.ts";
+import { toKafkaError } from "../../../replica/partition/rejection.ts";
 import type { Traffic } from "../../../replica/partition/traffic.ts";
 import type { LogAppendResult } from "../../../storage/log/log.ts";
 import {
@@ -51,7 +51,7 @@ import { LeaderHints, type LeaderLookup } from "./leader-hints.ts";
 type TopicRequest = ProduceRequest["topicData"][number];
 type PartitionRequest = TopicRequest["partitionData"][number];
 
-interface PartitionAnswer {
+interface PartitionResponse {
   readonly index: number;
   errorCode: number;
   baseOffset: number;
@@ -62,12 +62,12 @@ interface PartitionAnswer {
   currentLeader?: { leaderId: number; leaderEpoch: number };
 }
 
-type TopicAnswer = Pick<TopicRequest, "name" | "topicId"> & {
-  readonly partitionResponses: PartitionAnswer[];
+type TopicResponse = Pick<TopicRequest, "name" | "topicId"> & {
+  readonly partitionResponses: PartitionResponse[];
 };
 
-interface AwaitedAnswer {
-  readonly answer: PartitionAnswer;
+interface AwaitedAck {
+  readonly response: PartitionResponse;
   readonly traffic: Traffic;
   readonly ack: PendingAck;
 }
@@ -96,12 +96,12 @@ export function produceHandler(
     const responses = request.topicData.map((topic) => append.topic(topic));
     return append.whenAppended(() =>
       request.acks === 0
-        ? append.finishWithoutAnswer()
+        ? append.finishWithoutResponse()
         : append.finish(request.timeoutMs, () => ({
             responses,
             nodeEndpoints:
               append.hasError && context.apiVersion >= FIRST_VERSION_WITH_LEADERS
-                ? nameLeaders(responses, dependencies, context)
+                ? addLeaderHints(responses, dependencies, context)
                 : [],
           })),
     );
@@ -112,17 +112,17 @@ export function produceHandler(
  * Adds the current leader to each partition that failed with NOT_LEADER_OR_FOLLOWER, and returns
  * those leaders' endpoints (KIP-951).
  */
-function nameLeaders(
-  responses: readonly TopicAnswer[],
+function addLeaderHints(
+  responses: readonly TopicResponse[],
   { replicas, leaderOf }: ProduceDependencies,
   { listenerName }: RequestContext,
 ): LeaderHints["nodeEndpoints"] {
   const hints = new LeaderHints(leaderOf, { nodeId: replicas.nodeId, listenerName });
   for (const { name, topicId, partitionResponses } of responses) {
-    for (const answer of partitionResponses) {
-      if (answer.errorCode !== NOT_LEADER) continue;
+    for (const response of partitionResponses) {
+      if (response.errorCode !== NOT_LEADER) continue;
       const topic = replicas.topicName(topicId) ?? name;
-      hints.fillIn(answer, { topic, partitionIndex: answer.index });
+      hints.fillIn(response, { topic, partitionIndex: response.index });
     }
   }
   return hints.nodeEndpoints;
@@ -140,7 +140,7 @@ class ProduceAppend {
    */
   readonly #appending: Promise<void>[] = [];
   readonly #acks = new AckGroup();
-  readonly #awaited: AwaitedAnswer[] = [];
+  readonly #awaited: AwaitedAck[] = [];
   #hasError = false;
 
   constructor(
@@ -159,7 +159,7 @@ class ProduceAppend {
     return this.#hasError;
   }
 
-  topic(request: TopicRequest): TopicAnswer {
+  topic(request: TopicRequest): TopicResponse {
     const isById = this.#context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
     const topic = isById
       ? this.#replicas.topicById(request.topicId)
@@ -184,7 +184,7 @@ class ProduceAppend {
   finish<T>(timeoutMs: number, response: () => T): T | Promise<T> {
     if (this.#awaited.length === 0) return response();
     return this.#replicas.waitForAcks(this.#acks, timeoutMs).then(() => {
-      this.#refuseUnacknowledged();
+      this.#failUnacknowledged();
       return response();
     });
   }
@@ -195,14 +195,14 @@ class ProduceAppend {
    * The request stays in flight until its batches are written. Otherwise a fast producer and a slow
    * disk would exhaust memory.
    */
-  finishWithoutAnswer():
+  finishWithoutResponse():
     | typeof NO_RESPONSE
     | typeof CLOSE_CONNECTION
     | Promise<typeof NO_RESPONSE | typeof CLOSE_CONNECTION> {
     if (this.#hasError) return CLOSE_CONNECTION;
     if (this.#awaited.length === 0) return NO_RESPONSE;
     return this.#acks.waitForever().then(() => {
-      this.#refuseUnacknowledged();
+      this.#failUnacknowledged();
       return this.#hasError ? CLOSE_CONNECTION : NO_RESPONSE;
     });
   }
@@ -211,8 +211,8 @@ class ProduceAppend {
     topic: HostedTopic | undefined,
     request: PartitionRequest,
     isById: boolean,
-  ): PartitionAnswer {
-    const answer: PartitionAnswer = {
+  ): PartitionResponse {
+    const response: PartitionResponse = {
       index: request.index,
       errorCode: 0,
       baseOffset: -1,
@@ -230,17 +230,17 @@ class ProduceAppend {
       if (result instanceof Promise) {
         this.#appending.push(
           result.then(
-            (appended) => this.#appended(answer, partition, appended),
-            (error: unknown) => this.#refuse(answer, refusalOf(error), partition.traffic),
+            (appended) => this.#appended(response, partition, appended),
+            (error: unknown) => this.#fail(response, toKafkaError(error), partition.traffic),
           ),
         );
       } else {
-        this.#appended(answer, partition, result);
+        this.#appended(response, partition, result);
       }
     } catch (error) {
-      this.#refuse(answer, refusalOf(error), traffic);
+      this.#fail(response, toKafkaError(error), traffic);
     }
-    return answer;
+    return response;
   }
 
   #find(topic: HostedTopic | undefined, request: PartitionRequest, isById: boolean): Partition {
@@ -263,15 +263,15 @@ class ProduceAppend {
     });
   }
 
-  #appended(answer: PartitionAnswer, partition: Partition, result: LogAppendResult): void {
-    answer.baseOffset = result.baseOffset;
-    answer.logAppendTimeMs = result.logAppendTimeMs;
-    answer.logStartOffset = result.logStartOffset;
+  #appended(response: PartitionResponse, partition: Partition, result: LogAppendResult): void {
+    response.baseOffset = result.baseOffset;
+    response.logAppendTimeMs = result.logAppendTimeMs;
+    response.logStartOffset = result.logStartOffset;
     // A duplicate batch waits like the original: it may be appended but not yet replicated or
     // fsynced (invariant `retry-returns-same-offset`).
     const requiredAcks = requiredAcksOf(this.#request.acks);
     const ack = this.#acks.add(partition, result.lastOffset + 1, requiredAcks);
-    this.#awaited.push({ answer, traffic: partition.traffic, ack });
+    this.#awaited.push({ response, traffic: partition.traffic, ack });
   }
 
   #checkTopic(name: string): void {
@@ -296,22 +296,22 @@ class ProduceAppend {
     }
   }
 
-  #refuseUnacknowledged(): void {
-    for (const { answer, traffic, ack } of this.#awaited) {
-      if (ack.refusal !== null) this.#refuse(answer, ack.refusal, traffic);
+  #failUnacknowledged(): void {
+    for (const { response, traffic, ack } of this.#awaited) {
+      if (ack.rejection !== null) this.#fail(response, ack.rejection, traffic);
     }
   }
 
-  #refuse(answer: PartitionAnswer, refusal: KafkaError, traffic: Traffic | null): void {
+  #fail(response: PartitionResponse, rejection: KafkaError, traffic: Traffic | null): void {
     this.#hasError = true;
     if (traffic !== null) traffic.failedProduceRequests += 1;
-    answer.errorCode = refusal.code;
-    answer.baseOffset = -1;
-    answer.logAppendTimeMs = -1;
-    answer.logStartOffset = -1;
-    answer.errorMessage = refusal.message;
-    if (refusal instanceof RecordsRefusedError) {
-      answer.recordErrors = refusal.recordErrors.map(({ batchIndex, message }) => ({
+    response.errorCode = rejection.code;
+    response.baseOffset = -1;
+    response.logAppendTimeMs = -1;
+    response.logStartOffset = -1;
+    response.errorMessage = rejection.message;
+    if (rejection instanceof RecordValidationError) {
+      response.recordErrors = rejection.recordErrors.map(({ batchIndex, message }) => ({
         batchIndex,
         batchIndexErrorMessage: message,
       }));

@@ -1,12 +1,16 @@
 import { APIS } from "../../../protocol/apis.ts";
 import { errorCode } from "../../../protocol/errors/kafka-error.ts";
 import type { FetchRequest } from "../../../protocol/messages/01-fetch.ts";
-import type { FetchAnswer, FetchTarget } from "../../../replica/fetch/delayed-fetch.ts";
+import type { PartitionResponses, FetchTarget } from "../../../replica/fetch/delayed-fetch.ts";
 import type { ReplicaManager } from "../../../replica/manager.ts";
 import type { ReadScope } from "../../../replica/partition/readable-partition.ts";
 import { handlerFor, NO_RESPONSE, type TypedApiHandler } from "../api-handler.ts";
 import type { FetchSessions } from "../../../replica/fetch/sessions.ts";
-import { type ConsumerPlace, DEBUGGING_REPLICA_ID, type FollowerChoice } from "../read-replicas.ts";
+import {
+  type ConsumerLocation,
+  DEBUGGING_REPLICA_ID,
+  type ReplicaSelector,
+} from "../read-replicas.ts";
 import { LeaderHints, type LeaderLookup } from "./leader-hints.ts";
 
 // Fetch, versions 4-18.
@@ -32,7 +36,7 @@ const FIRST_VERSION_WITH_REPLICA_STATE = 15;
 const FIRST_VERSION_WITH_LEADERS = 16;
 
 /** Errors that the client resolves by going to the partition's current leader. */
-const ELSEWHERE: ReadonlySet<number> = new Set([
+const LEADERSHIP_ERRORS: ReadonlySet<number> = new Set([
   errorCode("NOT_LEADER_OR_FOLLOWER"),
   errorCode("FENCED_LEADER_EPOCH"),
 ]);
@@ -45,7 +49,7 @@ export interface FetchDependencies {
    * Returns the selector of a preferred read replica for a consumer, or undefined if it should read
    * from the leader.
    */
-  readonly followerChoice: (consumer: ConsumerPlace) => FollowerChoice | undefined;
+  readonly followerChoice: (consumer: ConsumerLocation) => ReplicaSelector | undefined;
 }
 
 /** Creates the Fetch handler. */
@@ -63,10 +67,11 @@ export function fetchHandler(
     const { rackId } = request;
     const chooseFollower =
       scope === "in-sync" ? dependencies.followerChoice({ rackId, listenerName }) : undefined;
-    const turn = dependencies.sessions.begin(request, isById);
-    if (typeof turn === "string") return { errorCode: errorCode(turn), responses: [] };
+    const fetchContext = dependencies.sessions.begin(request, isById);
+    if (typeof fetchContext === "string")
+      return { errorCode: errorCode(fetchContext), responses: [] };
     const maxBytes = Math.max(0, Math.min(request.maxBytes, options.fetchMaxBytes));
-    const fetch = dependencies.replicas.fetch(turn.targets, isById, {
+    const fetch = dependencies.replicas.fetch(fetchContext.targets, isById, {
       minBytes: Math.min(request.minBytes, maxBytes),
       maxBytes,
       maxWaitMs: request.maxWaitMs,
@@ -77,14 +82,14 @@ export function fetchHandler(
     });
     const running = fetch.run();
     context.onClose(() => fetch.close());
-    const answers = await running;
+    const results = await running;
     context.onSent(() => fetch.release());
-    if (answers === null) return NO_RESPONSE;
+    if (results === null) return NO_RESPONSE;
     const nodeEndpoints =
       apiVersion >= FIRST_VERSION_WITH_LEADERS
-        ? nameLeaders(turn.targets, answers, dependencies, listenerName)
+        ? addLeaderHints(fetchContext.targets, results, dependencies, listenerName)
         : [];
-    const { errorCode: error, sessionId, responses } = turn.finish(answers);
+    const { errorCode: error, sessionId, responses } = fetchContext.finish(results);
     return { errorCode: errorCode(error), sessionId, responses, nodeEndpoints };
   });
 }
@@ -100,19 +105,19 @@ function scopeOf({ replicaId, replicaState }: FetchRequest, apiVersion: number):
  * Adds the current leader to each partition with a leadership error, and returns those leaders'
  * endpoints (KIP-951).
  */
-function nameLeaders(
+function addLeaderHints(
   targets: readonly FetchTarget[],
-  answers: FetchAnswer,
+  results: PartitionResponses,
   dependencies: FetchDependencies,
   listenerName: string,
 ): LeaderHints["nodeEndpoints"] {
   const { replicas, leaderOf } = dependencies;
   const hints = new LeaderHints(leaderOf, { nodeId: replicas.nodeId, listenerName });
-  for (const [index, answer] of answers.entries()) {
+  for (const [index, result] of results.entries()) {
     const target = targets[index];
-    if (target === undefined || !ELSEWHERE.has(answer.errorCode)) continue;
+    if (target === undefined || !LEADERSHIP_ERRORS.has(result.errorCode)) continue;
     const topic = replicas.topicName(target.topicId) ?? target.topic;
-    hints.fillIn(answer, { topic, partitionIndex: target.partition });
+    hints.fillIn(result, { topic, partitionIndex: target.partition });
   }
   return hints.nodeEndpoints;
 }

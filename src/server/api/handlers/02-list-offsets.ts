@@ -16,7 +16,7 @@ import {
 } from "../../../replica/fetch/list-offsets.ts";
 import type { ReplicaManager } from "../../../replica/manager.ts";
 import type { ReadScope } from "../../../replica/partition/readable-partition.ts";
-import { refusalOf } from "../../../replica/partition/rejection.ts";
+import { toKafkaError } from "../../../replica/partition/rejection.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { DEBUGGING_REPLICA_ID } from "../read-replicas.ts";
 
@@ -38,7 +38,7 @@ import { DEBUGGING_REPLICA_ID } from "../read-replicas.ts";
 
 type PartitionRequest = ListOffsetsRequest["topics"][number]["partitions"][number];
 
-interface PartitionAnswer {
+interface PartitionResponse {
   readonly partitionIndex: number;
   readonly errorCode: number;
   readonly timestamp?: bigint;
@@ -69,7 +69,7 @@ export function listOffsetsHandler(
   dependencies: Dependencies,
 ): TypedApiHandler<typeof APIS.listOffsets.request, typeof APIS.listOffsets.response> {
   return handlerFor(APIS.listOffsets, async (request, { apiVersion }) => {
-    const repeated = repeatedPartitions(request);
+    const duplicates = duplicatePartitions(request);
     const isDebugging = request.replicaId === DEBUGGING_REPLICA_ID;
     const committedEnd = request.isolationLevel === 0 ? "highWatermark" : "lastStableOffset";
     const query: Query = {
@@ -77,21 +77,21 @@ export function listOffsetsHandler(
       readEnd: isDebugging ? "logEndOffset" : committedEnd,
       scope: isDebugging ? "any" : "leader",
     };
-    const topics: { name: string; partitions: PartitionAnswer[] }[] = [];
+    const topics: { name: string; partitions: PartitionResponse[] }[] = [];
     for (const { name, partitions } of request.topics) {
-      const answers: PartitionAnswer[] = [];
-      topics.push({ name, partitions: answers });
+      const responses: PartitionResponse[] = [];
+      topics.push({ name, partitions: responses });
       for (const partition of partitions) {
         try {
-          if (repeated.has(`${name}-${partition.partitionIndex}`)) {
+          if (duplicates.has(`${name}-${partition.partitionIndex}`)) {
             throw new KafkaError("INVALID_REQUEST", "the partition is asked for twice");
           }
           // Look the topic up again each time: it may be deleted while an earlier partition is
           // searched.
           const topic = dependencies.replicas.topicByName(name);
-          answers.push(await answer(dependencies, topic, partition, query));
+          responses.push(await lookUpOffset(dependencies, topic, partition, query));
         } catch (error) {
-          answers.push(refusedAnswer(partition, refusalOf(error), apiVersion));
+          responses.push(errorResponse(partition, toKafkaError(error), apiVersion));
         }
       }
     }
@@ -105,12 +105,12 @@ interface Query {
   readonly scope: ReadScope;
 }
 
-async function answer(
+async function lookUpOffset(
   { replicas, offload }: Dependencies,
   topic: HostedTopic | undefined,
   request: PartitionRequest,
   query: Query,
-): Promise<PartitionAnswer> {
+): Promise<PartitionResponse> {
   const { timestamp, partitionIndex } = request;
   if (timestamp < 0n) {
     const firstVersion = FIRST_VERSION_BY_TIMESTAMP.get(timestamp);
@@ -118,15 +118,15 @@ async function answer(
       throw new KafkaError("UNSUPPORTED_VERSION");
     }
   }
-  const place = { partitionIndex, isById: false };
-  const partition = replicas.findReadable(topic, place, query.scope);
+  const location = { partitionIndex, isById: false };
+  const partition = replicas.findReadable(topic, location, query.scope);
   if (typeof partition === "string") throw new KafkaError(partition);
-  const refusal = partition.refusal(request.currentLeaderEpoch);
-  if (refusal !== null) throw new KafkaError(refusal);
+  const rejection = partition.rejection(request.currentLeaderEpoch);
+  if (rejection !== null) throw new KafkaError(rejection);
   const { readEnd } = query;
   const found: FoundOffset = await findOffset(partition, { timestamp, readEnd }, offload);
   // Leadership may have been lost during the search, which makes the result stale.
-  const end = partition.refusal(-1);
+  const end = partition.rejection(-1);
   if (end !== null) throw new KafkaError(end);
   const hasEpoch = query.apiVersion >= FIRST_VERSION_WITH_LEADER_EPOCH;
   return {
@@ -138,32 +138,32 @@ async function answer(
   };
 }
 
-function refusedAnswer(
+function errorResponse(
   { partitionIndex }: PartitionRequest,
-  refusal: KafkaError,
+  rejection: KafkaError,
   apiVersion: number,
-): PartitionAnswer {
+): PartitionResponse {
   const isTooNew =
-    refusal.errorName === "OFFSET_NOT_AVAILABLE" &&
+    rejection.errorName === "OFFSET_NOT_AVAILABLE" &&
     apiVersion < FIRST_VERSION_WITH_OFFSET_NOT_AVAILABLE;
   return {
     partitionIndex,
-    errorCode: isTooNew ? errorCode("LEADER_NOT_AVAILABLE") : refusal.code,
+    errorCode: isTooNew ? errorCode("LEADER_NOT_AVAILABLE") : rejection.code,
   };
 }
 
 /**
  * Finds the partitions that appear more than once in the request. Kafka rejects every occurrence.
  */
-function repeatedPartitions(request: ListOffsetsRequest): ReadonlySet<string> {
+function duplicatePartitions(request: ListOffsetsRequest): ReadonlySet<string> {
   const seen = new Set<string>();
-  const repeated = new Set<string>();
+  const duplicates = new Set<string>();
   for (const { name, partitions } of request.topics) {
     for (const { partitionIndex } of partitions) {
       const key = `${name}-${partitionIndex}`;
-      if (seen.has(key)) repeated.add(key);
+      if (seen.has(key)) duplicates.add(key);
       seen.add(key);
     }
   }
-  return repeated;
+  return duplicates;
 }

@@ -2,7 +2,7 @@ import { type Uuid, ZERO_UUID } from "../../../base/ids.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorCode, type ErrorName } from "../../../protocol/errors/kafka-error.ts";
 import type { MetadataRequest, MetadataResponse } from "../../../protocol/messages/03-metadata.ts";
-import type { AutoCreation } from "../../lifecycle/auto-creation.ts";
+import type { AutoTopicCreation } from "../../lifecycle/auto-creation.ts";
 import {
   type MetadataImage,
   NO_LEADER,
@@ -15,17 +15,17 @@ import {
   isReachableBy,
   offlineReplicas,
 } from "../../metadata/image-queries.ts";
-import type { LatelyFenced } from "../../lifecycle/lately-fenced.ts";
+import type { RecentlyFencedBrokers } from "../../lifecycle/lately-fenced.ts";
 import {
   GROUP_METADATA_TOPIC,
   isInternalTopic,
-  topicNameProblem,
+  validateTopicName,
 } from "../../metadata/topic-names.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import {
   ALL_CLUSTER_OPERATIONS,
   ALL_TOPIC_OPERATIONS,
-  NOT_ASKED,
+  AUTHORIZED_OPERATIONS_OMITTED,
 } from "../authorized-operations.ts";
 
 // Metadata, versions 0-13: lists brokers, topics and partition leaders.
@@ -46,15 +46,15 @@ type Partition = Topic["partitions"][number];
 
 export interface MetadataHandlerDependencies {
   readonly metadata: { readonly image: MetadataImage };
-  readonly latelyFenced: Pick<LatelyFenced, "has">;
+  readonly latelyFenced: Pick<RecentlyFencedBrokers, "has">;
   /** Creates missing topics on request. Null if `auto.create.topics.enable` is false. */
-  readonly autoCreation: Pick<AutoCreation, "create"> | null;
+  readonly autoCreation: Pick<AutoTopicCreation, "create"> | null;
   readonly clusterId: string;
   readonly nodeId: number;
 }
 
 /** The result of looking up one requested topic. */
-type Wanted =
+type TopicLookupResult =
   | { readonly kind: "topic"; readonly topic: TopicImage }
   | { readonly kind: "missing"; readonly name: string }
   | {
@@ -71,36 +71,38 @@ export function metadataHandler(
   const { metadata } = dependencies;
   return handlerFor(APIS.metadata, async (request, { apiVersion, listenerName }) => {
     const autoCreation = request.allowAutoTopicCreation ? dependencies.autoCreation : null;
-    const first = wantedTopics(metadata.image, request, apiVersion);
+    const first = lookUpTopics(metadata.image, request, apiVersion);
     const missing = first.flatMap((wanted) => (wanted.kind === "missing" ? wanted.name : []));
     const creatable = missing.filter(isCreatable);
     const errors =
       autoCreation === null || creatable.length === 0 ? null : await autoCreation.create(creatable);
     // Read the image again after the wait: it now has the new topics, and may have other changes.
     const { image } = metadata;
-    const wanted = errors === null ? first : wantedTopics(image, request, apiVersion);
-    const view: View = {
+    const wanted = errors === null ? first : lookUpTopics(image, request, apiVersion);
+    const view: ResponseContext = {
       image,
       listenerName,
       apiVersion,
       creationErrors: errors ?? new Map<string, ErrorName>(),
-      topicOperations: request.includeTopicAuthorizedOperations ? ALL_TOPIC_OPERATIONS : NOT_ASKED,
+      topicOperations: request.includeTopicAuthorizedOperations
+        ? ALL_TOPIC_OPERATIONS
+        : AUTHORIZED_OPERATIONS_OMITTED,
     };
     return {
       brokers: reachableBrokers(view, dependencies.latelyFenced),
       clusterId: dependencies.clusterId,
       controllerId: controllerForClients(image, dependencies.nodeId, listenerName),
-      topics: wanted.map((entry) => answerFor(view, entry)),
+      topics: wanted.map((entry) => topicResponse(view, entry)),
       clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
         ? ALL_CLUSTER_OPERATIONS
-        : NOT_ASKED,
+        : AUTHORIZED_OPERATIONS_OMITTED,
       errorCode: errorCode("NONE"),
     };
   });
 }
 
 /** The inputs from which one Metadata response is built. */
-interface View {
+interface ResponseContext {
   readonly image: MetadataImage;
   readonly listenerName: string;
   readonly apiVersion: number;
@@ -112,40 +114,40 @@ interface View {
  * Looks up the requested topics, without duplicates and in request order. A request for all topics
  * lists them sorted by name.
  */
-function wantedTopics(
+function lookUpTopics(
   image: MetadataImage,
   { topics }: MetadataRequest,
   apiVersion: number,
-): readonly Wanted[] {
+): readonly TopicLookupResult[] {
   const isAll = topics === null || (apiVersion === 0 && topics.length === 0);
   if (isAll) {
     const all = [...image.topicsByName.values()];
     all.sort((a, b) => (a.name < b.name ? -1 : 1));
     return all.map((topic) => ({ kind: "topic", topic }));
   }
-  const wanted = new Map<string, Wanted>();
+  const wanted = new Map<string, TopicLookupResult>();
   for (const { name, topicId } of topics) {
     const byId = apiVersion >= 12 && topicId !== ZERO_UUID;
     const key = byId ? `id ${topicId}` : `name ${String(name)}`;
     if (!wanted.has(key))
-      wanted.set(key, byId ? wantById(image, topicId) : wantByName(image, name));
+      wanted.set(key, byId ? lookUpById(image, topicId) : lookUpByName(image, name));
   }
   return [...wanted.values()];
 }
 
-function wantById(image: MetadataImage, topicId: Uuid): Wanted {
+function lookUpById(image: MetadataImage, topicId: Uuid): TopicLookupResult {
   const topic = image.topicsById.get(topicId);
   if (topic !== undefined) return { kind: "topic", topic };
   return { kind: "refused", name: null, topicId, error: "UNKNOWN_TOPIC_ID" };
 }
 
-function wantByName(image: MetadataImage, name: string | null): Wanted {
+function lookUpByName(image: MetadataImage, name: string | null): TopicLookupResult {
   if (name === null) {
     return { kind: "refused", name, topicId: ZERO_UUID, error: "INVALID_REQUEST" };
   }
   const topic = image.topicsByName.get(name);
   if (topic !== undefined) return { kind: "topic", topic };
-  if (topicNameProblem(name) === null) return { kind: "missing", name };
+  if (validateTopicName(name) === null) return { kind: "missing", name };
   return { kind: "refused", name, topicId: ZERO_UUID, error: "INVALID_TOPIC_EXCEPTION" };
 }
 
@@ -157,7 +159,7 @@ function isCreatable(name: string): boolean {
   return !isInternalTopic(name) || name === GROUP_METADATA_TOPIC;
 }
 
-function answerFor(view: View, wanted: Wanted): Topic {
+function topicResponse(view: ResponseContext, wanted: TopicLookupResult): Topic {
   switch (wanted.kind) {
     case "topic":
       return {
@@ -178,7 +180,7 @@ function answerFor(view: View, wanted: Wanted): Topic {
 }
 
 function withoutPartitions(
-  view: View,
+  view: ResponseContext,
   name: string | null,
   topicId: Uuid,
   error: ErrorName,
@@ -194,7 +196,10 @@ function withoutPartitions(
   };
 }
 
-function describe({ image, listenerName, apiVersion }: View, partition: PartitionImage): Partition {
+function describe(
+  { image, listenerName, apiVersion }: ResponseContext,
+  partition: PartitionImage,
+): Partition {
   const leader = image.brokers.get(partition.leader);
   const isReachable = leader !== undefined && isReachableBy(leader, listenerName);
   const isMisconfigured = leader !== undefined && !leader.isFenced && !isReachable;
@@ -220,14 +225,14 @@ function describe({ image, listenerName, apiVersion }: View, partition: Partitio
  * fenced only recently.
  */
 function reachableBrokers(
-  { image, listenerName }: View,
-  latelyFenced: Pick<LatelyFenced, "has">,
+  { image, listenerName }: ResponseContext,
+  latelyFenced: Pick<RecentlyFencedBrokers, "has">,
 ): MetadataResponse["brokers"] {
   return [...image.brokers.values()]
     .sort((a, b) => a.brokerId - b.brokerId)
     .flatMap((broker) => {
-      const isNamed = !broker.isFenced || latelyFenced.has(broker.brokerId);
-      const endPoint = isNamed ? endPointOf(broker, listenerName) : null;
+      const isListed = !broker.isFenced || latelyFenced.has(broker.brokerId);
+      const endPoint = isListed ? endPointOf(broker, listenerName) : null;
       if (endPoint === null) return [];
       const { host, port } = endPoint;
       return [{ nodeId: broker.brokerId, host, port, rack: broker.rack }];

@@ -33,7 +33,7 @@ export function offsetCommitHandler(deps: {
     const plan = request.topics.map((topic) => planTopic(deps.topics, topic, apiVersion));
     const offsets = plan.flatMap(({ offsets }) => offsets);
     // As in Kafka, a request with no valid partition never reaches the coordinator.
-    const answer =
+    const result =
       offsets.length === 0
         ? { error: null, value: [] }
         : await deps.coordinator.commitOffsets({
@@ -45,13 +45,13 @@ export function offsetCommitHandler(deps: {
             retentionMs: request.retentionTimeMs === -1n ? null : request.retentionTimeMs,
             offsets,
           });
-    const codes = answer.error === null ? [...answer.value] : [];
-    const refusal = answer.error === null ? 0 : errorCode(answer.error);
+    const codes = result.error === null ? [...result.value] : [];
+    const groupErrorCode = result.error === null ? 0 : errorCode(result.error);
     const topics = plan.map(({ response, errors }): ResponseTopic => ({
       ...response,
       partitions: errors.map(({ partitionIndex, error }) => ({
         partitionIndex,
-        errorCode: error === null ? (codes.shift() ?? refusal) : errorCode(error),
+        errorCode: error === null ? (codes.shift() ?? groupErrorCode) : errorCode(error),
       })),
     }));
     return { throttleTimeMs: 0, topics };

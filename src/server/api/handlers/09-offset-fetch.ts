@@ -50,7 +50,7 @@ export function offsetFetchHandler(
     return {
       throttleTimeMs: 0,
       errorCode: group.errorCode,
-      topics: isPerPartition ? refusedTopics(topics ?? [], group.errorCode) : group.topics,
+      topics: isPerPartition ? failedTopics(topics ?? [], group.errorCode) : group.topics,
       groups: [],
     };
   });
@@ -66,19 +66,19 @@ async function fetchGroup(
   const { groupId } = group;
   const wanted = group.topics?.map((topic) => queryOf(deps.topics, topic, usesIds)) ?? null;
   const topics = wanted?.filter((query) => query !== null) ?? null;
-  const answer = await deps.coordinator.fetchOffsets({ groupId, topics }, requireStable);
-  if (answer.error !== null) {
-    return { groupId, topics: [], errorCode: errorCode(answer.error) };
+  const result = await deps.coordinator.fetchOffsets({ groupId, topics }, requireStable);
+  if (result.error !== null) {
+    return { groupId, topics: [], errorCode: errorCode(result.error) };
   }
   if (group.topics === null || wanted === null) {
-    return { groupId, topics: allTopics(deps.topics, answer.value, usesIds), errorCode: 0 };
+    return { groupId, topics: allTopics(deps.topics, result.value, usesIds), errorCode: 0 };
   }
-  const found = [...answer.value];
+  const found = [...result.value];
   const response = group.topics.map((topic, index): ResponseTopic => {
     const offsets = wanted[index] === null ? undefined : found.shift();
     const { name, topicId } = topic;
     if (offsets === undefined) {
-      const partitions = refused(topic.partitionIndexes, errorCode("UNKNOWN_TOPIC_ID"));
+      const partitions = failedPartitions(topic.partitionIndexes, errorCode("UNKNOWN_TOPIC_ID"));
       return { name, topicId, partitions };
     }
     return { name, topicId, partitions: offsets.partitions.map(partitionResponse) };
@@ -129,7 +129,10 @@ function partitionResponse(
   };
 }
 
-function refused(partitionIndexes: readonly number[], code: number): ResponseTopic["partitions"] {
+function failedPartitions(
+  partitionIndexes: readonly number[],
+  code: number,
+): ResponseTopic["partitions"] {
   return partitionIndexes.map((partitionIndex) => ({
     partitionIndex,
     committedOffset: -1,
@@ -139,12 +142,12 @@ function refused(partitionIndexes: readonly number[], code: number): ResponseTop
   }));
 }
 
-function refusedTopics(
+function failedTopics(
   topics: readonly { readonly name: string; readonly partitionIndexes: readonly number[] }[],
   code: number,
 ): OffsetFetchResponse["topics"] {
   return topics.map(({ name, partitionIndexes }) => ({
     name,
-    partitions: refused(partitionIndexes, code),
+    partitions: failedPartitions(partitionIndexes, code),
   }));
 }

@@ -36,7 +36,7 @@ export interface FindCoordinatorDeps {
 const GROUP_KEY_TYPE = 0;
 const TRANSACTION_KEY_TYPE = 1;
 /** Placeholder values for the single-coordinator fields, which v4 and later do not encode. */
-const NO_SINGLE = { errorCode: 0, errorMessage: null, nodeId: 0, host: "", port: 0 };
+const UNUSED_SINGLE_FIELDS = { errorCode: 0, errorMessage: null, nodeId: 0, host: "", port: 0 };
 /** Max keys per request, to bound the work that one request causes. */
 const MAX_KEYS = 10_000;
 
@@ -61,20 +61,20 @@ export function findCoordinatorHandler(
 ): TypedApiHandler<typeof APIS.findCoordinator.request, typeof APIS.findCoordinator.response> {
   return handlerFor(APIS.findCoordinator, async (request, { apiVersion, listenerName }) => {
     const keys = apiVersion >= 4 ? request.coordinatorKeys : [request.key];
-    const refusal = await prepare(deps, request.keyType, keys);
+    const rejection = await prepare(deps, request.keyType, keys);
     const found = keys.map((key) =>
-      refusal === null
+      rejection === null
         ? locate(deps, key, listenerName)
-        : refused(key, refusal.name, refusal.message),
+        : errorResponse(key, rejection.name, rejection.message),
     );
     const [single] = found;
     return apiVersion >= 4 || single === undefined
-      ? { throttleTimeMs: 0, ...NO_SINGLE, coordinators: found }
+      ? { throttleTimeMs: 0, ...UNUSED_SINGLE_FIELDS, coordinators: found }
       : { throttleTimeMs: 0, ...single, coordinators: [] };
   });
 }
 
-interface Refusal {
+interface Rejection {
   readonly name: ErrorName;
   readonly message: string;
 }
@@ -87,7 +87,7 @@ async function prepare(
   deps: FindCoordinatorDeps,
   keyType: number,
   keys: readonly string[],
-): Promise<Refusal | null> {
+): Promise<Rejection | null> {
   if (keyType === TRANSACTION_KEY_TYPE) {
     return { name: "TRANSACTIONAL_ID_AUTHORIZATION_FAILED", message: NO_TRANSACTIONS };
   }
@@ -114,11 +114,11 @@ function locate(deps: FindCoordinatorDeps, key: string, listenerName: string): C
     partitionIndex === null
       ? null
       : deps.leaderEndpoint(GROUP_METADATA_TOPIC, partitionIndex, listenerName);
-  if (leader === null) return refused(key, "COORDINATOR_NOT_AVAILABLE");
+  if (leader === null) return errorResponse(key, "COORDINATOR_NOT_AVAILABLE");
   const { nodeId, host, port } = leader;
   return { key, nodeId, host, port, errorCode: 0, errorMessage: null };
 }
 
-function refused(key: string, name: ErrorName, message = errorMessage(name)): Coordinator {
+function errorResponse(key: string, name: ErrorName, message = errorMessage(name)): Coordinator {
   return { key, nodeId: -1, host: "", port: -1, errorCode: errorCode(name), errorMessage: message };
 }

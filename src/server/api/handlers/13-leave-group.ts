@@ -18,13 +18,13 @@ export function leaveGroupHandler(deps: {
     const members = isSingle
       ? [{ memberId: request.memberId, groupInstanceId: null, reason: null }]
       : request.members;
-    const answer = await deps.coordinator.leaveGroup(request.groupId, members);
-    if (answer.error !== null) {
-      return { throttleTimeMs: 0, errorCode: errorCode(answer.error), members: [] };
+    const result = await deps.coordinator.leaveGroup(request.groupId, members);
+    if (result.error !== null) {
+      return { throttleTimeMs: 0, errorCode: errorCode(result.error), members: [] };
     }
     if (isSingle) {
-      return { throttleTimeMs: 0, errorCode: answer.value[0]?.errorCode ?? 0, members: [] };
+      return { throttleTimeMs: 0, errorCode: result.value[0]?.errorCode ?? 0, members: [] };
     }
-    return { throttleTimeMs: 0, errorCode: 0, members: answer.value };
+    return { throttleTimeMs: 0, errorCode: 0, members: result.value };
   });
 }

@@ -1,10 +1,10 @@
 import { APIS } from "../../../protocol/apis.ts";
 import { errorCode } from "../../../protocol/errors/kafka-error.ts";
 import type { DescribeGroupsResponse } from "../../../protocol/messages/15-describe-groups.ts";
-import type { GroupAnswer, GroupCoordinator } from "../../group/coordinator.ts";
+import type { GroupResult, GroupCoordinator } from "../../group/coordinator.ts";
 import type { GroupDescription } from "../../group/listing.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
-import { ALL_GROUP_OPERATIONS, NOT_ASKED } from "../authorized-operations.ts";
+import { ALL_GROUP_OPERATIONS, AUTHORIZED_OPERATIONS_OMITTED } from "../authorized-operations.ts";
 
 type Described = DescribeGroupsResponse["groups"][number];
 
@@ -24,11 +24,16 @@ export function describeGroupsHandler(deps: {
 }): TypedApiHandler<typeof APIS.describeGroups.request, typeof APIS.describeGroups.response> {
   return handlerFor(APIS.describeGroups, async (request, { apiVersion }) => {
     const groupIds = [...new Set(request.groups)];
-    const answers = await deps.coordinator.describeGroups(groupIds);
-    const operations = request.includeAuthorizedOperations ? ALL_GROUP_OPERATIONS : NOT_ASKED;
-    const groups = answers.map((answer, index) => {
-      const group = describe(groupIds[index] ?? "", answer, apiVersion);
-      return { ...group, authorizedOperations: group.errorCode === 0 ? operations : NOT_ASKED };
+    const results = await deps.coordinator.describeGroups(groupIds);
+    const operations = request.includeAuthorizedOperations
+      ? ALL_GROUP_OPERATIONS
+      : AUTHORIZED_OPERATIONS_OMITTED;
+    const groups = results.map((result, index) => {
+      const group = describe(groupIds[index] ?? "", result, apiVersion);
+      return {
+        ...group,
+        authorizedOperations: group.errorCode === 0 ? operations : AUTHORIZED_OPERATIONS_OMITTED,
+      };
     });
     return { throttleTimeMs: 0, groups };
   });
@@ -36,10 +41,10 @@ export function describeGroupsHandler(deps: {
 
 function describe(
   groupId: string,
-  answer: GroupAnswer<GroupDescription | null>,
+  result: GroupResult<GroupDescription | null>,
   apiVersion: number,
 ): Described {
-  const nothing: Described = {
+  const empty: Described = {
     errorCode: 0,
     errorMessage: null,
     groupId,
@@ -47,15 +52,15 @@ function describe(
     protocolType: "",
     protocolData: "",
     members: [],
-    authorizedOperations: NOT_ASKED,
+    authorizedOperations: AUTHORIZED_OPERATIONS_OMITTED,
   };
-  if (answer.error !== null) return { ...nothing, errorCode: errorCode(answer.error) };
-  if (answer.value !== null) {
-    return { ...nothing, ...answer.value, members: [...answer.value.members] };
+  if (result.error !== null) return { ...empty, errorCode: errorCode(result.error) };
+  if (result.value !== null) {
+    return { ...empty, ...result.value, members: [...result.value.members] };
   }
-  if (apiVersion < 6) return { ...nothing, groupState: DEAD };
+  if (apiVersion < 6) return { ...empty, groupState: DEAD };
   return {
-    ...nothing,
+    ...empty,
     groupState: DEAD,
     errorCode: errorCode("GROUP_ID_NOT_FOUND"),
     errorMessage: `Group ${groupId} not found.`,

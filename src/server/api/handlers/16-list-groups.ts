@@ -14,9 +14,9 @@ export function listGroupsHandler(deps: {
   readonly coordinator: GroupCoordinator;
 }): TypedApiHandler<typeof APIS.listGroups.request, typeof APIS.listGroups.response> {
   return handlerFor(APIS.listGroups, async ({ statesFilter, typesFilter }) => {
-    const answer = await deps.coordinator.listGroups({ states: statesFilter, types: typesFilter });
-    return answer.error === null
-      ? { throttleTimeMs: 0, errorCode: 0, groups: answer.value }
-      : { throttleTimeMs: 0, errorCode: errorCode(answer.error), groups: [] };
+    const result = await deps.coordinator.listGroups({ states: statesFilter, types: typesFilter });
+    return result.error === null
+      ? { throttleTimeMs: 0, errorCode: 0, groups: result.value }
+      : { throttleTimeMs: 0, errorCode: errorCode(result.error), groups: [] };
   });
 }

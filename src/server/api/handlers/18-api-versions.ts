@@ -49,7 +49,7 @@ export function apiVersionsHandler(
   ];
   apiKeys.sort((a, b) => a.apiKey - b.apiKey);
   return handlerFor(apiVersions, (request, { apiVersion }) => {
-    if (apiVersion >= 3 && !namesItsSoftware(request)) {
+    if (apiVersion >= 3 && !hasValidSoftwareInfo(request)) {
       return { errorCode: errorCode("INVALID_REQUEST"), apiKeys: [] };
     }
     if (isMisrouted(request, dependencies)) {
@@ -81,7 +81,7 @@ function advertise({
   return { apiKey: api.key, minVersion: api.key === APIS.produce.key ? 0 : minVersion, maxVersion };
 }
 
-function namesItsSoftware(request: ApiVersionsRequest): boolean {
+function hasValidSoftwareInfo(request: ApiVersionsRequest): boolean {
   return (
     SOFTWARE_PATTERN.test(request.clientSoftwareName) &&
     SOFTWARE_PATTERN.test(request.clientSoftwareVersion)

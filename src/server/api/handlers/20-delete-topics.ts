@@ -1,8 +1,8 @@
 import { ZERO_UUID } from "../../../base/ids.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { DELETE_TOPICS } from "../../controller/commands.ts";
-import { itemError } from "../../controller/controller.ts";
-import { refusedDeletion } from "../../controller/delete-topics.ts";
+import { apiError } from "../../controller/controller.ts";
+import { deleteTopicError } from "../../controller/delete-topics.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
@@ -24,9 +24,9 @@ export function deleteTopicsHandler(dependencies: {
     if (!dependencies.isDeletionEnabled) {
       const error =
         apiVersion < 3
-          ? itemError("INVALID_REQUEST", "Topic deletion is disabled.")
-          : itemError("TOPIC_DELETION_DISABLED");
-      return { responses: references.map((reference) => refusedDeletion(reference, error)) };
+          ? apiError("INVALID_REQUEST", "Topic deletion is disabled.")
+          : apiError("TOPIC_DELETION_DISABLED");
+      return { responses: references.map((reference) => deleteTopicError(reference, error)) };
     }
     const deletion = { ...request, topics: references };
     return dependencies.metadata.execute(DELETE_TOPICS, deletion, request.timeoutMs);

@@ -2,7 +2,7 @@ import { APIS } from "../../../protocol/apis.ts";
 import { errorCode, KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import type { DeleteRecordsRequest } from "../../../protocol/messages/21-delete-records.ts";
 import type { ReplicaManager } from "../../../replica/manager.ts";
-import { refusalOf } from "../../../replica/partition/rejection.ts";
+import { toKafkaError } from "../../../replica/partition/rejection.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { isInternalTopic } from "../../metadata/topic-names.ts";
 
@@ -14,7 +14,7 @@ import { isInternalTopic } from "../../metadata/topic-names.ts";
 
 type PartitionRequest = DeleteRecordsRequest["topics"][number]["partitions"][number];
 
-interface PartitionAnswer {
+interface PartitionResponse {
   readonly partitionIndex: number;
   readonly lowWatermark: number;
   readonly errorCode: number;
@@ -27,22 +27,22 @@ export function deleteRecordsHandler(dependencies: {
   const { replicas } = dependencies;
   return handlerFor(APIS.deleteRecords, async ({ topics, timeoutMs }) => {
     // Start all deletions before awaiting any, so that one checkpoint covers them all.
-    const answers = topics.map(async ({ name, partitions }) => ({
+    const responses = topics.map(async ({ name, partitions }) => ({
       name,
       partitions: await Promise.all(
-        partitions.map((each) => answerOf(replicas, name, each, timeoutMs)),
+        partitions.map((each) => deleteFromPartition(replicas, name, each, timeoutMs)),
       ),
     }));
-    return { throttleTimeMs: 0, topics: await Promise.all(answers) };
+    return { throttleTimeMs: 0, topics: await Promise.all(responses) };
   });
 }
 
-async function answerOf(
+async function deleteFromPartition(
   replicas: ReplicaManager,
   topic: string,
   { partitionIndex, offset }: PartitionRequest,
   timeoutMs: number,
-): Promise<PartitionAnswer> {
+): Promise<PartitionResponse> {
   try {
     if (isInternalTopic(topic)) throw new KafkaError("INVALID_TOPIC_EXCEPTION");
     const partition = replicas.find(replicas.topicByName(topic), partitionIndex, false);
@@ -52,6 +52,6 @@ async function answerOf(
     const error = isTimedOut ? "REQUEST_TIMED_OUT" : "NONE";
     return { partitionIndex, lowWatermark, errorCode: errorCode(error) };
   } catch (error) {
-    return { partitionIndex, lowWatermark: -1, errorCode: refusalOf(error).code };
+    return { partitionIndex, lowWatermark: -1, errorCode: toKafkaError(error).code };
   }
 }

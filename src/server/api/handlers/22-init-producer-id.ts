@@ -2,7 +2,7 @@ import type { Logger } from "../../../base/logger.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorCode, type ErrorName, KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import type { InitProducerIdRequest } from "../../../protocol/messages/22-init-producer-id.ts";
-import type { ProducerIds } from "../../lifecycle/producer-ids.ts";
+import type { ProducerIdManager } from "../../lifecycle/producer-ids.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
 /**
@@ -18,7 +18,7 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
  * - v4, v5: new error codes for transactions
  */
 export function initProducerIdHandler(dependencies: {
-  readonly producerIds: Pick<ProducerIds, "next">;
+  readonly producerIds: Pick<ProducerIdManager, "next">;
   readonly logger: Logger;
 }): TypedApiHandler<typeof APIS.initProducerId.request, typeof APIS.initProducerId.response> {
   return handlerFor(APIS.initProducerId, async (request, { clientId }) => {
@@ -28,16 +28,16 @@ export function initProducerIdHandler(dependencies: {
         { transactionalId, clientId },
         "refused a transactional producer: transactions are not supported yet",
       );
-      return refusal("TRANSACTIONAL_ID_AUTHORIZATION_FAILED");
+      return errorResponse("TRANSACTIONAL_ID_AUTHORIZATION_FAILED");
     }
-    if (!isWellFormed(request)) return refusal("INVALID_REQUEST");
+    if (!isWellFormed(request)) return errorResponse("INVALID_REQUEST");
     try {
       const producerId = await dependencies.producerIds.next();
       return { errorCode: errorCode("NONE"), producerId, producerEpoch: 0 };
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
       // Clients retry this error. The underlying cause is in the broker's log.
-      return refusal("COORDINATOR_LOAD_IN_PROGRESS");
+      return errorResponse("COORDINATOR_LOAD_IN_PROGRESS");
     }
   });
 }
@@ -54,6 +54,6 @@ function isWellFormed({
   return transactionalId !== "" && (producerId === -1) === (producerEpoch === -1);
 }
 
-function refusal(name: ErrorName) {
+function errorResponse(name: ErrorName) {
   return { errorCode: errorCode(name), producerId: -1, producerEpoch: -1 };
 }

@@ -12,7 +12,7 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 // - v3: replica id (ignored: every caller is treated as a consumer)
 // - v4: flexible encoding
 
-type PartitionAnswer = OffsetForLeaderEpochResponse["topics"][number]["partitions"][number];
+type PartitionResponse = OffsetForLeaderEpochResponse["topics"][number]["partitions"][number];
 
 export function offsetForLeaderEpochHandler({
   replicas,
@@ -27,16 +27,16 @@ export function offsetForLeaderEpochHandler({
       const hosted = replicas.topicByName(topic);
       return {
         topic,
-        partitions: partitions.map((wanted): PartitionAnswer => {
+        partitions: partitions.map((wanted): PartitionResponse => {
           const found = replicas.find(hosted, wanted.partition, false);
-          const refusal = typeof found === "string" ? found : refusalOf(found, wanted);
+          const rejection = typeof found === "string" ? found : checkLeadership(found, wanted);
           const end =
-            typeof found === "string" || refusal !== null
+            typeof found === "string" || rejection !== null
               ? UNKNOWN_END
               : endOfEpoch(found, wanted.leaderEpoch);
           return {
             partition: wanted.partition,
-            errorCode: errorCode(refusal ?? "NONE"),
+            errorCode: errorCode(rejection ?? "NONE"),
             leaderEpoch: end.leaderEpoch,
             endOffset: end.endOffset,
           };
@@ -53,12 +53,13 @@ export function offsetForLeaderEpochHandler({
  * that epoch as unknown would make the consumer reset its position (rule `leader-lease`, invariant
  * `no-consumer-rewind`).
  */
-function refusalOf(
+function checkLeadership(
   partition: Partition,
   wanted: { readonly currentLeaderEpoch: number; readonly leaderEpoch: number },
 ): ErrorName | null {
   const mayBeDeposed = wanted.leaderEpoch > partition.leaderEpoch && !partition.mayAck;
   return (
-    partition.refusal(wanted.currentLeaderEpoch) ?? (mayBeDeposed ? "NOT_LEADER_OR_FOLLOWER" : null)
+    partition.rejection(wanted.currentLeaderEpoch) ??
+    (mayBeDeposed ? "NOT_LEADER_OR_FOLLOWER" : null)
   );
 }

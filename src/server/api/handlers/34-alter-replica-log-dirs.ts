@@ -9,7 +9,7 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 // AlterReplicaLogDirs, versions 1-2 (KIP-113); v2 is flexible. Moves replicas between this broker's
 // log directories. Responds once the move has started; DescribeLogDirs reports its progress.
 
-type TopicAnswer = AlterReplicaLogDirsResponse["results"][number];
+type TopicResponse = AlterReplicaLogDirsResponse["results"][number];
 
 export interface AlterReplicaLogDirsDependencies {
   readonly moves: Pick<ReplicaMoves, "alter">;
@@ -23,14 +23,14 @@ export function alterReplicaLogDirsHandler(
   typeof APIS.alterReplicaLogDirs.response
 > {
   return handlerFor(APIS.alterReplicaLogDirs, async ({ dirs }) => {
-    const results = new Map<string, TopicAnswer>();
+    const results = new Map<string, TopicResponse>();
     for (const { path, topics } of dirs) {
       for (const { name, partitions } of topics) {
-        const answer = results.get(name) ?? { topicName: name, partitions: [] };
-        results.set(name, answer);
+        const response = results.get(name) ?? { topicName: name, partitions: [] };
+        results.set(name, response);
         for (const partitionIndex of partitions) {
           const error = await alter(dependencies, path, name, partitionIndex);
-          answer.partitions.push({ partitionIndex, errorCode: errorCode(error ?? "NONE") });
+          response.partitions.push({ partitionIndex, errorCode: errorCode(error ?? "NONE") });
         }
       }
     }

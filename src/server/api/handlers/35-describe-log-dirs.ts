@@ -30,7 +30,7 @@ export function describeLogDirsHandler(
 ): TypedApiHandler<typeof APIS.describeLogDirs.request, typeof APIS.describeLogDirs.response> {
   const { logs } = dependencies;
   return handlerFor(APIS.describeLogDirs, async (request) => {
-    const isWanted = wantedBy(request);
+    const isWanted = partitionFilter(request);
     const spaces = new Map<string, Space | null>();
     for (const { path, isOnline } of logs.directories) {
       if (isOnline) spaces.set(path, await spaceOf(dependencies.disk, path));
@@ -47,7 +47,7 @@ export function describeLogDirsHandler(
 }
 
 /** Returns a filter for the requested partitions. A null topic list matches every partition. */
-function wantedBy({ topics }: DescribeLogDirsRequest): (log: StoredLog) => boolean {
+function partitionFilter({ topics }: DescribeLogDirsRequest): (log: StoredLog) => boolean {
   if (topics === null) return () => true;
   const wanted = new Map<string, Set<number>>();
   for (const { topic, partitions } of topics) {

@@ -23,19 +23,19 @@ export function offsetDeleteHandler(deps: {
       }));
     });
     const known = plan.flat().filter(({ isKnown }) => isKnown);
-    const answer = await deps.coordinator.deleteOffsets(groupId, known);
-    if (answer.error !== null) {
-      return { throttleTimeMs: 0, errorCode: errorCode(answer.error), topics: [] };
+    const result = await deps.coordinator.deleteOffsets(groupId, known);
+    if (result.error !== null) {
+      return { throttleTimeMs: 0, errorCode: errorCode(result.error), topics: [] };
     }
-    const codes = answer.value.values();
+    const codes = result.value.values();
     const unknown = errorCode("UNKNOWN_TOPIC_OR_PARTITION");
-    const answered = plan.map((partitions, index) => ({
+    const topicResponses = plan.map((partitions, index) => ({
       name: topics[index]?.name ?? "",
       partitions: partitions.map(({ partitionIndex, isKnown }) => ({
         partitionIndex,
         errorCode: isKnown ? (codes.next().value ?? unknown) : unknown,
       })),
     }));
-    return { throttleTimeMs: 0, errorCode: 0, topics: answered };
+    return { throttleTimeMs: 0, errorCode: 0, topics: topicResponses };
   });
 }

@@ -27,21 +27,21 @@ export function describeQuorumHandler({
   readonly metadata: Pick<MetadataManager, "execute">;
 }): TypedApiHandler<typeof APIS.describeQuorum.request, typeof APIS.describeQuorum.response> {
   return handlerFor(APIS.describeQuorum, async (request, { apiVersion }) => {
-    if (!isOfTheMetadataLog(request)) {
+    if (!isForMetadataPartition(request)) {
       const none = { errorCode: errorCode("NONE"), errorMessage: null };
       return { ...none, topics: unknownPartitions(request), nodes: [] };
     }
-    const answer = await metadata.execute(DESCRIBE_QUORUM, request, QUORUM_TIMEOUT_MS);
-    return apiVersion >= FIRST_VERSION_WITH_DIRECTORIES ? answer : withoutDirectories(answer);
+    const response = await metadata.execute(DESCRIBE_QUORUM, request, QUORUM_TIMEOUT_MS);
+    return apiVersion >= FIRST_VERSION_WITH_DIRECTORIES ? response : withoutDirectories(response);
   });
 }
 
-function withoutDirectories(answer: DescribeQuorumResponse): DescribeQuorumResponse {
+function withoutDirectories(response: DescribeQuorumResponse): DescribeQuorumResponse {
   const bare = (replicas: Partition["currentVoters"]) =>
     replicas.map((each) => ({ ...each, replicaDirectoryId: ZERO_UUID }));
   return {
-    ...answer,
-    topics: answer.topics.map(({ topicName, partitions }) => ({
+    ...response,
+    topics: response.topics.map(({ topicName, partitions }) => ({
       topicName,
       partitions: partitions.map((partition) => ({
         ...partition,
@@ -53,7 +53,7 @@ function withoutDirectories(answer: DescribeQuorumResponse): DescribeQuorumRespo
   };
 }
 
-function isOfTheMetadataLog({ topics }: DescribeQuorumRequest): boolean {
+function isForMetadataPartition({ topics }: DescribeQuorumRequest): boolean {
   const [topic, ...otherTopics] = topics;
   const [partition, ...otherPartitions] = topic?.partitions ?? [];
   return (

@@ -33,12 +33,12 @@ export function updateFeaturesHandler(dependencies: {
         allowDowngrade: false,
       })),
     };
-    const answer = await dependencies.metadata.execute(UPDATE_FEATURES, command, timeoutMs);
-    if (answer.errorCode !== errorCode("NONE")) {
+    const response = await dependencies.metadata.execute(UPDATE_FEATURES, command, timeoutMs);
+    if (response.errorCode !== errorCode("NONE")) {
       const errorMessage =
         "The update failed for all features since the following feature had an error: " +
-        String(answer.errorMessage);
-      return { ...answer, errorMessage };
+        String(response.errorMessage);
+      return { ...response, errorMessage };
     }
     const done = { errorCode: errorCode("NONE"), errorMessage: null };
     const results =

@@ -5,8 +5,8 @@ import type {
   DescribeClusterResponse,
 } from "../../../protocol/messages/60-describe-cluster.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
-import { ALL_CLUSTER_OPERATIONS, NOT_ASKED } from "../authorized-operations.ts";
-import { type ItemError, itemError } from "../../controller/controller.ts";
+import { ALL_CLUSTER_OPERATIONS, AUTHORIZED_OPERATIONS_OMITTED } from "../authorized-operations.ts";
+import { type ApiError, apiError } from "../../controller/controller.ts";
 import type { MetadataImage } from "../../metadata/image.ts";
 import { controllerForClients, endPointOf, isReachableBy } from "../../metadata/image-queries.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
@@ -30,7 +30,7 @@ export function describeClusterHandler(
   dependencies: DescribeClusterDependencies,
 ): TypedApiHandler<typeof APIS.describeCluster.request, typeof APIS.describeCluster.response> {
   return handlerFor(APIS.describeCluster, (request, { apiVersion, listenerName }) => {
-    const error = endpointProblem(request, apiVersion);
+    const error = checkEndpointType(request, apiVersion);
     if (error !== null) {
       return {
         throttleTimeMs: 0,
@@ -51,23 +51,23 @@ export function describeClusterHandler(
       brokers: brokersOf(image, listenerName, request.includeFencedBrokers),
       clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
         ? ALL_CLUSTER_OPERATIONS
-        : NOT_ASKED,
+        : AUTHORIZED_OPERATIONS_OMITTED,
     };
   });
 }
 
-function endpointProblem(
+function checkEndpointType(
   { endpointType }: DescribeClusterRequest,
   apiVersion: number,
-): ItemError | null {
+): ApiError | null {
   if (endpointType === BROKER_ENDPOINT) return null;
   if (endpointType === CONTROLLER_ENDPOINT) {
-    return itemError(
+    return apiError(
       apiVersion === 0 ? "INVALID_REQUEST" : "MISMATCHED_ENDPOINT_TYPE",
       "The request was sent to an endpoint of type BROKER, but we wanted an endpoint of type CONTROLLER",
     );
   }
-  return itemError(
+  return apiError(
     apiVersion === 0 ? "INVALID_REQUEST" : "UNSUPPORTED_ENDPOINT_TYPE",
     `Unsupported endpoint type ${endpointType}`,
   );

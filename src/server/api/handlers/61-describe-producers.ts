@@ -4,13 +4,13 @@ import type { DescribeProducersResponse } from "../../../protocol/messages/61-de
 import type { ReplicaManager } from "../../../replica/manager.ts";
 import type { Partition } from "../../../replica/partition/partition.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
-import { topicNameProblem } from "../../metadata/topic-names.ts";
+import { validateTopicName } from "../../metadata/topic-names.ts";
 
 // DescribeProducers, version 0 (KIP-664): returns the producer state that a partition's leader
 // holds.
 
-type PartitionAnswer = DescribeProducersResponse["topics"][number]["partitions"][number];
-type ActiveProducer = PartitionAnswer["activeProducers"][number];
+type PartitionResponse = DescribeProducersResponse["topics"][number]["partitions"][number];
+type ActiveProducer = PartitionResponse["activeProducers"][number];
 
 export function describeProducersHandler({
   replicas,
@@ -21,22 +21,22 @@ export function describeProducersHandler({
     throttleTimeMs: 0,
     topics: topics.map(({ name, partitionIndexes }) => ({
       name,
-      partitions: partitionIndexes.map((index) => answerOf(replicas, name, index)),
+      partitions: partitionIndexes.map((index) => describePartition(replicas, name, index)),
     })),
   }));
 }
 
-function answerOf(
+function describePartition(
   replicas: ReplicaManager,
   topic: string,
   partitionIndex: number,
-): PartitionAnswer {
-  const problem = topicNameProblem(topic);
-  if (problem !== null) return refused(partitionIndex, "INVALID_TOPIC_EXCEPTION", problem);
+): PartitionResponse {
+  const problem = validateTopicName(topic);
+  if (problem !== null) return errorResponse(partitionIndex, "INVALID_TOPIC_EXCEPTION", problem);
   const partition = replicas.find(replicas.topicByName(topic), partitionIndex, false);
-  if (typeof partition === "string") return refused(partitionIndex, partition);
-  const refusal = partition.refusal(-1);
-  if (refusal !== null) return refused(partitionIndex, refusal);
+  if (typeof partition === "string") return errorResponse(partitionIndex, partition);
+  const rejection = partition.rejection(-1);
+  if (rejection !== null) return errorResponse(partitionIndex, rejection);
   return {
     partitionIndex,
     errorCode: errorCode("NONE"),
@@ -64,11 +64,11 @@ function activeProducers({ log }: Partition): ActiveProducer[] {
   return [...newest.values()];
 }
 
-function refused(
+function errorResponse(
   partitionIndex: number,
   error: ErrorName,
   message = errorMessage(error),
-): PartitionAnswer {
+): PartitionResponse {
   return {
     partitionIndex,
     errorCode: errorCode(error),

@@ -33,10 +33,10 @@ export function listConfigResourcesHandler(dependencies: {
   typeof APIS.listConfigResources.response
 > {
   return handlerFor(APIS.listConfigResources, ({ resourceTypes }, { apiVersion }) => {
-    const asked = apiVersion === 0 ? [CLIENT_METRICS_RESOURCE] : resourceTypes;
-    const isKnown = asked.every((type) => TYPES.some((known) => known === type));
+    const requested = apiVersion === 0 ? [CLIENT_METRICS_RESOURCE] : resourceTypes;
+    const isKnown = requested.every((type) => TYPES.some((known) => known === type));
     const image = dependencies.image();
-    const types = TYPES.filter((type) => asked.length === 0 || asked.includes(type));
+    const types = TYPES.filter((type) => requested.length === 0 || requested.includes(type));
     return {
       throttleTimeMs: 0,
       errorCode: isKnown ? 0 : errorCode("UNSUPPORTED_VERSION"),

@@ -6,11 +6,11 @@ import type {
   DescribeTopicPartitionsResponse,
 } from "../../../protocol/messages/75-describe-topic-partitions.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
-import { ALL_TOPIC_OPERATIONS, NOT_ASKED } from "../authorized-operations.ts";
+import { ALL_TOPIC_OPERATIONS, AUTHORIZED_OPERATIONS_OMITTED } from "../authorized-operations.ts";
 import { type MetadataImage, NO_LEADER, type PartitionImage } from "../../metadata/image.ts";
 import { isReachableBy, offlineReplicas } from "../../metadata/image-queries.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
-import { isInternalTopic, topicNameProblem } from "../../metadata/topic-names.ts";
+import { isInternalTopic, validateTopicName } from "../../metadata/topic-names.ts";
 
 // DescribeTopicPartitions, version 0 (KIP-966): describes topics in name order, paginated by
 // partition count with a cursor. An empty topic list means all topics.
@@ -38,7 +38,7 @@ export function describeTopicPartitionsHandler(
     if (!isWellFormed(request)) {
       return {
         throttleTimeMs: 0,
-        topics: request.topics.map(({ name }) => refused(name, "INVALID_REQUEST")),
+        topics: request.topics.map(({ name }) => errorResponse(name, "INVALID_REQUEST")),
       };
     }
     const { image } = dependencies.metadata;
@@ -60,12 +60,12 @@ function isWellFormed({ topics, cursor }: DescribeTopicPartitionsRequest): boole
  */
 function page(
   image: MetadataImage,
-  { topics: asked, cursor }: DescribeTopicPartitionsRequest,
+  { topics: requested, cursor }: DescribeTopicPartitionsRequest,
   limit: number,
   listenerName: string,
 ): { readonly topics: readonly Topic[]; readonly nextCursor: Cursor | null } {
-  const isAll = asked.length === 0;
-  const names = isAll ? image.topicsByName.keys() : asked.map(({ name }) => name);
+  const isAll = requested.length === 0;
+  const names = isAll ? image.topicsByName.keys() : requested.map(({ name }) => name);
   const first = cursor?.topicName ?? "";
   const topics: Topic[] = [];
   let partitionsLeft = limit;
@@ -73,9 +73,9 @@ function page(
     if (partitionsLeft === 0) return { topics, nextCursor: { topicName: name, partitionIndex: 0 } };
     const topic = image.topicsByName.get(name);
     if (topic === undefined) {
-      const isInvalid = topicNameProblem(name) !== null;
+      const isInvalid = validateTopicName(name) !== null;
       const error = isInvalid ? "INVALID_TOPIC_EXCEPTION" : "UNKNOWN_TOPIC_OR_PARTITION";
-      topics.push(refused(name, error, ALL_TOPIC_OPERATIONS));
+      topics.push(errorResponse(name, error, ALL_TOPIC_OPERATIONS));
       continue;
     }
     const from = name === cursor?.topicName ? cursor.partitionIndex : 0;
@@ -117,7 +117,11 @@ function describe(
   };
 }
 
-function refused(name: string, error: ErrorName, topicAuthorizedOperations = NOT_ASKED): Topic {
+function errorResponse(
+  name: string,
+  error: ErrorName,
+  topicAuthorizedOperations = AUTHORIZED_OPERATIONS_OMITTED,
+): Topic {
   return {
     errorCode: errorCode(error),
     name,

@@ -3,7 +3,7 @@ import { APIS } from "../../../protocol/apis.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import { ADD_RAFT_VOTER } from "../../controller/quorum-commands.ts";
-import { voterProblem, voterRefusal } from "./raft-voters.ts";
+import { validateVoterRequest, voterErrorResponse } from "./raft-voters.ts";
 
 // AddRaftVoter, versions 0-1 (KIP-853): promotes a controller from observer to voter. v1 lets the
 // client skip waiting for the commit (KIP-1186), but this handler always waits.
@@ -14,10 +14,10 @@ export function addRaftVoterHandler(dependencies: {
 }): TypedApiHandler<typeof APIS.addRaftVoter.request, typeof APIS.addRaftVoter.response> {
   return handlerFor(APIS.addRaftVoter, (request) => {
     const { voterDirectoryId, listeners, timeoutMs } = request;
-    const problem = voterProblem(request, dependencies.clusterId);
+    const problem = validateVoterRequest(request, dependencies.clusterId);
     if (problem !== null) return problem;
     if (listeners.length === 0 || voterDirectoryId === ZERO_UUID) {
-      return voterRefusal("INVALID_REQUEST", "A voter has a directory id and an endpoint");
+      return voterErrorResponse("INVALID_REQUEST", "A voter has a directory id and an endpoint");
     }
     return dependencies.metadata.execute(ADD_RAFT_VOTER, request, timeoutMs);
   });

@@ -2,7 +2,7 @@ import { APIS } from "../../../protocol/apis.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import { REMOVE_RAFT_VOTER } from "../../controller/quorum-commands.ts";
-import { QUORUM_TIMEOUT_MS, voterProblem } from "./raft-voters.ts";
+import { QUORUM_TIMEOUT_MS, validateVoterRequest } from "./raft-voters.ts";
 
 // RemoveRaftVoter, version 0 (KIP-853): removes a controller from the voter set. It keeps
 // replicating the metadata log as an observer.
@@ -12,7 +12,7 @@ export function removeRaftVoterHandler(dependencies: {
   readonly clusterId: string;
 }): TypedApiHandler<typeof APIS.removeRaftVoter.request, typeof APIS.removeRaftVoter.response> {
   return handlerFor(APIS.removeRaftVoter, (request) => {
-    const problem = voterProblem(request, dependencies.clusterId);
+    const problem = validateVoterRequest(request, dependencies.clusterId);
     if (problem !== null) return problem;
     return dependencies.metadata.execute(REMOVE_RAFT_VOTER, request, QUORUM_TIMEOUT_MS);
   });

@@ -18,7 +18,7 @@ import { addRaftVoterHandler } from "./80-add-raft-voter.ts";
 import { removeRaftVoterHandler } from "./81-remove-raft-voter.ts";
 
 /** Kafka's default for `max.request.partition.size.limit`. */
-const MAX_PARTITIONS_OF_A_REQUEST = 2000;
+const MAX_PARTITIONS_PER_RESPONSE = 2000;
 
 /**
  * Creates the handlers for cluster administration: partitions, log directories, features and the
@@ -44,6 +44,6 @@ export function adminHandlers(
     unregisterBrokerHandler({ metadata }),
     addRaftVoterHandler({ metadata, clusterId }),
     removeRaftVoterHandler({ metadata, clusterId }),
-    describeTopicPartitionsHandler({ metadata, maxPartitions: MAX_PARTITIONS_OF_A_REQUEST }),
+    describeTopicPartitionsHandler({ metadata, maxPartitions: MAX_PARTITIONS_PER_RESPONSE }),
   ];
 }

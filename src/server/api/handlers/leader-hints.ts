@@ -24,16 +24,16 @@ export class LeaderHints {
 
   constructor(
     leaderOf: LeaderLookup,
-    asked: { readonly nodeId: number; readonly listenerName: string },
+    origin: { readonly nodeId: number; readonly listenerName: string },
   ) {
     this.#leaderOf = leaderOf;
-    this.#nodeId = asked.nodeId;
-    this.#listenerName = asked.listenerName;
+    this.#nodeId = origin.nodeId;
+    this.#listenerName = origin.listenerName;
   }
 
   /** Sets `currentLeader` on a partition response, if the leader is known. */
   fillIn(
-    answer: {
+    response: {
       readonly errorCode: number;
       currentLeader?: { leaderId: number; leaderEpoch: number } | undefined;
     },
@@ -44,8 +44,8 @@ export class LeaderHints {
     const { leaderEpoch, endPoint } = leader;
     // This broker is about to become the leader or has just resigned. Clients follow hints without
     // backoff, so naming ourselves would cause a busy retry loop.
-    if (answer.errorCode === NOT_LEADER && endPoint.nodeId === this.#nodeId) return;
-    answer.currentLeader = { leaderId: endPoint.nodeId, leaderEpoch };
+    if (response.errorCode === NOT_LEADER && endPoint.nodeId === this.#nodeId) return;
+    response.currentLeader = { leaderId: endPoint.nodeId, leaderEpoch };
     this.#endPoints.set(endPoint.nodeId, endPoint);
   }
 

@@ -6,7 +6,7 @@ import { errorCode, errorMessage, type ErrorName } from "../../../protocol/error
  */
 export const QUORUM_TIMEOUT_MS = 20_000;
 
-interface VoterRefusal {
+interface VoterErrorResponse {
   readonly throttleTimeMs: number;
   readonly errorCode: number;
   readonly errorMessage: string;
@@ -16,18 +16,21 @@ interface VoterRefusal {
  * Validates the cluster id and voter id of an AddRaftVoter or RemoveRaftVoter request. Returns the
  * error response, or null if both are valid.
  */
-export function voterProblem(
+export function validateVoterRequest(
   request: { readonly clusterId: string | null; readonly voterId: number },
   clusterId: string,
-): VoterRefusal | null {
+): VoterErrorResponse | null {
   if (request.clusterId !== null && request.clusterId !== clusterId) {
-    return voterRefusal("INCONSISTENT_CLUSTER_ID");
+    return voterErrorResponse("INCONSISTENT_CLUSTER_ID");
   }
   return request.voterId < 0
-    ? voterRefusal("INVALID_REQUEST", "A voter's id is not negative")
+    ? voterErrorResponse("INVALID_REQUEST", "A voter's id is not negative")
     : null;
 }
 
-export function voterRefusal(name: ErrorName, message = errorMessage(name)): VoterRefusal {
+export function voterErrorResponse(
+  name: ErrorName,
+  message = errorMessage(name),
+): VoterErrorResponse {
   return { throttleTimeMs: 0, errorCode: errorCode(name), errorMessage: message };
 }

@@ -37,20 +37,24 @@ import { incrementalAlterConfigsHandler } from "./44-incremental-alter-configs.t
 import { offsetDeleteHandler } from "./47-offset-delete.ts";
 import type { LeaderLookup } from "./leader-hints.ts";
 import { listConfigResourcesHandler } from "./74-list-config-resources.ts";
-import { AutoCreation } from "../../lifecycle/auto-creation.ts";
+import { AutoTopicCreation } from "../../lifecycle/auto-creation.ts";
 import { SUPPORTED_FEATURES } from "../../controller/controller.ts";
 import { currentLeader, leaderEndPoint, topicLookup } from "../../metadata/image-queries.ts";
 import type { BrokerLifecycle } from "../../lifecycle/broker-lifecycle.ts";
-import { LatelyFenced } from "../../lifecycle/lately-fenced.ts";
+import { RecentlyFencedBrokers } from "../../lifecycle/lately-fenced.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
-import { ProducerIds } from "../../lifecycle/producer-ids.ts";
+import { ProducerIdManager } from "../../lifecycle/producer-ids.ts";
 import { finalizedLevels } from "../../controller/update-features.ts";
 import { RACK_AWARE_SELECTOR } from "../../config/keys-node.ts";
-import { type ConsumerPlace, type FollowerChoice, rackAwareChoice } from "../read-replicas.ts";
+import {
+  type ConsumerLocation,
+  type ReplicaSelector,
+  rackAwareSelector,
+} from "../read-replicas.ts";
 
 export interface HandlerDependencies {
   /** Returns the highest producer id in any local log, or -1 if there is none. */
-  readonly greatestProducerId: () => number;
+  readonly maxProducerId: () => number;
   readonly replicas: ReplicaManager;
   readonly moves: ReplicaMoves;
   readonly fetchSessions: FetchSessions;
@@ -106,10 +110,10 @@ function dataHandlers(
   config: BrokerConfig,
 ): readonly ApiHandler[] {
   const leaderOf: LeaderLookup = (partition, listenerName) =>
-    currentLeader(metadata.begunImage, partition, listenerName);
+    currentLeader(metadata.pendingImage, partition, listenerName);
   const isRackAware = config["replica.selector.class"] === RACK_AWARE_SELECTOR;
-  const followerChoice = (consumer: ConsumerPlace): FollowerChoice | undefined =>
-    isRackAware ? rackAwareChoice(metadata.image, config["node.id"], consumer) : undefined;
+  const followerChoice = (consumer: ConsumerLocation): ReplicaSelector | undefined =>
+    isRackAware ? rackAwareSelector(metadata.image, config["node.id"], consumer) : undefined;
   return [
     produceHandler({ replicas, clientBatches: new ClientBatches({ clock, offload }), leaderOf }),
     fetchHandler(
@@ -124,7 +128,7 @@ function dataHandlers(
 function groupHandlers({ metadata, coordinator }: HandlerDependencies): readonly ApiHandler[] {
   // A coordinator shard may start serving before `image` advances. Use the newer image, so that
   // offsets are not attributed to a deleted topic of the same name.
-  const topics = topicLookup(() => metadata.begunImage);
+  const topics = topicLookup(() => metadata.pendingImage);
   return [
     offsetCommitHandler({ coordinator, topics }),
     offsetFetchHandler({ coordinator, topics }),
@@ -146,19 +150,19 @@ function groupHandlers({ metadata, coordinator }: HandlerDependencies): readonly
 }
 
 function metadataHandlers(
-  { metadata, lifecycle, clock, logger, clusterId, greatestProducerId }: HandlerDependencies,
+  { metadata, lifecycle, clock, logger, clusterId, maxProducerId }: HandlerDependencies,
   config: BrokerConfig,
 ): readonly ApiHandler[] {
-  const producerIds = new ProducerIds(
-    () => lifecycle.allocateProducerIds(greatestProducerId()),
-    () => (greatestProducerId() < metadata.image.nextProducerId ? -1 : greatestProducerId()),
+  const producerIds = new ProducerIdManager(
+    () => lifecycle.allocateProducerIds(maxProducerId()),
+    () => (maxProducerId() < metadata.image.nextProducerId ? -1 : maxProducerId()),
   );
   return [
     metadataHandler({
       metadata,
-      latelyFenced: new LatelyFenced(metadata, clock),
+      latelyFenced: new RecentlyFencedBrokers(metadata, clock),
       autoCreation: config["auto.create.topics.enable"]
-        ? new AutoCreation({ topics: metadata, clock, logger })
+        ? new AutoTopicCreation({ topics: metadata, clock, logger })
         : null,
       clusterId,
       nodeId: config["node.id"],

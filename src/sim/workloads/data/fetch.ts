@@ -10,7 +10,7 @@ import {
   isBatchCrcValid,
   isControl,
 } from "../../../protocol/records/batch.ts";
-import { inflateSync } from "../../../protocol/records/compression.ts";
+import { decompressSync } from "../../../protocol/records/compression.ts";
 import { batchBody, iterateBatchRecords } from "../../../protocol/records/record.ts";
 import type { ClusterClient, KnownLeader } from "./cluster-client.ts";
 
@@ -102,7 +102,7 @@ function fetchedOf(
     nextOffset = batchNextOffset(bytes, at);
     if (isControl(bytes, at)) continue;
     const { type, body } = batchBody(bytes, at);
-    const inflated = inflateSync(type, body, MAX_INFLATED_BYTES);
+    const inflated = decompressSync(type, body, MAX_INFLATED_BYTES);
     for (const record of iterateBatchRecords(bytes, at, inflated)) {
       if (record.offset < offset) continue;
       records.push({ offset: record.offset, value: identityOf(record.value) });

@@ -1,5 +1,5 @@
 import { must } from "../../../base/assert.ts";
-import { takeInTurns } from "../../../base/clock.ts";
+import { runOneStepPerTick } from "../../../base/clock.ts";
 import type { Offload } from "../../../base/offload.ts";
 import { SeededRandom } from "../../../base/random.ts";
 import { Guard } from "../../runtime/guard.ts";
@@ -73,7 +73,9 @@ export async function runColumn(
   );
   const scenario = new MatrixScenario({ cluster, random: random.fork("scenario"), offload }, plan);
   const guard = new Guard();
-  const { outcome, problem } = await guard.run(() => takeInTurns(drive(cluster, scenario.run())));
+  const { outcome, problem } = await guard.run(() =>
+    runOneStepPerTick(drive(cluster, scenario.run())),
+  );
   const findings = [
     ...(problem === null ? [] : [problem]),
     ...guard.violations.map(({ what, stack }) => `${what}\n${stack}`),

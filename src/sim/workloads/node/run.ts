@@ -1,4 +1,4 @@
-import { takeInTurns } from "../../../base/clock.ts";
+import { runOneStepPerTick } from "../../../base/clock.ts";
 import type { Offload } from "../../../base/offload.ts";
 import type { Ports } from "../../../base/ports.ts";
 import { randomBelow, type Random, SeededRandom } from "../../../base/random.ts";
@@ -10,7 +10,7 @@ import {
   isBatchCrcValid,
 } from "../../../protocol/records/batch.ts";
 import type { BrokerConfig } from "../../../server/config/keys.ts";
-import { EMBEDDED_SETTINGS, resolveConfig } from "../../../server/config/config.ts";
+import { BUILT_IN_CONFIG, resolveConfig } from "../../../server/config/config.ts";
 import { GroupHistory } from "../../clients/group-history.ts";
 import { type GroupPlan, groupPlanOf } from "./group-scenario.ts";
 import { Guard } from "../../runtime/guard.ts";
@@ -88,7 +88,7 @@ export async function runSeed(options: RunOptions): Promise<RunResult> {
   const stop = watchRejections(history);
   try {
     await guard.run(() =>
-      takeInTurns(drive(clock, random.fork("stalls"), scenario.run(), history)),
+      runOneStepPerTick(drive(clock, random.fork("stalls"), scenario.run(), history)),
     );
   } finally {
     stop();
@@ -186,7 +186,7 @@ function planOf(random: Random): { plan: Plan; config: BrokerConfig } {
     ...groupSettings(random, groups),
   };
   const given = Object.entries(settings).map(([key, value]) => ({ key, value, where: "sim" }));
-  const { config } = resolveConfig([...EMBEDDED_SETTINGS, ...given]);
+  const { config } = resolveConfig([...BUILT_IN_CONFIG, ...given]);
   const plan = {
     port: PORT,
     topicCount: 1 + randomBelow(random, 2),

@@ -1,4 +1,4 @@
-import { loopTurn } from "../../../../src/base/clock.ts";
+import { eventLoopTick } from "../../../../src/base/clock.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
 import { SimClock } from "../../../../src/sim/runtime/clock.ts";
 import { SimDisk } from "../../../../src/sim/runtime/disk.ts";
@@ -19,13 +19,13 @@ export function diskWorld(seed: number, writebackAgeMs = Infinity) {
       state.isSettled = true;
     });
     settled.catch(() => undefined);
-    await loopTurn();
+    await eventLoopTick();
     for (let count = 0; !state.isSettled; count += 1) {
       if (count > 100_000) throw new Error("the promise takes too long to settle");
       const event = clock.next();
       if (event === null) throw new Error("the promise will never settle");
       event();
-      await loopTurn();
+      await eventLoopTick();
     }
     return settled;
   };
@@ -35,7 +35,7 @@ export function diskWorld(seed: number, writebackAgeMs = Infinity) {
       const event = clock.next();
       if (event === null) return;
       event();
-      await loopTurn();
+      await eventLoopTick();
     }
   };
   return { clock, disk, run, steps };

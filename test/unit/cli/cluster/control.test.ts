@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { command } from "../../../../src/cli/cluster/control.ts";
+import { sendCommand } from "../../../../src/cli/cluster/control.ts";
 import { withTemporaryFolder } from "../../../support/broker-process.ts";
 
 test("a cluster that is suspended is named as such, rather than waited for", async () => {
@@ -11,7 +11,7 @@ test("a cluster that is suspended is named as such, rather than waited for", asy
     const suspended = createServer({ pauseOnConnect: true }).listen(join(folder, "cluster.sock"));
     await once(suspended, "listening");
     const connected = once(suspended, "connection") as Promise<[Socket]>;
-    await expect(command(folder, ["status"], { patienceMs: 1 })).rejects.toThrow("fg");
+    await expect(sendCommand(folder, ["status"], { timeoutMs: 1 })).rejects.toThrow("fg");
     (await connected)[0].destroy();
     suspended.close();
   });

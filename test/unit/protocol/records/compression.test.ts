@@ -5,10 +5,10 @@ import { beforeAll, describe, expect, test } from "vitest";
 import type { CompressionType } from "../../../../src/base/offload.ts";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { xxHash32 } from "../../../../src/protocol/records/compression-lz4.ts";
-import { deflateBlock } from "../../../../src/protocol/records/compression-snappy.ts";
+import { compressBlock } from "../../../../src/protocol/records/compression-snappy.ts";
 import {
-  deflateSync,
-  inflateSync,
+  compressSync,
+  decompressSync,
   loadCodec,
 } from "../../../../src/protocol/records/compression.ts";
 
@@ -26,7 +26,7 @@ const repetitive = fc
 
 function outcome(type: CompressionType, bytes: Buffer, maxBytes: number): Buffer | string {
   try {
-    return inflateSync(type, bytes, maxBytes);
+    return decompressSync(type, bytes, maxBytes);
   } catch (error) {
     expect(error).toBeInstanceOf(KafkaError);
     return (error as KafkaError).errorName;
@@ -37,21 +37,25 @@ describe.each(PACKED)("%s", (type) => {
   test("gives back what was packed, within exactly its size", () => {
     fc.assert(
       fc.property(repetitive, (bytes) => {
-        expect(inflateSync(type, deflateSync(type, bytes), bytes.length).equals(bytes)).toBe(true);
+        expect(decompressSync(type, compressSync(type, bytes), bytes.length).equals(bytes)).toBe(
+          true,
+        );
       }),
     );
     for (const bytes of [Buffer.alloc(0), Buffer.alloc(3 * MIB, 7), randomBytes(200_000)]) {
-      expect(inflateSync(type, deflateSync(type, bytes), bytes.length).equals(bytes)).toBe(true);
+      expect(decompressSync(type, compressSync(type, bytes), bytes.length).equals(bytes)).toBe(
+        true,
+      );
     }
   });
 
   test("packs what repeats", () => {
     const bytes = Buffer.from("a record like the one before, ".repeat(2000));
-    expect(deflateSync(type, bytes).length).toBeLessThan(bytes.length / 10);
+    expect(compressSync(type, bytes).length).toBeLessThan(bytes.length / 10);
   });
 
   test("a bomb ends in CORRUPT_MESSAGE and costs no memory in proportion to it", () => {
-    const bomb = deflateSync(type, Buffer.alloc(200 * MIB));
+    const bomb = compressSync(type, Buffer.alloc(200 * MIB));
     const before = process.memoryUsage();
     for (let i = 0; i < 5; i += 1) expect(outcome(type, bomb, MIB)).toBe("CORRUPT_MESSAGE");
     const after = process.memoryUsage();
@@ -60,7 +64,7 @@ describe.each(PACKED)("%s", (type) => {
   });
 
   test("is damaged when it is cut off anywhere", () => {
-    const packed = deflateSync(type, Buffer.from("abcdefgh".repeat(50)));
+    const packed = compressSync(type, Buffer.from("abcdefgh".repeat(50)));
     for (let length = 0; length < packed.length; length += 1) {
       // Nothing at all is no data for the framed formats; it never becomes the data that was packed.
       const result = outcome(type, packed.subarray(0, length), MIB);
@@ -70,7 +74,7 @@ describe.each(PACKED)("%s", (type) => {
   });
 
   test("ends in bytes within the bound or in CORRUPT_MESSAGE, whatever is flipped", () => {
-    const packed = deflateSync(type, Buffer.from("to be, or not to be; ".repeat(40)));
+    const packed = compressSync(type, Buffer.from("to be, or not to be; ".repeat(40)));
     fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.nat(packed.length - 1), fc.nat(255)), { minLength: 1, maxLength: 5 }),
@@ -101,17 +105,17 @@ describe("what other producers write", () => {
   const text = Buffer.from("snappy ".repeat(100));
 
   test("none is bounded as well", () => {
-    expect(inflateSync("none", text, text.length)).toBe(text);
+    expect(decompressSync("none", text, text.length)).toBe(text);
     expect(outcome("none", text, text.length - 1)).toBe("CORRUPT_MESSAGE");
   });
 
   test("one raw snappy block, without xerial's framing (sarama, franz-go)", () => {
-    expect(inflateSync("snappy", deflateBlock(text), MIB).equals(text)).toBe(true);
+    expect(decompressSync("snappy", compressBlock(text), MIB).equals(text)).toBe(true);
   });
 
   test("several xerial streams in a row", () => {
-    const twice = Buffer.concat([deflateSync("snappy", text), deflateSync("snappy", text)]);
-    expect(inflateSync("snappy", twice, MIB).equals(Buffer.concat([text, text]))).toBe(true);
+    const twice = Buffer.concat([compressSync("snappy", text), compressSync("snappy", text)]);
+    expect(decompressSync("snappy", twice, MIB).equals(Buffer.concat([text, text]))).toBe(true);
     expect(outcome("snappy", twice, 2 * text.length - 1)).toBe("CORRUPT_MESSAGE");
   });
 
@@ -125,17 +129,17 @@ describe("what other producers write", () => {
       Buffer.from("70110100", "hex"),
     ]);
     const expected = Buffer.concat([long, long.subarray(0, 5)]);
-    expect(inflateSync("snappy", block, MIB).equals(expected)).toBe(true);
+    expect(decompressSync("snappy", block, MIB).equals(expected)).toBe(true);
   });
 
   test("gzip members, lz4 frames and zstd frames in a row are one stream", () => {
-    expect(inflateSync("gzip", Buffer.concat([gzipSync(text), gzipSync(text)]), MIB).length).toBe(
-      2 * text.length,
-    );
+    expect(
+      decompressSync("gzip", Buffer.concat([gzipSync(text), gzipSync(text)]), MIB).length,
+    ).toBe(2 * text.length);
     for (const type of ["lz4", "zstd"] as const) {
-      const packed = deflateSync(type, text);
+      const packed = compressSync(type, text);
       const twice = Buffer.concat([packed, packed]);
-      expect(inflateSync(type, twice, MIB).equals(Buffer.concat([text, text]))).toBe(true);
+      expect(decompressSync(type, twice, MIB).equals(Buffer.concat([text, text]))).toBe(true);
       expect(outcome(type, twice, 2 * text.length - 1)).toBe("CORRUPT_MESSAGE");
     }
   });
@@ -162,7 +166,7 @@ describe("what other producers write", () => {
       uint32(0),
       hashOf(content),
     ]);
-    expect(inflateSync("lz4", frame, MIB).toString()).toBe(content.toString());
+    expect(decompressSync("lz4", frame, MIB).toString()).toBe(content.toString());
     const damaged = Buffer.from(frame);
     damaged[frame.indexOf("ghijk")]! ^= 1;
     expect(outcome("lz4", damaged, MIB)).toBe("CORRUPT_MESSAGE");

@@ -6,7 +6,7 @@ import { buildBatch, type NewRecord } from "../../../../src/protocol/records/bat
 import { iterateRecords } from "../../../../src/protocol/records/record.ts";
 import {
   type RecordRules,
-  RecordsRefusedError,
+  RecordValidationError,
   validateRecords,
 } from "../../../../src/protocol/records/validate-records.ts";
 
@@ -39,7 +39,7 @@ function refusalOf(run: () => unknown): KafkaError {
 
 function recordErrorsOf(run: () => unknown): { name: string; indexes: number[] } {
   const refusal = refusalOf(run);
-  if (!(refusal instanceof RecordsRefusedError)) throw refusal;
+  if (!(refusal instanceof RecordValidationError)) throw refusal;
   const { recordErrors, errorName } = refusal;
   return { name: errorName, indexes: recordErrors.map(({ batchIndex }) => batchIndex) };
 }

@@ -109,7 +109,7 @@ class Player {
   #refusalOf(line: string): string | null {
     const [word, argument = "", replica = ""] = line.split(" ");
     if (word === "voters") {
-      return this.#node.voterChangeRefusal(voterChangeOf(argument, replica), this.#nowMs);
+      return this.#node.validateVoterChange(voterChangeOf(argument, replica), this.#nowMs);
     }
     if (word !== "snapshotTaken") return null;
     return this.#node.snapshotIdAt(Number(argument)) === null ? "not to be taken" : null;

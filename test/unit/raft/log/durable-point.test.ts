@@ -44,7 +44,7 @@ describe("the metadata log's durable point", () => {
     await clock.advance(LAG_MS);
     expect((await open()).offset).toBe(100);
     disk.allow();
-    await point.retreat(60);
+    await point.lowerTo(60);
     expect((await open()).offset).toBe(60);
   });
 

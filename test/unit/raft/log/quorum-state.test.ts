@@ -37,7 +37,7 @@ test("Kafka's own files are read: they have no checksum", () => {
 });
 
 test("a node of several that is started alone is told of the others, whoever led them", () => {
-  const owner = { directory: "/data", isEmpty: false, isLone: true, logger: SILENT_LOGGER };
+  const owner = { directory: "/data", isEmpty: false, isSingleNode: true, logger: SILENT_LOGGER };
   const self = { nodeId: 1, directoryId: STATE.voted.directoryId };
   for (const leaderId of [1, 2]) {
     expect(() => {

@@ -8,7 +8,7 @@ import {
   snapshotIdOf,
   writeSnapshotFile,
 } from "../../../../src/raft/log/snapshot-file.ts";
-import { Snapshots } from "../../../../src/raft/log/snapshots.ts";
+import { SnapshotStore } from "../../../../src/raft/log/snapshots.ts";
 import { MemoryDisk } from "../../../../src/sim/runtime/memory-disk.ts";
 import { logWorld } from "../../storage/support/log-world.ts";
 
@@ -89,7 +89,7 @@ describe("a snapshot's file", () => {
     );
     const damaged = `/data/${snapshotFileName({ ...ID, endOffset: 1_500 })}`;
     disk.openNow(damaged, { create: true }).writeNow([Buffer.from("damaged")], 0);
-    const snapshots = await Snapshots.open(ports, "/data");
+    const snapshots = await SnapshotStore.open(ports, "/data");
     expect(snapshots.newest).toEqual({ id: ID, head: HEAD });
     expect([...disk.files().keys()].sort()).toEqual([damaged, path].sort());
   });

@@ -75,7 +75,7 @@ describe("AckQueue", () => {
     const all = [waiter(1), waiter(2)];
     for (const each of all) queue.add(each);
     const refusal = new KafkaError("NOT_LEADER_OR_FOLLOWER");
-    queue.refuse(refusal);
+    queue.reject(refusal);
     queue.release(9);
     for (const each of all) expect(each.settled).toEqual([refusal]);
   });
@@ -104,7 +104,7 @@ describe("AckGroup", () => {
     expect(await stateOf(done)).toBe("pending");
     queue.release(2);
     expect(await stateOf(done)).toBe("resolved");
-    expect(second.refusal).toBeNull();
+    expect(second.rejection).toBeNull();
   });
 
   test("refuses with REQUEST_TIMED_OUT those acks alone that have not come in time", async () => {
@@ -118,8 +118,8 @@ describe("AckGroup", () => {
     expect(await stateOf(done)).toBe("pending");
     clock.advance(101);
     expect(await stateOf(done)).toBe("resolved");
-    expect(first.refusal).toBeNull();
-    expect(second.refusal?.errorName).toBe("REQUEST_TIMED_OUT");
+    expect(first.rejection).toBeNull();
+    expect(second.rejection?.errorName).toBe("REQUEST_TIMED_OUT");
     expect(queue.length).toBe(0);
   });
 });
@@ -201,9 +201,9 @@ describe("Deadlines", () => {
 describe("ExposedBytes", () => {
   test("an advance takes the batches that it passes, each once, and never less than a byte", () => {
     const bytes = new ExposedBytes();
-    bytes.noteBatch(5, 100);
-    bytes.noteBatch(6, 10);
-    bytes.noteBatch(9, 1_000);
+    bytes.addBatch(5, 100);
+    bytes.addBatch(6, 10);
+    bytes.addBatch(9, 1_000);
     expect(bytes.exposeUpTo(6)).toBe(110);
     expect(bytes.exposeUpTo(8)).toBe(1);
     expect(bytes.exposeUpTo(9)).toBe(1_000);
@@ -212,12 +212,12 @@ describe("ExposedBytes", () => {
 
   test("what gathers while the high watermark stands is noted in a bounded space, and counted whole", () => {
     const bytes = new ExposedBytes();
-    for (let endOffset = 1; endOffset <= 5_000; endOffset += 1) bytes.noteBatch(endOffset, 10);
+    for (let endOffset = 1; endOffset <= 5_000; endOffset += 1) bytes.addBatch(endOffset, 10);
     expect(bytes.unexposedBytes).toBe(50_000);
     expect(bytes.exposeUpTo(999)).toBe(9_990);
     // All behind are one by now.
     expect(bytes.exposeUpTo(4_999)).toBe(1);
-    bytes.noteBatch(5_001, 7);
+    bytes.addBatch(5_001, 7);
     expect(bytes.exposeUpTo(5_000)).toBe(40_010);
     expect(bytes.unexposedBytes).toBe(7);
   });

@@ -32,7 +32,7 @@ function frame(records: Buffer, fields: Partial<Frame> = {}): Frame {
 }
 
 function take(partition: FollowedPartition, each: Frame): void {
-  expect(partition.takeIn(each)).toBe("taken");
+  expect(partition.appendFrame(each)).toBe("taken");
 }
 
 describe("a partition that is followed", () => {
@@ -62,7 +62,7 @@ describe("a partition that is followed", () => {
     const partition = followed();
     expect(partition.position).toEqual({ fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0 });
     const records = Buffer.concat([stamped(0, 2, 4), stamped(2, 3)]);
-    expect(partition.takeIn(frame(records))).toBe("taken");
+    expect(partition.appendFrame(frame(records))).toBe("taken");
     expect(partition.position).toEqual({ fetchOffset: 5, lastFetchedEpoch: 5, logStartOffset: 0 });
   });
 
@@ -83,7 +83,7 @@ describe("a partition that is followed", () => {
   ])("takes nothing of a frame that is %s, and asks anew", async (_name, records) => {
     const partition = followed();
     take(partition, frame(stamped(0, 2)));
-    const answer = partition.takeIn(frame(records()));
+    const answer = partition.appendFrame(frame(records()));
     expect(answer).toBeInstanceOf(Promise);
     await answer;
     expect(partition.position.fetchOffset).toBe(2);
@@ -102,7 +102,7 @@ describe("a partition that is followed", () => {
   test("R-11: cuts where the leader says that they part, and goes on from there", async () => {
     const partition = followed();
     take(partition, frame(Buffer.concat([stamped(0, 2, 3), stamped(2, 2, 4)])));
-    expect(await partition.settle({ kind: "diverging", epoch: 3, endOffset: 2 })).toBe("now");
+    expect(await partition.reconcile({ kind: "diverging", epoch: 3, endOffset: 2 })).toBe("now");
     expect(partition.position).toEqual({ fetchOffset: 2, lastFetchedEpoch: 3, logStartOffset: 0 });
   });
 
@@ -111,8 +111,8 @@ describe("a partition that is followed", () => {
     take(partition, frame(stamped(0, 2)));
     let open = (): void => undefined;
     log.cutGate = new Promise((resolve) => (open = resolve));
-    const cut = partition.settle({ kind: "diverging", epoch: 5, endOffset: 0 });
-    const answer = partition.takeIn(frame(stamped(2, 1)));
+    const cut = partition.reconcile({ kind: "diverging", epoch: 5, endOffset: 0 });
+    const answer = partition.appendFrame(frame(stamped(2, 1)));
     expect(answer).toBeInstanceOf(Promise);
     open();
     expect(await cut).toBe("now");
@@ -124,7 +124,7 @@ describe("a partition that is followed", () => {
     const partition = followed();
     take(partition, frame(stamped(0, 2)));
     const answer = { kind: "outOfRange", logStartOffset: 40, logEndOffset: 90 } as const;
-    expect(await partition.settle(answer)).toBe("now");
+    expect(await partition.reconcile(answer)).toBe("now");
     expect(partition.position).toEqual({
       ...{ fetchOffset: 40, lastFetchedEpoch: -1, logStartOffset: 40 },
     });
@@ -143,19 +143,19 @@ describe("a partition that is followed", () => {
     await led.advanceLogStartOffset(40);
     const partition = followed();
     for (const records of has) take(partition, frame(records));
-    const watcher = { onNews: vi.fn(), onEnd: vi.fn() };
+    const watcher = { onUpdate: vi.fn(), onEnd: vi.fn() };
     // It hears that it is out of range, takes the batch in, and goes on behind it.
     for (let statements = 0; statements < 3; statements += 1) {
       const statement = { ...partition.position, leaderEpoch: 5 };
       const session = leader.follow({ brokerId: 2, brokerEpoch: 20 }, statement, watcher);
       if ("kind" in session) {
-        expect(await partition.settle(session)).toBe("now");
+        expect(await partition.reconcile(session)).toBe("now");
         continue;
       }
       const from = { offset: statement.fetchOffset, maxBytes: 1_000, minOneBatch: true };
       const { records } = await session.read(from);
       const { highWatermark, logStartOffset } = session;
-      await partition.takeIn(frame(records, { highWatermark, logStartOffset }));
+      await partition.appendFrame(frame(records, { highWatermark, logStartOffset }));
     }
     expect(partition.position).toEqual({
       ...{ fetchOffset: 42, lastFetchedEpoch: 5, logStartOffset: 40 },
@@ -233,11 +233,11 @@ describe("a partition that is followed", () => {
   test("a log that has failed takes nothing, nor does one that was closed", async () => {
     const partition = followed();
     log.fail();
-    expect(partition.takeIn(frame(stamped(0, 1)))).toBe("failed");
+    expect(partition.appendFrame(frame(stamped(0, 1)))).toBe("failed");
     log.failure = null;
     await partition.close();
-    expect(partition.takeIn(frame(stamped(0, 1)))).toBe("failed");
-    expect(await partition.settle({ kind: "refused", error: "NOT_CONTROLLER" })).toBe("never");
+    expect(partition.appendFrame(frame(stamped(0, 1)))).toBe("failed");
+    expect(await partition.reconcile({ kind: "refused", error: "NOT_CONTROLLER" })).toBe("never");
   });
 
   test.each([
@@ -246,7 +246,7 @@ describe("a partition that is followed", () => {
     ["NOT_LEADER_OR_FOLLOWER", "later"],
     ["KAFKA_STORAGE_ERROR", "later"],
   ] as const)("after %s it asks %s", async (error, expected) => {
-    expect(await followed().settle({ kind: "refused", error })).toBe(expected);
+    expect(await followed().reconcile({ kind: "refused", error })).toBe(expected);
   });
 });
 

@@ -39,7 +39,7 @@ function lead(
 }
 
 function follow(partition: Partition, follower = two, statement = {}) {
-  const watcher = { onNews: vi.fn(), onEnd: vi.fn() } satisfies LedPartitionWatcher;
+  const watcher = { onUpdate: vi.fn(), onEnd: vi.fn() } satisfies LedPartitionWatcher;
   const at = { fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, leaderEpoch: 3 };
   const answer = partition.follow(follower, { ...at, ...statement }, watcher);
   return { watcher, answer };
@@ -58,13 +58,13 @@ describe("a leader with followers", () => {
     const { session: third } = sessionOf(partition, three);
     const { acked } = partition.appendAsLeader(batch(3), ALL);
     log.makeSafe();
-    second.noteProgress(3, 3);
+    second.reportProgress(3, 3);
     expect(await stateOf(acked)).toBe("pending");
     // Received, and not safe (R4).
-    third.noteProgress(3, 2);
+    third.reportProgress(3, 2);
     expect(await stateOf(acked)).toBe("pending");
     expect(partition.highWatermark).toBe(2);
-    third.noteProgress(3, 3);
+    third.reportProgress(3, 3);
     expect(await stateOf(acked)).toBe("resolved");
     expect(partition.highWatermark).toBe(3);
   });
@@ -78,7 +78,7 @@ describe("a leader with followers", () => {
     let nowMs = 0;
     const { log, partition } = lead({ isr: [1, 2] }, { nowMs: () => nowMs });
     const written = vi.spyOn(log, "writtenEndOffset", "get").mockReturnValue(0);
-    sessionOf(partition).session.noteProgress(0, 0);
+    sessionOf(partition).session.reportProgress(0, 0);
     partition.append(batch(), ONE);
     nowMs = 1_000;
     const brokers = { brokerEpoch: (id: number) => 10 * id, isActive: () => true };
@@ -94,12 +94,12 @@ describe("a leader with followers", () => {
     const { session: second } = sessionOf(partition, two);
     const { session: third } = sessionOf(partition, three);
     expect(partition.followersWith(0)).toEqual([]);
-    second.noteProgress(4, 4);
-    third.noteProgress(5, 5);
+    second.reportProgress(4, 4);
+    third.reportProgress(5, 5);
     expect(partition.followersWith(0)).toEqual([{ brokerId: 2, receivedOffset: 4 }]);
     expect(partition.followersWith(5)).toEqual([]);
     // It has deleted some by itself.
-    second.noteProgress(4, 4, 2);
+    second.reportProgress(4, 4, 2);
     expect(partition.followersWith(1)).toEqual([]);
     expect(partition.followersWith(2)).toHaveLength(1);
     second.end();
@@ -115,7 +115,7 @@ describe("a leader with followers", () => {
     const repeat = partition.appendAsLeader(batch(1, ids), ALL);
     expect(repeat.result.kind).toBe("duplicate");
     expect(await stateOf(repeat.acked)).toBe("pending");
-    session.noteProgress(1, 1);
+    session.reportProgress(1, 1);
     expect(await stateOf(repeat.acked)).toBe("resolved");
   });
 
@@ -125,7 +125,7 @@ describe("a leader with followers", () => {
     const { session } = sessionOf(partition);
     const { acked } = partition.appendAsLeader(batch(), ONE);
     log.makeSafe();
-    session.noteProgress(1, 1);
+    session.reportProgress(1, 1);
     expect(await stateOf(acked)).toBe("resolved");
     expect(partition.highWatermark).toBe(0);
     partition.updateLeadership(
@@ -181,7 +181,7 @@ describe("a leader with followers", () => {
     const { session, watcher } = sessionOf(partition);
     partition.append(batch(3), ONE);
     log.makeSafe();
-    expect(watcher.onNews).toHaveBeenCalled();
+    expect(watcher.onUpdate).toHaveBeenCalled();
     const { nextOffset } = await session.read({ offset: 0, maxBytes: 1_000, minOneBatch: true });
     expect(nextOffset).toBe(3);
   });
@@ -198,20 +198,20 @@ describe("a leader with followers", () => {
     const third = sessionOf(partition, two, { leaderEpoch: 4 });
     partition.resign();
     expect(third.watcher.onEnd).toHaveBeenCalledWith("NOT_LEADER_OR_FOLLOWER");
-    third.session.noteProgress(0, 0);
+    third.session.reportProgress(0, 0);
   });
 
   test("a follower outside the ISR that has caught up is news", () => {
     const onIsrNews = vi.fn();
-    const { partition } = lead({ isr: [1] }, { onIsrNews });
-    sessionOf(partition).session.noteProgress(0, 0);
+    const { partition } = lead({ isr: [1] }, { onIsrMayExpand: onIsrNews });
+    sessionOf(partition).session.reportProgress(0, 0);
     expect(onIsrNews).toHaveBeenCalledWith(partition);
   });
 
   test("so is one that had caught up before its leader heard that it is out", () => {
     const onIsrNews = vi.fn();
-    const { partition } = lead({}, { onIsrNews });
-    sessionOf(partition).session.noteProgress(0, 0);
+    const { partition } = lead({}, { onIsrMayExpand: onIsrNews });
+    sessionOf(partition).session.reportProgress(0, 0);
     expect(onIsrNews).not.toHaveBeenCalled();
     partition.updateLeadership(assignmentOf({ partitionEpoch: 1, isr: [1], replicas: [1, 2, 3] }));
     expect(onIsrNews).toHaveBeenCalledWith(partition);
@@ -225,7 +225,7 @@ describe("a leader whose log was full", () => {
     log.fail();
     log.batches.splice(0);
     log.heal();
-    expect(partition.refusal(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
+    expect(partition.rejection(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
   });
 
   test("goes on where all that was written is there", () => {
@@ -234,7 +234,7 @@ describe("a leader whose log was full", () => {
     log.makeSafe();
     log.fail();
     log.heal();
-    expect(partition.refusal(-1)).toBeNull();
+    expect(partition.rejection(-1)).toBeNull();
   });
 });
 
@@ -248,7 +248,7 @@ describe("the lease (R15)", () => {
     (isHeld, isElectableElsewhere, error) => {
       const isr = isElectableElsewhere ? [1, 2] : [1];
       const { partition } = lead({ isr, isElectableElsewhere }, { holdsLease: () => isHeld });
-      expect(partition.beyondEnd).toBe(error);
+      expect(partition.beyondEndError).toBe(error);
     },
   );
 
@@ -260,13 +260,13 @@ describe("the lease (R15)", () => {
     const held: Partition[] = [];
     const context = {
       holdsLease: () => holdsLease,
-      onHeldBack: (each: Partition) => void held.push(each),
+      onAcksWithheld: (each: Partition) => void held.push(each),
     };
     const { log, partition } = lead({ isr: [1, 2], isElectableElsewhere: true }, context);
     const { session } = sessionOf(partition);
     const { acked } = partition.appendAsLeader(batch(), options);
     log.makeSafe();
-    session.noteProgress(1, 1);
+    session.reportProgress(1, 1);
     expect(await stateOf(acked)).toBe("pending");
     expect(held).toContain(partition);
     // What is due at once is held back, too.
@@ -311,7 +311,7 @@ describe("the lease (R15)", () => {
     let holdsLease = true;
     const { log, partition } = lead({ isr: [1] }, { holdsLease: () => holdsLease }, 1);
     const { session } = sessionOf(partition);
-    session.noteProgress(0, 0);
+    session.reportProgress(0, 0);
     const brokers = { brokerEpoch: (id: number) => 10 * id, isActive: () => true };
     const proposal = partition.proposeIsr(100, brokers)!;
     expect(proposal.members).toHaveLength(2);

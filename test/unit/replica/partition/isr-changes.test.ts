@@ -49,12 +49,12 @@ describe("ISR changes", () => {
       { topic: "t", partitionIndex, topicId: TOPIC_ID },
       assignmentOf({ replicas: [1, 2], isr: [1], partitionIndex }),
       { ...PARTITION_CONFIG, highWatermark: 0 },
-      leaderContext({ onIsrNews: (each) => changes.consider(each) }),
+      leaderContext({ onIsrMayExpand: (each) => changes.enqueue(each) }),
     );
     const statement = { fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, leaderEpoch: 3 };
-    const nothing = { onNews: () => undefined, onEnd: () => undefined };
+    const nothing = { onUpdate: () => undefined, onEnd: () => undefined };
     const session = partition.follow(two, statement, nothing);
-    if (!("kind" in session)) session.noteProgress(0, 0);
+    if (!("kind" in session)) session.reportProgress(0, 0);
     return partition;
   }
 

@@ -3,7 +3,7 @@ import {
   type BrokerIncarnations,
   type CommittedReplicas,
   IsrState,
-  type LeaderMarks,
+  type LeaderOffsets,
 } from "../../../../src/replica/partition/isr-state.ts";
 
 const COMMITTED: CommittedReplicas = {
@@ -21,7 +21,7 @@ const EVERYBODY: BrokerIncarnations = {
   isActive: () => true,
 };
 
-function marks(fields: Partial<LeaderMarks> = {}): LeaderMarks {
+function marks(fields: Partial<LeaderOffsets> = {}): LeaderOffsets {
   return { highWatermark: 50, writtenEndOffset: 100, leaderEpochStartOffset: 40, ...fields };
 }
 
@@ -47,18 +47,18 @@ const members = (proposal: ReturnType<typeof propose>) =>
 
 describe("who counts for the high watermark (R-7)", () => {
   test("the safe positions of the ISR, not of others", () => {
-    expect(state().safePositions()).toEqual([100]);
+    expect(state().followerSafeOffsets()).toEqual([100]);
   });
 
   test("R4: what was received and is not safe does not count", () => {
     const isr = state();
     isr.connect(two, marks(), 0);
     isr.progress(two, at(100, 70), marks(), 0);
-    expect(isr.safePositions()).toEqual([70]);
+    expect(isr.followerSafeOffsets()).toEqual([70]);
   });
 
   test("a member of which nothing was heard in this epoch holds it", () => {
-    expect(new IsrState(1, COMMITTED, 0).safePositions()).toEqual([-1]);
+    expect(new IsrState(1, COMMITTED, 0).followerSafeOffsets()).toEqual([-1]);
   });
 
   test("who asks to enter counts from the question on, until it is refused", () => {
@@ -66,18 +66,18 @@ describe("who counts for the high watermark (R-7)", () => {
     isr.progress(three, at(60), marks(), 1);
     const proposal = propose(isr, 1)!;
     expect(members(proposal)).toEqual([1, 2, 3]);
-    expect(isr.safePositions()).toEqual([100, 60]);
+    expect(isr.followerSafeOffsets()).toEqual([100, 60]);
     isr.settle(proposal, "refused");
-    expect(isr.safePositions()).toEqual([100]);
+    expect(isr.followerSafeOffsets()).toEqual([100]);
   });
 
   test.each(["unknown", "told"] as const)("while the outcome is %s it counts on", (outcome) => {
     const isr = state();
     isr.progress(three, at(60), marks(), 1);
     isr.settle(propose(isr, 1)!, outcome);
-    expect(isr.safePositions()).toEqual([100, 60]);
+    expect(isr.followerSafeOffsets()).toEqual([100, 60]);
     isr.update({ ...COMMITTED, partitionEpoch: 11 }, 2);
-    expect(isr.safePositions()).toEqual([100]);
+    expect(isr.followerSafeOffsets()).toEqual([100]);
   });
 
   test("after an unknown outcome a refusal of a later question clears nothing", () => {
@@ -85,7 +85,7 @@ describe("who counts for the high watermark (R-7)", () => {
     isr.progress(three, at(60), marks(), 1);
     isr.settle(propose(isr, 1)!, "unknown");
     isr.settle(propose(isr, 2)!, "refused");
-    expect(isr.safePositions()).toEqual([100, 60]);
+    expect(isr.followerSafeOffsets()).toEqual([100, 60]);
   });
 
   test("R-13: who was asked in without an answer, and is gone, counts until the ISR that holds is confirmed", () => {
@@ -94,9 +94,9 @@ describe("who counts for the high watermark (R-7)", () => {
     isr.settle(propose(isr, 1)!, "unknown");
     isr.disconnect(three, marks(), 2);
     expect(members(propose(isr, 2))).toEqual([1, 2]);
-    expect(isr.safePositions()).toEqual([100, 60]);
+    expect(isr.followerSafeOffsets()).toEqual([100, 60]);
     isr.update({ ...COMMITTED, partitionEpoch: 11 }, 3);
-    expect(isr.safePositions()).toEqual([100]);
+    expect(isr.followerSafeOffsets()).toEqual([100]);
     expect(propose(isr, 4)).toBeNull();
   });
 
@@ -104,25 +104,25 @@ describe("who counts for the high watermark (R-7)", () => {
     const isr = state();
     const proposal = propose(isr, 1_000, { writtenEndOffset: 101 })!;
     expect(members(proposal)).toEqual([1]);
-    expect(isr.safePositions()).toEqual([100]);
+    expect(isr.followerSafeOffsets()).toEqual([100]);
     isr.update({ ...COMMITTED, partitionEpoch: 11, isr: [1] }, 1_001);
-    expect(isr.safePositions()).toEqual([]);
+    expect(isr.followerSafeOffsets()).toEqual([]);
   });
 
   test("R-10: positions of an older leader epoch count for nothing", () => {
     const isr = state();
     isr.update({ ...COMMITTED, leaderEpoch: 5, partitionEpoch: 11 }, 1);
-    expect(isr.safePositions()).toEqual([-1]);
+    expect(isr.followerSafeOffsets()).toEqual([-1]);
     isr.progress(two, at(100), marks(), 2);
-    expect(isr.safePositions()).toEqual([-1]);
+    expect(isr.followerSafeOffsets()).toEqual([-1]);
   });
 
   test("a new incarnation voids what the old one had", () => {
     const isr = state();
     isr.connect({ ...two, brokerEpoch: 21 }, marks(), 1);
-    expect(isr.safePositions()).toEqual([-1]);
+    expect(isr.followerSafeOffsets()).toEqual([-1]);
     isr.progress(two, at(100), marks(), 2);
-    expect(isr.safePositions()).toEqual([-1]);
+    expect(isr.followerSafeOffsets()).toEqual([-1]);
   });
 });
 

@@ -223,10 +223,10 @@ describe("a partition's high watermark", () => {
 describe("leader epochs", () => {
   test("an older one is fenced, a newer one unknown, none is not checked (KIP-320)", () => {
     const { partition } = lead();
-    expect(partition.refusal(2)).toBe("FENCED_LEADER_EPOCH");
-    expect(partition.refusal(3)).toBeNull();
-    expect(partition.refusal(4)).toBe("UNKNOWN_LEADER_EPOCH");
-    expect(partition.refusal(-1)).toBeNull();
+    expect(partition.rejection(2)).toBe("FENCED_LEADER_EPOCH");
+    expect(partition.rejection(3)).toBeNull();
+    expect(partition.rejection(4)).toBe("UNKNOWN_LEADER_EPOCH");
+    expect(partition.rejection(-1)).toBeNull();
   });
 
   test("a newer one is stamped on the next batch, and what waited keeps waiting", async () => {
@@ -353,10 +353,10 @@ describe("after its disk was full, a partition", () => {
       expect.objectContaining({ errorName: "KAFKA_STORAGE_ERROR" }),
     );
     const healed = vi.fn();
-    partition.setHealListener(healed);
+    partition.setRecoveryListener(healed);
     log.heal();
     expect(healed).toHaveBeenCalledOnce();
-    expect(partition.refusal(3)).toBeNull();
+    expect(partition.rejection(3)).toBeNull();
     expect(partition).toMatchObject({ highWatermark: 2, logEndOffset: 2, leaderEpoch: 3 });
     const next = partition.appendAsLeader(batch(1), CLIENT_ALL);
     expect(next.result.baseOffset).toBe(2);
@@ -389,7 +389,7 @@ describe("after its disk was full, a partition", () => {
     const { partition } = lead({ log, ...underMin, highWatermark: 4 });
     log.heal();
     expect(partition).toMatchObject({ highWatermark: 2, logEndOffset: 2 });
-    expect(partition.refusal(-1)).toBeNull();
+    expect(partition.rejection(-1)).toBeNull();
   });
 
   test("that was resigned meanwhile stays so", () => {
@@ -397,10 +397,10 @@ describe("after its disk was full, a partition", () => {
     log.fail();
     partition.resign();
     const healed = vi.fn();
-    partition.setHealListener(healed);
+    partition.setRecoveryListener(healed);
     log.heal();
     expect(healed).not.toHaveBeenCalled();
-    expect(partition.refusal(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
+    expect(partition.rejection(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
   });
 });
 
@@ -422,7 +422,7 @@ test("a log written in a later leader epoch refuses appends, and is read (S10)",
   log.makeSafe();
   const { partition } = lead({ log });
   expect(() => partition.append(batch(), CLIENT_ONE)).toThrow(/leader epoch 7, and this is 3/);
-  expect(partition.refusal(-1)).toBeNull();
+  expect(partition.rejection(-1)).toBeNull();
 });
 
 function deferred<T>(): { promise: Promise<T>; resolve: (value: T) => void } {

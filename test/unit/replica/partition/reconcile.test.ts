@@ -1,5 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { judgePosition, truncationOffset } from "../../../../src/replica/partition/reconcile.ts";
+import {
+  validateFetchPosition,
+  truncationOffset,
+} from "../../../../src/replica/partition/reconcile.ts";
 
 /** Epochs and where each ends; the log begins at `start`, where an epoch that is older than all ended. */
 function logOf(start: number, ...epochs: readonly (readonly [epoch: number, end: number])[]) {
@@ -34,7 +37,7 @@ describe("a follower's position, held against the leader's log", () => {
     ["is longer in the leader's last epoch", position(55, 4), { epoch: 4, endOffset: 50 }],
   ])("%s", (_name, at, diverging) => {
     const expected = diverging === null ? null : { kind: "diverging", ...diverging };
-    expect(judgePosition(leader, at)).toEqual(expected);
+    expect(validateFetchPosition(leader, at)).toEqual(expected);
   });
 
   test.each([
@@ -45,7 +48,7 @@ describe("a follower's position, held against the leader's log", () => {
     ["a log that ends before the leader's start", position(9, 1)],
   ])("%s is out of range", (_name, at) => {
     const expected = { kind: "outOfRange", logStartOffset: 10, logEndOffset: 50 };
-    expect(judgePosition(leader, at)).toEqual(expected);
+    expect(validateFetchPosition(leader, at)).toEqual(expected);
   });
 });
 
@@ -78,7 +81,7 @@ describe("where a follower cuts", () => {
         for (let rounds = 0; ; rounds += 1) {
           expect(rounds).toBeLessThan(10);
           const own = follower.slice(0, end);
-          const answer = judgePosition(view(leader), position(end, own.at(-1) ?? -1));
+          const answer = validateFetchPosition(view(leader), position(end, own.at(-1) ?? -1));
           if (answer === null) break;
           if (answer.kind !== "diverging") {
             // Out of range: it begins anew.

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from "vitest";
-import { loopTurn, SystemClock } from "../../../../src/base/clock.ts";
+import { eventLoopTick, SystemClock } from "../../../../src/base/clock.ts";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
 import { FollowerStreams } from "../../../../src/replica/stream/follower-streams.ts";
@@ -60,7 +60,7 @@ describe("records between brokers over gRPC", () => {
     // Half of it is there before, half of it is written while the first half is under way.
     for (let index = 0; index < BATCH_COUNT; index += 1) {
       for (const led of all) led.append({ sizeBytes: BATCH_BYTES, fill: index });
-      if (index > BATCH_COUNT / 2) await loopTurn();
+      if (index > BATCH_COUNT / 2) await eventLoopTick();
     }
     await turnUntil(() => followed.some(({ log }) => log.logEndOffset > BATCH_COUNT / 3));
     way.break();

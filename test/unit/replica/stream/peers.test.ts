@@ -14,19 +14,23 @@ import {
   type Frame,
   type LeaderMessage,
   type Progress,
-  type Statement,
+  type FetchPosition,
 } from "../../../../src/replica/stream/replication-messages.ts";
 import { testBatch, TestFollowed, TestLed, topicOf } from "./support.ts";
 import { helloOf, PORT, StreamWorld, type TestFollower, type TestLeader } from "./world.ts";
 
 const NOTHING: FollowerMessage = {
   droppedSlots: [],
-  statements: [],
+  fetchPositions: [],
   progress: [],
   consumedBytes: 0,
 };
 
-function statement(slot: number, session: number, special: Partial<Statement> = {}): Statement {
+function statement(
+  slot: number,
+  session: number,
+  special: Partial<FetchPosition> = {},
+): FetchPosition {
   return {
     ...{ slot, session, topicId: topicOf(slot), partitionIndex: 0, leaderEpoch: 0 },
     ...{ fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, directory: 0, ...special },
@@ -87,40 +91,40 @@ describe("a leader, whatever its follower says", () => {
     ["has dropped slot 5, which it had not stated", { droppedSlots: [5] }],
     [
       "has dropped slot 0, which it had not stated",
-      { statements: [statement(0, 1)] },
+      { fetchPositions: [statement(0, 1)] },
       { droppedSlots: [0, 0] },
     ],
     [
       "has received what was not sent to it",
-      { statements: [statement(0, 1)] },
+      { fetchPositions: [statement(0, 1)] },
       { progress: [progress(0, 1, 11)] },
     ],
     [
       "has made safe what it has not received",
-      { statements: [statement(0, 1)] },
+      { fetchPositions: [statement(0, 1)] },
       { progress: [progress(0, 1, 4, 5)] },
     ],
     [
       "has gone back within a session",
-      { statements: [statement(0, 1)] },
+      { fetchPositions: [statement(0, 1)] },
       { progress: [progress(0, 1, 5)] },
       { progress: [progress(0, 1, 4)] },
     ],
     [
       "has stated session 1 after session 1",
-      { statements: [statement(0, 1)] },
-      { statements: [statement(1, 1)] },
+      { fetchPositions: [statement(0, 1)] },
+      { fetchPositions: [statement(1, 1)] },
     ],
     [
       "tells of session 1 of slot 0 after session 2",
-      { statements: [statement(0, 1)] },
-      { statements: [statement(0, 2)] },
+      { fetchPositions: [statement(0, 1)] },
+      { fetchPositions: [statement(0, 2)] },
       { progress: [progress(0, 1, 0)] },
     ],
     ["has consumed what was not sent to it", { consumedBytes: 1 }],
     [
       "has consumed less than before",
-      { statements: [statement(0, 1)] },
+      { fetchPositions: [statement(0, 1)] },
       { consumedBytes: 500 },
       { consumedBytes: 499 },
     ],
@@ -136,14 +140,14 @@ describe("a leader, whatever its follower says", () => {
     expect(follower.ends).toHaveLength(1);
     expect(led.sessions.size).toBe(0);
     const again = connect();
-    again.say({ statements: [statement(0, 1)] });
+    again.say({ fetchPositions: [statement(0, 1)] });
     await world.nodes.runFor(20);
     expect(again.got.flatMap(({ frames }) => frames)).toHaveLength(1);
   });
 
   test("bytes that are no message end the stream", async () => {
     const follower = connect();
-    follower.say({ statements: [statement(0, 1)] });
+    follower.say({ fetchPositions: [statement(0, 1)] });
     follower.stream.send(Buffer.from("ffffffff", "hex"));
     await world.nodes.runFor(20);
     expect(leader.warnings.join()).toContain("broker 2 has sent a damaged message");
@@ -156,7 +160,7 @@ describe("a leader, whatever its follower says", () => {
     ["two nodes have node.id=1", { nodeId: 1 }],
   ] as const)("it is turned away: %s", async (what, special) => {
     const follower = connect(special);
-    follower.say({ statements: [statement(0, 1)] });
+    follower.say({ fetchPositions: [statement(0, 1)] });
     await world.nodes.runFor(20);
     expect(follower.ends.join()).toContain("rejected");
     expect(follower.ends.join()).toContain(what);
@@ -166,13 +170,13 @@ describe("a leader, whatever its follower says", () => {
 
   test("progress of a session that has ended here meanwhile is no offence", async () => {
     const follower = connect();
-    follower.say({ statements: [statement(0, 1)] });
+    follower.say({ fetchPositions: [statement(0, 1)] });
     await world.nodes.runFor(20);
     led.endSessions("NOT_LEADER_OR_FOLLOWER");
     follower.say({ progress: [progress(0, 1, 10)] });
     await world.nodes.runFor(20);
     expect(leader.warnings).toEqual([]);
-    expect(follower.got.flatMap(({ answers }) => answers)).toEqual([
+    expect(follower.got.flatMap(({ sessionEnds }) => sessionEnds)).toEqual([
       { slot: 0, session: 1, kind: "refused", error: "NOT_LEADER_OR_FOLLOWER" },
     ]);
     follower.say({ droppedSlots: [0] });
@@ -183,11 +187,11 @@ describe("a leader, whatever its follower says", () => {
   test("positions count from a session that fits, told with its statement or later", async () => {
     const follower = connect();
     const past = { fetchOffset: 20, lastFetchedEpoch: 0 };
-    follower.say({ statements: [statement(0, 1, past)], progress: [progress(0, 1, 20)] });
+    follower.say({ fetchPositions: [statement(0, 1, past)], progress: [progress(0, 1, 20)] });
     await world.nodes.runFor(20);
     expect(led.progress.size).toBe(0);
     const fitting = { fetchOffset: 10, lastFetchedEpoch: 0 };
-    follower.say({ statements: [statement(0, 2, fitting)], progress: [progress(0, 2, 9, 8)] });
+    follower.say({ fetchPositions: [statement(0, 2, fitting)], progress: [progress(0, 2, 9, 8)] });
     await world.nodes.runFor(20);
     expect(led.progress.get(2)).toEqual({ received: 9, safe: 8 });
   });
@@ -196,12 +200,12 @@ describe("a leader, whatever its follower says", () => {
     const leds = [led, leader.leds.byTopic.get(topicOf(1)) as TestLed];
     for (const each of leds) for (let i = 0; i < 100; i += 1) each.append({ sizeBytes: 200_000 });
     const follower = connect();
-    follower.say({ statements: [statement(0, 1), statement(1, 2)] });
+    follower.say({ fetchPositions: [statement(0, 1), statement(1, 2)] });
     await world.nodes.runFor(5_000);
     const bytes = leader.wire.recordBytes;
     expect(bytes).toBeLessThanOrEqual(CREDIT_BYTES);
     // Stated anew, it is no other follower.
-    follower.say({ statements: [statement(0, 3), statement(1, 4)] });
+    follower.say({ fetchPositions: [statement(0, 3), statement(1, 4)] });
     await world.nodes.runFor(5_000);
     expect(leader.wire.recordBytes).toBeLessThanOrEqual(CREDIT_BYTES);
     follower.say({ droppedSlots: [0, 1], consumedBytes: bytes });
@@ -217,7 +221,7 @@ describe("a leader, whatever its follower says", () => {
       return each;
     });
     const follower = connect();
-    follower.say({ statements: all.map((_, topic) => statement(topic, topic + 1)) });
+    follower.say({ fetchPositions: all.map((_, topic) => statement(topic, topic + 1)) });
     await world.nodes.runFor(5_000);
     expect(leader.wire.recordBytes).toBeGreaterThan(0.9 * CREDIT_BYTES);
     const bytes = all.reduce((sum, { readBytes }) => sum + readBytes, 0);
@@ -226,13 +230,13 @@ describe("a leader, whatever its follower says", () => {
 
   test("two streams of one broker: the older one is over, with what it has told", async () => {
     const older = connect();
-    older.say({ statements: [statement(0, 1)] });
+    older.say({ fetchPositions: [statement(0, 1)] });
     await world.nodes.runFor(20);
     expect(led.sessions.size).toBe(1);
     const newer = connect();
     await world.nodes.runFor(20);
     expect([led.sessions.size, led.progress.size]).toEqual([0, 0]);
-    newer.say({ statements: [statement(0, 1)] });
+    newer.say({ fetchPositions: [statement(0, 1)] });
     await world.nodes.runFor(20);
     expect(older.ends).toHaveLength(1);
     expect(newer.ends).toEqual([]);
@@ -261,14 +265,16 @@ describe("a follower, whatever its leader says", () => {
     leader = {
       ...{ streams: [], got },
       say: (message) =>
-        leader.streams.at(-1)!.send(encodeLeaderMessage({ frames: [], answers: [], ...message })),
+        leader.streams
+          .at(-1)!
+          .send(encodeLeaderMessage({ frames: [], sessionEnds: [], ...message })),
     };
     const services = new Map([
       [
         REPLICATION_SERVICE,
         () => ({
           kind: "admitted" as const,
-          answer: encodeHello(helloOf(1, 1)),
+          response: encodeHello(helloOf(1, 1)),
           onStream: (stream: RpcStream) => {
             leader.streams.push(stream);
             return {
@@ -298,15 +304,15 @@ describe("a follower, whatever its leader says", () => {
     return log;
   }
 
-  function lastStatement(): Statement {
-    return leader.got.flatMap(({ statements }) => statements).at(-1)!;
+  function lastStatement(): FetchPosition {
+    return leader.got.flatMap(({ fetchPositions }) => fetchPositions).at(-1)!;
   }
 
   test("its position and its progress come together, first of all", async () => {
     const log = await followed();
     const statements = [statement(0, 1)];
     const told = [progress(0, 1, 0)];
-    expect(leader.got).toEqual([{ ...NOTHING, statements, progress: told }]);
+    expect(leader.got).toEqual([{ ...NOTHING, fetchPositions: statements, progress: told }]);
     expect(log.problems).toEqual([]);
   });
 
@@ -378,7 +384,7 @@ describe("a follower, whatever its leader says", () => {
     await world.nodes.runFor(20);
     const refused = { kind: "refused", error: "UNKNOWN_TOPIC_ID" } as const;
     leader.say({
-      answers: [
+      sessionEnds: [
         { slot: 0, session: 1, ...refused },
         { slot: 9, session: 2, ...refused },
       ],
@@ -387,7 +393,7 @@ describe("a follower, whatever its leader says", () => {
     await world.nodes.runFor(20);
     expect(log.answers).toEqual([]);
     expect(leader.got.at(-1)!.consumedBytes).toBe(100);
-    leader.say({ answers: [{ slot: 0, session: 2, ...refused }] });
+    leader.say({ sessionEnds: [{ slot: 0, session: 2, ...refused }] });
     await world.nodes.runFor(20);
     expect(log.answers).toHaveLength(1);
   });
@@ -396,14 +402,16 @@ describe("a follower, whatever its leader says", () => {
     const log = await followed();
     log.options.settleMs = 500;
     leader.say({ frames: [frame(1, 0)] });
-    leader.say({ answers: [{ slot: 0, session: 1, kind: "diverging", epoch: -1, endOffset: -1 }] });
+    leader.say({
+      sessionEnds: [{ slot: 0, session: 1, kind: "diverging", epoch: -1, endOffset: -1 }],
+    });
     leader.say({ frames: [frame(1, 1)] });
     await world.nodes.runFor(100);
     // Neither by a new stream, nor by its owner.
     leader.streams[0]!.destroy();
     follower.streams.follow(1, log);
     await world.nodes.runFor(300);
-    expect(leader.got.flatMap(({ statements }) => statements)).toHaveLength(1);
+    expect(leader.got.flatMap(({ fetchPositions }) => fetchPositions)).toHaveLength(1);
     await world.nodes.runFor(300);
     expect(lastStatement()).toMatchObject({ session: 2, fetchOffset: 0 });
     expect([leader.streams.length, log.problems]).toEqual([2, []]);
@@ -474,7 +482,7 @@ describe("a follower, whatever its leader says", () => {
       }
     }
     await world.nodes.runFor(100);
-    const counts = leader.got.map(({ statements }) => statements.length);
+    const counts = leader.got.map(({ fetchPositions }) => fetchPositions.length);
     expect(counts.reduce((sum, count) => sum + count, 0)).toBe(3_000);
     expect(Math.max(...counts)).toBeLessThanOrEqual(1_000);
     const told = leader.got.flatMap((message) => message.progress);

@@ -12,23 +12,23 @@ import {
   REPLICATION_SERVICE,
 } from "../../../../src/replica/stream/replication-codec.ts";
 import {
-  decodeAskedLogs,
+  decodeLogEndsRequest,
   decodeLogEnds,
-  encodeAskedLogs,
+  encodeLogEndsRequest,
   encodeLogEnds,
   LOG_ENDS_SERVICE,
 } from "../../../../src/replica/partition/log-ends.ts";
 import {
-  decodeAskedBatches,
+  decodeMissingBatchesRequest,
   decodeFetchedBatches,
-  encodeAskedBatches,
+  encodeMissingBatchesRequest,
   encodeFetchedBatches,
   MISSING_BATCHES_SERVICE,
 } from "../../../../src/replica/missing-batches.ts";
 import type {
   FollowerMessage,
   Frame,
-  LeaderAnswer,
+  SessionEnd,
   LeaderMessage,
 } from "../../../../src/replica/stream/replication-messages.ts";
 import { protoFile } from "../../../support/proto-file.ts";
@@ -49,7 +49,7 @@ const topicId = fc
 
 const followerMessage: fc.Arbitrary<FollowerMessage> = fc.record({
   droppedSlots: fc.array(small),
-  statements: fc.array(
+  fetchPositions: fc.array(
     fc.record({
       ...{ slot: small, session: large, topicId, partitionIndex: small, leaderEpoch: small },
       ...{ fetchOffset: large, lastFetchedEpoch: orNone(small), logStartOffset: large },
@@ -75,7 +75,7 @@ const frame: fc.Arbitrary<Frame> = fc.record({
   ...{ highWatermark: large, logStartOffset: large, records: bytes },
 });
 const place = { slot: small, session: large };
-const answer: fc.Arbitrary<LeaderAnswer> = fc.oneof(
+const answer: fc.Arbitrary<SessionEnd> = fc.oneof(
   fc.record({
     ...place,
     kind: fc.constant("diverging" as const),
@@ -96,7 +96,7 @@ const answer: fc.Arbitrary<LeaderAnswer> = fc.oneof(
 );
 const leaderMessage: fc.Arbitrary<LeaderMessage> = fc.record({
   frames: fc.array(frame),
-  answers: fc.array(answer),
+  sessionEnds: fc.array(answer),
 });
 
 describe("the codec between brokers", () => {
@@ -111,8 +111,8 @@ describe("the codec between brokers", () => {
       ...{ topicId: uuidFromBytes(Buffer.alloc(16, 3)), partitionIndex: 2, offset: 2 ** 40 },
       range: { offset: 2 ** 40, endOffset: 2 ** 41, anchor },
     };
-    const bytes = encodeAskedBatches(asked);
-    expect(decodeAskedBatches(bytes)).toEqual(asked);
+    const bytes = encodeMissingBatchesRequest(asked);
+    expect(decodeMissingBatchesRequest(bytes)).toEqual(asked);
     expect(proto.message("AskedBatches").decode(bytes)).toMatchObject({ partitionIndex: 2 });
   });
 
@@ -132,14 +132,16 @@ describe("the codec between brokers", () => {
 
   test("how far logs go comes back as it went, and means the same to the package (R11)", () => {
     const log = { topicId: uuidFromBytes(Buffer.alloc(16, 3)), partitionIndex: 2 };
-    expect(decodeAskedLogs(encodeAskedLogs([log]))).toEqual([log]);
-    const none = { ...log, lastEpoch: -1, endOffset: 0, isDamaged: false };
-    const some = { ...log, lastEpoch: 4, endOffset: 2 ** 40, isDamaged: true };
+    expect(decodeLogEndsRequest(encodeLogEndsRequest([log]))).toEqual([log]);
+    const none = { ...log, lastEpoch: -1, endOffset: 0, isCorrupt: false };
+    const some = { ...log, lastEpoch: 4, endOffset: 2 ** 40, isCorrupt: true };
     const bytes = encodeLogEnds({ brokerEpoch: 77, ends: [none, some] });
     expect(decodeLogEnds(bytes)).toEqual({ brokerEpoch: 77, ends: [none, some] });
     const topicId = uuidToBytes(log.topicId);
     const theirs = { topicId, partitionIndex: 2 };
-    expect(proto.message("AskedLogs").decode(encodeAskedLogs([log]))).toEqual({ logs: [theirs] });
+    expect(proto.message("AskedLogs").decode(encodeLogEndsRequest([log]))).toEqual({
+      logs: [theirs],
+    });
     expect(proto.message("LogEndsOfBroker").decode(bytes)).toMatchObject({
       ends: [theirs, theirs],
     });
@@ -169,7 +171,7 @@ describe("the codec between brokers", () => {
         expect(theirs).toEqual(
           asProto({
             droppedSlots: message.droppedSlots,
-            statements: message.statements.map((statement) => ({
+            statements: message.fetchPositions.map((statement) => ({
               ...withoutNone(statement),
               topicId: uuidToBytes(statement.topicId),
             })),
@@ -187,7 +189,7 @@ describe("the codec between brokers", () => {
     fc.assert(
       fc.property(leaderMessage, (message) => {
         const theirs = type.decode(encodeLeaderMessage(message));
-        const answers = message.answers.map(({ slot, session, ...outcome }) => ({
+        const answers = message.sessionEnds.map(({ slot, session, ...outcome }) => ({
           ...{ slot, session, outcome: outcome.kind },
           [outcome.kind]: protoOutcome(outcome),
         }));
@@ -199,7 +201,7 @@ describe("the codec between brokers", () => {
 
   test("records are not copied where they are read", () => {
     const records = Buffer.alloc(1_000, 7);
-    const message = encodeLeaderMessage({ frames: [{ ...FRAME, records }], answers: [] });
+    const message = encodeLeaderMessage({ frames: [{ ...FRAME, records }], sessionEnds: [] });
     const [read] = decodeLeaderMessage(message).frames;
     expect(read!.records.equals(records)).toBe(true);
     expect(read!.records.buffer).toBe(message.buffer);
@@ -226,7 +228,7 @@ describe("the codec between brokers", () => {
     const sent = proto.message("LeaderMessage").encode({
       answers: [{ slot: 1, session: 2, refused: "ERROR_OF_TOMORROW" }],
     });
-    expect(decodeLeaderMessage(sent).answers).toEqual([
+    expect(decodeLeaderMessage(sent).sessionEnds).toEqual([
       { slot: 1, session: 2, kind: "refused", error: "UNKNOWN_SERVER_ERROR" },
     ]);
   });
@@ -267,7 +269,7 @@ const FRAME: Omit<Frame, "records"> = {
   ...{ slot: 1, session: 2, leaderEpoch: 3, highWatermark: 4, logStartOffset: 5 },
 };
 
-function protoOutcome(outcome: Partial<LeaderAnswer>): unknown {
+function protoOutcome(outcome: Partial<SessionEnd>): unknown {
   if (outcome.kind === "refused") return outcome.error;
   return withoutNone(Object.fromEntries(Object.entries(outcome).filter(([key]) => key !== "kind")));
 }

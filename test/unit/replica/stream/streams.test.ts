@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { loopTurn } from "../../../../src/base/clock.ts";
+import { eventLoopTick } from "../../../../src/base/clock.ts";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { CREDIT_BYTES } from "../../../../src/replica/stream/replication-messages.ts";
 import { TestFollowed, type TestFollowedOptions, TestLed, topicOf } from "./support.ts";
@@ -257,7 +257,7 @@ describe("records between brokers", () => {
     expect(all[0]!.log.batches).toEqual([]);
     hanging.beforeRead = () => Promise.resolve();
     goOn();
-    await loopTurn();
+    await eventLoopTick();
     await world.nodes.runFor(50);
     expectEqual(hanging, all[0]!);
   });
@@ -294,7 +294,7 @@ describe("records between brokers", () => {
     await world.nodes.runFor(20);
     led.afterRead = () => Promise.resolve();
     goOn();
-    await loopTurn();
+    await eventLoopTick();
     await world.nodes.runFor(20);
     expectEqual(led, followed);
   });
@@ -313,14 +313,14 @@ describe("records between brokers", () => {
       await world.nodes.runFor(5);
       if (isHeldUp) {
         goOn();
-        await loopTurn();
+        await eventLoopTick();
         await world.nodes.runFor(5);
         expect(led.unreleasedCount).toBe(1);
       }
       follower.streams.unfollow(followed);
       await world.nodes.runFor(20);
       if (!isHeldUp) goOn();
-      await loopTurn();
+      await eventLoopTick();
       await world.nodes.runFor(1_000);
       busy.append();
       await world.nodes.runFor(1_000);
@@ -597,7 +597,7 @@ describe("records between brokers", () => {
     led.append();
     const followed = follow(0);
     await world.nodes.runFor(50);
-    followed.takeIn = ({ records }) => {
+    followed.appendFrame = ({ records }) => {
       if (records.length === 0) return "taken";
       followed.misfitCount += 1;
       return Promise.resolve();

@@ -2,7 +2,7 @@ import type { Clock } from "../../../../src/base/clock.ts";
 import { type Uuid, uuidFromBytes } from "../../../../src/base/ids.ts";
 import { type ErrorName, KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import type {
-  FollowerAnswer,
+  SessionEndReason,
   Frame,
   ReplicaPosition,
 } from "../../../../src/replica/stream/replication-messages.ts";
@@ -140,7 +140,7 @@ export class TestLed implements LedPartition {
   }
 
   tell(): void {
-    for (const { watcher } of this.sessions.values()) watcher.onNews();
+    for (const { watcher } of this.sessions.values()) watcher.onUpdate();
   }
 
   /** Led here no more, or in another epoch. */
@@ -155,7 +155,7 @@ export class TestLed implements LedPartition {
     follower: Follower,
     statement: ReplicaPosition & { readonly leaderEpoch: number },
     watcher: LedPartitionWatcher,
-  ): FollowerSession | FollowerAnswer {
+  ): FollowerSession | SessionEndReason {
     this.statements.push(statement);
     const { leaderEpoch, fetchOffset, lastFetchedEpoch } = statement;
     if (leaderEpoch < this.leaderEpoch) return { kind: "refused", error: "FENCED_LEADER_EPOCH" };
@@ -193,7 +193,7 @@ export class TestLed implements LedPartition {
         return led.log.logEndOffset;
       },
       read: (options) => this.#read(options),
-      noteProgress: (received, safe) => {
+      reportProgress: (received, safe) => {
         if (!isCurrent()) return;
         this.progress.set(brokerId, { received, safe });
         this.onProgress(follower, received);
@@ -276,7 +276,7 @@ export class TestFollowed implements FollowedLog {
   /** What this fake does with a refusal. */
   verdictOfRefusal: "now" | "later" | "never" = "later";
   readonly options: TestFollowedOptions;
-  readonly answers: FollowerAnswer[] = [];
+  readonly answers: SessionEndReason[] = [];
   takenCount = 0;
   misfitCount = 0;
   /** Invariant: nothing is taken in meanwhile. */
@@ -312,7 +312,7 @@ export class TestFollowed implements FollowedLog {
     return { fetchOffset: logEndOffset, lastFetchedEpoch: lastEpoch, logStartOffset };
   }
 
-  takeIn(frame: Frame): "taken" | "failed" | Promise<void> {
+  appendFrame(frame: Frame): "taken" | "failed" | Promise<void> {
     if (this.isSettling) this.problems.push("got a frame while it settled");
     if (this.isFailed) return "failed";
     const batches = testBatches(frame.records);
@@ -334,7 +334,7 @@ export class TestFollowed implements FollowedLog {
     return "taken";
   }
 
-  async settle(answer: FollowerAnswer): Promise<"now" | "later" | "never"> {
+  async reconcile(answer: SessionEndReason): Promise<"now" | "later" | "never"> {
     this.answers.push(answer);
     await this.#settling();
     switch (answer.kind) {

@@ -73,7 +73,7 @@ export class Wire {
           if (over.has(session)) this.problems.push(`a frame of session ${session}, which is over`);
           sentBytes += records.length;
         }
-        for (const { session } of message.answers) {
+        for (const { session } of message.sessionEnds) {
           if (over.has(session)) this.problems.push(`session ${session} is answered twice`);
           over.add(session);
         }
@@ -141,7 +141,12 @@ export class StreamWorld {
     const { logger, warnings } = listeningLogger();
     const streams = new FollowerStreams(
       { clock, logger },
-      { hello: () => helloOf(id, id), partitions: leds, marksLingerMs, ...throttleOf(clock, pace) },
+      {
+        hello: () => helloOf(id, id),
+        partitions: leds,
+        watermarkLingerMs: marksLingerMs,
+        ...throttleOf(clock, pace),
+      },
     );
     const wire = new Wire();
     await listen(rpc, id, wire.tap(streams.service));

@@ -13,7 +13,7 @@ import {
 } from "../../../../src/server/api/api-handler.ts";
 import { Dispatcher } from "../../../../src/server/api/dispatch.ts";
 import { apiVersionsHandler } from "../../../../src/server/api/handlers/18-api-versions.ts";
-import type { Outcome } from "../../../../src/server/network/connection.ts";
+import type { RequestOutcome } from "../../../../src/server/network/connection.ts";
 import { RecordingLogger } from "../support/recording-logger.ts";
 
 const CONNECTION = { connectionId: "c-1", clientHost: "10.0.0.7", listenerName: "PLAINTEXT" };
@@ -78,7 +78,7 @@ function rawApiVersions(version: number, rest = Buffer.alloc(0)): Buffer {
 }
 
 function askVersions(
-  start: (frame: Buffer) => Outcome | Promise<Outcome>,
+  start: (frame: Buffer) => RequestOutcome | Promise<RequestOutcome>,
   version: number,
   body: Encodable<typeof apiVersions.request>,
 ) {
@@ -86,7 +86,11 @@ function askVersions(
   return versionsIn(start(requestFrame(apiVersions, version, client, body)), version, 5);
 }
 
-function versionsIn(outcome: Outcome | Promise<Outcome>, version: number, correlationId: number) {
+function versionsIn(
+  outcome: RequestOutcome | Promise<RequestOutcome>,
+  version: number,
+  correlationId: number,
+) {
   const bytes = bytesOf(outcome);
   expect(bytes.readInt32BE(0)).toBe(bytes.length - 4);
   // Header 0 in every version: correlation id, then the body at once.
@@ -94,7 +98,7 @@ function versionsIn(outcome: Outcome | Promise<Outcome>, version: number, correl
   return codecFor(apiVersions.response, version).decode(bytes, 8);
 }
 
-function bytesOf(outcome: Outcome | Promise<Outcome>): Buffer {
+function bytesOf(outcome: RequestOutcome | Promise<RequestOutcome>): Buffer {
   if (outcome instanceof Promise || outcome.kind !== "response") throw new Error("no answer");
   return Buffer.concat(outcome.chunks);
 }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { BrokerImage, MetadataImage } from "../../../../src/server/metadata/image.ts";
-import { rackAwareChoice } from "../../../../src/server/api/read-replicas.ts";
+import { rackAwareSelector } from "../../../../src/server/api/read-replicas.ts";
 
 const RACKS = { 1: "a", 2: "b", 3: "b", 4: "b", 5: "b" };
 
@@ -18,7 +18,7 @@ const image = {
 const at = (brokerId: number, receivedOffset = 10) => ({ brokerId, receivedOffset });
 
 function chosenFor(rackId: string, followers: readonly { brokerId: number }[], leaderId = 1) {
-  const choice = rackAwareChoice(image, leaderId, { rackId, listenerName: "PLAINTEXT" });
+  const choice = rackAwareSelector(image, leaderId, { rackId, listenerName: "PLAINTEXT" });
   return choice?.(followers.map((each) => ({ receivedOffset: 10, ...each }))) ?? null;
 }
 

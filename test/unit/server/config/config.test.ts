@@ -3,17 +3,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { type CommandLine, readCommandLine } from "../../../../src/server/process/command-line.ts";
-import { environmentSettings } from "../../../../src/server/config/environment.ts";
+import { configFromEnvironment } from "../../../../src/server/config/environment.ts";
 import { ConfigError } from "../../../../src/server/config/error.ts";
 import { KEYS_WITHOUT_EFFECT } from "../../../../src/server/config/kafka-keys.ts";
 import { allKeys, CONFIG_KEYS } from "../../../../src/server/config/keys.ts";
 import { parseProperties, PropertiesError } from "../../../../src/server/config/properties.ts";
-import { REFUSED_KEYS } from "../../../../src/server/config/unsupported-keys.ts";
+import { UNSUPPORTED_KEYS } from "../../../../src/server/config/unsupported-keys.ts";
 import {
-  EMBEDDED_SETTINGS,
+  BUILT_IN_CONFIG,
   listenersOf,
   type LoadedConfig,
-  readSettingsFile,
+  readPropertiesFile,
   resolveConfig,
   type Setting,
 } from "../../../../src/server/config/config.ts";
@@ -142,7 +142,7 @@ describe("values", () => {
   });
 
   test("the embedded settings are one node on this machine, with its own replication factors", () => {
-    const { config, notices } = resolveConfig(EMBEDDED_SETTINGS);
+    const { config, notices } = resolveConfig(BUILT_IN_CONFIG);
     expect(config["node.id"]).toBe(1);
     expect(config["log.dirs"]).toEqual(["./data/lone"]);
     expect(config["offsets.topic.replication.factor"]).toBe(1);
@@ -188,7 +188,7 @@ describe("the environment, by the rule of Kafka's docker image", () => {
     ["KAFKA_A__B_C___D", "a_b.c-d"],
     ["KAFKA_HOLDFAST_DISK_PAGE_CACHE", "holdfast.disk.page.cache"],
   ])("%s is %s", (name, key) => {
-    expect(environmentSettings({ [name]: " x " })).toEqual([{ key, value: "x", where: name }]);
+    expect(configFromEnvironment({ [name]: " x " })).toEqual([{ key, value: "x", where: name }]);
   });
 
   test("has variables that are no settings", () => {
@@ -198,7 +198,7 @@ describe("the environment, by the rule of Kafka's docker image", () => {
       PATH: "/",
       kafka_log_dirs: "/x",
     };
-    expect(environmentSettings(environment)).toEqual([]);
+    expect(configFromEnvironment(environment)).toEqual([]);
   });
 
   test("goes before the file, and --override before both", () => {
@@ -317,7 +317,7 @@ describe("a key that is not acted on", () => {
   });
 
   test("stands in no list twice", () => {
-    const keys = [CONFIG_KEYS, KEYS_WITHOUT_EFFECT, REFUSED_KEYS].flatMap(Object.keys);
+    const keys = [CONFIG_KEYS, KEYS_WITHOUT_EFFECT, UNSUPPORTED_KEYS].flatMap(Object.keys);
     expect(keys.filter((key, index) => keys.indexOf(key) !== index)).toEqual([]);
   });
 });
@@ -369,11 +369,11 @@ describe("the examples in config/", () => {
   /** A profile is laid over the settings of a node, as bin/cluster does. */
   function ofNode(settings: readonly Setting[]): readonly Setting[] {
     const isWhole = settings.some(({ key }) => key === "node.id");
-    return isWhole ? settings : [...readSettingsFile("config/node-1.properties"), ...settings];
+    return isWhole ? settings : [...readPropertiesFile("config/node-1.properties"), ...settings];
   }
 
   test.each(readdirSync("config"))("%s says nothing that is unknown or without effect", (name) => {
-    const { notices } = resolveConfig(ofNode(readSettingsFile(join("config", name))));
+    const { notices } = resolveConfig(ofNode(readPropertiesFile(join("config", name))));
     expect(notices).toEqual([]);
   });
 
@@ -505,7 +505,7 @@ function fromFile(text: string): readonly Setting[] {
   const folder = mkdtempSync(join(tmpdir(), "holdfast-"));
   try {
     writeFileSync(join(folder, "x.properties"), text);
-    return readSettingsFile(join(folder, "x.properties"));
+    return readPropertiesFile(join(folder, "x.properties"));
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -41,7 +41,7 @@ describe("limits of connections, from settings", () => {
     expect(limits.maxConnections).toBe(10_000);
     expect(limits.maxConnectionsPerIp).toBe(2_147_483_647);
     expect(limitsFor({}).maxConnections).toBe(2_147_483_647);
-    expect(limits.ofListener("PLAINTEXT")).toEqual({
+    expect(limits.forListener("PLAINTEXT")).toEqual({
       maxConnections: Infinity,
       maxCreationRate: Infinity,
     });
@@ -53,7 +53,7 @@ describe("limits of connections, from settings", () => {
       "listener.name.plaintext.max.connection.creation.rate": "3",
       "max.connection.creation.rate": "50",
     });
-    expect(limits.ofListener("PLAINTEXT")).toEqual({ maxConnections: 7, maxCreationRate: 3 });
+    expect(limits.forListener("PLAINTEXT")).toEqual({ maxConnections: 7, maxCreationRate: 3 });
     expect(limits.maxCreationRate).toBe(50);
     expect(() => limitsFor({ "listener.name.plaintext.max.connections": "many" })).toThrow(
       "must be a whole number",

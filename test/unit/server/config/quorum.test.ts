@@ -8,7 +8,7 @@ import { ConfigError } from "../../../../src/server/config/error.ts";
 import { peerTlsOf } from "../../../../src/server/config/tls.ts";
 import {
   listenersOf,
-  readSettingsFile,
+  readPropertiesFile,
   resolveConfig,
 } from "../../../../src/server/config/config.ts";
 import { peerOptionsOf } from "../../../../src/server/config/peer-options.ts";
@@ -59,7 +59,7 @@ function without(values: Values, key: string): Values {
 describe("a node of several", () => {
   test("of the three of config/ knows itself, the others, and one cluster", () => {
     const options = [1, 2, 3].map((id) => {
-      const { config } = resolveConfig(readSettingsFile(`config/node-${id}.properties`), "host");
+      const { config } = resolveConfig(readPropertiesFile(`config/node-${id}.properties`), "host");
       return { config, peers: peerOptionsOf(config)! };
     });
     const [first] = options;

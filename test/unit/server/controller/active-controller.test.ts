@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { loopTurn } from "../../../../src/base/clock.ts";
+import { eventLoopTick } from "../../../../src/base/clock.ts";
 import type { VoterChange } from "../../../../src/raft/core/voters.ts";
 import { errorName, KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import type { RaftClient } from "../../../../src/raft/raft-client.ts";
 import { ActiveController } from "../../../../src/server/controller/active-controller.ts";
 import { BROKER_HEARTBEAT } from "../../../../src/server/controller/broker-commands.ts";
-import type { DecisionContext } from "../../../../src/server/controller/commands.ts";
+import type { ControllerContext } from "../../../../src/server/controller/commands.ts";
 import {
   MAX_RECORDS_PER_REQUEST,
   metadataRecord,
@@ -49,7 +49,7 @@ function world(image: MetadataImage, { refusal, commit = () => Promise.resolve()
   return { controller, changes };
 }
 
-const voters = () => ({ records: [], voterChange: REMOVAL, answer: "done" });
+const voters = () => ({ records: [], voterChange: REMOVAL, response: "done" });
 
 function creation(name: string) {
   const request = { topics: [topic(name)], topicIds: [uuid()], validateOnly: false };
@@ -57,7 +57,7 @@ function creation(name: string) {
 }
 
 /** Of broker 1, which has applied all. */
-function heartbeat(image: MetadataImage, over: Partial<DecisionContext> = {}) {
+function heartbeat(image: MetadataImage, over: Partial<ControllerContext> = {}) {
   const { brokerEpoch } = image.brokers.get(1)!;
   const beat = {
     ...{ brokerId: 1, brokerEpoch, currentMetadataOffset: image.offset },
@@ -70,7 +70,7 @@ test("a change of the voters has its place in the log, and decisions go on behin
   const image = clusterOf(1);
   const { controller, changes } = world(image);
   const first = controller.run(voters);
-  expect(first).toMatchObject({ answer: "done", lastOffset: image.offset + 1 });
+  expect(first).toMatchObject({ response: "done", lastOffset: image.offset + 1 });
   expect(changes).toEqual([REMOVAL]);
   const second = controller.run(creation("x"));
   expect(second.lastOffset).toBe(image.offset + 3);
@@ -92,22 +92,22 @@ test("what changes nothing is certain when the change that it rests on is", asyn
   const { controller } = world(image, { commit: () => Promise.reject(lost) });
   const first = controller.run(creation("x"));
   const again = controller.run(creation("x"));
-  expect(again.answer.map(({ errorCode }) => errorName(errorCode))).toEqual([
+  expect(again.response.map(({ errorCode }) => errorName(errorCode))).toEqual([
     "TOPIC_ALREADY_EXISTS",
   ]);
   expect(again.lastOffset).toBe(first.lastOffset);
   await expect(again.committed).rejects.toBe(lost);
   // Those of the next leader's time rest on what is committed.
   controller.activate(5, image);
-  await controller.run(() => ({ records: [], answer: null })).committed;
+  await controller.run(() => ({ records: [], response: null })).committed;
 });
 
 test("R13: a heartbeat that changes nothing does not wait for the disk", async () => {
   const image = clusterOf(1);
   const { controller } = world(image, { commit: () => new Promise(() => undefined) });
   controller.run(creation("x"));
-  const { answer, committed } = controller.run(heartbeat(image));
-  expect(answer).toMatchObject({ errorCode: 0, isFenced: false });
+  const { response, committed } = controller.run(heartbeat(image));
+  expect(response).toMatchObject({ errorCode: 0, isFenced: false });
   await committed;
 });
 
@@ -116,7 +116,7 @@ test("R15: a controller that stood still confirms no broker, its own above all",
   const { controller } = world(image);
   const quorum = () => ({ ...CONTEXT.quorum(), leadsUntilMs: 3_000 });
   const beatAt = (nowMs: number) => () =>
-    controller.run(heartbeat(image, { quorum, nowMs: () => nowMs })).answer;
+    controller.run(heartbeat(image, { quorum, nowMs: () => nowMs })).response;
   expect(beatAt(2_999)()).toMatchObject({ errorCode: 0, isFenced: false });
   expect(beatAt(60_000)).toThrow(new KafkaError("NOT_CONTROLLER"));
 });
@@ -131,9 +131,9 @@ test("a decision of several batches that are all lost is refused, and nothing el
   const records = Array.from({ length: MAX_RECORDS_PER_REQUEST + 1 }, (_, index) =>
     metadataRecord("producerIds", { brokerId: 1, brokerEpoch: 1, nextProducerId: index + 1 }),
   );
-  const { committed } = controller.run(() => ({ records, answer: null }));
+  const { committed } = controller.run(() => ({ records, response: null }));
   await expect(committed).rejects.toThrow(new KafkaError("NOT_CONTROLLER"));
-  await loopTurn();
+  await eventLoopTick();
   process.off("unhandledRejection", note);
   expect(unhandled).toEqual([]);
 });

@@ -55,7 +55,7 @@ interface Over {
 function ask(image: MetadataImage, isr: readonly number[], over: Over = {}) {
   const { leader, leaderEpoch, partitionEpoch } = partitionOf(image);
   const { brokerId = leader, epochs, topicId: id = topicId, partitionIndex = 0, ...fields } = over;
-  const { records, answer } = alterPartition(
+  const { records, response } = alterPartition(
     image,
     {
       brokerId,
@@ -84,7 +84,7 @@ function ask(image: MetadataImage, isr: readonly number[], over: Over = {}) {
     },
     topicConfigs,
   );
-  const result = answer[0]!.partitions[0]!;
+  const result = response[0]!.partitions[0]!;
   return {
     error: errorName(result.errorCode),
     result,
@@ -216,7 +216,7 @@ describe("AlterPartition", () => {
 });
 
 function reassign(image: MetadataImage, replicas: readonly number[] | null, allow = true) {
-  const { records, answer } = alterPartitionReassignments(
+  const { records, response } = alterPartitionReassignments(
     image,
     {
       topics: [
@@ -226,7 +226,7 @@ function reassign(image: MetadataImage, replicas: readonly number[] | null, allo
     },
     topicConfigs,
   );
-  const { errorCode, errorMessage } = answer[0]!.partitions[0]!;
+  const { errorCode, errorMessage } = response[0]!.partitions[0]!;
   const after = apply(image, records);
   return { error: errorName(errorCode), errorMessage, image: after, partition: partitionOf(after) };
 }
@@ -362,7 +362,7 @@ describe("a reassignment", () => {
 describe("AssignReplicasToDirs", () => {
   const assign = (directoryId: ReturnType<typeof uuid>, over: Partial<Over> = {}) => {
     const { brokerId = 2, topicId: id = topicId, partitionIndex = 0 } = over;
-    const { records, answer } = assignReplicasToDirs(
+    const { records, response } = assignReplicasToDirs(
       IMAGE,
       {
         ...{ brokerId, brokerEpoch: epochOf(IMAGE, brokerId) },
@@ -372,7 +372,7 @@ describe("AssignReplicasToDirs", () => {
       },
       topicConfigs,
     );
-    const { errorCode } = answer[0]!.topics[0]!.partitions[0]!;
+    const { errorCode } = response[0]!.topics[0]!.partitions[0]!;
     return { error: errorName(errorCode), partition: partitionOf(apply(IMAGE, records)), records };
   };
 

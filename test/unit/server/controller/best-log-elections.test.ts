@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import type { Uuid } from "../../../../src/base/ids.ts";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
-import type { AskedLog, LogEnds } from "../../../../src/replica/partition/log-ends.ts";
+import type { TopicIdPartition, LogEnds } from "../../../../src/replica/partition/log-ends.ts";
 import type { ActiveController } from "../../../../src/server/controller/active-controller.ts";
 import {
   BestLogElections,
@@ -45,7 +45,7 @@ function reachable(image: MetadataImage): MetadataImage {
 describe("the looks for the best log (R11)", () => {
   let image: MetadataImage;
   let clock: ManualClock;
-  let asked: (readonly [brokerId: number, logs: readonly AskedLog[]])[];
+  let asked: (readonly [brokerId: number, logs: readonly TopicIdPartition[]])[];
   /** Of each broker that answers; null: its log is not open. */
   let ends: Map<number, number | null>;
 
@@ -62,12 +62,12 @@ describe("the looks for the best log (R11)", () => {
         return image;
       },
       run: <A>(decide: (image: MetadataImage, nextOffset: number) => ControllerResult<A>) => {
-        const { records, answer } = decide(image, 0);
+        const { records, response } = decide(image, 0);
         image = apply(image, records);
-        return { answer, lastOffset: null, committed: Promise.resolve() };
+        return { response, lastOffset: null, committed: Promise.resolve() };
       },
     };
-    const askLogEnds: BestLogElectionsDependencies["askLogEnds"] = ({ brokerId }, logs) => {
+    const askLogEnds: BestLogElectionsDependencies["fetchLogEnds"] = ({ brokerId }, logs) => {
       asked.push([brokerId, logs]);
       const endOffset = ends.get(brokerId);
       if (endOffset === undefined) return Promise.reject(new Error("nobody is there"));
@@ -77,13 +77,13 @@ describe("the looks for the best log (R11)", () => {
         ends.delete(brokerId);
         return Promise.resolve({ brokerEpoch, ends: [] });
       }
-      const end = { lastEpoch: 0, endOffset, isDamaged: false };
+      const end = { lastEpoch: 0, endOffset, isCorrupt: false };
       const answer: LogEnds = { brokerEpoch, ends: logs.map((each) => ({ ...each, ...end })) };
       return Promise.resolve(answer);
     };
     return new BestLogElections({
       controller: controller as ActiveController,
-      ...{ askLogEnds, clock, logger: SILENT_LOGGER },
+      ...{ fetchLogEnds: askLogEnds, clock, logger: SILENT_LOGGER },
       topicConfigs: DEFAULTS.topicConfigs,
       waitMs: () => WAIT_MS,
     });
@@ -96,7 +96,7 @@ describe("the looks for the best log (R11)", () => {
       [2, 5],
       [3, 9],
     ]);
-    elections().look();
+    elections().poll();
     await settle();
     expect(asked.map(([brokerId]) => brokerId).sort()).toEqual([2, 3]);
     expect(partition()).toMatchObject({ leader: 3, isr: [3], leaderRecoveryState: 0 });
@@ -105,14 +105,14 @@ describe("the looks for the best log (R11)", () => {
   test("ask again who has not answered, and take whom there is when the wait is over", async () => {
     ends = new Map([[2, 5]]);
     const looks = elections();
-    looks.look();
+    looks.poll();
     await settle();
     expect(partition().leader).toBe(-1);
-    looks.look();
+    looks.poll();
     await settle();
     expect(asked.map(([brokerId]) => brokerId).sort()).toEqual([2, 3, 3]);
     clock.advance(WAIT_MS);
-    looks.look();
+    looks.poll();
     expect(partition()).toMatchObject({ leader: 2, isr: [2], leaderRecoveryState: 1 });
   });
 
@@ -122,11 +122,11 @@ describe("the looks for the best log (R11)", () => {
       [3, null],
     ]);
     const looks = elections();
-    looks.look();
+    looks.poll();
     await settle();
     expect(asked).toHaveLength(2);
     ends.set(2, 5).set(3, 9);
-    looks.look();
+    looks.poll();
     await settle();
     expect(partition().leader).toBe(3);
   });
@@ -144,17 +144,17 @@ describe("the looks for the best log (R11)", () => {
     strand(other, [1, 3]);
     ends = new Map([[2, 5]]);
     const looks = elections();
-    looks.look();
+    looks.poll();
     await settle();
     clock.advance(WAIT_MS);
-    looks.look();
+    looks.poll();
     expect(partition().leader).toBe(2);
     strand(topicId);
-    looks.look();
+    looks.poll();
     await settle();
     expect(partition().leader).toBe(-1);
     ends.set(3, 9);
-    looks.look();
+    looks.poll();
     await settle();
     expect(partition().leader).toBe(3);
   });
@@ -167,7 +167,7 @@ describe("the looks for the best log (R11)", () => {
       [2, 5],
       [3, 9],
     ]);
-    elections().look();
+    elections().poll();
     await settle();
     expect(asked.map(([brokerId]) => brokerId)).toEqual([2]);
     expect(partition().leader).toBe(-1);
@@ -175,7 +175,7 @@ describe("the looks for the best log (R11)", () => {
 
   test("do nothing where somebody leads, or is waited for", async () => {
     image = reachable(PLACED);
-    elections().look();
+    elections().poll();
     await settle();
     expect(asked).toEqual([]);
   });

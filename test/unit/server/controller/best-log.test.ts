@@ -2,21 +2,25 @@ import { describe, expect, test } from "vitest";
 import {
   chooseBestLog,
   electBestLog,
-  type LogAnswer,
+  type ReportedLogEnd,
   partitionsAwaitingBestLog,
 } from "../../../../src/server/controller/best-log.ts";
 import { metadataRecord } from "../../../../src/server/controller/controller.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import {
   balanceLeaders,
-  electWhereLeaderless,
+  electLeaderlessPartitions,
 } from "../../../../src/server/controller/leader-balance.ts";
 import { apply, clusterOf, DEFAULTS, topic, uuid, withTopics } from "./cluster-image.ts";
 
 const { topicConfigs } = DEFAULTS;
 
-const log = (lastEpoch: number, endOffset: number, over: Partial<LogAnswer> = {}): LogAnswer => ({
-  ...{ brokerEpoch: 1, lastEpoch, endOffset, isDamaged: false },
+const log = (
+  lastEpoch: number,
+  endOffset: number,
+  over: Partial<ReportedLogEnd> = {},
+): ReportedLogEnd => ({
+  ...{ brokerEpoch: 1, lastEpoch, endOffset, isCorrupt: false },
   ...over,
 });
 
@@ -25,12 +29,12 @@ describe("R11: the best log", () => {
     const answers = new Map([[1, log(3, 10)]]);
     expect(chooseBestLog([1, 2], answers, false)).toEqual({ kind: "wait" });
     expect(chooseBestLog([1, 2], answers, true)).toEqual({
-      ...{ kind: "elect", brokerId: 1, isExposed: true },
+      ...{ kind: "elect", brokerId: 1, mayLoseData: true },
     });
     expect(chooseBestLog([1, 2], new Map(), true)).toEqual({ kind: "nobody" });
   });
 
-  test.each<[string, LogAnswer, LogAnswer, number]>([
+  test.each<[string, ReportedLogEnd, ReportedLogEnd, number]>([
     ["a newer epoch before a longer log", log(2, 100), log(3, 5), 2],
     ["in one epoch the longer log", log(3, 6), log(3, 5), 1],
     ["between equals the first", log(3, 5), log(3, 5), 1],
@@ -40,27 +44,27 @@ describe("R11: the best log", () => {
       [2, two],
     ]);
     expect(chooseBestLog([1, 2], answers, false)).toEqual({
-      ...{ kind: "elect", brokerId, isExposed: false },
+      ...{ kind: "elect", brokerId, mayLoseData: false },
     });
   });
 
   test("R10: is not a damaged one; another that is taken instead is exposed", () => {
     const answers = new Map([
-      [1, log(3, 10, { isDamaged: true })],
+      [1, log(3, 10, { isCorrupt: true })],
       [2, log(3, 5)],
     ]);
     expect(chooseBestLog([1, 2], answers, false)).toEqual({
-      ...{ kind: "elect", brokerId: 2, isExposed: true },
+      ...{ kind: "elect", brokerId: 2, mayLoseData: true },
     });
   });
 
   test("R10: is a damaged one where there is no other", () => {
     const answers = new Map([
-      [1, log(3, 10, { isDamaged: true })],
-      [2, log(3, 15, { isDamaged: true })],
+      [1, log(3, 10, { isCorrupt: true })],
+      [2, log(3, 15, { isCorrupt: true })],
     ]);
     expect(chooseBestLog([1, 2], answers, false)).toEqual({
-      ...{ kind: "elect", brokerId: 2, isExposed: true },
+      ...{ kind: "elect", brokerId: 2, mayLoseData: true },
     });
   });
 });
@@ -88,12 +92,18 @@ describe("an election by R11", () => {
     );
   const elect = (
     image: MetadataImage,
-    answers: ReadonlyMap<number, LogAnswer>,
+    answers: ReadonlyMap<number, ReportedLogEnd>,
     { isDeadlinePassed = false, partitionEpoch = partitionOf(image).partitionEpoch } = {},
   ) => {
-    const command = { topicId, partitionIndex: 0, partitionEpoch, answers, isDeadlinePassed };
-    const { records, answer } = electBestLog(image, command, topicConfigs);
-    return { error: answer?.name ?? null, partition: partitionOf(apply(image, records)) };
+    const command = {
+      topicId,
+      partitionIndex: 0,
+      partitionEpoch,
+      logEnds: answers,
+      isDeadlinePassed,
+    };
+    const { records, response } = electBestLog(image, command, topicConfigs);
+    return { error: response?.name ?? null, partition: partitionOf(apply(image, records)) };
   };
 
   test("takes the best of all, without a mark; the others stay known until it is followed", () => {
@@ -134,7 +144,7 @@ describe("an election by R11", () => {
     expect(elect(stranded, new Map(), late).error).toBe("ELIGIBLE_LEADERS_NOT_AVAILABLE");
     const enabled = withUncleanElections(stranded);
     // As long as the best log is looked for, nobody else is taken.
-    expect(electWhereLeaderless(enabled, topicConfigs).records).toEqual([]);
+    expect(electLeaderlessPartitions(enabled, topicConfigs).records).toEqual([]);
     expect(elect(enabled, new Map(), late).partition.leaderRecoveryState).toBe(1);
   });
 
@@ -142,7 +152,7 @@ describe("an election by R11", () => {
     const { brokers } = stranded;
     const second = { ...brokers.get(2)!, logDirs: [uuid()] };
     const image = { ...stranded, brokers: new Map([...brokers, [2, second]]) };
-    const failed = log(0, 9, { brokerEpoch: second.brokerEpoch, isDamaged: true });
+    const failed = log(0, 9, { brokerEpoch: second.brokerEpoch, isCorrupt: true });
     const answers = new Map([[2, failed], ...heard(image, [3, 5])]);
     expect(elect(image, answers).error).toBe("ELIGIBLE_LEADERS_NOT_AVAILABLE");
     const late = { isDeadlinePassed: true };
@@ -169,16 +179,16 @@ function withUncleanElections(image: MetadataImage): MetadataImage {
 describe("the looks at all partitions", () => {
   test("give partitions back to their first replicas, where those have all that is committed", () => {
     const moved = changed({ leader: 2 });
-    const { records, answer } = balanceLeaders(moved, topicConfigs);
+    const { records, response } = balanceLeaders(moved, topicConfigs);
     expect(partitionOf(apply(moved, records))).toMatchObject({ leader: 1, leaderEpoch: 2 });
-    expect(answer.hasMore).toBe(false);
+    expect(response.hasMore).toBe(false);
     expect(balanceLeaders(changed({ leader: 2, isr: [2, 3] }), topicConfigs).records).toEqual([]);
     expect(balanceLeaders(IMAGE, topicConfigs).records).toEqual([]);
   });
 
   test("elect where a controller failed before it had", () => {
     const left = changed({ leader: -1, isr: [], eligibleLeaderReplicas: [3] });
-    const { records } = electWhereLeaderless(left, topicConfigs);
+    const { records } = electLeaderlessPartitions(left, topicConfigs);
     expect(partitionOf(apply(left, records))).toMatchObject({ leader: 3, isr: [3] });
   });
 
@@ -197,6 +207,6 @@ describe("the looks at all partitions", () => {
       ),
     );
     const look = balanceLeaders(moved, topicConfigs, 2);
-    expect([look.records.length, look.answer.hasMore]).toEqual([2, true]);
+    expect([look.records.length, look.response.hasMore]).toEqual([2, true]);
   });
 });

@@ -5,15 +5,15 @@ import { alterConfigs } from "../../../../src/server/controller/alter-configs.ts
 import { metadataRecord } from "../../../../src/server/controller/controller.ts";
 import {
   fenceBroker,
-  fenceIncarnation,
-  forgetDead,
+  fenceDeadBroker,
+  clearDeadFromLastKnownElr,
   takeDirectoriesOffline,
   unregisterBroker,
 } from "../../../../src/server/controller/broker-fencing.ts";
 import {
   brokerHeartbeat,
   type HeartbeatCommand,
-  type HeartbeatTerms,
+  type HeartbeatContext,
 } from "../../../../src/server/controller/broker-heartbeat.ts";
 import {
   type RegisterBrokerCommand,
@@ -59,8 +59,8 @@ const fenced = (image: MetadataImage, ...brokerIds: number[]): MetadataImage =>
     ...brokerIds.map((id) => (current: MetadataImage) => fenceBroker(current, id, topicConfigs)),
   );
 
-const SESSIONS: HeartbeatTerms["sessions"] = {
-  isShutdownKnown: () => true,
+const SESSIONS: HeartbeatContext["sessions"] = {
+  isShutdownPropagated: () => true,
   fencingOffset: ({ offset }) => offset,
 };
 
@@ -68,9 +68,9 @@ function beat(
   image: MetadataImage,
   brokerId: number,
   over: Partial<HeartbeatCommand> = {},
-  sessions: HeartbeatTerms["sessions"] = SESSIONS,
+  sessions: HeartbeatContext["sessions"] = SESSIONS,
 ) {
-  const { records, answer } = brokerHeartbeat(
+  const { records, response } = brokerHeartbeat(
     image,
     {
       brokerId,
@@ -83,7 +83,7 @@ function beat(
     },
     { sessions, topicConfigs },
   );
-  return { answer, records, image: apply(image, records) };
+  return { answer: response, records, image: apply(image, records) };
 }
 
 describe("a broker that is fenced", () => {
@@ -171,10 +171,10 @@ describe("a broker that is fenced", () => {
   test("R16: only the incarnation that is known to be gone is fenced", () => {
     const { brokerEpoch } = IMAGE.brokers.get(1)!;
     const now = { brokerId: 1, brokerEpoch };
-    expect(fenceIncarnation(IMAGE, now, topicConfigs).answer).toBe(true);
+    expect(fenceDeadBroker(IMAGE, now, topicConfigs).response).toBe(true);
     const old = { brokerId: 1, brokerEpoch: brokerEpoch - 1 };
-    expect(fenceIncarnation(IMAGE, old, topicConfigs)).toEqual({ records: [], answer: false });
-    expect(fenceIncarnation(fenced(IMAGE, 1), now, topicConfigs).answer).toBe(false);
+    expect(fenceDeadBroker(IMAGE, old, topicConfigs)).toEqual({ records: [], response: false });
+    expect(fenceDeadBroker(fenced(IMAGE, 1), now, topicConfigs).response).toBe(false);
   });
 });
 
@@ -183,7 +183,7 @@ const foundDead = (image: MetadataImage, ...brokerIds: number[]): MetadataImage 
     image,
     ...brokerIds.map((brokerId) => (current: MetadataImage) => {
       const { brokerEpoch } = current.brokers.get(brokerId)!;
-      return fenceIncarnation(current, { brokerId, brokerEpoch }, topicConfigs);
+      return fenceDeadBroker(current, { brokerId, brokerEpoch }, topicConfigs);
     }),
   );
 
@@ -237,9 +237,9 @@ describe("R11: brokers that died together", () => {
   test("a dead one is forgotten when those who go on without it were heard of", () => {
     const one = foundDead(withMin(2), 1);
     expect(partitionOf(one)).toMatchObject({ leader: 2, isr: [2, 3], lastKnownElr: [1] });
-    const settled = decide(one, (image) => forgetDead(image, topicConfigs));
+    const settled = decide(one, (image) => clearDeadFromLastKnownElr(image, topicConfigs));
     expect(partitionOf(settled)).toMatchObject({ leader: 2, isr: [2, 3], lastKnownElr: [] });
-    expect(forgetDead(settled, topicConfigs)).toEqual({ records: [], answer: 0 });
+    expect(clearDeadFromLastKnownElr(settled, topicConfigs)).toEqual({ records: [], response: 0 });
   });
 
   test.each<[string, (image: MetadataImage) => MetadataImage]>([
@@ -249,7 +249,7 @@ describe("R11: brokers that died together", () => {
   ])("a dead one is not forgotten while %s", (_why, then) => {
     const image = then(foundDead(withMin(1), 1));
     expect(partitionOf(image).lastKnownElr).toContain(1);
-    expect(forgetDead(image, topicConfigs).records).toEqual([]);
+    expect(clearDeadFromLastKnownElr(image, topicConfigs).records).toEqual([]);
   });
 });
 
@@ -290,7 +290,7 @@ describe("a heartbeat", () => {
 
 describe("a controlled shutdown", () => {
   test("moves what others can lead, then lets the broker go when all know of it", () => {
-    const waiting = { ...SESSIONS, isShutdownKnown: () => false };
+    const waiting = { ...SESSIONS, isShutdownPropagated: () => false };
     const leaving = beat(IMAGE, 1, { wantShutDown: true }, waiting);
     expect(leaving.answer).toMatchObject({ isFenced: false, shouldShutDown: false });
     expect(partitionOf(leaving.image)).toMatchObject({ leader: 2, isr: [2, 3] });
@@ -350,7 +350,7 @@ describe("R9: a directory that fails", () => {
           hasSession: false,
           topicConfigs,
         }),
-      (current) => ({ records: beat(current, 1).records, answer: null }),
+      (current) => ({ records: beat(current, 1).records, response: null }),
     ),
     topic("x", on(1, 2)),
     topic("y", on(1, 2)),
@@ -392,9 +392,9 @@ describe("a registration among others", () => {
           "this should self-resolve once the heartbeat manager expires the broker's session.",
       ),
     );
-    expect(register(wiped).answer.lostReplicas).toEqual(["x-0"]);
+    expect(register(wiped).response.lostReplicas).toEqual(["x-0"]);
     const again = registration(1, { logDirs: known.logDirs });
-    expect(register(again, { hasSession: true }).answer).toMatchObject({
+    expect(register(again, { hasSession: true }).response).toMatchObject({
       brokerEpoch: 100,
       isClean: false,
     });
@@ -432,11 +432,11 @@ describe("a registration among others", () => {
       logDirs: known.logDirs,
       previousBrokerEpoch: known.brokerEpoch,
     });
-    const { records, answer } = registerIncarnation(image, command, {
+    const { records, response } = registerIncarnation(image, command, {
       ...terms,
       nextOffset: image.offset + 1,
     });
-    expect(answer).toMatchObject({ isClean: true, lostReplicas: [] });
+    expect(response).toMatchObject({ isClean: true, lostReplicas: [] });
     const after = apply(image, records);
     expect(partitionOf(after)).toMatchObject({ leader: 2, isr: [2, 3], lastKnownElr: [] });
     expect(partitionOf(after, "sole")).toEqual(partitionOf(image, "sole"));
@@ -467,7 +467,7 @@ describe("a registration among others", () => {
     const once = decide(IMAGE, decision);
     const { brokerEpoch } = once.brokers.get(1)!;
     for (const image of [once, beat(once, 1).image]) {
-      expect(decision(image)).toMatchObject({ records: [], answer: { brokerEpoch } });
+      expect(decision(image)).toMatchObject({ records: [], response: { brokerEpoch } });
     }
   });
 
@@ -484,8 +484,8 @@ describe("a registration among others", () => {
   });
 
   test("K16: of the very first broker has the offset of its record, whatever is before it", () => {
-    const { answer, records } = registerIncarnation(EMPTY_IMAGE, registration(1), terms);
-    expect(answer).toEqual({ brokerEpoch: 100, isClean: true, lostReplicas: [] });
+    const { response, records } = registerIncarnation(EMPTY_IMAGE, registration(1), terms);
+    expect(response).toEqual({ brokerEpoch: 100, isClean: true, lostReplicas: [] });
     expect(decoded(records).map(({ kind }) => kind)).toEqual(["registerBroker"]);
   });
 });
@@ -541,10 +541,10 @@ describe("sessions", () => {
     const leaving = beat(IMAGE, 1, { wantShutDown: true }).image;
     for (const id of [1, 2, 3]) known.touch({ ...of(id), metadataOffset: IMAGE.offset }, IMAGE, 0);
     known.touch({ ...of(1), metadataOffset: IMAGE.offset }, leaving, 0);
-    expect(known.isShutdownKnown(leaving, 1)).toBe(false);
+    expect(known.isShutdownPropagated(leaving, 1)).toBe(false);
     known.touch({ ...of(2), metadataOffset: leaving.offset }, leaving, 0);
-    expect(known.isShutdownKnown(leaving, 1)).toBe(false);
+    expect(known.isShutdownPropagated(leaving, 1)).toBe(false);
     known.touch({ ...of(3), metadataOffset: leaving.offset }, leaving, 0);
-    expect(known.isShutdownKnown(leaving, 1)).toBe(true);
+    expect(known.isShutdownPropagated(leaving, 1)).toBe(true);
   });
 });

@@ -41,7 +41,7 @@ function restart(
   const { logDirs } = image.brokers.get(over.brokerId)!;
   const command = registration(over.brokerId, { logDirs, ...over });
   const registered = registerBroker(image, command, image.offset + 1);
-  const { isClean } = registered.answer;
+  const { isClean } = registered.response;
   const { brokerId } = command;
   const { hasOfflineDirectories = false } = command;
   const fenced = decide(apply(image, registered.records), (current) =>
@@ -80,7 +80,7 @@ describe("a registration", () => {
     const image = clusterOf(1);
     const { brokerEpoch } = image.brokers.get(1)!;
     const isClean = (previousBrokerEpoch: number | null, known = image) =>
-      registerBroker(known, registration(1, { previousBrokerEpoch }), known.offset + 1).answer
+      registerBroker(known, registration(1, { previousBrokerEpoch }), known.offset + 1).response
         .isClean;
     expect(isClean(brokerEpoch)).toBe(true);
     expect(isClean(brokerEpoch - 1)).toBe(false);
@@ -198,8 +198,8 @@ describe("R5, E12: a replica whose directory is gone", () => {
     const before = withTopics(clusterOf(1), topic("x", { numPartitions: 2 }));
     const command = registration(1, { logDirs: [uuid()] });
     const image = apply(before, registerBroker(before, command, before.offset + 1).records);
-    const { answer } = fenceReplicas(image, { brokerId: 1, isClean: true }, topicConfigs);
-    expect(answer.lostReplicas).toEqual(["x-0", "x-1"]);
+    const { response } = fenceReplicas(image, { brokerId: 1, isClean: true }, topicConfigs);
+    expect(response.lostReplicas).toEqual(["x-0", "x-1"]);
   });
 
   test("does not hinder those in other directories", () => {

@@ -95,12 +95,12 @@ export function topic(name: string, over: Partial<CreatableTopic> = {}): Creatab
 /** The image with the topics in it. */
 export function withTopics(image: MetadataImage, ...topics: CreatableTopic[]): MetadataImage {
   const topicIds = topics.map(() => uuid());
-  const { records, answer } = createTopics(
+  const { records, response } = createTopics(
     image,
     { topics, topicIds, validateOnly: false },
     DEFAULTS,
   );
-  const refusal = answer.find(({ errorCode }) => errorCode !== 0);
+  const refusal = response.find(({ errorCode }) => errorCode !== 0);
   if (refusal !== undefined) throw new Error(`cannot create ${JSON.stringify(refusal)}`);
   return apply(image, records);
 }

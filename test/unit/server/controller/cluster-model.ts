@@ -15,8 +15,8 @@ import {
 } from "../../../../src/server/controller/best-log.ts";
 import {
   fenceBroker,
-  fenceIncarnation,
-  forgetDead,
+  fenceDeadBroker,
+  clearDeadFromLastKnownElr,
   takeDirectoriesOffline,
   unregisterBroker,
 } from "../../../../src/server/controller/broker-fencing.ts";
@@ -37,7 +37,7 @@ import {
 } from "../../../../src/server/metadata/image.ts";
 import {
   balanceLeaders,
-  electWhereLeaderless,
+  electLeaderlessPartitions,
 } from "../../../../src/server/controller/leader-balance.ts";
 import { alterPartitionReassignments } from "../../../../src/server/controller/partition-reassignments.ts";
 import { apply, DEFAULTS, registration, topic, uuid } from "./cluster-image.ts";
@@ -157,7 +157,9 @@ export class ClusterModel {
     else if (roll < 82) this.#elect();
     else if (roll < 85) this.#run("balance", (image) => balanceLeaders(image, topicConfigs));
     else if (roll < 88) {
-      this.#run("leaderless", (image) => electWhereLeaderless(this.#seen(image), topicConfigs));
+      this.#run("leaderless", (image) =>
+        electLeaderlessPartitions(this.#seen(image), topicConfigs),
+      );
     } else if (roll < 91) this.#recover();
     else if (roll < 97) this.#configure();
     else if (roll === 97) this.#failDirectory(brokerId);
@@ -341,11 +343,11 @@ export class ClusterModel {
     if (broker === undefined) return;
     if (this.#below(2) === 0) {
       const { brokerEpoch } = broker;
-      this.#run("R16", (image) => fenceIncarnation(image, { brokerId, brokerEpoch }, topicConfigs));
+      this.#run("R16", (image) => fenceDeadBroker(image, { brokerId, brokerEpoch }, topicConfigs));
     } else this.#run("expire", (image) => fenceBroker(image, brokerId, topicConfigs));
     const alive = [...this.image.brokers.values()].filter(({ isFenced }) => !isFenced);
     if (!alive.every((each) => this.#isCurrent(each.brokerId))) return;
-    this.#run("forget dead", (image) => forgetDead(image, topicConfigs));
+    this.#run("forget dead", (image) => clearDeadFromLastKnownElr(image, topicConfigs));
   }
 
   #reassign(): void {
@@ -382,7 +384,7 @@ export class ClusterModel {
         partition.lastKnownElr.flatMap((id) => {
           const { brokerEpoch } = this.#machine(id);
           const endOffset = this.#state(partition).lengths.get(id) ?? 0;
-          const log = { lastEpoch: 0, endOffset, isDamaged: false };
+          const log = { lastEpoch: 0, endOffset, isCorrupt: false };
           return brokerEpoch === null ? [] : [[id, { brokerEpoch, ...log }] as const];
         }),
       );
@@ -390,7 +392,11 @@ export class ClusterModel {
         electBestLog(
           image,
           {
-            ...{ topicId: found.topicId, partitionIndex: partition.partitionIndex, answers },
+            ...{
+              topicId: found.topicId,
+              partitionIndex: partition.partitionIndex,
+              logEnds: answers,
+            },
             partitionEpoch: partition.partitionEpoch,
             isDeadlinePassed: this.#below(2) === 0,
           },
@@ -436,7 +442,7 @@ export class ClusterModel {
         { brokerId, directoryIds: [directoryId] },
         topicConfigs,
       ),
-      answer: null,
+      response: null,
     }));
     // Its only one: the process ends with it.
     this.#machine(brokerId).brokerEpoch = null;
@@ -466,7 +472,7 @@ export class ClusterModel {
   /** Decides, writes, and looks at what has come of it. */
   #run<A>(what: string, decision: (image: MetadataImage) => ControllerResult<A>): A | undefined {
     if (this.problem !== null) return undefined;
-    const { records, answer } = decision(this.image);
+    const { records, response } = decision(this.image);
     const written = records.flatMap((value) => {
       const { record } = this.#planted;
       return (
@@ -480,7 +486,7 @@ export class ClusterModel {
       written.length = 1 + this.#below(written.length - 1);
       this.#count("cut");
     }
-    if (written.length === 0) return answer;
+    if (written.length === 0) return response;
     this.#count(what);
     this.#values.push(...written);
     const before = this.image;
@@ -493,7 +499,7 @@ export class ClusterModel {
     });
     this.problem ??= problem;
     for (const election of elections) this.#count(election);
-    return isCut ? undefined : answer;
+    return isCut ? undefined : response;
   }
 
   #isUncleanEnabled(image: MetadataImage): boolean {

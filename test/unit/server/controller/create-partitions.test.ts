@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { errorName } from "../../../../src/protocol/errors/kafka-error.ts";
 import {
   createPartitions,
-  type GrowingTopic,
+  type CreatePartitionsTopic,
 } from "../../../../src/server/controller/create-partitions.ts";
 import { apply, clusterOf, topic, withTopics } from "./cluster-image.ts";
 
@@ -13,19 +13,22 @@ const IMAGE = withTopics(
   topic("__consumer_offsets", { numPartitions: 50 }),
 );
 
-const grow = (name: string, count: number, ...replicas: number[][]): GrowingTopic => ({
+const grow = (name: string, count: number, ...replicas: number[][]): CreatePartitionsTopic => ({
   name,
   count,
   assignments: replicas.length === 0 ? null : replicas.map((brokerIds) => ({ brokerIds })),
 });
 
-function ask(topics: readonly GrowingTopic[], { image = IMAGE, validateOnly = false } = {}) {
-  const { records, answer } = createPartitions(image, { topics, validateOnly });
+function ask(
+  topics: readonly CreatePartitionsTopic[],
+  { image = IMAGE, validateOnly = false } = {},
+) {
+  const { records, response } = createPartitions(image, { topics, validateOnly });
   const after = apply(image, records);
   return {
     recordCount: records.length,
     partitions: (name: string) => after.topicsByName.get(name)!.partitions,
-    answer: answer.map(({ name, errorCode, errorMessage }) => [
+    answer: response.map(({ name, errorCode, errorMessage }) => [
       name,
       errorName(errorCode),
       errorMessage,
@@ -68,7 +71,7 @@ describe("CreatePartitions", () => {
     ]);
   });
 
-  test.each<[string, GrowingTopic, string, string]>([
+  test.each<[string, CreatePartitionsTopic, string, string]>([
     [
       "more for the offsets of groups, which would not be found any more (G3)",
       grow("__consumer_offsets", 60),

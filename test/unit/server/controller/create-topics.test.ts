@@ -157,25 +157,25 @@ const REFUSALS: [string, CreatableTopic, string, string][] = [
 
 describe("CreateTopics refuses, in Kafka's words,", () => {
   test.each(REFUSALS)("%s", (_what, wanted, error, message) => {
-    const { records, answer } = create([wanted]);
+    const { records, response } = create([wanted]);
     expect(records).toEqual([]);
-    expect(answer).toHaveLength(1);
-    expect(errorName(answer[0]!.errorCode)).toBe(error);
-    expect(answer[0]!.errorMessage).toBe(message);
+    expect(response).toHaveLength(1);
+    expect(errorName(response[0]!.errorCode)).toBe(error);
+    expect(response[0]!.errorMessage).toBe(message);
   });
 
   test("replica lists of different lengths", () => {
-    const { answer } = create([topic("x", { assignments: manual([1], [1, 2]) })], {
+    const { response } = create([topic("x", { assignments: manual([1], [1, 2]) })], {
       image: clusterOf(1, 2),
     });
-    expect(answer[0]!.errorMessage).toBe(
+    expect(response[0]!.errorMessage).toBe(
       "The manual partition assignment includes a partition with 2 replica(s), but this is not consistent with previous partitions, which have 1 replica(s).",
     );
   });
 
   test("both of two names that are the same, and no other topic for it", () => {
-    const { answer, records } = create([topic("x"), topic("y"), topic("x")]);
-    expect(answer.map(({ name, errorMessage }) => [name, errorMessage])).toEqual([
+    const { response, records } = create([topic("x"), topic("y"), topic("x")]);
+    expect(response.map(({ name, errorMessage }) => [name, errorMessage])).toEqual([
       ["y", null],
       ["x", "Duplicate topic name."],
     ]);
@@ -183,8 +183,8 @@ describe("CreateTopics refuses, in Kafka's words,", () => {
   });
 
   test("two names of one request that meet in metrics", () => {
-    const { answer } = create([topic("c.d"), topic("c_d")]);
-    expect(answer.map(({ errorCode }) => errorName(errorCode))).toEqual([
+    const { response } = create([topic("c.d"), topic("c_d")]);
+    expect(response.map(({ errorCode }) => errorName(errorCode))).toEqual([
       "NONE",
       "INVALID_TOPIC_EXCEPTION",
     ]);
@@ -192,9 +192,9 @@ describe("CreateTopics refuses, in Kafka's words,", () => {
 
   test("a whole request that would change too much", () => {
     const topics = ["x", "y"].map((name) => topic(name, { numPartitions: 6_000 }));
-    const { answer, records } = create(topics);
+    const { response, records } = create(topics);
     expect(records).toEqual([]);
-    expect(answer.map(({ errorCode }) => errorName(errorCode))).toEqual([
+    expect(response.map(({ errorCode }) => errorName(errorCode))).toEqual([
       "POLICY_VIOLATION",
       "POLICY_VIOLATION",
     ]);
@@ -227,17 +227,17 @@ describe("CreateTopics", () => {
   });
 
   test("tells what was made: id, counts, and every setting with its source", () => {
-    const { answer, topicIds } = create([
+    const { response, topicIds } = create([
       topic("x", { configs: configs({ "retention.ms": "5" }) }),
     ]);
-    expect(answer[0]).toMatchObject({
+    expect(response[0]).toMatchObject({
       topicId: topicIds[0],
       errorMessage: null,
       numPartitions: 1,
       replicationFactor: 1,
       topicConfigErrorCode: 0,
     });
-    const entries = answer[0]!.configs!;
+    const entries = response[0]!.configs!;
     const names = entries.map(({ name }) => name);
     expect(names).toEqual([...names].sort());
     expect(entries).toHaveLength(33);
@@ -253,9 +253,9 @@ describe("CreateTopics", () => {
 
   test("with validateOnly answers as if, with an id that nobody gets, and changes nothing", () => {
     const wanted = topic("x", { numPartitions: 7 });
-    const { answer, records, topicIds } = create([wanted], { validateOnly: true });
+    const { response, records, topicIds } = create([wanted], { validateOnly: true });
     expect(records).toEqual([]);
-    expect(answer[0]).toMatchObject({ errorCode: 0, numPartitions: 7, topicId: topicIds[0] });
+    expect(response[0]).toMatchObject({ errorCode: 0, numPartitions: 7, topicId: topicIds[0] });
   });
 
   test("spreads leaders and replicas over the active brokers", () => {
@@ -277,13 +277,13 @@ describe("CreateTopics", () => {
     const topicConfigs = new TopicConfigs((key) =>
       key === "log.segment.bytes" ? "2097152" : null,
     );
-    const { answer } = createTopics(
+    const { response } = createTopics(
       clusterOf(1, 2),
       { topics: [topic("x")], topicIds: [uuid()], validateOnly: false },
       { numPartitions: 4, replicationFactor: 2, topicConfigs },
     );
-    expect(answer[0]).toMatchObject({ numPartitions: 4, replicationFactor: 2 });
-    expect(answer[0]!.configs).toContainEqual(
+    expect(response[0]).toMatchObject({ numPartitions: 4, replicationFactor: 2 });
+    expect(response[0]!.configs).toContainEqual(
       expect.objectContaining({ name: "segment.bytes", value: "2097152", configSource: 4 }),
     );
   });

@@ -6,7 +6,7 @@ import { BrokerSessions } from "../../../../src/server/controller/broker-session
 import {
   type ControllerCommand,
   CREATE_TOPICS,
-  type DecisionContext,
+  type ControllerContext,
   DELETE_TOPICS,
 } from "../../../../src/server/controller/commands.ts";
 import type { CreatableTopic } from "../../../../src/server/controller/create-topics.ts";
@@ -28,7 +28,7 @@ const QUORUM: QuorumDescription = {
 };
 
 /** Of a controller that leads alone. */
-export const CONTEXT: DecisionContext = {
+export const CONTEXT: ControllerContext = {
   ...{ nodeId: 1, defaults: DEFAULTS, configRules: CONFIG_RULES },
   random: new SeededRandom("deciding"),
   sessions: new BrokerSessions({ sessionTimeoutMs: 9000 }),
@@ -42,7 +42,7 @@ type Executing = Pick<MetadataManager, "execute">;
 /** A controller that decides on one image and appends nothing; `asked` is what it was asked. */
 export function deciding(
   image: MetadataImage,
-  over: Partial<DecisionContext> = {},
+  over: Partial<ControllerContext> = {},
 ): Executing & { readonly asked: unknown[] } {
   const asked: unknown[] = [];
   const context = {
@@ -59,7 +59,7 @@ export function deciding(
       timeoutMs: number,
     ): Promise<Infer<Res>> {
       asked.push({ request, timeoutMs });
-      return Promise.resolve(command.decide(request, context)(image, image.offset + 1).answer);
+      return Promise.resolve(command.decide(request, context)(image, image.offset + 1).response);
     },
   };
 }

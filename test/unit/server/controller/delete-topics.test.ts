@@ -18,10 +18,10 @@ const byName = (name: string): TopicReference => ({ name, topicId: ZERO_UUID });
 const byId = (topicId: Uuid): TopicReference => ({ name: null, topicId });
 
 function remove(...references: TopicReference[]) {
-  const { records, answer } = deleteTopics(IMAGE, references);
+  const { records, response } = deleteTopics(IMAGE, references);
   return {
     removed: decoded(records).map(({ record }) => record),
-    answer: answer.map(({ name, topicId, errorCode, errorMessage }) => ({
+    answer: response.map(({ name, topicId, errorCode, errorMessage }) => ({
       name,
       topicId,
       error: errorName(errorCode),

@@ -3,7 +3,7 @@ import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import type { ActiveController } from "../../../../src/server/controller/active-controller.ts";
 import { BrokerSessions } from "../../../../src/server/controller/broker-sessions.ts";
 import type { ControllerResult } from "../../../../src/server/controller/controller.ts";
-import { ControllerDuties } from "../../../../src/server/controller/duties.ts";
+import { PeriodicTasks } from "../../../../src/server/controller/duties.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import { ManualClock } from "../../replica/support.ts";
 import { apply, clusterOf, DEFAULTS, topic, withTopics } from "./cluster-image.ts";
@@ -21,7 +21,7 @@ describe("R11: what the active controller makes of brokers that are found dead",
   let image: MetadataImage;
   let clock: ManualClock;
   let sessions: BrokerSessions;
-  let duties: ControllerDuties;
+  let duties: PeriodicTasks;
 
   beforeEach(() => {
     image = IMAGE;
@@ -32,24 +32,24 @@ describe("R11: what the active controller makes of brokers that are found dead",
         return image;
       },
       run: <A>(decide: (image: MetadataImage, nextOffset: number) => ControllerResult<A>) => {
-        const { records, answer } = decide(image, image.offset + 1);
+        const { records, response } = decide(image, image.offset + 1);
         image = apply(image, records);
-        return { answer, lastOffset: null, committed: Promise.resolve() };
+        return { response, lastOffset: null, committed: Promise.resolve() };
       },
     };
-    duties = new ControllerDuties(
+    duties = new PeriodicTasks(
       {
         controller: controller as ActiveController,
-        ...{ sessions, clock, logger: SILENT_LOGGER, askLogEnds: null },
+        ...{ sessions, clock, logger: SILENT_LOGGER, fetchLogEnds: null },
         topicConfigs: DEFAULTS.topicConfigs,
-        settings: () => ({
-          ...{ isBalanced: false, balanceIntervalMs: Infinity },
+        config: () => ({
+          ...{ isAutoRebalanceEnabled: false, balanceIntervalMs: Infinity },
           ...{ electionIntervalMs: Infinity, recoveryWaitMs: Infinity },
         }),
       },
       { nodeId: NODE_ID },
     );
-    duties.begin();
+    duties.start();
   });
 
   const partition = () => image.topicsByName.get("x")!.partitions[0]!;

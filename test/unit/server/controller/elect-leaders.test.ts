@@ -41,7 +41,7 @@ function elect(
   electionType: ElectionType,
   topicPartitions: readonly TopicPartitions[] | null = [{ topic: "x", partitions: [0] }],
 ) {
-  const { records, answer } = electLeaders(
+  const { records, response } = electLeaders(
     image,
     { electionType, topicPartitions },
     DEFAULTS.topicConfigs,
@@ -49,7 +49,7 @@ function elect(
   return {
     partition: apply(image, records).topicsByName.get("x")!.partitions[0]!,
     recordCount: records.length,
-    results: answer.flatMap(({ topic: name, partitionResult }) =>
+    results: response.flatMap(({ topic: name, partitionResult }) =>
       partitionResult.map(({ partitionId, errorCode }) => [
         `${name}-${partitionId}`,
         errorName(errorCode),

@@ -19,7 +19,7 @@ import { clusterOf, topic, withTopics } from "./cluster-image.ts";
 function loaded(records: Iterable<Buffer>, { offset, epoch }: MetadataImage): MetadataImage {
   const builder = new ImageBuilder(EMPTY_IMAGE);
   for (const record of records) builder.replay(decodeMetadataRecord(record));
-  builder.moveTo(offset, epoch);
+  builder.setOffsetAndEpoch(offset, epoch);
   return builder.build().image;
 }
 

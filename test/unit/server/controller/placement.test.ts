@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { fenceBroker, unfenceBroker } from "../../../../src/server/controller/broker-fencing.ts";
 import { registerBroker } from "../../../../src/server/controller/broker-registration.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../../src/server/metadata/image.ts";
-import { type PlacementTerms, placeReplicas } from "../../../../src/server/controller/placement.ts";
+import { type PlacementSpec, placeReplicas } from "../../../../src/server/controller/placement.ts";
 import { decide, DEFAULTS, registration, uuid } from "./cluster-image.ts";
 
 /** Brokers from 1 on, each with the rack that stands in its place. */
@@ -18,13 +18,13 @@ function racked(...racks: (string | null)[]): MetadataImage {
   );
 }
 
-function place(image: MetadataImage, over: Partial<PlacementTerms>) {
+function place(image: MetadataImage, over: Partial<PlacementSpec>) {
   const terms = { partitionCount: 1, replicationFactor: 1, topicId: uuid(), existing: [], ...over };
   const result = placeReplicas(image, terms);
   return result.kind === "placed" ? result.placements : result.reason;
 }
 
-function placed(image: MetadataImage, over: Partial<PlacementTerms>) {
+function placed(image: MetadataImage, over: Partial<PlacementSpec>) {
   const result = place(image, over);
   if (typeof result === "string") throw new Error(result);
   return result;

@@ -17,8 +17,8 @@ const to = (
 ): FeatureUpdate => ({ feature, maxVersionLevel, upgradeType });
 
 function ask(...updates: FeatureUpdate[]) {
-  const { records, answer } = updateFeatures(IMAGE, { nodeId: 1, updates, validateOnly: false });
-  return { error: answer, levels: finalizedLevels(apply(IMAGE, records)) };
+  const { records, response } = updateFeatures(IMAGE, { nodeId: 1, updates, validateOnly: false });
+  return { error: response, levels: finalizedLevels(apply(IMAGE, records)) };
 }
 
 test("a cluster tells of its metadata, of eligible leaders and of its quorum", () => {
@@ -59,14 +59,14 @@ describe("UpdateFeatures", () => {
         updates: [to(ELR, 1), to("metadata.version", 30)],
         validateOnly: false,
       }),
-    ).toEqual({ records: [], answer: null });
+    ).toEqual({ records: [], response: null });
     expect(
       updateFeatures(IMAGE, {
         nodeId: 1,
         updates: [to(ELR, 0, "safe downgrade")],
         validateOnly: true,
       }),
-    ).toEqual({ records: [], answer: null });
+    ).toEqual({ records: [], response: null });
   });
 
   test("moves all levels or none", () => {
@@ -104,11 +104,11 @@ describe("UpdateFeatures", () => {
         validateOnly: false,
       }).records,
     );
-    const { answer } = updateFeatures(off, {
+    const { response } = updateFeatures(off, {
       nodeId: 1,
       updates: [to(ELR, 1, "safe downgrade")],
       validateOnly: false,
     });
-    expect(answer?.message).toContain("Can't downgrade to a newer version.");
+    expect(response?.message).toContain("Can't downgrade to a newer version.");
   });
 });

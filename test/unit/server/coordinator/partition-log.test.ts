@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { loopTurn } from "../../../../src/base/clock.ts";
+import { eventLoopTick } from "../../../../src/base/clock.ts";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { partitionCoordinatorLog } from "../../../../src/server/coordinator/partition-log.ts";
 import { HeldDisk, start } from "../../replica/real-replicas.ts";
@@ -80,7 +80,7 @@ test("a coordinator that loads while a commit is being written has it when it ha
     for (;;) {
       const found = await world.fetch().catch(String);
       if (found !== "Error: COORDINATOR_LOAD_IN_PROGRESS") return found;
-      await loopTurn();
+      await eventLoopTick();
     }
   };
   world.coordinator.onLeadership(0, 3, log);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { loopTurn } from "../../../../src/base/clock.ts";
+import { eventLoopTick } from "../../../../src/base/clock.ts";
 import type { Uuid } from "../../../../src/base/ids.ts";
 import { errorName, KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { batchCompression, stampBatch } from "../../../../src/protocol/records/batch.ts";
@@ -240,7 +240,7 @@ describe("the log", () => {
     const log = new MemoryLog();
     const world = new GroupWorld({ compression }, log);
     world.coordinator.onLeadership(0, 0, log);
-    while (!(await world.commit(5)).includes("NONE")) await loopTurn();
+    while (!(await world.commit(5)).includes("NONE")) await eventLoopTick();
     expect(log.batches.map((batch) => batchCompression(batch))).toEqual([compression]);
     const next = await world.failOver();
     expect(await next.fetch()).toBe(5);

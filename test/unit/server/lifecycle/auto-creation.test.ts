@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import type { ErrorName } from "../../../../src/protocol/errors/kafka-error.ts";
-import { AutoCreation } from "../../../../src/server/lifecycle/auto-creation.ts";
-import { type ItemError, itemError } from "../../../../src/server/controller/controller.ts";
+import { AutoTopicCreation } from "../../../../src/server/lifecycle/auto-creation.ts";
+import { type ApiError, apiError } from "../../../../src/server/controller/controller.ts";
 import { drained, ManualClock } from "../../base/manual-clock.ts";
 import { RecordingLogger } from "../support/recording-logger.ts";
 
@@ -15,8 +15,8 @@ test.each<[ErrorName, ErrorName, boolean]>([
   ["INVALID_TOPIC_EXCEPTION", "INVALID_TOPIC_EXCEPTION", false],
 ])("a topic that could not be made (%s) is answered with %s", async (error, told, isLogged) => {
   const logger = new RecordingLogger();
-  const creation = new AutoCreation({
-    topics: { ensureTopics: () => Promise.resolve(new Map([["x", itemError(error)]])) },
+  const creation = new AutoTopicCreation({
+    topics: { ensureTopics: () => Promise.resolve(new Map([["x", apiError(error)]])) },
     clock: new ManualClock(),
     logger,
   });
@@ -32,11 +32,15 @@ describe("a topic that takes long to make", () => {
     const finishers: (() => void)[] = [];
     const ensureTopics = (names: readonly string[]) => {
       asked.push(names);
-      return new Promise<ReadonlyMap<string, ItemError>>((resolve) => {
+      return new Promise<ReadonlyMap<string, ApiError>>((resolve) => {
         finishers.push(() => resolve(new Map()));
       });
     };
-    const creation = new AutoCreation({ topics: { ensureTopics }, clock, logger: SILENT_LOGGER });
+    const creation = new AutoTopicCreation({
+      topics: { ensureTopics },
+      clock,
+      logger: SILENT_LOGGER,
+    });
     return { clock, asked, finishers, creation };
   }
 

@@ -4,9 +4,9 @@ import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { createTopics } from "../../../../src/server/controller/create-topics.ts";
 import { deleteTopics } from "../../../../src/server/controller/delete-topics.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
-import { ImagePublication } from "../../../../src/server/lifecycle/image-publication.ts";
+import { MetadataLoader } from "../../../../src/server/lifecycle/image-publication.ts";
 import { imageRecords } from "../../../../src/server/controller/image-records.ts";
-import { Publisher } from "../../../../src/server/lifecycle/publisher.ts";
+import { BrokerMetadataPublisher } from "../../../../src/server/lifecycle/publisher.ts";
 import { ManualClock } from "../../storage/support/manual-clock.ts";
 import { clusterOf, DEFAULTS, topic, uuid, withTopics } from "../controller/cluster-image.ts";
 import { RecordingHost } from "./sim-node.ts";
@@ -21,8 +21,8 @@ function creation(image: MetadataImage, name: string) {
 }
 
 /** Of a cluster that has a topic. */
-function publicationWith(name: string): ImagePublication {
-  const publication = new ImagePublication({ nodeId: 1 });
+function publicationWith(name: string): MetadataLoader {
+  const publication = new MetadataLoader({ nodeId: 1 });
   const image = clusterOf(1);
   const whole = { isFirst: true, isLast: true, records: [...imageRecords(image)] };
   publication.load({ endOffset: image.offset + 1, leaderEpoch: 1, timestampMs: 0, ...whole });
@@ -33,7 +33,7 @@ function publicationWith(name: string): ImagePublication {
 function targetOf(host: RecordingHost) {
   const { topicConfigs } = DEFAULTS;
   return {
-    publisher: new Publisher(
+    publisher: new BrokerMetadataPublisher(
       {
         replicas: host,
         coordinator: host,
@@ -62,7 +62,7 @@ test("K17: what is committed while a node starts is applied there, whoever looks
   prepared();
   await starting;
   publication.add([creation(seen, "after")]);
-  await publication.when(publication.committedImage().offset);
+  await publication.whenApplied(publication.committedImage().offset);
   expect([...host.led.keys()]).toEqual(["before-0", "meanwhile-0", "after-0"]);
   expect([...publication.image.topicsByName.keys()]).toEqual(["before", "meanwhile", "after"]);
 });
@@ -70,7 +70,7 @@ test("K17: what is committed while a node starts is applied there, whoever looks
 test("a topic that was deleted after a node's own snapshot is known to be gone when it starts", async () => {
   const image = withTopics(clusterOf(1), topic("gone"), topic("kept"));
   const { topicId } = image.topicsByName.get("gone")!;
-  const publication = new ImagePublication({ nodeId: 1 });
+  const publication = new MetadataLoader({ nodeId: 1 });
   const whole = { isFirst: true, isLast: true, records: [...imageRecords(image)] };
   publication.load({ endOffset: image.offset + 1, leaderEpoch: 1, timestampMs: 0, ...whole });
   const offset = image.offset + 1;
@@ -89,13 +89,13 @@ test("what a partition is told rests on an image that can be seen by then, and i
   const publication = publicationWith("first");
   const seen: string[][] = [];
   const host = new RecordingHost(() => {
-    const images = [publication.begunImage, publication.image];
+    const images = [publication.pendingImage, publication.image];
     seen.push(images.map(({ topicsByName }) => [...topicsByName.keys()].join()));
     return Promise.resolve();
   });
   await publication.start(targetOf(host), () => Promise.resolve());
   publication.add([creation(publication.committedImage(), "second")]);
-  await publication.when(publication.committedImage().offset);
+  await publication.whenApplied(publication.committedImage().offset);
   expect(seen).toEqual([
     ["first", ""],
     ["first,second", "first"],

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { metadataRecord } from "../../../../src/server/controller/controller.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../../src/server/metadata/image.ts";
 import type { MetadataDelta } from "../../../../src/server/metadata/image-builder.ts";
-import { LatelyFenced } from "../../../../src/server/lifecycle/lately-fenced.ts";
+import { RecentlyFencedBrokers } from "../../../../src/server/lifecycle/lately-fenced.ts";
 import { apply, clusterOf } from "../controller/cluster-image.ts";
 
 test("a broker is lately fenced for five seconds, and not when it was fenced before anybody looked", () => {
@@ -13,7 +13,7 @@ test("a broker is lately fenced for five seconds, and not when it was fenced bef
     listener = given;
     return () => undefined;
   };
-  const latelyFenced = new LatelyFenced({ subscribe }, { nowMs: () => nowMs });
+  const latelyFenced = new RecentlyFencedBrokers({ subscribe }, { nowMs: () => nowMs });
   const tell = (image: MetadataImage): void => {
     listener(image, { previous } as MetadataDelta);
     previous = image;

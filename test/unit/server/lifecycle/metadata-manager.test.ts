@@ -3,7 +3,7 @@ import { type Uuid, ZERO_UUID } from "../../../../src/base/ids.ts";
 import { randomBelow } from "../../../../src/base/random.ts";
 import { errorName } from "../../../../src/protocol/errors/kafka-error.ts";
 import type { RaftClient, RaftListener } from "../../../../src/raft/raft-client.ts";
-import { ProducerIds } from "../../../../src/server/lifecycle/producer-ids.ts";
+import { ProducerIdManager } from "../../../../src/server/lifecycle/producer-ids.ts";
 import { clusterOverrides, topicOverrides } from "../../../../src/server/metadata/image.ts";
 import { TopicConfigs } from "../../../../src/server/metadata/topic-configs.ts";
 import { breakable, fillable, SimWorld } from "../../raft/sim-world.ts";
@@ -52,7 +52,7 @@ describe("an answered command", () => {
     let largest = -1;
     for (let round = 0; round < 12; round += 1) {
       const { lifecycle } = await startNode(world);
-      const ids = new ProducerIds(() => lifecycle.allocateProducerIds());
+      const ids = new ProducerIdManager(() => lifecycle.allocateProducerIds());
       const given: number[] = [];
       for (let index = 0; index < 1_500; index += 1) {
         void ids.next().then(
@@ -77,7 +77,7 @@ describe("an answered command", () => {
     const world = new SimWorld(4);
     const { manager, lifecycle } = await startNode(world);
     let known = -1;
-    const ids = new ProducerIds(
+    const ids = new ProducerIdManager(
       () => lifecycle.allocateProducerIds(known),
       () => (known < manager.image.nextProducerId ? -1 : known),
     );
@@ -285,7 +285,7 @@ describe("a start", () => {
     disks[0]!.setFull(true);
     while (raft.log.failure === null) await world.steps(1);
     disks[0]!.setFull(false);
-    await world.run(raft.log.heal());
+    await world.run(raft.log.recover());
     expect(errorName((await world.run(creating))[0]!.errorCode)).toBe("KAFKA_STORAGE_ERROR");
     await world.steps(1_000);
     const [partition] = manager.image.topicsByName.get("x")!.partitions;

@@ -1,14 +1,14 @@
 import { describe, expect, test, vi } from "vitest";
 import { ZERO_UUID } from "../../../../src/base/ids.ts";
 import { InvariantError } from "../../../../src/base/assert.ts";
-import { loopTurn } from "../../../../src/base/clock.ts";
+import { eventLoopTick } from "../../../../src/base/clock.ts";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { MailboxClosedError } from "../../../../src/base/mailbox.ts";
 import { metadataRecord } from "../../../../src/server/controller/controller.ts";
 import { deleteTopics } from "../../../../src/server/controller/delete-topics.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
-import { ImageBuilder, wholeImage } from "../../../../src/server/metadata/image-builder.ts";
-import { Publisher } from "../../../../src/server/lifecycle/publisher.ts";
+import { ImageBuilder, deltaFromEmpty } from "../../../../src/server/metadata/image-builder.ts";
+import { BrokerMetadataPublisher } from "../../../../src/server/lifecycle/publisher.ts";
 import { ManualClock } from "../../storage/support/manual-clock.ts";
 import { clusterOf, DEFAULTS, topic, uuid, withTopics } from "../controller/cluster-image.ts";
 import { RecordingHost } from "./sim-node.ts";
@@ -29,7 +29,7 @@ const IMAGE = withTopics(
 
 function publisherFor(host: RecordingHost, concurrency = 32, clock = new ManualClock()) {
   const { topicConfigs } = DEFAULTS;
-  return new Publisher(
+  return new BrokerMetadataPublisher(
     { replicas: host, coordinator: host, topicConfigs, clock, logger: SILENT_LOGGER },
     { nodeId: 1, concurrency },
   );
@@ -50,7 +50,7 @@ function delta(image: MetadataImage, records: readonly Buffer[]) {
 describe("the publisher", () => {
   test("opens what this node leads, with its settings, and nothing else", async () => {
     const host = new RecordingHost();
-    await publisherFor(host).apply(wholeImage(IMAGE));
+    await publisherFor(host).apply(deltaFromEmpty(IMAGE));
     expect(host.events).toEqual([
       "lead mine-0 0",
       "lead both-0 0",
@@ -100,7 +100,7 @@ describe("the publisher", () => {
     const image = withTopics(IMAGE, topic("wide", on(...Array<number>(100).fill(1))));
     const { records } = deleteTopics(image, [{ name: "wide", topicId: ZERO_UUID }]);
     const applied = publisherFor(host, 32, clock).apply(delta(image, records));
-    await loopTurn();
+    await eventLoopTick();
     expect(host.events.length).toBeLessThan(20);
     await applied;
     expect(host.events).toHaveLength(100);
@@ -111,11 +111,11 @@ describe("the publisher", () => {
     host.becomeLeader = () => Promise.reject(new MailboxClosedError());
     const logger = { ...SILENT_LOGGER, error: vi.fn() };
     const { topicConfigs } = DEFAULTS;
-    const publisher = new Publisher(
+    const publisher = new BrokerMetadataPublisher(
       { replicas: host, coordinator: host, topicConfigs, clock: new ManualClock(), logger },
       { nodeId: 1 },
     );
-    await publisher.apply(wholeImage(IMAGE));
+    await publisher.apply(deltaFromEmpty(IMAGE));
     expect(logger.error).not.toHaveBeenCalled();
   });
 
@@ -133,7 +133,7 @@ describe("the publisher", () => {
   test("a replica whose disk hangs follows another leader without anything else waiting for it", async () => {
     const host = new RecordingHost();
     const publisher = publisherFor(host);
-    await publisher.apply(wholeImage(IMAGE));
+    await publisher.apply(deltaFromEmpty(IMAGE));
     let goOn = (): void => undefined;
     host.becomeFollower = () => new Promise((resolve) => (goOn = resolve));
     const { topicId } = IMAGE.topicsByName.get("mine")!;
@@ -152,7 +152,7 @@ describe("the publisher", () => {
   test("a replica that is moved between directories is in its new one before anybody asks where it lies", async () => {
     const host = new RecordingHost();
     const publisher = publisherFor(host);
-    await publisher.apply(wholeImage(IMAGE));
+    await publisher.apply(deltaFromEmpty(IMAGE));
     let goOn = (): void => undefined;
     host.becomeFollower = () => new Promise((resolve) => (goOn = resolve));
     const { topicId } = IMAGE.topicsByName.get("both")!;
@@ -228,7 +228,7 @@ describe("the publisher", () => {
     const { image } = delta(IMAGE, [
       metadataRecord("partitionChange", { partitionId: 0, topicId, ...fields }),
     ]);
-    await publisherFor(host).apply(wholeImage(image));
+    await publisherFor(host).apply(deltaFromEmpty(image));
     expect(host.led.get("mine-0")?.isElectableElsewhere).toBe(isElsewhere);
   });
 
@@ -236,7 +236,7 @@ describe("the publisher", () => {
     const host = new RecordingHost();
     host.refusal = new Error("no room");
     const publisher = publisherFor(host);
-    await publisher.apply(wholeImage(IMAGE));
+    await publisher.apply(deltaFromEmpty(IMAGE));
     host.refusal = null;
     const { topicId } = IMAGE.topicsByName.get("mine")!;
     await publisher.apply(
@@ -255,7 +255,7 @@ describe("the publisher", () => {
   test("what went offline after it was led is led again, as the cluster has it by then", async () => {
     const host = new RecordingHost();
     const publisher = publisherFor(host);
-    await publisher.apply(wholeImage(IMAGE));
+    await publisher.apply(deltaFromEmpty(IMAGE));
     const { topicId } = IMAGE.topicsByName.get("mine")!;
     const record = { resourceType: 2, resourceName: "mine", name: "flush.messages", value: "1" };
     host.offline.add(`${topicId}-0`);
@@ -274,7 +274,7 @@ describe("the publisher", () => {
     let opening: Promise<void> = Promise.resolve();
     const host = new RecordingHost(() => opening);
     const publisher = publisherFor(host);
-    await publisher.apply(wholeImage(IMAGE));
+    await publisher.apply(deltaFromEmpty(IMAGE));
     host.offline.add(`${IMAGE.topicsByName.get(name)!.topicId}-0`);
     host.events.length = 0;
     opening = new Promise((resolve) => (goOn = resolve));
@@ -316,7 +316,7 @@ describe("the publisher", () => {
     const host = new RecordingHost();
     host.refusal = new Error("no room");
     const publisher = publisherFor(host);
-    await publisher.apply(wholeImage(IMAGE));
+    await publisher.apply(deltaFromEmpty(IMAGE));
     host.refusal = null;
     const { topicId } = IMAGE.topicsByName.get("__consumer_offsets")!;
     await publisher.apply(
@@ -348,7 +348,7 @@ describe("the publisher", () => {
       const open = host.becomeLeader.bind(host);
       host.becomeLeader = (leadership) =>
         leadership.topic === "mine" ? Promise.reject(error) : open(leadership);
-      return { host, applied: publisherFor(host).apply(wholeImage(IMAGE)) };
+      return { host, applied: publisherFor(host).apply(deltaFromEmpty(IMAGE)) };
     };
     const { host, applied } = broken(new Error("EIO"));
     await applied;
@@ -366,7 +366,7 @@ describe("the publisher", () => {
       openCount -= 1;
     });
     const image = withTopics(clusterOf(1), topic("wide", { numPartitions: 50 }));
-    await publisherFor(host, 4).apply(wholeImage(image));
+    await publisherFor(host, 4).apply(deltaFromEmpty(image));
     expect(host.led.size).toBe(50);
     expect(greatest).toBe(4);
   });
@@ -378,7 +378,7 @@ test("most of a wide topic is made when clients have been told of it, but no coo
   const host = new RecordingHost();
   host.deferred = [];
   const publisher = publisherFor(host);
-  await publisher.apply(wholeImage(image));
+  await publisher.apply(deltaFromEmpty(image));
   expect(host.led.size).toBe(64 + 100);
   expect(new Set(host.deferred.map((each) => each.topic))).toEqual(new Set(["wide"]));
   await publisher.finish();

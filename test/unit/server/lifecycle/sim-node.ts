@@ -2,17 +2,17 @@ import type { Disk } from "../../../../src/base/disk.ts";
 import type { Uuid } from "../../../../src/base/ids.ts";
 import { RaftDriver } from "../../../../src/raft/driver.ts";
 import type { RaftClient } from "../../../../src/raft/raft-client.ts";
-import type { AskLogEnds } from "../../../../src/server/controller/best-log-elections.ts";
+import type { FetchLogEnds } from "../../../../src/server/controller/best-log-elections.ts";
 import {
   BrokerLifecycle,
   type BrokerRegistration,
 } from "../../../../src/server/lifecycle/broker-lifecycle.ts";
 import { MetadataManager } from "../../../../src/server/lifecycle/metadata-manager.ts";
 import {
-  Publisher,
+  BrokerMetadataPublisher,
   type PublishedFollower,
   type PublishedLeadership,
-  type PublishedSettings,
+  type PublishedConfig,
 } from "../../../../src/server/lifecycle/publisher.ts";
 import { LOG_DIRECTORY, type SimWorld } from "../../raft/sim-world.ts";
 import type { TopicConfigs } from "../../../../src/server/metadata/topic-configs.ts";
@@ -26,7 +26,7 @@ export class RecordingHost {
   readonly events: string[] = [];
   readonly led = new Map<string, PublishedLeadership>();
   /** By topic: what was changed last. */
-  readonly settings = new Map<string, PublishedSettings>();
+  readonly settings = new Map<string, PublishedConfig>();
   /** By topic id and partition. */
   readonly offline = new Set<string>();
   /** Logs that are to be led cannot be opened. */
@@ -59,11 +59,11 @@ export class RecordingHost {
     return this.deferred !== null;
   }
 
-  async makeDeferred(): Promise<void> {
+  async createDeferred(): Promise<void> {
     for (const each of this.deferred?.splice(0) ?? []) await this.becomeLeader(each);
   }
 
-  follow(): void {
+  setClusterTopics(): void {
     // It is not asked about partitions.
   }
 
@@ -92,7 +92,7 @@ export class RecordingHost {
     await this.#wait();
   }
 
-  updateConfig(topic: string, settings: PublishedSettings): void {
+  updateConfig(topic: string, settings: PublishedConfig): void {
     this.settings.set(topic, settings);
     this.events.push(`configure ${topic}`);
   }
@@ -110,7 +110,7 @@ interface Settings {
   readonly topicConfigs?: TopicConfigs;
   readonly brokerText?: (key: string) => string | null;
   /** Left out: the node is the whole cluster. */
-  readonly askLogEnds?: AskLogEnds;
+  readonly askLogEnds?: FetchLogEnds;
 }
 
 /** The metadata of node 1, over that log. */
@@ -124,14 +124,14 @@ export function openManager(
   }: Settings = {},
 ): Promise<MetadataManager> {
   return MetadataManager.open(
-    { raft, channel: null, askLogEnds: askLogEnds ?? null, ...process },
+    { raft, channel: null, fetchLogEnds: askLogEnds ?? null, ...process },
     {
       nodeId: 1,
       defaults: { ...DEFAULTS, topicConfigs },
       configRules: { ...CONFIG_RULES, topicConfigs, brokerText },
       sessionTimeoutMs: 9000,
-      balance: () => ({
-        isBalanced: true,
+      electionConfig: () => ({
+        isAutoRebalanceEnabled: true,
         balanceIntervalMs: 300_000,
         electionIntervalMs: 300_000,
         recoveryWaitMs: 30_000,
@@ -168,7 +168,7 @@ export async function startNode(
   const manager = await world.run(openManager(process, raft, over));
   // Opening a log takes a while, so that whatever does not wait for it shows.
   const host = new RecordingHost(() => new Promise((resolve) => process.clock.after(5, resolve)));
-  const publisher = new Publisher(
+  const publisher = new BrokerMetadataPublisher(
     {
       replicas: host,
       coordinator: host,

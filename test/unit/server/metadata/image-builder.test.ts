@@ -8,7 +8,7 @@ import {
   EMPTY_IMAGE,
   type MetadataImage,
 } from "../../../../src/server/metadata/image.ts";
-import { ImageBuilder, wholeImage } from "../../../../src/server/metadata/image-builder.ts";
+import { ImageBuilder, deltaFromEmpty } from "../../../../src/server/metadata/image-builder.ts";
 import { apply, clusterOf, topic, uuid, withTopics } from "../controller/cluster-image.ts";
 
 function delta(image: MetadataImage, ...batches: (readonly Buffer[])[]) {
@@ -154,6 +154,6 @@ describe("a delta", () => {
 
   test("from nothing to an image has all its topics", () => {
     const image = withTopics(clusterOf(1), topic("x"), topic("y"));
-    expect(wholeImage(image).changedTopics.map(({ name }) => name)).toEqual(["x", "y"]);
+    expect(deltaFromEmpty(image).changedTopics.map(({ name }) => name)).toEqual(["x", "y"]);
   });
 });

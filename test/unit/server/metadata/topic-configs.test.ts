@@ -4,7 +4,7 @@ import { TopicConfigs, toLogConfig } from "../../../../src/server/metadata/topic
 
 const configs = new TopicConfigs(() => null);
 const problem = (values: Record<string, string>) =>
-  configs.problem(new Map(Object.entries(values)));
+  configs.validate(new Map(Object.entries(values)));
 
 const invalid = (name: string, value: string, reason: string) =>
   `Invalid value ${value} for configuration ${name}: ${reason}`;

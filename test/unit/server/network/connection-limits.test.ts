@@ -1,12 +1,15 @@
 import { describe, expect, test } from "vitest";
-import { ConnectionCounts, MAX_HOLD_MS } from "../../../../src/server/network/connection-limits.ts";
+import {
+  ConnectionQuotas,
+  MAX_THROTTLE_MS,
+} from "../../../../src/server/network/connection-limits.ts";
 import { limitsOf } from "../support/connection-limits.ts";
 
 const HOST = "10.0.0.7";
 
 function counts(limits: Parameters<typeof limitsOf>[0]) {
   const clock = { now: 0, nowMs: () => clock.now };
-  return { clock, counts: new ConnectionCounts(clock, limitsOf(limits)) };
+  return { clock, counts: new ConnectionQuotas(clock, limitsOf(limits)) };
 }
 
 describe("how many connections there may be", () => {
@@ -14,9 +17,9 @@ describe("how many connections there may be", () => {
     const { counts: all } = counts({ maxConnections: 2 });
     all.add(HOST, "A");
     all.add("10.0.0.8", "B");
-    expect(all.refusal("10.0.0.9", "A")).toMatchObject({ kind: "full" });
+    expect(all.rejection("10.0.0.9", "A")).toMatchObject({ kind: "full" });
     all.remove("10.0.0.8", "B");
-    expect(all.refusal("10.0.0.9", "A")).toBeNull();
+    expect(all.rejection("10.0.0.9", "A")).toBeNull();
   });
 
   test("from an address, and another number from one that has its own", () => {
@@ -29,18 +32,18 @@ describe("how many connections there may be", () => {
     });
     all.add(HOST, "A");
     all.add("10.0.0.8", "A");
-    expect(all.refusal(HOST, "A")).toMatchObject({ kind: "too-many" });
-    expect(all.refusal("10.0.0.8", "A")).toBeNull();
-    expect(all.refusal("10.0.0.9", "A")).toMatchObject({ kind: "too-many" });
+    expect(all.rejection(HOST, "A")).toMatchObject({ kind: "too-many" });
+    expect(all.rejection("10.0.0.8", "A")).toBeNull();
+    expect(all.rejection("10.0.0.9", "A")).toMatchObject({ kind: "too-many" });
     all.remove(HOST, "A");
-    expect(all.refusal(HOST, "A")).toBeNull();
+    expect(all.rejection(HOST, "A")).toBeNull();
   });
 
   test("on a listener that has a limit of its own; others go on", () => {
     const { counts: all } = counts({ listeners: { A: { maxConnections: 1 } } });
     all.add(HOST, "A");
-    expect(all.refusal(HOST, "A")).toMatchObject({ kind: "full" });
-    expect(all.refusal(HOST, "B")).toBeNull();
+    expect(all.rejection(HOST, "A")).toMatchObject({ kind: "full" });
+    expect(all.rejection(HOST, "B")).toBeNull();
     expect([all.countOf("A"), all.countOf("B")]).toEqual([1, 0]);
   });
 });
@@ -62,11 +65,11 @@ describe("how fast connections may come", () => {
 
   test("whoever would wait for too long is refused, until time has passed", () => {
     const { clock, counts: all } = counts({ maxCreationRate: 10 });
-    while (all.refusal(HOST, "A") === null) all.add(HOST, "A");
-    expect(all.refusal(HOST, "A")).toMatchObject({ kind: "too-fast" });
-    expect(all.countOf("A")).toBe(10 + MAX_HOLD_MS / 100 + 1);
+    while (all.rejection(HOST, "A") === null) all.add(HOST, "A");
+    expect(all.rejection(HOST, "A")).toMatchObject({ kind: "too-fast" });
+    expect(all.countOf("A")).toBe(10 + MAX_THROTTLE_MS / 100 + 1);
     clock.now += 1_000;
-    expect(all.refusal(HOST, "A")).toBeNull();
+    expect(all.rejection(HOST, "A")).toBeNull();
   });
 
   test("a listener's own pace holds on it alone", () => {

@@ -2,27 +2,30 @@ import { describe, expect, test } from "vitest";
 import { BufferPool } from "../../../../src/base/buffer-pool.ts";
 import {
   ClientConnection,
-  MAX_REQUEST_BYTES_IN_WORK,
-  MAX_REQUESTS_IN_WORK,
-  type Outcome,
+  MAX_IN_FLIGHT_REQUEST_BYTES,
+  MAX_IN_FLIGHT_REQUESTS,
+  type RequestOutcome,
   type RequestHooks,
 } from "../../../../src/server/network/connection.ts";
 import { MemoryBudget } from "../../../../src/base/memory-budget.ts";
-import { TurnTime } from "../../../../src/base/time-slice.ts";
-import { ReadingTurns } from "../../../../src/server/network/reading-turns.ts";
+import { TickBudget } from "../../../../src/base/time-slice.ts";
+import { PartialFrameQueue } from "../../../../src/server/network/reading-turns.ts";
 import { ManualClock } from "../../base/manual-clock.ts";
 import { frame, MemoryConnection } from "../support/memory-connection.ts";
 import { RecordingLogger } from "../support/recording-logger.ts";
 
-const answer = (text: string): Outcome => ({ kind: "response", chunks: [Buffer.from(text)] });
+const answer = (text: string): RequestOutcome => ({
+  kind: "response",
+  chunks: [Buffer.from(text)],
+});
 
 /** A connection whose requests are answered when the test says so. */
 function setUp(
   options: {
     budget?: MemoryBudget;
     budgetBytes?: number;
-    turns?: ReadingTurns;
-    turnTime?: TurnTime;
+    turns?: PartialFrameQueue;
+    turnTime?: TickBudget;
     maxRequestBytes?: number;
     maxIdleMs?: number;
     onOffence?: () => void;
@@ -33,7 +36,7 @@ function setUp(
   const logger = new RecordingLogger();
   const budget = options.budget ?? new MemoryBudget(options.budgetBytes ?? -1);
   const started: string[] = [];
-  const open = new Map<string, (outcome: Outcome) => void>();
+  const open = new Map<string, (outcome: RequestOutcome) => void>();
   const pool = new BufferPool({ maxFreeBytes: 1024 * 1024 });
   const hooks = new Map<string, RequestHooks>();
   let closedCount = 0;
@@ -54,13 +57,13 @@ function setUp(
         if (name.startsWith("close")) return { kind: "close" };
         return new Promise((resolve) => open.set(name, resolve));
       },
-      turns: options.turns ?? new ReadingTurns(),
-      turnTime: options.turnTime ?? new TurnTime(clock),
+      partialFrames: options.turns ?? new PartialFrameQueue(),
+      tickBudget: options.turnTime ?? new TickBudget(clock),
       mayOverlap: (bytes) => !bytes.toString("latin1").startsWith("alone"),
-      needsNoRoom: (bytes) => !bytes.toString("latin1").includes("large answer"),
+      bypassesMemoryBudget: (bytes) => !bytes.toString("latin1").includes("large answer"),
       admitsLarge: (head) => head.toString("latin1", 0, 4) !== "junk",
-      onKnown: () => (knownCount += 1),
-      onOffence: options.onOffence ?? ((): void => client.drain()),
+      onVerified: () => (knownCount += 1),
+      onMisbehavior: options.onOffence ?? ((): void => client.drain()),
       onClosed: () => (closedCount += 1),
     },
     {
@@ -82,7 +85,7 @@ function setUp(
     hooks,
     closedCount: () => closedCount,
     knownCount: () => knownCount,
-    answer: async (name: string, outcome: Outcome = answer(`<${name}>`)) => {
+    answer: async (name: string, outcome: RequestOutcome = answer(`<${name}>`)) => {
       open.get(name)!(outcome);
       await Promise.resolve();
       await Promise.resolve();
@@ -148,7 +151,7 @@ describe("answers", () => {
     let nowMs = 0;
     const turns: (() => void)[] = [];
     const busy = { nowMs: () => (nowMs += 2), afterPoll: (turn: () => void) => turns.push(turn) };
-    const own = setUp({ turnTime: new TurnTime(busy) });
+    const own = setUp({ turnTime: new TickBudget(busy) });
     own.connection.send(Buffer.concat(Array.from({ length: 20 }, (_, n) => frame(`now ${n}`))));
     expect(own.started.length).toBe(4);
     for (const turn of turns.splice(0)) turn();
@@ -170,12 +173,12 @@ describe("answers", () => {
 describe("reading stops", () => {
   test("at the limit of requests in work, and goes on as they finish", async () => {
     const { connection, started, answer } = setUp();
-    const names = Array.from({ length: MAX_REQUESTS_IN_WORK + 2 }, (_, index) => `r${index}`);
+    const names = Array.from({ length: MAX_IN_FLIGHT_REQUESTS + 2 }, (_, index) => `r${index}`);
     connection.send(Buffer.concat(names.map((name) => frame(name))));
-    expect(started).toHaveLength(MAX_REQUESTS_IN_WORK);
+    expect(started).toHaveLength(MAX_IN_FLIGHT_REQUESTS);
     expect(connection.isPaused).toBe(true);
     await answer("r0");
-    expect(started).toHaveLength(MAX_REQUESTS_IN_WORK + 1);
+    expect(started).toHaveLength(MAX_IN_FLIGHT_REQUESTS + 1);
     expect(connection.isPaused).toBe(true);
     await answer("r1");
     await answer("r2");
@@ -185,7 +188,7 @@ describe("reading stops", () => {
 
   test("at the limit of bytes in work, but a larger request still gets in alone", async () => {
     const { connection, started, answer } = setUp();
-    const large = Buffer.alloc(MAX_REQUEST_BYTES_IN_WORK + 1, "x");
+    const large = Buffer.alloc(MAX_IN_FLIGHT_REQUEST_BYTES + 1, "x");
     connection.send(frame(large), frame("next"));
     expect(started).toEqual(["x".repeat(20)]);
     expect(connection.isPaused).toBe(true);
@@ -381,8 +384,8 @@ describe("a connection is closed", () => {
 /** The first `byteCount` bytes of a frame of `sizeBytes`. */
 /** Others hold all of it, and somebody waits. */
 function makeShort(budget: MemoryBudget): void {
-  budget.take(budget.roomBytes);
-  budget.whenRoom(() => true);
+  budget.take(budget.availableBytes);
+  budget.whenAvailable(() => true);
 }
 
 function partOf(sizeBytes: number, byteCount: number, begin = "part"): Buffer {
@@ -411,11 +414,11 @@ describe("memory", () => {
 
   test("without room only the first that is in the middle of a frame reads on", () => {
     const budget = new MemoryBudget(MIB);
-    const turns = new ReadingTurns();
+    const turns = new PartialFrameQueue();
     const [first, second] = [setUp({ budget, turns }), setUp({ budget, turns })];
     first.connection.send(partOf(2 * MIB, 60_000));
     second.connection.send(partOf(2 * MIB, 60_000));
-    expect(budget.hasRoom).toBe(false);
+    expect(budget.hasCapacity).toBe(false);
     expect([first.connection.isPaused, second.connection.isPaused]).toEqual([false, true]);
     first.connection.destroy();
     expect(second.connection.isPaused).toBe(false);
@@ -441,15 +444,15 @@ describe("memory", () => {
     const slow = setUp({ budget });
     slow.connection.send(partOf(MIB, 40_000));
     await slow.clock.advance(20_000);
-    slow.client.maybeCutOff();
+    slow.client.closeIfHoldingMemory();
     expect(slow.connection.isDestroyed).toBe(false);
     makeShort(budget);
-    slow.client.maybeCutOff();
+    slow.client.closeIfHoldingMemory();
     expect(slow.connection.isDestroyed).toBe(true);
     const idle = setUp({ budget });
     idle.connection.send(frame("a"));
     await idle.clock.advance(100_000);
-    idle.client.maybeCutOff();
+    idle.client.closeIfHoldingMemory();
     expect(idle.connection.isDestroyed).toBe(false);
   });
 
@@ -461,17 +464,17 @@ describe("memory", () => {
     all.connection.send(frame("first"));
     return all;
   }
-  const THOUSAND: Outcome = { kind: "response", chunks: [Buffer.alloc(1_000)] };
+  const THOUSAND: RequestOutcome = { kind: "response", chunks: [Buffer.alloc(1_000)] };
 
   test("a shortage cuts off who takes nothing of an answer for two seconds", async () => {
     const { connection, client, clock, budget, answer } = deaf();
     await answer("first", THOUSAND);
     makeShort(budget);
     await clock.advance(2_000);
-    client.maybeCutOff();
+    client.closeIfHoldingMemory();
     expect(connection.isDestroyed).toBe(false);
     await clock.advance(1);
-    client.maybeCutOff();
+    client.closeIfHoldingMemory();
     expect(connection.isDestroyed).toBe(true);
     expect(budget.usedBytes).toBe(MIB - 1_000);
   });
@@ -483,12 +486,12 @@ describe("memory", () => {
     for (let second = 1; second <= 10; second += 1) {
       await clock.advance(1_000);
       connection.queuedBytes -= 1;
-      client.maybeCutOff();
+      client.closeIfHoldingMemory();
       expect(connection.isDestroyed).toBe(false);
     }
     await clock.advance(1);
     connection.queuedBytes -= 1;
-    client.maybeCutOff();
+    client.closeIfHoldingMemory();
     expect(connection.isDestroyed).toBe(true);
   });
 
@@ -498,13 +501,13 @@ describe("memory", () => {
     budget.take(MIB / 2);
     for (let turn = 0; turn < 3; turn += 1) {
       connection.queuedBytes -= 1;
-      client.maybeCutOff();
+      client.closeIfHoldingMemory();
       await clock.advance(10_000);
-      client.maybeCutOff();
+      client.closeIfHoldingMemory();
       expect(connection.isDestroyed).toBe(false);
     }
     await clock.advance(1);
-    client.maybeCutOff();
+    client.closeIfHoldingMemory();
     expect(connection.isDestroyed).toBe(true);
   });
 

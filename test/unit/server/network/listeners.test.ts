@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
 import { type Clock, SystemClock } from "../../../../src/base/clock.ts";
-import type { Outcome, StartRequest } from "../../../../src/server/network/connection.ts";
+import type { RequestOutcome, StartRequest } from "../../../../src/server/network/connection.ts";
 import { Listeners, type ListenersOptions } from "../../../../src/server/network/listeners.ts";
 import type { Connection } from "../../../../src/base/net.ts";
 import { NodeNet } from "../../../../src/server/network/node-net.ts";
@@ -179,7 +179,7 @@ describe("over real sockets", () => {
   test("a stop answers what is in work, then closes; whoever is never answered is cut off in time", async () => {
     const { listeners } = listenersOn();
     await listeners.bindFreePorts();
-    let answer: ((outcome: Outcome) => void) | null = null;
+    let answer: ((outcome: RequestOutcome) => void) | null = null;
     const started = new Promise<void>((resolve) => {
       void listeners.serve((bytes) => {
         if (bytes.toString() === "never") return new Promise(() => undefined);
@@ -247,7 +247,7 @@ describe("over real sockets", () => {
     const newcomer = await client(port);
     newcomer.write(frame("b"));
     expect(await readBytes(newcomer, 5)).toEqual(frame("b"));
-    expect([connectionCount(), listeners.refusedCount]).toEqual([TARPIT_BURST + 1, 0]);
+    expect([connectionCount(), listeners.rejectedCount]).toEqual([TARPIT_BURST + 1, 0]);
   });
 
   test("a full node of clients refuses who comes", async () => {
@@ -259,7 +259,7 @@ describe("over real sockets", () => {
     known.write(frame("a"));
     await readBytes(known, 5);
     await once(await client(port), "close");
-    expect(listeners.refusedCount).toBe(1);
+    expect(listeners.rejectedCount).toBe(1);
     expect(logger.lines[0]!.message).toContain("there are 1 (max.connections)");
   });
 
@@ -274,6 +274,6 @@ describe("over real sockets", () => {
       return readBytes(socket, 5);
     });
     expect(await Promise.all(answers)).toEqual(answers.map(() => frame("a")));
-    expect(listeners.refusedCount).toBe(0);
+    expect(listeners.rejectedCount).toBe(0);
   });
 });

@@ -1,19 +1,19 @@
 import { expect, test } from "vitest";
 import {
-  type Offender,
+  type TarpitConnection,
   Tarpit,
   TARPIT_BURST,
   TARPIT_CAPACITY,
-  TARPIT_PACE_MS,
+  TARPIT_INTERVAL_MS,
 } from "../../../../src/server/network/tarpit.ts";
 import { ManualClock } from "../../base/manual-clock.ts";
 
 function setUp() {
   const clock = new ManualClock();
-  const tarpit = new Tarpit<Offender>(clock);
+  const tarpit = new Tarpit<TarpitConnection>(clock);
   const gone: string[] = [];
   const listenedTo = new Set<string>();
-  const add = (clientHost: string, name = ""): Offender => {
+  const add = (clientHost: string, name = ""): TarpitConnection => {
     const offender = {
       clientHost,
       listenForEnd: () => listenedTo.add(clientHost + name),
@@ -34,9 +34,9 @@ test("beyond a burst they are let go at the pace, the oldest first", async () =>
   flood();
   for (const name of ["1", "2", "3"]) add("a", name);
   expect(gone).toEqual([]);
-  await clock.advance(2 * TARPIT_PACE_MS);
+  await clock.advance(2 * TARPIT_INTERVAL_MS);
   expect(gone).toEqual(["a1", "a2"]);
-  await clock.advance(TARPIT_PACE_MS);
+  await clock.advance(TARPIT_INTERVAL_MS);
   expect(gone).toEqual(["a1", "a2", "a3"]);
   expect(clock.pendingCount).toBe(0);
 });
@@ -46,7 +46,7 @@ test("an address that floods does not keep another waiting", async () => {
   flood();
   for (let count = 0; count < 1_000; count += 1) add("flood");
   add("mistaken");
-  await clock.advance(3 * TARPIT_PACE_MS);
+  await clock.advance(3 * TARPIT_INTERVAL_MS);
   expect(gone).toEqual(["flood", "mistaken", "flood"]);
 });
 
@@ -56,7 +56,7 @@ test("who has left by himself takes no turn, and leaves no timer", async () => {
   const [first, second, third] = [add("a", "1"), add("a", "2"), add("b")];
   tarpit.delete(first);
   expect(tarpit.oldestOf("a")).toBe(second);
-  await clock.advance(TARPIT_PACE_MS);
+  await clock.advance(TARPIT_INTERVAL_MS);
   expect(gone).toEqual(["a2"]);
   tarpit.delete(third);
   expect(clock.pendingCount).toBe(0);
@@ -78,7 +78,7 @@ test("when it is full, who comes is let go at once", async () => {
   add("a");
   expect(gone).toEqual(["a"]);
   tarpit.delete(kept[7]!);
-  await clock.advance(TARPIT_PACE_MS);
+  await clock.advance(TARPIT_INTERVAL_MS);
   for (const host of ["b", "c", "d"]) add(host);
   expect(gone).toEqual(["a", "flood", "d"]);
 });

@@ -23,11 +23,11 @@ const leader = { leaderId: 0, leaderEpoch: 9 };
 const ANSWERS: readonly ControlAnswer[] = [
   {
     correlationId: 5,
-    outcome: { kind: "answered", answer: { lastOffset: 0, body: Buffer.from("answer") } },
+    outcome: { kind: "answered", response: { lastOffset: 0, body: Buffer.from("answer") } },
   },
   {
     correlationId: 0,
-    outcome: { kind: "answered", answer: { lastOffset: null, body: Buffer.alloc(0) } },
+    outcome: { kind: "answered", response: { lastOffset: null, body: Buffer.alloc(0) } },
   },
   {
     correlationId: 6,

@@ -6,7 +6,7 @@ import { KafkaError, ProtocolError } from "../../../../src/protocol/errors/kafka
 import { encodeHello, type Hello } from "../../../../src/rpc/hello.ts";
 import type { LeaderAndEpoch } from "../../../../src/raft/raft-client.ts";
 import type {
-  ControllerAnswer,
+  ControllerResponse,
   ControllerRequest,
 } from "../../../../src/server/controller/apis.ts";
 import { ControlClient } from "../../../../src/server/peers/control-client.ts";
@@ -21,7 +21,7 @@ function addressOf(id: number) {
 }
 
 /** Its answer is the request turned round, unless a test says otherwise. */
-function answered({ body }: ControllerRequest): Promise<ControllerAnswer> {
+function answered({ body }: ControllerRequest): Promise<ControllerResponse> {
   return Promise.resolve({ lastOffset: body.length, body: Buffer.from(body).reverse() });
 }
 
@@ -106,7 +106,7 @@ describe("the control stream", () => {
     const answers = ["abc", "de", ""].map((text) => client.request(request(text), 5_000));
     await nodes.until(() => waiting.length === 3);
     for (const answer of waiting.reverse()) answer();
-    const all = (await outcomeOf(Promise.all(answers))) as ControllerAnswer[];
+    const all = (await outcomeOf(Promise.all(answers))) as ControllerResponse[];
     expect(all.map(({ lastOffset, body }) => [lastOffset, body.toString()])).toEqual([
       [3, "cba"],
       [2, "ed"],

@@ -27,7 +27,7 @@ function world() {
     writeFileSync(path, typeof content === "string" ? content : JSON.stringify(content));
   };
   const load = (hasPlatter = false): DiskFaults =>
-    DiskFaults.load({ clock, logger }, { path, hasPlatter });
+    DiskFaults.load({ clock, logger }, { path, isPageCacheEmulated: hasPlatter });
   return { path, said, clock, write, load };
 }
 

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { parseCuts } from "../../../../src/server/process/peer-faults.ts";
+import { parseBlockedLinks } from "../../../../src/server/process/peer-faults.ts";
 
 test("a file of cuts names nodes, or any", () => {
   expect(
-    parseCuts([
+    parseBlockedLinks([
       { from: 1, to: 2 },
       { from: "*", to: 3 },
     ]),
@@ -25,5 +25,5 @@ test.each([
   ],
   [[{ from: 1, to: 2, dealy: 5 }], "cut 1: dealy is not known"],
 ])("%j is refused with what is wrong", (value, message) => {
-  expect(() => parseCuts(value)).toThrow(message);
+  expect(() => parseBlockedLinks(value)).toThrow(message);
 });

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { DiskError } from "../../../../src/base/disk.ts";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
-import { startWithRoom } from "../../../../src/server/process/start-when-disk-has-space.ts";
+import { startWhenDiskHasSpace } from "../../../../src/server/process/start-when-disk-has-space.ts";
 import { logWorld } from "../../storage/support/log-world.ts";
 
 /** A start that finds no room until there is some. */
@@ -12,7 +12,7 @@ function world() {
     statfs: () => Promise.resolve({ totalBytes: 1e9, usableBytes: state.usableBytes }),
   };
   const begin = (refusal: Error) =>
-    startWithRoom(
+    startWhenDiskHasSpace(
       { clock, disk, logger: dependencies.logger },
       { directory: "/a", isWanted: () => state.isWanted },
       () => {

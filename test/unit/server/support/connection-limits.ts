@@ -5,7 +5,7 @@ import type {
 
 /** No limits but those. */
 export function limitsOf(
-  limits: Partial<Omit<ConnectionLimits, "ofListener">> & {
+  limits: Partial<Omit<ConnectionLimits, "forListener">> & {
     readonly listeners?: Readonly<Record<string, Partial<ListenerLimits>>>;
   },
 ): ConnectionLimits {
@@ -15,7 +15,7 @@ export function limitsOf(
     maxConnectionsPerIpOverrides: new Map(),
     maxCreationRate: Infinity,
     ...limits,
-    ofListener: (name) => ({
+    forListener: (name) => ({
       maxConnections: Infinity,
       maxCreationRate: Infinity,
       ...limits.listeners?.[name],

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { afterForPeer } from "../../../../src/base/clock.ts";
+import { schedulePeerTimeout } from "../../../../src/base/clock.ts";
 import { ProcessClock, SimClock } from "../../../../src/sim/runtime/clock.ts";
 
 function runAll(clock: SimClock, log: string[]): string[] {
@@ -68,7 +68,7 @@ describe("SimClock", () => {
     let hasHeard = false;
     const log: string[] = [];
     clock.schedule("io", 50, () => (hasHeard = true));
-    afterForPeer(process, 1000, () => log.push(hasHeard ? "heard" : "silent"));
+    schedulePeerTimeout(process, 1000, () => log.push(hasHeard ? "heard" : "silent"));
     clock.stall(5000);
     expect(runAll(clock, log)).toEqual(["heard"]);
   });

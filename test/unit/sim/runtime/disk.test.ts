@@ -1,7 +1,7 @@
 import { fc } from "../../../support/fast-check.ts";
 import { describe, expect, test } from "vitest";
 import type { Disk, DiskFile } from "../../../../src/base/disk.ts";
-import { loopTurn } from "../../../../src/base/clock.ts";
+import { eventLoopTick } from "../../../../src/base/clock.ts";
 import { SURVIVALS } from "../../../../src/sim/runtime/power-loss.ts";
 import { DIRECTORY, diskWorld } from "../../../model/sim/support/world.ts";
 
@@ -135,7 +135,7 @@ describe("SimDisk", () => {
       const event = clock.next();
       if (event === null) break;
       event();
-      await loopTurn();
+      await eventLoopTick();
     }
     expect(disk.dirtyBytes).toBe(0);
     process.kill();

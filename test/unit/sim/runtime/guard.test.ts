@@ -1,14 +1,14 @@
 import { randomBytes, randomUUID } from "node:crypto";
 import { setTimeout as setTimeoutModule } from "node:timers";
 import { expect, test } from "vitest";
-import { loopTurn, SystemClock } from "../../../../src/base/clock.ts";
+import { eventLoopTick, SystemClock } from "../../../../src/base/clock.ts";
 import { Guard } from "../../../../src/sim/runtime/guard.ts";
 import { SystemRandom } from "../../../../src/base/random.ts";
 
 async function whatIsSeen(use: () => unknown): Promise<string[]> {
   const guard = new Guard();
   await guard.run(async () => {
-    await loopTurn();
+    await eventLoopTick();
     await use();
   });
   return guard.violations.map(({ what }) => what);
@@ -39,7 +39,7 @@ test("the guard lets dates of a given time pass, and the runner's own turns", as
     expect(new Date(0).toISOString()).toBe("1970-01-01T00:00:00.000Z");
     expect(new Date(0)).toBeInstanceOf(Date);
     expect(Date.UTC(1970, 0)).toBe(0);
-    await loopTurn();
+    await eventLoopTick();
   });
   expect(seen).toEqual([]);
 });

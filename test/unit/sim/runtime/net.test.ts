@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { loopTurn } from "../../../../src/base/clock.ts";
+import { eventLoopTick } from "../../../../src/base/clock.ts";
 import type { Connection } from "../../../../src/base/net.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
 import { SimClock } from "../../../../src/sim/runtime/clock.ts";
@@ -11,7 +11,7 @@ function world(seed: number) {
   const settle = async (): Promise<void> => {
     for (let event = clock.next(); event !== null; event = clock.next()) {
       event();
-      await loopTurn();
+      await eventLoopTick();
     }
   };
   return { clock, net, settle };

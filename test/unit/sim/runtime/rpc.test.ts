@@ -45,7 +45,7 @@ describe("the faults of SimRpcNet", () => {
 
   const service: RpcService = () => ({
     kind: "admitted",
-    answer: Buffer.from("yes"),
+    response: Buffer.from("yes"),
     onStream: (stream) => {
       far = told();
       far.stream = stream;

@@ -35,7 +35,7 @@ describe("the trace of an Rpc", () => {
           "test.Any/Exchange",
           () => ({
             kind: "admitted",
-            answer: Buffer.from("welcome"),
+            response: Buffer.from("welcome"),
             onStream: () => ({ onMessage: () => undefined, onEnd: () => void (isOver = true) }),
           }),
         ],

@@ -1,6 +1,6 @@
 import { fc } from "../../../support/fast-check.ts";
 import { describe, expect, test } from "vitest";
-import { CleaningAbortedError, CleaningPace } from "../../../../src/storage/cleaner/throttle.ts";
+import { CleaningAbortedError, CleanerThrottle } from "../../../../src/storage/cleaner/throttle.ts";
 import {
   type CleanableSegment,
   type CleaningLimits,
@@ -157,7 +157,7 @@ describe("the map of keys", () => {
 describe("the pace", () => {
   test("stays within its bytes per second", async () => {
     const clock = new ManualClock();
-    const pace = new CleaningPace(clock, { maxBytesPerSecond: 1000 });
+    const pace = new CleanerThrottle(clock, { maxBytesPerSecond: 1000 });
     const state = { isOver: false };
     const spent = pace.spend(500).then(() => {
       state.isOver = true;
@@ -170,10 +170,10 @@ describe("the pace", () => {
 
   test("a stop wakes who waits, and ends who goes on", async () => {
     const clock = new ManualClock();
-    const pace = new CleaningPace(clock, { maxBytesPerSecond: 1 });
+    const pace = new CleanerThrottle(clock, { maxBytesPerSecond: 1 });
     const spent = pace.spend(1_000_000);
     pace.stop();
     await spent;
-    await expect(pace.breathe()).rejects.toThrow(CleaningAbortedError);
+    await expect(pace.maybeYield()).rejects.toThrow(CleaningAbortedError);
   });
 });

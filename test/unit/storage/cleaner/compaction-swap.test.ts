@@ -6,10 +6,10 @@ import { buildBatch } from "../../../../src/protocol/records/batch-builder.ts";
 import { InlineOffload } from "../../../../src/server/process/offload.ts";
 import { ProcessClock } from "../../../../src/sim/runtime/clock.ts";
 import { CleanedTransactions } from "../../../../src/storage/cleaner/cleaned-transactions.ts";
-import { CleaningPace } from "../../../../src/storage/cleaner/throttle.ts";
+import { CleanerThrottle } from "../../../../src/storage/cleaner/throttle.ts";
 import { offsetFileName, type SegmentSuffix } from "../../../../src/storage/format/file-names.ts";
 import { OffsetMap } from "../../../../src/storage/cleaner/offset-map.ts";
-import { cleanGroup, mapKeys } from "../../../../src/storage/cleaner/segment-cleaner.ts";
+import { cleanGroup, buildOffsetMap } from "../../../../src/storage/cleaner/segment-cleaner.ts";
 import { loadIndexes, scanIndexes } from "../../../../src/storage/segment/indexes.ts";
 import { completeSwaps, swapSegments } from "../../../../src/storage/segment/swap.ts";
 import { decodeTxnIndex, encodeTxnIndex } from "../../../../src/storage/format/txn-index.ts";
@@ -100,17 +100,17 @@ async function fill(world: World): Promise<void> {
 }
 
 async function compact(disk: Disk, clock: ProcessClock): Promise<readonly string[]> {
-  const pace = new CleaningPace(clock, { maxBytesPerSecond: Infinity });
-  const dependencies = { disk, clock, offload, pace, checkWanted: () => undefined };
+  const pace = new CleanerThrottle(clock, { maxBytesPerSecond: Infinity });
+  const dependencies = { disk, clock, offload, throttle: pace, checkAborted: () => undefined };
   const segments = BASES.map((baseOffset) => ({ baseOffset, endOffset: baseOffset + 20 }));
   const map = new OffsetMap({ keyCount: 100, maxBytes: 100_000 });
   const transactions = (): CleanedTransactions => {
     const found = new CleanedTransactions();
-    found.expect(ABORTED);
+    found.addAborted(ABORTED);
     return found;
   };
   const options = { segments, startOffset: 0, map, transactions: transactions() };
-  expect(await mapKeys(dependencies, LOG, options)).toBe(NEXT_BASE);
+  expect(await buildOffsetMap(dependencies, LOG, options)).toBe(NEXT_BASE);
   const rules = {
     nowMs: 5000,
     deleteRetentionMs: 100,
@@ -171,7 +171,7 @@ async function outcome(disk: Disk, clock: ProcessClock): Promise<"old" | "new"> 
     { file, clock },
     { ...segment, endPosition: first.length, checksCrc: true },
   );
-  indexes.noteEnd();
+  indexes.appendMaxTimestamp();
   expect(found?.offsets.entryCount).toBe(indexes.offsets.entryCount);
   expect(found?.times.last()).toEqual(indexes.times.last());
   await file.close();

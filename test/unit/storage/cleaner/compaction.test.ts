@@ -84,7 +84,7 @@ function compact(batch: Buffer, options: Options = {}): Promise<Buffer | null> {
     rules,
     offload,
     transactions: options.transactions ?? new CleanedTransactions(),
-    keepsPlace: options.keepsPlace ?? false,
+    retainsEmptyBatch: options.keepsPlace ?? false,
   });
 }
 
@@ -208,7 +208,7 @@ describe("transactions", () => {
   test("aborted data go; their marker only after them, a horizon later", async () => {
     const data = batchOf(["a=1", "b=2"], transactional);
     const first = new CleanedTransactions();
-    first.expect([aborted]);
+    first.addAborted([aborted]);
     expect(await compact(data, { transactions: first })).toBeNull();
     const abort = marker("ABORT", 102);
     // Its data were seen in this round: it stays as it is, and so does the index entry.
@@ -216,7 +216,7 @@ describe("transactions", () => {
     expect(first.takeKept()).toEqual([aborted]);
 
     const second = new CleanedTransactions();
-    second.expect([aborted]);
+    second.addAborted([aborted]);
     const dated = (await compact(abort, { transactions: second })) ?? Buffer.alloc(0);
     expect(second.takeKept()).toEqual([]);
     expect(batchDeleteHorizonMs(dated)).toBe(NOW_MS + RETENTION_MS);
@@ -237,7 +237,7 @@ describe("transactions", () => {
 
   test("an aborted transaction says nothing of other producers, nor of the next one", async () => {
     const transactions = new CleanedTransactions();
-    transactions.expect([aborted]);
+    transactions.addAborted([aborted]);
     const other = batchOf(["a=1"], { ...transactional, producerId: 6 });
     expect(await compact(other, { transactions })).toEqual(other);
     await compact(marker("ABORT", 102), { transactions });

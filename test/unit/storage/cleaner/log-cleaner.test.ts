@@ -189,11 +189,12 @@ test("R10: what the cleaner finds damaged is known then; once it is repaired, th
   const file = await world.run(world.ports.disk.open(log.segments.list[0]!.path(".log")));
   await world.run(file.writev([Buffer.from([records[70]! ^ 1])], 70));
   log.updateConfig(COMPACTED);
-  for (let turn = 0; turn < 200 && log.damage.length === 0; turn += 1) await world.advance(20);
-  expect(log.damage).toMatchObject([{ offset: 0, endOffset: 3 }]);
+  for (let turn = 0; turn < 200 && log.corruptRanges.length === 0; turn += 1)
+    await world.advance(20);
+  expect(log.corruptRanges).toMatchObject([{ offset: 0, endOffset: 3 }]);
   expect(await world.cleanedOffset("topic")).toBe(0);
   await world.run(repairLog(world.ports, log, () => Promise.resolve(sound)));
-  expect(log.damage).toEqual([]);
+  expect(log.corruptRanges).toEqual([]);
   await cleanBeyond(world, "topic", 12);
 });
 

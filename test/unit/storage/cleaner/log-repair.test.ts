@@ -57,13 +57,13 @@ describe("R10: a damaged log, and another replica", () => {
     const { whole, sound, damage, start, dependencies } = await replicas();
     damage(0, 1);
     const onDamage = vi.fn();
-    const log = await start({ isClean: true, onDamage });
-    expect(log.damage).toEqual([]);
+    const log = await start({ isClean: true, onCorruption: onDamage });
+    expect(log.corruptRanges).toEqual([]);
     await expect(readAll(log)).rejects.toMatchObject({ errorName: "CORRUPT_MESSAGE" });
     expect(onDamage).toHaveBeenCalledOnce();
-    expect(log.damage).toMatchObject([{ offset: 2, endOffset: 4 }]);
+    expect(log.corruptRanges).toMatchObject([{ offset: 2, endOffset: 4 }]);
     expect(await repairLog(dependencies, log, fetchFrom(sound))).toMatchObject([{ offset: 2 }]);
-    expect(log.damage).toEqual([]);
+    expect(log.corruptRanges).toEqual([]);
     expect(textOf(await readAll(log))).toEqual(whole);
     await log.close();
     expect(textOf(await readAll(await start()))).toEqual(whole);
@@ -81,7 +81,7 @@ describe("R10: a damaged log, and another replica", () => {
     // The last of the producer.
     damage(16, 3, c[1]);
     const log = await start(AFTER_CRASH);
-    expect(log.damage).toMatchObject([{ offset: 22, endOffset: 24 }]);
+    expect(log.corruptRanges).toMatchObject([{ offset: 22, endOffset: 24 }]);
     const [repaired] = await repairLog(dependencies, log, fetchFrom(sound));
     expect(repaired).toMatchObject({ offset: 22, endOffset: 24 });
     expect(textOf(await readAll(log))).toEqual(whole);
@@ -120,9 +120,9 @@ describe("R10: a damaged log, and another replica", () => {
     for (const offset of [16, 24]) await disk.remove(pathOf(offset).replace(".log", ".snapshot"));
     damage(8, 3, 48);
     const log = await start(options);
-    expect(log.damage).toMatchObject([{ offset: 14, endOffset: 16 }]);
+    expect(log.corruptRanges).toMatchObject([{ offset: 14, endOffset: 16 }]);
     await repairLog(dependencies, log, fetchFrom(sound));
-    expect(log.damage).toEqual([]);
+    expect(log.corruptRanges).toEqual([]);
     expect(log.producerEntries()).toEqual(sound.producerEntries());
   });
 
@@ -140,7 +140,7 @@ describe("R10: a damaged log, and another replica", () => {
       range.offset === 8 ? Promise.resolve(null) : fetch(range, offset),
     );
     expect(repaired).toMatchObject([{ offset: 12, endOffset: 14 }]);
-    expect(log.damage).toMatchObject([{ offset: 8, endOffset: 10 }]);
+    expect(log.corruptRanges).toMatchObject([{ offset: 8, endOffset: 10 }]);
     const rest = await readAll(log, 10);
     expect(textOf(rest)).toEqual(textOf(await readAll(sound, 10)));
   });
@@ -149,7 +149,7 @@ describe("R10: a damaged log, and another replica", () => {
     const { whole, sound, disk, start, dependencies } = await replicas();
     await disk.remove(pathOf(8));
     const log = await start({ ...AFTER_CRASH, recoveryPoint: 24, scanOffset: 0 });
-    expect(log.damage).toMatchObject([{ offset: 8, endOffset: 16 }]);
+    expect(log.corruptRanges).toMatchObject([{ offset: 8, endOffset: 16 }]);
     await repairLog(dependencies, log, fetchFrom(sound));
     expect(textOf(await readAll(log))).toEqual(whole);
   });
@@ -163,7 +163,7 @@ describe("R10: a damaged log, and another replica", () => {
     const log = await start(AFTER_CRASH);
     await expect(readAll(log)).rejects.toThrow(KafkaError);
     expect(await repairLog(dependencies, log, fetchFrom(sound))).toEqual([]);
-    expect(log.damage).toHaveLength(1);
+    expect(log.corruptRanges).toHaveLength(1);
   });
 
   test("what is appended meanwhile stays, in the active segment too", async () => {
@@ -178,7 +178,7 @@ describe("R10: a damaged log, and another replica", () => {
     const batches = textOf(await readAll(log));
     expect(batches.slice(0, COUNT)).toEqual(whole);
     expect(batches.length).toBeGreaterThan(COUNT);
-    expect(log.damage).toEqual([]);
+    expect(log.corruptRanges).toEqual([]);
   });
 });
 
@@ -189,7 +189,11 @@ describe("R10, S14: a damaged log that was compacted", () => {
     const { whole, sound, damage, start, dependencies } = await replicas(COMPACTED);
     damage(0, 1);
     const forgetCleaning = vi.fn(() => Promise.resolve());
-    const log = await start({ ...AFTER_CRASH, scanOffset: 0, forgetCleaning });
+    const log = await start({
+      ...AFTER_CRASH,
+      scanOffset: 0,
+      lowerCleanerCheckpoint: forgetCleaning,
+    });
     await repairLog(dependencies, log, fetchFrom(sound));
     expect(textOf(await readAll(log))).toEqual(whole);
     expect(forgetCleaning).not.toHaveBeenCalled();
@@ -200,12 +204,16 @@ describe("R10, S14: a damaged log that was compacted", () => {
     // The header tells no more which batch it was.
     damage(8, 1, 20);
     const forgetCleaning = vi.fn(() => Promise.resolve());
-    const log = await start({ ...AFTER_CRASH, scanOffset: 0, forgetCleaning });
+    const log = await start({
+      ...AFTER_CRASH,
+      scanOffset: 0,
+      lowerCleanerCheckpoint: forgetCleaning,
+    });
     expect(await log.retireSegment(log.segments.active)).toBe(true);
     disk.calls.length = 0;
     await repairLog(dependencies, log, fetchFrom(sound));
     expect(textOf(await readAll(log))).toEqual(whole);
-    expect(log.damage).toEqual([]);
+    expect(log.corruptRanges).toEqual([]);
     expect(forgetCleaning).toHaveBeenCalledWith(8);
     const replaced = disk.calls.filter(
       ({ operation, path }) => operation === "rename" && path.endsWith(".log.swap"),

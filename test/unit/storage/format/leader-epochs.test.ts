@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { Uuid } from "../../../../src/base/ids.ts";
 import {
-  DamagedFileError,
+  CorruptFileError,
   decodeEpochCheckpoint,
   decodeOffsetCheckpoint,
   encodeEpochCheckpoint,
@@ -113,7 +113,7 @@ test("meta.properties with any one bit flipped is refused, or says the same (E14
     try {
       found = decodeMetaProperties(flipped(bytes, bit));
     } catch (error) {
-      expect(error).toBeInstanceOf(DamagedFileError);
+      expect(error).toBeInstanceOf(CorruptFileError);
     }
     expect(found, `bit ${bit}`).toEqual(meta);
   }

@@ -184,5 +184,5 @@ test("X4: an id that a client has invented does not use up those below it", () =
   for (const producerId of [700, 2 ** 53 - 1002, 2 ** 52]) {
     state.update(batchOf(1, 5, { producerId, producerEpoch: 0, baseSequence: 0 }), 0, 0);
   }
-  expect(state.greatestProducerId).toBe(700);
+  expect(state.maxProducerId).toBe(700);
 });

@@ -92,7 +92,7 @@ describe("truncateTo", () => {
     disk.put(path, bytes);
     await log.truncateTo(2);
     expect(log.logEndOffset).toBe(2);
-    expect(log.damage).toMatchObject([{ offset: 1, endOffset: 2 }]);
+    expect(log.corruptRanges).toMatchObject([{ offset: 1, endOffset: 2 }]);
   });
 
   test("goes on where it was cut, as if the rest had never been (S10, S11)", async () => {
@@ -534,7 +534,7 @@ describe("heal", () => {
       log.setListener({
         onAdvance: () => undefined,
         onFailure: (error) => heard.push(`failed: ${error.code}`),
-        onHealed: () => heard.push("healed"),
+        onRecovered: () => heard.push("healed"),
       });
       const isWrite = operation === "writev" && path === ".log";
       // Files exist already, or are made by the batch that finds no room.
@@ -550,7 +550,7 @@ describe("heal", () => {
       expect(log.flushedEndOffset).toBe(acked);
       await expect(log.flush()).rejects.toMatchObject({ errorName: "KAFKA_STORAGE_ERROR" });
       disk.allow();
-      await log.heal();
+      await log.recover();
       expect(log.failure).toBeNull();
       expect(heard[0]).toBe("failed: ENOSPC");
       expect(heard.at(-1)).toBe("healed");
@@ -574,7 +574,7 @@ describe("heal", () => {
     log.append(batchOf(1), CLIENT);
     await settle();
     disk.allow();
-    await log.heal();
+    await log.recover();
     expect([log.logEndOffset, log.flushedEndOffset]).toEqual([3, 3]);
   });
 
@@ -589,7 +589,7 @@ describe("heal", () => {
       log.append(batchOf(1), CLIENT);
       await settle();
       disk.allow();
-      await expect(log.heal()).rejects.toMatchObject({ code });
+      await expect(log.recover()).rejects.toMatchObject({ code });
       expect(log.failure?.code).toBe(code);
     }
   });
@@ -605,7 +605,7 @@ describe("heal", () => {
     log.fail(new DiskError("EIO", DIRECTORY, "datasync"));
     log.fail(new DiskError("ENOSPC", DIRECTORY, "writev"));
     expect(heard).toEqual(["ENOSPC", "EIO"]);
-    await expect(log.heal()).rejects.toMatchObject({ code: "EIO" });
+    await expect(log.recover()).rejects.toMatchObject({ code: "EIO" });
   });
 
   test("a sync that fails after a write found no room is final, too (R9)", async () => {
@@ -619,7 +619,7 @@ describe("heal", () => {
     await settle();
     expect(log.failure?.code).toBe("ENOSPC");
     disk.fail("datasync", ".log", "EIO");
-    const healing = log.heal();
+    const healing = log.recover();
     release();
     disk.allow();
     await expect(healing).rejects.toMatchObject({ code: "EIO" });
@@ -641,13 +641,13 @@ describe("heal", () => {
     release();
     await settle();
     disk.allow();
-    await expect(log.heal()).rejects.toMatchObject({ code: "EIO" });
+    await expect(log.recover()).rejects.toMatchObject({ code: "EIO" });
   });
 
   test("of a log that is well does nothing", async () => {
     const { log, disk } = await filled(1);
     const calls = disk.calls.length;
-    await log.heal();
+    await log.recover();
     expect(disk.calls.length).toBe(calls);
   });
 });

@@ -795,8 +795,8 @@ describe("timestamps", () => {
     log.append(batchOf(2, 0, { records, compression: "gzip" }), CLIENT);
     await settle();
     const bounded: Offload = {
-      inflate: (type, bytes) => offload.inflate(type, bytes, 1_000),
-      deflate: () => Promise.reject(new Error("nothing is packed")),
+      decompress: (type, bytes) => offload.decompress(type, bytes, 1_000),
+      compress: () => Promise.reject(new Error("nothing is packed")),
     };
     const found = { offset: 1, timestampMs: T0 + 9, leaderEpoch: 0 };
     expect(await log.findByTimestamp(BigInt(T0 + 5), 3, bounded)).toEqual(found);

@@ -142,7 +142,7 @@ describe("a bit that changes on its way from the disk, not on it", () => {
     const options = { directory: DIRECTORY, config: { ...CONFIG, ...SMALL } };
     const log = await Log.open({ ...dependencies, disk: faulty }, options);
     expect(log.logEndOffset).toBe(8);
-    expect(log.damage).toEqual([]);
+    expect(log.corruptRanges).toEqual([]);
     expect(log.producerEntries()).toEqual(whole.producerEntries());
   });
 
@@ -223,7 +223,7 @@ test("what a failed sync has lost does not count as durable after a restart (R9)
   expect(flushedEndOffset).toBe(9);
   // The power fails.
   const { log: left } = await recovered(platter, flushed, { recoveryPoint: flushedEndOffset });
-  expect([left.logEndOffset, left.damage]).toEqual([9, []]);
+  expect([left.logEndOffset, left.corruptRanges]).toEqual([9, []]);
 });
 
 test("recovery leaves the producers at each border of segments, as rolling does (S11)", async () => {
@@ -403,7 +403,7 @@ describe("a clean start", () => {
     const compacted = { ...SMALL, cleanupPolicy: { compacts: true, deletes: false } };
     const { log } = await recovered(disk, compacted, { isClean: true });
     expect([log.segmentBaseOffsets, log.logEndOffset]).toEqual([[0, 10, 15], 17]);
-    expect(log.damage).toEqual([]);
+    expect(log.corruptRanges).toEqual([]);
   });
 
   test("cuts off no batch behind a gap that another's compaction left, either", async () => {
@@ -417,7 +417,7 @@ describe("a clean start", () => {
     }
     await log.close();
     const { log: again } = await recovered(world.disk, compacted, { isClean: true });
-    expect([again.logEndOffset, again.damage]).toEqual([8, []]);
+    expect([again.logEndOffset, again.corruptRanges]).toEqual([8, []]);
   });
 
   test("syncs nothing where the last segment has no batch yet", async () => {

@@ -145,7 +145,7 @@ describe("a full directory", () => {
     const { clock, disk, open } = await worldAfterCrash();
     const manager = await open(["/a"]);
     let healCount = 0;
-    manager.setHealListener(() => (healCount += 1));
+    manager.setRecoveryListener(() => (healCount += 1));
     disk.setRules([full("/a")]);
     await expect(manager.openLog(partition(0), CONFIG)).rejects.toThrow("ENOSPC");
     await clock.advance(3_000);
@@ -325,7 +325,7 @@ describe("a directory that cannot be opened at the start", () => {
     disk.setRules([{ operations: ["lock"], path: "/b", times: Infinity, fault: NO_ROOM }]);
     const manager = await open();
     let healedCount = 0;
-    manager.setHealListener(() => (healedCount += 1));
+    manager.setRecoveryListener(() => (healedCount += 1));
     return { clock, disk, memory, manager, healedCount: () => healedCount };
   }
 

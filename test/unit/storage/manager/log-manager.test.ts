@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { loopTurn } from "../../../../src/base/clock.ts";
+import { eventLoopTick } from "../../../../src/base/clock.ts";
 import { DiskError } from "../../../../src/base/disk.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
 import type { Uuid } from "../../../../src/base/ids.ts";
@@ -355,7 +355,7 @@ describe("a topic that is deleted and made anew", () => {
         await log.flush();
         // More than one system call takes: the deletion comes between two parts of one write.
         for (let i = 0; i < 1_400; i += 1) log.append(batchOf(1, 150), CLIENT);
-        for (let turn = 0; turn <= round % 3; turn += 1) await loopTurn();
+        for (let turn = 0; turn <= round % 3; turn += 1) await eventLoopTick();
         await manager.deleteLog("topic", 0);
         expect(log.failure).toBeNull();
       }
@@ -745,7 +745,7 @@ test("logs that are made by the hundred leave the event loop to others in betwee
   dependencies.clock.nowMs = () => startMs + madeCount();
   const opened = Array.from({ length: 500 }, (_, n) => manager.openLog(partition(n), CONFIG));
   for (let before = 0; before < opened.length; before = madeCount()) {
-    await loopTurn();
+    await eventLoopTick();
     expect(madeCount() - before).toBeLessThan(50);
   }
   await Promise.all(opened);
@@ -759,13 +759,13 @@ describe("a log is made at once", () => {
     await settle();
     const id = { ...partition(0), directoryId: manager.directories[0]!.directoryId! };
     const callCount = disk.calls.length;
-    const log = manager.creatorOf(id)!(CONFIG);
+    const log = manager.syncLogFactory(id)!(CONFIG);
     expect(disk.calls).toHaveLength(callCount);
     expect(manager.log("topic", 0)).toBe(log);
     log.append(batchOf(3), CLIENT);
     await manager.close(null);
     const again = await start();
-    expect(again.creatorOf(id)).toBeNull();
+    expect(again.syncLogFactory(id)).toBeNull();
     expect((await again.openLog(id, CONFIG)).logEndOffset).toBe(3);
     await again.close(null);
   });
@@ -773,16 +773,16 @@ describe("a log is made at once", () => {
   test("only where the cluster has it, and when nothing of the name is left (E16)", async () => {
     const manager = await managerWorld().start();
     const id = { ...partition(0), directoryId: manager.directories[0]!.directoryId! };
-    expect(manager.creatorOf(partition(0))).toBeNull();
+    expect(manager.syncLogFactory(partition(0))).toBeNull();
     const opened = manager.openLog(partition(0, TOPIC_B), CONFIG);
-    expect(manager.creatorOf(id)).toBeNull();
+    expect(manager.syncLogFactory(id)).toBeNull();
     (await opened).append(batchOf(1), CLIENT);
-    expect(manager.creatorOf(id)).toBeNull();
+    expect(manager.syncLogFactory(id)).toBeNull();
     const deleted = manager.deleteLog("topic", 0);
-    expect(manager.creatorOf(id)).toBeNull();
+    expect(manager.syncLogFactory(id)).toBeNull();
     await deleted;
     await settle();
-    expect(manager.creatorOf(id)!(CONFIG).logEndOffset).toBe(0);
+    expect(manager.syncLogFactory(id)!(CONFIG).logEndOffset).toBe(0);
     await manager.close(null);
   });
 
@@ -796,7 +796,7 @@ describe("a log is made at once", () => {
     await manager.deleteLog("topic", 0);
     await settle();
     const creatorOf = (index: number) =>
-      manager.creatorOf({ ...partition(index), directoryId: directoryId! });
+      manager.syncLogFactory({ ...partition(index), directoryId: directoryId! });
     expect(creatorOf(0)).toBeNull();
     expect(creatorOf(1)).not.toBeNull();
     await manager.close(null);
@@ -805,7 +805,7 @@ describe("a log is made at once", () => {
   test("and has failed if its directory has gone offline in between (R9)", async () => {
     const manager = await managerWorld().start();
     const id = { ...partition(0), directoryId: manager.directories[0]!.directoryId! };
-    const create = manager.creatorOf(id)!;
+    const create = manager.syncLogFactory(id)!;
     manager.onDiskFailure("/data", new DiskError("EIO", "/data", "datasync"));
     expect(create(CONFIG).failure?.code).toBe("EIO");
     await manager.close(null);

@@ -114,7 +114,7 @@ describe("a log that is moved", () => {
     expect(stored!.sizeBytes).toBeGreaterThan(0);
     expect(stored!.offsetLag).toBeLessThan(12);
     move.stop();
-    await run(move.giveUp());
+    await run(move.abort());
     expect(logs.storedLogs(to)).toEqual([]);
     await run(logs.close(null));
   });
@@ -161,7 +161,7 @@ describe("a log that is moved", () => {
       assign: () => Promise.reject(refusal),
     });
     await expect(run(completing)).rejects.toBe(refusal);
-    await run(move.giveUp());
+    await run(move.abort());
     const again = await run(logs.openLog(ID, SETTINGS));
     expect(again.directory).toBe(`${from}/t-0`);
     expect(hex(await run(readAll(again)))).toEqual(before);
@@ -194,7 +194,7 @@ describe("a log that is moved", () => {
       },
     });
     await expect(run(completing)).rejects.toMatchObject({ errorName: "KAFKA_STORAGE_ERROR" });
-    await run(move.giveUp());
+    await run(move.abort());
     const again = await run(logs.openLog(ID, SETTINGS));
     expect([again.directory, again.logEndOffset]).toEqual([`${from}/t-0`, 9]);
     await run(logs.close(null));
@@ -245,7 +245,7 @@ describe("a log that is moved", () => {
       log.append(batchOf(1, 60), CLIENT);
       const served = { highWatermark: () => 5, assign: () => Promise.resolve() };
       await expect(run(move.complete(served))).rejects.toMatchObject({ code: "ENOSPC" });
-      await run(move.giveUp());
+      await run(move.abort());
       const { flushedEndOffset } = await run(logs.openLog(ID, CONFIG));
       die();
       const next = await start(world, 2);
@@ -289,7 +289,7 @@ describe("a log that is moved", () => {
     await run(copying);
     const completing = move.complete({ highWatermark: () => 9, assign: () => Promise.resolve() });
     await expect(run(completing)).rejects.toBeInstanceOf(CopyAbortedError);
-    await run(move.giveUp());
+    await run(move.abort());
     expect((await run(disk.list(to))).filter((name) => name.startsWith("t-0"))).toEqual([]);
     await run(logs.close(null));
   });

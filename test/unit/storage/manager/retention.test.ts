@@ -6,8 +6,8 @@ import { InlineOffload } from "../../../../src/server/process/offload.ts";
 import type { LogConfig, SegmentSummary } from "../../../../src/storage/segment/log-config.ts";
 import {
   Retention,
-  retentionCut,
-  type RetentionMarks,
+  findDeletableSegments,
+  type RetentionContext,
 } from "../../../../src/storage/manager/retention.ts";
 import { batchOf, CLIENT, logWorld, readAll } from "../support/log-world.ts";
 import { settle } from "../support/manual-clock.ts";
@@ -18,7 +18,7 @@ const KEEP = {
   retentionBytes: Infinity,
   retentionMs: Infinity,
 };
-const MARKS: RetentionMarks = {
+const MARKS: RetentionContext = {
   nowMs: NOW_MS,
   logStartOffset: 0,
   highWatermark: Infinity,
@@ -36,8 +36,8 @@ function segments(...agesMs: number[]): SegmentSummary[] {
   }));
 }
 
-function cutAt(...args: Parameters<typeof retentionCut>): number | null {
-  return retentionCut(...args)?.endOffset ?? null;
+function cutAt(...args: Parameters<typeof findDeletableSegments>): number | null {
+  return findDeletableSegments(...args)?.endOffset ?? null;
 }
 
 describe("by time", () => {
@@ -50,12 +50,15 @@ describe("by time", () => {
 
   test("goes the active one when all have expired, and is rolled for it; an empty one does not", () => {
     const all = segments(3_000, 2_000);
-    expect(retentionCut(all, config, MARKS)).toMatchObject({ endOffset: 20, hasActive: true });
+    expect(findDeletableSegments(all, config, MARKS)).toMatchObject({
+      endOffset: 20,
+      includesActive: true,
+    });
     const empty = { ...must(all[1], "two"), endOffset: 10, sizeBytes: 0, maxTimestampMs: -1 };
     const marks = { ...MARKS, unchangedForMs: () => 9_999 };
-    expect(retentionCut([must(all[0], "two"), empty], config, marks)).toMatchObject({
+    expect(findDeletableSegments([must(all[0], "two"), empty], config, marks)).toMatchObject({
       endOffset: 10,
-      hasActive: false,
+      includesActive: false,
     });
   });
 

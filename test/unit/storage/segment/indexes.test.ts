@@ -10,7 +10,7 @@ function noteAll(batches: readonly Buffer[]): SegmentIndexes {
   const indexes = SegmentIndexes.empty(0);
   let position = 0;
   for (const batch of batches) {
-    indexes.note(batch, 0, position, 0);
+    indexes.addBatch(batch, 0, position, 0);
     position += batch.length;
   }
   return indexes;
@@ -24,7 +24,7 @@ test("indexes made anew forget the greatest time of a batch that was found damag
 
   const rebuilt = noteAll([first, third, fourth]);
   rebuilt.addTail(older, 4 * first.length, 4);
-  rebuilt.noteEnd();
+  rebuilt.appendMaxTimestamp();
 
   expect(rebuilt.times.last()).toEqual({ timestampMs: 30, offset: 3 });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { loopTurn } from "../../../../src/base/clock.ts";
+import { eventLoopTick } from "../../../../src/base/clock.ts";
 import { Log } from "../../../../src/storage/log/log.ts";
 import { TailCache } from "../../../../src/storage/segment/tail-cache.ts";
 import { batchOf, CLIENT, CONFIG, DIRECTORY, logWorld } from "../support/log-world.ts";
@@ -9,7 +9,7 @@ const BATCH_BYTES = batchOf(1, VALUE_BYTES).length;
 const PATH = `${DIRECTORY}/00000000000000000000.log`;
 
 async function settle(): Promise<void> {
-  for (let turn = 0; turn < 20; turn += 1) await loopTurn();
+  for (let turn = 0; turn < 20; turn += 1) await eventLoopTick();
 }
 
 /** Logs of one node with five batches of one record, none cached; a fetch has room for one. */

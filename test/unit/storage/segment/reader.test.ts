@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { loopTurn } from "../../../../src/base/clock.ts";
+import { eventLoopTick } from "../../../../src/base/clock.ts";
 import { SeededRandom, randomBelow } from "../../../../src/base/random.ts";
 import type { Log, LogConfig } from "../../../../src/storage/log/log.ts";
 import { batchOf, CLIENT, DIRECTORY, logWorld, readAll } from "../support/log-world.ts";
@@ -13,7 +13,7 @@ async function stored(config: Partial<LogConfig> = {}, isReopened = true) {
   const settings = { indexIntervalBytes: 500, ...config };
   const log = await world.open(settings);
   for (let i = 0; i < COUNT; i += 1) log.append(batchOf(2), { ...CLIENT, leaderEpoch: 3 });
-  for (let i = 0; i < 20; i += 1) await loopTurn();
+  for (let i = 0; i < 20; i += 1) await eventLoopTick();
   const sizeBytes = batchOf(2).length;
   const batches = (await readAll(log)).map((batch) => Buffer.from(batch));
   let current = log;
@@ -141,7 +141,7 @@ test("an offset whose batch says that it lies beyond the end is refused, not wai
 test("memory of reads is used again once it is released", async () => {
   const { log } = await stored({}, false);
   for (let i = 0; i < 20; i += 1) log.append(batchOf(2, 10_000), { ...CLIENT, leaderEpoch: 3 });
-  for (let i = 0; i < 20; i += 1) await loopTurn();
+  for (let i = 0; i < 20; i += 1) await eventLoopTick();
   const buffers = new Set<ArrayBufferLike>();
   for (let i = 0; i < 20; i += 1) {
     const options = { offset: 0, endOffset: 100, maxBytes: 50_000, minOneBatch: true };

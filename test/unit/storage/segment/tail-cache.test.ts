@@ -1,7 +1,7 @@
 import { fc } from "../../../support/fast-check.ts";
 import { describe, expect, test } from "vitest";
 import { InvariantError } from "../../../../src/base/assert.ts";
-import { loopTurn } from "../../../../src/base/clock.ts";
+import { eventLoopTick } from "../../../../src/base/clock.ts";
 import { batchNextOffset, stampBatch } from "../../../../src/protocol/records/batch.ts";
 import { Log } from "../../../../src/storage/log/log.ts";
 import { SLAB_BYTES, TailCache } from "../../../../src/storage/segment/tail-cache.ts";
@@ -221,7 +221,7 @@ async function logWithTail(capacityBytes = 4 * SLAB_BYTES) {
 }
 
 async function settle(): Promise<void> {
-  for (let i = 0; i < 20; i += 1) await loopTurn();
+  for (let i = 0; i < 20; i += 1) await eventLoopTick();
 }
 
 describe("a log with a tail cache", () => {

@@ -1,4 +1,4 @@
-import { type Clock, loopTurn, type Timer } from "../../../../src/base/clock.ts";
+import { type Clock, eventLoopTick, type Timer } from "../../../../src/base/clock.ts";
 
 /** Time that stands still until the test moves it. `afterPoll` is the real one. */
 export class ManualClock implements Clock {
@@ -29,7 +29,7 @@ export class ManualClock implements Clock {
   }
 
   afterPoll(callback: () => void): void {
-    void loopTurn().then(callback);
+    void eventLoopTick().then(callback);
   }
 
   /** Moves the time, running what falls due, and lets all that follows from it happen. */
@@ -47,5 +47,5 @@ export class ManualClock implements Clock {
 
 /** Lets everything that needs no time happen. */
 export async function settle(): Promise<void> {
-  for (let turn = 0; turn < 20; turn += 1) await loopTurn();
+  for (let turn = 0; turn < 20; turn += 1) await eventLoopTick();
 }

@@ -10,7 +10,7 @@ import { must } from "../../../../../src/base/assert.ts";
 import { crc32c } from "../../../../../src/base/crc32c.ts";
 import type { Offload } from "../../../../../src/base/offload.ts";
 import { batchCompression } from "../../../../../src/protocol/records/batch.ts";
-import { deflateSync, loadCodec } from "../../../../../src/protocol/records/compression.ts";
+import { compressSync, loadCodec } from "../../../../../src/protocol/records/compression.ts";
 import { ClientBatches } from "../../../../../src/replica/client-batches.ts";
 import { CLOSE_CONNECTION, NO_RESPONSE } from "../../../../../src/server/api/api-handler.ts";
 import { produceHandler } from "../../../../../src/server/api/handlers/00-produce.ts";
@@ -362,10 +362,10 @@ describe("batches that must be opened", () => {
       goOn = resolve;
     });
     const offload: Offload = {
-      inflate: () => Promise.reject(new Error("nothing is packed here")),
-      deflate: async (type, bytes, level) => {
+      decompress: () => Promise.reject(new Error("nothing is packed here")),
+      compress: async (type, bytes, level) => {
         await gate;
-        return deflateSync(type, bytes, level);
+        return compressSync(type, bytes, level);
       },
     };
     const clientBatches = new ClientBatches({ clock: node.clock, offload });
@@ -453,7 +453,7 @@ describe("a cluster of several nodes", () => {
 
   test.each([0, 1, -1])("acks=%i: a follower takes nothing", async (acks) => {
     const node = new Node();
-    node.replicas.follow(CLUSTER);
+    node.replicas.setClusterTopics(CLUSTER);
     await node.replicas.becomeFollower({ ...assignmentOf(), leaderId: 2, isInSync: true });
     const answer = await send(node, [["t", 0, batch()]], { acks });
     if (acks === 0) expect(answer).toBe(CLOSE_CONNECTION);
@@ -469,7 +469,7 @@ describe("a cluster of several nodes", () => {
     "version %i: a partition of another node is named with its leader",
     async (version) => {
       const node = new Node();
-      node.replicas.follow(CLUSTER);
+      node.replicas.setClusterTopics(CLUSTER);
       const endPoint = { nodeId: 2, host: "host2", port: 9092 };
       const asked: unknown[] = [];
       const leaderOf = (partition: object, listenerName: string) => {

@@ -4,7 +4,7 @@ import { errorName } from "../../../../../src/protocol/errors/kafka-error.ts";
 import type { FetchResponse } from "../../../../../src/protocol/messages/01-fetch.ts";
 import { NO_RESPONSE } from "../../../../../src/server/api/api-handler.ts";
 import { fetchHandler } from "../../../../../src/server/api/handlers/01-fetch.ts";
-import type { FollowerChoice } from "../../../../../src/server/api/read-replicas.ts";
+import type { ReplicaSelector } from "../../../../../src/server/api/read-replicas.ts";
 import {
   batch,
   Node,
@@ -39,7 +39,7 @@ interface Options {
   readonly replicaId?: number;
   readonly context?: FakeContext;
   readonly fetchMaxBytes?: number;
-  readonly followerChoice?: FollowerChoice;
+  readonly followerChoice?: ReplicaSelector;
 }
 
 type Fetched = Promise<symbol | FetchResponse>;
@@ -140,11 +140,11 @@ describe("Fetch", () => {
     const partition = await node.lead({ replicas: [1, 2], isr: [1, 2] });
     append(node, 3);
     const at = { fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, leaderEpoch: 3 };
-    const watcher = { onNews: () => undefined, onEnd: () => undefined };
+    const watcher = { onUpdate: () => undefined, onEnd: () => undefined };
     const session = partition.follow({ brokerId: 2, brokerEpoch: 20 }, at, watcher);
     if ("kind" in session) throw new Error("there is no session");
     node.log().makeSafe();
-    session.noteProgress(2, 2);
+    session.reportProgress(2, 2);
     const followerChoice = () => 2;
     const sent = await partitionsOf(fetch(node, [{ offset: 2 }], { followerChoice }));
     expect(sent[0]).toMatchObject({ preferredReadReplica: 2, highWatermark: 2, errorCode: 0 });
@@ -432,7 +432,7 @@ describe("a fetch that is refused", () => {
   test("one that another node leads is told at once, with whoever does, and not waited beside", async () => {
     const node = await lead();
     const topic = { name: "t", topicId: TOPIC_ID, partitions: [{}, {}] };
-    node.replicas.follow({
+    node.replicas.setClusterTopics({
       topicsByName: new Map([["t", topic]]),
       topicsById: new Map([[TOPIC_ID, topic]]),
     });

@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from "vitest";
 import { must } from "../../../../../src/base/assert.ts";
 import { errorName } from "../../../../../src/protocol/errors/kafka-error.ts";
-import { ALONE } from "../../../../../src/replica/replication.ts";
+import { SINGLE_NODE } from "../../../../../src/replica/replication.ts";
 import { deleteRecordsHandler } from "../../../../../src/server/api/handlers/21-delete-records.ts";
 import { batch, LOG_CONFIG, Node, settle, stateOf } from "../../../replica/support.ts";
 import { call, FakeContext } from "./support.ts";
@@ -82,11 +82,11 @@ describe("DeleteRecords", () => {
     async function leadTwo() {
       const active = new Set([2]);
       const brokers = { brokerEpoch: () => 20, isActive: (id: number) => active.has(id) };
-      const node = new Node({ ...ALONE, brokers });
+      const node = new Node({ ...SINGLE_NODE, brokers });
       const partition = await node.lead({ replicas: [1, 2, 3] });
       partition.append(batch(10), { requiredAcks: 1, origin: "client" });
       node.log().makeSafe();
-      const watcher = { onNews: vi.fn(), onEnd: vi.fn() };
+      const watcher = { onUpdate: vi.fn(), onEnd: vi.fn() };
       const position = { fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, leaderEpoch: 3 };
       const session = partition.follow({ brokerId: 2, brokerEpoch: 20 }, position, watcher);
       if ("kind" in session) throw new Error(session.kind);
@@ -97,10 +97,10 @@ describe("DeleteRecords", () => {
       const { node, session, watcher } = await leadTwo();
       const answer = remove(node, [5]);
       await settle();
-      expect(watcher.onNews).toHaveBeenCalled();
-      session.noteProgress(10, 10, 4);
+      expect(watcher.onUpdate).toHaveBeenCalled();
+      session.reportProgress(10, 10, 4);
       expect(await stateOf(answer)).toBe("pending");
-      session.noteProgress(10, 10, 5);
+      session.reportProgress(10, 10, 5);
       expect(await answer).toEqual([["NONE", 5]]);
     });
 
@@ -109,7 +109,7 @@ describe("DeleteRecords", () => {
       const answer = remove(node, [5]);
       expect(await stateOf(answer)).toBe("pending");
       active.delete(2);
-      node.replicas.onBrokers();
+      node.replicas.onBrokersChanged();
       expect(await answer).toEqual([["NONE", 5]]);
     });
 

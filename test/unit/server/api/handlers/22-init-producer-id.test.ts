@@ -6,12 +6,12 @@ import type {
   InitProducerIdResponse,
 } from "../../../../../src/protocol/messages/22-init-producer-id.ts";
 import { initProducerIdHandler } from "../../../../../src/server/api/handlers/22-init-producer-id.ts";
-import { ProducerIds } from "../../../../../src/server/lifecycle/producer-ids.ts";
+import { ProducerIdManager } from "../../../../../src/server/lifecycle/producer-ids.ts";
 import { call, FakeContext } from "./support.ts";
 
 function handlerOver(allocate: () => Promise<{ firstProducerId: number; count: number }>) {
   const handler = initProducerIdHandler({
-    producerIds: new ProducerIds(allocate),
+    producerIds: new ProducerIdManager(allocate),
     logger: SILENT_LOGGER,
   });
   return async (version: number, request: Partial<InitProducerIdRequest> = {}) => {

@@ -121,7 +121,7 @@ test("without a leader the whole request is refused", async () => {
   const error = { name: "NOT_CONTROLLER", message: "nobody leads" } as const;
   const metadata = {
     execute: (_command: unknown, request: DescribeQuorumRequest) =>
-      Promise.resolve(DESCRIBE_QUORUM.refuse(request, null, error)),
+      Promise.resolve(DESCRIBE_QUORUM.errorResponse(request, null, error)),
   } as unknown as Parameters<typeof describeQuorumHandler>[0]["metadata"];
   const topics = [of("__cluster_metadata", 0)];
   const answer = await call(describeQuorumHandler({ metadata }), new FakeContext(2), { topics });

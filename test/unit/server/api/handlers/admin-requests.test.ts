@@ -10,7 +10,7 @@ import { alterPartitionReassignmentsHandler } from "../../../../../src/server/ap
 import { listPartitionReassignmentsHandler } from "../../../../../src/server/api/handlers/46-list-partition-reassignments.ts";
 import { unregisterBrokerHandler } from "../../../../../src/server/api/handlers/64-unregister-broker.ts";
 import { updateFeaturesHandler } from "../../../../../src/server/api/handlers/57-update-features.ts";
-import { type ItemError, itemError } from "../../../../../src/server/controller/controller.ts";
+import { type ApiError, apiError } from "../../../../../src/server/controller/controller.ts";
 import { clusterOf, topic, withTopics } from "../../controller/cluster-image.ts";
 import { answering, deciding } from "../../controller/deciding.ts";
 import { call, FakeContext } from "./support.ts";
@@ -105,7 +105,7 @@ describe("UpdateFeatures", () => {
   async function ask(
     version: number,
     update: { readonly allowDowngrade?: boolean; readonly upgradeType?: number },
-    error: ItemError | null = null,
+    error: ApiError | null = null,
   ) {
     const metadata = answering({
       throttleTimeMs: 0,
@@ -141,7 +141,7 @@ describe("UpdateFeatures", () => {
   });
 
   test.each([0, 1, 2])("%i: a refusal is of the whole request", async (version) => {
-    const { answer } = await ask(version, {}, itemError("INVALID_UPDATE_VERSION", "because"));
+    const { answer } = await ask(version, {}, apiError("INVALID_UPDATE_VERSION", "because"));
     expect(errorName(answer.errorCode)).toBe("INVALID_UPDATE_VERSION");
     expect(answer.errorMessage).toBe(
       "The update failed for all features since the following feature had an error: because",

@@ -3,7 +3,7 @@ import { SILENT_LOGGER } from "../../../../../src/base/logger.ts";
 import { errorName } from "../../../../../src/protocol/errors/kafka-error.ts";
 import { stampBatch } from "../../../../../src/protocol/records/batch.ts";
 import { ReplicaManager } from "../../../../../src/replica/manager.ts";
-import { ALONE } from "../../../../../src/replica/replication.ts";
+import { SINGLE_NODE } from "../../../../../src/replica/replication.ts";
 import type { FollowedLog } from "../../../../../src/replica/stream/replication-ports.ts";
 import { fetchHandler } from "../../../../../src/server/api/handlers/01-fetch.ts";
 import { listOffsetsHandler } from "../../../../../src/server/api/handlers/02-list-offsets.ts";
@@ -29,7 +29,7 @@ class Following {
   readonly replicas = new ReplicaManager({
     ...{ clock: this.clock, logger: SILENT_LOGGER, logs: this.logs, nodeId: 1 },
     replication: {
-      ...ALONE,
+      ...SINGLE_NODE,
       streams: { follow: (_leader, log) => this.followed.push(log), unfollow: () => undefined },
     },
   });
@@ -48,7 +48,7 @@ class Following {
       return bytes;
     });
     const marks = { slot: 0, session: 1, leaderEpoch: EPOCH, highWatermark, logStartOffset: 0 };
-    expect(log.takeIn({ ...marks, records: Buffer.concat(records) })).toBe("taken");
+    expect(log.appendFrame({ ...marks, records: Buffer.concat(records) })).toBe("taken");
   }
 
   async fetch(offset: number, options: Partial<Asked> = {}) {

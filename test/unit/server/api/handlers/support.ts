@@ -59,6 +59,6 @@ export async function call<Req extends Message, Res extends Message>(
 
 /** For batches that are not compressed. */
 export const NO_OFFLOAD: Offload = {
-  inflate: () => Promise.reject(new Error("nothing is compressed here")),
-  deflate: () => Promise.reject(new Error("nothing is compressed here")),
+  decompress: () => Promise.reject(new Error("nothing is compressed here")),
+  compress: () => Promise.reject(new Error("nothing is compressed here")),
 };

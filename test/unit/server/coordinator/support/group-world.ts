@@ -3,7 +3,7 @@ import { SILENT_LOGGER } from "../../../../../src/base/logger.ts";
 import { ZERO_UUID } from "../../../../../src/base/ids.ts";
 import { SeededRandom } from "../../../../../src/base/random.ts";
 import { type ErrorName, errorName } from "../../../../../src/protocol/errors/kafka-error.ts";
-import { inflateSync } from "../../../../../src/protocol/records/compression.ts";
+import { decompressSync } from "../../../../../src/protocol/records/compression.ts";
 import type { JoinGroupRequest } from "../../../../../src/protocol/messages/11-join-group.ts";
 import type { JoinGroupResponse } from "../../../../../src/protocol/messages/11-join-group.ts";
 import type { HeartbeatResponse } from "../../../../../src/protocol/messages/12-heartbeat.ts";
@@ -32,8 +32,8 @@ export const OPTIONS: GroupCoordinatorOptions = {
 
 /** Uncompressed logs never ask, and batches are packed at once. */
 const OFFLOAD: Offload = {
-  inflate: (type, bytes, maxBytes) => Promise.resolve(inflateSync(type, bytes, maxBytes)),
-  deflate: () => Promise.reject(new Error("a coordinator packs its batches itself")),
+  decompress: (type, bytes, maxBytes) => Promise.resolve(decompressSync(type, bytes, maxBytes)),
+  compress: () => Promise.reject(new Error("a coordinator packs its batches itself")),
 };
 
 /** A promise that a test can look at without waiting for it. */
