@@ -26,7 +26,7 @@ import {
   featureLevelRecord,
   clientQuotaRecord,
   producerIdsRecord,
-} from "./messages/metadata/settings.ts";
+} from "./messages/metadata/configs.ts";
 import {
   topicRecord,
   partitionRecord,

@@ -2,7 +2,7 @@ import { assert } from "../base/assert.ts";
 import { DiskError } from "../base/disk.ts";
 import { Mailbox } from "../base/mailbox.ts";
 import { batchRecordCount } from "../protocol/records/batch.ts";
-import { FetchResponder } from "./responses.ts";
+import { FetchResponder } from "./fetch-responder.ts";
 import { epochStartBatch, votersBatch } from "./log/control-records.ts";
 import type { Effect, EpochStart, QuorumState, RaftEvent, VotersAppend } from "./core/events.ts";
 import type { SnapshotId } from "./core/messages.ts";
@@ -12,7 +12,7 @@ import type { RaftPeers } from "./driver-options.ts";
 import type { MetadataLog, MetadataLogPorts } from "./log/metadata-log.ts";
 import { writeQuorumState } from "./log/quorum-state.ts";
 import { ReplicaLog } from "./log/replica-log.ts";
-import { SnapshotManager, type SnapshotConfig } from "./log/snapshot-keeper.ts";
+import { SnapshotManager, type SnapshotConfig } from "./log/snapshot-manager.ts";
 
 /** The effects of the Raft core that need disk I/O. */
 export type DiskEffect = Exclude<Effect, { kind: "send" | "commit" | "leaderChange" }>;

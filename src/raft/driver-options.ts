@@ -4,7 +4,7 @@ import type { Random } from "../base/random.ts";
 import type { RaftTiming } from "./core/state.ts";
 import type { Voter } from "./core/voters.ts";
 import type { MetadataLogPorts } from "./log/metadata-log.ts";
-import type { SnapshotConfig } from "./log/snapshot-keeper.ts";
+import type { SnapshotConfig } from "./log/snapshot-manager.ts";
 import type { RaftTransport } from "./transport/transport.ts";
 
 export interface RaftDriverPorts extends MetadataLogPorts {

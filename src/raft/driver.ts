@@ -26,7 +26,7 @@ import type {
 } from "./raft-client.ts";
 import { recoveredLog, recoveredSingleNodeLog } from "./log/recovered-log.ts";
 import { findFetchCorruption } from "./log/replica-log.ts";
-import { DEFAULT_SNAPSHOT_CONFIG } from "./log/snapshot-keeper.ts";
+import { DEFAULT_SNAPSHOT_CONFIG } from "./log/snapshot-manager.ts";
 import type { RaftMessage } from "./transport/transport.ts";
 
 interface StartupState extends MetadataLog {

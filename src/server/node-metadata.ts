@@ -9,7 +9,7 @@ import { RaftDriver } from "../raft/driver.ts";
 import type { RaftPeers } from "../raft/driver-options.ts";
 import { formQuorum } from "../raft/bootstrap/form-quorum.ts";
 import type { RaftClient } from "../raft/raft-client.ts";
-import type { SnapshotConfig } from "../raft/log/snapshot-keeper.ts";
+import type { SnapshotConfig } from "../raft/log/snapshot-manager.ts";
 import type { LogManager } from "../storage/manager/log-manager.ts";
 import { autoJoinQuorum } from "./lifecycle/auto-join.ts";
 import { BrokerLifecycle, type BrokerLifecycleOptions } from "./lifecycle/broker-lifecycle.ts";

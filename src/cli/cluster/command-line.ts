@@ -3,7 +3,7 @@ import { parseArgs } from "node:util";
 import { ConfigError } from "../../server/config/error.ts";
 import { readPropertiesFile } from "../../server/config/config.ts";
 import { COMMANDS, isCommand } from "./commands.ts";
-import { nodeCountIn, PER_NODE_KEYS } from "../../cluster/node-settings.ts";
+import { nodeCountIn, PER_NODE_KEYS } from "../../cluster/node-config.ts";
 
 /** The options for starting a cluster. */
 export interface ClusterRun {

@@ -3,11 +3,11 @@ import { relative, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { clusterCommandLine, type ClusterRun } from "./command-line.ts";
 import { CommandError, runCommand } from "./commands.ts";
-import { sendCommand, ControlSocket, wordsOf } from "./control.ts";
+import { sendCommand, ControlSocket, wordsOf } from "./control-socket.ts";
 import { warningsIn, exitReason, lastLogMessage } from "../../cluster/last-log-message.ts";
 import { LocalNodes } from "../../cluster/local-nodes.ts";
 import { NodeExitedError } from "../../cluster/node-process.ts";
-import { nodeOptionsOf, portsFrom } from "../../cluster/node-settings.ts";
+import { nodeOptionsOf, portsFrom } from "../../cluster/node-config.ts";
 import { firstPortInUse, freePorts } from "../../cluster/ports.ts";
 
 const EXIT_CODES = { clean: 0, failed: 1 } as const;

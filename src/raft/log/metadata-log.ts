@@ -11,7 +11,7 @@ import { LOG_BEGINNING } from "../core/log-view.ts";
 import type { SnapshotId } from "../core/messages.ts";
 import { DurablePoint } from "./durable-point.ts";
 import { REJOIN_REMEDY } from "./quorum-state.ts";
-import { SnapshotStore } from "./snapshots.ts";
+import { SnapshotStore } from "./snapshot-store.ts";
 
 export interface MetadataLogPorts {
   readonly disk: Disk;

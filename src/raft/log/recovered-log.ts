@@ -5,7 +5,7 @@ import type { Log } from "../../storage/log/log.ts";
 import { votersIn } from "./control-records.ts";
 import { LOG_BEGINNING, type RecoveredLog, type VotersAt } from "../core/log-view.ts";
 import { type Voter, VoterSet } from "../core/voters.ts";
-import type { SnapshotStore } from "./snapshots.ts";
+import type { SnapshotStore } from "./snapshot-store.ts";
 
 const READ_BYTES = 1024 * 1024;
 

@@ -14,7 +14,7 @@ import {
   type FetchPosition,
 } from "./replication-messages.ts";
 import type { Follower, FollowerSession, LedPartitions } from "./replication-ports.ts";
-import { type DirectoryShare, OutboundSession } from "./sent-session.ts";
+import { type DirectoryShare, OutboundSession } from "./outbound-session.ts";
 import type { Throttle } from "./throttle.ts";
 
 /** The broker services and options that a FollowerStream uses. */

@@ -15,7 +15,7 @@ import {
   type RequestContext,
 } from "./api-handler.ts";
 import type { ConnectionInfo, RequestOutcome, RequestHooks } from "../network/connection.ts";
-import { RateLimitedLogger } from "../../base/quiet-logger.ts";
+import { RateLimitedLogger } from "../../base/rate-limited-logger.ts";
 import { RequestStats } from "./request-stats.ts";
 
 const NOTHING: RequestOutcome = { kind: "none" };

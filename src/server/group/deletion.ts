@@ -4,7 +4,7 @@ import type { DeleteGroupCommand, DeleteOffsetsCommand } from "./commands.ts";
 import type { GroupsState } from "./state.ts";
 import { type GroupCommandContext, timerKey } from "./command-context.ts";
 import { writeGroupRecord } from "./replay.ts";
-import { CleanupSlice } from "./slice.ts";
+import { CleanupSlice } from "./cleanup-slice.ts";
 
 /**
  * Max bytes of tombstones in one batch of a group deletion: a few thousand offsets, and half the

@@ -9,7 +9,7 @@ import type { CommittedOffset } from "./records.ts";
 import type { GroupsState } from "./state.ts";
 import type { GroupCommandContext } from "./command-context.ts";
 import { isOtherTopic } from "./offsets.ts";
-import { CleanupSlice } from "./slice.ts";
+import { CleanupSlice } from "./cleanup-slice.ts";
 
 const EXPIRE_KEY = "expire-offsets";
 

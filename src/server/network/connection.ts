@@ -6,9 +6,9 @@ import type { TickBudget } from "../../base/time-slice.ts";
 import { ProtocolError } from "../../protocol/errors/kafka-error.ts";
 import { FrameDecoder } from "../../protocol/frame.ts";
 import { guessProtocol } from "./guess-protocol.ts";
-import type { FrameReader, PartialFrameQueue } from "./reading-turns.ts";
+import type { FrameReader, PartialFrameQueue } from "./partial-frame-queue.ts";
 import { InFlightRequest } from "./slot.ts";
-import { SLOWLORIS_REASON, SlowlorisDetector } from "./trickle.ts";
+import { SLOWLORIS_REASON, SlowlorisDetector } from "./slowloris-detector.ts";
 import { UnsentResponses } from "./unsent-responses.ts";
 import { WaitingRequests } from "./waiting-requests.ts";
 

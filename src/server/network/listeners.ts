@@ -7,14 +7,14 @@ import { MemoryBudget } from "../../base/memory-budget.ts";
 import { TickBudget } from "../../base/time-slice.ts";
 import { APIS, apiByKey } from "../../protocol/apis.ts";
 import { includesVersion } from "../../protocol/codec/schema.ts";
-import { RateLimitedLogger } from "../../base/quiet-logger.ts";
+import { RateLimitedLogger } from "../../base/rate-limited-logger.ts";
 import { ClientConnection, type StartRequest } from "./connection.ts";
 import {
   ConnectionQuotas,
   type ConnectionLimits,
   type ConnectionRejection,
 } from "./connection-limits.ts";
-import { PartialFrameQueue } from "./reading-turns.ts";
+import { PartialFrameQueue } from "./partial-frame-queue.ts";
 import { Tarpit } from "./tarpit.ts";
 
 /** The name and advertised address of a bound listener. */

@@ -11,7 +11,7 @@ import { type CommandLine, EXIT_CODES } from "./command-line.ts";
 import type { BrokerConfig } from "../config/keys.ts";
 import { describeDurability, durabilityOf } from "../config/durability.ts";
 import { openAdminPort } from "./admin.ts";
-import { crashKeepingPageCache } from "./killed.ts";
+import { crashKeepingPageCache } from "./simulated-crash.ts";
 import { openFilesLimit, openFilesWarning } from "./limits.ts";
 import { createLogger } from "./logger.ts";
 import { notifyParent } from "./parent.ts";

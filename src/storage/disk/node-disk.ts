@@ -13,7 +13,7 @@ import {
 import { type Random, SystemRandom } from "../../base/random.ts";
 import { skipBytes } from "../../base/vectors.ts";
 import { type LockFiles, takeDirectoryLock } from "./directory-lock.ts";
-import { type Callback, codeOf, DirectoryQueues, runQueued, toDiskError } from "./disk-lanes.ts";
+import { type Callback, codeOf, DirectoryQueues, runQueued, toDiskError } from "./io-queues.ts";
 import { SyncDescriptors } from "./sync-descriptors.ts";
 
 /** Max number of buffers that the kernel accepts in one writev (IOV_MAX). */

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { SLOWLORIS_REASON } from "../../../src/server/network/trickle.ts";
+import { SLOWLORIS_REASON } from "../../../src/server/network/slowloris-detector.ts";
 import { until } from "../../support/until.ts";
 import { canOpenFiles, MIB, Target } from "./support.ts";
 

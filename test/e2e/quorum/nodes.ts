@@ -1,5 +1,5 @@
 import { LocalNodes, type NodeOptions, type Overrides } from "../../../src/cluster/local-nodes.ts";
-import { nodeOptionsOf } from "../../../src/cluster/node-settings.ts";
+import { nodeOptionsOf } from "../../../src/cluster/node-config.ts";
 import { freePorts } from "../../../src/cluster/ports.ts";
 import { TEST_SETTINGS } from "../../support/broker-process.ts";
 import { ownProcess } from "../../support/child-processes.ts";

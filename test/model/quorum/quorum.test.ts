@@ -6,7 +6,7 @@ import { DEFAULT_TIMING } from "../../../src/raft/core/state.ts";
 import type { VoterChange } from "../../../src/raft/core/voters.ts";
 import { RaftDriver } from "../../../src/raft/driver.ts";
 import { QuorumStateError } from "../../../src/raft/log/quorum-state.ts";
-import { SnapshotStore } from "../../../src/raft/log/snapshots.ts";
+import { SnapshotStore } from "../../../src/raft/log/snapshot-store.ts";
 import { agree, mend, runFaults } from "./faults.ts";
 import { type Machine, METADATA_DIRECTORY, QuorumWorld } from "./world.ts";
 import { LOG_DIRECTORY } from "../../unit/raft/sim-world.ts";

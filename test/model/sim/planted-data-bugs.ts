@@ -84,7 +84,7 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "R16: a broken control stream says nothing",
-    file: "server/controller/duties.ts",
+    file: "server/controller/periodic-tasks.ts",
     from: 'this.#fence(incarnation, "its process is gone");',
     to: "void incarnation;",
   },

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { RateLimitedLogger } from "../../../src/base/quiet-logger.ts";
+import { RateLimitedLogger } from "../../../src/base/rate-limited-logger.ts";
 import { RecordingLogger } from "../server/support/recording-logger.ts";
 
 test("a flood of warnings is ten lines a second, and the number of the others", () => {

@@ -2,7 +2,7 @@ import { type Uuid, ZERO_UUID } from "../../../base/ids.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorCode, type ErrorName } from "../../../protocol/errors/kafka-error.ts";
 import type { MetadataRequest, MetadataResponse } from "../../../protocol/messages/03-metadata.ts";
-import type { AutoTopicCreation } from "../../lifecycle/auto-creation.ts";
+import type { AutoTopicCreation } from "../../lifecycle/auto-topic-creation.ts";
 import {
   type MetadataImage,
   NO_LEADER,
@@ -15,7 +15,7 @@ import {
   isReachableBy,
   offlineReplicas,
 } from "../../metadata/image-queries.ts";
-import type { RecentlyFencedBrokers } from "../../lifecycle/lately-fenced.ts";
+import type { RecentlyFencedBrokers } from "../../lifecycle/recently-fenced-brokers.ts";
 import {
   GROUP_METADATA_TOPIC,
   isInternalTopic,

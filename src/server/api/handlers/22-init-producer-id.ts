@@ -2,7 +2,7 @@ import type { Logger } from "../../../base/logger.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorCode, type ErrorName, KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import type { InitProducerIdRequest } from "../../../protocol/messages/22-init-producer-id.ts";
-import type { ProducerIdManager } from "../../lifecycle/producer-ids.ts";
+import type { ProducerIdManager } from "../../lifecycle/producer-id-manager.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
 /**

@@ -37,13 +37,13 @@ import { incrementalAlterConfigsHandler } from "./44-incremental-alter-configs.t
 import { offsetDeleteHandler } from "./47-offset-delete.ts";
 import type { LeaderLookup } from "./leader-hints.ts";
 import { listConfigResourcesHandler } from "./74-list-config-resources.ts";
-import { AutoTopicCreation } from "../../lifecycle/auto-creation.ts";
+import { AutoTopicCreation } from "../../lifecycle/auto-topic-creation.ts";
 import { SUPPORTED_FEATURES } from "../../controller/controller.ts";
 import { currentLeader, leaderEndPoint, topicLookup } from "../../metadata/image-queries.ts";
 import type { BrokerLifecycle } from "../../lifecycle/broker-lifecycle.ts";
-import { RecentlyFencedBrokers } from "../../lifecycle/lately-fenced.ts";
+import { RecentlyFencedBrokers } from "../../lifecycle/recently-fenced-brokers.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
-import { ProducerIdManager } from "../../lifecycle/producer-ids.ts";
+import { ProducerIdManager } from "../../lifecycle/producer-id-manager.ts";
 import { finalizedLevels } from "../../controller/update-features.ts";
 import { RACK_AWARE_SELECTOR } from "../../config/keys-node.ts";
 import {

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { sendCommand } from "../../../../src/cli/cluster/control.ts";
+import { sendCommand } from "../../../../src/cli/cluster/control-socket.ts";
 import { withTemporaryFolder } from "../../../support/broker-process.ts";
 
 test("a cluster that is suspended is named as such, rather than waited for", async () => {

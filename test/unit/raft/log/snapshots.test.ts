@@ -8,7 +8,7 @@ import {
   snapshotIdOf,
   writeSnapshotFile,
 } from "../../../../src/raft/log/snapshot-file.ts";
-import { SnapshotStore } from "../../../../src/raft/log/snapshots.ts";
+import { SnapshotStore } from "../../../../src/raft/log/snapshot-store.ts";
 import { MemoryDisk } from "../../../../src/sim/runtime/memory-disk.ts";
 import { logWorld } from "../../storage/support/log-world.ts";
 

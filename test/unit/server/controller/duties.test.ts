@@ -3,7 +3,7 @@ import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import type { ActiveController } from "../../../../src/server/controller/active-controller.ts";
 import { BrokerSessions } from "../../../../src/server/controller/broker-sessions.ts";
 import type { ControllerResult } from "../../../../src/server/controller/controller.ts";
-import { PeriodicTasks } from "../../../../src/server/controller/duties.ts";
+import { PeriodicTasks } from "../../../../src/server/controller/periodic-tasks.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import { ManualClock } from "../../replica/support.ts";
 import { apply, clusterOf, DEFAULTS, topic, withTopics } from "./cluster-image.ts";

@@ -4,7 +4,7 @@ import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { createTopics } from "../../../../src/server/controller/create-topics.ts";
 import { deleteTopics } from "../../../../src/server/controller/delete-topics.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
-import { MetadataLoader } from "../../../../src/server/lifecycle/image-publication.ts";
+import { MetadataLoader } from "../../../../src/server/lifecycle/metadata-loader.ts";
 import { imageRecords } from "../../../../src/server/controller/image-records.ts";
 import { BrokerMetadataPublisher } from "../../../../src/server/lifecycle/publisher.ts";
 import { ManualClock } from "../../storage/support/manual-clock.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { metadataRecord } from "../../../../src/server/controller/controller.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../../src/server/metadata/image.ts";
 import type { MetadataDelta } from "../../../../src/server/metadata/image-builder.ts";
-import { RecentlyFencedBrokers } from "../../../../src/server/lifecycle/lately-fenced.ts";
+import { RecentlyFencedBrokers } from "../../../../src/server/lifecycle/recently-fenced-brokers.ts";
 import { apply, clusterOf } from "../controller/cluster-image.ts";
 
 test("a broker is lately fenced for five seconds, and not when it was fenced before anybody looked", () => {

@@ -3,7 +3,7 @@ import { type Uuid, ZERO_UUID } from "../../../../src/base/ids.ts";
 import { randomBelow } from "../../../../src/base/random.ts";
 import { errorName } from "../../../../src/protocol/errors/kafka-error.ts";
 import type { RaftClient, RaftListener } from "../../../../src/raft/raft-client.ts";
-import { ProducerIdManager } from "../../../../src/server/lifecycle/producer-ids.ts";
+import { ProducerIdManager } from "../../../../src/server/lifecycle/producer-id-manager.ts";
 import { clusterOverrides, topicOverrides } from "../../../../src/server/metadata/image.ts";
 import { TopicConfigs } from "../../../../src/server/metadata/topic-configs.ts";
 import { breakable, fillable, SimWorld } from "../../raft/sim-world.ts";

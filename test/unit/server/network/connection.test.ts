@@ -9,7 +9,7 @@ import {
 } from "../../../../src/server/network/connection.ts";
 import { MemoryBudget } from "../../../../src/base/memory-budget.ts";
 import { TickBudget } from "../../../../src/base/time-slice.ts";
-import { PartialFrameQueue } from "../../../../src/server/network/reading-turns.ts";
+import { PartialFrameQueue } from "../../../../src/server/network/partial-frame-queue.ts";
 import { ManualClock } from "../../base/manual-clock.ts";
 import { frame, MemoryConnection } from "../support/memory-connection.ts";
 import { RecordingLogger } from "../support/recording-logger.ts";

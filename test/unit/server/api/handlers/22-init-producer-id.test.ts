@@ -6,7 +6,7 @@ import type {
   InitProducerIdResponse,
 } from "../../../../../src/protocol/messages/22-init-producer-id.ts";
 import { initProducerIdHandler } from "../../../../../src/server/api/handlers/22-init-producer-id.ts";
-import { ProducerIdManager } from "../../../../../src/server/lifecycle/producer-ids.ts";
+import { ProducerIdManager } from "../../../../../src/server/lifecycle/producer-id-manager.ts";
 import { call, FakeContext } from "./support.ts";
 
 function handlerOver(allocate: () => Promise<{ firstProducerId: number; count: number }>) {

@@ -2,7 +2,7 @@ import { DiskError } from "../base/disk.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import type { Effect, RecordsPosition, SnapshotPosition } from "./core/events.ts";
 import type { ReplicaLog } from "./log/replica-log.ts";
-import type { SnapshotStore } from "./log/snapshots.ts";
+import type { SnapshotStore } from "./log/snapshot-store.ts";
 import type { RaftTransport } from "./transport/transport.ts";
 
 export interface FetchResponderDependencies {

@@ -7,7 +7,7 @@ import type { RaftEvent } from "../core/events.ts";
 import type { SnapshotId } from "../core/messages.ts";
 import type { RaftNode } from "../core/node.ts";
 import type { MetadataLogPorts } from "./metadata-log.ts";
-import type { SnapshotStore, StoredSnapshot } from "./snapshots.ts";
+import type { SnapshotStore, StoredSnapshot } from "./snapshot-store.ts";
 
 export interface SnapshotConfig {
   /**
