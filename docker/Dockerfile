@@ -1,7 +1,7 @@
-# From the repository's root:  docker build -f docker/Dockerfile -t holdfast .
-# docker/README.md says what the image takes.
+# Build from the repository root: docker build -f docker/Dockerfile -t holdfast .
+# See docs/guide/docker.md for how to configure the image.
 
-# What it needs to run. Before the sources, so that a change of those installs nothing anew.
+# Install the runtime dependencies before copying the sources, so that a source change reuses this layer.
 FROM node:20-bookworm-slim AS dependencies
 WORKDIR /opt/holdfast
 COPY package.json package-lock.json ./
@@ -19,8 +19,8 @@ FROM node:20-bookworm-slim
 LABEL org.opencontainers.image.title="Holdfast" \
       org.opencontainers.image.description="A replicated log broker that speaks the Kafka protocol, made for testing durability" \
       org.opencontainers.image.licenses="Apache-2.0"
-# Where Apache Kafka's image has its data. Writable to all: a platform may choose another user, and a tmpfs that is
-# mounted here belongs to root and takes this mode.
+# The data directory of Apache Kafka's image. It is world-writable because the platform may run the container as another
+# user, and because a tmpfs mounted here is owned by root and inherits this mode.
 RUN install -d -o node -g node -m 777 /var/lib/kafka/data
 WORKDIR /opt/holdfast
 COPY package.json LICENSE ./

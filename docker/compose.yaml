@@ -1,31 +1,31 @@
-# Three nodes, each broker and controller, and three copies of each record:
+# A three-node cluster in which every node is both broker and controller:
 #
 #   docker compose -f docker/compose.yaml up
 #
-# Clients on this machine find them at 127.0.0.1:9092, :9192 and :9292; clients in containers that join the network
-# `holdfast` at node-1:19092, node-2:19092 and node-3:19092.
+# Clients on the host connect to 127.0.0.1:9092, :9192 or :9292. Containers on the `holdfast` network connect to
+# node-1:19092, node-2:19092 or node-3:19092.
 name: holdfast
 
-# The image of these sources, which node-1 builds; never one of that name from a registry.
+# node-1 builds the image from this repository. Never pull an image with the same name from a registry.
 x-node: &node
   image: holdfast
   pull_policy: never
 
-x-settings: &settings
+x-config: &config
   CLUSTER_ID: SG9sZGZhc3QtZG9ja2VyMQ
   KAFKA_PROCESS_ROLES: broker,controller
   KAFKA_CONTROLLER_QUORUM_VOTERS: 1@node-1:9093,2@node-2:9093,3@node-3:9093
   KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: OUTSIDE:PLAINTEXT,INSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT
   KAFKA_INTER_BROKER_LISTENER_NAME: INSIDE
-  # Who has lost its volume asks for its vote again.
+  # A node that has lost its volume rejoins the quorum as a voter automatically.
   KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE: "true"
-  # Two of three copies before acks=all is answered.
+  # Keep three replicas, and reject acks=all writes unless at least two are in sync.
   KAFKA_DEFAULT_REPLICATION_FACTOR: 3
   KAFKA_MIN_INSYNC_REPLICAS: 2
-  # And each of them on a disk. Kafka's default leaves that to the system: a power cut of all then takes what was answered.
+  # Fsync before acknowledging. With Kafka's default, a power loss on all nodes can lose acknowledged records.
   KAFKA_LOG_FLUSH_INTERVAL_MESSAGES: 1
-  # With this line `docker kill` is a power cut, and `docker kill -s USR2` a kill -9.
+  # Uncomment to make `docker kill` simulate a power loss. `docker kill -s USR2` is then a process crash.
   # KAFKA_HOLDFAST_DISK_PAGE_CACHE: process
   KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: 0
 
@@ -39,7 +39,7 @@ services:
     ports: ["127.0.0.1:9092:9092"]
     volumes: ["node-1:/var/lib/kafka/data"]
     environment:
-      <<: *settings
+      <<: *config
       KAFKA_NODE_ID: 1
       KAFKA_LISTENERS: OUTSIDE://:9092,INSIDE://:19092,CONTROLLER://:9093
       KAFKA_ADVERTISED_LISTENERS: OUTSIDE://127.0.0.1:9092,INSIDE://node-1:19092
@@ -48,7 +48,7 @@ services:
     ports: ["127.0.0.1:9192:9192"]
     volumes: ["node-2:/var/lib/kafka/data"]
     environment:
-      <<: *settings
+      <<: *config
       KAFKA_NODE_ID: 2
       KAFKA_LISTENERS: OUTSIDE://:9192,INSIDE://:19092,CONTROLLER://:9093
       KAFKA_ADVERTISED_LISTENERS: OUTSIDE://127.0.0.1:9192,INSIDE://node-2:19092
@@ -57,7 +57,7 @@ services:
     ports: ["127.0.0.1:9292:9292"]
     volumes: ["node-3:/var/lib/kafka/data"]
     environment:
-      <<: *settings
+      <<: *config
       KAFKA_NODE_ID: 3
       KAFKA_LISTENERS: OUTSIDE://:9292,INSIDE://:19092,CONTROLLER://:9093
       KAFKA_ADVERTISED_LISTENERS: OUTSIDE://127.0.0.1:9292,INSIDE://node-3:19092

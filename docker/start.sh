@@ -1,21 +1,21 @@
 #!/bin/sh
-# Starts the broker with the settings that Apache Kafka's image would take: KAFKA_… and CLUSTER_ID over a mounted
-# server.properties. What follows the image's name on the command line goes to bin/broker.
+# Starts the broker with the same configuration sources as Apache Kafka's image: a mounted server.properties,
+# overridden by KAFKA_* and CLUSTER_ID variables. The container's arguments are passed to bin/broker.
 set -eu
 cd /opt/holdfast
 
-# As in that image: who says only where clients are sent listens on those ports.
+# As in Kafka's image, the listeners default to the ports of the advertised listeners.
 if [ -z "${KAFKA_LISTENERS-}" ] && [ -n "${KAFKA_ADVERTISED_LISTENERS-}" ]; then
   KAFKA_LISTENERS=$(echo "$KAFKA_ADVERTISED_LISTENERS" | sed 's|://[^,]*:|://:|g')
   export KAFKA_LISTENERS
 fi
 
 case ${1-} in
-  --help-config | [!-]*) ;; # No run, or a file of the user's own.
+  --help-config | [!-]*) ;; # The user wants help or has named a config file.
   *)
     if [ -e /mnt/shared/config/server.properties ]; then
       file=/mnt/shared/config/server.properties
-      # What such a file leaves out is as in node.properties.
+      # Apply the defaults of node.properties to keys that the mounted file does not set.
       if ! grep -Eq '^ *log\.dirs? *[=:]' "$file" && [ -z "${KAFKA_LOG_DIRS-}${KAFKA_LOG_DIR-}" ]; then
         export KAFKA_LOG_DIR=/var/lib/kafka/data
       fi
@@ -25,7 +25,7 @@ case ${1-} in
     elif [ -n "${KAFKA_NODE_ID-}${KAFKA_BROKER_ID-}" ]; then
       file=docker/node.properties
     else
-      file=docker/lone-node.properties
+      file=docker/single-node.properties
     fi
     set -- "$file" "$@"
     ;;

@@ -1,5 +1,5 @@
-// What is an ack worth? Writes with acks=all until Ctrl-C (or for --seconds), whatever happens to the cluster meanwhile, then
-// reads everything back and says what of it is missing:
+// Checks whether acknowledged records survive. It produces with acks=all until Ctrl-C (or for --seconds) while you
+// inject faults. It then reads the topic back, and exits with code 1 if an acknowledged record is missing.
 //
 //   node examples/acks.mjs [--bootstrap HOST:PORT,…] [--seconds N]
 import { parseArgs } from "node:util";
@@ -12,7 +12,7 @@ const { values: options } = parseArgs({
   },
 });
 const topic = `acks-${Date.now().toString(36)}`;
-/** Records that wait for their ack at the same time. */
+/** The number of concurrent writers. Each has one record in flight. */
 const WRITERS = 20;
 
 const kafka = new kafkajs.Kafka({
@@ -22,14 +22,14 @@ const kafka = new kafkajs.Kafka({
   retry: { initialRetryTime: 50, maxRetryTime: 500, retries: Number.MAX_SAFE_INTEGER },
 });
 
-console.log(`waiting for a cluster at ${options.bootstrap}`);
+console.log(`Connecting to ${options.bootstrap}`);
 const admin = kafka.admin();
 await admin.connect();
 await createTopic();
 
-/** Again and again while a controller is elected, which kafkajs leaves to its users. */
+/** Creates the topic. Retries during a controller election, which kafkajs does not do itself. */
 async function createTopic() {
-  // -1: as many replicas as the brokers' default.replication.factor says.
+  // A replication factor of -1 means the broker's default.replication.factor.
   const topics = [{ topic, numPartitions: 3, replicationFactor: -1 }];
   try {
     await admin.createTopics({ topics });
@@ -40,9 +40,9 @@ async function createTopic() {
 }
 
 const acked = new Set();
-let isOver = false;
+let isStopped = false;
 let lastAckMs = performance.now();
-const over = new Promise((resolve) => {
+const stopped = new Promise((resolve) => {
   process.once("SIGINT", resolve);
   if (options.seconds !== "Infinity") setTimeout(resolve, Number(options.seconds) * 1000);
 });
@@ -50,9 +50,9 @@ const over = new Promise((resolve) => {
 const producer = kafka.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
 await producer.connect();
 async function write(writer) {
-  for (let n = 0; !isOver; n += 1) {
+  for (let n = 0; !isStopped; n += 1) {
     const value = `${writer}-${n}`;
-    // An error is no ack: the record may be there or not.
+    // After an error the record may or may not be stored, so it is not counted.
     const isAcked = await producer.send({ topic, acks: -1, messages: [{ value }] }).then(
       () => true,
       () => false,
@@ -67,16 +67,16 @@ const writers = Array.from({ length: WRITERS }, (_, writer) => write(writer));
 let before = 0;
 const report = setInterval(() => {
   const silentMs = performance.now() - lastAckMs;
-  const pace =
-    silentMs > 1000 ? `none for ${(silentMs / 1000).toFixed(0)} s` : `+${acked.size - before}`;
-  console.log(`${acked.size} acknowledged (${pace})`);
+  const progress =
+    silentMs > 1000 ? `no acks for ${(silentMs / 1000).toFixed(0)} s` : `+${acked.size - before}`;
+  console.log(`${acked.size} acknowledged (${progress})`);
   before = acked.size;
 }, 1000);
 
-await over;
-isOver = true;
+await stopped;
+isStopped = true;
 clearInterval(report);
-console.log("waiting for the last answers, then reading all of it back");
+console.log("Waiting for pending requests, then reading the topic back");
 await Promise.all(writers);
 await producer.disconnect();
 
@@ -102,6 +102,6 @@ await new Promise((resolve) => {
 await consumer.disconnect();
 const missing = [...acked].filter((value) => !found.has(value));
 console.log(
-  `${acked.size} acknowledged, ${acked.size - missing.length} there, ${missing.length} missing`,
+  `${acked.size} acknowledged, ${acked.size - missing.length} found, ${missing.length} missing`,
 );
 process.exitCode = missing.length === 0 ? 0 : 1;

@@ -1,10 +1,10 @@
-// One producer and two consumers of a group, with kafkajs, against a broker on 127.0.0.1:9092:
+// Runs one kafkajs producer and a consumer group with two members against a broker at 127.0.0.1:9092:
 //
 //   node examples/orders.mjs [--bootstrap HOST:PORT,…] [--topic NAME] [--orders COUNT]
 //
-// Half-way through, one consumer leaves and the other takes over its partitions. Run it again, also
-// after a `kill -9` of the broker: the group goes on where it had committed, and no order is handled twice.
-// Each line it prints is one JSON object.
+// Halfway through, one consumer leaves and the other takes over its partitions. If you run it again, even
+// after a `kill -9` of the broker, the group resumes from its committed offsets and repeats no order.
+// Each output line is a JSON object.
 import { parseArgs } from "node:util";
 import kafkajs from "kafkajs";
 
@@ -18,7 +18,7 @@ const { values: options } = parseArgs({
 const orderCount = Number(options.orders);
 const PARTITIONS = 4;
 
-const say = (fact) => console.log(JSON.stringify(fact));
+const print = (event) => console.log(JSON.stringify(event));
 const kafka = new kafkajs.Kafka({
   clientId: "orders-example",
   brokers: options.bootstrap.split(","),
@@ -26,13 +26,13 @@ const kafka = new kafkajs.Kafka({
   retry: { initialRetryTime: 100, retries: 12 },
 });
 
-say({ connectsTo: options.bootstrap, ifNobodyAnswers: "npm start, in another terminal" });
+print({ connectingTo: options.bootstrap, hint: "If no broker is running, run npm start first." });
 const admin = kafka.admin();
 await admin.connect();
 const existing = await admin.listTopics();
 if (!existing.includes(options.topic)) {
   await admin.createTopics({
-    // -1: as many replicas as the broker's default.replication.factor says.
+    // A replication factor of -1 means the broker's default.replication.factor.
     topics: [{ topic: options.topic, numPartitions: PARTITIONS, replicationFactor: -1 }],
   });
 }
@@ -41,7 +41,7 @@ await admin.disconnect();
 const handled = new Set();
 const waiting = [];
 
-/** Resolves when `condition` holds; looked at again whenever an order was handled or a group changed. */
+/** Resolves when `condition` holds. It is checked after every handled order and every rebalance. */
 function until(condition) {
   return new Promise((resolve) => {
     waiting.push({ condition, resolve });
@@ -62,7 +62,7 @@ async function startWorker(name) {
   const worker = { name, consumer, partitions: [] };
   consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => {
     worker.partitions = payload.memberAssignment[options.topic] ?? [];
-    say({ worker: name, partitions: worker.partitions, generation: payload.groupProtocol });
+    print({ worker: name, partitions: worker.partitions, assignor: payload.groupProtocol });
     wake();
   });
   await consumer.connect();
@@ -70,7 +70,7 @@ async function startWorker(name) {
   await consumer.run({
     eachMessage: async ({ partition, message }) => {
       const order = message.value.toString();
-      say({ worker: name, order, partition, offset: message.offset });
+      print({ worker: name, order, partition, offset: message.offset });
       handled.add(order);
       wake();
     },
@@ -92,7 +92,7 @@ for (let n = 0; n < orderCount; n += 1) {
   sent.push(order);
   if (n === Math.floor(orderCount / 2)) {
     await bob.consumer.disconnect();
-    say({ worker: "bob", left: true });
+    print({ worker: "bob", left: true });
     await until(() => alice.partitions.length === PARTITIONS);
   }
 }
@@ -100,4 +100,4 @@ for (let n = 0; n < orderCount; n += 1) {
 await until(() => sent.every((order) => handled.has(order)));
 await alice.consumer.disconnect();
 await producer.disconnect();
-say({ sent: sent.length, handled: handled.size });
+print({ sent: sent.length, handled: handled.size });
