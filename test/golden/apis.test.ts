@@ -2,14 +2,14 @@ import { afterAll, describe, expect, test } from "vitest";
 import { type Api, apiByKey, APIS, CONTROLLER_APIS } from "../../src/protocol/apis.ts";
 import { parseVersions } from "../../src/protocol/codec/schema.ts";
 import { checkVectors, grouped, report } from "./check.ts";
-import { isInScope, priorities } from "./priorities.ts";
+import { apiStatuses, isInScope } from "./api-status.ts";
 import { type ApiVector, IS_OWN_SET, readVectors } from "./vectors.ts";
 
-const priorityOf = priorities();
+const statusOf = apiStatuses();
 
 test("every API in scope is known", () => {
-  const missing = [...priorityOf].filter(
-    ([key, priority]) => isInScope(priority) && apiByKey(key) === undefined,
+  const missing = [...statusOf].filter(
+    ([key, status]) => isInScope(status) && apiByKey(key) === undefined,
   );
   expect(missing).toEqual([]);
 });
@@ -33,10 +33,10 @@ describe.each(["requests", "responses"] as const)("protocol-%s", (file) => {
   test("what is not known is out of scope, and is counted", () => {
     for (const [key, vectors] of byKey) {
       if (apiByKey(key) !== undefined) continue;
-      const priority = priorityOf.get(key);
-      expect(priority, `${vectors[0]!.api} is in the table`).toBeDefined();
-      expect(isInScope(priority), `${vectors[0]!.api} is out of scope`).toBe(false);
-      const reason = `${vectors[0]!.api} (${key}), ${priority!} in docs/protocol.md`;
+      const status = statusOf.get(key);
+      expect(status, `${vectors[0]!.api} is in the table`).toBeDefined();
+      expect(isInScope(status), `${vectors[0]!.api} is out of scope`).toBe(false);
+      const reason = `${vectors[0]!.api} (${key}), ${status!} in docs/reference/protocol.md`;
       leftOut.set(reason, vectors.length);
     }
   });

@@ -15,7 +15,7 @@ import {
   errorNames,
   KafkaError,
 } from "../../src/protocol/errors/kafka-error.ts";
-import { isInScope, priorities } from "./priorities.ts";
+import { apiStatuses, isInScope } from "./api-status.ts";
 import { readJson } from "./vectors.ts";
 
 interface ApiRow {
@@ -65,10 +65,8 @@ test("what only nodes ask is no API that a client can reach", () => {
 
 test("every API in scope is in Kafka's table", () => {
   const keys = new Set(apiRows.map((row) => row.key));
-  const strangers = [...priorities()].filter(
-    ([key, priority]) => isInScope(priority) && !keys.has(key),
-  );
-  expect(strangers).toEqual([]);
+  const unknown = [...apiStatuses()].filter(([key, status]) => isInScope(status) && !keys.has(key));
+  expect(unknown).toEqual([]);
 });
 
 test("the error table is Kafka's", () => {

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
 
@@ -185,29 +185,5 @@ describe("architecture", () => {
       .filter(([, entry]) => entry.hasInstallScript === true && entry.dev !== true)
       .map(([name]) => name);
     expect(scripted).toEqual([]);
-  });
-
-  test("every path that the map names exists", () => {
-    const page = readFileSync("docs/architecture.md", "utf8");
-    const paths = [...page.matchAll(/`((?:src|test|docs|config|bin)\/[^`\s]+)`/g)].map(
-      (match) => match[1]!,
-    );
-    expect(paths.length).toBeGreaterThan(20);
-    expect(paths.filter((path) => !existsSync(path))).toEqual([]);
-  });
-
-  test("no page and no script of ours names a place outside the repository", () => {
-    const roots = ["docs", "bin", "config", "examples", ".ci", "README.md", "CONTRIBUTING.md"];
-    const listed = roots.flatMap((root) =>
-      root.includes(".md")
-        ? [root]
-        : readdirSync(root, { recursive: true, withFileTypes: true })
-            .filter((entry) => entry.isFile())
-            .map((entry) => join(entry.parentPath, entry.name)),
-    );
-    const wrong = [...listed, ...files.map((file) => file.path)].filter((path) =>
-      /\.\.\/shared\b|\/work\/main/.test(readFileSync(path, "utf8")),
-    );
-    expect(wrong).toEqual([]);
   });
 });

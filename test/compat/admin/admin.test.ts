@@ -115,12 +115,15 @@ test("every case answers as Kafka does, but for the known differences", () => {
   expect(unknown, JSON.stringify(unknown)).toEqual([]);
 });
 
-test("every known difference is one, and docs/differences.md says why", async () => {
-  const text = await readFile(new URL("../../../docs/differences.md", import.meta.url), "utf8");
+test("every known difference is one, and docs/reference/differences.md lists it", async () => {
+  const text = await readFile(
+    new URL("../../../docs/reference/differences.md", import.meta.url),
+    "utf8",
+  );
   const rows = text.split("\n").map((line) => line.split("|")[1]?.trim());
-  const built = text.indexOf("## Meant");
+  const built = text.indexOf("## Intentional differences");
   for (const known of [...MEANT, ...PENDING]) {
-    expect(rows, "docs/differences.md").toContain(known.row);
+    expect(rows, "docs/reference/differences.md").toContain(known.row);
     const isOne = differences.some((found) => explains(known, found));
     expect(isOne, `it still differs: ${known.row}`).toBe(true);
   }
