@@ -1,0 +1,96 @@
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { apiByKey } from "../../src/protocol/apis.ts";
+import { documentedApis } from "../golden/api-status.ts";
+
+/** The top-level folders that are under version control. */
+const FOLDERS = [".ci", "bin", "config", "docker", "docs", "examples", "scripts", "src", "test"];
+
+function filesIn(folder: string): string[] {
+  return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
+    const path = join(folder, entry.name);
+    if (!entry.isDirectory()) return [path];
+    return entry.name === "node_modules" ? [] : filesIn(path);
+  });
+}
+
+const pages = [...readdirSync("."), ...FOLDERS.flatMap(filesIn)].filter((path) =>
+  path.endsWith(".md"),
+);
+
+/** The text of a page without its fenced code blocks. */
+function proseOf(page: string): string {
+  return readFileSync(page, "utf8").replace(/^ *```[^]*?^ *```/gm, "");
+}
+
+/** The anchors that GitHub generates for the headings of a page. */
+function anchorsOf(page: string): string[] {
+  return [...proseOf(page).matchAll(/^#+ (.+)$/gm)].map((match) =>
+    match[1]!
+      .toLowerCase()
+      .replace(/[^\p{L}\p{N} _-]/gu, "")
+      .replaceAll(" ", "-"),
+  );
+}
+
+function relativeLinksOf(page: string): string[] {
+  return [...proseOf(page).matchAll(/\]\(([^)\s]+)\)/g)]
+    .map((match) => match[1]!)
+    .filter((target) => !/^[a-z]+:/.test(target));
+}
+
+function resolves(page: string, link: string): boolean {
+  const [file = "", anchor] = link.split("#");
+  const target = file === "" ? page : join(dirname(page), file);
+  return existsSync(target) && (anchor === undefined || anchorsOf(target).includes(anchor));
+}
+
+/**
+ * The words in code font that start with a top-level folder. A pattern such as `config/node-*` is
+ * reduced to the folder that contains it.
+ */
+function repositoryPathsOf(page: string): string[] {
+  return [...proseOf(page).matchAll(/`([^`]+)`/g)]
+    .flatMap((match) => match[1]!.split(/\s+/))
+    .filter((word) => FOLDERS.some((folder) => word.startsWith(`${folder}/`)))
+    .map((path) => path.replace(/[^/]*[*{<…].*$/, ""));
+}
+
+describe("documents", () => {
+  test("every relative link points to an existing file and heading", () => {
+    const links = pages.flatMap((page) => relativeLinksOf(page).map((link) => ({ page, link })));
+    expect(links.length).toBeGreaterThan(20);
+    expect(links.filter(({ page, link }) => !resolves(page, link))).toEqual([]);
+  });
+
+  test("every repository path in code font exists", () => {
+    const paths = pages.flatMap((page) => repositoryPathsOf(page).map((path) => ({ page, path })));
+    expect(paths.length).toBeGreaterThan(20);
+    expect(paths.filter(({ path }) => !existsSync(path))).toEqual([]);
+  });
+
+  test("no page, script or source file refers to a location outside the repository", () => {
+    const files = new Set([
+      ...pages,
+      ...FOLDERS.filter((name) => name !== "test").flatMap(filesIn),
+    ]);
+    const wrong = [...files].filter((path) =>
+      /\.\.\/shared\b|\/work\/main/.test(readFileSync(path, "utf8")),
+    );
+    expect(wrong).toEqual([]);
+  });
+
+  test("the protocol page lists exactly the APIs that have a handler, with their versions", () => {
+    const served = readdirSync("src/server/api/handlers")
+      .filter((name) => /^\d+-/.test(name))
+      .map((name) => apiByKey(Number.parseInt(name, 10))!)
+      .toSorted((a, b) => a.key - b.key)
+      .map(({ key, name, minVersion, maxVersion }) => [
+        String(key),
+        name,
+        [...new Set([minVersion, maxVersion])].join("–"),
+      ]);
+    expect(documentedApis("supported")).toEqual(served);
+  });
+});
