@@ -34,12 +34,15 @@ import {
 
 const TOPIC = "topic";
 const LEADER_EPOCH = 3;
-/** Longer than any run. */
-const EVER_MS = 1_000_000_000;
+/** A duration longer than any test run. */
+const FOREVER_MS = 1_000_000_000;
 
 interface Setup {
   readonly seed: number;
-  /** 0: so small a map (16 slots) that a round often ends before it has seen all. */
+  /**
+   * 0 gives the smallest offset map (16 slots), so that a round often ends before the end of the
+   * log.
+   */
   readonly dedupeBufferBytes: number;
   readonly deleteRetentionMs: number;
   readonly retentionBytes: number;
@@ -48,9 +51,9 @@ interface Setup {
 const setups: fc.Arbitrary<Setup> = fc.record({
   seed: fc.nat(),
   dedupeBufferBytes: fc.constantFrom(0, 1_000_000),
-  // In the time of the simulation: tombstones go at once, in some of the rounds that see them, or never.
-  deleteRetentionMs: fc.constantFrom(0, 30, EVER_MS),
-  // cleanup.policy=compact,delete now and then.
+  // In simulated time, tombstones expire at once, after a few rounds, or never.
+  deleteRetentionMs: fc.constantFrom(0, 30, FOREVER_MS),
+  // A finite value selects cleanup.policy=compact,delete.
   retentionBytes: fc.constantFrom(Infinity, Infinity, 2500),
 });
 
@@ -66,7 +69,7 @@ type Command =
   | { readonly kind: "steps"; readonly count: number }
   | { readonly kind: "check" }
   | { readonly kind: "stop"; readonly how: End }
-  /** Where the order of names counts: so many events after a segment's swap has begun. */
+  /** Stops `steps` events after a segment swap has started, when the order of renames matters. */
   | { readonly kind: "stop in a swap"; readonly how: End; readonly steps: number };
 
 const append = fc.record({
@@ -101,13 +104,16 @@ const command: fc.Arbitrary<Command> = fc.oneof(
   { weight: 2, arbitrary: stopInSwap },
 );
 
-/** A log that is written, compacted, killed and opened again, beside a plain list of what it was told. */
+/**
+ * A log that is appended to, compacted, crashed and reopened, and compared with a model of
+ * everything appended.
+ */
 class ComparedLog {
   readonly #world: CompactionWorld;
   readonly #setup: Setup;
   readonly #config: LogConfig;
   readonly #model = new CompactionModel();
-  /** Delete horizons as they were seen first, by base offset. */
+  /** The first delete horizon seen for each batch, by base offset. */
   readonly #horizons = new Map<number, number>();
   #log!: Log;
   #openedAt = 0;
@@ -149,7 +155,7 @@ class ComparedLog {
       offset: baseOffset + index,
       key: `key-${key}`,
       value: (next.tombstones & (1 << index)) !== 0 ? null : `${baseOffset + index}`.padEnd(30),
-      // Not in order, as clients' clocks are not.
+      // Out of order, like the clocks of real clients.
       timestamp: 1_000_000 + ((7 * (baseOffset + index)) % 50),
       header: `${baseOffset + index}`,
     }));
@@ -186,15 +192,18 @@ class ComparedLog {
     expect(this.#log.failure).toBeNull();
     expect(endOffset).toBeGreaterThanOrEqual(how === "order" ? log.logEndOffset : survivesTo);
     if (how === "kill") expect(this.#log.logStartOffset).toBeGreaterThanOrEqual(startedAt);
-    this.#model.cutAt(endOffset);
-    this.#checkRepeats();
+    this.#model.truncateTo(endOffset);
+    this.#checkRetries();
     await this.check();
   }
 
-  /** The repeat of each producer's last five batches is known as one (X2), compacted or not. */
-  #checkRepeats(): void {
+  /**
+   * Checks that a retry of each producer's last five batches is detected as a duplicate, even after
+   * compaction.
+   */
+  #checkRetries(): void {
     for (const producerId of [IDEMPOTENT, TRANSACTIONAL, TRANSACTIONAL + 1]) {
-      for (const batch of this.#model.repeatable(producerId)) {
+      for (const batch of this.#model.retryableBatches(producerId)) {
         const again = this.#log.append(encodeData(batch), {
           leaderEpoch: LEADER_EPOCH,
           origin: "client",
@@ -205,7 +214,10 @@ class ComparedLog {
     }
   }
 
-  /** All that S14, X2, X6, X7 and X8 promise of the log as it lies there now. */
+  /**
+   * Checks all compaction, idempotence and transaction invariants against the log's current
+   * content.
+   */
   async check(): Promise<void> {
     const log = this.#log;
     await this.#world.run(log.flush());
@@ -220,7 +232,10 @@ class ComparedLog {
     this.#checkMarkers(found.batches);
   }
 
-  /** What lies there was written so, at these offsets; a horizon is as far away as it must be, and stays. */
+  /**
+   * Checks that each batch header is as appended, and that delete horizons are in range and never
+   * change.
+   */
   #checkBatches(batches: readonly Buffer[]): void {
     const known = new Map(this.#model.batches.map((each) => [each.baseOffset, each]));
     const { deleteRetentionMs } = this.#setup;
@@ -255,7 +270,10 @@ class ComparedLog {
     }
   }
 
-  /** Each record as it was, in order, and all that nobody has decided yet. */
+  /**
+   * Checks that records are unaltered and in order, and that none in the uncleanable range is
+   * missing.
+   */
   #checkRecords({ records, committed }: FoundLog): void {
     const log = this.#log;
     const all = new Map(this.#model.records.map((each) => [each.offset, each]));
@@ -264,18 +282,21 @@ class ComparedLog {
     expect(isRising).toBe(true);
 
     const undecidedFrom = this.#model.firstUnstableOffset() ?? log.logEndOffset;
-    // What was an inactive segment before a crash may be the active one after it.
+    // A segment that was inactive before a crash may be the active one afterwards.
     const activeFrom = Math.max(log.segmentBaseOffsets.at(-1)!, this.#openedAt);
     const untouchedFrom = Math.max(Math.min(undecidedFrom, activeFrom), log.logStartOffset);
     const kept = records.filter(({ offset }) => offset >= untouchedFrom);
     expect(kept).toEqual([...all.values()].filter(({ offset }) => offset >= untouchedFrom));
 
-    // Nothing aborted is seen, and nothing committed is hidden, by who reads as consumers do.
+    // A read_committed consumer sees no aborted record and every committed one.
     const aborted = this.#model.abortedOffsets();
     expect(committed).toEqual(records.filter(({ offset }) => !aborted.has(offset)));
   }
 
-  /** The last value of each key, or its tombstone for as long as a reader may need it. */
+  /**
+   * Checks that each key keeps its latest value, or its tombstone until delete.retention.ms has
+   * passed.
+   */
   #checkLastValues({ committed }: FoundLog): void {
     const aborted = this.#model.abortedOffsets();
     const seen = new Map(committed.map((record) => [record.key, record]));
@@ -285,7 +306,7 @@ class ComparedLog {
         const isExpired = this.#world.wallMs >= batch.appendedMs + this.#setup.deleteRetentionMs;
         const mayBeGone = record.value === null && isExpired;
         const isDeleted = record.offset < this.#log.logStartOffset;
-        // Once a tombstone has gone, no older value of its key may be there either.
+        // Once a tombstone is gone, no older value of its key may remain.
         if ((mayBeGone || isDeleted) && !seen.has(record.key)) continue;
         expect(seen.get(record.key)).toEqual(record);
       }
@@ -299,14 +320,17 @@ class ComparedLog {
     )?.offset;
   }
 
-  /** Where a round has been no value is left that a newer one had replaced, and none that was aborted. */
+  /** Checks that no superseded or aborted record remains below the cleaner checkpoint. */
   #checkCompacted({ records }: FoundLog, cleanedOffset: number): void {
     for (const { offset, key } of records) {
       if (offset < cleanedOffset) expect(this.#newestOf(key, cleanedOffset)).toBe(offset);
     }
   }
 
-  /** A marker outlives its data by as long as a tombstone does its values (X8), and so do producers' batches. */
+  /**
+   * Checks that a marker outlives its transaction's data and delete.retention.ms, and that each
+   * producer's last batch is kept.
+   */
   #checkMarkers(batches: readonly Buffer[]): void {
     const found = new Map(batches.map((bytes) => [batchBaseOffset(bytes), bytes]));
     const { logStartOffset } = this.#log;
@@ -323,37 +347,38 @@ class ComparedLog {
     }
   }
 
-  /** All is decided, and the cleaner goes over it as often as it needs: what can go goes. */
+  /** Ends all transactions and runs the cleaner until everything removable is gone. */
   async finish(): Promise<void> {
     for (const producer of [TRANSACTIONAL, TRANSACTIONAL + 1]) this.#end(producer, false);
     const settledOffset = this.#log.logEndOffset;
     await this.#cleanBeyond(settledOffset);
-    // Data go, their marker gets its horizon, and goes; a round each, and some that may only begin anew.
+    // Removing the data, setting the marker's horizon and removing the marker take one round each.
+    // Allow a few extra rounds.
     for (let round = 0; round < 8 && !(await this.#hasAllGone(settledOffset)); round += 1) {
       await this.#cleanBeyond(this.#log.logEndOffset);
     }
     await this.check();
-    if (this.#setup.deleteRetentionMs === EVER_MS) return;
+    if (this.#setup.deleteRetentionMs === FOREVER_MS) return;
     expect(await this.#hasAllGone(settledOffset)).toBe(true);
   }
 
-  /** Whether nothing is left below the offset that can go. */
+  /** Whether no removable tombstone or marker remains below `endOffset`. */
   async #hasAllGone(endOffset: number): Promise<boolean> {
     const { batches, records } = await this.#world.read(this.#log);
     if (records.some(({ offset, value }) => offset < endOffset && value === null)) return false;
     const counts = new Map(batches.map((each) => [batchBaseOffset(each), batchRecordCount(each)]));
     return this.#model.transactions().every(({ data, marker }) => {
       const hasData = data.some(({ baseOffset }) => counts.has(baseOffset));
-      // Of a marker that ends a segment the batch may stay.
+      // A marker at the end of a segment may remain as an empty batch.
       return hasData || (counts.get(marker!.baseOffset) ?? 0) === 0;
     });
   }
 
-  /** Appends until a round has gone beyond the offset, and lets a little time pass. */
+  /** Appends until the cleaner has passed `offset`, then advances the clock a little. */
   async #cleanBeyond(offset: number): Promise<void> {
     let cleanedOffset = 0;
-    for (let turn = 0; cleanedOffset < offset; turn += 1) {
-      expect(turn).toBeLessThan(100);
+    for (let attempt = 0; cleanedOffset < offset; attempt += 1) {
+      expect(attempt).toBeLessThan(100);
       this.#append({ producer: PLAIN, keys: [9, 9], tombstones: 0, codec: "none" });
       await this.#world.advance(20);
       cleanedOffset = await this.#world.cleanedOffset(TOPIC);

@@ -10,7 +10,7 @@ import {
 import { OffsetMap } from "../../../../src/storage/cleaner/offset-map.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
-/** Segments of 100 offsets and 1000 bytes each; the last one is active. */
+/** Builds segments of 100 offsets and 1000 bytes each. The last one is active. */
 function segments(count: number): CleanableSegment[] {
   return Array.from({ length: count }, (_, index) => ({
     baseOffset: 100 * index,
@@ -73,8 +73,8 @@ describe("what is cleaned", () => {
 
   test("a checkpoint beyond the log or below its start is not believed", () => {
     expect(planCleaning(segments(3), { ...LIMITS, cleanedOffset: 900 }).firstDirtyOffset).toBe(0);
-    const cut = segments(5).slice(2);
-    expect(planCleaning(cut, { ...LIMITS, logStartOffset: 250 }).firstDirtyOffset).toBe(250);
+    const trimmed = segments(5).slice(2);
+    expect(planCleaning(trimmed, { ...LIMITS, logStartOffset: 250 }).firstDirtyOffset).toBe(250);
     const plan = planCleaning(segments(5), { ...LIMITS, cleanedOffset: 100, logStartOffset: 250 });
     expect(plan.firstDirtyOffset).toBe(250);
   });
@@ -82,7 +82,7 @@ describe("what is cleaned", () => {
   test("what is younger than the minimum lag waits, and all after it", () => {
     const limits = { ...LIMITS, minCompactionLagMs: 985 };
     expect(planCleaning(segments(4), limits).firstUncleanableOffset).toBe(200);
-    // What was cleaned before stays cleanable.
+    // Segments that are already clean stay cleanable.
     const later = { ...limits, cleanedOffset: 300 };
     expect(planCleaning(segments(4), later).firstUncleanableOffset).toBe(300);
   });
@@ -157,9 +157,9 @@ describe("the map of keys", () => {
 describe("the pace", () => {
   test("stays within its bytes per second", async () => {
     const clock = new ManualClock();
-    const pace = new CleanerThrottle(clock, { maxBytesPerSecond: 1000 });
+    const throttle = new CleanerThrottle(clock, { maxBytesPerSecond: 1000 });
     const state = { isOver: false };
-    const spent = pace.spend(500).then(() => {
+    const spent = throttle.spend(500).then(() => {
       state.isOver = true;
     });
     await clock.advance(499);
@@ -170,10 +170,10 @@ describe("the pace", () => {
 
   test("a stop wakes who waits, and ends who goes on", async () => {
     const clock = new ManualClock();
-    const pace = new CleanerThrottle(clock, { maxBytesPerSecond: 1 });
-    const spent = pace.spend(1_000_000);
-    pace.stop();
+    const throttle = new CleanerThrottle(clock, { maxBytesPerSecond: 1 });
+    const spent = throttle.spend(1_000_000);
+    throttle.stop();
     await spent;
-    await expect(pace.maybeYield()).rejects.toThrow(CleaningAbortedError);
+    await expect(throttle.maybeYield()).rejects.toThrow(CleaningAbortedError);
   });
 });

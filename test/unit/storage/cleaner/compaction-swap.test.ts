@@ -19,7 +19,7 @@ import { split } from "../support/log-world.ts";
 const offload = await InlineOffload.open();
 const LOG = `${DIRECTORY}/topic-0`;
 const INTERVAL_BYTES = 200;
-/** Two transactions: the first one's data and marker stay, the second one's are gone already. */
+/** Two aborted transactions. The first still has its data and marker, the second has neither. */
 const ABORTED = [
   { producerId: 5, firstOffset: 40, lastOffset: 42, lastStableOffset: 40 },
   { producerId: 6, firstOffset: 12, lastOffset: 43, lastStableOffset: 12 },
@@ -29,7 +29,10 @@ const NEXT_BASE = 60;
 
 type World = ReturnType<typeof diskWorld>;
 
-/** Three inactive segments and an active one, every key of the first two written again later. */
+/**
+ * Builds three inactive segments and an active one. Every key in the first two is overwritten
+ * later.
+ */
 function sourceSegments(): Map<number, Buffer[]> {
   const segments = new Map<number, Buffer[]>();
   for (const base of [...BASES, NEXT_BASE]) {
@@ -100,8 +103,8 @@ async function fill(world: World): Promise<void> {
 }
 
 async function compact(disk: Disk, clock: ProcessClock): Promise<readonly string[]> {
-  const pace = new CleanerThrottle(clock, { maxBytesPerSecond: Infinity });
-  const dependencies = { disk, clock, offload, throttle: pace, checkAborted: () => undefined };
+  const throttle = new CleanerThrottle(clock, { maxBytesPerSecond: Infinity });
+  const dependencies = { disk, clock, offload, throttle, checkAborted: () => undefined };
   const segments = BASES.map((baseOffset) => ({ baseOffset, endOffset: baseOffset + 20 }));
   const map = new OffsetMap({ keyCount: 100, maxBytes: 100_000 });
   const transactions = (): CleanedTransactions => {
@@ -127,7 +130,10 @@ async function compact(disk: Disk, clock: ProcessClock): Promise<readonly string
   return await swapSegments(disk, LOG, BASES);
 }
 
-/** What lies there after recovery's first step: all as it was, or all as it is to be. */
+/**
+ * Completes any interrupted swap, and checks that the files are entirely in the old or entirely in
+ * the new state.
+ */
 async function outcome(disk: Disk, clock: ProcessClock): Promise<"old" | "new"> {
   await completeSwaps({ disk, clock }, LOG);
   const names = await disk.list(LOG);
@@ -156,7 +162,8 @@ async function outcome(disk: Disk, clock: ProcessClock): Promise<"old" | "new"> 
       .map((batch) => batchLastOffset(batch))
       .at(-1),
   ).toBe(59);
-  // Its own indexes, as a scan would make them (S9), and the transactions that still have a marker.
+  // The new segment has the indexes that a scan would build, and lists the transactions that still
+  // have a marker.
   const file = await disk.open(`${LOG}/${offsetFileName(0, ".log")}`);
   const segment = { baseOffset: 0, intervalBytes: INTERVAL_BYTES };
   const paths = {
@@ -179,7 +186,7 @@ async function outcome(disk: Disk, clock: ProcessClock): Promise<"old" | "new"> 
   return "new";
 }
 
-/** How many events it takes to write the cleaned segment and to put it in place. */
+/** Counts the simulated events needed to write the cleaned segment and swap it in. */
 async function countEvents(): Promise<number> {
   const world = diskWorld(1);
   await world.run(fill(world));
@@ -222,10 +229,10 @@ test("a crash at any moment leaves the old segments or the new one (S6, S15)", a
       disk = world.disk.process();
     };
     compact(disk, first).catch(() => undefined);
-    // The swap comes last: most crashes go there.
+    // The swap comes last, so crash near the end.
     await world.steps(eventCount - randomBelow(random, 60));
     kill(first);
-    // Recovery is cut off as well, up to three times.
+    // Interrupt recovery too, up to three times.
     for (let count = randomBelow(random, 4); count > 0; count -= 1) {
       const clock = new ProcessClock(world.clock);
       completeSwaps({ disk, clock }, LOG).catch(() => undefined);
@@ -234,7 +241,7 @@ test("a crash at any moment leaves the old segments or the new one (S6, S15)", a
     }
     const last = new ProcessClock(world.clock);
     seen[await world.run(outcome(disk, last))] += 1;
-    // And stays so (S6).
+    // A second recovery changes nothing.
     await world.run(outcome(disk, last));
   }
   expect(seen.old).toBeGreaterThan(12);

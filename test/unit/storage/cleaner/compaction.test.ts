@@ -27,7 +27,10 @@ const offload = await InlineOffload.open();
 const NOW_MS = 1_000_000;
 const RETENTION_MS = 500;
 
-/** "k=v", "k" for a tombstone, "=v" for a record without a key. */
+/**
+ * Builds records from strings: "k=v" for a value, "k" for a tombstone, "=v" for a record without a
+ * key.
+ */
 function records(...texts: string[]): NewBatch["records"] {
   return texts.map((text, index) => {
     const [key = "", value] = text.split("=");
@@ -67,7 +70,7 @@ interface Options {
   readonly newest?: Record<string, number>;
   readonly nowMs?: number;
   readonly endOffset?: number;
-  readonly keepsPlace?: boolean;
+  readonly retainsEmptyBatch?: boolean;
   readonly isNeeded?: boolean;
   readonly transactions?: CleanedTransactions;
 }
@@ -84,7 +87,7 @@ function compact(batch: Buffer, options: Options = {}): Promise<Buffer | null> {
     rules,
     offload,
     transactions: options.transactions ?? new CleanedTransactions(),
-    retainsEmptyBatch: options.keepsPlace ?? false,
+    retainsEmptyBatch: options.retainsEmptyBatch ?? false,
   });
 }
 
@@ -106,9 +109,9 @@ describe("keys", () => {
   });
 
   test("a key that came again is dropped, the others keep offset, time and headers", async () => {
-    const left = await compact(batchOf(["a=1", "b=2", "c=3"]), { newest: { a: 100, b: 150 } });
-    expect(await read(left)).toEqual(["100 a=1 @1000", "102 c=3 @1020"]);
-    const [, last] = await readBatchRecords(left ?? Buffer.alloc(0), 0, offload, 1_000_000);
+    const remaining = await compact(batchOf(["a=1", "b=2", "c=3"]), { newest: { a: 100, b: 150 } });
+    expect(await read(remaining)).toEqual(["100 a=1 @1000", "102 c=3 @1020"]);
+    const [, last] = await readBatchRecords(remaining ?? Buffer.alloc(0), 0, offload, 1_000_000);
     expect(last?.headers).toEqual([{ key: "h", value: Buffer.from([2]) }]);
   });
 
@@ -118,12 +121,12 @@ describe("keys", () => {
       producerEpoch: 2,
       baseSequence: 40,
     });
-    const left = (await compact(batch, { newest: { a: 200, c: 200 } })) ?? Buffer.alloc(0);
-    expect([batchBaseOffset(left), batchLastOffset(left)]).toEqual([100, 102]);
-    expect([batchProducerId(left), batchProducerEpoch(left)]).toEqual([9, 2]);
-    expect([batchBaseSequence(left), batchLastSequence(left)]).toEqual([40, 42]);
-    expect(batchMaxTimestamp(left)).toBe(1010);
-    expect(batchRecordCount(left)).toBe(1);
+    const remaining = (await compact(batch, { newest: { a: 200, c: 200 } })) ?? Buffer.alloc(0);
+    expect([batchBaseOffset(remaining), batchLastOffset(remaining)]).toEqual([100, 102]);
+    expect([batchProducerId(remaining), batchProducerEpoch(remaining)]).toEqual([9, 2]);
+    expect([batchBaseSequence(remaining), batchLastSequence(remaining)]).toEqual([40, 42]);
+    expect(batchMaxTimestamp(remaining)).toBe(1010);
+    expect(batchRecordCount(remaining)).toBe(1);
   });
 
   test("a record without a key is dropped", async () => {
@@ -134,15 +137,15 @@ describe("keys", () => {
     const batch = batchOf(["a=1"], { producerId: 9, producerEpoch: 2, baseSequence: 40 });
     const newest = { a: 200 };
     expect(await compact(batch, { newest })).toBeNull();
-    for (const reason of [{ keepsPlace: true }, { isNeeded: true }]) {
-      const left = await compact(batch, { newest, ...reason });
-      expect(await read(left)).toEqual([]);
-      const bytes = left ?? Buffer.alloc(0);
+    for (const reason of [{ retainsEmptyBatch: true }, { isNeeded: true }]) {
+      const remaining = await compact(batch, { newest, ...reason });
+      expect(await read(remaining)).toEqual([]);
+      const bytes = remaining ?? Buffer.alloc(0);
       expect([batchBaseOffset(bytes), batchLastOffset(bytes), bytes.length]).toEqual([
         100, 100, 61,
       ]);
       expect(batchLastSequence(bytes)).toBe(40);
-      // And it may go when nobody needs it any more.
+      // The empty batch is dropped once it is no longer needed.
       expect(await compact(bytes)).toBeNull();
       expect(await compact(bytes, reason)).toEqual(bytes);
     }
@@ -150,8 +153,8 @@ describe("keys", () => {
 
   test("what the round did not look at stays, whatever its keys", async () => {
     const batch = batchOf(["a=1", "=2", "c"]);
-    const left = await compact(batch, { newest: { a: 90 }, endOffset: 100 });
-    expect(await read(left)).toEqual(["100 a=1 @1000", "101 =2 @1010", "102 c @1020"]);
+    const remaining = await compact(batch, { newest: { a: 90 }, endOffset: 100 });
+    expect(await read(remaining)).toEqual(["100 a=1 @1000", "101 =2 @1010", "102 c @1020"]);
   });
 
   test.each<CompressionType>(["none", "gzip", "snappy", "lz4", "zstd"])(
@@ -160,9 +163,9 @@ describe("keys", () => {
       await loadCodec(compression);
       const value = "x".repeat(1000);
       const batch = batchOf([`a=${value}`, "b=2"], { compression });
-      const left = await compact(batch, { newest: { b: 300 } });
-      expect(await read(left)).toEqual([`100 a=${value} @1000`]);
-      expect(batchCompression(left ?? Buffer.alloc(0))).toBe(compression);
+      const remaining = await compact(batch, { newest: { b: 300 } });
+      expect(await read(remaining)).toEqual([`100 a=${value} @1000`]);
+      expect(batchCompression(remaining ?? Buffer.alloc(0))).toBe(compression);
     },
   );
 
@@ -178,9 +181,9 @@ describe("keys", () => {
 
 describe("tombstones (KIP-534)", () => {
   test("the first round sets a horizon and keeps the times", async () => {
-    const left = await compact(batchOf(["a=1", "b"]));
-    expect(batchDeleteHorizonMs(left ?? Buffer.alloc(0))).toBe(NOW_MS + RETENTION_MS);
-    expect(await read(left)).toEqual(["100 a=1 @1000", "101 b @1010"]);
+    const remaining = await compact(batchOf(["a=1", "b"]));
+    expect(batchDeleteHorizonMs(remaining ?? Buffer.alloc(0))).toBe(NOW_MS + RETENTION_MS);
+    expect(await read(remaining)).toEqual(["100 a=1 @1000", "101 b @1010"]);
   });
 
   test("a horizon stays as it was set, and the tombstone goes when it has passed", async () => {
@@ -189,9 +192,9 @@ describe("tombstones (KIP-534)", () => {
     expect(await compact(first, { nowMs: horizonMs - 1 })).toEqual(first);
     const dropped = await compact(first, { nowMs: horizonMs - 1, newest: { a: 300 } });
     expect(await read(dropped)).toEqual(["101 b @1010", "102 c=3 @1020"]);
-    const left = await compact(first, { nowMs: horizonMs });
-    expect(await read(left)).toEqual(["100 a=1 @1000", "102 c=3 @1020"]);
-    expect(batchDeleteHorizonMs(left ?? Buffer.alloc(0))).toBe(horizonMs);
+    const remaining = await compact(first, { nowMs: horizonMs });
+    expect(await read(remaining)).toEqual(["100 a=1 @1000", "102 c=3 @1020"]);
+    expect(batchDeleteHorizonMs(remaining ?? Buffer.alloc(0))).toBe(horizonMs);
   });
 
   test("a tombstone whose key came again goes at once", async () => {
@@ -211,7 +214,7 @@ describe("transactions", () => {
     first.addAborted([aborted]);
     expect(await compact(data, { transactions: first })).toBeNull();
     const abort = marker("ABORT", 102);
-    // Its data were seen in this round: it stays as it is, and so does the index entry.
+    // The transaction's data was seen in this round, so the marker and its index entry are kept.
     expect(await compact(abort, { transactions: first })).toEqual(abort);
     expect(first.takeKept()).toEqual([aborted]);
 
@@ -251,14 +254,14 @@ describe("transactions", () => {
   test("a marker that its producer needs stays without its record", async () => {
     const commit = (await compact(marker("COMMIT", 101))) ?? Buffer.alloc(0);
     const nowMs = NOW_MS + RETENTION_MS;
-    const left = (await compact(commit, { nowMs, isNeeded: true })) ?? Buffer.alloc(0);
-    expect([batchRecordCount(left), isControl(left), batchProducerEpoch(left)]).toEqual([
-      0,
-      true,
-      3,
-    ]);
-    expect(await compact(left, { nowMs, isNeeded: true })).toEqual(left);
-    expect(await compact(left, { nowMs })).toBeNull();
+    const remaining = (await compact(commit, { nowMs, isNeeded: true })) ?? Buffer.alloc(0);
+    expect([
+      batchRecordCount(remaining),
+      isControl(remaining),
+      batchProducerEpoch(remaining),
+    ]).toEqual([0, true, 3]);
+    expect(await compact(remaining, { nowMs, isNeeded: true })).toEqual(remaining);
+    expect(await compact(remaining, { nowMs })).toBeNull();
   });
 });
 

@@ -4,7 +4,7 @@ import type { Log, LogConfig } from "../../../../src/storage/log/log.ts";
 import { repairLog } from "../../../../src/storage/cleaner/log-repair.ts";
 import { COMPACTED, CompactionWorld } from "../support/compaction-world.ts";
 
-/** Two records of keys that come again and again, and one of a key of its own. */
+/** Appends `count` batches, each with two recurring keys and one unique key. */
 function append(log: Log, count: number, timestampMs = 1_000_000): void {
   for (let n = 0; n < count; n += 1) {
     const at = log.logEndOffset;
@@ -21,10 +21,10 @@ async function offsetsOf(world: CompactionWorld, log: Log): Promise<number[]> {
   return (await world.read(log)).records.map(({ offset }) => offset);
 }
 
-/** Time until the checkpoint has passed the offset. */
+/** Advances time until the cleaner checkpoint has reached `offset`. */
 async function cleanBeyond(world: CompactionWorld, topic: string, offset: number): Promise<void> {
-  for (let turn = 0; (await world.cleanedOffset(topic)) < offset; turn += 1) {
-    expect(turn).toBeLessThan(200);
+  for (let attempt = 0; (await world.cleanedOffset(topic)) < offset; attempt += 1) {
+    expect(attempt).toBeLessThan(200);
     await world.advance(20);
   }
 }
@@ -39,11 +39,11 @@ async function worldWith(
   return { world, log };
 }
 
-/** Of the moments, in events, those that are tried. */
+/** Number of events between the interruption points that are tested. */
 const STRIDE = 11;
 
 describe("while a log is compacted", () => {
-  /** How many events a compaction of it takes. */
+  /** Counts the simulated events that one compaction takes. */
   async function countEvents(): Promise<number> {
     const { world, log } = await worldWith();
     append(log, 8);
@@ -109,12 +109,12 @@ describe("while a log is compacted", () => {
       { retentionCheckIntervalMs: 3, initialTaskDelayMs: 1 },
       { cleanupPolicy: { compacts: true, deletes: true }, retentionBytes: 3000 },
     );
-    for (let turn = 0; turn < 40; turn += 1) {
+    for (let attempt = 0; attempt < 40; attempt += 1) {
       append(log, 5);
       await world.advance(15);
       expect(world.manager.directories.every(({ isOnline }) => isOnline)).toBe(true);
     }
-    // Both were at work: retention by the size that compaction leaves.
+    // Both retention and compaction have removed records.
     await cleanBeyond(world, "topic", log.logEndOffset - 60);
     expect(log.logStartOffset).toBeGreaterThan(0);
     const found = await offsetsOf(world, log);
@@ -123,7 +123,7 @@ describe("while a log is compacted", () => {
 });
 
 test("many small segments become few though the process is killed again and again on the way", async () => {
-  /** Less than half of what it takes to go over all of them once. */
+  /** Events per process lifetime: less than half of what one pass over all segments takes. */
   const LIFE_EVENTS = 8_000;
   const SEGMENTS = 256;
   const world = new CompactionWorld(8);
@@ -156,7 +156,7 @@ describe("max.compaction.lag.ms", () => {
     expect(log.segmentBaseOffsets).toEqual([0]);
     await world.advance(300);
     await cleanBeyond(world, "topic", 30);
-    // The last of the two keys, and those that came once.
+    // The latest records of the two recurring keys remain, plus all unique keys.
     expect(await offsetsOf(world, log)).toEqual([2, 5, 8, 11, 14, 17, 20, 23, 26, 27, 28, 29]);
   });
 
@@ -185,21 +185,21 @@ test("R10: what the cleaner finds damaged is known then; once it is repaired, th
   await world.run(log.flush());
   const options = { offset: 0, endOffset: 3, maxBytes: 1, minOneBatch: true };
   const { records, nextOffset } = await world.run(log.read(options));
-  const sound = { records: Buffer.from(records), nextOffset };
+  const healthy = { records: Buffer.from(records), nextOffset };
   const file = await world.run(world.ports.disk.open(log.segments.list[0]!.path(".log")));
   await world.run(file.writev([Buffer.from([records[70]! ^ 1])], 70));
   log.updateConfig(COMPACTED);
-  for (let turn = 0; turn < 200 && log.corruptRanges.length === 0; turn += 1)
+  for (let attempt = 0; attempt < 200 && log.corruptRanges.length === 0; attempt += 1)
     await world.advance(20);
   expect(log.corruptRanges).toMatchObject([{ offset: 0, endOffset: 3 }]);
   expect(await world.cleanedOffset("topic")).toBe(0);
-  await world.run(repairLog(world.ports, log, () => Promise.resolve(sound)));
+  await world.run(repairLog(world.ports, log, () => Promise.resolve(healthy)));
   expect(log.corruptRanges).toEqual([]);
   await cleanBeyond(world, "topic", 12);
 });
 
 test("S14: a batch that has lost a record and is as long as before is put in the old one's place", async () => {
-  // Each segment is cleaned by itself.
+  // Each segment is cleaned separately.
   const { world, log } = await worldWith({}, { segmentBytes: 100 });
   const appendAll = (records: readonly { key: string; value: string | null }[]): void => {
     const encoded = records.map(({ key, value }) => ({
@@ -210,7 +210,7 @@ test("S14: a batch that has lost a record and is as long as before is put in the
     log.append(batch, { leaderEpoch: 0, origin: "client" });
     log.rollSegment();
   };
-  // The horizon of two tombstones takes what "a" gives: 10 bytes.
+  // The delete horizon grows the two tombstones by 10 bytes, exactly what dropping "a" saves.
   appendAll([
     { key: "a", value: "12" },
     { key: "b", value: null },

@@ -8,9 +8,9 @@ import { batchOf, CLIENT, DIRECTORY, logWorld, readAll } from "../support/log-wo
 
 const COUNT = 12;
 const SIZE_BYTES = batchOf(2, 60).length;
-/** Four batches a segment. */
+/** Four batches per segment. */
 const SEGMENTED = { segmentBytes: 4 * SIZE_BYTES };
-const WITHOUT_CRC = 70;
+const BODY_POSITION = 70;
 
 const pathOf = (baseOffset: number): string =>
   `${DIRECTORY}/${String(baseOffset).padStart(20, "0")}.log`;
@@ -18,13 +18,13 @@ const pathOf = (baseOffset: number): string =>
 const textOf = (batches: readonly Buffer[]): string[] =>
   batches.map((each) => each.toString("hex"));
 
-/** What another replica gives that has this log. */
+/** Returns a fetch function that serves missing ranges from `log`, as another replica would. */
 function fetchFrom(log: Log): FetchMissing {
   return (range, offset) =>
     readMissing(log, { topicId: "" as never, partitionIndex: 0, range, offset });
 }
 
-/** Two replicas of batches of two records; some of them by an idempotent producer. */
+/** Creates two identical replicas, with two-record batches from an idempotent producer. */
 async function replicas(config: Partial<LogConfig> = {}) {
   const world = logWorld();
   const first = await world.open({ ...SEGMENTED, ...config });
@@ -33,12 +33,12 @@ async function replicas(config: Partial<LogConfig> = {}) {
     first.append(batchOf(2, 60, producer), { ...CLIENT, leaderEpoch: i < 5 ? 1 : 2 });
   }
   await first.flush();
-  const whole = textOf(await readAll(first));
+  const original = textOf(await readAll(first));
   await first.close();
   const other = logWorld(world.disk.clone());
-  const sound = await other.open({ ...SEGMENTED, ...config }, { isClean: true });
-  /** Changes a byte of the batch with that number in its segment. */
-  const damage = (baseOffset: number, batch: number, at = WITHOUT_CRC): void => {
+  const healthy = await other.open({ ...SEGMENTED, ...config }, { isClean: true });
+  /** Flips a bit in the batch with the given index in its segment. */
+  const corrupt = (baseOffset: number, batch: number, at = BODY_POSITION): void => {
     const bytes = world.disk.content(pathOf(baseOffset));
     const position = batch * SIZE_BYTES + at;
     bytes[position] = bytes[position]! ^ 4;
@@ -46,7 +46,7 @@ async function replicas(config: Partial<LogConfig> = {}) {
   };
   const start = (options: Partial<LogOptions> = {}): Promise<Log> =>
     world.open({ ...SEGMENTED, ...config }, options);
-  return { ...world, whole, sound, damage, start };
+  return { ...world, whole: original, sound: healthy, damage: corrupt, start };
 }
 
 const LEADER = { ...CLIENT, leaderEpoch: 2 };
@@ -54,47 +54,59 @@ const AFTER_CRASH = { isClean: false, recoveryPoint: 2 * COUNT };
 
 describe("R10: a damaged log, and another replica", () => {
   test("what a reader has found is repaired, and nothing else is touched", async () => {
-    const { whole, sound, damage, start, dependencies } = await replicas();
-    damage(0, 1);
+    const {
+      whole: original,
+      sound: healthy,
+      damage: corrupt,
+      start,
+      dependencies,
+    } = await replicas();
+    corrupt(0, 1);
     const onDamage = vi.fn();
     const log = await start({ isClean: true, onCorruption: onDamage });
     expect(log.corruptRanges).toEqual([]);
     await expect(readAll(log)).rejects.toMatchObject({ errorName: "CORRUPT_MESSAGE" });
     expect(onDamage).toHaveBeenCalledOnce();
     expect(log.corruptRanges).toMatchObject([{ offset: 2, endOffset: 4 }]);
-    expect(await repairLog(dependencies, log, fetchFrom(sound))).toMatchObject([{ offset: 2 }]);
+    expect(await repairLog(dependencies, log, fetchFrom(healthy))).toMatchObject([{ offset: 2 }]);
     expect(log.corruptRanges).toEqual([]);
-    expect(textOf(await readAll(log))).toEqual(whole);
+    expect(textOf(await readAll(log))).toEqual(original);
     await log.close();
-    expect(textOf(await readAll(await start()))).toEqual(whole);
+    expect(textOf(await readAll(await start()))).toEqual(original);
   });
 
   test.each([
-    ["in its body", WITHOUT_CRC],
+    ["in its body", BODY_POSITION],
     ["in its length", 9],
     ["in its base offset", 6],
     ["in its leader epoch", 15],
     ["in its magic", 16],
     ["in the producer id", 48],
   ])("a batch that a recovery has found damaged %s comes back, with its producer", async (...c) => {
-    const { whole, sound, damage, start, dependencies } = await replicas();
-    // The last of the producer.
-    damage(16, 3, c[1]);
+    const {
+      whole: original,
+      sound: healthy,
+      damage: corrupt,
+      start,
+      dependencies,
+    } = await replicas();
+    // This is the producer's last batch.
+    corrupt(16, 3, c[1]);
     const log = await start(AFTER_CRASH);
     expect(log.corruptRanges).toMatchObject([{ offset: 22, endOffset: 24 }]);
-    const [repaired] = await repairLog(dependencies, log, fetchFrom(sound));
+    const [repaired] = await repairLog(dependencies, log, fetchFrom(healthy));
     expect(repaired).toMatchObject({ offset: 22, endOffset: 24 });
-    expect(textOf(await readAll(log))).toEqual(whole);
-    expect(log.producerEntries()).toEqual(sound.producerEntries());
-    const repeat = batchOf(2, 60, { producerId: 7, producerEpoch: 0, baseSequence: 22 });
-    expect(log.append(repeat, { ...CLIENT, leaderEpoch: 2 })).toMatchObject({ kind: "duplicate" });
+    expect(textOf(await readAll(log))).toEqual(original);
+    expect(log.producerEntries()).toEqual(healthy.producerEntries());
+    const retry = batchOf(2, 60, { producerId: 7, producerEpoch: 0, baseSequence: 22 });
+    expect(log.append(retry, { ...CLIENT, leaderEpoch: 2 })).toMatchObject({ kind: "duplicate" });
   });
 
   test("X2: nobody takes the repeat of a damaged batch for a new one while it is being fetched", async () => {
-    const { sound, damage, start, dependencies } = await replicas();
-    damage(16, 3);
+    const { sound: healthy, damage: corrupt, start, dependencies } = await replicas();
+    corrupt(16, 3);
     const log = await start(AFTER_CRASH);
-    // As `Repairs` has it.
+    // The replica layer sets this flag during a repair.
     log.awaitsRepair = true;
     const send = (baseSequence: number) =>
       log.append(batchOf(2, 60, { producerId: 7, producerEpoch: 0, baseSequence }), LEADER);
@@ -104,9 +116,9 @@ describe("R10: a damaged log, and another replica", () => {
     expect(() => send(24)).toThrow(
       expect.objectContaining({ errorName: "NOT_LEADER_OR_FOLLOWER" }),
     );
-    for (const each of [log, sound]) each.append(batchOf(1), LEADER);
-    await sound.flush();
-    await repairLog(dependencies, log, fetchFrom(sound));
+    for (const each of [log, healthy]) each.append(batchOf(1), LEADER);
+    await healthy.flush();
+    await repairLog(dependencies, log, fetchFrom(healthy));
     expect(send(22)).toMatchObject({ kind: "duplicate", baseOffset: 22 });
     expect(send(24)).toMatchObject({ kind: "appended", baseOffset: 25 });
   });
@@ -115,68 +127,74 @@ describe("R10: a damaged log, and another replica", () => {
     ["a crash", AFTER_CRASH],
     ["a clean stop", { ...AFTER_CRASH, isClean: true }],
   ])("S11: what hides a producer in an older segment is found after %s", async (_what, options) => {
-    const { sound, damage, start, dependencies, disk } = await replicas();
-    // Without it the segment before is gone through for its producers.
+    const { sound: healthy, damage: corrupt, start, dependencies, disk } = await replicas();
+    // Without these snapshots, recovery replays the previous segment for its producer state.
     for (const offset of [16, 24]) await disk.remove(pathOf(offset).replace(".log", ".snapshot"));
-    damage(8, 3, 48);
+    corrupt(8, 3, 48);
     const log = await start(options);
     expect(log.corruptRanges).toMatchObject([{ offset: 14, endOffset: 16 }]);
-    await repairLog(dependencies, log, fetchFrom(sound));
+    await repairLog(dependencies, log, fetchFrom(healthy));
     expect(log.corruptRanges).toEqual([]);
-    expect(log.producerEntries()).toEqual(sound.producerEntries());
+    expect(log.producerEntries()).toEqual(healthy.producerEntries());
   });
 
   test("two damaged batches of a segment: one that nobody has stays refused, the other is served", async () => {
-    const { sound, damage, start, dependencies } = await replicas();
-    damage(8, 0);
-    damage(8, 2);
+    const { sound: healthy, damage: corrupt, start, dependencies } = await replicas();
+    corrupt(8, 0);
+    corrupt(8, 2);
     const log = await start({ ...AFTER_CRASH, scanOffset: 0 });
     for (const offset of [8, 12]) {
       const read = log.read({ offset, endOffset: 24, maxBytes: 1, minOneBatch: true });
       await expect(read).rejects.toThrow(KafkaError);
     }
-    const fetch = fetchFrom(sound);
+    const fetch = fetchFrom(healthy);
     const repaired = await repairLog(dependencies, log, (range, offset) =>
       range.offset === 8 ? Promise.resolve(null) : fetch(range, offset),
     );
     expect(repaired).toMatchObject([{ offset: 12, endOffset: 14 }]);
     expect(log.corruptRanges).toMatchObject([{ offset: 8, endOffset: 10 }]);
     const rest = await readAll(log, 10);
-    expect(textOf(rest)).toEqual(textOf(await readAll(sound, 10)));
+    expect(textOf(rest)).toEqual(textOf(await readAll(healthy, 10)));
   });
 
   test("a segment that is missing comes back", async () => {
-    const { whole, sound, disk, start, dependencies } = await replicas();
+    const { whole: original, sound: healthy, disk, start, dependencies } = await replicas();
     await disk.remove(pathOf(8));
     const log = await start({ ...AFTER_CRASH, recoveryPoint: 24, scanOffset: 0 });
     expect(log.corruptRanges).toMatchObject([{ offset: 8, endOffset: 16 }]);
-    await repairLog(dependencies, log, fetchFrom(sound));
-    expect(textOf(await readAll(log))).toEqual(whole);
+    await repairLog(dependencies, log, fetchFrom(healthy));
+    expect(textOf(await readAll(log))).toEqual(original);
   });
 
   test("a replica that parted from this one before the end of the stretch is not believed", async () => {
-    const { sound, damage, start, dependencies } = await replicas();
-    damage(0, 1);
-    await sound.truncateTo(4);
-    for (let i = 0; i < 5; i += 1) sound.append(batchOf(2, 60), { ...CLIENT, leaderEpoch: 3 });
-    await sound.flush();
+    const { sound: healthy, damage: corrupt, start, dependencies } = await replicas();
+    corrupt(0, 1);
+    await healthy.truncateTo(4);
+    for (let i = 0; i < 5; i += 1) healthy.append(batchOf(2, 60), { ...CLIENT, leaderEpoch: 3 });
+    await healthy.flush();
     const log = await start(AFTER_CRASH);
     await expect(readAll(log)).rejects.toThrow(KafkaError);
-    expect(await repairLog(dependencies, log, fetchFrom(sound))).toEqual([]);
+    expect(await repairLog(dependencies, log, fetchFrom(healthy))).toEqual([]);
     expect(log.corruptRanges).toHaveLength(1);
   });
 
   test("what is appended meanwhile stays, in the active segment too", async () => {
-    const { whole, sound, damage, start, dependencies } = await replicas({ segmentBytes: 1e6 });
-    damage(0, 3);
+    const {
+      whole: original,
+      sound: healthy,
+      damage: corrupt,
+      start,
+      dependencies,
+    } = await replicas({ segmentBytes: 1e6 });
+    corrupt(0, 3);
     const log = await start(AFTER_CRASH);
-    const fetch = fetchFrom(sound);
+    const fetch = fetchFrom(healthy);
     await repairLog(dependencies, log, (range, offset) => {
       log.append(batchOf(1), { ...CLIENT, leaderEpoch: 2 });
       return fetch(range, offset);
     });
     const batches = textOf(await readAll(log));
-    expect(batches.slice(0, COUNT)).toEqual(whole);
+    expect(batches.slice(0, COUNT)).toEqual(original);
     expect(batches.length).toBeGreaterThan(COUNT);
     expect(log.corruptRanges).toEqual([]);
   });
@@ -186,23 +204,36 @@ describe("R10, S14: a damaged log that was compacted", () => {
   const COMPACTED = { cleanupPolicy: { compacts: true, deletes: false } };
 
   test("the very same batch is taken alone", async () => {
-    const { whole, sound, damage, start, dependencies } = await replicas(COMPACTED);
-    damage(0, 1);
+    const {
+      whole: original,
+      sound: healthy,
+      damage: corrupt,
+      start,
+      dependencies,
+    } = await replicas(COMPACTED);
+    corrupt(0, 1);
     const forgetCleaning = vi.fn(() => Promise.resolve());
     const log = await start({
       ...AFTER_CRASH,
       scanOffset: 0,
       lowerCleanerCheckpoint: forgetCleaning,
     });
-    await repairLog(dependencies, log, fetchFrom(sound));
-    expect(textOf(await readAll(log))).toEqual(whole);
+    await repairLog(dependencies, log, fetchFrom(healthy));
+    expect(textOf(await readAll(log))).toEqual(original);
     expect(forgetCleaning).not.toHaveBeenCalled();
   });
 
   test("where it is another, all that may have been compacted since is taken, the newest first", async () => {
-    const { whole, sound, damage, start, dependencies, disk } = await replicas(COMPACTED);
-    // The header tells no more which batch it was.
-    damage(8, 1, 20);
+    const {
+      whole: original,
+      sound: healthy,
+      damage: corrupt,
+      start,
+      dependencies,
+      disk,
+    } = await replicas(COMPACTED);
+    // Corrupt the CRC field, so that the header no longer identifies the batch.
+    corrupt(8, 1, 20);
     const forgetCleaning = vi.fn(() => Promise.resolve());
     const log = await start({
       ...AFTER_CRASH,
@@ -211,8 +242,8 @@ describe("R10, S14: a damaged log that was compacted", () => {
     });
     expect(await log.retireSegment(log.segments.active)).toBe(true);
     disk.calls.length = 0;
-    await repairLog(dependencies, log, fetchFrom(sound));
-    expect(textOf(await readAll(log))).toEqual(whole);
+    await repairLog(dependencies, log, fetchFrom(healthy));
+    expect(textOf(await readAll(log))).toEqual(original);
     expect(log.corruptRanges).toEqual([]);
     expect(forgetCleaning).toHaveBeenCalledWith(8);
     const replaced = disk.calls.filter(

@@ -25,7 +25,7 @@ function sent({ epoch = 0, sequence, count = 1 }: Sent, baseOffset = 0): Buffer 
   });
 }
 
-/** The state after these batches, from offset 0 on. */
+/** Returns the producer state after applying the batches, starting at offset 0. */
 function stateAfter(...batches: readonly Sent[]): ProducerState {
   const state = new ProducerState();
   let offset = 0;
@@ -160,9 +160,9 @@ describe("a snapshot", () => {
   test("is refused when any one of its bits is flipped", () => {
     const bytes = encodeProducerSnapshot(stateAfter({ sequence: 0 }).snapshot());
     for (let bit = 0; bit < bytes.length * 8; bit += 1) {
-      const damaged = Buffer.from(bytes);
-      damaged[bit >> 3]! ^= 1 << (bit & 7);
-      expect(() => decodeProducerSnapshot(damaged)).toThrow(/producer snapshot/);
+      const corrupt = Buffer.from(bytes);
+      corrupt[bit >> 3]! ^= 1 << (bit & 7);
+      expect(() => decodeProducerSnapshot(corrupt)).toThrow(/producer snapshot/);
     }
   });
 });

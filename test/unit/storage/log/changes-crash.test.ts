@@ -11,7 +11,7 @@ import { batchOf, CLIENT, CONFIG, split } from "../support/log-world.ts";
 const SEEDS = 30;
 const LIVES = 6;
 const DIRECTORY = `${DISK}/topic-0`;
-const SETTINGS = {
+const LOG_CONFIG = {
   ...CONFIG,
   segmentBytes: 3 * batchOf(1, 60).length,
   indexIntervalBytes: 1,
@@ -21,19 +21,22 @@ const SETTINGS = {
 type Change = "truncate" | "remove" | "startAt";
 
 /**
- * One process after the other opens the log, changes its segments and loses power, in the middle of the
- * change or some time after it. What is found then is the log before the change or after it, or on the
- * way between them: never a gap, and never a batch that was cut off behind one that was appended.
+ * Runs a series of processes that each open the log, change its segments and lose power during or
+ * after the change. The recovered log must be in the old state, the new state or one in between. It
+ * must never have a gap, and a truncated batch must never reappear.
  */
 class Crasher {
   readonly #world;
   readonly #random;
-  /** What may be found, by offset, and which of it must be. */
+  /**
+   * The batches that may be found after recovery, by offset. The next fields bound the range that
+   * must be found.
+   */
   #batches = new Map<number, Buffer>();
   #startOffset = 0;
   #mustStart = 0;
   #mustEnd = 0;
-  /** A log that was emptied may go on there. */
+  /** The offset at which a fully truncated log may restart. */
   #emptyAt: number | null = null;
   #recoveryPoint = 0;
   #logStart = 0;
@@ -55,7 +58,7 @@ class Crasher {
         { disk: process, clock: processClock, logger: SILENT_LOGGER, timers },
         {
           directory: DIRECTORY,
-          config: SETTINGS,
+          config: LOG_CONFIG,
           recoveryPoint: this.#recoveryPoint,
           logStartOffset: this.#logStart,
           beforeTruncation: ({ endOffset, logStartOffset }) => {
@@ -81,7 +84,7 @@ class Crasher {
     disk.cutPower();
   }
 
-  /** Whether it came to its end before the power was cut. */
+  /** Starts a random change. Returns whether it completed before the power loss. */
   async #change(log: Log): Promise<boolean> {
     const { run, steps } = this.#world;
     const kind = (["truncate", "remove", "startAt"] as Change[])[this.#below(3)]!;
@@ -110,7 +113,7 @@ class Crasher {
     return true;
   }
 
-  /** From here on the change may be found, begun or done. */
+  /** Relaxes the expectations, because recovery may now find the change partly or fully applied. */
   #allow(kind: Change, offset: number, log: Log): void {
     if (kind === "truncate") this.#mustEnd = Math.min(this.#mustEnd, offset);
     if (kind === "remove") this.#mustStart = log.logEndOffset;

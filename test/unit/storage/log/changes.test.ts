@@ -10,14 +10,14 @@ import type { ScriptedDisk } from "../support/scripted-disk.ts";
 
 const SIZE = batchOf(1).length;
 const LAST_OFFSET_DELTA_END = 27;
-/** Three batches a segment. */
+/** Three batches per segment. */
 const SMALL: Partial<LogConfig> = { segmentBytes: 3 * SIZE, indexIntervalBytes: 1 };
 
 function file(baseOffset: number, suffix: string): string {
   return `${DIRECTORY}/${String(baseOffset).padStart(20, "0")}${suffix}`;
 }
 
-/** A log with so many batches of one record, all flushed and finished. */
+/** Creates a log with `count` single-record batches, all flushed. */
 async function filled(count: number, config: Partial<LogConfig> = SMALL) {
   const world = logWorld();
   const log = await world.open(config);
@@ -27,7 +27,7 @@ async function filled(count: number, config: Partial<LogConfig> = SMALL) {
   return { ...world, log };
 }
 
-function opensAgain(disk: ScriptedDisk, recoveryPoint: number, config = SMALL): Promise<Log> {
+function reopen(disk: ScriptedDisk, recoveryPoint: number, config = SMALL): Promise<Log> {
   return logWorld(disk.clone()).open(config, { recoveryPoint });
 }
 
@@ -75,7 +75,7 @@ describe("truncateTo", () => {
     const log = await Log.open({ ...dependencies, disk: faulty }, options);
     for (let i = 0; i < 5; i += 1) log.append(batchOf(2), CLIENT);
     await log.flush();
-    // Of the batch that reaches the offset, or of one that stays.
+    // Flip a bit in the batch that spans the target offset, or in one that must be kept.
     const position = (bit === 0 ? 3 : 1) * batchOf(2).length + LAST_OFFSET_DELTA_END - 1;
     const fault = { kind: "flipBit", position, bit } as const;
     faulty.setRules([{ operations: ["read"], path: "/**/*.log", times: 1, fault }]);
@@ -116,7 +116,7 @@ describe("truncateTo", () => {
     expect(offsets(batches)).toEqual(range(0, 8));
     expect(batches.map((batch) => batchLeaderEpoch(batch))).toEqual([1, 1, 1, 1, 3, 3, 3, 3]);
     expect(log.endOffsetForEpoch(1)).toEqual({ leaderEpoch: 1, endOffset: 4 });
-    const again = await opensAgain(world.disk, log.flushedEndOffset);
+    const again = await reopen(world.disk, log.flushedEndOffset);
     expect(offsets(await readAll(again))).toEqual(range(0, 8));
     expect(again.endOffsetForEpoch(1)).toEqual({ leaderEpoch: 1, endOffset: 4 });
   });
@@ -145,11 +145,11 @@ describe("truncateTo", () => {
 
   test("lowers the checkpoints before it changes anything", async () => {
     const world = logWorld();
-    const told: { limits: object; flushed: number; calls: number }[] = [];
+    const notifications: { limits: object; flushed: number; calls: number }[] = [];
     const log = await world.open(SMALL, {
       beforeTruncation: (limits) => {
         const flushed = log.flushedEndOffset;
-        told.push({ limits, flushed, calls: changesOf(world.disk, 0).length });
+        notifications.push({ limits, flushed, calls: changesOf(world.disk, 0).length });
         return Promise.resolve();
       },
     });
@@ -158,7 +158,7 @@ describe("truncateTo", () => {
     await settle();
     const before = changesOf(world.disk, 0).length;
     await log.truncateTo(4);
-    expect(told).toEqual([
+    expect(notifications).toEqual([
       { limits: { endOffset: 4, logStartOffset: 0 }, flushed: 4, calls: before },
     ]);
   });
@@ -194,7 +194,7 @@ describe("truncateTo", () => {
       world.disk.killAfter(calls);
       void one.truncateTo(4);
       await settle();
-      const again = await opensAgain(world.disk, 4);
+      const again = await reopen(world.disk, 4);
       const left = await readAll(again);
       expect(left, `after ${calls} calls`).toEqual(bytes.slice(0, left.length));
       expect(left.length).toBeGreaterThanOrEqual(4);
@@ -240,11 +240,11 @@ describe("truncateFullyAndStartAt", () => {
       await log.truncateFullyAndStartAt(offset);
       expect([log.logStartOffset, log.logEndOffset]).toEqual([offset, offset]);
       expect(log.latestLeaderEpoch).toBe(-1);
-      const empty = await opensAgain(disk, 0);
+      const empty = await reopen(disk, 0);
       expect([empty.logStartOffset, empty.logEndOffset]).toEqual([offset, offset]);
       log.append(batchOf(2), CLIENT);
       await log.flush();
-      const again = await opensAgain(disk, offset);
+      const again = await reopen(disk, offset);
       expect([again.logStartOffset, again.logEndOffset]).toEqual([offset, offset + 2]);
     },
   );
@@ -253,7 +253,7 @@ describe("truncateFullyAndStartAt", () => {
     const { open, disk } = logWorld();
     const log = await open();
     await log.truncateFullyAndStartAt(7);
-    const again = await opensAgain(disk, 0);
+    const again = await reopen(disk, 0);
     expect([again.logStartOffset, again.logEndOffset]).toEqual([7, 7]);
   });
 });
@@ -274,7 +274,7 @@ describe("removeSegmentsBelow", () => {
       "syncDir ",
     ]);
     expect(await log.removeSegmentsBelow(100, "test")).toBe(1);
-    // Never the active one.
+    // The active segment is never deleted.
     expect(log.segmentBaseOffsets).toEqual([9]);
     expect(offsets(await readAll(log))).toEqual([9]);
   });
@@ -319,7 +319,7 @@ describe("removeSegmentsBelow", () => {
     expect(renamed).toBeGreaterThan(created);
     const between = disk.calls.slice(created, renamed);
     expect(between.some(({ operation }) => operation === "syncDir")).toBe(true);
-    const again = await opensAgain(disk, 3);
+    const again = await reopen(disk, 3);
     expect([again.logStartOffset, again.logEndOffset]).toEqual([3, 3]);
   });
 
@@ -330,7 +330,7 @@ describe("removeSegmentsBelow", () => {
     await settle();
     const release = disk.hold("open", file(2, ".log"));
     log.rollSegment();
-    // The old segment is finished before the new one has a file.
+    // The old segment becomes inactive before the new one has a file.
     await log.flush();
     const removing = log.removeSegmentsBelow(2, "test");
     await settle();
@@ -352,7 +352,7 @@ describe("removeSegmentsBelow", () => {
       world.disk.killAfter(calls);
       void one.removeSegmentsBelow(9, "test");
       await settle();
-      const again = await opensAgain(world.disk, 10);
+      const again = await reopen(world.disk, 10);
       const left = offsets(await readAll(again));
       expect(left, `after ${calls} calls`).toEqual(range(again.logStartOffset, 10));
       expect([0, 3, 6, 9]).toContain(again.logStartOffset);
@@ -379,7 +379,8 @@ describe("advanceLogStartOffset", () => {
 
   test("no offset comes twice when a power cut takes all that was not deleted (S12)", async () => {
     const { disk } = await filled(10);
-    // What was deleted up to 20 was never synced; its start was.
+    // The deleted records up to offset 20 were never fsynced, but the log start offset was
+    // checkpointed.
     const options = { recoveryPoint: 10, logStartOffset: 20 };
     const first = logWorld(disk.clone());
     const log = await first.open(SMALL, options);
@@ -472,7 +473,7 @@ describe("segments", () => {
 describe("replaceSegments", () => {
   test("nobody reads the old ones while files move, and all read the new one afterwards", async () => {
     const { log, disk } = await filled(10);
-    // The batch at 1 was overwritten by a later one, say.
+    // Pretend that compaction removed the batch at offset 1.
     const kept = Buffer.concat([0, 2, 3, 4, 5].map((i) => batchAt(disk, i)));
     let release = (): void => undefined;
     const until = new Promise<void>((resolve) => {
@@ -530,14 +531,14 @@ describe("heal", () => {
     async (_name, operation, path) => {
       const { open, disk } = logWorld();
       const log = await open(options);
-      const heard: string[] = [];
+      const events: string[] = [];
       log.setListener({
         onAdvance: () => undefined,
-        onFailure: (error) => heard.push(`failed: ${error.code}`),
-        onRecovered: () => heard.push("healed"),
+        onFailure: (error) => events.push(`failed: ${error.code}`),
+        onRecovered: () => events.push("healed"),
       });
       const isWrite = operation === "writev" && path === ".log";
-      // Files exist already, or are made by the batch that finds no room.
+      // For the write case the files already exist. Otherwise the failing batch creates them.
       if (isWrite) {
         log.append(batchOf(3), CLIENT);
         await log.flush();
@@ -552,15 +553,15 @@ describe("heal", () => {
       disk.allow();
       await log.recover();
       expect(log.failure).toBeNull();
-      expect(heard[0]).toBe("failed: ENOSPC");
-      expect(heard.at(-1)).toBe("healed");
+      expect(events[0]).toBe("failed: ENOSPC");
+      expect(events.at(-1)).toBe("healed");
       const end = log.logEndOffset;
       expect(end).toBeGreaterThanOrEqual(acked);
       log.append(batchOf(2), CLIENT);
       await log.flush();
       expect(log.logEndOffset).toBe(end + 2);
       expect(offsets(await readAll(log))[0]).toBe(0);
-      const again = await opensAgain(disk, log.flushedEndOffset, options);
+      const again = await reopen(disk, log.flushedEndOffset, options);
       expect(again.logEndOffset).toBe(end + 2);
     },
   );
@@ -597,14 +598,14 @@ describe("heal", () => {
   test("a failure that cannot heal takes the place of one that could, and is told", async () => {
     const { open, disk } = logWorld();
     const log = await open(options);
-    const heard: string[] = [];
-    log.setListener({ onAdvance: () => undefined, onFailure: ({ code }) => heard.push(code) });
+    const events: string[] = [];
+    log.setListener({ onAdvance: () => undefined, onFailure: ({ code }) => events.push(code) });
     disk.fail("writev", ".log", "ENOSPC");
     log.append(batchOf(1), CLIENT);
     await settle();
     log.fail(new DiskError("EIO", DIRECTORY, "datasync"));
     log.fail(new DiskError("ENOSPC", DIRECTORY, "writev"));
-    expect(heard).toEqual(["ENOSPC", "EIO"]);
+    expect(events).toEqual(["ENOSPC", "EIO"]);
     await expect(log.recover()).rejects.toMatchObject({ code: "EIO" });
   });
 
@@ -619,10 +620,10 @@ describe("heal", () => {
     await settle();
     expect(log.failure?.code).toBe("ENOSPC");
     disk.fail("datasync", ".log", "EIO");
-    const healing = log.recover();
+    const recovering = log.recover();
     release();
     disk.allow();
-    await expect(healing).rejects.toMatchObject({ code: "EIO" });
+    await expect(recovering).rejects.toMatchObject({ code: "EIO" });
     expect([log.failure?.code, log.flushedEndOffset]).toEqual(["EIO", 0]);
   });
 

@@ -25,31 +25,32 @@ interface Sent {
   readonly count: number;
 }
 
-/** What the test knows of one partition. */
+/** The expected state of one partition. */
 interface Model {
   topicId: Uuid;
   sent: Sent[];
-  /** All below it must be found after the next start, and, if the power is cut before, all below … */
+  /** Everything below this offset must survive a process crash. */
   written: number;
-  /** … this. */
+  /** Everything below this offset must survive a power loss. */
   durable: number;
 }
 
-const SETTINGS = { ...CONFIG, segmentBytes: 1_500, indexIntervalBytes: 150 };
+const LOG_CONFIG = { ...CONFIG, segmentBytes: 1_500, indexIntervalBytes: 150 };
 const PARTITIONS = 3;
 const SEEDS = 10;
 const OPTIONS = {
   logDirs: [DIRECTORY],
   nodeId: 1,
   clusterId: "cluster",
-  // Often, so that recovery begins in the middle of things.
+  // Checkpoint often, so that recovery starts in the middle of a log.
   checkpointIntervalMs: 7,
   highWatermarkCheckpointIntervalMs: 11,
 };
 
 /**
- * One process after the other: opens the node's logs, finds what it must, appends, deletes and makes
- * topics anew, and is killed, loses power or is stopped in order, at any moment, also in recovery.
+ * Runs a series of broker processes. Each opens and verifies the logs, appends, and deletes and
+ * recreates topics. It is then killed, loses power or shuts down cleanly at a random point,
+ * possibly during recovery.
  */
 class Crasher {
   readonly #world: World;
@@ -59,7 +60,7 @@ class Crasher {
   #topicCount = 0;
   #epoch = 0;
   lostCount = 0;
-  cutCount = 0;
+  powerLossCount = 0;
 
   constructor(seed: number, config: LogConfig) {
     this.#random = new SeededRandom(seed).fork("crasher");
@@ -87,11 +88,11 @@ class Crasher {
     const kill = (): void => {
       processClock.kill();
       process.kill();
-      if (!this.#chance(3)) this.#cutPower();
+      if (!this.#chance(3)) this.#losePower();
     };
     const opening = this.#open(dependencies);
     if (this.#chance(3)) {
-      // S6: also recovery is cut off, and the next one ends as it would have.
+      // Interrupt recovery itself. The next recovery must reach the same result.
       opening.catch(() => undefined);
       await steps(randomBelow(this.#random, 120));
       kill();
@@ -105,7 +106,7 @@ class Crasher {
       this.#models.forEach((model, index) => {
         model.written = model.durable = logs[index]!.logEndOffset;
       });
-      if (this.#chance(2)) this.#cutPower();
+      if (this.#chance(2)) this.#losePower();
       return;
     }
     this.#models.forEach((model, index) => {
@@ -115,9 +116,9 @@ class Crasher {
     kill();
   }
 
-  #cutPower(): void {
+  #losePower(): void {
     this.#world.disk.cutPower();
-    this.cutCount += 1;
+    this.powerLossCount += 1;
     for (const model of this.#models) model.written = model.durable;
   }
 
@@ -133,7 +134,10 @@ class Crasher {
     return { manager, logs };
   }
 
-  /** A prefix of what was appended (S1 to S4), with epochs (S10) and producers (S11) to match. */
+  /**
+   * Checks that the log is a prefix of what was appended, with matching leader epochs and producer
+   * state.
+   */
   async #check(log: Log, model: Model): Promise<void> {
     const { run } = this.#world;
     expect(log.failure).toBeNull();
@@ -159,15 +163,18 @@ class Crasher {
     this.#checkProducers(log, model);
   }
 
-  /** The last five batches of each producer are known again, whatever its snapshot held (X2). */
+  /**
+   * Checks that retries of each producer's last five batches are detected, whichever snapshot was
+   * loaded.
+   */
   #checkProducers(log: Log, model: Model): void {
     const ours = { leaderEpoch: this.#epoch, origin: "client" } as const;
     for (const producerId of [1, 2]) {
       const own = model.sent.filter((sent) => sent.producerId === producerId);
       for (const { batch, baseSequence, count } of own.slice(-5)) {
-        const repeat = batchOf(producerId, baseSequence, count, this.#random);
+        const retry = batchOf(producerId, baseSequence, count, this.#random);
         const lastOffset = batchLastOffset(batch);
-        expect(log.append(repeat, ours)).toMatchObject({ kind: "duplicate", lastOffset });
+        expect(log.append(retry, ours)).toMatchObject({ kind: "duplicate", lastOffset });
       }
       const last = own.at(-1);
       if (last === undefined) continue;
@@ -214,7 +221,7 @@ class Crasher {
   }
 }
 
-/** Producer 0 stands for one without idempotence. */
+/** Builds a batch of random records. Producer id 0 stands for a non-idempotent producer. */
 function batchOf(producerId: number, baseSequence: number, count: number, random: Random): Buffer {
   return buildBatch({
     timestampMs: 1_800_000_000_000,
@@ -232,21 +239,21 @@ describe("a node whose process dies and whose power is cut, again and again", ()
     ["a sync after four messages", { flushMessages: 4 }],
     ["a sync after 10 ms", { flushMs: 10 }],
     ["no sync", {}],
-  ])("with %s keeps a prefix of each log, with all that was durable", async (_name, settings) => {
+  ])("with %s keeps a prefix of each log, with all that was durable", async (_name, overrides) => {
     let lostCount = 0;
-    let cutCount = 0;
+    let powerLossCount = 0;
     for (let seed = 0; seed < SEEDS; seed += 1) {
-      const crasher = new Crasher(seed, { ...SETTINGS, ...settings });
+      const crasher = new Crasher(seed, { ...LOG_CONFIG, ...overrides });
       try {
         for (let life = 0; life < 8; life += 1) await crasher.life();
       } catch (error) {
         throw new Error(`seed ${seed}`, { cause: error });
       }
       lostCount += crasher.lostCount;
-      cutCount += crasher.cutCount;
+      powerLossCount += crasher.powerLossCount;
     }
-    // Something must be lost, or the test could not fail.
-    expect(cutCount).toBeGreaterThan(SEEDS);
+    // Make sure that the run really lost data, or the test would prove nothing.
+    expect(powerLossCount).toBeGreaterThan(SEEDS);
     expect(lostCount).toBeGreaterThan(SEEDS);
   });
 });

@@ -16,11 +16,11 @@ describe("what an ack may rely on (R4)", () => {
     ["20: not into the middle of the next", 20, 17],
     ["21: all", 21, 30],
   ])("with flush.messages %s", (_name, flushMessages, expected) => {
-    const marks = policy(flushMessages);
-    marks.wrote([10], 0);
-    marks.flushed(marks.startFlush());
-    marks.wrote([17, 30], 0);
-    expect(marks.safeEndOffset(0)).toBe(expected);
+    const flushPolicy = policy(flushMessages);
+    flushPolicy.wrote([10], 0);
+    flushPolicy.flushed(flushPolicy.startFlush());
+    flushPolicy.wrote([17, 30], 0);
+    expect(flushPolicy.safeEndOffset(0)).toBe(expected);
   });
 
   test("it is a border, never beyond flushed + N - 1, and never below flushed", () => {
@@ -33,28 +33,30 @@ describe("what an ack may rely on (R4)", () => {
     );
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 20 }), steps, (flushMessages, run) => {
-        const marks = policy(flushMessages);
-        const borders = new Set([0]);
+        const flushPolicy = policy(flushMessages);
+        const boundaries = new Set([0]);
         let end = 0;
         const covered: number[] = [];
         for (const { kind, count } of run) {
           if (kind === "write") {
             end += count;
-            borders.add(end);
-            marks.wrote([end], 0);
+            boundaries.add(end);
+            flushPolicy.wrote([end], 0);
           } else if (kind === "start") {
-            covered.push(marks.startFlush());
+            covered.push(flushPolicy.startFlush());
           } else {
             const first = covered.shift();
-            if (first !== undefined) marks.flushed(first);
+            if (first !== undefined) flushPolicy.flushed(first);
           }
-          const safe = marks.safeEndOffset(0);
-          const limit = Math.min(end, marks.flushedEndOffset + flushMessages - 1);
-          expect(borders.has(safe)).toBe(true);
-          expect(safe).toBeGreaterThanOrEqual(marks.flushedEndOffset);
+          const safe = flushPolicy.safeEndOffset(0);
+          const limit = Math.min(end, flushPolicy.flushedEndOffset + flushMessages - 1);
+          expect(boundaries.has(safe)).toBe(true);
+          expect(safe).toBeGreaterThanOrEqual(flushPolicy.flushedEndOffset);
           expect(safe).toBe(
             Math.max(
-              ...[...borders].filter((border) => border <= Math.max(limit, marks.flushedEndOffset)),
+              ...[...boundaries].filter(
+                (boundary) => boundary <= Math.max(limit, flushPolicy.flushedEndOffset),
+              ),
             ),
           );
         }
@@ -63,83 +65,83 @@ describe("what an ack may rely on (R4)", () => {
   });
 
   test("a sync counts only for what was written before it began", () => {
-    const marks = policy(1);
-    marks.wrote([5], 0);
-    const covered = marks.startFlush();
-    marks.wrote([9], 1);
-    marks.flushed(covered);
-    expect(marks.flushedEndOffset).toBe(5);
-    expect(marks.safeEndOffset(1)).toBe(5);
-    expect(marks.isFlushDue()).toBe(true);
+    const flushPolicy = policy(1);
+    flushPolicy.wrote([5], 0);
+    const covered = flushPolicy.startFlush();
+    flushPolicy.wrote([9], 1);
+    flushPolicy.flushed(covered);
+    expect(flushPolicy.flushedEndOffset).toBe(5);
+    expect(flushPolicy.safeEndOffset(1)).toBe(5);
+    expect(flushPolicy.isFlushDue()).toBe(true);
   });
 });
 
 describe("syncs that overlap", () => {
   test("what one of them covers asks for no other", () => {
-    const marks = policy(1);
-    marks.wrote([5], 0);
-    marks.startFlush();
-    expect(marks.isFlushDue()).toBe(false);
-    marks.wrote([9], 1);
-    expect(marks.isFlushDue()).toBe(true);
-    marks.startFlush();
-    expect(marks.isFlushDue()).toBe(false);
+    const flushPolicy = policy(1);
+    flushPolicy.wrote([5], 0);
+    flushPolicy.startFlush();
+    expect(flushPolicy.isFlushDue()).toBe(false);
+    flushPolicy.wrote([9], 1);
+    expect(flushPolicy.isFlushDue()).toBe(true);
+    flushPolicy.startFlush();
+    expect(flushPolicy.isFlushDue()).toBe(false);
   });
 
   test("data is as old as the oldest byte that no ended one covers", () => {
-    const marks = policy(Infinity, 100);
-    marks.wrote([1], 10);
-    const first = marks.startFlush();
-    marks.wrote([2], 20);
-    const second = marks.startFlush();
-    marks.wrote([3], 30);
-    expect(marks.oldestUnflushedMs).toBe(10);
-    marks.flushed(first);
-    expect(marks.oldestUnflushedMs).toBe(20);
-    marks.flushed(second);
-    expect(marks.oldestUnflushedMs).toBe(30);
-    marks.flushed(marks.startFlush());
-    expect(marks.oldestUnflushedMs).toBeNull();
+    const flushPolicy = policy(Infinity, 100);
+    flushPolicy.wrote([1], 10);
+    const first = flushPolicy.startFlush();
+    flushPolicy.wrote([2], 20);
+    const second = flushPolicy.startFlush();
+    flushPolicy.wrote([3], 30);
+    expect(flushPolicy.oldestUnflushedMs).toBe(10);
+    flushPolicy.flushed(first);
+    expect(flushPolicy.oldestUnflushedMs).toBe(20);
+    flushPolicy.flushed(second);
+    expect(flushPolicy.oldestUnflushedMs).toBe(30);
+    flushPolicy.flushed(flushPolicy.startFlush());
+    expect(flushPolicy.oldestUnflushedMs).toBeNull();
   });
 });
 
 describe("flush.ms", () => {
   test("lets what is written count, until it is overdue by as much again", () => {
-    const marks = policy(Infinity, 100);
-    marks.wrote([5], 0);
-    expect(marks.safeEndOffset(200)).toBe(5);
-    expect(marks.safeEndOffset(201)).toBe(0);
-    marks.flushed(marks.startFlush());
-    expect(marks.safeEndOffset(201)).toBe(5);
+    const flushPolicy = policy(Infinity, 100);
+    flushPolicy.wrote([5], 0);
+    expect(flushPolicy.safeEndOffset(200)).toBe(5);
+    expect(flushPolicy.safeEndOffset(201)).toBe(0);
+    flushPolicy.flushed(flushPolicy.startFlush());
+    expect(flushPolicy.safeEndOffset(201)).toBe(5);
   });
 
   test("counts from the first byte that the running sync does not cover", () => {
-    const marks = policy(Infinity, 100);
-    marks.wrote([5], 0);
-    const covered = marks.startFlush();
-    marks.wrote([9], 150);
-    marks.flushed(covered);
-    expect(marks.oldestUnflushedMs).toBe(150);
-    expect(marks.safeEndOffset(350)).toBe(9);
-    expect(marks.safeEndOffset(351)).toBe(5);
+    const flushPolicy = policy(Infinity, 100);
+    flushPolicy.wrote([5], 0);
+    const covered = flushPolicy.startFlush();
+    flushPolicy.wrote([9], 150);
+    flushPolicy.flushed(covered);
+    expect(flushPolicy.oldestUnflushedMs).toBe(150);
+    expect(flushPolicy.safeEndOffset(350)).toBe(9);
+    expect(flushPolicy.safeEndOffset(351)).toBe(5);
   });
 });
 
 test("a stricter policy trusts only what is flushed until the next sync", () => {
-  const marks = policy(Infinity);
-  marks.wrote([5, 9], 0);
-  marks.maybeUpdate({ flushMessages: 3, flushMs: Infinity });
-  expect(marks.safeEndOffset(0)).toBe(0);
-  marks.flushed(marks.startFlush());
-  expect(marks.safeEndOffset(0)).toBe(9);
+  const flushPolicy = policy(Infinity);
+  flushPolicy.wrote([5, 9], 0);
+  flushPolicy.maybeUpdate({ flushMessages: 3, flushMs: Infinity });
+  expect(flushPolicy.safeEndOffset(0)).toBe(0);
+  flushPolicy.flushed(flushPolicy.startFlush());
+  expect(flushPolicy.safeEndOffset(0)).toBe(9);
 });
 
 test("one write may hold any number of batches", () => {
-  const marks = policy(1000);
+  const flushPolicy = policy(1000);
   const count = 200_000;
   const ends = Array.from({ length: count }, (_, index) => index + 1);
-  marks.wrote(ends, 0);
-  expect(marks.safeEndOffset(0)).toBe(999);
-  marks.flushed(marks.startFlush());
-  expect(marks.safeEndOffset(0)).toBe(count);
+  flushPolicy.wrote(ends, 0);
+  expect(flushPolicy.safeEndOffset(0)).toBe(999);
+  flushPolicy.flushed(flushPolicy.startFlush());
+  expect(flushPolicy.safeEndOffset(0)).toBe(count);
 });

@@ -29,14 +29,14 @@ const offload = await InlineOffload.open();
 const T0 = 1_800_000_000_000;
 
 function listen(log: Log): { advanced: number; failures: DiskError[] } {
-  const heard = { advanced: 0, failures: [] as DiskError[] };
+  const events = { advanced: 0, failures: [] as DiskError[] };
   log.setListener({
     onAdvance: () => {
-      heard.advanced += 1;
+      events.advanced += 1;
     },
-    onFailure: (error) => heard.failures.push(error),
+    onFailure: (error) => events.failures.push(error),
   });
-  return heard;
+  return events;
 }
 
 describe("append", () => {
@@ -73,7 +73,7 @@ describe("append", () => {
       await settle();
       for (const large of [batchOf(1_000), batchOf(1_000)]) {
         log.append(large, CLIENT);
-        // All that follows from this event, and no turn of the event loop.
+        // Run the pending microtasks without ending the event loop tick.
         for (let count = 0; count < 100; count += 1) await Promise.resolve();
       }
       await log.flush();
@@ -108,8 +108,8 @@ describe("append", () => {
     log.append(batchOf(3, 20, { ...producer, baseSequence: 0 }), CLIENT);
     await log.flush();
     const writes = disk.count("writev");
-    const repeat = log.append(batchOf(3, 20, { ...producer, baseSequence: 0 }), CLIENT);
-    expect(repeat).toMatchObject({ kind: "duplicate", baseOffset: 2, lastOffset: 4 });
+    const retry = log.append(batchOf(3, 20, { ...producer, baseSequence: 0 }), CLIENT);
+    expect(retry).toMatchObject({ kind: "duplicate", baseOffset: 2, lastOffset: 4 });
     expect(log.logEndOffset).toBe(5);
     await settle();
     expect(disk.count("writev")).toBe(writes);
@@ -179,7 +179,7 @@ describe("a new segment begins", () => {
 
   test("when an index is full", async () => {
     const { open } = logWorld();
-    // Room for four offset entries, but the time index keeps the last of its places.
+    // The limit fits four time index entries, of which the last is reserved for the roll.
     const log = await open({ indexIntervalBytes: 1, segmentIndexBytes: 4 * 12 });
     for (let i = 0; i < 10; i += 1) {
       log.append(batchOf(1, 20, { timestampMs: T0 + i }), CLIENT);
@@ -252,7 +252,7 @@ describe("a new segment begins", () => {
     ]) {
       expect(disk.count("datasync", name), name).toBeGreaterThan(0);
     }
-    // One entry for each batch but the first, cut to size.
+    // The index has one entry for each batch but the first, and is trimmed to size.
     expect(disk.content(`${DIRECTORY}/00000000000000000000.index`).length).toBe(3 * 8);
   });
 });
@@ -305,7 +305,7 @@ describe("flush", () => {
   test("one sync covers all that queued up while others were running (S5)", async () => {
     const { open, disk } = logWorld();
     const log = await open({ flushMessages: 1 });
-    const heard = listen(log);
+    const events = listen(log);
     log.append(batchOf(1), CLIENT);
     await settle();
     const before = disk.count("datasync", ".log");
@@ -314,17 +314,17 @@ describe("flush", () => {
       log.append(batchOf(1), CLIENT);
       await settle();
     }
-    // Writes go on while two syncs run, but count for nothing yet.
+    // Writes continue while two fsyncs are in flight, but do not count as flushed yet.
     expect(disk.count("datasync", ".log") - before).toBe(2);
     expect(log.writtenEndOffset).toBe(12);
     expect(log.flushedEndOffset).toBe(1);
     expect(log.safeEndOffset).toBe(1);
-    const advanced = heard.advanced;
+    const advanced = events.advanced;
     release();
     await settle();
     expect(log.safeEndOffset).toBe(12);
     expect(disk.count("datasync", ".log") - before).toBe(3);
-    expect(heard.advanced - advanced).toBe(3);
+    expect(events.advanced - advanced).toBe(3);
   });
 
   test("a sync counts only when those that began before it have succeeded (S5, S8)", async () => {
@@ -339,7 +339,8 @@ describe("flush", () => {
     disk.allow();
     log.append(batchOf(1), CLIENT);
     await settle();
-    // The second sync has covered both batches, but the first may still fail, and then both are lost.
+    // The second fsync covered both batches, but the first could still fail, and then both would be
+    // lost.
     expect(log.flushedEndOffset).toBe(1);
     releaseFirst();
     await settle();
@@ -351,7 +352,7 @@ describe("flush", () => {
     async (which) => {
       const { open, disk } = logWorld();
       const log = await open({ flushMessages: 1 });
-      const heard = listen(log);
+      const events = listen(log);
       log.append(batchOf(1), CLIENT);
       await settle();
       const releaseFirst = disk.hold("datasync", ".log");
@@ -365,7 +366,7 @@ describe("flush", () => {
       releaseFirst();
       await settle();
       expect(log.flushedEndOffset).toBe(1);
-      expect(heard.failures.map((error) => error.code)).toEqual(["EIO"]);
+      expect(events.failures.map((error) => error.code)).toEqual(["EIO"]);
     },
   );
 
@@ -413,7 +414,7 @@ describe("flush", () => {
     const log = await open();
     log.append(batchOf(1), CLIENT);
     await settle();
-    // As with every change of the ISR.
+    // Every ISR change causes such an update.
     log.updateConfig({ ...CONFIG });
     await settle();
     expect(disk.count("datasync")).toBe(0);
@@ -441,19 +442,19 @@ describe("a failed write or sync is final (R9, S8)", () => {
     const { open, disk } = logWorld();
     const failed: DiskError[] = [];
     const log = await open({ flushMessages: 1 }, { onFailure: (error) => failed.push(error) });
-    const heard = listen(log);
+    const events = listen(log);
     disk.fail(operation, ".log", code);
     log.append(batchOf(1), CLIENT);
     const flushed = log.flush();
     await expect(flushed).rejects.toMatchObject({ errorName: "KAFKA_STORAGE_ERROR" });
     expect(log.failure?.code).toBe(code);
-    expect(heard.failures).toEqual(failed);
+    expect(events.failures).toEqual(failed);
     expect(failed.length).toBe(1);
     expect(log.safeEndOffset).toBe(0);
     expect(() => log.append(batchOf(1), CLIENT)).toThrow(
       expect.objectContaining({ errorName: "KAFKA_STORAGE_ERROR" }),
     );
-    // What ran beside it comes to its end.
+    // Let the concurrent I/O finish.
     await settle();
     const calls = disk.calls.length;
     await settle();
@@ -484,7 +485,7 @@ describe("a bug under the writer is nobody's to handle: it ends the process", ()
   const note = (error: unknown): void => void unhandled.push(error);
   let before: NodeJS.UnhandledRejectionListener[] = [];
   beforeEach(() => {
-    // The runner's own listeners would fail the run for what this test wants to see.
+    // Vitest's own listeners would fail the run on the rejection that this test expects.
     before = process.listeners("unhandledRejection");
     process.removeAllListeners("unhandledRejection");
     process.on("unhandledRejection", note);
@@ -662,7 +663,7 @@ describe("read", () => {
     const path = `${DIRECTORY}/00000000000000000000.index`;
     const good = disk.content(path);
     const bad = Buffer.from(good);
-    // Still rising, but into the middle of a batch.
+    // The entries still increase, but this one points into the middle of a batch.
     bad.writeInt32BE(bad.readInt32BE(4 * 8 + 4) + 1, 4 * 8 + 4);
     disk.put(path, bad);
     log = await open({ segmentBytes: 10 * size, indexIntervalBytes: 1 }, { isClean: true });
@@ -696,7 +697,7 @@ describe("timestamps", () => {
   async function filled(segmentBytes: number) {
     const world = logWorld();
     const log = await world.open({ segmentBytes, indexIntervalBytes: 100 });
-    // Batches of three records; time jumps about, but rises in the long run.
+    // Batches of three records, with timestamps that fluctuate but trend upward.
     const times: number[] = [];
     for (let i = 0; i < 60; i += 1) {
       const own = [0, 1, 2].map((n) => T0 + i * 10 + ((i * 7 + n * 5) % 23));
@@ -732,12 +733,12 @@ describe("timestamps", () => {
   test.each([600, 100_000])("the first of the greatest, segments of %i", async (segmentBytes) => {
     const { log, times } = await filled(segmentBytes);
     for (const endOffset of [3, 9, 33, 90, 177, 180]) {
-      const greatest = Math.max(...times.slice(0, endOffset));
-      const offset = times.indexOf(greatest);
+      const max = Math.max(...times.slice(0, endOffset));
+      const offset = times.indexOf(max);
       const leaderEpoch = offset < 90 ? 1 : 2;
       expect(await log.findMaxTimestamp(endOffset, offload)).toEqual({
         offset,
-        timestampMs: greatest,
+        timestampMs: max,
         leaderEpoch,
       });
     }
@@ -748,7 +749,7 @@ describe("timestamps", () => {
     async (batchSize) => {
       const { open } = logWorld();
       const log = await open({ segmentBytes: 600, indexIntervalBytes: 100 });
-      // The first one lies far ahead, and the others fall, with bumps.
+      // The first timestamp is far in the future. The others fluctuate but trend downward.
       const times = Array.from({ length: 60 }, (_, i) => T0 - i * 5 + ((i * 7) % 23));
       times[0] = T0 + 1_000_000;
       for (let i = 0; i < times.length; i += batchSize) {
@@ -820,7 +821,8 @@ describe("timestamps", () => {
     await log.close();
     const path = `${DIRECTORY}/00000000000000000000.timeindex`;
     const bad = disk.content(path);
-    // An entry claims a lesser time than its batch has: a search would begin behind the answer.
+    // The entry claims a lower timestamp than its batch has, so a search would start past the right
+    // record.
     const at = 12 * 20;
     bad.writeBigInt64BE(bad.readBigInt64BE(at - 12) + 1n, at);
     disk.put(path, bad);

@@ -11,7 +11,7 @@ import { batchOf, logWorld, readAll } from "../support/log-world.ts";
 import { settle } from "../support/manual-clock.ts";
 import { abortMarker, commitMarker } from "../support/markers.ts";
 
-/** A few batches a segment, and entries of the indexes for nearly all of them. */
+/** A few batches per segment, with index entries for nearly all of them. */
 const CONFIG: Partial<LogConfig> = { segmentBytes: 600, indexIntervalBytes: 100 };
 /** The same with zeros behind the batches. */
 const PREALLOCATED: Partial<LogConfig> = { ...CONFIG, preallocate: true, flushMessages: 3 };
@@ -25,10 +25,10 @@ type Step =
     }
   | { readonly kind: "end"; readonly producerId: number; readonly isAbort: boolean }
   | { readonly kind: "elect" | "roll" | "flush" | "close" | "kill" }
-  | { readonly kind: "truncate" | "remove" | "advance"; readonly place: number }
+  | { readonly kind: "truncate" | "remove" | "advance"; readonly fraction: number }
   | { readonly kind: "startAt"; readonly skipped: number };
 
-const place = fc.double({ min: 0, max: 1, noNaN: true });
+const fraction = fc.double({ min: 0, max: 1, noNaN: true });
 const step: fc.Arbitrary<Step> = fc.oneof(
   {
     weight: 12,
@@ -57,7 +57,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
     weight: 4,
     arbitrary: fc.record({
       kind: fc.constantFrom("truncate" as const, "remove", "advance"),
-      place,
+      fraction,
     }),
   },
   {
@@ -69,9 +69,9 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   },
 );
 
-/** What the log should be: all batches that were appended and not cut off, in a list. */
+/** A model of the log: a list of all batches that were appended and not truncated. */
 class Model {
-  /** Also those that a removal has taken away: their producers are still known. */
+  /** Includes batches in deleted segments, because their producers are still known. */
   batches: Buffer[] = [];
   startOffset = 0;
   leaderEpoch = 0;
@@ -100,15 +100,16 @@ class Model {
     return this.#sequences.get(producerId) ?? 0;
   }
 
-  /** A batch that reaches the offset goes whole, and the log ends before it. */
+  /** Removes every batch that contains offsets at or above `offset`. */
   truncateTo(offset: number): void {
     const kept = this.batches.filter((batch) => batchLastOffset(batch) < offset);
-    const cut = this.batches[kept.length];
-    if (cut !== undefined) this.startOffset = Math.min(this.startOffset, batchBaseOffset(cut));
+    const firstRemoved = this.batches[kept.length];
+    if (firstRemoved !== undefined)
+      this.startOffset = Math.min(this.startOffset, batchBaseOffset(firstRemoved));
     this.batches = kept;
   }
 
-  /** Begins again from the list, as a replay of everything would (S11). */
+  /** Rebuilds the producer state by replaying all batches. */
   derive() {
     this.#producers = new ProducerState();
     this.#sequences = new Map();
@@ -200,7 +201,7 @@ class Run {
       return;
     }
     const { startOffset, endOffset } = model;
-    const offset = startOffset + Math.round(step.place * (endOffset - startOffset));
+    const offset = startOffset + Math.round(step.fraction * (endOffset - startOffset));
     switch (step.kind) {
       case "truncate":
         await log.truncateTo(offset);
@@ -251,17 +252,17 @@ class Run {
     expect([log.logStartOffset, log.logEndOffset]).toEqual([model.startOffset, model.endOffset]);
     expect(log.failure).toBeNull();
     expect(await readAll(log)).toEqual(model.visible);
-    // S11: however much of it was replayed from a snapshot.
+    // The producer state must match, however much of it was loaded from a snapshot.
     const byProducer = (state: { producerId: number }[]): unknown =>
       state.toSorted((a, b) => a.producerId - b.producerId);
     expect(byProducer([...log.producerEntries()])).toEqual(byProducer(model.producers.snapshot()));
-    // S10: every offset has the epoch of its batch.
+    // Every offset must map to the leader epoch of its batch.
     for (const batch of model.visible) {
       for (const offset of [batchBaseOffset(batch), batchLastOffset(batch)]) {
         expect(log.leaderEpochAt(offset), `epoch at ${offset}`).toBe(batchLeaderEpoch(batch));
       }
     }
-    // X6, X7.
+    // The first unstable offset and the aborted transactions must match.
     expect(log.firstUnstableOffset(model.endOffset)).toBe(
       model.producers.firstUnstableOffset(model.endOffset),
     );

@@ -20,7 +20,10 @@ const SMALL: Partial<LogConfig> = { segmentBytes: 5 * SIZE, indexIntervalBytes: 
 const file = (base: number, suffix: string): string =>
   `${DIRECTORY}/${String(base).padStart(20, "0")}${suffix}`;
 
-/** A disk as a killed process leaves it: so many batches of one record, written, not closed. */
+/**
+ * Returns the disk left by a process that was killed after writing `batchCount` single-record
+ * batches.
+ */
 async function killed(batchCount: number, config: Partial<LogConfig> = {}): Promise<ScriptedDisk> {
   const { disk, open } = logWorld();
   const log = await open(config);
@@ -39,14 +42,14 @@ async function killed(batchCount: number, config: Partial<LogConfig> = {}): Prom
   return disk.clone();
 }
 
-/** The same after an orderly stop. */
+/** Returns the disk left by a clean shutdown after writing `batchCount` single-record batches. */
 async function closed(batchCount: number, config: Partial<LogConfig> = {}): Promise<ScriptedDisk> {
   const { disk, open } = logWorld(await killed(batchCount, config));
   await (await open(config)).close();
   return disk.clone();
 }
 
-/** Opens a copy of the disk, and shows what is found. */
+/** Opens the log on a copy of the disk. */
 async function recovered(
   disk: ScriptedDisk,
   config: Partial<LogConfig> = {},
@@ -77,10 +80,10 @@ describe("a torn tail is cut at a batch border", () => {
     const bytes = whole.content(file(0, ".log"));
     for (let from = 2 * SIZE; from < 3 * SIZE; from += 1) {
       const torn = whole.clone();
-      // 4 KiB more: the file had grown for batches that never came.
+      // Add 4 KiB of zeros: the file had grown for batches that never reached the disk.
       torn.put(file(0, ".log"), Buffer.concat([bytes.subarray(0, from), Buffer.alloc(4096)]));
       const { log } = await recovered(torn);
-      // The last bytes of a batch may be zeros of its own.
+      // The batch may legitimately end in zeros.
       const isWhole = bytes.subarray(from).every((byte) => byte === 0);
       expect(log.logEndOffset, `zeros from ${from}`).toBe(isWhole ? 3 : 2);
     }
@@ -90,12 +93,12 @@ describe("a torn tail is cut at a batch border", () => {
     const whole = await killed(3);
     const bytes = whole.content(file(0, ".log"));
     for (let bit = 2 * SIZE * 8; bit < 3 * SIZE * 8; bit += 1) {
-      const damaged = Buffer.from(bytes);
-      damaged[bit >> 3]! ^= 1 << (bit & 7);
+      const corrupted = Buffer.from(bytes);
+      corrupted[bit >> 3]! ^= 1 << (bit & 7);
       const torn = whole.clone();
-      torn.put(file(0, ".log"), damaged);
+      torn.put(file(0, ".log"), corrupted);
       const { log } = await recovered(torn);
-      // No checksum covers the leader epoch (protocol guide): a higher one looks like a new leader's.
+      // The CRC does not cover the leader epoch, so a higher epoch looks like a new leader's.
       const at = (bit >> 3) - 2 * SIZE;
       const isHigherEpoch = at >= 12 && at < 16 && bit !== (2 * SIZE + 12) * 8 + 7;
       expect(log.logEndOffset, `bit ${bit}`).toBe(isHigherEpoch ? 3 : 2);
@@ -211,28 +214,28 @@ describe("damage above the recovery point", () => {
 
 test("what a failed sync has lost does not count as durable after a restart (R9)", async () => {
   const flushed = { flushMessages: 1 };
-  // Linux still shows the batches that it could not write, and writes them no more.
+  // Linux keeps the batches that it failed to write in the page cache, but never writes them again.
   const cache = await killed(9, flushed);
-  const platter = cache.clone();
-  platter.put(file(0, ".log"), cache.content(file(0, ".log")).subarray(0, 6 * SIZE));
+  const durable = cache.clone();
+  durable.put(file(0, ".log"), cache.content(file(0, ".log")).subarray(0, 6 * SIZE));
   cache.onWrite = (path, buffers, position) => {
-    platter.memory.openNow(path, { create: true }).writeNow(buffers, position);
+    durable.memory.openNow(path, { create: true }).writeNow(buffers, position);
   };
   const log = await logWorld(cache).open(flushed, { recoveryPoint: 5 });
   const { flushedEndOffset } = log;
   expect(flushedEndOffset).toBe(9);
-  // The power fails.
-  const { log: left } = await recovered(platter, flushed, { recoveryPoint: flushedEndOffset });
+  // Simulate a power loss.
+  const { log: left } = await recovered(durable, flushed, { recoveryPoint: flushedEndOffset });
   expect([left.logEndOffset, left.corruptRanges]).toEqual([9, []]);
 });
 
 test("recovery leaves the producers at each border of segments, as rolling does (S11)", async () => {
   const whole = await closed(17, SMALL);
-  const borders = [5, 10, 15].map((offset) => file(offset, ".snapshot"));
+  const boundaries = [5, 10, 15].map((offset) => file(offset, ".snapshot"));
   const disk = whole.clone();
-  for (const path of borders) await disk.memory.remove(path);
+  for (const path of boundaries) await disk.memory.remove(path);
   const { disk: after } = await recovered(disk, SMALL);
-  for (const path of borders) expect(after.content(path), path).toEqual(whole.content(path));
+  for (const path of boundaries) expect(after.content(path), path).toEqual(whole.content(path));
 });
 
 describe("damage below the recovery point (S4, S16, R10)", () => {
@@ -250,24 +253,24 @@ describe("damage below the recovery point (S4, S16, R10)", () => {
       (disk) => disk.put(file(5, ".log"), disk.content(file(5, ".log")).subarray(0, 2 * SIZE)),
     ],
     ["an empty last segment", (disk) => disk.put(file(5, ".log"), Buffer.alloc(0))],
-  ])("%s is kept, and the log goes on behind its durable point", async (_name, damage) => {
+  ])("%s is kept, and the log goes on behind its durable point", async (_name, corrupt) => {
     const disk = await killed(9, SMALL);
-    damage(disk);
+    corrupt(disk);
     const { log, said, disk: after } = await recovered(disk, SMALL, { recoveryPoint: 8 });
     expect(log.failure).toBeNull();
-    // What was good above the point comes after damage, so only the flipped bit leaves it readable.
+    // Only the bit flip leaves the batch above the recovery point readable.
     expect(log.logEndOffset).toBeGreaterThanOrEqual(8);
     expect(after.content(file(0, ".log"))).toEqual(disk.content(file(0, ".log")));
     expect(after.content(file(5, ".log"))).toEqual(disk.content(file(5, ".log")));
     expect(said.filter(({ level }) => level === "error")).toMatchObject([
-      { facts: { recoveryPoint: 8, damagedCount: 1 } },
+      { fields: { recoveryPoint: 8, damagedCount: 1 } },
     ]);
     const before = { offset: 0, endOffset: 5, maxBytes: 10_000, minOneBatch: true };
     expect((await log.read(before)).nextOffset).toBe(5);
     const { baseOffset } = log.append(batchOf(1), { leaderEpoch: 1, origin: "client" });
     expect(baseOffset).toBe(log.logEndOffset - 1);
     await log.close();
-    // Nothing of what was durable is cut by the next start either (S4, S6).
+    // The next recovery does not truncate durable data either.
     const again = await recovered(after, SMALL, { recoveryPoint: baseOffset + 1 });
     expect(again.log.logEndOffset).toBe(baseOffset + 1);
     await again.log.close();
@@ -293,7 +296,7 @@ describe("damage below the recovery point (S4, S16, R10)", () => {
 
 describe("what stands beside the log is made anew when it is not right (E14, S9)", () => {
   const everySuffix = [".index", ".timeindex", ".snapshot"] as const;
-  const damages: [string, (content: Buffer) => Buffer | null][] = [
+  const corruptions: [string, (content: Buffer) => Buffer | null][] = [
     ["missing", () => null],
     ["empty", () => Buffer.alloc(0)],
     ["zeros", (content) => Buffer.alloc(content.length)],
@@ -302,28 +305,28 @@ describe("what stands beside the log is made anew when it is not right (E14, S9)
   ];
 
   const cases = everySuffix.flatMap((suffix) =>
-    damages.map(([name, damage]) => ({ suffix, name, damage })),
+    corruptions.map(([name, corrupt]) => ({ suffix, name, damage: corrupt })),
   );
 
   test.each(cases)(
     "$suffix files $name, after a clean stop and after a kill",
-    async ({ suffix, damage }) => {
+    async ({ suffix, damage: corrupt }) => {
       const good = await closed(17, SMALL);
       for (const isClean of [true, false]) {
         const disk = good.clone();
         for (const name of disk.names(DIRECTORY).filter((one) => one.endsWith(suffix))) {
-          const content = damage(disk.content(`${DIRECTORY}/${name}`));
+          const content = corrupt(disk.content(`${DIRECTORY}/${name}`));
           if (content === null) await disk.memory.remove(`${DIRECTORY}/${name}`);
           else disk.put(`${DIRECTORY}/${name}`, content);
         }
         const { log, disk: after } = await recovered(disk, SMALL, { isClean, recoveryPoint: 17 });
         expect(log.failure).toBeNull();
         expect((await readAll(log, 0, SIZE)).length).toBe(17);
-        // Each producer's last batch is known again, and its next one is the next.
+        // A retry of each producer's last batch is still detected.
         for (const index of [14, 15, 16]) {
           const producer = { producerId: 10 + (index % 3), producerEpoch: 0 };
-          const repeat = batchOf(1, 20, { ...producer, baseSequence: Math.floor(index / 3) });
-          expect(log.append(repeat, { leaderEpoch: 2, origin: "client" })).toMatchObject({
+          const retry = batchOf(1, 20, { ...producer, baseSequence: Math.floor(index / 3) });
+          expect(log.append(retry, { leaderEpoch: 2, origin: "client" })).toMatchObject({
             kind: "duplicate",
             baseOffset: index,
           });
@@ -398,7 +401,7 @@ describe("a clean start", () => {
     const disk = await closed(17, SMALL);
     for (const suffix of [".log", ".index", ".timeindex"])
       await disk.memory.remove(file(5, suffix));
-    // Then all is scanned.
+    // Force a full scan.
     await disk.memory.remove(`${DIRECTORY}/leader-epoch-checkpoint`);
     const compacted = { ...SMALL, cleanupPolicy: { compacts: true, deletes: false } };
     const { log } = await recovered(disk, compacted, { isClean: true });
@@ -496,19 +499,19 @@ test.each([true, false])(
 test("recovery gives the event loop a turn after every 5 ms of work", async () => {
   const disk = await killed(600);
   const { clock, dependencies } = logWorld(disk);
-  let turns = 0;
+  let yields = 0;
   const busy = {
     ...dependencies,
     clock: {
       wallMs: () => clock.wallMs(),
       after: clock.after.bind(clock),
-      // Every look at the clock finds that three milliseconds have passed.
+      // Each clock read advances the time by 3 ms.
       nowMs: () => {
         void clock.advance(3);
         return clock.nowMs();
       },
       afterPoll: (callback: () => void) => {
-        turns += 1;
+        yields += 1;
         clock.afterPoll(callback);
       },
     },
@@ -516,5 +519,5 @@ test("recovery gives the event loop a turn after every 5 ms of work", async () =
 
   const log = await Log.open(busy, { directory: DIRECTORY, config: CONFIG });
   expect(log.logEndOffset).toBe(600);
-  expect(turns).toBeGreaterThanOrEqual(4);
+  expect(yields).toBeGreaterThanOrEqual(4);
 });

@@ -4,7 +4,7 @@ import { stampBatch } from "../../../../src/protocol/records/batch.ts";
 import type { Log } from "../../../../src/storage/log/log.ts";
 import { batchOf, logWorld, readAll } from "../support/log-world.ts";
 
-/** As a leader has stamped it. */
+/** Builds a batch with the offsets and epoch that a leader would have assigned. */
 function stamped(baseOffset: number, leaderEpoch: number, recordCount = 2): Buffer {
   const batch = batchOf(recordCount, 30, { producerId: 7, producerEpoch: 0, baseSequence: 0 });
   stampBatch(batch, 0, baseOffset, leaderEpoch);
@@ -41,7 +41,7 @@ describe("a follower's log", () => {
     const batches = [stamped(0, 0), stamped(10, 3), stamped(40, 3)];
     for (const batch of batches) log.appendReplicated(batch);
     expect(log.logEndOffset).toBe(42);
-    // An epoch begins with its first batch, not where the one before ended.
+    // An epoch starts at its first batch, not at the end of the previous epoch.
     expect(log.leaderEpochAt(9)).toBe(0);
     await log.flush();
     expect(await readAll(log)).toEqual(batches);
@@ -55,7 +55,7 @@ describe("a follower's log", () => {
   test("takes its producers from the batches, without judging them again", async () => {
     const { open } = logWorld();
     const log = await open();
-    // The leader has forgotten the producer in between, and let it begin anew.
+    // The leader expired the producer in between and let it start again at sequence 0.
     log.appendReplicated(stamped(0, 0));
     log.appendReplicated(stamped(2, 0));
     expect(log.producerEntries().at(-1)).toMatchObject({ producerId: 7, lastOffset: 3 });

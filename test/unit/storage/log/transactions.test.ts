@@ -8,7 +8,7 @@ import { abortMarker, commitMarker } from "../support/markers.ts";
 const COORDINATOR = { leaderEpoch: 0, origin: "coordinator" } as const;
 const TXN_INDEX = `${DIRECTORY}/00000000000000000000.txnindex`;
 
-/** Appends for producers by number, one record a batch. */
+/** Returns helpers that append single-record batches and markers for a producer id. */
 function writer(log: Log) {
   const sequences = new Map<number, number>();
   const append = (producerId: number, isTransactional = true, producerEpoch = 0): number => {
@@ -109,7 +109,7 @@ describe("aborted transactions (X6)", () => {
     append(1);
     abort(1);
     await settle();
-    // At once, as Kafka does, and again with the segment.
+    // The entry is written at once, as in Kafka, but fsynced only with the segment.
     expect(decodeTxnIndex(disk.content(TXN_INDEX))).toEqual([
       { producerId: 1, firstOffset: 0, lastOffset: 1, lastStableOffset: 2 },
     ]);
@@ -190,7 +190,7 @@ describe("what may be appended", () => {
       expect.objectContaining({ errorName: "TRANSACTION_COORDINATOR_FENCED" }),
     );
     marker(4, 7)();
-    // The marker has raised the epoch: the producer of the old one is fenced (X3).
+    // The marker bumped the producer epoch, so the old epoch is fenced.
     expect(() => append(1, true, 3)).toThrow(
       expect.objectContaining({ errorName: "INVALID_PRODUCER_EPOCH" }),
     );

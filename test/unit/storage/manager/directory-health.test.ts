@@ -12,13 +12,13 @@ import { settle } from "../support/manual-clock.ts";
 
 const TOPIC_ID = "AAAAAAAAAAAAAAAAAAAAAQ" as Uuid;
 const OTHER_ID = "AAAAAAAAAAAAAAAAAAAAAg" as Uuid;
-const NO_ROOM = { kind: "error", code: "ENOSPC" } as const;
+const NO_SPACE = { kind: "error", code: "ENOSPC" } as const;
 const EIO = { kind: "error", code: "EIO" } as const;
 
-/** No room in the directory, for bytes, names or the like. */
+/** Returns a fault rule that fails all writes and file creations under `path` with ENOSPC. */
 function full(path: string): NewFaultRule {
   const operations = ["writev", "create", "mkdir"] as const;
-  return { operations, path: `${path}/**`, times: Infinity, fault: NO_ROOM };
+  return { operations, path: `${path}/**`, times: Infinity, fault: NO_SPACE };
 }
 
 function world(memory = new MemoryDisk()) {
@@ -38,7 +38,7 @@ const partition = (partitionIndex: number, topicId = TOPIC_ID) => ({
   topicId,
 });
 
-/** With a record in /a/topic-0 that is not known to be durable: it is synced when the log is opened. */
+/** Creates a disk with an unflushed record in /a/topic-0, so that opening that log needs I/O. */
 async function worldAfterCrash() {
   const { clock, disk, memory, open } = world();
   const before = await open(["/a"]);
@@ -144,18 +144,18 @@ describe("a full directory", () => {
   test("tells when what was refused may be opened", async () => {
     const { clock, disk, open } = await worldAfterCrash();
     const manager = await open(["/a"]);
-    let healCount = 0;
-    manager.setRecoveryListener(() => (healCount += 1));
+    let recoveryCount = 0;
+    manager.setRecoveryListener(() => (recoveryCount += 1));
     disk.setRules([full("/a")]);
     await expect(manager.openLog(partition(0), CONFIG)).rejects.toThrow("ENOSPC");
     await clock.advance(3_000);
-    expect(healCount).toBe(0);
+    expect(recoveryCount).toBe(0);
     disk.setRules([]);
     await clock.advance(1_000);
-    expect(healCount).toBe(1);
+    expect(recoveryCount).toBe(1);
     expect((await manager.openLog(partition(0), CONFIG)).logEndOffset).toBe(1);
     await clock.advance(5_000);
-    expect(healCount).toBe(1);
+    expect(recoveryCount).toBe(1);
     await manager.close(null);
   });
 
@@ -202,7 +202,7 @@ describe("a full directory", () => {
     const log = await manager.openLog(partition(0), FLUSHED);
     log.append(batchOf(3), CLIENT);
     await log.flush();
-    const rule = { operations: ["rename"], path: "/a/topic-0", times: Infinity, fault: NO_ROOM };
+    const rule = { operations: ["rename"], path: "/a/topic-0", times: Infinity, fault: NO_SPACE };
     disk.setRules([rule as NewFaultRule]);
     await manager.deleteLog("topic", 0);
     await expect(manager.openLog(partition(0, OTHER_ID), FLUSHED)).rejects.toThrow("ENOSPC");
@@ -222,7 +222,7 @@ describe("a full directory", () => {
     const { clock, disk, open } = world();
     const manager = await open();
     const log = await manager.openLog(partition(0), FLUSHED);
-    disk.setRules([{ operations: ["datasync"], path: "/a/**", fault: NO_ROOM }]);
+    disk.setRules([{ operations: ["datasync"], path: "/a/**", fault: NO_SPACE }]);
     log.append(batchOf(1), CLIENT);
     await expect(log.flush()).rejects.toThrow("ENOSPC");
     await clock.advance(20_000);
@@ -272,13 +272,13 @@ describe("a directory that cannot be opened at the start", () => {
       ["/a", true],
       ["/b", false],
     ]);
-    expect(said.some(({ facts }) => facts["directory"] === "/b")).toBe(true);
-    // Whether the other one was left in order cannot be known (R5).
+    expect(said.some(({ fields }) => fields["directory"] === "/b")).toBe(true);
+    // The broker cannot tell whether the offline directory was shut down cleanly.
     expect(manager.previousBrokerEpoch).toBeNull();
     expect((await manager.openLog(partition(0), FLUSHED)).logEndOffset).toBe(3);
-    // Never an empty log in the place of one that is only out of sight.
+    // A log that may be in the offline directory must not be replaced by an empty one.
     await expect(manager.openLog(partition(1), FLUSHED)).rejects.toThrow("it may lie in /b");
-    // One that the cluster knows to be in the other, and that is not there, was never written to.
+    // A partition that is assigned to the online directory but missing there was never written to.
     const directoryId = manager.directories[0]!.directoryId!;
     const assigned = await manager.openLog({ ...partition(3), directoryId }, FLUSHED);
     expect(assigned.directory).toBe("/a/topic-3");
@@ -311,7 +311,10 @@ describe("a directory that cannot be opened at the start", () => {
     await after.close(10);
   });
 
-  /** Two directories with a partition each; the second has no room for the lock of the next start. */
+  /**
+   * Starts a manager with two directories of one partition each. The second is too full to be
+   * locked.
+   */
   async function fullAtStart() {
     const memory = new MemoryDisk();
     const before = await world(memory).open();
@@ -322,28 +325,28 @@ describe("a directory that cannot be opened at the start", () => {
     }
     await before.close(8);
     const { clock, disk, open } = world(memory);
-    disk.setRules([{ operations: ["lock"], path: "/b", times: Infinity, fault: NO_ROOM }]);
+    disk.setRules([{ operations: ["lock"], path: "/b", times: Infinity, fault: NO_SPACE }]);
     const manager = await open();
-    let healedCount = 0;
-    manager.setRecoveryListener(() => (healedCount += 1));
-    return { clock, disk, memory, manager, healedCount: () => healedCount };
+    let recoveryCount = 0;
+    manager.setRecoveryListener(() => (recoveryCount += 1));
+    return { clock, disk, memory, manager, healedCount: () => recoveryCount };
   }
 
   test("for want of room is opened when there is room, and what lies in it is served", async () => {
-    const { clock, disk, memory, manager, healedCount } = await fullAtStart();
+    const { clock, disk, memory, manager, healedCount: recoveryCount } = await fullAtStart();
     await expect(manager.openLog(partition(1), FLUSHED)).rejects.toThrow("it may lie in /b");
     manager.finishStart();
     await clock.advance(10_000);
     expect(manager.directories.map(({ isOnline }) => isOnline)).toEqual([true, false]);
     disk.setRules([]);
     for (let seconds = 0; seconds < 2; seconds += 1) await clock.advance(1_000);
-    expect(healedCount()).toBe(1);
+    expect(recoveryCount()).toBe(1);
     expect(manager.directories.map(({ isOnline }) => isOnline)).toEqual([true, true]);
     const log = await manager.openLog(partition(1), FLUSHED);
     expect([log.directory, log.logEndOffset]).toEqual(["/b/topic-1", 3]);
     log.append(batchOf(1), CLIENT);
     await log.flush();
-    // The cluster learns of the directory when the node registers next.
+    // The controller learns of the directory only at the next registration.
     for (const index of [2, 3]) {
       expect((await manager.openLog(partition(index), FLUSHED)).directory).toBe(
         `/a/topic-${index}`,
@@ -358,7 +361,7 @@ describe("a directory that cannot be opened at the start", () => {
 
   test("is no reason to make a partition anew that was missing, even when it is there again (R5)", async () => {
     const { clock, disk, memory, manager } = await fullAtStart();
-    // Of a third directory that was wiped meanwhile, say.
+    // For example, this partition was in a third directory that has been wiped.
     const opening = (): Promise<unknown> => manager.openLog(partition(7), FLUSHED);
     await expect(opening()).rejects.toThrow("it may lie in /b");
     manager.finishStart();
@@ -371,12 +374,12 @@ describe("a directory that cannot be opened at the start", () => {
   });
 
   test("for want of room, and then is broken, stays offline", async () => {
-    const { clock, disk, manager, healedCount } = await fullAtStart();
+    const { clock, disk, manager, healedCount: recoveryCount } = await fullAtStart();
     let count = 0;
     disk.setRules([{ operations: ["lock"], path: "/b", times: Infinity, fault: EIO }]);
     disk.setFaultListener(() => (count += 1));
     for (let seconds = 0; seconds < 5; seconds += 1) await clock.advance(1_000);
-    expect([count, healedCount()]).toEqual([1, 0]);
+    expect([count, recoveryCount()]).toEqual([1, 0]);
     expect(manager.directories.map(({ isOnline }) => isOnline)).toEqual([true, false]);
     await manager.close(9);
   });
@@ -406,14 +409,14 @@ test("a new directory is durable with its parents before anything is in it", asy
 
 test("what a process has made of a new directory that was killed is durable before anything is made in it", async () => {
   const { memory } = world();
-  // Who made it has died before the names were durable.
+  // A previous process created the directory and crashed before fsyncing it.
   await memory.mkdir("/var/lib/a");
   const first = world(memory);
   const calls: string[] = [];
   first.disk.setRecorder(({ operation, path }) => calls.push(`${operation} ${path}`));
   await (await first.open(["/var/lib/a"])).close(null);
   expect(calls).toEqual(expect.arrayContaining(["syncDir /var/lib", "syncDir /var", "syncDir /"]));
-  // The same again, with meta.properties, and without the mark of an orderly stop.
+  // Repeat with meta.properties present but without the clean shutdown marker.
   await memory.remove("/var/lib/a/.kafka_cleanshutdown");
   calls.length = 0;
   const second = world(memory);
@@ -434,7 +437,7 @@ test("a directory of a topic that nobody knows keeps no later stop from being cl
   log.append(batchOf(4), CLIENT);
   await settle();
   memory.freeLocks();
-  // The process was killed; the next one does not know the topic.
+  // The process was killed, and the next one does not open the topic.
   const second = await world(memory).open(["/a"]);
   second.finishStart();
   await settle();

@@ -251,8 +251,8 @@ describe("partitions", () => {
     const again = await managerWorld(disk).start();
     expect(again.partitionsOnDisk()).toEqual([]);
     expect((await again.openLog(partition(0), CONFIG)).logEndOffset).toBe(0);
-    const refusal = again.openLog(partition(1), CONFIG);
-    await expect(refusal).rejects.toThrow(`"topic_id: ${TOPIC_A}"`);
+    const rejection = again.openLog(partition(1), CONFIG);
+    await expect(rejection).rejects.toThrow(`"topic_id: ${TOPIC_A}"`);
     await again.close(null);
     disk.put("/data/topic-1/partition.metadata", encodePartitionMetadata(TOPIC_A));
     const repaired = await managerWorld(disk).start();
@@ -269,7 +269,7 @@ describe("partitions", () => {
     const second = await world.start();
     await second.setAside("topic", 0, TOPIC_A);
     expect(second.partitionsOnDisk()).toEqual([]);
-    const movedTo = String(world.said[0]?.facts["movedTo"]);
+    const movedTo = String(world.said[0]?.fields["movedTo"]);
     expect(movedTo).toMatch(/^\/data\/topic-0\.[0-9a-f]{32}-stray$/);
     expect((await second.openLog(partition(0), CONFIG)).logEndOffset).toBe(0);
     await second.close(2);
@@ -279,10 +279,10 @@ describe("partitions", () => {
     const sizeBytes = disk
       .names(movedTo)
       .reduce((sum, name) => sum + disk.content(`${movedTo}/${name}`).length, 0);
-    expect(said.map((line) => line.facts)).toEqual([{ directory: "/data", count: 1, sizeBytes }]);
+    expect(said.map((line) => line.fields)).toEqual([{ directory: "/data", count: 1, sizeBytes }]);
     expect(third.partitionsOnDisk()).toEqual([]);
     await third.close(3);
-    // Whoever needs it gives it its name again.
+    // An operator can restore the log by renaming it back.
     await disk.memory.rename(movedTo, "/data/topic-0");
     const last = await managerWorld(disk).start();
     expect((await last.openLog(partition(0), CONFIG)).logEndOffset).toBe(5);
@@ -353,9 +353,10 @@ describe("a topic that is deleted and made anew", () => {
         expect(log.logEndOffset).toBe(0);
         log.append(batchOf(1), CLIENT);
         await log.flush();
-        // More than one system call takes: the deletion comes between two parts of one write.
+        // Queue more buffers than one writev takes, so that the deletion lands in the middle of a
+        // write.
         for (let i = 0; i < 1_400; i += 1) log.append(batchOf(1, 150), CLIENT);
-        for (let turn = 0; turn <= round % 3; turn += 1) await eventLoopTick();
+        for (let tick = 0; tick <= round % 3; tick += 1) await eventLoopTick();
         await manager.deleteLog("topic", 0);
         expect(log.failure).toBeNull();
       }
@@ -462,7 +463,7 @@ describe("a clean stop", () => {
     const { said, start: startAgain } = managerWorld(disk);
     const again = await startAgain();
     expect(again.previousBrokerEpoch).toBeNull();
-    expect(said.map(({ facts }) => facts["logs"])).toEqual([["topic-1"]]);
+    expect(said.map(({ fields }) => fields["logs"])).toEqual([["topic-1"]]);
     await again.close(12);
     const last = await managerWorld(disk).start();
     expect(last.previousBrokerEpoch).toBe(12);
@@ -550,13 +551,14 @@ describe("checkpoints", () => {
     const path = "/data/replication-offset-checkpoint";
     expect(checkpointText(disk.content(path))).toBe("0\n1\ntopic 0 10\n");
     const release = disk.hold("truncate", ".log");
-    const cutting = log.truncateTo(4);
+    const truncating = log.truncateTo(4);
     await settle();
     await clock.advance(5_000);
-    // Else records that come there before the next one would count as committed after a kill.
+    // Otherwise, records appended there before the next checkpoint would count as committed after a
+    // crash.
     expect(checkpointText(disk.content(path))).toBe("0\n1\ntopic 0 4\n");
     release();
-    await cutting;
+    await truncating;
     await manager.close(null);
   });
 
@@ -572,7 +574,8 @@ describe("checkpoints", () => {
     }
     expect(log.firstUnstableOffset(0)).toBe(0);
     await clock.advance(5_000);
-    // Only of the last one it is known where it began: its marker is not committed yet.
+    // Only the last transaction is still tracked, because its marker is not below the high
+    // watermark.
     expect(log.firstUnstableOffset(0)).toBe(4);
     await manager.close(null);
   });
@@ -708,8 +711,8 @@ describe("a failed disk takes its directory offline for ever, and no other (R9)"
     const path = "/data/topic-0/00000000000000000000.log";
     disk.put(path, Buffer.alloc(100));
     const again = await managerWorld(disk).start();
-    const damaged = await again.openLog(partition(0), CONFIG);
-    expect(damaged.append(batchOf(1), CLIENT).baseOffset).toBe(4);
+    const corrupt = await again.openLog(partition(0), CONFIG);
+    expect(corrupt.append(batchOf(1), CLIENT).baseOffset).toBe(4);
     expect((await again.openLog(partition(1), CONFIG)).logEndOffset).toBe(4);
     expect(again.directories[0]!.isOnline).toBe(true);
     await again.close(1);
@@ -740,7 +743,7 @@ test("logs that are made by the hundred leave the event loop to others in betwee
   const { dependencies, start } = managerWorld();
   const manager = await start();
   const madeCount = () => [...manager.logsOnline()].length;
-  // Each takes a millisecond.
+  // Each log creation takes one millisecond.
   const startMs = dependencies.clock.nowMs();
   dependencies.clock.nowMs = () => startMs + madeCount();
   const opened = Array.from({ length: 500 }, (_, n) => manager.openLog(partition(n), CONFIG));
@@ -795,10 +798,10 @@ describe("a log is made at once", () => {
     await manager.checkpointRecoveryPoint(log);
     await manager.deleteLog("topic", 0);
     await settle();
-    const creatorOf = (index: number) =>
+    const factoryFor = (index: number) =>
       manager.syncLogFactory({ ...partition(index), directoryId: directoryId! });
-    expect(creatorOf(0)).toBeNull();
-    expect(creatorOf(1)).not.toBeNull();
+    expect(factoryFor(0)).toBeNull();
+    expect(factoryFor(1)).not.toBeNull();
     await manager.close(null);
   });
 

@@ -19,14 +19,14 @@ const ID: PartitionId = {
   partitionIndex: 0,
   topicId: "AAAAAAAAAAAAAAAAAAAAAQ" as Uuid,
 };
-/** Some batches a segment. */
-const SETTINGS = { ...CONFIG, segmentBytes: 4 * batchOf(1, 60).length, fileDeleteDelayMs: 3 };
+/** A few batches per segment. */
+const LOG_CONFIG = { ...CONFIG, segmentBytes: 4 * batchOf(1, 60).length, fileDeleteDelayMs: 3 };
 
 const SEEDS = 12;
 
 type World = ReturnType<typeof diskWorld>;
 
-/** One life of a process with two directories on the world's disk. */
+/** Starts a process with two log directories on the simulated disk. */
 async function start({ clock, disk, run }: World, seed = 1) {
   const processClock = new ProcessClock(clock);
   const process = disk.process();
@@ -67,7 +67,7 @@ describe("a log that is moved", () => {
     const world = diskWorld(1);
     const { run } = world;
     const { logs, idOf, disk } = await start(world);
-    const log = await run(logs.openLog(ID, SETTINGS));
+    const log = await run(logs.openLog(ID, LOG_CONFIG));
     await append(log, world, 23);
     await run(log.advanceLogStartOffset(6));
     const before = hex(await run(readAll(log)));
@@ -104,7 +104,7 @@ describe("a log that is moved", () => {
     const world = diskWorld(2);
     const { run } = world;
     const { logs } = await start(world);
-    const log = await run(logs.openLog(ID, SETTINGS));
+    const log = await run(logs.openLog(ID, LOG_CONFIG));
     await append(log, world, 12);
     const to = otherThan(logs.pathOf("t", 0));
     const move = await run(logs.beginMove(ID, to));
@@ -123,7 +123,7 @@ describe("a log that is moved", () => {
     const world = diskWorld(4);
     const { run, steps } = world;
     const { logs } = await start(world);
-    const log = await run(logs.openLog(ID, SETTINGS));
+    const log = await run(logs.openLog(ID, LOG_CONFIG));
     await append(log, world, 12);
     const from = logs.pathOf("t", 0)!;
     const to = otherThan(from);
@@ -132,16 +132,16 @@ describe("a log that is moved", () => {
     const state = { isOver: false };
     const served = { highWatermark: () => 12, assign: () => Promise.resolve() };
     const completing = move.complete(served).finally(() => (state.isOver = true));
-    const places = new Set<string>();
+    const servedFrom = new Set<string>();
     while (!state.isOver) {
       const here = PATHS.filter((path) =>
         logs.storedLogs(path).some(({ isFuture, offsetLag }) => !isFuture && offsetLag === 0),
       );
-      places.add(here.join());
+      servedFrom.add(here.join());
       await steps(1);
     }
     await completing;
-    expect([...places]).toEqual([from, to]);
+    expect([...servedFrom]).toEqual([from, to]);
     await run(logs.close(null));
   });
 
@@ -149,24 +149,24 @@ describe("a log that is moved", () => {
     const world = diskWorld(3);
     const { run } = world;
     const { logs } = await start(world);
-    const log = await run(logs.openLog(ID, SETTINGS));
+    const log = await run(logs.openLog(ID, LOG_CONFIG));
     await append(log, world, 9);
     const before = hex(await run(readAll(log)));
     const from = logs.pathOf("t", 0)!;
     const move = await run(logs.beginMove(ID, otherThan(from)));
     await run(move.copy());
-    const refusal = new KafkaError("NOT_CONTROLLER");
+    const rejection = new KafkaError("NOT_CONTROLLER");
     const completing = move.complete({
       highWatermark: () => 9,
-      assign: () => Promise.reject(refusal),
+      assign: () => Promise.reject(rejection),
     });
-    await expect(run(completing)).rejects.toBe(refusal);
+    await expect(run(completing)).rejects.toBe(rejection);
     await run(move.abort());
-    const again = await run(logs.openLog(ID, SETTINGS));
+    const again = await run(logs.openLog(ID, LOG_CONFIG));
     expect(again.directory).toBe(`${from}/t-0`);
     expect(hex(await run(readAll(again)))).toEqual(before);
     await append(again, world, 2);
-    // And it can be tried again.
+    // The move can be retried.
     const second = await run(logs.beginMove(ID, otherThan(from)));
     await run(second.copy());
     const moved = await run(
@@ -180,7 +180,7 @@ describe("a log that is moved", () => {
     const world = diskWorld(3);
     const { run } = world;
     const { logs } = await start(world);
-    const log = await run(logs.openLog(ID, SETTINGS));
+    const log = await run(logs.openLog(ID, LOG_CONFIG));
     await append(log, world, 9);
     const from = logs.pathOf("t", 0)!;
     const to = otherThan(from);
@@ -195,7 +195,7 @@ describe("a log that is moved", () => {
     });
     await expect(run(completing)).rejects.toMatchObject({ errorName: "KAFKA_STORAGE_ERROR" });
     await run(move.abort());
-    const again = await run(logs.openLog(ID, SETTINGS));
+    const again = await run(logs.openLog(ID, LOG_CONFIG));
     expect([again.directory, again.logEndOffset]).toEqual([`${from}/t-0`, 9]);
     await run(logs.close(null));
   });
@@ -204,7 +204,7 @@ describe("a log that is moved", () => {
     const world = diskWorld(3);
     const { run } = world;
     const { logs, disk } = await start(world);
-    await append(await run(logs.openLog(ID, SETTINGS)), world, 9);
+    await append(await run(logs.openLog(ID, LOG_CONFIG)), world, 9);
     const from = logs.pathOf("t", 0)!;
     const move = async (to: string): Promise<Log> => {
       const begun = await run(logs.beginMove(ID, to));
@@ -239,7 +239,7 @@ describe("a log that is moved", () => {
       disk.setRecorder(({ operation, path }) => operation === "writev" && writes.push(path));
       log.append(batchOf(1, 60), CLIENT);
       while (writes.length === 0) await steps(1);
-      // The first batch is still written, the second is not, and nothing is synced.
+      // The first batch is written, the second fails, and neither is fsynced.
       const fault = { kind: "error", code: "ENOSPC" } as const;
       disk.setRules([{ operations: ["writev"], path: "*.log", fault }]);
       log.append(batchOf(1, 60), CLIENT);
@@ -259,12 +259,12 @@ describe("a log that is moved", () => {
     const world = diskWorld(6);
     const { run } = world;
     const { logs } = await start(world);
-    const log = await run(logs.openLog(ID, SETTINGS));
+    const log = await run(logs.openLog(ID, LOG_CONFIG));
     await append(log, world, 12);
     const move = await run(logs.beginMove(ID, otherThan(logs.pathOf("t", 0))));
     await run(move.copy());
     await run(log.truncateTo(2));
-    // As long as what was there, so that no size tells.
+    // Grow back to the same size, so that file sizes do not reveal the change.
     while (log.logEndOffset < 12) log.append(batchOf(1, 60), { ...CLIENT, leaderEpoch: 1 });
     await run(log.flush());
     const before = hex(await run(readAll(log)));
@@ -279,7 +279,7 @@ describe("a log that is moved", () => {
     const world = diskWorld(4);
     const { run, steps } = world;
     const { logs, disk } = await start(world);
-    const log = await run(logs.openLog(ID, SETTINGS));
+    const log = await run(logs.openLog(ID, LOG_CONFIG));
     await append(log, world, 9);
     const to = otherThan(logs.pathOf("t", 0));
     const move = await run(logs.beginMove(ID, to));
@@ -298,7 +298,7 @@ describe("a log that is moved", () => {
     const world = diskWorld(5);
     const { run } = world;
     const first = await start(world);
-    const log = await run(first.logs.openLog(ID, SETTINGS));
+    const log = await run(first.logs.openLog(ID, LOG_CONFIG));
     await append(log, world, 9);
     const to = otherThan(first.logs.pathOf("t", 0));
     const move = await run(first.logs.beginMove(ID, to));
@@ -318,14 +318,14 @@ test("S4, S15: whenever the power is cut, the log is whole where the cluster kno
     const below = (limit: number): number => randomBelow(random, limit);
     const world = diskWorld(seed, below(2) === 0 ? 40 : Infinity);
     const { run, steps } = world;
-    /** What the metadata log has committed. */
+    /** The directory assignment committed in the metadata log. */
     let directoryId: Uuid | undefined;
     let mustEnd = 0;
     let mustStart = 0;
     for (let life = 0; life < 5; life += 1) {
       const { logs, die, idOf } = await start(world, seed * 10 + life);
       const id = directoryId === undefined ? ID : { ...ID, directoryId };
-      let log = await run(logs.openLog(id, SETTINGS));
+      let log = await run(logs.openLog(id, LOG_CONFIG));
       const where = `seed ${seed}, life ${life}`;
       expect(log.logEndOffset, where).toBeGreaterThanOrEqual(mustEnd);
       expect(log.logStartOffset, where).toBeGreaterThanOrEqual(mustStart);

@@ -18,14 +18,14 @@ const KEEP = {
   retentionBytes: Infinity,
   retentionMs: Infinity,
 };
-const MARKS: RetentionContext = {
+const CONTEXT: RetentionContext = {
   nowMs: NOW_MS,
   logStartOffset: 0,
   highWatermark: Infinity,
   unchangedForMs: () => 0,
 };
 
-/** Ten records and 100 bytes each, by their ages; the last one is active. */
+/** Builds segments of ten records and 100 bytes with the given ages. The last one is active. */
 function segments(...agesMs: number[]): SegmentSummary[] {
   return agesMs.map((ageMs, index) => ({
     baseOffset: index * 10,
@@ -36,7 +36,7 @@ function segments(...agesMs: number[]): SegmentSummary[] {
   }));
 }
 
-function cutAt(...args: Parameters<typeof findDeletableSegments>): number | null {
+function deletableEnd(...args: Parameters<typeof findDeletableSegments>): number | null {
   return findDeletableSegments(...args)?.endOffset ?? null;
 }
 
@@ -44,19 +44,19 @@ describe("by time", () => {
   const config = { ...KEEP, retentionMs: 1_000 };
 
   test("go those whose newest record is too old, up to the first that is not", () => {
-    expect(cutAt(segments(3_000, 1_001, 1_000, 5_000, 0), config, MARKS)).toBe(20);
-    expect(cutAt(segments(1_000, 3_000), config, MARKS)).toBeNull();
+    expect(deletableEnd(segments(3_000, 1_001, 1_000, 5_000, 0), config, CONTEXT)).toBe(20);
+    expect(deletableEnd(segments(1_000, 3_000), config, CONTEXT)).toBeNull();
   });
 
   test("goes the active one when all have expired, and is rolled for it; an empty one does not", () => {
     const all = segments(3_000, 2_000);
-    expect(findDeletableSegments(all, config, MARKS)).toMatchObject({
+    expect(findDeletableSegments(all, config, CONTEXT)).toMatchObject({
       endOffset: 20,
       includesActive: true,
     });
     const empty = { ...must(all[1], "two"), endOffset: 10, sizeBytes: 0, maxTimestampMs: -1 };
-    const marks = { ...MARKS, unchangedForMs: () => 9_999 };
-    expect(findDeletableSegments([must(all[0], "two"), empty], config, marks)).toMatchObject({
+    const context = { ...CONTEXT, unchangedForMs: () => 9_999 };
+    expect(findDeletableSegments([must(all[0], "two"), empty], config, context)).toMatchObject({
       endOffset: 10,
       includesActive: false,
     });
@@ -69,17 +69,17 @@ describe("by time", () => {
     "a stamp %s neither deletes nor protects: the time we have seen it counts (E8)",
     (_name, age) => {
       const all = segments(age, 0);
-      const marks = (unchangedMs: number) => ({ ...MARKS, unchangedForMs: () => unchangedMs });
-      expect(cutAt(all, config, marks(1_000))).toBeNull();
-      expect(cutAt(all, config, marks(1_001))).toBe(10);
+      const context = (unchangedMs: number) => ({ ...CONTEXT, unchangedForMs: () => unchangedMs });
+      expect(deletableEnd(all, config, context(1_000))).toBeNull();
+      expect(deletableEnd(all, config, context(1_001))).toBe(10);
     },
   );
 
   test("a clock that was set back makes nothing older, and one set right again goes on", () => {
     const all = segments(2_000, 0);
-    const back = { ...MARKS, nowMs: NOW_MS - 3_600_000 };
-    expect(cutAt(all, config, back)).toBeNull();
-    expect(cutAt(all, config, MARKS)).toBe(10);
+    const back = { ...CONTEXT, nowMs: NOW_MS - 3_600_000 };
+    expect(deletableEnd(all, config, back)).toBeNull();
+    expect(deletableEnd(all, config, CONTEXT)).toBe(10);
   });
 });
 
@@ -93,12 +93,12 @@ describe("by size", () => {
     [199, 20],
     [0, 40],
   ])("of 400 bytes with retention.bytes=%d those below %s go", (retentionBytes, expected) => {
-    expect(cutAt(segments(0, 0, 0, 0), { ...KEEP, retentionBytes }, MARKS)).toBe(expected);
+    expect(deletableEnd(segments(0, 0, 0, 0), { ...KEEP, retentionBytes }, CONTEXT)).toBe(expected);
   });
 
   test("what time takes counts, too", () => {
     const config = { ...KEEP, retentionBytes: 300, retentionMs: 1_000 };
-    expect(cutAt(segments(2_000, 0, 0, 0), config, MARKS)).toBe(10);
+    expect(deletableEnd(segments(2_000, 0, 0, 0), config, CONTEXT)).toBe(10);
   });
 });
 
@@ -106,8 +106,10 @@ describe("whatever the reason", () => {
   test("nothing goes that reaches beyond the high watermark (S13)", () => {
     const config = { ...KEEP, retentionMs: 1_000, retentionBytes: 0 };
     const all = segments(9_000, 9_000, 9_000);
-    expect(cutAt(all, config, { ...MARKS, highWatermark: 19 })).toBe(10);
-    expect(cutAt(all, config, { ...MARKS, highWatermark: 9, logStartOffset: 30 })).toBeNull();
+    expect(deletableEnd(all, config, { ...CONTEXT, highWatermark: 19 })).toBe(10);
+    expect(
+      deletableEnd(all, config, { ...CONTEXT, highWatermark: 9, logStartOffset: 30 }),
+    ).toBeNull();
   });
 
   test("without delete in its policy a log loses only what lies below its start", () => {
@@ -115,17 +117,17 @@ describe("whatever the reason", () => {
       ...{ retentionBytes: 0, retentionMs: 0 },
       cleanupPolicy: { compacts: true, deletes: false },
     };
-    expect(cutAt(segments(9, 9, 9), compacted, MARKS)).toBeNull();
-    expect(cutAt(segments(9, 9, 9), compacted, { ...MARKS, logStartOffset: 19 })).toBe(10);
-    // The active one is only rolled for its age or size.
-    expect(cutAt(segments(9, 9), KEEP, { ...MARKS, logStartOffset: 20 })).toBe(10);
+    expect(deletableEnd(segments(9, 9, 9), compacted, CONTEXT)).toBeNull();
+    expect(deletableEnd(segments(9, 9, 9), compacted, { ...CONTEXT, logStartOffset: 19 })).toBe(10);
+    // The active segment is selected only for its age or size.
+    expect(deletableEnd(segments(9, 9), KEEP, { ...CONTEXT, logStartOffset: 20 })).toBe(10);
   });
 });
 
 describe("applied to a log", () => {
   const HOUR_MS = 3_600_000;
 
-  /** Four segments of two records, an hour apart; the last one is active. */
+  /** Creates four segments of two records each, one hour apart. The last one is active. */
   async function filled(config: Partial<LogConfig> = {}) {
     const world = logWorld();
     const log = await world.open({ retentionMs: HOUR_MS * 2.5, segmentMs: 60_000, ...config });
@@ -136,19 +138,19 @@ describe("applied to a log", () => {
     }
     let highWatermark = 8;
     const retention = new Retention(world.clock);
-    const look = async (afterMs: number): Promise<number> => {
+    const applyAfter = async (afterMs: number): Promise<number> => {
       await world.clock.advance(afterMs);
       await retention.apply([{ log, highWatermark }]);
       return log.logStartOffset;
     };
-    const stayAt = (offset: number) => (highWatermark = offset);
-    return { ...world, log, look, stayAt, startMs };
+    const setHighWatermark = (offset: number) => (highWatermark = offset);
+    return { ...world, log, look: applyAfter, stayAt: setHighWatermark, startMs };
   }
 
   test("moves the start behind what has expired, and what is there still reads", async () => {
-    const { log, look } = await filled();
-    expect(await look(HOUR_MS)).toBe(0);
-    expect(await look(2 * HOUR_MS)).toBe(2);
+    const { log, look: applyAfter } = await filled();
+    expect(await applyAfter(HOUR_MS)).toBe(0);
+    expect(await applyAfter(2 * HOUR_MS)).toBe(2);
     expect(log.segmentBaseOffsets).toEqual([2, 4, 6]);
     expect(await readAll(log)).toHaveLength(3);
     await expect(
@@ -157,35 +159,40 @@ describe("applied to a log", () => {
   });
 
   test("empties a log of which all has expired, and its offsets go on", async () => {
-    const { log, look } = await filled();
-    await look(7 * HOUR_MS);
-    expect(await look(1)).toBe(8);
+    const { log, look: applyAfter } = await filled();
+    await applyAfter(7 * HOUR_MS);
+    expect(await applyAfter(1)).toBe(8);
     expect(log.sizeBytes).toBe(0);
     expect(log.append(batchOf(1), CLIENT).baseOffset).toBe(8);
   });
 
   test("waits for the high watermark (S13)", async () => {
-    const { look, stayAt } = await filled();
-    stayAt(3);
-    expect(await look(7 * HOUR_MS)).toBe(2);
-    stayAt(8);
-    await look(1);
-    expect(await look(1)).toBe(8);
+    const { look: applyAfter, stayAt: setHighWatermark } = await filled();
+    setHighWatermark(3);
+    expect(await applyAfter(7 * HOUR_MS)).toBe(2);
+    setHighWatermark(8);
+    await applyAfter(1);
+    expect(await applyAfter(1)).toBe(8);
   });
 
   test("counts a stamp from the future from when we have seen it last change (E8)", async () => {
-    const { log, look, stayAt, startMs } = await filled({ retentionMs: HOUR_MS });
+    const {
+      log,
+      look: applyAfter,
+      stayAt: setHighWatermark,
+      startMs,
+    } = await filled({ retentionMs: HOUR_MS });
     log.append(batchOf(1, 20, { timestampMs: startMs + 1_000_000 * HOUR_MS }), CLIENT);
     await log.flush();
-    // Those before it have expired by their own stamps.
-    expect(await look(4.5 * HOUR_MS)).toBe(8);
-    expect(await look(0.9 * HOUR_MS)).toBe(8);
+    // The earlier segments have expired by their own timestamps.
+    expect(await applyAfter(4.5 * HOUR_MS)).toBe(8);
+    expect(await applyAfter(0.9 * HOUR_MS)).toBe(8);
     log.append(batchOf(1, 20, { timestampMs: startMs + 1_000_000 * HOUR_MS }), CLIENT);
-    expect(await look(0.9 * HOUR_MS)).toBe(8);
-    stayAt(10);
-    expect(await look(0.9 * HOUR_MS)).toBe(8);
-    await look(0.2 * HOUR_MS);
-    expect(await look(1)).toBe(10);
+    expect(await applyAfter(0.9 * HOUR_MS)).toBe(8);
+    setHighWatermark(10);
+    expect(await applyAfter(0.9 * HOUR_MS)).toBe(8);
+    await applyAfter(0.2 * HOUR_MS);
+    expect(await applyAfter(1)).toBe(10);
   });
 
   test("keeps fresh records whose producer left the greatest timestamp of its batches out", async () => {
@@ -199,7 +206,7 @@ describe("applied to a log", () => {
     log.append(await clientBatches.prepare(fresh, log.config), CLIENT);
     await log.flush();
     const retention = new Retention(clock);
-    for (let look = 0; look < 2; look += 1) {
+    for (let applyAfter = 0; applyAfter < 2; applyAfter += 1) {
       await retention.apply([{ log, highWatermark: 3 }]);
       await clock.advance(1);
     }
@@ -215,7 +222,7 @@ describe("applied to a log", () => {
     void new Retention(clock).apply([{ log: again, highWatermark: 8 }]).then(() => {
       state.isOver = true;
     });
-    for (let turn = 0; turn < 10; turn += 1) await settle();
+    for (let tick = 0; tick < 10; tick += 1) await settle();
     expect({ ...state, logStartOffset: again.logStartOffset }).toEqual({
       isOver: true,
       logStartOffset: 2,

@@ -169,7 +169,7 @@ test("zeros where batches were durable are damage (R10, S16)", async () => {
   const { open, said } = logWorld(disk);
   const log = await open(AHEAD, { recoveryPoint: 3 });
   expect(log.logEndOffset).toBe(3);
-  expect(said).toMatchObject([{ level: "error", facts: { damagedCount: 1 } }]);
+  expect(said).toMatchObject([{ level: "error", fields: { damagedCount: 1 } }]);
   const lost = { offset: 2, endOffset: 3, maxBytes: 1_000, minOneBatch: true };
   await expect(log.read(lost)).rejects.toMatchObject({ errorName: "CORRUPT_MESSAGE" });
   expect((await log.read({ ...lost, offset: 0, endOffset: 2 })).nextOffset).toBe(2);

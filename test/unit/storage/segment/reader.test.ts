@@ -7,11 +7,14 @@ import { batchOf, CLIENT, DIRECTORY, logWorld, readAll } from "../support/log-wo
 const PATH = `${DIRECTORY}/00000000000000000000.log`;
 const COUNT = 30;
 
-/** A log of equal batches of two records each, closed in order and opened again: nothing is cached. */
+/**
+ * Creates an uncached log of equal two-record batches. By default it is closed cleanly and
+ * reopened.
+ */
 async function stored(config: Partial<LogConfig> = {}, isReopened = true) {
   const world = logWorld();
-  const settings = { indexIntervalBytes: 500, ...config };
-  const log = await world.open(settings);
+  const logConfig = { indexIntervalBytes: 500, ...config };
+  const log = await world.open(logConfig);
   for (let i = 0; i < COUNT; i += 1) log.append(batchOf(2), { ...CLIENT, leaderEpoch: 3 });
   for (let i = 0; i < 20; i += 1) await eventLoopTick();
   const sizeBytes = batchOf(2).length;
@@ -19,57 +22,57 @@ async function stored(config: Partial<LogConfig> = {}, isReopened = true) {
   let current = log;
   if (isReopened) {
     await log.close();
-    current = await world.open(settings, { isClean: true });
+    current = await world.open(logConfig, { isClean: true });
   }
   const read = (offset: number, maxBytes = 10_000) =>
     current.read({ offset, endOffset: current.logEndOffset, maxBytes, minOneBatch: true });
-  /** Changes a byte of the batch with that number. */
-  const damage = (batch: number, at: number, change: (byte: number) => number) => {
+  /** Changes one byte of the batch with the given index. */
+  const corrupt = (batch: number, at: number, change: (byte: number) => number) => {
     const bytes = world.disk.content(PATH);
     bytes[batch * sizeBytes + at] = change(bytes[batch * sizeBytes + at]!) & 0xff;
     world.disk.put(PATH, bytes);
   };
-  return { ...world, log: current, sizeBytes, batches, read, damage };
+  return { ...world, log: current, sizeBytes, batches, read, damage: corrupt };
 }
 
-/** What a client gets that reads on from each offset: the batches, by offset, and the refusals. */
+/** Reads each batch separately. Returns the served batches by offset, and the rejected offsets. */
 async function readEverywhere(log: Log) {
   const served = new Map<number, Buffer>();
-  const refused: number[] = [];
+  const rejected: number[] = [];
   for (let offset = 0; offset < log.logEndOffset; offset += 2) {
     const options = { offset, endOffset: log.logEndOffset, maxBytes: 1, minOneBatch: true };
     try {
       served.set(offset, (await log.read(options)).records);
     } catch (error) {
       expect(error).toMatchObject({ errorName: "CORRUPT_MESSAGE" });
-      refused.push(offset);
+      rejected.push(offset);
     }
   }
-  return { served, refused };
+  return { served, refused: rejected };
 }
 
 describe("a batch whose bytes have changed on the disk", () => {
   test("is refused with the name of the file, the position and the offset (R10)", async () => {
-    const { read, damage, sizeBytes } = await stored();
-    damage(10, 70, (byte) => byte ^ 1);
-    const refusal = await read(20).catch((error: unknown) => error);
-    expect(refusal).toMatchObject({ errorName: "CORRUPT_MESSAGE" });
-    expect(String(refusal)).toContain(PATH);
-    expect(String(refusal)).toContain(`position ${10 * sizeBytes}`);
-    expect(String(refusal)).toContain("offset 20");
+    const { read, damage: corrupt, sizeBytes } = await stored();
+    corrupt(10, 70, (byte) => byte ^ 1);
+    const rejection = await read(20).catch((error: unknown) => error);
+    expect(rejection).toMatchObject({ errorName: "CORRUPT_MESSAGE" });
+    expect(String(rejection)).toContain(PATH);
+    expect(String(rejection)).toContain(`position ${10 * sizeBytes}`);
+    expect(String(rejection)).toContain("offset 20");
   });
 
   test("ends the answer before it: the good ones come first", async () => {
-    const { read, damage, batches } = await stored();
-    damage(10, 70, (byte) => byte ^ 1);
+    const { read, damage: corrupt, batches } = await stored();
+    corrupt(10, 70, (byte) => byte ^ 1);
     const { records, nextOffset } = await read(14);
     expect(nextOffset).toBe(20);
     expect(records.equals(Buffer.concat(batches.slice(7, 10)))).toBe(true);
   });
 
   test("is looked for in the whole segment once, not with every read", async () => {
-    const { read, damage, disk } = await stored();
-    damage(10, 70, (byte) => byte ^ 1);
+    const { read, damage: corrupt, disk } = await stored();
+    corrupt(10, 70, (byte) => byte ^ 1);
     await expect(read(20)).rejects.toThrow();
     const readsBefore = disk.count("read", ".log");
     for (let i = 0; i < 5; i += 1) {
@@ -93,23 +96,23 @@ describe("what no checksum covers is checked as well", () => {
     ["the format", 16, (byte: number) => byte ^ 1],
   ])("%s is never served", async (_name, at, change) => {
     for (const batch of [0, 1, 10, COUNT - 1]) {
-      const { log, damage, batches } = await stored({}, false);
-      damage(batch, at, change);
-      const { served, refused } = await readEverywhere(log);
+      const { log, damage: corrupt, batches } = await stored({}, false);
+      corrupt(batch, at, change);
+      const { served, refused: rejected } = await readEverywhere(log);
       for (const [offset, records] of served) {
         expect(records.equals(batches[offset / 2]!), `batch ${batch}, offset ${offset}`).toBe(true);
       }
-      expect(refused.length).toBeGreaterThan(0);
+      expect(rejected.length).toBeGreaterThan(0);
     }
   });
 
   test("any flipped bit is refused or makes no difference, and nothing before it is lost", async () => {
     const random = new SeededRandom(20261123);
     for (let round = 0; round < 60; round += 1) {
-      const { log, damage, batches } = await stored({}, false);
+      const { log, damage: corrupt, batches } = await stored({}, false);
       const batch = randomBelow(random, COUNT);
       const bit = 1 << randomBelow(random, 8);
-      damage(batch, randomBelow(random, batches[0]!.length), (byte) => byte ^ bit);
+      corrupt(batch, randomBelow(random, batches[0]!.length), (byte) => byte ^ bit);
       const { served } = await readEverywhere(log);
       for (const [offset, records] of served) {
         expect(records.equals(batches[offset / 2]!), `round ${round}`).toBe(true);
@@ -127,14 +130,14 @@ test("an index that misleads is made anew, and everything is served", async () =
   index.writeInt32BE(index.readInt32BE(12) + 5, 12);
   world.disk.put(path, index);
   const log = await world.open({ indexIntervalBytes: 500 }, { isClean: true });
-  const { served, refused } = await readEverywhere(log);
-  expect(refused).toEqual([]);
+  const { served, refused: rejected } = await readEverywhere(log);
+  expect(rejected).toEqual([]);
   expect([...served.values()].map(String)).toEqual(world.batches.map(String));
 });
 
 test("an offset whose batch says that it lies beyond the end is refused, not waited for", async () => {
-  const { read, damage } = await stored({}, false);
-  damage(0, 7, () => 200);
+  const { read, damage: corrupt } = await stored({}, false);
+  corrupt(0, 7, () => 200);
   await expect(read(0)).rejects.toMatchObject({ errorName: "CORRUPT_MESSAGE" });
 });
 

@@ -17,7 +17,10 @@ import {
 
 const KIB = 1024;
 
-/** A tail whose log is written up to `written`. */
+/**
+ * Creates a cache of `capacitySlabs` slabs. `state.written` is the written end offset of all its
+ * logs.
+ */
 function setUp(capacitySlabs: number) {
   const cache = new TailCache({ capacityBytes: capacitySlabs * SLAB_BYTES });
   const state = { written: Infinity };
@@ -98,7 +101,7 @@ describe("the tail cache", () => {
     state.written = 0;
     const copies = Array.from({ length: 6 }, () => add(600 * KIB));
     const before = copies.map((copy) => Buffer.from(copy));
-    // There was room for two; the others are copies of their own.
+    // Only two batches fit. The others are separate copies.
     expect([0, 1, 2].map((offset) => read(offset) !== null)).toEqual([true, true, false]);
     expect(cache.heldBytes).toBe(2 * SLAB_BYTES);
     state.written = 2;
@@ -209,7 +212,7 @@ describe("the tail cache", () => {
   });
 });
 
-/** A log with a tail cache, and one that reads the same files. */
+/** Opens a log with a tail cache. */
 async function logWithTail(capacityBytes = 4 * SLAB_BYTES) {
   const world = logWorld();
   const tailCache = new TailCache({ capacityBytes });

@@ -11,7 +11,7 @@ function timeOf(batch: number): number {
   return T0 + 10 * batch - (batch % 3) * 25;
 }
 
-/** A log of several segments whose times rise in the long run, and jump about in between. */
+/** Creates a log of several segments, with timestamps that fluctuate but trend upward. */
 async function stored() {
   const offload = await InlineOffload.open();
   const world = logWorld();
@@ -20,8 +20,8 @@ async function stored() {
     log.append(batchOf(2, 20, { timestampMs: timeOf(i) }), CLIENT);
   }
   await log.close();
-  /** Every answer that the log gives, or why it gives none. */
-  const answers = async () => {
+  /** Runs lookups across the whole time range. Returns each offset found, or the error name. */
+  const lookUpAll = async () => {
     const opened = await world.open(CONFIG, { isClean: true });
     const all: unknown[] = [];
     for (let time = T0 - 60; time < T0 + 10 * COUNT + 20; time += 10) {
@@ -32,7 +32,7 @@ async function stored() {
     await opened.close();
     return all;
   };
-  return { ...world, answers };
+  return { ...world, answers: lookUpAll };
 }
 
 function nameOf(error: unknown): unknown {
@@ -40,8 +40,8 @@ function nameOf(error: unknown): unknown {
 }
 
 test("a flipped bit in a time index never changes an answer (S9)", async () => {
-  const { disk, answers } = await stored();
-  const right = await answers();
+  const { disk, answers: lookUpAll } = await stored();
+  const expectedResults = await lookUpAll();
   const index = disk.content(`${FIRST}.timeindex`);
   expect(index.length).toBeGreaterThanOrEqual(36);
   const batches = disk.content(`${FIRST}.log`);
@@ -49,29 +49,29 @@ test("a flipped bit in a time index never changes an answer (S9)", async () => {
     const bytes = Buffer.from(index);
     bytes[bit >> 3]! ^= 1 << (bit & 7);
     disk.put(`${FIRST}.timeindex`, bytes);
-    expect(await answers(), `bit ${bit}`).toEqual(right);
+    expect(await lookUpAll(), `bit ${bit}`).toEqual(expectedResults);
   }
   expect(disk.content(`${FIRST}.log`).equals(batches)).toBe(true);
 });
 
 test("a damaged batch is never the answer of a search, and others still are", async () => {
-  const { disk, answers } = await stored();
-  const right = await answers();
+  const { disk, answers: lookUpAll } = await stored();
+  const expectedResults = await lookUpAll();
   const log = disk.content(`${FIRST}.log`);
   const sizeBytes = batchOf(2).length;
-  // The maximum timestamp in the header of the fourth batch: no index says what it was.
+  // Corrupt the max timestamp in the header of the fourth batch, which no index entry records.
   log[3 * sizeBytes + 40]! ^= 0x10;
   disk.put(`${FIRST}.log`, log);
-  const now = await answers();
-  const good = now.filter((answer, i) => {
+  const now = await lookUpAll();
+  const good = now.filter((result, i) => {
     const time = T0 - 60 + 10 * i;
     const first = Array.from({ length: COUNT }, (_, n) => n).find(
       (n) => n !== 3 && timeOf(n) >= time,
     );
     const isMaximum = i === now.length - 1;
-    const expected = isMaximum ? right[i] : first === undefined ? null : 2 * first;
-    expect([expected, "CORRUPT_MESSAGE"]).toContain(answer);
-    return answer === expected;
+    const expected = isMaximum ? expectedResults[i] : first === undefined ? null : 2 * first;
+    expect([expected, "CORRUPT_MESSAGE"]).toContain(result);
+    return result === expected;
   });
   expect(good.length).toBeGreaterThan(30);
 });

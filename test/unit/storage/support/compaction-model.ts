@@ -1,11 +1,14 @@
 import type { CompressionType } from "../../../../src/base/offload.ts";
 import { buildBatch } from "../../../../src/protocol/records/batch-builder.ts";
 
-/** Producer ids: one that is not idempotent, one that is, and from here on transactional ones. */
+/**
+ * Producer ids in the model: one non-idempotent, one idempotent, and transactional ones from
+ * TRANSACTIONAL up.
+ */
 export const PLAIN = 0;
 export const IDEMPOTENT = 1;
 export const TRANSACTIONAL = 2;
-/** Repeats of so many batches of a producer are known (X2). */
+/** Number of batches per producer whose retries must be detected. */
 const RETAINED_BATCH_COUNT = 5;
 
 export interface ModelRecord {
@@ -13,7 +16,7 @@ export interface ModelRecord {
   readonly key: string;
   readonly value: string | null;
   readonly timestamp: number;
-  /** Of its one header. */
+  /** The value of the record's only header. */
   readonly header: string;
 }
 
@@ -23,11 +26,11 @@ export interface ModelBatch {
   readonly producerId: number;
   readonly baseSequence: number;
   readonly codec: CompressionType;
-  /** Of data. */
+  /** The records of a data batch. Empty for a marker. */
   readonly records: readonly ModelRecord[];
-  /** Of a marker; null: it is data. */
+  /** For a marker, whether it commits. Null for a data batch. */
   readonly commits: boolean | null;
-  /** By the wall clock. */
+  /** Wall clock time of the append. */
   readonly appendedMs: number;
 }
 
@@ -37,11 +40,17 @@ interface Transaction {
   readonly marker: ModelBatch | null;
 }
 
-/** A plain list of all that a log was told, and what follows from it. */
+/**
+ * A model of a compacted log: a list of everything appended, with the expectations that follow from
+ * it.
+ */
 export class CompactionModel {
   #batches: readonly ModelBatch[] = [];
-  /** Last batches of producers whose later ones a power cut has taken: compaction may have relied on those. */
-  readonly #bereft = new Set<ModelBatch>();
+  /**
+   * Batches that became their producer's last only because a power loss removed later ones.
+   * Compaction may already have dropped them.
+   */
+  readonly #lastAfterLoss = new Set<ModelBatch>();
 
   get batches(): readonly ModelBatch[] {
     return this.#batches;
@@ -55,13 +64,13 @@ export class CompactionModel {
     this.#batches = [...this.#batches, batch];
   }
 
-  /** The power went: so far reaches the log now. */
-  cutAt(endOffset: number): void {
+  /** Drops the batches that a crash lost, so that the model ends at `endOffset`. */
+  truncateTo(endOffset: number): void {
     const lost = this.#batches.filter(({ lastOffset }) => lastOffset >= endOffset);
     this.#batches = this.#batches.filter(({ lastOffset }) => lastOffset < endOffset);
     for (const { producerId } of lost) {
       const last = this.dataOf(producerId).at(-1);
-      if (last !== undefined) this.#bereft.add(last);
+      if (last !== undefined) this.#lastAfterLoss.add(last);
     }
   }
 
@@ -99,7 +108,7 @@ export class CompactionModel {
     ];
   }
 
-  /** Where the oldest transaction begins that is not decided, or null. */
+  /** Returns the first offset of the oldest open transaction, or null. */
   firstUnstableOffset(): number | null {
     const undecided = this.transactions().filter(({ marker }) => marker === null);
     const offsets = undecided.flatMap(({ data }) => data[0]?.baseOffset ?? []);
@@ -112,18 +121,23 @@ export class CompactionModel {
     return new Set(batches.flatMap(({ records }) => records.map(({ offset }) => offset)));
   }
 
-  /** Batches that must stay, with records or without: a repeat may be asked for (X2). */
+  /**
+   * Returns the batches that compaction must keep, even if empty, because their producer may retry
+   * them.
+   */
   retainedBatches(): readonly ModelBatch[] {
     return [IDEMPOTENT, TRANSACTIONAL, TRANSACTIONAL + 1].flatMap((producerId) => {
       const own = this.dataOf(producerId);
       const last = own.at(-1);
-      if (last === undefined || this.#bereft.has(last)) return [];
+      if (last === undefined || this.#lastAfterLoss.has(last)) return [];
       return [last];
     });
   }
 
-  /** Batches whose repeat is known as one, after every crash. */
-  repeatable(producerId: number): readonly ModelBatch[] {
+  /**
+   * Returns the producer's batches whose retries must be detected as duplicates after any crash.
+   */
+  retryableBatches(producerId: number): readonly ModelBatch[] {
     return this.dataOf(producerId).slice(-RETAINED_BATCH_COUNT);
   }
 }

@@ -23,7 +23,7 @@ import { CONFIG, split } from "./log-world.ts";
 
 export const offload = await InlineOffload.open();
 
-/** Compacted as soon as there is anything to compact, in small segments. */
+/** A log config with small segments that triggers compaction as soon as anything is dirty. */
 export const COMPACTED: LogConfig = {
   ...CONFIG,
   segmentBytes: 500,
@@ -41,13 +41,16 @@ const CLEANER = {
   dedupeBufferBytes: 1_000_000,
 };
 
-/** Enough for all that a test writes: who reads may never see there what was compacted. */
+/**
+ * A tail cache large enough for everything a test writes, so that stale cached batches would be
+ * noticed.
+ */
 const TAIL_BYTES = 4 * 1024 * 1024;
 
-/** How a process ends. */
+/** How a process ends: killed, by a power loss, or by a clean shutdown. */
 export type End = "kill" | "power" | "order";
 
-/** A record as a reader finds it. */
+/** A record as returned by a read. */
 export interface FoundRecord {
   readonly offset: number;
   readonly key: string;
@@ -59,11 +62,11 @@ export interface FoundRecord {
 export interface FoundLog {
   readonly batches: readonly Buffer[];
   readonly records: readonly FoundRecord[];
-  /** What a consumer at read_committed takes, open transactions included. */
+  /** The records that are not aborted, including those of open transactions. */
   readonly committed: readonly FoundRecord[];
 }
 
-/** A disk, and processes one after the other whose LogManager compacts the logs on it. */
+/** A simulated disk on which successive processes each run a LogManager with a cleaner. */
 export class CompactionWorld {
   readonly #world: ReturnType<typeof diskWorld>;
   readonly #options: Partial<LogManagerOptions>;
@@ -71,7 +74,7 @@ export class CompactionWorld {
   #clock: ProcessClock;
   #faults: FaultyDisk | null = null;
   #manager: LogManager | null = null;
-  /** Files that were renamed because a swap puts them in place. */
+  /** Number of files renamed to `.swap` so far. */
   #swapCount = 0;
   #starts = 0;
 
@@ -86,7 +89,7 @@ export class CompactionWorld {
     return this.#manager!;
   }
 
-  /** Of the disk of the process that runs. */
+  /** The fault injector of the current process's disk. */
   get faults(): FaultyDisk {
     return this.#faults!;
   }
@@ -95,7 +98,7 @@ export class CompactionWorld {
     return this.#clock.wallMs();
   }
 
-  /** Of the process that runs. */
+  /** The disk and clock of the current process. */
   get ports(): { readonly disk: Disk; readonly clock: ProcessClock } {
     return { disk: this.#process, clock: this.#clock };
   }
@@ -146,12 +149,12 @@ export class CompactionWorld {
     return this.#world.run(promise);
   }
 
-  /** Runs so many events. */
+  /** Runs `count` simulated events. */
   steps(count: number): Promise<void> {
     return this.#world.steps(count);
   }
 
-  /** Runs events until a swap begins, if one does soon, and so many more. */
+  /** Runs events until a swap starts (at most 1000), and then `count` more. */
   async stepIntoSwap(count: number): Promise<void> {
     const before = this.#swapCount;
     for (let waited = 0; this.#swapCount === before && waited < 1000; waited += 1) {
@@ -160,17 +163,17 @@ export class CompactionWorld {
     await this.steps(count);
   }
 
-  /** Runs events until so much time has passed. */
+  /** Runs events until `ms` of simulated time have passed. */
   async advance(ms: number): Promise<void> {
     const endMs = this.#world.clock.nowMs + ms;
     while (this.#world.clock.nowMs < endMs) await this.steps(1);
   }
 
-  /** Where the last round ended, by the checkpoint on the disk. */
+  /** Reads the topic's offset from the cleaner checkpoint on disk. */
   async cleanedOffset(topic: string): Promise<number> {
     const path = `${DIRECTORY}/cleaner-offset-checkpoint`;
     const read = (): Promise<Buffer | null> => this.run(readUnlessMissing(this.#process, path));
-    // Once more, as SimDisk may miss a file that is being replaced.
+    // Retry once, because SimDisk may miss a file that is being replaced.
     const bytes = (await read()) ?? (await read());
     const entries = bytes === null ? [] : decodeOffsetCheckpoint(bytes);
     return entries.find((entry) => entry.topic === topic)?.offset ?? 0;
@@ -190,7 +193,7 @@ export class CompactionWorld {
     });
   }
 
-  /** Everything in the log, as a follower and as a consumer at read_committed would take it. */
+  /** Reads the whole log, both as a follower and as a read_committed consumer would see it. */
   async read(log: Log): Promise<FoundLog> {
     const batches: Buffer[] = [];
     const records: FoundRecord[] = [];
@@ -215,8 +218,8 @@ export class CompactionWorld {
           continue;
         }
         const isHidden = isTransactional(batch) && aborting.has(producerId);
-        records.push(...found.map(shown));
-        if (!isHidden) committed.push(...found.map(shown));
+        records.push(...found.map(toFoundRecord));
+        if (!isHidden) committed.push(...found.map(toFoundRecord));
       }
     }
     const { logStartOffset } = log;
@@ -229,7 +232,7 @@ export class CompactionWorld {
   }
 }
 
-function shown(record: Awaited<ReturnType<typeof readBatchRecords>>[number]): FoundRecord {
+function toFoundRecord(record: Awaited<ReturnType<typeof readBatchRecords>>[number]): FoundRecord {
   return {
     offset: record.offset,
     key: String(record.key),

@@ -19,7 +19,7 @@ export async function textOf(disk: Disk, path: string): Promise<string | null> {
   }
 }
 
-/** Files and directories, as seen through the disk. */
+/** Returns the files and directories under `path` as nested objects. */
 export async function tree(disk: Disk, path: string): Promise<Record<string, unknown>> {
   const result: Record<string, unknown> = {};
   for (const name of await disk.list(path)) {
@@ -32,7 +32,7 @@ export async function tree(disk: Disk, path: string): Promise<Record<string, unk
   return result;
 }
 
-/** The rules of Disk, said as plainly as possible: what the process sees, and what a kill leaves. */
+/** A minimal reference model of Disk: what a process sees, and what survives a power loss. */
 export interface Rules {
   readonly root: RuleDirectory;
 }
@@ -49,10 +49,14 @@ interface RuleDirectory {
 export function directory(): RuleDirectory {
   return { kind: "directory", entries: new Map(), synced: new Map() };
 }
-export function view(node: RuleDirectory, isAfterCut: boolean): Record<string, unknown> {
-  const entries = [...(isAfterCut ? node.synced : node.entries)].map(([name, child]) => [
+export function view(node: RuleDirectory, isAfterPowerLoss: boolean): Record<string, unknown> {
+  const entries = [...(isAfterPowerLoss ? node.synced : node.entries)].map(([name, child]) => [
     name,
-    child.kind === "directory" ? view(child, isAfterCut) : isAfterCut ? child.synced : child.bytes,
+    child.kind === "directory"
+      ? view(child, isAfterPowerLoss)
+      : isAfterPowerLoss
+        ? child.synced
+        : child.bytes,
   ]);
   return Object.fromEntries(entries) as Record<string, unknown>;
 }

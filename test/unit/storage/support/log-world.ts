@@ -19,32 +19,35 @@ export const CONFIG: LogConfig = {
 export const DIRECTORY = "/data/topic-0";
 export const CLIENT: LogAppendOptions = { leaderEpoch: 0, origin: "client" };
 
-export interface Said {
+export interface LoggedLine {
   readonly level: string;
-  readonly facts: Record<string, unknown>;
+  readonly fields: Record<string, unknown>;
   readonly message: string;
 }
 
-/** A disk, a clock, and logs on them. */
+/**
+ * Creates a scripted disk, a manual clock, a recording logger and a function that opens logs on
+ * them.
+ */
 export function logWorld(disk = new ScriptedDisk()) {
   const clock = new ManualClock();
-  const said: Said[] = [];
-  const say =
+  const logged: LoggedLine[] = [];
+  const record =
     (level: string) =>
-    (facts: object, message: string): void => {
-      said.push({ level, facts: { ...facts }, message });
+    (fields: object, message: string): void => {
+      logged.push({ level, fields: { ...fields }, message });
     };
-  const logger: Logger = { ...SILENT_LOGGER, warn: say("warn"), error: say("error") };
+  const logger: Logger = { ...SILENT_LOGGER, warn: record("warn"), error: record("error") };
   const dependencies = { disk, clock, logger, timers: new TimerQueue(clock) };
   const open = (
     config: Partial<LogConfig> = {},
     options: Partial<Omit<LogOptions, "config">> = {},
   ): Promise<Log> =>
     Log.open(dependencies, { directory: DIRECTORY, ...options, config: { ...CONFIG, ...config } });
-  return { disk, clock, said, dependencies, open };
+  return { disk, clock, said: logged, dependencies, open };
 }
 
-/** A batch of so many records, of about so many bytes each. */
+/** Builds a batch of `recordCount` records with values of `valueBytes` bytes. */
 export function batchOf(
   recordCount: number,
   valueBytes = 20,
@@ -60,7 +63,7 @@ export function batchOf(
   });
 }
 
-/** All batches of the log from an offset on, as its reader gives them. */
+/** Reads all written batches of the log from an offset on. */
 export async function readAll(log: Log, from = log.logStartOffset, maxBytes = 10_000) {
   const batches: Buffer[] = [];
   let offset = from;
@@ -74,7 +77,7 @@ export async function readAll(log: Log, from = log.logStartOffset, maxBytes = 10
   return batches;
 }
 
-/** The single batches in a run of them. */
+/** Splits a buffer into its batches. */
 export function split(records: Buffer): Buffer[] {
   const batches: Buffer[] = [];
   for (let at = 0; at < records.length; at += batchSizeBytes(records, at)) {
@@ -83,7 +86,7 @@ export function split(records: Buffer): Buffer[] {
   return batches;
 }
 
-/** A checkpoint as Kafka reads it: without the checksum in its blanks. */
+/** Returns a checkpoint file's text without the whitespace-encoded checksum, as Kafka parses it. */
 export function checkpointText(content: Buffer): string {
   return content.toString().replace(/[ \t]+\n$/, "\n");
 }

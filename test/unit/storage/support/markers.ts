@@ -6,7 +6,7 @@ export interface MarkerOptions {
   readonly coordinatorEpoch?: number;
 }
 
-/** A control batch as a transaction coordinator writes it: the producer's transaction has ended. */
+/** Builds a transaction marker as a transaction coordinator would write it. */
 function marker(type: 0 | 1, options: MarkerOptions): Buffer {
   const { producerId, producerEpoch, coordinatorEpoch = 0 } = options;
   const key = Buffer.alloc(4);

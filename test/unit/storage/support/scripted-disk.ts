@@ -29,12 +29,12 @@ type Rule = { readonly matches: (call: Call) => boolean } & (
   | { readonly kind: "hold"; readonly until: Promise<void> }
 );
 
-/** A disk in memory that tells what was asked of it, and fails or waits where a test says so. */
+/** An in-memory disk that records every call, and fails or delays the calls that a test selects. */
 export class ScriptedDisk implements Disk {
   readonly memory: MemoryDisk;
   readonly calls: Call[] = [];
   readonly openFiles = new Set<DiskFile>();
-  /** Is told of every write. */
+  /** Called for every write. */
   onWrite: (path: string, buffers: readonly Uint8Array[], position: number) => void = () =>
     undefined;
   #rules: Rule[] = [];
@@ -53,22 +53,22 @@ export class ScriptedDisk implements Disk {
     this.#rules.push({ kind: "fail", code, matches: matching(operation, pathEnd) });
   }
 
-  /** So many calls go well, then one is refused. */
+  /** Fails the call that follows the first `callCount` calls. */
   failAfter(callCount: number, code: string): void {
     this.#rules.push({ kind: "fail", code, matches: () => this.calls.length === callCount + 1 });
   }
 
-  /** Such calls throw what no disk should. */
+  /** Makes matching calls throw `error` instead of a DiskError. */
   throwFrom(operation: Operation, pathEnd: string, error: Error): void {
     this.#rules.push({ kind: "throw", error, matches: matching(operation, pathEnd) });
   }
 
-  /** Nothing fails, throws or waits any more. */
+  /** Removes all rules, so that later calls succeed without delay. */
   allow(): void {
     this.#rules = [];
   }
 
-  /** Such calls wait until the returned function is called. */
+  /** Blocks matching calls until the returned function is called. */
   hold(operation: Operation, pathEnd: string): () => void {
     let release = (): void => undefined;
     const until = new Promise<void>((resolve) => {
@@ -82,12 +82,12 @@ export class ScriptedDisk implements Disk {
     };
   }
 
-  /** After so many calls the process is dead: no call has any effect, or comes back. */
+  /** Simulates a kill after `callCount` more calls: later calls have no effect and never return. */
   killAfter(callCount: number): void {
     this.#callsLeft = callCount;
   }
 
-  /** The whole content of a file. */
+  /** Returns a copy of a file's content. */
   content(path: string): Buffer {
     const content = this.memory.files().get(path);
     if (content === undefined) throw new Error(`there is no ${path}`);
@@ -98,7 +98,7 @@ export class ScriptedDisk implements Disk {
     return this.memory.files().has(path);
   }
 
-  /** Replaces, or makes, a file behind the back of whoever uses the disk. */
+  /** Creates or replaces a file without recording a call. */
   put(path: string, content: Buffer): void {
     this.memory.openNow(path, { create: true, truncate: true }).writeNow([content], 0);
   }
@@ -109,7 +109,7 @@ export class ScriptedDisk implements Disk {
       .map((path) => path.slice(directory.length + 1));
   }
 
-  /** A disk with the same files, of its own. */
+  /** Returns an independent disk with a copy of the files. */
   clone(): ScriptedDisk {
     const memory = new MemoryDisk();
     for (const [path, content] of this.memory.files()) {
