@@ -54,11 +54,11 @@ export function planCleaning(
   segments: readonly CleanableSegment[],
   limits: CleaningLimits,
 ): CleaningPlan {
-  const lastBase = must(segments.at(-1), "a log has a segment").baseOffset;
+  const lastBase = must(segments.at(-1), "a log must have a segment").baseOffset;
   // Ignore a checkpoint that is outside the log's current range.
   const isUsable =
     limits.cleanedOffset >= limits.logStartOffset && limits.cleanedOffset <= lastBase;
-  const firstBase = must(segments[0], "a log has a segment").baseOffset;
+  const firstBase = must(segments[0], "a log must have a segment").baseOffset;
   const firstDirtyOffset = isUsable
     ? limits.cleanedOffset
     : Math.max(firstBase, Math.min(limits.logStartOffset, lastBase));

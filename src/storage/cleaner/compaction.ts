@@ -182,7 +182,7 @@ function isMarkerObsolete(
 ): boolean {
   const key = records[0]?.key;
   if (key === undefined) return true;
-  if (key === null || key.length < 4) throw corruptMessageError("a control record has no type");
+  if (key === null || key.length < 4) throw corruptMessageError("control record has no type");
   const type = key.readInt16BE(2);
   if (type !== ABORT && type !== COMMIT) return false;
   return transactions.onMarker(bytes, at, type === ABORT ? "ABORT" : "COMMIT");
@@ -307,7 +307,8 @@ function readSpans(body: Buffer, count: number): RecordSpan[] {
   } catch (error) {
     throw corruptMessageError(error instanceof Error ? error.message : String(error), error);
   }
-  if (cursor.position !== body.length) throw corruptMessageError("bytes follow the last record");
+  if (cursor.position !== body.length)
+    throw corruptMessageError("unexpected bytes after the last record");
   return spans;
 }
 
@@ -315,7 +316,7 @@ function readSpan(cursor: RecordCursor): RecordSpan {
   const start = cursor.position;
   const sizeBytes = cursor.varint();
   if (sizeBytes < 0 || sizeBytes > cursor.remaining)
-    throw new Error("a record goes beyond its batch");
+    throw new Error("record extends past the end of its batch");
   const end = cursor.position + sizeBytes;
   cursor.uint8();
   const timestampDelta = cursor.varlong();
@@ -324,7 +325,7 @@ function readSpan(cursor: RecordCursor): RecordSpan {
   const keyBytes = cursor.varint();
   const key = keyBytes < 0 ? null : cursor.slice(keyBytes);
   const isTombstone = cursor.varint() < 0;
-  if (cursor.position > end) throw new Error("a record is longer than it says");
+  if (cursor.position > end) throw new Error("record is longer than its declared length");
   cursor.position = end;
   return { start, restStart, end, timestampDelta, offsetDelta, key, isTombstone };
 }

@@ -277,7 +277,7 @@ export class LogCleaner {
         bytesAfter: sizes.after,
         durationMs: Math.round(clock.nowMs() - startMs),
       },
-      "compacted a log",
+      "Compacted log",
     );
   }
 
@@ -290,7 +290,8 @@ export class LogCleaner {
     const summaries = new Map(plan.segments.map((each) => [each.baseOffset, each]));
     const measure = async (segment: Segment) => {
       const summary = summaries.get(segment.baseOffset);
-      if (summary === undefined) throw new CleaningAbortedError("a segment has gone");
+      if (summary === undefined)
+        throw new CleaningAbortedError("a segment was removed during cleaning");
       const sizes = await segment.use(({ indexes }) =>
         Promise.resolve({
           indexBytes: indexes.offsets.bytes.sizeBytes,
@@ -314,7 +315,7 @@ export class LogCleaner {
     const isReplaced = await log.replaceSegments(old, () =>
       swapSegments(disk, log.directory, baseOffsets),
     );
-    if (!isReplaced) throw new CleaningAbortedError("a segment has gone");
+    if (!isReplaced) throw new CleaningAbortedError("a segment was removed during cleaning");
   }
 
   /**
@@ -328,7 +329,7 @@ export class LogCleaner {
     const isSame = log.segments === segments && log.corruptRanges.length === 0;
     const currentSegments = new Set(segments.list);
     if (isOnline && isSame && rest.every((segment) => currentSegments.has(segment))) return;
-    throw new CleaningAbortedError("the log has changed");
+    throw new CleaningAbortedError("the log changed during cleaning");
   }
 
   /**
@@ -339,10 +340,13 @@ export class LogCleaner {
     const { logger } = this.#dependencies;
     const { directory } = log;
     if (isCleaningInterrupted(error)) {
-      logger.info({ directory, reason: (error as Error).message }, "the compaction was given up");
+      logger.info({ directory, reason: (error as Error).message }, "Aborted log compaction");
     } else if (error instanceof DiskError && isResourceExhausted(error)) {
       this.#outOfSpace.add(log);
-      logger.warn({ directory, error }, "no room to compact the log: it is tried again");
+      logger.warn(
+        { directory, error },
+        "Not enough disk space or file descriptors to compact the log; will retry",
+      );
     } else if (error instanceof DiskError) {
       log.fail(error);
     } else if (error instanceof KafkaError) {
@@ -353,8 +357,8 @@ export class LogCleaner {
       if (log.corruptRanges.length === 0) this.#uncleanable.add(log);
       logger.error(
         { directory, error },
-        "the log cannot be compacted and grows: if no other replica has what is damaged, repair or remove " +
-          "the segment, then restart",
+        "Cannot compact the log, so it will keep growing. If no other replica can repair the corrupt segment, " +
+          "restore or remove it and restart the broker",
       );
     } else {
       throw error;

@@ -103,7 +103,11 @@ class SegmentRepair {
       if (segment.state !== "inactive" || segment.baseOffset < firstOffset) continue;
       const endOffset = log.segments.endOffsetOf(segment, log.logEndOffset);
       const all = { position: 0, endPosition: segment.writtenBytes, offset: segment.baseOffset };
-      const whole = { ...all, endOffset, reason: "it is damaged, or was compacted otherwise" };
+      const whole = {
+        ...all,
+        endOffset,
+        reason: "corrupt, or compacted differently from the source replica",
+      };
       const replaced = await this.#replace(segment, [whole], "whole segment");
       if (replaced.length === 0) return [];
       repaired.push(...replaced);

@@ -103,7 +103,7 @@ export async function cleanGroup(
 ): Promise<CleanedSegment> {
   const { disk, offload } = dependencies;
   const { rules, transactions, indexIntervalBytes } = options;
-  const baseOffset = must(options.baseOffsets[0], "a group has a segment");
+  const baseOffset = must(options.baseOffsets[0], "a group must have a segment");
   const file = await disk.open(cleanedPath(directory, baseOffset, ".log"), {
     create: true,
     truncate: true,
@@ -280,7 +280,7 @@ async function openSource(disk: Disk, path: string): Promise<DiskFile> {
     return await disk.open(path);
   } catch (error) {
     if (!isNotFound(error)) throw error;
-    throw new CleaningAbortedError(`${path} has gone`, { cause: error });
+    throw new CleaningAbortedError(`${path} was removed during cleaning`, { cause: error });
   }
 }
 
@@ -315,5 +315,5 @@ function largerChunk(bytes: Buffer, endPosition: number, position: number, path:
 }
 
 function corruptBatchError(path: string, position: number): KafkaError {
-  return new KafkaError("CORRUPT_MESSAGE", `${path}: no good batch begins at position ${position}`);
+  return new KafkaError("CORRUPT_MESSAGE", `${path}: corrupt batch at position ${position}`);
 }

@@ -43,7 +43,7 @@ export class CleanerThrottle {
    * CleaningAbortedError after `stop`.
    */
   async maybeYield(): Promise<void> {
-    if (this.#isStopped) throw new CleaningAbortedError("the cleaner stops");
+    if (this.#isStopped) throw new CleaningAbortedError("the log cleaner is shutting down");
     if (this.#slice.isOver) await this.#slice.next();
   }
 

@@ -59,7 +59,7 @@ export function decodeEpochCheckpoint(bytes: Buffer): EpochStart[] {
   let last: EpochStart = { epoch: -1, startOffset: -1 };
   for (const entry of entries) {
     if (entry.epoch <= last.epoch || entry.startOffset <= last.startOffset) {
-      throw new CorruptFileError("leader epochs or their start offsets do not rise");
+      throw new CorruptFileError("leader epochs or their start offsets are not increasing");
     }
     last = entry;
   }
@@ -101,21 +101,22 @@ function verifyAndStripChecksum(bytes: Buffer): string {
   const content = text.replace(/[ \t]+\n$/, "");
   if (content.length === text.length) return text;
   if (text !== `${content}${checksumOf(content)}\n`) {
-    throw new CorruptFileError("the checksum is wrong");
+    throw new CorruptFileError("checksum mismatch");
   }
   return `${content}\n`;
 }
 
 function decodeCheckpoint(bytes: Buffer, fieldCount: number): string[][] {
   const [version, count, ...lines] = verifyAndStripChecksum(bytes).split("\n");
-  if (version !== VERSION) throw new CorruptFileError("the version is not 0");
+  if (version !== VERSION) throw new CorruptFileError("unsupported version, expected 0");
   // Every line ends with a newline, including the last, so a truncated file is detected.
   if (lines.pop() !== "" || parseNonNegativeInteger(count ?? "") !== lines.length) {
-    throw new CorruptFileError("the number of entries is not as stated");
+    throw new CorruptFileError("the number of entries does not match the header");
   }
   return lines.map((line) => {
     const fields = line.split(" ");
-    if (fields.length !== fieldCount) throw new CorruptFileError("an entry has other fields");
+    if (fields.length !== fieldCount)
+      throw new CorruptFileError("an entry has the wrong number of fields");
     return fields;
   });
 }
@@ -123,7 +124,7 @@ function decodeCheckpoint(bytes: Buffer, fieldCount: number): string[][] {
 function parseNonNegativeInteger(text: string): number {
   const value = Number(text);
   if (!/^\d+$/.test(text) || !Number.isSafeInteger(value)) {
-    throw new CorruptFileError("there is something else where a number should be");
+    throw new CorruptFileError("a field is not a non-negative integer");
   }
   return value;
 }

@@ -36,29 +36,29 @@ export function asDirectoryError(directory: string, error: unknown): unknown {
   if (error.code === "EBUSY") {
     return new DirectoryError(
       "LOCKED",
-      `log directory ${directory} is in use by another running broker: stop that one, or give ` +
-        "log.dirs another directory",
+      `log directory ${directory} is in use by another running broker: stop that broker, or set ` +
+        "log.dirs to a different directory",
       { cause: error },
     );
   }
   if (error.code === "EDEADLK") {
     return new DirectoryError(
       "NAMED_TWICE",
-      `log directory ${directory} is named twice in log.dirs, under two names: take one of them out`,
+      `log directory ${directory} is listed twice in log.dirs under different paths: remove one of them`,
       { cause: error },
     );
   }
   if (isOutOfSpace(error)) {
     return new DirectoryError(
       "NO_ROOM",
-      `log directory ${directory} has no room to be opened (${error.message}): make room`,
+      `log directory ${directory} cannot be opened because the disk is full (${error.message}): free up disk space`,
       { cause: error },
     );
   }
   return new DirectoryError(
     "NOT_WRITABLE",
     `log directory ${directory} cannot be used (${error.message}): make it writable for this ` +
-      "user, or give log.dirs another directory",
+      "user, or set log.dirs to a different directory",
     { cause: error },
   );
 }

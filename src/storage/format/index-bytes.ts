@@ -32,7 +32,7 @@ export class IndexBytes {
    */
   static decode(entryBytes: number, content: Buffer): IndexBytes {
     if (content.length % entryBytes !== 0) {
-      throw new CorruptFileError("the last entry of the index is cut off");
+      throw new CorruptFileError("the last index entry is truncated");
     }
     return new IndexBytes(entryBytes, content, content.length / entryBytes);
   }

@@ -45,7 +45,7 @@ export class LeaderEpochs {
    */
   assign(epoch: number, startOffset: number): void {
     if (epoch === this.latestEpoch || epoch < 0) return;
-    assert(epoch > this.latestEpoch, "leader epochs never fall", () => ({
+    assert(epoch > this.latestEpoch, "leader epochs must not decrease", () => ({
       epoch,
       latestEpoch: this.latestEpoch,
     }));

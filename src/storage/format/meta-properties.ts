@@ -41,11 +41,11 @@ export function decodeMetaProperties(bytes: Buffer): MetaProperties {
   checkChecksum(text);
   const values = parseProperties(text);
   const version = required(values, "version");
-  if (version !== "1") throw new CorruptFileError(`the version is ${version}, not 1`);
+  if (version !== "1") throw new CorruptFileError(`unsupported version ${version}, expected 1`);
   const nodeId = required(values, "node.id");
-  if (!/^\d{1,10}$/.test(nodeId)) throw new CorruptFileError(`node.id is ${nodeId}`);
+  if (!/^\d{1,10}$/.test(nodeId)) throw new CorruptFileError(`invalid node.id ${nodeId}`);
   const directoryId = required(values, "directory.id");
-  if (!isUuid(directoryId)) throw new CorruptFileError(`directory.id is ${directoryId}`);
+  if (!isUuid(directoryId)) throw new CorruptFileError(`invalid directory.id ${directoryId}`);
   return { nodeId: Number(nodeId), directoryId, clusterId: required(values, "cluster.id") };
 }
 
@@ -57,13 +57,15 @@ function checkChecksum(text: string): void {
   const at = text.indexOf(CHECKSUM);
   if (at < 0) return;
   if (text.slice(at) !== `${CHECKSUM}${checksumOf(text.slice(0, at))}\n`) {
-    throw new CorruptFileError("its checksum is wrong; after a change by hand remove that line");
+    throw new CorruptFileError(
+      "checksum mismatch; if you edited the file, remove its #crc32c line",
+    );
   }
 }
 
 function required(values: ReadonlyMap<string, string>, key: string): string {
   const value = values.get(key);
-  if (value === undefined || value === "") throw new CorruptFileError(`there is no ${key}`);
+  if (value === undefined || value === "") throw new CorruptFileError(`${key} is missing`);
   return value;
 }
 
@@ -73,7 +75,7 @@ function parseProperties(text: string): Map<string, string> {
     const trimmed = line.trim();
     if (trimmed === "" || trimmed.startsWith("#")) continue;
     const equals = trimmed.indexOf("=");
-    if (equals < 0) throw new CorruptFileError(`"${trimmed}" is no property`);
+    if (equals < 0) throw new CorruptFileError(`"${trimmed}" is not a key=value line`);
     values.set(trimmed.slice(0, equals).trim(), trimmed.slice(equals + 1).trim());
   }
   return values;

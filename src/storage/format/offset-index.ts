@@ -43,12 +43,12 @@ export class OffsetIndex {
     for (let i = 0; i < bytes.entryCount; i += 1) {
       const entry = index.entry(i);
       if (entry.offset <= last.offset || entry.position <= last.position) {
-        throw new CorruptFileError("the entries of the offset index do not rise");
+        throw new CorruptFileError("the offset index entries are not increasing");
       }
       last = entry;
     }
     if (last.position >= endPosition) {
-      throw new CorruptFileError("the offset index goes beyond its segment");
+      throw new CorruptFileError("the offset index points past the end of its segment");
     }
     return index;
   }
@@ -76,7 +76,10 @@ export class OffsetIndex {
 
   append(lastOffset: number, position: number): void {
     const relativeOffset = lastOffset - this.baseOffset;
-    assert(relativeOffset <= 0x7fffffff, "an index entry fits its segment");
+    assert(
+      relativeOffset <= 0x7fffffff,
+      "the relative offset of an index entry must fit in an int32",
+    );
     const at = this.#bytes.grow();
     this.#bytes.content.writeInt32BE(relativeOffset, at);
     this.#bytes.content.writeInt32BE(position, at + 4);

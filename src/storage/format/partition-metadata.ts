@@ -13,7 +13,7 @@ export function encodePartitionMetadata(topicId: Uuid): Buffer {
 export function decodePartitionMetadata(bytes: Buffer): Uuid {
   const match = /^version: 0\ntopic_id: ([A-Za-z0-9_-]{22})\n?$/.exec(bytes.toString("utf8"));
   const topicId = match?.[1] ?? "";
-  if (!isUuid(topicId)) throw new CorruptFileError("there is no topic id");
+  if (!isUuid(topicId)) throw new CorruptFileError("no valid topic id found");
   return topicId;
 }
 

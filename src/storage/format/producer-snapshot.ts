@@ -34,15 +34,15 @@ export function encodeProducerSnapshot(producerEntries: readonly ProducerSnapsho
 /** Decodes a producer snapshot file. Throws CorruptFileError. */
 export function decodeProducerSnapshot(bytes: Buffer): readonly ProducerSnapshotEntry[] {
   if (bytes.length < CRC_END || bytes.readInt16BE(0) !== VERSION) {
-    throw new CorruptFileError("this is no producer snapshot of version 1");
+    throw new CorruptFileError("not a version 1 producer snapshot");
   }
   if (bytes.readUInt32BE(BODY_OFFSET) !== crc32c(bytes, CRC_END)) {
-    throw new CorruptFileError("the checksum of the producer snapshot is wrong");
+    throw new CorruptFileError("producer snapshot checksum mismatch");
   }
   try {
     return codecFor(producerSnapshot, VERSION).decode(bytes, BODY_OFFSET).producerEntries;
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
-    throw new CorruptFileError("the producer snapshot cannot be read", { cause: error });
+    throw new CorruptFileError("malformed producer snapshot", { cause: error });
   }
 }

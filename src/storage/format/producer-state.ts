@@ -124,7 +124,7 @@ export class ProducerState {
     if (epoch < producer.epoch) {
       throw new KafkaError(
         "INVALID_PRODUCER_EPOCH",
-        `epoch ${epoch} of producer ${producerId} is older than its epoch ${producer.epoch}`,
+        `epoch ${epoch} of producer ${producerId} is older than its current epoch ${producer.epoch}`,
       );
     }
     if (isControl(batch)) {
@@ -137,7 +137,7 @@ export class ProducerState {
     if (producer.currentTxnFirstOffset >= 0 && !isTransactional(batch)) {
       throw new KafkaError(
         "INVALID_TXN_STATE",
-        `producer ${producerId} has a transaction open and sent a batch that is not part of it`,
+        `producer ${producerId} sent a non-transactional batch while it has an open transaction`,
       );
     }
     return null;
@@ -296,13 +296,19 @@ function checkSequence(
   const baseSequence = batchBaseSequence(batch);
   if (epoch > producer.epoch) {
     if (baseSequence === 0) return null;
-    throw outOfOrder(producerId, `the first sequence of epoch ${epoch} is ${baseSequence}, not 0`);
+    throw outOfOrder(
+      producerId,
+      `the first sequence number of epoch ${epoch} is ${baseSequence}, expected 0`,
+    );
   }
   const duplicate = findDuplicate(producer, baseSequence, batchLastSequence(batch));
   if (duplicate !== undefined) return duplicate;
   const lastSequence = producer.batches.at(-1)?.lastSequence ?? NO_SEQUENCE;
   if (baseSequence !== incrementSequence(lastSequence, 1)) {
-    throw outOfOrder(producerId, `sequence ${baseSequence} came after ${lastSequence}`);
+    throw outOfOrder(
+      producerId,
+      `sequence number ${baseSequence} does not follow the last sequence number ${lastSequence}`,
+    );
   }
   return null;
 }
@@ -315,8 +321,8 @@ function checkCoordinator(producerId: number, producer: Producer, marker: EndMar
   if (marker === null || marker.coordinatorEpoch >= producer.coordinatorEpoch) return;
   throw new KafkaError(
     "TRANSACTION_COORDINATOR_FENCED",
-    `a marker for producer ${producerId} is of coordinator epoch ${marker.coordinatorEpoch}, ` +
-      `the last one was of ${producer.coordinatorEpoch}`,
+    `marker for producer ${producerId} has coordinator epoch ${marker.coordinatorEpoch}, ` +
+      `which is older than the current coordinator epoch ${producer.coordinatorEpoch}`,
   );
 }
 

@@ -40,7 +40,7 @@ export class TimeIndex {
       const entry = index.entry(i);
       const isZero = entry.timestampMs === 0 && entry.offset === baseOffset;
       if (isZero || entry.timestampMs <= last.timestampMs || entry.offset <= last.offset) {
-        throw new CorruptFileError("the entries of the time index do not rise");
+        throw new CorruptFileError("the time index entries are not increasing");
       }
       last = entry;
     }
@@ -75,7 +75,7 @@ export class TimeIndex {
   maybeAppend({ timestampMs, offset }: TimestampOffset): boolean {
     const last = this.last();
     if (timestampMs <= (last?.timestampMs ?? -1)) return false;
-    assert(last === null || offset > last.offset, "offsets of a time index rise");
+    assert(last === null || offset > last.offset, "time index offsets must increase");
     const at = this.#bytes.grow();
     setInt64(this.#bytes.content, at, timestampMs);
     this.#bytes.content.writeInt32BE(offset - this.baseOffset, at + 8);

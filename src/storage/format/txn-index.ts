@@ -92,14 +92,17 @@ export function encodeTxnIndex(entries: readonly AbortedTransaction[]): Buffer {
 
 /** Decodes a `.txnindex` file. Throws CorruptFileError. */
 export function decodeTxnIndex(bytes: Buffer): AbortedTransaction[] {
-  if (bytes.length % ENTRY_BYTES !== 0) throw new CorruptFileError("the last entry is cut off");
+  if (bytes.length % ENTRY_BYTES !== 0)
+    throw new CorruptFileError("the last transaction index entry is truncated");
   const entries: AbortedTransaction[] = [];
   for (let at = 0; at < bytes.length; at += ENTRY_BYTES) {
-    if (bytes.readInt16BE(at) !== VERSION) throw new CorruptFileError("the version is not 0");
+    if (bytes.readInt16BE(at) !== VERSION)
+      throw new CorruptFileError("unsupported version, expected 0");
     const [producerId = -1, firstOffset = -1, lastOffset = -1, lastStableOffset = -1] = [
       2, 10, 18, 26,
     ].map((field) => Number(bytes.readBigInt64BE(at + field)));
-    if (lastOffset < firstOffset) throw new CorruptFileError("a transaction ends before it begins");
+    if (lastOffset < firstOffset)
+      throw new CorruptFileError("a transaction's last offset is below its first offset");
     entries.push({ producerId, firstOffset, lastOffset, lastStableOffset });
   }
   return entries;

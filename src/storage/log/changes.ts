@@ -75,12 +75,12 @@ export class LogChanges {
           each.state !== "inactive" || segments.endOffsetOf(each, state.logEndOffset) > limit,
       );
       const removedSegments = segments.list.slice(0, kept);
-      const first = must(segments.list[kept], "the active segment stays");
+      const first = must(segments.list[kept], "the active segment must not be deleted");
       if (removedSegments.length === 0) return 0;
       state.logStartOffset = Math.max(state.logStartOffset, first.baseOffset);
       const { directory } = this.#log.options;
       const bases = removedSegments.map(({ baseOffset }) => baseOffset);
-      this.#dependencies.logger.info({ directory, segments: bases, reason }, "removing segments");
+      this.#dependencies.logger.info({ directory, segments: bases, reason }, "Deleting segments");
       // The first remaining segment must be durable first. Otherwise a power loss could leave an
       // empty directory, and offsets would restart at 0.
       await state.writer.ensureFileDurable(first);
@@ -137,7 +137,7 @@ export class LogChanges {
       // new end of the log.
       const point = await findTruncationPoint(
         clock,
-        must(segment, "there is a segment"),
+        must(segment, "a segment must contain the truncation offset"),
         endOffset,
       );
       const limits = {
@@ -186,7 +186,7 @@ export class LogChanges {
     swapFiles: () => Promise<readonly string[]>,
   ): Promise<boolean> {
     const { segments } = state;
-    const first = must(old[0], "a segment is replaced");
+    const first = must(old[0], "at least one segment must be replaced");
     const at = segments.list.indexOf(first);
     // Compare by identity: after a truncation, other segments may have the same base offsets.
     const areThere = old.every(
@@ -203,7 +203,7 @@ export class LogChanges {
       });
       await fresh.loadSize();
       for (const range of corruptRanges) fresh.corruptRanges.add(range);
-      const last = must(old.at(-1), "a segment is replaced");
+      const last = must(old.at(-1), "at least one segment must be replaced");
       this.#log.invalidateCacheBelow(segments.endOffsetOf(last, state.logEndOffset));
       segments.replaceAll(segments.list.toSpliced(at, old.length, fresh));
       this.#deleted.removeAfter(this.#log.config().fileDeleteDelayMs, deletedPaths);
@@ -287,7 +287,7 @@ export class LogChanges {
     limits: TruncationLimits,
     truncateFiles: () => Promise<ReopeningOptions>,
   ): Promise<void> {
-    assert(!this.#isTruncating, "a log is cut by one at a time");
+    assert(!this.#isTruncating, "truncations of a log must not overlap");
     this.#isTruncating = true;
     try {
       await state.drain();

@@ -11,7 +11,7 @@ export function checkClientBatch(batch: Buffer, config: LogConfig, nowMs: number
   if (batch.length > segmentBytes) {
     throw new KafkaError(
       "RECORD_LIST_TOO_LARGE",
-      `the batch has ${batch.length} bytes, a segment has at most ${segmentBytes}`,
+      `batch of ${batch.length} bytes exceeds segment.bytes (${segmentBytes})`,
     );
   }
   const timestampMs = batchMaxTimestamp(batch);

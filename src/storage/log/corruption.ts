@@ -74,7 +74,10 @@ export async function reportTruncation(
   const truncatedBytes = segment === null ? 0 : segment.fileBytes - segment.sizeBytes;
   const zeroBytes = segment === null ? 0 : await countZeros(clock, segment);
   if (removedSegments.length === 0 && zeroBytes === truncatedBytes) {
-    logger.info({ ...fields, zeroBytes }, "recovery cut off the zeros behind the end of the log");
+    logger.info(
+      { ...fields, zeroBytes },
+      "Recovery truncated trailing zeros after the end of the log",
+    );
     return 0;
   }
   const isFollowed = segment !== null && (await isFollowedByBatch(segment));
@@ -88,8 +91,8 @@ export async function reportTruncation(
       isFollowedByValidBatch: isFollowed,
     },
     removedSegments.length > 0 || isFollowed
-      ? "recovery cut the log, with data behind the cut that was never known to be durable"
-      : "recovery cut a torn tail",
+      ? "Recovery truncated the log at an invalid batch above the recovery point, discarding the unflushed data after it"
+      : "Recovery truncated a torn write at the end of the log",
   );
   return truncatedBytes;
 }
@@ -114,9 +117,9 @@ export function reportCorruption(
   if (corrupt.length === 0) return;
   logger.error(
     { ...fields, damaged: corrupt.slice(0, MAX_LOGGED_RANGES), damagedCount: corrupt.length },
-    "the log is damaged below its durable point: nothing of it was cut; another replica is asked for the " +
-      "offsets named; until one has given them, reads of them are answered with CORRUPT_MESSAGE, all others " +
-      "are served; without another replica, restore the files while the broker is stopped",
+    "Log is corrupt below its recovery point and was not truncated. The listed offsets will be fetched " +
+      "from another replica. Until then, reading them fails with CORRUPT_MESSAGE, and all other offsets " +
+      "are served. If there is no other replica, stop the broker and restore the files from a backup",
   );
 }
 
@@ -134,13 +137,13 @@ export function reportMissing(
   if (missing.length > 0) {
     logger.error(
       { directory, missingSegments: missing },
-      "segments are missing, with their records",
+      "Log segments are missing; their records are lost on this replica",
     );
   }
   if (segmentBases.length === 0 && recoveryPoint > logStartOffset) {
     logger.error(
       { directory, logStartOffset, recoveryPoint },
-      "no segment is left of this log: it goes on where it ended, without its records",
+      "All segments of the log are missing; it continues at its previous end offset, without its records",
     );
   }
 }

@@ -76,7 +76,10 @@ export class DeletedFiles {
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       // This only wastes disk space. The next startup retries.
-      this.#logger.warn({ error }, "a deleted segment's file could not be removed");
+      this.#logger.warn(
+        { error },
+        "Failed to delete a file of a deleted segment; will retry at the next startup",
+      );
     }
   }
 }

@@ -104,7 +104,7 @@ export class FlushPolicy {
    * durable.
    */
   flushed(endOffset: number): void {
-    assert(this.#oldestMs.length > 1, "what is flushed has started to be");
+    assert(this.#oldestMs.length > 1, "a flush must be started before it completes");
     this.#flushedEndOffset = endOffset;
     this.#oldestMs.shift();
     const keptIndex = this.#unflushedEnds.findIndex((end) => end > endOffset);

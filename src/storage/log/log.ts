@@ -261,7 +261,7 @@ export class Log {
     if (this.isTruncating || (isProducerStateIncomplete && batchProducerId(batch) >= 0)) {
       throw new KafkaError("NOT_LEADER_OR_FOLLOWER", "the log is being repaired");
     }
-    assert(batch.length === batchSizeBytes(batch), "one whole batch is appended");
+    assert(batch.length === batchSizeBytes(batch), "append requires exactly one complete batch");
     const isStamped = options.origin === "client" && this.#config.timestampType === "LogAppendTime";
     const nowMs = this.#dependencies.clock.wallMs();
     if (options.origin === "client") checkClientBatch(batch, this.#config, nowMs);
@@ -297,9 +297,12 @@ export class Log {
    */
   appendReplicated(batch: Buffer): void {
     this.ensureUsable();
-    assert(!this.isTruncating, "nothing is appended to a log while it is cut");
-    assert(batch.length === batchSizeBytes(batch), "one whole batch is appended");
-    assert(batchBaseOffset(batch) >= this.logEndOffset, "a log's offsets increase (S1)");
+    assert(!this.isTruncating, "a log must not be appended to during a truncation");
+    assert(batch.length === batchSizeBytes(batch), "append requires exactly one complete batch");
+    assert(
+      batchBaseOffset(batch) >= this.logEndOffset,
+      "a replicated batch must not start below the log end offset",
+    );
     const endOffset = batchLastOffset(batch) + 1;
     this.#state.append(batch, this.#tail.add(batch, endOffset), batchLeaderEpoch(batch));
   }
@@ -459,9 +462,9 @@ export class Log {
   async advanceLogStartOffset(offset: number): Promise<void> {
     this.ensureUsable();
     if (offset <= this.logStartOffset) return;
-    assert(offset <= this.logEndOffset, "a log starts within its bounds (S12)");
+    assert(offset <= this.logEndOffset, "the log start offset must not exceed the log end offset");
     this.#state.logStartOffset = offset;
-    await this.removeSegmentsBelow(offset, "records were deleted");
+    await this.removeSegmentsBelow(offset, "the log start offset was advanced");
   }
 
   /**
@@ -622,7 +625,10 @@ export class Log {
   }
 
   #onFailure(error: DiskError): void {
-    this.#dependencies.logger.error({ directory: this.directory, error }, "the log has failed");
+    this.#dependencies.logger.error(
+      { directory: this.directory, error },
+      "Log failed because of a disk error",
+    );
     this.#tail.clear();
     this.#options.onFailure?.(error);
     this.#listener?.onFailure(error);

@@ -56,7 +56,10 @@ export class LogReads {
       const { logStartOffset, logEndOffset } = this.#log;
       if (offset < logStartOffset || offset > logEndOffset) {
         const range = `${logStartOffset} to ${logEndOffset}`;
-        throw new KafkaError("OFFSET_OUT_OF_RANGE", `offset ${offset} is not within ${range}`);
+        throw new KafkaError(
+          "OFFSET_OUT_OF_RANGE",
+          `offset ${offset} is outside the log's range of ${range}`,
+        );
       }
       const limitOffset = Math.min(options.endOffset, this.#log.writtenEndOffset);
       const isEmpty = offset >= limitOffset || (maxBytes <= 0 && !minOneBatch);
@@ -165,7 +168,7 @@ export class LogReads {
         // segments.
         if (list !== this.#log.segments.list) continue;
         this.#log.ensureUsable();
-        throw new KafkaError("KAFKA_STORAGE_ERROR", `cannot read: ${error.message}`, {
+        throw new KafkaError("KAFKA_STORAGE_ERROR", `failed to read the log: ${error.message}`, {
           cause: error,
         });
       }

@@ -53,7 +53,7 @@ export async function scanSegments(
   const durableOffset = options.recoveryPoint ?? 0;
   const segments: ScannedSegment[] = [];
   for (let index = start.firstIndex; index < segmentBases.length; index += 1) {
-    const baseOffset = must(segmentBases[index], "the index is in range");
+    const baseOffset = must(segmentBases[index], "the segment index must be in range");
     const before = segments.at(-1);
     if (before !== undefined && before.nextOffset !== baseOffset) {
       const truncation = handleSegmentGap(before, baseOffset, index, options);
@@ -71,7 +71,7 @@ export async function scanSegments(
       return { segments, truncation };
     }
   }
-  const last = must(segments.at(-1), "one segment at least was scanned");
+  const last = must(segments.at(-1), "at least one segment must have been scanned");
   if (last.nextOffset < durableOffset) addMissing(last, durableOffset, "the end of the log");
   return { segments, truncation: null };
 }
@@ -140,7 +140,7 @@ function handleSegmentGap(
   const missingEnd = Math.min(baseOffset, recoveryPoint);
   if (before.nextOffset < missingEnd) addMissing(before, missingEnd, "a segment");
   if (baseOffset <= recoveryPoint) return null;
-  const reason = "the next segment begins at another offset";
+  const reason = "the next segment does not start at the expected offset";
   return { offset: before.nextOffset, reason, segment: null, nextIndex: index };
 }
 
@@ -164,7 +164,7 @@ async function scanSegment(
   const { directory, config, recoveryPoint: durableOffset = 0 } = options;
   const { epochs, areEpochsVerified, producers } = start;
   const logDirectory = parentDirectory(directory);
-  const baseOffset = must(start.segmentBases[index], "the index is in range");
+  const baseOffset = must(start.segmentBases[index], "the segment index must be in range");
   const nextBase = start.segmentBases[index + 1];
   const file = await start.open(baseOffset);
   const fileBytes = await file.size();

@@ -82,7 +82,7 @@ async function findLog(
   const { directory } = options;
   if ((await listLogFiles(disk, directory)) === null) return emptyLog(options);
   await completeSwaps(dependencies, directory);
-  const files = must(await listLogFiles(disk, directory), "the directory is there");
+  const files = must(await listLogFiles(disk, directory), "the partition directory must exist");
   reportMissing(logger, options, files);
   for (const name of files.strayNames) await removeFile(disk, `${directory}/${name}`);
   if (files.segmentBases.length === 0) {
@@ -101,7 +101,10 @@ async function findLog(
         report?.opened(parentDirectory(directory), null);
         return found;
       }
-      logger.warn({ directory }, "the log does not end as a clean stop leaves it: it is scanned");
+      logger.warn(
+        { directory },
+        "Log does not match its clean shutdown state; running full recovery",
+      );
     }
     return await recovery.scan(recovery.areEpochsWrong ? null : stored);
   } catch (error) {
@@ -116,7 +119,7 @@ async function findLog(
  */
 function withInferredRecoveryPoint(options: LogOptions, { segmentBases }: LogFiles): LogOptions {
   const { isClean = false, recoveryPoint = 0 } = options;
-  const lastBase = must(segmentBases.at(-1), "there is a segment");
+  const lastBase = must(segmentBases.at(-1), "the log must have a segment");
   return isClean && recoveryPoint === 0 ? { ...options, recoveryPoint: lastBase } : options;
 }
 
@@ -155,7 +158,7 @@ class Recovery {
    */
   async openClean(stored: StoredEpochs): Promise<RecoveredLog | null> {
     const { epochs } = stored;
-    const baseOffset = must(this.#files.segmentBases.at(-1), "there is a segment");
+    const baseOffset = must(this.#files.segmentBases.at(-1), "the log must have a segment");
     const file = await this.#open(baseOffset);
     const end = await this.#findEnd(file, baseOffset, stored);
     if (end === null || end.logEndOffset < this.#recoveryPoint) {
@@ -250,7 +253,7 @@ class Recovery {
   async scan(stored: StoredEpochs | null): Promise<RecoveredLog> {
     const { segmentBases } = this.#files;
     const { firstIndex, epochs, isVerified } = await this.#chooseStart(stored);
-    const firstBase = must(segmentBases[firstIndex], "there is a segment");
+    const firstBase = must(segmentBases[firstIndex], "the log must have a segment");
     const producers = await this.#replayProducers(firstBase, firstIndex);
     const { segments, truncation } = await scanSegments(this.#dependencies, this.#options, {
       open: (baseOffset) => this.#open(baseOffset),
@@ -260,7 +263,7 @@ class Recovery {
       areEpochsVerified: isVerified,
       producers,
     });
-    const last = must(segments.at(-1), "one segment at least was scanned");
+    const last = must(segments.at(-1), "at least one segment must have been scanned");
     const logEndOffset = last.nextOffset;
     await this.#report(segments, truncation, logEndOffset);
     await this.#truncate(truncation, logEndOffset);
@@ -281,7 +284,7 @@ class Recovery {
     scanned: readonly ScannedSegment[],
     logEndOffset: number,
   ): Promise<Segment[]> {
-    const last = must(scanned.at(-1), "one segment at least was scanned");
+    const last = must(scanned.at(-1), "at least one segment must have been scanned");
     const segments = this.#inactiveSegments(firstIndex);
     let snapshotOffset = -1;
     for (const [index, each] of scanned.entries()) {
@@ -324,7 +327,7 @@ class Recovery {
     const startOffset = Math.min(this.#recoveryPoint, this.#options.scanOffset ?? Infinity);
     const found = segmentBases.findLastIndex((base) => base <= startOffset);
     const firstIndex = Math.max(0, found);
-    const firstBase = must(segmentBases[firstIndex], "there is a segment");
+    const firstBase = must(segmentBases[firstIndex], "the log must have a segment");
     const fromStart = { firstIndex: 0, epochs: new LeaderEpochs(), isVerified: false };
     if (stored === null) return fromStart;
     const { epochs, isVerified } = stored;
@@ -364,7 +367,7 @@ class Recovery {
       truncatedBytes,
       corruptRangeCount: corrupt.length,
     };
-    logger.info({ ...fields, ...outcome, removedSegments: removed.length }, "recovered a log");
+    logger.info({ ...fields, ...outcome, removedSegments: removed.length }, "Recovered log");
     report?.opened(parentDirectory(directory), outcome);
   }
 
@@ -430,7 +433,7 @@ class Recovery {
       bases.findLastIndex((base) => base <= producers.offset),
     );
     for (let index = firstIndex; index < Math.min(bases.length, endIndex); index += 1) {
-      const base = must(bases[index], "the index is in range");
+      const base = must(bases[index], "the segment index must be in range");
       if (producers.offset >= Math.min(endOffset, bases[index + 1] ?? Infinity)) continue;
       const file = await disk.open(this.#logPath(base));
       try {

@@ -10,7 +10,7 @@ export class LogSegments {
   #list: readonly Segment[];
 
   constructor(list: readonly Segment[]) {
-    assert(list.length > 0, "a log has a segment");
+    assert(list.length > 0, "a log must have a segment");
     this.#list = list;
   }
 
@@ -19,11 +19,11 @@ export class LogSegments {
   }
 
   get active(): Segment {
-    return must(this.#list.at(-1), "there is an active segment");
+    return must(this.#list.at(-1), "a log must have an active segment");
   }
 
   get firstBaseOffset(): number {
-    return must(this.#list[0], "there is a segment").baseOffset;
+    return must(this.#list[0], "a log must have a segment").baseOffset;
   }
 
   /** Returns the segment that contains `offset` and all later ones. */
@@ -35,17 +35,17 @@ export class LogSegments {
   /** Returns the end offset of a segment: the next segment's base offset, or the log end offset. */
   endOffsetOf(segment: Segment, logEndOffset: number): number {
     const index = this.#list.indexOf(segment);
-    assert(index !== -1, "the segment is one of the log's");
+    assert(index !== -1, "the segment must belong to this log");
     return this.#list[index + 1]?.baseOffset ?? logEndOffset;
   }
 
   push(segment: Segment): void {
-    assert(segment.baseOffset > this.active.baseOffset, "base offsets rise");
+    assert(segment.baseOffset > this.active.baseOffset, "segment base offsets must increase");
     this.#list = [...this.#list, segment];
   }
 
   replaceAll(list: readonly Segment[]): void {
-    assert(list.length > 0, "a log has a segment");
+    assert(list.length > 0, "a log must have a segment");
     this.#list = list;
   }
 }

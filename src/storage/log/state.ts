@@ -132,7 +132,7 @@ export class LogState {
    */
   append(batch: Buffer, bytes: Buffer, leaderEpoch: number): void {
     const lastOffset = batchLastOffset(batch);
-    assert(lastOffset >= this.logEndOffset, "a batch has an offset at least");
+    assert(lastOffset >= this.logEndOffset, "a batch must contain at least one new offset");
     const timestampMs = batchMaxTimestamp(batch);
     const next = { sizeBytes: batch.length, lastOffset, timestampMs };
     if (this.segments.active.shouldRoll(next, rollLimits(this.#config))) this.#roll();

@@ -39,7 +39,10 @@ export function findTruncationPoint(
     // segment instead.
     return (
       found ??
-      must(await scanToTruncationPoint({ file, clock }, segment, endOffset, null), "it begins at 0")
+      must(
+        await scanToTruncationPoint({ file, clock }, segment, endOffset, null),
+        "a scan from the start of the segment must find the truncation point",
+      )
     );
   });
 }
@@ -151,7 +154,10 @@ export async function restartAtLogStartOffset(
   }: { readonly segments: readonly Segment[]; readonly logEndOffset: number },
 ): Promise<void> {
   const fields = { directory, logEndOffset, logStartOffset };
-  logger.warn(fields, "the log ends below its start, where it begins anew");
+  logger.warn(
+    fields,
+    "Log end offset is below the log start offset; restarting the log at the log start offset",
+  );
   await Promise.all(segments.map((segment) => segment.close()));
   const path = `${directory}/${offsetFileName(logStartOffset, ".log")}`;
   await (await disk.open(path, { create: true, truncate: true })).close();

@@ -161,7 +161,7 @@ export class LogWriter {
    * been written.
    */
   write(segment: Segment, batch: Buffer, endOffset: number): void {
-    assert(!this.#isStopped, "a writer that was stopped takes no batches");
+    assert(!this.#isStopped, "a stopped writer must not be given batches");
     let run = this.#queue.at(-1);
     if (run?.segment !== segment) {
       run = { segment, buffers: [], batchEnds: [], byteCount: 0 };
@@ -205,7 +205,7 @@ export class LogWriter {
 
   #waitFor(isDone: () => boolean): Promise<void> {
     if (this.#failure !== null) return Promise.reject(storageError(this.#failure));
-    assert(this.#bug === null, "a writer that met a bug flushes nothing");
+    assert(this.#bug === null, "a writer must not flush after an unexpected error");
     if (isDone()) return Promise.resolve();
     if (this.#isStopped) return Promise.reject(closedError());
     return new Promise((resolve, reject) => {
@@ -267,7 +267,7 @@ export class LogWriter {
    * first.
    */
   #queueFileCreation(segment: Segment): void {
-    assert(!this.#isStopped, "a writer that was stopped makes no files");
+    assert(!this.#isStopped, "a stopped writer must not create files");
     this.#queue.push({ segment, buffers: [], batchEnds: [], byteCount: 0 });
     this.#startPump();
   }
@@ -497,7 +497,7 @@ function preallocatedBytes({ preallocate, flushMessages, segmentBytes }: LogConf
 }
 
 function storageError(cause: DiskError): KafkaError {
-  return new KafkaError("KAFKA_STORAGE_ERROR", `the disk has failed: ${cause.message}`, { cause });
+  return new KafkaError("KAFKA_STORAGE_ERROR", `disk error: ${cause.message}`, { cause });
 }
 
 function closedError(): KafkaError {

@@ -248,7 +248,7 @@ export class DirectoryCheckpoints {
       // Losing a checkpoint only makes recovery scan more.
       this.#dependencies.logger.warn(
         { file: this.#pathOf(name), reason: error.message },
-        "the checkpoint is damaged and starts anew",
+        "Checkpoint file is corrupt; ignoring it",
       );
       return [];
     }
@@ -279,7 +279,7 @@ export class DirectoryCheckpoints {
   }
 
   #valuesOf(name: CheckpointName): Map<string, PartitionOffset> {
-    return must(this.#entries.get(name), "every checkpoint has a map");
+    return must(this.#entries.get(name), "every checkpoint must have an entry map");
   }
 
   #pathOf(name: CheckpointName): string {

@@ -42,12 +42,15 @@ function cleanableLogs({
     for (const directory of directories) {
       for (const [key, each] of directory.logs) {
         if (each !== log) continue;
-        const partition = must(directory.partitions.get(key), "an open log is known");
+        const partition = must(
+          directory.partitions.get(key),
+          "an open log must have a partition entry",
+        );
         return { directory, partition };
       }
     }
     // The log was deleted in the meantime.
-    throw new CleaningAbortedError(`${log.directory} is not open any more`);
+    throw new CleaningAbortedError(`log ${log.directory} is no longer open`);
   };
   const write = async (
     log: Log,
@@ -58,7 +61,8 @@ function cleanableLogs({
       await task(directory);
       return true;
     });
-    if (isWritten === null) throw new CleaningAbortedError(`${directory.path} takes nothing now`);
+    if (isWritten === null)
+      throw new CleaningAbortedError(`log directory ${directory.path} is full or offline`);
   };
   return {
     logsOnline,

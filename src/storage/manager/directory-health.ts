@@ -85,8 +85,8 @@ export class DirectoryHealth {
     this.#timers.delete(directory);
     this.#dependencies.logger.error(
       { directory: directory.path, error },
-      "the log directory is offline, and the partitions in it: a failed write or sync is final; " +
-        "check the disk, then restart",
+      "Log directory is offline after a disk error, and its partitions are unavailable on this broker. " +
+        "Check the disk, then restart the broker",
     );
     for (const log of this.#dependencies.logsOf(directory)) log.fail(error);
   }
@@ -94,12 +94,12 @@ export class DirectoryHealth {
   #becomeFull(directory: LogDirectory, error: DiskError): void {
     if (directory.shortage === null) {
       const [state, remedy] = isOutOfSpace(error)
-        ? ["is full", "make room"]
-        : ["can open no more files", "raise the limit"];
+        ? ["is full", "Free up disk space"]
+        : ["has hit the open file limit", "Raise the limit"];
       this.#dependencies.logger.error(
         { directory: directory.path, error },
-        `the log directory ${state}: what does not fit is refused, nothing that was acknowledged is ` +
-          `lost; ${remedy}, it goes on by itself`,
+        `Log directory ${state}; rejecting writes. No acknowledged data is ` +
+          `lost. ${remedy} and writes will resume automatically`,
       );
     }
     directory.shortage = error;
@@ -137,14 +137,17 @@ export class DirectoryHealth {
     // Another operation may have hit a shortage in the meantime.
     if (isRecovered !== true || this.#isClosed || directory.shortage !== shortage) return;
     directory.shortage = null;
-    logger.warn({ directory: directory.path }, "there is room again in the log directory");
+    logger.warn(
+      { directory: directory.path },
+      "Log directory has free space again; resuming writes",
+    );
     onRecovered();
   }
 }
 
 /** Builds the KAFKA_STORAGE_ERROR that clients receive for a full or offline log directory. */
 export function storageError({ path, failure, shortage }: LogDirectory): KafkaError {
-  const reason = failure?.message ?? shortage?.message ?? "it was refused";
+  const reason = failure?.message ?? shortage?.message ?? "a disk operation failed";
   return new KafkaError("KAFKA_STORAGE_ERROR", `log directory ${path} cannot be used: ${reason}`);
 }
 

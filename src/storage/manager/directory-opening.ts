@@ -47,7 +47,7 @@ export async function openDirectories(
   const locked: LogDirectory[] = [];
   const unusable: UnusableDirectory[] = [];
   const logDirs = options.logDirs.map(withoutTrailingSlash);
-  const first = must(logDirs[0], "there is a log directory");
+  const first = must(logDirs[0], "at least one log directory is required");
   /** Runs one step of opening a directory. Returns false if the directory is unusable. */
   const attempt = async (path: string, step: () => Promise<void>): Promise<boolean> => {
     try {
@@ -62,12 +62,12 @@ export async function openDirectories(
       unusable.push({ path, error: directoryError });
       const remedy =
         directoryError.code === "NO_ROOM"
-          ? "make room, it goes on by itself"
-          : "check the disk, then restart";
+          ? "Free up disk space and it will come online automatically"
+          : "Check the disk, then restart the broker";
       dependencies.logger.error(
         { directory: path, error: directoryError },
-        "the log directory is offline, and the partitions in it: it could not be opened; the " +
-          `others are served; ${remedy}`,
+        "Failed to open log directory; its partitions are offline. The " +
+          `other directories are still served. ${remedy}`,
       );
       return false;
     }
@@ -107,8 +107,8 @@ export async function openDirectories(
  */
 function noClusterId(directory: string): string {
   return (
-    `log directory ${directory} is new, and a node of several needs the cluster's id: set ` +
-    "holdfast.cluster.id (or CLUSTER_ID) to the same on each node; make one with " +
+    `log directory ${directory} is new, and a multi-node cluster needs a cluster id: set ` +
+    "holdfast.cluster.id (or CLUSTER_ID) to the same value on every node; generate one with " +
     `node -p "crypto.randomBytes(16).toString('base64url')"`
   );
 }

@@ -144,7 +144,7 @@ export class LogCopy {
         const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, (await sourceFile.size()) + 1));
         let position = 0;
         for (;;) {
-          if (!this.#isWanted()) throw new CopyAbortedError(`${path} is not wanted any more`);
+          if (!this.#isWanted()) throw new CopyAbortedError(`copy to ${path} was canceled`);
           const readBytes = await sourceFile.read(chunk, position);
           if (readBytes === 0) break;
           await targetFile.writev([chunk.subarray(0, readBytes)], position);

@@ -121,15 +121,15 @@ export class LogDirectory {
       if (!(error instanceof CorruptFileError)) throw asDirectoryError(path, error);
       throw new DirectoryError(
         "DAMAGED_META",
-        `${path}/${META_PROPERTIES} cannot be read (${error.message}): restore it, or give ` +
-          "log.dirs another directory",
+        `${path}/${META_PROPERTIES} cannot be read (${error.message}): restore it, or set ` +
+          "log.dirs to a different directory",
         { cause: error },
       );
     }
   }
 
   get directoryId(): Uuid {
-    return must(this.#meta, "the directory is formatted").directoryId;
+    return must(this.#meta, "the log directory must be formatted").directoryId;
   }
 
   /** The cluster id from `meta.properties`, or null if the directory is not formatted yet. */
@@ -158,14 +158,14 @@ export class LogDirectory {
       throw new DirectoryError(
         "OTHER_NODE",
         `log directory ${this.path} belongs to node ${this.#meta.nodeId}, but node.id is ` +
-          `${nodeId}: set node.id=${this.#meta.nodeId}, or give log.dirs another directory`,
+          `${nodeId}: set node.id=${this.#meta.nodeId}, or set log.dirs to a different directory`,
       );
     }
     if (clusterId !== null && this.#meta.clusterId !== clusterId) {
       throw new DirectoryError(
         "OTHER_CLUSTER",
         `log directory ${this.path} belongs to cluster ${this.#meta.clusterId}, not to ` +
-          `${clusterId}: set that cluster id, or give log.dirs another directory`,
+          `${clusterId}: configure that cluster id, or set log.dirs to a different directory`,
       );
     }
   }
@@ -183,7 +183,7 @@ export class LogDirectory {
     await syncParents(disk, this.path);
     await replaceFile(disk, `${this.path}/${META_PROPERTIES}`, encodeMetaProperties(meta));
     this.#meta = meta;
-    logger.info({ directory: this.path, clusterId }, "formatted a new log directory");
+    logger.info({ directory: this.path, clusterId }, "Formatted new log directory");
   }
 
   /**
@@ -225,7 +225,7 @@ export class LogDirectory {
         count: missing.length,
         logs: missing.slice(0, MAX_LOGGED_PARTITIONS),
       },
-      "logs that were here at the last stop are gone: this node is in no ISR until it has caught up",
+      "Partition directories were removed since the last shutdown; this broker leaves all ISRs until it has caught up",
     );
   }
 
@@ -271,7 +271,7 @@ export class LogDirectory {
     for (const name of this.#strayNames) sizeBytes += await sizeOf(disk, `${this.path}/${name}`);
     logger.warn(
       { directory: this.path, count, sizeBytes },
-      "logs that were set aside (*-stray) take room here until somebody removes them",
+      "Stray partition directories (*-stray) are using disk space; delete them if they are no longer needed",
     );
   }
 
@@ -307,8 +307,8 @@ async function ensureNoMetadataLog(disk: Disk, path: string): Promise<void> {
   if ((await listUnlessMissing(disk, metadataPath)) === null) return;
   throw new DirectoryError(
     "NOT_FIRST",
-    `log directory ${path} holds a metadata log, which is looked for in the first of log.dirs: ` +
-      `name ${path} first, or remove ${metadataPath} if the first has the right one`,
+    `log directory ${path} contains a metadata log, which must be in the first of log.dirs: ` +
+      `list ${path} first, or remove ${metadataPath} if the first directory has the correct one`,
   );
 }
 
@@ -318,7 +318,7 @@ async function ensureNoPartitions(disk: Disk, path: string): Promise<void> {
   if (found === undefined) return;
   throw new DirectoryError(
     "DAMAGED_META",
-    `log directory ${path} holds logs (${found}) but no ${META_PROPERTIES}: restore that file, or ` +
-      "give log.dirs another directory",
+    `log directory ${path} contains partitions (${found}) but no ${META_PROPERTIES}: restore that file, or ` +
+      "set log.dirs to a different directory",
   );
 }

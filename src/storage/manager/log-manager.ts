@@ -223,7 +223,10 @@ export class LogManager {
   beginMove(id: PartitionId, path: string): Promise<LogMove> {
     const from = this.#placement.find(partitionDirectoryName(id.topic, id.partitionIndex));
     const to = this.#directories.find((each) => each.path === path);
-    assert(from !== undefined && to !== undefined, "a log is moved from and to a directory");
+    assert(
+      from !== undefined && to !== undefined,
+      "a move requires known source and destination directories",
+    );
     return this.#moves.begin(id, from, to);
   }
 
@@ -539,7 +542,7 @@ export class LogManager {
     write: (directory: LogDirectory) => Promise<void>,
   ): Promise<void> {
     const directory = this.#directories.find(({ path }) => log.directory.startsWith(`${path}/`));
-    assert(directory !== undefined, "a log lies in one of the directories");
+    assert(directory !== undefined, "the log must be in one of the log directories");
     const written = await this.#health.guard(directory, async () => {
       await write(directory);
       return true;
@@ -569,7 +572,10 @@ export class LogManager {
 
   /** Runs `task` after all earlier operations on the partition have finished. */
   #withPartitionLock<T>(key: string, task: () => Promise<T>): Promise<T> {
-    assert(this.#closing === null, "a closed manager opens and deletes no logs");
+    assert(
+      this.#closing === null,
+      "logs must not be opened or deleted after the log manager is closed",
+    );
     return this.#partitionLocks.run(key, task);
   }
 }

@@ -91,7 +91,10 @@ export class LogMoves {
   async begin(id: PartitionId, from: LogDirectory, to: LogDirectory): Promise<LogMove> {
     const key = partitionDirectoryName(id.topic, id.partitionIndex);
     const log = from.logs.get(key);
-    assert(log !== undefined && from !== to, "an open log is moved to another directory");
+    assert(
+      log !== undefined && from !== to,
+      "a move requires an open log and a different destination directory",
+    );
     const move = new LogMove(this.#dependencies, { id, key, log, from, to }, () => {
       this.#moves.delete(move);
     });
@@ -180,7 +183,10 @@ export class LogMove {
     });
     // Wait for a segment swap in progress. The cleaner starts no new one on a log that is being
     // moved.
-    await this.log.removeSegmentsBelow(0, "the log moves without them");
+    await this.log.removeSegmentsBelow(
+      0,
+      "the segments are below the log start offset and need not be moved",
+    );
   }
 
   /**
@@ -223,7 +229,8 @@ export class LogMove {
   complete(served: MovedLog): Promise<Log> {
     const { key, from } = this.#route;
     return this.#dependencies.withPartitionLock(key, async () => {
-      if (!this.isWanted) throw new CopyAbortedError("the log is not there any more");
+      if (!this.isWanted)
+        throw new CopyAbortedError("the move was canceled, or the log was deleted or has failed");
       await this.log.close();
       // Needed if the move fails and the source is reopened. A log that hit a full disk was not
       // fsynced and needs recovery.
@@ -262,7 +269,7 @@ export class LogMove {
     this.#onEnd();
     logger.info(
       { from: from.path, to: this.to.path, log: key },
-      "moved a log to another directory",
+      "Moved log to another log directory",
     );
     return log;
   }

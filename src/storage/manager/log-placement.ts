@@ -130,14 +130,14 @@ export class LogPlacement {
     if (paths.length > 0) throw possiblyOfflineError(paths);
     throw new KafkaError(
       "KAFKA_STORAGE_ERROR",
-      "it was not found while a log directory could not be opened: restart",
+      "the log was not found while a log directory was offline; restart the broker to create it",
     );
   }
 }
 
 function possiblyOfflineError(paths: readonly string[]): KafkaError {
   const where = paths.join(", ");
-  return new KafkaError("KAFKA_STORAGE_ERROR", `it may lie in ${where}, which is offline`);
+  return new KafkaError("KAFKA_STORAGE_ERROR", `the log may be in ${where}, which is offline`);
 }
 
 /**
@@ -150,7 +150,7 @@ function leastFilled(directories: readonly LogDirectory[]): LogDirectory {
   const candidates = withSpace.length > 0 ? withSpace : online;
   const [first] = candidates;
   if (first === undefined) {
-    throw new KafkaError("KAFKA_STORAGE_ERROR", "every log directory is offline");
+    throw new KafkaError("KAFKA_STORAGE_ERROR", "all log directories are offline");
   }
   return candidates.reduce(
     (best, other) => (other.partitions.size < best.partitions.size ? other : best),

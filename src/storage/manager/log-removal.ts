@@ -51,8 +51,8 @@ export class LogRemoval {
     if (movedTo === null) return;
     this.#dependencies.logger.warn(
       { directory: `${directory.path}/${key}`, movedTo },
-      "other nodes have this partition now: its log is set aside, and may be removed when nothing " +
-        "is missing there",
+      "Partition is no longer assigned to this broker; renamed its directory to *-stray. Delete it once you have " +
+        "confirmed that the current replicas have all the data",
     );
   }
 
@@ -100,7 +100,7 @@ export class LogRemoval {
       // A crash or a full disk interrupted a move, and the other copy is authoritative.
       logger.info(
         { directory: path },
-        "removing the log that a move to another directory has left",
+        "Deleting a log left behind by an interrupted move between log directories",
       );
       await this.remove(directory, key);
       await health.guard(directory, () => directory.checkpoints.dropStale());
@@ -109,7 +109,7 @@ export class LogRemoval {
     const movedTo = await this.#moveAside(directory, key, "stray");
     logger.warn(
       { directory: path, foundTopicId: stored?.topicId, topicId: id.topicId, movedTo },
-      "moved a directory of another topic aside: it stays there until somebody removes it",
+      "Partition directory has a different topic id; renamed it to *-stray. Delete it if it is no longer needed",
     );
   }
 
@@ -147,8 +147,8 @@ export class LogRemoval {
 function missingTopicIdError(path: string, { topicId }: PartitionId): KafkaError {
   return new KafkaError(
     "KAFKA_STORAGE_ERROR",
-    `${path} holds records, and its ${PARTITION_METADATA} does not say of which topic: if they are of ` +
-      `this one, write it ("version: 0", then "topic_id: ${topicId}"), else take the directory away; ` +
-      "then restart",
+    `${path} contains records, but its ${PARTITION_METADATA} is missing or corrupt. If the records belong to ` +
+      `this topic, recreate the file ("version: 0", then "topic_id: ${topicId}"); otherwise remove the directory. ` +
+      "Then restart the broker",
   );
 }

@@ -50,6 +50,6 @@ async function repairPartitionMetadata(
   if (bytes === null || !isMetadataWithinOneBit(topicId, bytes)) return false;
   // No directory fsync is needed. If a power loss brings the old file back, it is repaired again.
   await replaceFile(disk, path, encodePartitionMetadata(topicId));
-  logger.error({ file: path, topicId }, "a bit of the topic's id was flipped: put right");
+  logger.error({ file: path, topicId }, "Repaired a flipped bit in partition.metadata");
   return true;
 }

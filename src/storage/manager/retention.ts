@@ -63,11 +63,11 @@ function deletionReason(
 ): string | null {
   const { logStartOffset } = context;
   if (!segment.isActive && segment.endOffset <= logStartOffset) {
-    return `all of it is below the log's start at ${logStartOffset}`;
+    return `the segment is below the log start offset ${logStartOffset}`;
   }
   if (!config.cleanupPolicy.deletes) return null;
   if (excessBytes >= segment.sizeBytes) {
-    return `the log has retention.bytes=${config.retentionBytes} without it`;
+    return `the log exceeds retention.bytes=${config.retentionBytes}`;
   }
   const { maxTimestampMs } = segment;
   const hasUsableTimestamp = maxTimestampMs >= 0 && maxTimestampMs <= context.nowMs;
@@ -77,7 +77,7 @@ function deletionReason(
   if (ageMs <= config.retentionMs) return null;
   const age = hasUsableTimestamp
     ? `its newest record is ${ageMs} ms old`
-    : `it was written ${Math.floor(ageMs)} ms ago at least (its timestamp, ${maxTimestampMs}, does not tell)`;
+    : `it was written at least ${Math.floor(ageMs)} ms ago (its max timestamp ${maxTimestampMs} is missing or in the future)`;
   return `${age}, retention.ms=${config.retentionMs}`;
 }
 

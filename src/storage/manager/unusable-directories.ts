@@ -49,7 +49,7 @@ export class UnusableDirectories {
     try {
       const opened = await open(path);
       this.#list = others;
-      logger.warn({ directory: path }, "there is room in the log directory: it is online");
+      logger.warn({ directory: path }, "Log directory has free space again and is now online");
       onOpened(opened);
     } catch (error) {
       if (!(error instanceof DirectoryError)) throw error;
@@ -57,7 +57,7 @@ export class UnusableDirectories {
       this.#list = [...others, { path, error }];
       logger.error(
         { directory: path, error },
-        "the log directory stays offline, and the partitions in it; check the disk, then restart",
+        "Failed to open log directory; its partitions stay offline. Check the disk, then restart the broker",
       );
     }
   }

@@ -129,7 +129,7 @@ export class BatchReader {
   expect(lastOffset: number): void {
     this.#isExpected = this.hasBatch && this.lastOffset === lastOffset;
     if (this.#isExpected) return;
-    throw new UnexpectedBatchError(this.position, "an index entry does not lead to its batch");
+    throw new UnexpectedBatchError(this.position, "an index entry does not match its batch");
   }
 
   /**
@@ -205,11 +205,11 @@ export class BatchReader {
     const at = this.#at;
     const sizeBytes = bytes.length - at >= BATCH_OVERHEAD ? batchSizeBytes(bytes, at) : 0;
     if (sizeBytes < BATCH_OVERHEAD || this.position + sizeBytes > this.#range.endPosition) {
-      return "the length of a batch is impossible";
+      return "invalid batch length";
     }
-    if (batchMagic(bytes, at) !== MAGIC_V2) return "the format of a batch is not 2";
+    if (batchMagic(bytes, at) !== MAGIC_V2) return "batch magic is not 2";
     if (batchBaseOffset(bytes, at) < this.#minOffset || batchLastOffsetDelta(bytes, at) < 0) {
-      return "the offsets of batches do not rise";
+      return "batch offsets are not increasing";
     }
     return null;
   }
@@ -221,10 +221,10 @@ export class BatchReader {
   #findBatchCorruption(): string | null {
     const bytes = this.#bytes;
     const at = this.#at;
-    if (!isBatchCrcValid(bytes, at)) return "the checksum of a batch is wrong";
+    if (!isBatchCrcValid(bytes, at)) return "batch checksum mismatch";
     const leaderEpoch = this.#range.leaderEpochAt(batchBaseOffset(bytes, at));
     if (leaderEpoch >= 0 && batchLeaderEpoch(bytes, at) !== leaderEpoch) {
-      return "the leader epoch of a batch is not the log's";
+      return "batch leader epoch does not match the leader epoch cache";
     }
     // The base offset is confirmed. If this batch overlaps the next one, the next one is corrupt.
     if (this.#isExpected || batchBaseOffset(bytes, at) === this.#minOffset) return null;
@@ -232,6 +232,6 @@ export class BatchReader {
     const isLast = this.#start + end === this.#range.endPosition;
     const hasNext = bytes.length - end >= BATCH_OVERHEAD;
     const endOffset = isLast || !hasNext ? this.#range.endOffset : batchBaseOffset(bytes, end);
-    return batchLastOffset(bytes, at) < endOffset ? null : "a batch reaches beyond the next one";
+    return batchLastOffset(bytes, at) < endOffset ? null : "batch offsets overlap the next batch";
   }
 }

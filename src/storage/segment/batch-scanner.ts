@@ -153,7 +153,7 @@ async function scan(
     if (fit.kind === "damaged") return fit.reason;
     if (fit.kind === "more") {
       if (await source.moveTo(position, fit.neededBytes)) continue;
-      return "the file ended while it was read";
+      return "unexpected end of file";
     }
     const at = position - source.start;
     let corruption = findBatchCorruption(source.bytes, at, cursor, options);
@@ -181,13 +181,14 @@ function findBatchCorruption(
   before: Readonly<ScanCursor>,
   options: ScanOptions,
 ): string | null {
-  if (batchMagic(bytes, at) !== MAGIC_V2) return "the format of a batch is not 2";
-  if (batchLastOffsetDelta(bytes, at) < 0) return "a batch ends before it begins";
+  if (batchMagic(bytes, at) !== MAGIC_V2) return "batch magic is not 2";
+  if (batchLastOffsetDelta(bytes, at) < 0) return "batch has a negative last offset delta";
   const baseOffset = batchBaseOffset(bytes, at);
-  if (baseOffset < before.nextOffset) return "the offsets of batches do not rise";
+  if (baseOffset < before.nextOffset) return "batch offsets are not increasing";
   const lastOffset = batchLastOffset(bytes, at);
-  if (isOutOfBounds(baseOffset, lastOffset, options)) return "a batch reaches beyond its place";
-  if (options.checksCrc && !isBatchCrcValid(bytes, at)) return "the checksum of a batch is wrong";
+  if (isOutOfBounds(baseOffset, lastOffset, options))
+    return "batch offsets are out of the expected range";
+  if (options.checksCrc && !isBatchCrcValid(bytes, at)) return "batch checksum mismatch";
   return findEpochCorruption(batchLeaderEpoch(bytes, at), baseOffset, before, options);
 }
 
@@ -197,10 +198,10 @@ function findEpochCorruption(
   before: Readonly<ScanCursor>,
   { epochAt }: ScanOptions,
 ): string | null {
-  if (leaderEpoch < before.leaderEpoch) return "the leader epoch of a batch falls";
+  if (leaderEpoch < before.leaderEpoch) return "batch leader epoch is lower than the previous one";
   const knownEpoch = epochAt?.(baseOffset) ?? -1;
   const isWrong = knownEpoch >= 0 && leaderEpoch !== knownEpoch;
-  return isWrong ? "the leader epoch of a batch is wrong" : null;
+  return isWrong ? "batch leader epoch does not match the leader epoch cache" : null;
 }
 
 function isOutOfBounds(baseOffset: number, lastOffset: number, options: ScanOptions): boolean {
@@ -234,7 +235,7 @@ async function findGapCorruption(
   }
   const isBatch = batchMagic(bytes, nextAt) === MAGIC_V2 && batchSizeBytes(bytes, nextAt) > 0;
   return isBatch && batchBaseOffset(bytes, nextAt) <= batchLastOffset(bytes, at)
-    ? "the base offset of a batch is that of a later one"
+    ? "batch offsets overlap the next batch"
     : null;
 }
 
@@ -252,13 +253,13 @@ type Fit =
  * `restBytes` left in the file.
  */
 function batchFit(bytes: Buffer, at: number, restBytes: number): Fit {
-  if (restBytes < BATCH_OVERHEAD) return { kind: "damaged", reason: "a batch is cut off" };
+  if (restBytes < BATCH_OVERHEAD) return { kind: "damaged", reason: "incomplete batch" };
   if (bytes.length - at < LOG_OVERHEAD) return { kind: "more", neededBytes: BATCH_OVERHEAD };
   const sizeBytes = batchSizeBytes(bytes, at);
   if (sizeBytes < BATCH_OVERHEAD) {
-    return { kind: "damaged", reason: "the length of a batch is impossible" };
+    return { kind: "damaged", reason: "invalid batch length" };
   }
-  if (sizeBytes > restBytes) return { kind: "damaged", reason: "a batch is cut off" };
+  if (sizeBytes > restBytes) return { kind: "damaged", reason: "incomplete batch" };
   const isWhole = sizeBytes <= bytes.length - at;
   return isWhole ? { kind: "whole", sizeBytes } : { kind: "more", neededBytes: sizeBytes };
 }

@@ -43,7 +43,7 @@ export class CorruptRanges {
   /** Adds a range, merging it with any ranges that it overlaps or touches. */
   add(range: CorruptRange): void {
     // A range may have zero bytes, which means that its batches are missing from the file.
-    assert(range.position <= range.endPosition, "a damaged stretch does not end before it begins");
+    assert(range.position <= range.endPosition, "a corrupt range must not end before it starts");
     const apart = this.#ranges.filter(
       (one) => one.endPosition < range.position || one.position > range.endPosition,
     );

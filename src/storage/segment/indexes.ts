@@ -193,7 +193,10 @@ export async function loadOrScanIndexes(
 ): Promise<SegmentIndexes> {
   const stored = await loadIndexes(dependencies, paths, segment);
   if (stored !== null) return stored;
-  logger.warn({ segment: dependencies.file.path }, "indexes are missing or damaged: made anew");
+  logger.warn(
+    { segment: dependencies.file.path },
+    "Segment indexes are missing or corrupt; rebuilding them",
+  );
   const { logBytes: endPosition, ...options } = segment;
   const scanOptions = { ...options, endPosition, checksCrc: false };
   const { indexes } = await scanIndexes(dependencies, scanOptions);

@@ -96,14 +96,10 @@ function corruptMessageError(
   reason: string,
   cause?: Error,
 ): KafkaError {
-  const location = `${segment.path(".log")} is damaged at position ${position}`;
-  return new KafkaError(
-    "CORRUPT_MESSAGE",
-    `${location}, where offset ${offset} belongs: ${reason}`,
-    {
-      cause,
-    },
-  );
+  const location = `${segment.path(".log")} is corrupt at position ${position}`;
+  return new KafkaError("CORRUPT_MESSAGE", `${location} (offset ${offset}): ${reason}`, {
+    cause,
+  });
 }
 
 async function locateAndRead(

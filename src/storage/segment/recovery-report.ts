@@ -58,7 +58,7 @@ export class RecoveryReport {
         scannedBytes: this.#scannedBytes,
         seconds: Math.round((nowMs - this.#startMs) / 1000),
       },
-      "recovering logs",
+      "Recovering logs",
     );
   }
 
@@ -86,9 +86,12 @@ export class RecoveryReport {
       elapsedMs: Math.round(this.#clock.nowMs() - this.#startMs),
     };
     if (this.#corruptLogs > 0) {
-      this.#logger.error(fields, "recovered; some logs are damaged where they were durable");
+      this.#logger.error(
+        fields,
+        "Log recovery finished; some logs are corrupt below their recovery point",
+      );
     } else {
-      this.#logger.info(fields, "recovered the logs that were not stopped in order");
+      this.#logger.info(fields, "Finished recovering logs after an unclean shutdown");
     }
   }
 }

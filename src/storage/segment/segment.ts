@@ -241,7 +241,7 @@ export class Segment implements Unloadable {
    * with `write`, in the same order.
    */
   add(batch: Buffer): void {
-    assert(this.#state === "active", "only the active segment takes batches");
+    assert(this.#state === "active", "batches can be added only to the active segment");
     this.#activeIndexes().addBatch(batch, 0, this.#sizeBytes, this.indexIntervalBytes);
     this.#sizeBytes += batchSizeBytes(batch);
   }
@@ -251,7 +251,7 @@ export class Segment implements Unloadable {
    * `finish` writes to disk.
    */
   roll(snapshot: { readonly offset: number; readonly bytes: Buffer }): void {
-    assert(this.#state === "active", "only the active segment rolls");
+    assert(this.#state === "active", "only the active segment can be rolled");
     this.#state = "rolled";
     const name = offsetFileName(snapshot.offset, ".snapshot");
     this.#closingSnapshot = { path: `${this.directory}/${name}`, bytes: snapshot.bytes };
@@ -268,10 +268,13 @@ export class Segment implements Unloadable {
 
   /** Appends previously added batches to the file. Throws DiskError. */
   async write(buffers: readonly Uint8Array[], byteCount: number): Promise<void> {
-    const file = must(this.#file, "the segment's file is open while it is written");
+    const file = must(this.#file, "the segment file must be open for a write");
     await file.writev(buffers, this.#writtenBytes);
     this.#writtenBytes += byteCount;
-    assert(this.#writtenBytes <= this.#sizeBytes, "no more is written than was added");
+    assert(
+      this.#writtenBytes <= this.#sizeBytes,
+      "written bytes must not exceed the bytes added to the segment",
+    );
   }
 
   /**
@@ -293,7 +296,7 @@ export class Segment implements Unloadable {
   /** Fsyncs everything written before the call. Throws DiskError. */
   async datasync(): Promise<void> {
     const { writtenBytes } = this;
-    await must(this.#file, "the segment's file is open while it is synced").datasync();
+    await must(this.#file, "the segment file must be open for an fsync").datasync();
     this.#flushedBytes = Math.max(this.#flushedBytes, writtenBytes);
   }
 
@@ -323,7 +326,7 @@ export class Segment implements Unloadable {
    * Throws DiskError.
    */
   async finish(): Promise<void> {
-    assert(this.isFinishable, "only a rolled segment is finished, when all of it is written");
+    assert(this.isFinishable, "a segment must be rolled and fully written before it is finished");
     // An inactive segment is as long as its file, so that must not become longer again.
     const trimmed = this.trim().then(() => this.datasync());
     const parts = [trimmed, this.storeIndexes(true, true), this.#writeSnapshot()];
@@ -398,7 +401,7 @@ export class Segment implements Unloadable {
    * done. New users wait until `thaw`, or fail after `close`.
    */
   async freeze(): Promise<void> {
-    assert(this.#gate === null, "a segment is frozen once");
+    assert(this.#gate === null, "the segment must not be frozen already");
     let open = (): void => undefined;
     const opened = new Promise<void>((resolve) => {
       open = resolve;
@@ -443,7 +446,7 @@ export class Segment implements Unloadable {
    * Adds a transaction to the transaction index after its abort marker was added to this segment.
    */
   addAbortedTransaction(aborted: AbortedTransaction): void {
-    must(this.#txns, "the segment takes batches").add(aborted);
+    must(this.#txns, "the active segment must have a transaction index").add(aborted);
   }
 
   /** Returns the transactions whose abort marker is in this segment. Throws DiskError. */
@@ -481,7 +484,7 @@ export class Segment implements Unloadable {
   }
 
   #load(): Promise<SegmentView> {
-    assert(this.#state === "inactive", "only an inactive segment is loaded");
+    assert(this.#state === "inactive", "only an inactive segment can be loaded");
     this.#loading ??= this.#open().finally(() => {
       this.#loading = null;
     });
@@ -510,7 +513,10 @@ export class Segment implements Unloadable {
 
   async #rebuild(limits: SegmentLimits): Promise<void> {
     const { clock, logger } = this.#dependencies;
-    logger.warn({ segment: this.path(".log") }, "indexes do not fit their batches: made anew");
+    logger.warn(
+      { segment: this.path(".log") },
+      "Segment indexes do not match the batches; rebuilding them",
+    );
     await this.use(async ({ file, indexes: older }) => {
       const { indexes, scan } = await scanIndexes(
         { file, clock },
@@ -545,7 +551,10 @@ export class Segment implements Unloadable {
       await file?.close();
     } catch (error) {
       // Harmless: everything that had to be durable was fsynced earlier.
-      this.#dependencies.logger.warn({ segment: this.path(".log"), error }, "could not close");
+      this.#dependencies.logger.warn(
+        { segment: this.path(".log"), error },
+        "Failed to close segment file",
+      );
     }
   }
 
@@ -556,6 +565,6 @@ export class Segment implements Unloadable {
   }
 
   #activeIndexes(): SegmentIndexes {
-    return must(this.#indexes, "the indexes are in memory");
+    return must(this.#indexes, "the segment's indexes must be loaded");
   }
 }

@@ -49,7 +49,7 @@ export async function swapSegments(
   directory: string,
   oldBaseOffsets: readonly number[],
 ): Promise<readonly string[]> {
-  const baseOffset = must(oldBaseOffsets[0], "a segment is replaced");
+  const baseOffset = must(oldBaseOffsets[0], "at least one segment must be replaced");
   for (const suffix of INDEX_SUFFIXES) await renameToSwap(disk, directory, baseOffset, suffix);
   // The indexes must be durable first: a segment without a `.txnindex` is assumed to have no
   // aborted transactions.

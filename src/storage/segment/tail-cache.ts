@@ -136,7 +136,7 @@ export class TailCache {
     slab.readerCount += 1;
     let isLent = true;
     const release = () => {
-      assert(isLent, "what was read is given back once");
+      assert(isLent, "a read result must be released only once");
       isLent = false;
       slab.readerCount -= 1;
       if (slab.readerCount > 0) return;

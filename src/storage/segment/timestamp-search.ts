@@ -313,7 +313,7 @@ class TimeEntryCheck {
 }
 
 function throwIndexMismatch(index: "time" | "offset"): never {
-  throw new IndexMismatchError(`the ${index} index contradicts the batches`);
+  throw new IndexMismatchError(`the ${index} index does not match the batches`);
 }
 
 /**

@@ -387,7 +387,7 @@ class ComparedLog {
   }
 }
 
-test("a compacted log says the same as the list of what was written, crash after crash", async () => {
+test("a compacted log matches the model across repeated crashes", async () => {
   const commands = fc.array(command, { minLength: 10, maxLength: 90, size: "max" });
   await fc.assert(
     fc.asyncProperty(setups, commands, async (setup, list) => {

@@ -29,8 +29,8 @@ const LIMITS: CleaningLimits = {
   nowMs: 1000,
 };
 
-describe("what is cleaned", () => {
-  test("all but the active segment, and all of it is dirty at first", () => {
+describe("planCleaning", () => {
+  test("selects all segments but the active one, all dirty at first", () => {
     expect(planCleaning(segments(4), LIMITS)).toMatchObject({
       firstDirtyOffset: 0,
       firstUncleanableOffset: 300,
@@ -39,7 +39,7 @@ describe("what is cleaned", () => {
     });
   });
 
-  test("nothing at or above the limit, be it in the middle of a segment (S14)", () => {
+  test("excludes a segment that extends past the end offset", () => {
     const plan = planCleaning(segments(4), { ...LIMITS, endOffset: 299 });
     expect(plan.firstUncleanableOffset).toBe(200);
     expect(plan.segments.map(({ baseOffset }) => baseOffset)).toEqual([0, 100]);
@@ -49,19 +49,19 @@ describe("what is cleaned", () => {
     expect(planCleaning(segments(4), { ...LIMITS, endOffset: 0 }).dirtyBytes).toBe(0);
   });
 
-  test("not an active segment that is empty: what comes into it is not synced when its keys are read (S14)", () => {
+  test("excludes an empty active segment, which may receive unsynced records during the round", () => {
     const [first, second] = segments(2);
     const empty = { ...second!, endOffset: second!.baseOffset, sizeBytes: 0 };
     expect(planCleaning([first!, empty], LIMITS).segments).toEqual([first]);
   });
 
-  test("the ratio counts what came since the last round", () => {
+  test("counts only data after the cleaner checkpoint as dirty", () => {
     const plan = planCleaning(segments(5), { ...LIMITS, cleanedOffset: 300 });
     expect(plan).toMatchObject({ firstDirtyOffset: 300, dirtyBytes: 1000, dirtyRatio: 0.25 });
     expect(planCleaning(segments(5), { ...LIMITS, cleanedOffset: 400 }).dirtyBytes).toBe(0);
   });
 
-  test("of very many segments the oldest, and the rest in the rounds that follow", () => {
+  test("limits a round to the oldest 128 dirty segments and continues in the next round", () => {
     const many = { ...LIMITS, endOffset: Infinity };
     const first = planCleaning(segments(300), many);
     expect(first).toMatchObject({ firstUncleanableOffset: 12_800, dirtyBytes: 299_000 });
@@ -71,7 +71,7 @@ describe("what is cleaned", () => {
     expect(next.dirtyRatio).toBeCloseTo(171 / 299);
   });
 
-  test("a checkpoint beyond the log or below its start is not believed", () => {
+  test("ignores a checkpoint outside the log's range", () => {
     expect(planCleaning(segments(3), { ...LIMITS, cleanedOffset: 900 }).firstDirtyOffset).toBe(0);
     const trimmed = segments(5).slice(2);
     expect(planCleaning(trimmed, { ...LIMITS, logStartOffset: 250 }).firstDirtyOffset).toBe(250);
@@ -79,7 +79,7 @@ describe("what is cleaned", () => {
     expect(plan.firstDirtyOffset).toBe(250);
   });
 
-  test("what is younger than the minimum lag waits, and all after it", () => {
+  test("stops at the first segment younger than min.compaction.lag.ms", () => {
     const limits = { ...LIMITS, minCompactionLagMs: 985 };
     expect(planCleaning(segments(4), limits).firstUncleanableOffset).toBe(200);
     // Segments that are already clean stay cleanable.
@@ -88,7 +88,7 @@ describe("what is cleaned", () => {
   });
 });
 
-describe("groups of segments", () => {
+describe("groupSegments", () => {
   const limits = { segmentBytes: 2500, segmentIndexBytes: 100 };
   const small = (index: number) => ({
     baseOffset: 100 * index,
@@ -100,26 +100,26 @@ describe("groups of segments", () => {
   const basesOf = (groups: { baseOffset: number }[][]): number[][] =>
     groups.map((group) => group.map(({ baseOffset }) => baseOffset));
 
-  test("never go beyond the size of a segment, and one that is larger stays alone", () => {
+  test("keeps groups within segment.bytes and leaves an oversized segment on its own", () => {
     const huge = { ...small(2), sizeBytes: 9000 };
     const list = [small(0), small(1), huge, small(3), small(4), small(5)];
     expect(basesOf(groupSegments(list, limits))).toEqual([[0, 100], [200], [300, 400], [500]]);
   });
 
-  test("never go beyond the size of an index", () => {
+  test("keeps groups within segment.index.bytes", () => {
     const wide = (index: number) => ({ ...small(index), sizeBytes: 10, timeIndexBytes: 48 });
     expect(basesOf(groupSegments([0, 1, 2].map(wide), limits))).toEqual([[0, 100], [200]]);
     const tall = (index: number) => ({ ...small(index), sizeBytes: 10, indexBytes: 48 });
     expect(basesOf(groupSegments([0, 1, 2].map(tall), limits))).toEqual([[0, 100], [200]]);
   });
 
-  test("are not so many that a process which dies often never gets one done", () => {
+  test("limits a group to 64 segments", () => {
     const many = Array.from({ length: 150 }, (_, index) => ({ ...small(index), sizeBytes: 1 }));
     const wide = { segmentBytes: 1000, segmentIndexBytes: 10_000 };
     expect(groupSegments(many, wide).map(({ length }) => length)).toEqual([64, 64, 22]);
   });
 
-  test("never reach farther than an index can tell", () => {
+  test("keeps relative offsets within the range of an index entry", () => {
     const far = { ...small(1), sizeBytes: 10, endOffset: 2 ** 31 };
     expect(basesOf(groupSegments([small(0), far], limits))).toEqual([[0, 100]]);
     const farther = { ...far, endOffset: 2 ** 31 + 1 };
@@ -127,8 +127,8 @@ describe("groups of segments", () => {
   });
 });
 
-describe("the map of keys", () => {
-  test("knows the newest offset of each key, as a Map does", () => {
+describe("OffsetMap", () => {
+  test("returns the latest offset of each key, like a Map", () => {
     fc.assert(
       fc.property(fc.array(fc.string({ maxLength: 3 }), { maxLength: 500 }), (keys) => {
         const map = new OffsetMap({ keyCount: keys.length, maxBytes: 1_000_000 });
@@ -144,7 +144,7 @@ describe("the map of keys", () => {
     );
   });
 
-  test("refuses a new key when its memory is full, but still moves the ones it has", () => {
+  test("rejects new keys when full but still updates existing ones", () => {
     const map = new OffsetMap({ keyCount: 1_000_000, maxBytes: 24 * 100 });
     let count = 0;
     while (map.put(Buffer.from(`key-${count}`), count)) count += 1;
@@ -154,8 +154,8 @@ describe("the map of keys", () => {
   });
 });
 
-describe("the pace", () => {
-  test("stays within its bytes per second", async () => {
+describe("CleanerThrottle", () => {
+  test("stays within its byte rate", async () => {
     const clock = new ManualClock();
     const throttle = new CleanerThrottle(clock, { maxBytesPerSecond: 1000 });
     const state = { isOver: false };
@@ -168,7 +168,7 @@ describe("the pace", () => {
     await spent;
   });
 
-  test("a stop wakes who waits, and ends who goes on", async () => {
+  test("ends a pending wait on stop and aborts further work", async () => {
     const clock = new ManualClock();
     const throttle = new CleanerThrottle(clock, { maxBytesPerSecond: 1 });
     const spent = throttle.spend(1_000_000);

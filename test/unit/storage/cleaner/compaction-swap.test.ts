@@ -199,7 +199,7 @@ async function countEvents(): Promise<number> {
   return state.count;
 }
 
-test("a swap runs to its end, and leaves only files that wait for their removal", async () => {
+test("a completed swap leaves only the new segment and .deleted files", async () => {
   const world = diskWorld(1);
   await world.run(fill(world));
   const clock = new ProcessClock(world.clock);
@@ -213,7 +213,7 @@ test("a swap runs to its end, and leaves only files that wait for their removal"
   expect(await world.run(outcome(disk, clock))).toBe("new");
 });
 
-test("a crash at any moment leaves the old segments or the new one (S6, S15)", async () => {
+test("a crash at any point leaves either the old segments or the new one", async () => {
   const seen = { old: 0, new: 0 };
   const eventCount = await countEvents();
   for (let seed = 1; seed <= 100; seed += 1) {

@@ -103,19 +103,19 @@ async function read(batch: Buffer | null): Promise<string[]> {
 }
 
 describe("keys", () => {
-  test("a batch of which nothing goes stays byte for byte", async () => {
+  test("keeps a batch byte for byte if no record is removed", async () => {
     const batch = batchOf(["a=1", "b=2"]);
     expect(await compact(batch, { newest: { a: 100, b: 101 } })).toEqual(batch);
   });
 
-  test("a key that came again is dropped, the others keep offset, time and headers", async () => {
+  test("drops a superseded record and keeps the offsets, timestamps and headers of the others", async () => {
     const remaining = await compact(batchOf(["a=1", "b=2", "c=3"]), { newest: { a: 100, b: 150 } });
     expect(await read(remaining)).toEqual(["100 a=1 @1000", "102 c=3 @1020"]);
     const [, last] = await readBatchRecords(remaining ?? Buffer.alloc(0), 0, offload, 1_000_000);
     expect(last?.headers).toEqual([{ key: "h", value: Buffer.from([2]) }]);
   });
 
-  test("offsets, epochs and sequences of a batch stay, its greatest time is that of what is left", async () => {
+  test("keeps the batch's offsets, epoch and sequences, and recomputes its max timestamp", async () => {
     const batch = batchOf(["a=1", "b=2", "c=3"], {
       producerId: 9,
       producerEpoch: 2,
@@ -129,11 +129,11 @@ describe("keys", () => {
     expect(batchRecordCount(remaining)).toBe(1);
   });
 
-  test("a record without a key is dropped", async () => {
+  test("drops a record without a key", async () => {
     expect(await read(await compact(batchOf(["=1", "b=2"])))).toEqual(["101 b=2 @1010"]);
   });
 
-  test("a batch of which nothing is left goes, unless its place or its producer needs it", async () => {
+  test("drops a batch without remaining records unless its offsets or its producer need it", async () => {
     const batch = batchOf(["a=1"], { producerId: 9, producerEpoch: 2, baseSequence: 40 });
     const newest = { a: 200 };
     expect(await compact(batch, { newest })).toBeNull();
@@ -151,14 +151,14 @@ describe("keys", () => {
     }
   });
 
-  test("what the round did not look at stays, whatever its keys", async () => {
+  test("keeps all records beyond the range of the offset map", async () => {
     const batch = batchOf(["a=1", "=2", "c"]);
     const remaining = await compact(batch, { newest: { a: 90 }, endOffset: 100 });
     expect(await read(remaining)).toEqual(["100 a=1 @1000", "101 =2 @1010", "102 c @1020"]);
   });
 
   test.each<CompressionType>(["none", "gzip", "snappy", "lz4", "zstd"])(
-    "a batch of %s stays one",
+    "keeps the compression type %s",
     async (compression) => {
       await loadCodec(compression);
       const value = "x".repeat(1000);
@@ -169,7 +169,7 @@ describe("keys", () => {
     },
   );
 
-  test("a batch whose time the broker has set keeps it", async () => {
+  test("keeps a LogAppendTime timestamp", async () => {
     const batch = batchOf(["a=1", "b=2"]);
     stampLogAppendTime(batch, 0, 5000);
     expect(await read(await compact(batch, { newest: { a: 300 } }))).toEqual(["101 b=2 @5000"]);
@@ -180,13 +180,13 @@ describe("keys", () => {
 });
 
 describe("tombstones (KIP-534)", () => {
-  test("the first round sets a horizon and keeps the times", async () => {
+  test("sets a delete horizon in the first round and preserves record timestamps", async () => {
     const remaining = await compact(batchOf(["a=1", "b"]));
     expect(batchDeleteHorizonMs(remaining ?? Buffer.alloc(0))).toBe(NOW_MS + RETENTION_MS);
     expect(await read(remaining)).toEqual(["100 a=1 @1000", "101 b @1010"]);
   });
 
-  test("a horizon stays as it was set, and the tombstone goes when it has passed", async () => {
+  test("never moves a delete horizon, and drops the tombstone once it has passed", async () => {
     const first = (await compact(batchOf(["a=1", "b", "c=3"]))) ?? Buffer.alloc(0);
     const horizonMs = NOW_MS + RETENTION_MS;
     expect(await compact(first, { nowMs: horizonMs - 1 })).toEqual(first);
@@ -197,7 +197,7 @@ describe("tombstones (KIP-534)", () => {
     expect(batchDeleteHorizonMs(remaining ?? Buffer.alloc(0))).toBe(horizonMs);
   });
 
-  test("a tombstone whose key came again goes at once", async () => {
+  test("drops a superseded tombstone at once", async () => {
     expect(await read(await compact(batchOf(["a=1", "b"]), { newest: { b: 300 } }))).toEqual([
       "100 a=1 @1000",
     ]);
@@ -208,7 +208,7 @@ describe("transactions", () => {
   const transactional = { producerId: 5, producerEpoch: 3, isTransactional: true, baseSequence: 0 };
   const aborted = { producerId: 5, firstOffset: 100, lastOffset: 102, lastStableOffset: 100 };
 
-  test("aborted data go; their marker only after them, a horizon later", async () => {
+  test("drops aborted data first, and its marker only after a delete horizon", async () => {
     const data = batchOf(["a=1", "b=2"], transactional);
     const first = new CleanedTransactions();
     first.addAborted([aborted]);
@@ -228,7 +228,7 @@ describe("transactions", () => {
     expect(await compact(dated, { nowMs: NOW_MS + RETENTION_MS })).toBeNull();
   });
 
-  test("a commit marker stays while a batch of its transaction does", async () => {
+  test("keeps a commit marker while a batch of its transaction remains", async () => {
     const data = batchOf(["a=1"], transactional);
     const commit = marker("COMMIT", 101);
     const transactions = new CleanedTransactions();
@@ -238,7 +238,7 @@ describe("transactions", () => {
     expect(batchDeleteHorizonMs(alone ?? Buffer.alloc(0))).not.toBeNull();
   });
 
-  test("an aborted transaction says nothing of other producers, nor of the next one", async () => {
+  test("does not apply an abort to other producers or to later batches of the same producer", async () => {
     const transactions = new CleanedTransactions();
     transactions.addAborted([aborted]);
     const other = batchOf(["a=1"], { ...transactional, producerId: 6 });
@@ -251,7 +251,7 @@ describe("transactions", () => {
     expect(await compact(plain, { transactions })).toEqual(plain);
   });
 
-  test("a marker that its producer needs stays without its record", async () => {
+  test("keeps an expired marker as an empty batch if its producer needs it", async () => {
     const commit = (await compact(marker("COMMIT", 101))) ?? Buffer.alloc(0);
     const nowMs = NOW_MS + RETENTION_MS;
     const remaining = (await compact(commit, { nowMs, isNeeded: true })) ?? Buffer.alloc(0);
@@ -265,7 +265,7 @@ describe("transactions", () => {
   });
 });
 
-test("a batch whose records cannot be read is refused, not rewritten", async () => {
+test("rejects a batch with malformed records instead of rewriting it", async () => {
   const batch = batchOf(["a=1"]);
   batch.writeInt32BE(2, 57);
   await expect(compact(batch)).rejects.toMatchObject({ code: 2 });

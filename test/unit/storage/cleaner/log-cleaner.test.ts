@@ -42,7 +42,7 @@ async function worldWith(
 /** Number of events between the interruption points that are tested. */
 const STRIDE = 11;
 
-describe("while a log is compacted", () => {
+describe("during compaction", () => {
   /** Counts the simulated events that one compaction takes. */
   async function countEvents(): Promise<number> {
     const { world, log } = await worldWith();
@@ -54,7 +54,7 @@ describe("while a log is compacted", () => {
   }
 
   test(
-    "it can be deleted at any moment: the other logs of its directory are served and compacted",
+    "deleting the log at any point does not affect other logs in its directory",
     { timeout: 120_000 },
     async () => {
       const eventCount = await countEvents();
@@ -73,7 +73,7 @@ describe("while a log is compacted", () => {
   );
 
   test(
-    "it can be cut at any moment: nothing that comes later is taken for compacted (S14)",
+    "truncating the log at any point does not mark later records as already compacted",
     { timeout: 120_000 },
     async () => {
       const eventCount = await countEvents();
@@ -93,7 +93,7 @@ describe("while a log is compacted", () => {
     },
   );
 
-  test("a power cut after a truncation leaves no checkpoint above the log's end", async () => {
+  test("a power loss after a truncation leaves no cleaner checkpoint above the log end offset", async () => {
     const { world, log } = await worldWith();
     append(log, 20);
     await cleanBeyond(world, "topic", 40);
@@ -104,7 +104,7 @@ describe("while a log is compacted", () => {
     expect(await world.cleanedOffset("topic")).toBeLessThanOrEqual(again.logEndOffset);
   });
 
-  test("old segments of it can go at any moment (cleanup.policy=compact,delete)", async () => {
+  test("retention can delete segments at any point (cleanup.policy=compact,delete)", async () => {
     const { world, log } = await worldWith(
       { retentionCheckIntervalMs: 3, initialTaskDelayMs: 1 },
       { cleanupPolicy: { compacts: true, deletes: true }, retentionBytes: 3000 },
@@ -122,7 +122,7 @@ describe("while a log is compacted", () => {
   });
 });
 
-test("many small segments become few though the process is killed again and again on the way", async () => {
+test("merges many small segments even if the process is killed repeatedly", async () => {
   /** Events per process lifetime: less than half of what one pass over all segments takes. */
   const LIFE_EVENTS = 8_000;
   const SEGMENTS = 256;
@@ -149,7 +149,7 @@ test("many small segments become few though the process is killed again and agai
 describe("max.compaction.lag.ms", () => {
   const LAGGING = { maxCompactionLagMs: 500, minCleanableDirtyRatio: 1, segmentBytes: 1_000_000 };
 
-  test("an old record is compacted though nothing is appended any more", async () => {
+  test("compacts old records even without further appends", async () => {
     const { world, log } = await worldWith({}, LAGGING);
     append(log, 10, world.wallMs);
     await world.advance(400);
@@ -160,7 +160,7 @@ describe("max.compaction.lag.ms", () => {
     expect(await offsetsOf(world, log)).toEqual([2, 5, 8, 11, 14, 17, 20, 23, 26, 27, 28, 29]);
   });
 
-  test("an append rolls a segment whose first record is as old, whatever segment.ms says", async () => {
+  test("rolls a segment whose first batch is older than the lag, regardless of segment.ms", async () => {
     const { world, log } = await worldWith({}, LAGGING);
     append(log, 1, 1_000_000);
     append(log, 1, 1_000_500);
@@ -170,7 +170,7 @@ describe("max.compaction.lag.ms", () => {
     await world.run(log.flush());
   });
 
-  test("without it, a log that is not dirty enough is left alone", async () => {
+  test("leaves a log below the dirty ratio alone when unset", async () => {
     const { world, log } = await worldWith({}, { minCleanableDirtyRatio: 1 });
     append(log, 20, world.wallMs);
     await world.advance(2000);
@@ -179,7 +179,7 @@ describe("max.compaction.lag.ms", () => {
   });
 });
 
-test("R10: what the cleaner finds damaged is known then; once it is repaired, the log is compacted", async () => {
+test("records corruption that the cleaner finds, and compacts the log once it is repaired", async () => {
   const { world, log } = await worldWith({}, { minCleanableDirtyRatio: 2 });
   append(log, 8);
   await world.run(log.flush());
@@ -198,7 +198,7 @@ test("R10: what the cleaner finds damaged is known then; once it is repaired, th
   await cleanBeyond(world, "topic", 12);
 });
 
-test("S14: a batch that has lost a record and is as long as before is put in the old one's place", async () => {
+test("swaps in a batch that lost a record but kept the same size", async () => {
   // Each segment is cleaned separately.
   const { world, log } = await worldWith({}, { segmentBytes: 100 });
   const appendAll = (records: readonly { key: string; value: string | null }[]): void => {
@@ -223,7 +223,7 @@ test("S14: a batch that has lost a record and is as long as before is put in the
   expect(await offsetsOf(world, log)).toEqual([1, 2, 3]);
 });
 
-test("R10: a sector that cannot be read leaves the log as it is, and others are compacted", async () => {
+test("leaves a log with a read error unchanged and compacts the others", async () => {
   const { world, log } = await worldWith();
   append(log, 8);
   const fault = { kind: "error", code: "EIO" } as const;
@@ -237,7 +237,7 @@ test("R10: a sector that cannot be read leaves the log as it is, and others are 
   expect(await world.cleanedOffset("topic")).toBe(0);
 });
 
-test("where there is no room for it, nothing of a cleaned segment is left, and other logs have their turn", async () => {
+test("removes .cleaned files after running out of disk space and moves on to other logs", async () => {
   const { world, log } = await worldWith();
   append(log, 20);
   const fault = { kind: "shortWrite", bytes: 100, code: "ENOSPC" } as const;

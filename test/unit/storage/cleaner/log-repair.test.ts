@@ -52,8 +52,8 @@ async function replicas(config: Partial<LogConfig> = {}) {
 const LEADER = { ...CLIENT, leaderEpoch: 2 };
 const AFTER_CRASH = { isClean: false, recoveryPoint: 2 * COUNT };
 
-describe("R10: a damaged log, and another replica", () => {
-  test("what a reader has found is repaired, and nothing else is touched", async () => {
+describe("repairLog", () => {
+  test("repairs corruption found by a read and changes nothing else", async () => {
     const {
       whole: original,
       sound: healthy,
@@ -82,7 +82,7 @@ describe("R10: a damaged log, and another replica", () => {
     ["in its leader epoch", 15],
     ["in its magic", 16],
     ["in the producer id", 48],
-  ])("a batch that a recovery has found damaged %s comes back, with its producer", async (...c) => {
+  ])("restores a batch, and its producer state, that recovery found corrupt %s", async (...c) => {
     const {
       whole: original,
       sound: healthy,
@@ -102,7 +102,7 @@ describe("R10: a damaged log, and another replica", () => {
     expect(log.append(retry, { ...CLIENT, leaderEpoch: 2 })).toMatchObject({ kind: "duplicate" });
   });
 
-  test("X2: nobody takes the repeat of a damaged batch for a new one while it is being fetched", async () => {
+  test("does not append a retry of a corrupt batch as new while the repair is pending", async () => {
     const { sound: healthy, damage: corrupt, start, dependencies } = await replicas();
     corrupt(16, 3);
     const log = await start(AFTER_CRASH);
@@ -125,20 +125,23 @@ describe("R10: a damaged log, and another replica", () => {
 
   test.each([
     ["a crash", AFTER_CRASH],
-    ["a clean stop", { ...AFTER_CRASH, isClean: true }],
-  ])("S11: what hides a producer in an older segment is found after %s", async (_what, options) => {
-    const { sound: healthy, damage: corrupt, start, dependencies, disk } = await replicas();
-    // Without these snapshots, recovery replays the previous segment for its producer state.
-    for (const offset of [16, 24]) await disk.remove(pathOf(offset).replace(".log", ".snapshot"));
-    corrupt(8, 3, 48);
-    const log = await start(options);
-    expect(log.corruptRanges).toMatchObject([{ offset: 14, endOffset: 16 }]);
-    await repairLog(dependencies, log, fetchFrom(healthy));
-    expect(log.corruptRanges).toEqual([]);
-    expect(log.producerEntries()).toEqual(healthy.producerEntries());
-  });
+    ["a clean shutdown", { ...AFTER_CRASH, isClean: true }],
+  ])(
+    "finds corruption that hides producer state in an older segment after %s",
+    async (_what, options) => {
+      const { sound: healthy, damage: corrupt, start, dependencies, disk } = await replicas();
+      // Without these snapshots, recovery replays the previous segment for its producer state.
+      for (const offset of [16, 24]) await disk.remove(pathOf(offset).replace(".log", ".snapshot"));
+      corrupt(8, 3, 48);
+      const log = await start(options);
+      expect(log.corruptRanges).toMatchObject([{ offset: 14, endOffset: 16 }]);
+      await repairLog(dependencies, log, fetchFrom(healthy));
+      expect(log.corruptRanges).toEqual([]);
+      expect(log.producerEntries()).toEqual(healthy.producerEntries());
+    },
+  );
 
-  test("two damaged batches of a segment: one that nobody has stays refused, the other is served", async () => {
+  test("repairs one corrupt batch of a segment and keeps rejecting another that no replica has", async () => {
     const { sound: healthy, damage: corrupt, start, dependencies } = await replicas();
     corrupt(8, 0);
     corrupt(8, 2);
@@ -157,7 +160,7 @@ describe("R10: a damaged log, and another replica", () => {
     expect(textOf(rest)).toEqual(textOf(await readAll(healthy, 10)));
   });
 
-  test("a segment that is missing comes back", async () => {
+  test("restores a missing segment", async () => {
     const { whole: original, sound: healthy, disk, start, dependencies } = await replicas();
     await disk.remove(pathOf(8));
     const log = await start({ ...AFTER_CRASH, recoveryPoint: 24, scanOffset: 0 });
@@ -166,7 +169,7 @@ describe("R10: a damaged log, and another replica", () => {
     expect(textOf(await readAll(log))).toEqual(original);
   });
 
-  test("a replica that parted from this one before the end of the stretch is not believed", async () => {
+  test("does not use a replica whose log diverges before the end of the corrupt range", async () => {
     const { sound: healthy, damage: corrupt, start, dependencies } = await replicas();
     corrupt(0, 1);
     await healthy.truncateTo(4);
@@ -178,7 +181,7 @@ describe("R10: a damaged log, and another replica", () => {
     expect(log.corruptRanges).toHaveLength(1);
   });
 
-  test("what is appended meanwhile stays, in the active segment too", async () => {
+  test("keeps batches appended during the repair of the active segment", async () => {
     const {
       whole: original,
       sound: healthy,
@@ -200,10 +203,10 @@ describe("R10: a damaged log, and another replica", () => {
   });
 });
 
-describe("R10, S14: a damaged log that was compacted", () => {
+describe("repairLog on a compacted log", () => {
   const COMPACTED = { cleanupPolicy: { compacts: true, deletes: false } };
 
-  test("the very same batch is taken alone", async () => {
+  test("replaces only the corrupt batch if the replica has the identical one", async () => {
     const {
       whole: original,
       sound: healthy,
@@ -223,7 +226,7 @@ describe("R10, S14: a damaged log that was compacted", () => {
     expect(forgetCleaning).not.toHaveBeenCalled();
   });
 
-  test("where it is another, all that may have been compacted since is taken, the newest first", async () => {
+  test("otherwise replaces all inactive segments from the corrupt one on, newest first", async () => {
     const {
       whole: original,
       sound: healthy,

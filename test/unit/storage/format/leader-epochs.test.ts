@@ -17,49 +17,57 @@ function epochs(...entries: readonly [epoch: number, startOffset: number][]): Le
   return new LeaderEpochs(entries.map(([epoch, startOffset]) => ({ epoch, startOffset })));
 }
 
-describe("where an epoch ends (KIP-101, KIP-279)", () => {
+describe("LeaderEpochs.endOffsetFor (KIP-101, KIP-279)", () => {
   const known = epochs([2, 0], [4, 10], [7, 30]);
   test.each([
-    ["the latest ends at the log's end", 7, { leaderEpoch: 7, endOffset: 50 }],
-    ["an earlier one where the next begins", 4, { leaderEpoch: 4, endOffset: 30 }],
-    ["one without batches as the greatest below it", 5, { leaderEpoch: 4, endOffset: 30 }],
-    ["one older than all where the first begins", 1, { leaderEpoch: 1, endOffset: 0 }],
-    ["one newer than all is not known", 8, { leaderEpoch: -1, endOffset: -1 }],
-    ["-1 is no epoch", -1, { leaderEpoch: -1, endOffset: -1 }],
+    ["the latest epoch ends at the log end offset", 7, { leaderEpoch: 7, endOffset: 50 }],
+    ["an earlier epoch ends where the next one starts", 4, { leaderEpoch: 4, endOffset: 30 }],
+    [
+      "an epoch without batches resolves to the largest epoch below it",
+      5,
+      { leaderEpoch: 4, endOffset: 30 },
+    ],
+    [
+      "an epoch older than all others ends where the first one starts",
+      1,
+      { leaderEpoch: 1, endOffset: 0 },
+    ],
+    ["an epoch newer than all others is unknown", 8, { leaderEpoch: -1, endOffset: -1 }],
+    ["epoch -1 is unknown", -1, { leaderEpoch: -1, endOffset: -1 }],
   ])("%s", (_name, epoch, expected) => {
     expect(known.endOffsetFor(epoch, 50)).toEqual(expected);
   });
 
-  test("nothing is known of an empty log", () => {
+  test("an empty cache knows no epoch", () => {
     expect(epochs().endOffsetFor(0, 0)).toEqual({ leaderEpoch: -1, endOffset: -1 });
     expect(epochs().latestEpoch).toBe(-1);
   });
 });
 
-test("each offset belongs to the epoch that wrote it", () => {
+test("maps each offset to the epoch that wrote it", () => {
   const known = epochs([2, 0], [4, 10]);
   expect([0, 9, 10, 99].map((offset) => known.epochAt(offset))).toEqual([2, 2, 4, 4]);
   expect(epochs([2, 5]).epochAt(4)).toBe(-1);
 });
 
-test("an epoch that falls is a bug of the caller", () => {
-  expect(() => epochs([4, 10]).assign(3, 20)).toThrow(/never fall/);
+test("asserts that epochs do not decrease", () => {
+  expect(() => epochs([4, 10]).assign(3, 20)).toThrow(/must not decrease/);
 });
 
-test("entries at or beyond the end of the log are forgotten (S10)", () => {
+test("truncateFromEnd removes entries at or above the log end offset", () => {
   const known = epochs([2, 0], [4, 10], [7, 30]);
   known.truncateFromEnd(30);
   expect(known.entries.map(({ epoch }) => epoch)).toEqual([2, 4]);
   expect(known.isDirty).toBe(true);
 });
 
-describe("a checkpoint file", () => {
+describe("checkpoint decoding", () => {
   const whole = encodeEpochCheckpoint([
     { epoch: 0, startOffset: 0 },
     { epoch: 3, startOffset: 17 },
   ]);
 
-  test("is refused when it is cut off anywhere", () => {
+  test("rejects a file truncated at any position", () => {
     for (let length = 0; length < whole.length; length += 1) {
       expect(() => decodeEpochCheckpoint(whole.subarray(0, length))).toThrow();
     }
@@ -67,16 +75,16 @@ describe("a checkpoint file", () => {
 
   test.each([
     ["zeros", "\0\0\0\0"],
-    ["another version", "1\n0\n"],
+    ["an unknown version", "1\n0\n"],
     ["too few entries", "0\n2\n0 0\n"],
     ["a negative offset", "0\n1\n0 -1\n"],
-    ["epochs that do not rise", "0\n2\n3 0\n3 5\n"],
-    ["offsets that do not rise", "0\n2\n3 5\n4 5\n"],
-  ])("is refused with %s", (_name, text) => {
+    ["non-increasing epochs", "0\n2\n3 0\n3 5\n"],
+    ["non-increasing offsets", "0\n2\n3 5\n4 5\n"],
+  ])("rejects a file with %s", (_name, text) => {
     expect(() => decodeEpochCheckpoint(Buffer.from(text))).toThrow();
   });
 
-  test("is refused with any one bit flipped: a digit would be as good as another (E14)", () => {
+  test("rejects a file with any single bit flipped", () => {
     const offsets = encodeOffsetCheckpoint([
       { topic: "a-topic", partitionIndex: 0, offset: 17 },
       { topic: "a-topic", partitionIndex: 1, offset: 4096 },
@@ -89,18 +97,18 @@ describe("a checkpoint file", () => {
     }
   });
 
-  test("of Kafka's, without a checksum, is read", () => {
+  test("accepts a file written by Kafka, without a checksum", () => {
     expect(decodeOffsetCheckpoint(Buffer.from("0\n1\ntopic 0 5\n"))).toEqual([
       { topic: "topic", partitionIndex: 0, offset: 5 },
     ]);
   });
 
-  test("of offsets is refused with a line too short", () => {
+  test("rejects an offset checkpoint with a missing field", () => {
     expect(() => decodeOffsetCheckpoint(Buffer.from("0\n1\ntopic 0\n"))).toThrow();
   });
 });
 
-test("meta.properties with any one bit flipped is refused, or says the same (E14)", () => {
+test("meta.properties with any single bit flipped is rejected or decodes unchanged", () => {
   const meta = {
     nodeId: 1,
     directoryId: "rVOkE_ZvVwdXAkHJFrWK8g" as Uuid,
@@ -125,7 +133,7 @@ function flipped(bytes: Buffer, bit: number): Buffer {
   return copy;
 }
 
-test("what ends below the log's start is forgotten, and the epoch of the start begins there", () => {
+test("truncateFromStart removes earlier epochs and moves the first one up to the log start offset", () => {
   const epochs = new LeaderEpochs([
     { epoch: 1, startOffset: 0 },
     { epoch: 3, startOffset: 10 },

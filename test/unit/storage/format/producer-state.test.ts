@@ -46,63 +46,68 @@ function outcome(state: ProducerState, batch: Sent): string {
   }
 }
 
-describe("a batch of an idempotent producer (X1, X2)", () => {
+describe("ProducerState.check", () => {
   test.each<[string, readonly Sent[], Sent, string]>([
-    ["an unknown producer may begin anywhere", [], { sequence: 17 }, "new"],
-    ["the next sequence is new", [{ sequence: 0, count: 3 }], { sequence: 3 }, "new"],
-    ["a gap is refused", [{ sequence: 0 }], { sequence: 2 }, "OUT_OF_ORDER_SEQUENCE_NUMBER"],
+    ["accepts any first sequence from an unknown producer", [], { sequence: 17 }, "new"],
+    ["accepts the next sequence", [{ sequence: 0, count: 3 }], { sequence: 3 }, "new"],
+    ["rejects a sequence gap", [{ sequence: 0 }], { sequence: 2 }, "OUT_OF_ORDER_SEQUENCE_NUMBER"],
     [
-      "an exact repeat gets the old offsets",
+      "returns the original offsets for an exact retry",
       [{ sequence: 0, count: 3 }],
       { sequence: 0, count: 3 },
       "0..2",
     ],
     [
-      "the same first sequence with another count is no repeat",
+      "does not treat the same base sequence with a different count as a retry",
       [{ sequence: 0, count: 3 }],
       { sequence: 0, count: 2 },
       "OUT_OF_ORDER_SEQUENCE_NUMBER",
     ],
     [
-      "the fifth last batch is still known",
+      "detects a retry of the fifth-last batch",
       [0, 1, 2, 3, 4].map((sequence) => ({ sequence })),
       { sequence: 0 },
       "0..0",
     ],
     [
-      "the sixth last is not",
+      "rejects a retry of the sixth-last batch",
       [0, 1, 2, 3, 4, 5].map((sequence) => ({ sequence })),
       { sequence: 0 },
       "OUT_OF_ORDER_SEQUENCE_NUMBER",
     ],
     [
-      "an older epoch is fenced",
+      "fences an older epoch",
       [{ epoch: 3, sequence: 0 }],
       { epoch: 2, sequence: 1 },
       "INVALID_PRODUCER_EPOCH",
     ],
-    ["a new epoch begins at 0", [{ epoch: 3, sequence: 9 }], { epoch: 4, sequence: 0 }, "new"],
     [
-      "a new epoch begins nowhere else",
+      "accepts a new epoch that starts at sequence 0",
+      [{ epoch: 3, sequence: 9 }],
+      { epoch: 4, sequence: 0 },
+      "new",
+    ],
+    [
+      "rejects a new epoch that starts at another sequence",
       [{ epoch: 3, sequence: 9 }],
       { epoch: 4, sequence: 10 },
       "OUT_OF_ORDER_SEQUENCE_NUMBER",
     ],
-    ["sequences go on at 0 after 2^31 - 1", [{ sequence: INT32_MAX }], { sequence: 0 }, "new"],
+    ["wraps sequences to 0 after 2^31 - 1", [{ sequence: INT32_MAX }], { sequence: 0 }, "new"],
     [
-      "a batch may lie across the wrap",
+      "accepts the sequence after a batch that spans the wraparound",
       [{ sequence: INT32_MAX - 1, count: 4 }],
       { sequence: 2 },
       "new",
     ],
     [
-      "and is known again",
+      "detects a retry of a batch that spans the wraparound",
       [{ sequence: INT32_MAX - 1, count: 4 }],
       { sequence: INT32_MAX - 1, count: 4 },
       "0..3",
     ],
     [
-      "a new epoch makes the batches of the old one unknown",
+      "drops the batches of the old epoch when a new one starts",
       [{ sequence: 0 }, { epoch: 1, sequence: 0, count: 2 }],
       { epoch: 1, sequence: 0 },
       "OUT_OF_ORDER_SEQUENCE_NUMBER",
@@ -111,7 +116,7 @@ describe("a batch of an idempotent producer (X1, X2)", () => {
     expect(outcome(stateAfter(...before), batch)).toBe(expected);
   });
 
-  test("without a producer id every batch is new", () => {
+  test("accepts every batch without a producer id", () => {
     const state = stateAfter({ sequence: 0 });
     expect(state.check(batchOf(1))).toBeNull();
     state.update(batchOf(1), 0, 0);
@@ -119,8 +124,8 @@ describe("a batch of an idempotent producer (X1, X2)", () => {
   });
 });
 
-describe("a snapshot", () => {
-  test("brings back each producer's epoch and its last five batches (S11, X2)", () => {
+describe("producer snapshot", () => {
+  test("restores each producer's epoch and last five batches", () => {
     const before = stateAfter(
       { epoch: 1, sequence: 0 },
       ...[0, 3, 6, 9, 12, 15].map((sequence) => ({ epoch: 2, sequence, count: 3 })),
@@ -136,12 +141,12 @@ describe("a snapshot", () => {
     expect(state.snapshot()).toEqual(before.snapshot());
   });
 
-  test("ends with the entry that Kafka, which keeps the last one, would have written", () => {
+  test("ends with the entry that Kafka would have written", () => {
     const entries = stateAfter({ sequence: 0, count: 3 }, { sequence: 3, count: 2 }).snapshot();
     expect(entries.at(-1)).toMatchObject({ lastSequence: 4, lastOffset: 4, offsetDelta: 1 });
   });
 
-  test("of a producer that is known by a control batch only brings back its epoch", () => {
+  test("restores the epoch of a producer known only from a control batch", () => {
     const entries = [
       {
         producerId: PRODUCER,
@@ -157,7 +162,7 @@ describe("a snapshot", () => {
     expect(ProducerState.restore(entries, 0).snapshot()).toEqual(entries);
   });
 
-  test("is refused when any one of its bits is flipped", () => {
+  test("is rejected if any single bit is flipped", () => {
     const bytes = encodeProducerSnapshot(stateAfter({ sequence: 0 }).snapshot());
     for (let bit = 0; bit < bytes.length * 8; bit += 1) {
       const corrupt = Buffer.from(bytes);
@@ -167,7 +172,7 @@ describe("a snapshot", () => {
   });
 });
 
-test("producers are forgotten by our own clock, not by their timestamps", () => {
+test("expires producers by the broker's clock, not by batch timestamps", () => {
   const state = new ProducerState();
   state.update(
     batchOf(1, 5, { producerId: 1, producerEpoch: 0, baseSequence: 0, timestampMs: 0 }),
@@ -179,7 +184,7 @@ test("producers are forgotten by our own clock, not by their timestamps", () => 
   expect(state.snapshot().map(({ producerId }) => producerId)).toEqual([1]);
 });
 
-test("X4: an id that a client has invented does not use up those below it", () => {
+test("ignores implausibly large producer ids when tracking the max", () => {
   const state = new ProducerState();
   for (const producerId of [700, 2 ** 53 - 1002, 2 ** 52]) {
     state.update(batchOf(1, 5, { producerId, producerEpoch: 0, baseSequence: 0 }), 0, 0);

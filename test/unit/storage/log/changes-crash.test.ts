@@ -171,7 +171,7 @@ class Crasher {
   }
 }
 
-test(`a power cut in or after a change to the segments leaves no gap and brings nothing back (${SEEDS} seeds; S3, S4, S13, S15)`, async () => {
+test(`a power loss during or after a segment change leaves no gap and restores no removed data (${SEEDS} seeds)`, async () => {
   let midwayCount = 0;
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     const crasher = new Crasher(seed);

@@ -45,7 +45,7 @@ function changesOf(disk: ScriptedDisk, from: number): string[] {
 }
 
 describe("truncateTo", () => {
-  test("drops whole segments newest first, cuts the one that stays, and is durable when it resolves (S15)", async () => {
+  test("deletes later segments newest first, truncates the last one, and is durable on return", async () => {
     const { log, disk } = await filled(10);
     const before = disk.calls.length;
     await log.truncateTo(4);
@@ -68,7 +68,7 @@ describe("truncateTo", () => {
   test.each([
     ["more", 3],
     ["less", 0],
-  ])("cuts no %s because a last offset was read wrong", async (_what, bit) => {
+  ])("does not truncate %s because of a misread last offset", async (_what, bit) => {
     const { disk, clock, dependencies } = logWorld();
     const faulty = new FaultyDisk({ disk, clock });
     const options = { directory: DIRECTORY, config: CONFIG };
@@ -84,7 +84,7 @@ describe("truncateTo", () => {
     expect(offsets(await readAll(log))).toEqual([0, 2, 4]);
   });
 
-  test("leaves what is damaged right before the offset, which can be repaired (R10)", async () => {
+  test("keeps a corrupt range that ends at the target offset, so that it can be repaired", async () => {
     const { log, disk } = await filled(3, {});
     const path = file(0, ".log");
     const bytes = disk.content(path);
@@ -95,7 +95,7 @@ describe("truncateTo", () => {
     expect(log.corruptRanges).toMatchObject([{ offset: 1, endOffset: 2 }]);
   });
 
-  test("goes on where it was cut, as if the rest had never been (S10, S11)", async () => {
+  test("rolls back producer state and leader epochs to the truncation point", async () => {
     const world = logWorld();
     const log = await world.open(SMALL);
     const of = (sequence: number, epoch: number): void => {
@@ -121,7 +121,7 @@ describe("truncateTo", () => {
     expect(again.endOffsetForEpoch(1)).toEqual({ leaderEpoch: 1, endOffset: 4 });
   });
 
-  test("takes a batch that reaches beyond the offset as a whole", async () => {
+  test("removes the whole batch that spans the target offset", async () => {
     const { open } = logWorld();
     const log = await open();
     for (const count of [3, 5, 2]) log.append(batchOf(count), CLIENT);
@@ -131,7 +131,7 @@ describe("truncateTo", () => {
     expect(log.logEndOffset).toBe(3);
   });
 
-  test("also of what is not written yet, and of a segment's border", async () => {
+  test("handles unwritten batches and a target at a segment boundary", async () => {
     const { open } = logWorld();
     const log = await open(SMALL);
     for (let i = 0; i < 7; i += 1) log.append(batchOf(1), CLIENT);
@@ -143,7 +143,7 @@ describe("truncateTo", () => {
     expect(offsets(await readAll(log))).toEqual([0, 1, 2, 3]);
   });
 
-  test("lowers the checkpoints before it changes anything", async () => {
+  test("lowers the checkpoints before modifying any file", async () => {
     const world = logWorld();
     const notifications: { limits: object; flushed: number; calls: number }[] = [];
     const log = await world.open(SMALL, {
@@ -163,7 +163,7 @@ describe("truncateTo", () => {
     ]);
   });
 
-  test("lowers them to where the log ends then, when a batch reaches beyond the offset", async () => {
+  test("lowers the checkpoints to the actual new end when a batch spans the target offset", async () => {
     const world = logWorld();
     const limits: unknown[] = [];
     const log = await world.open(SMALL, {
@@ -180,7 +180,7 @@ describe("truncateTo", () => {
     expect(log.logEndOffset).toBe(1);
   });
 
-  test("cut off at any call, it leaves the log as it was or a beginning of it (S3, S6, S15)", async () => {
+  test("leaves a prefix of the log if the process is killed at any disk call", async () => {
     const { log, disk } = await filled(10);
     const bytes = (await readAll(log)).map((batch) => Buffer.from(batch));
     const image = disk.clone();
@@ -201,7 +201,7 @@ describe("truncateTo", () => {
     }
   });
 
-  test("whoever reads meanwhile gets what is there afterwards", async () => {
+  test("serves a concurrent read from the truncated log", async () => {
     const { log, disk } = await filled(9);
     const release = disk.hold("truncate", ".log");
     const truncating = log.truncateTo(4);
@@ -218,7 +218,7 @@ describe("truncateTo", () => {
   });
 
   test.each(["truncate", "remove", "syncDir"] as const)(
-    "a %s that fails is final, and nothing is appended any more (R9)",
+    "fails the log permanently if %s fails",
     async (operation) => {
       const { log, disk } = await filled(9);
       disk.fail(operation, operation === "truncate" ? "3.log" : "", "EIO");
@@ -234,7 +234,7 @@ describe("truncateTo", () => {
 
 describe("truncateFullyAndStartAt", () => {
   test.each([50, 3])(
-    "leaves an empty log that goes on at %d, also after a crash",
+    "leaves an empty log that continues at %d, even after a crash",
     async (offset) => {
       const { log, disk } = await filled(10);
       await log.truncateFullyAndStartAt(offset);
@@ -249,7 +249,7 @@ describe("truncateFullyAndStartAt", () => {
     },
   );
 
-  test("makes the directory of a log that nothing was written to", async () => {
+  test("creates the directory of a log that was never written to", async () => {
     const { open, disk } = logWorld();
     const log = await open();
     await log.truncateFullyAndStartAt(7);
@@ -259,7 +259,7 @@ describe("truncateFullyAndStartAt", () => {
 });
 
 describe("removeSegmentsBelow", () => {
-  test("removes whole inactive segments, the oldest first, each durably (S13, S15)", async () => {
+  test("durably deletes whole inactive segments, oldest first", async () => {
     const { log, disk } = await filled(10);
     const before = disk.calls.length;
     expect(await log.removeSegmentsBelow(8, "test")).toBe(2);
@@ -279,7 +279,7 @@ describe("removeSegmentsBelow", () => {
     expect(offsets(await readAll(log))).toEqual([9]);
   });
 
-  test("the files go after file.delete.delay.ms, or with the next start", async () => {
+  test("removes the files after file.delete.delay.ms or at the next startup", async () => {
     const { log, disk, clock } = await filled(10, { ...SMALL, fileDeleteDelayMs: 1_000 });
     await log.removeSegmentsBelow(3, "test");
     expect(disk.exists(file(0, ".log.deleted"))).toBe(true);
@@ -292,7 +292,7 @@ describe("removeSegmentsBelow", () => {
     expect(early.names(DIRECTORY).filter((name) => name.endsWith(".deleted"))).toEqual([]);
   });
 
-  test("a reader that holds a segment sees it through; the next one is out of range", async () => {
+  test("lets a read in progress finish, and fails the next one as out of range", async () => {
     const { log, disk } = await filled(10);
     const release = disk.hold("read", "0.log");
     const options = { offset: 0, endOffset: 10, maxBytes: 10_000, minOneBatch: true };
@@ -306,7 +306,7 @@ describe("removeSegmentsBelow", () => {
     await expect(log.read(options)).rejects.toMatchObject({ errorName: "OFFSET_OUT_OF_RANGE" });
   });
 
-  test("the segment that follows is durable before the last one with batches goes", async () => {
+  test("makes the next segment durable before deleting the last non-empty one", async () => {
     const { log, disk } = await filled(3);
     expect(log.rollSegment()).toBe(true);
     await settle();
@@ -323,7 +323,7 @@ describe("removeSegmentsBelow", () => {
     expect([again.logStartOffset, again.logEndOffset]).toEqual([3, 3]);
   });
 
-  test("waits until the file that follows is there, for else the log could begin at 0 again", async () => {
+  test("waits for the next segment's file, so that offsets cannot restart at 0", async () => {
     const { open, disk } = logWorld();
     const log = await open();
     log.append(batchOf(2), CLIENT);
@@ -340,7 +340,7 @@ describe("removeSegmentsBelow", () => {
     expect(disk.exists(file(2, ".log"))).toBe(true);
   });
 
-  test("cut off at any call, what is left has no gap and all that was kept (S13, S15)", async () => {
+  test("leaves no gap and loses no retained batch if the process is killed at any disk call", async () => {
     const { log, disk } = await filled(10);
     const image = disk.clone();
     const before = disk.calls.length;
@@ -361,7 +361,7 @@ describe("removeSegmentsBelow", () => {
 });
 
 describe("advanceLogStartOffset", () => {
-  test("hides what lies below at once, and removes segments that are all below", async () => {
+  test("hides earlier records at once and deletes the segments entirely below the offset", async () => {
     const { log } = await filled(10);
     const advancing = log.advanceLogStartOffset(5);
     expect(log.logStartOffset).toBe(5);
@@ -377,7 +377,7 @@ describe("advanceLogStartOffset", () => {
     expect(offsets(await readAll(log))).toEqual([10]);
   });
 
-  test("no offset comes twice when a power cut takes all that was not deleted (S12)", async () => {
+  test("reuses no offset when a power loss leaves the log ending below its start offset", async () => {
     const { disk } = await filled(10);
     // The deleted records up to offset 20 were never fsynced, but the log start offset was
     // checkpointed.
@@ -399,7 +399,7 @@ describe("advanceLogStartOffset", () => {
 });
 
 describe("segments", () => {
-  test("are summed up with what they hold, without being read twice", async () => {
+  test("are summarized once and then served from memory", async () => {
     const world = logWorld();
     const log = await world.open(SMALL);
     for (let i = 0; i < 5; i += 1) log.append(batchOf(1, 20, { timestampMs: 1_000 + i }), CLIENT);
@@ -420,7 +420,7 @@ describe("segments", () => {
     expect(again.disk.calls.length).toBe(calls);
   });
 
-  test("roll on demand, unless they are empty, and the one before is finished", async () => {
+  test("roll on demand unless empty, and the rolled one is fsynced", async () => {
     const { log, disk } = await filled(2, {});
     expect(log.rollSegment()).toBe(true);
     expect(log.rollSegment()).toBe(false);
@@ -435,7 +435,7 @@ describe("segments", () => {
     expect(disk.count("open", file(2, ".log"))).toBe(1);
   });
 
-  test("roll earlier by a random part of segment.jitter.ms, each by its own", async () => {
+  test("roll early by a random part of segment.jitter.ms", async () => {
     const agesAt = async (seed: number): Promise<number> => {
       const world = logWorld();
       const config = { ...CONFIG, segmentMs: 10_000, segmentJitterMs: 9_000 };
@@ -471,7 +471,7 @@ describe("segments", () => {
 });
 
 describe("replaceSegments", () => {
-  test("nobody reads the old ones while files move, and all read the new one afterwards", async () => {
+  test("blocks reads during the swap and serves the new segment afterwards", async () => {
     const { log, disk } = await filled(10);
     // Pretend that compaction removed the batch at offset 1.
     const kept = Buffer.concat([0, 2, 3, 4, 5].map((i) => batchAt(disk, i)));
@@ -497,7 +497,7 @@ describe("replaceSegments", () => {
     expect(log.sizeBytes).toBe(9 * SIZE);
   });
 
-  test("is refused when one of them has gone, or takes batches", async () => {
+  test("returns false if a segment is deleted, active or not adjacent", async () => {
     const { log } = await filled(10);
     const segments = new Map(log.segments.list.map((each) => [each.baseOffset, each]));
     await log.removeSegmentsBelow(3, "test");
@@ -508,7 +508,7 @@ describe("replaceSegments", () => {
     }
   });
 
-  test("is refused when the log was cut meanwhile, though a segment begins there again", async () => {
+  test("returns false after a truncation, even if the base offsets still match", async () => {
     const { log } = await filled(10);
     const old = log.segments.list.slice(0, 2);
     void log.truncateTo(9);
@@ -523,11 +523,11 @@ describe("heal", () => {
 
   test.each([
     ["write", "writev", ".log"],
-    ["creation of a segment", "open", ".log"],
-    ["write of the epochs", "writev", "leader-epoch-checkpoint.tmp"],
-    ["rename of the epochs", "rename", "leader-epoch-checkpoint.tmp"],
+    ["segment creation", "open", ".log"],
+    ["leader epoch checkpoint write", "writev", "leader-epoch-checkpoint.tmp"],
+    ["leader epoch checkpoint rename", "rename", "leader-epoch-checkpoint.tmp"],
   ] as const)(
-    "a %s that found no room: nothing is acked or lost, and the log goes on",
+    "resumes after a %s hits a full disk, with no false acknowledgement and no loss",
     async (_name, operation, path) => {
       const { open, disk } = logWorld();
       const log = await open(options);
@@ -566,7 +566,7 @@ describe("heal", () => {
     },
   );
 
-  test("keeps all that was written, synced or not", async () => {
+  test("keeps all written batches, fsynced or not", async () => {
     const { open, disk } = logWorld();
     const log = await open();
     log.append(batchOf(3), CLIENT);
@@ -579,7 +579,7 @@ describe("heal", () => {
     expect([log.logEndOffset, log.flushedEndOffset]).toEqual([3, 3]);
   });
 
-  test("is not for a failed sync, nor for EIO: these are final (R9)", async () => {
+  test("does not recover from a failed fsync or EIO", async () => {
     for (const [operation, code] of [
       ["datasync", "ENOSPC"],
       ["writev", "EIO"],
@@ -595,7 +595,7 @@ describe("heal", () => {
     }
   });
 
-  test("a failure that cannot heal takes the place of one that could, and is told", async () => {
+  test("replaces a recoverable failure with a permanent one and notifies the listener", async () => {
     const { open, disk } = logWorld();
     const log = await open(options);
     const events: string[] = [];
@@ -609,7 +609,7 @@ describe("heal", () => {
     await expect(log.recover()).rejects.toMatchObject({ code: "EIO" });
   });
 
-  test("a sync that fails after a write found no room is final, too (R9)", async () => {
+  test("treats an fsync that fails after a full-disk write error as permanent", async () => {
     const { open, disk } = logWorld();
     const log = await open(options);
     const release = disk.hold("datasync", ".log");
@@ -628,24 +628,27 @@ describe("heal", () => {
   });
 
   test.each([
-    ["the epochs", "leader-epoch-checkpoint.tmp", 1],
+    ["the leader epoch checkpoint", "leader-epoch-checkpoint.tmp", 1],
     ["a rolled segment's snapshot", ".snapshot", 2],
-  ] as const)("nor is a sync forgotten beside which %s found no room", async (...theCase) => {
-    const [, path, batchCount] = theCase;
-    const { open, disk } = logWorld();
-    const log = await open({ ...options, segmentBytes: SIZE });
-    const release = disk.hold("datasync", file(0, ".log"));
-    disk.fail("open", path, "ENOSPC");
-    for (let i = 0; i < batchCount; i += 1) log.append(batchOf(1), CLIENT);
-    await settle();
-    disk.fail("datasync", file(0, ".log"), "EIO");
-    release();
-    await settle();
-    disk.allow();
-    await expect(log.recover()).rejects.toMatchObject({ code: "EIO" });
-  });
+  ] as const)(
+    "does not lose a failed fsync when %s hits a full disk at the same time",
+    async (...theCase) => {
+      const [, path, batchCount] = theCase;
+      const { open, disk } = logWorld();
+      const log = await open({ ...options, segmentBytes: SIZE });
+      const release = disk.hold("datasync", file(0, ".log"));
+      disk.fail("open", path, "ENOSPC");
+      for (let i = 0; i < batchCount; i += 1) log.append(batchOf(1), CLIENT);
+      await settle();
+      disk.fail("datasync", file(0, ".log"), "EIO");
+      release();
+      await settle();
+      disk.allow();
+      await expect(log.recover()).rejects.toMatchObject({ code: "EIO" });
+    },
+  );
 
-  test("of a log that is well does nothing", async () => {
+  test("does nothing on a healthy log", async () => {
     const { log, disk } = await filled(1);
     const calls = disk.calls.length;
     await log.recover();
@@ -653,7 +656,7 @@ describe("heal", () => {
   });
 });
 
-test("a flush that waits when the log is abandoned is refused", async () => {
+test("abandon rejects a pending flush", async () => {
   const { open, disk } = logWorld();
   const log = await open();
   log.append(batchOf(1), CLIENT);

@@ -233,27 +233,30 @@ function batchOf(producerId: number, baseSequence: number, count: number, random
   });
 }
 
-describe("a node whose process dies and whose power is cut, again and again", () => {
+describe("repeated process crashes and power losses", () => {
   test.each([
-    ["every batch synced", { flushMessages: 1 }],
-    ["a sync after four messages", { flushMessages: 4 }],
-    ["a sync after 10 ms", { flushMs: 10 }],
-    ["no sync", {}],
-  ])("with %s keeps a prefix of each log, with all that was durable", async (_name, overrides) => {
-    let lostCount = 0;
-    let powerLossCount = 0;
-    for (let seed = 0; seed < SEEDS; seed += 1) {
-      const crasher = new Crasher(seed, { ...LOG_CONFIG, ...overrides });
-      try {
-        for (let life = 0; life < 8; life += 1) await crasher.life();
-      } catch (error) {
-        throw new Error(`seed ${seed}`, { cause: error });
+    ["an fsync per batch", { flushMessages: 1 }],
+    ["an fsync every four messages", { flushMessages: 4 }],
+    ["an fsync after 10 ms", { flushMs: 10 }],
+    ["no fsync", {}],
+  ])(
+    "with %s, each log recovers to a prefix that contains all durable data",
+    async (_name, overrides) => {
+      let lostCount = 0;
+      let powerLossCount = 0;
+      for (let seed = 0; seed < SEEDS; seed += 1) {
+        const crasher = new Crasher(seed, { ...LOG_CONFIG, ...overrides });
+        try {
+          for (let life = 0; life < 8; life += 1) await crasher.life();
+        } catch (error) {
+          throw new Error(`seed ${seed}`, { cause: error });
+        }
+        lostCount += crasher.lostCount;
+        powerLossCount += crasher.powerLossCount;
       }
-      lostCount += crasher.lostCount;
-      powerLossCount += crasher.powerLossCount;
-    }
-    // Make sure that the run really lost data, or the test would prove nothing.
-    expect(powerLossCount).toBeGreaterThan(SEEDS);
-    expect(lostCount).toBeGreaterThan(SEEDS);
-  });
+      // Make sure that the run really lost data, or the test would prove nothing.
+      expect(powerLossCount).toBeGreaterThan(SEEDS);
+      expect(lostCount).toBeGreaterThan(SEEDS);
+    },
+  );
 });

@@ -6,15 +6,15 @@ function policy(flushMessages: number, flushMs = Infinity): FlushPolicy {
   return new FlushPolicy({ flushMessages, flushMs }, 0);
 }
 
-describe("what an ack may rely on (R4)", () => {
+describe("FlushPolicy.safeEndOffset", () => {
   test.each([
-    ["never: all that is written", Infinity, 30],
-    ["1: what is flushed", 1, 10],
-    ["5: nothing, where the first batch is longer", 5, 10],
-    ["8: up to a border within flushed + 7", 8, 17],
-    ["12: not into the middle of a batch", 12, 17],
-    ["20: not into the middle of the next", 20, 17],
-    ["21: all", 21, 30],
+    ["unset: covers everything written", Infinity, 30],
+    ["1: covers only flushed data", 1, 10],
+    ["5: excludes a first unflushed batch that exceeds the limit", 5, 10],
+    ["8: reaches the batch boundary at flushed + 7", 8, 17],
+    ["12: does not end inside a batch", 12, 17],
+    ["20: excludes a batch that exceeds the limit by one", 20, 17],
+    ["21: covers everything", 21, 30],
   ])("with flush.messages %s", (_name, flushMessages, expected) => {
     const flushPolicy = policy(flushMessages);
     flushPolicy.wrote([10], 0);
@@ -23,7 +23,7 @@ describe("what an ack may rely on (R4)", () => {
     expect(flushPolicy.safeEndOffset(0)).toBe(expected);
   });
 
-  test("it is a border, never beyond flushed + N - 1, and never below flushed", () => {
+  test("is always a batch boundary between flushed and flushed + flush.messages - 1", () => {
     const steps = fc.array(
       fc.oneof(
         fc.record({ kind: fc.constant("write"), count: fc.integer({ min: 1, max: 9 }) }),
@@ -64,7 +64,7 @@ describe("what an ack may rely on (R4)", () => {
     );
   });
 
-  test("a sync counts only for what was written before it began", () => {
+  test("counts an fsync only for data written before it started", () => {
     const flushPolicy = policy(1);
     flushPolicy.wrote([5], 0);
     const covered = flushPolicy.startFlush();
@@ -76,8 +76,8 @@ describe("what an ack may rely on (R4)", () => {
   });
 });
 
-describe("syncs that overlap", () => {
-  test("what one of them covers asks for no other", () => {
+describe("overlapping fsyncs", () => {
+  test("data covered by an fsync in flight needs no further fsync", () => {
     const flushPolicy = policy(1);
     flushPolicy.wrote([5], 0);
     flushPolicy.startFlush();
@@ -88,7 +88,7 @@ describe("syncs that overlap", () => {
     expect(flushPolicy.isFlushDue()).toBe(false);
   });
 
-  test("data is as old as the oldest byte that no ended one covers", () => {
+  test("the oldest unflushed time advances only as fsyncs complete", () => {
     const flushPolicy = policy(Infinity, 100);
     flushPolicy.wrote([1], 10);
     const first = flushPolicy.startFlush();
@@ -106,7 +106,7 @@ describe("syncs that overlap", () => {
 });
 
 describe("flush.ms", () => {
-  test("lets what is written count, until it is overdue by as much again", () => {
+  test("counts written data as safe until it has been unsynced for twice the interval", () => {
     const flushPolicy = policy(Infinity, 100);
     flushPolicy.wrote([5], 0);
     expect(flushPolicy.safeEndOffset(200)).toBe(5);
@@ -115,7 +115,7 @@ describe("flush.ms", () => {
     expect(flushPolicy.safeEndOffset(201)).toBe(5);
   });
 
-  test("counts from the first byte that the running sync does not cover", () => {
+  test("measures from the first write that the fsync in flight does not cover", () => {
     const flushPolicy = policy(Infinity, 100);
     flushPolicy.wrote([5], 0);
     const covered = flushPolicy.startFlush();
@@ -127,7 +127,7 @@ describe("flush.ms", () => {
   });
 });
 
-test("a stricter policy trusts only what is flushed until the next sync", () => {
+test("a stricter policy counts only flushed data until the next fsync", () => {
   const flushPolicy = policy(Infinity);
   flushPolicy.wrote([5, 9], 0);
   flushPolicy.maybeUpdate({ flushMessages: 3, flushMs: Infinity });
@@ -136,7 +136,7 @@ test("a stricter policy trusts only what is flushed until the next sync", () => 
   expect(flushPolicy.safeEndOffset(0)).toBe(9);
 });
 
-test("one write may hold any number of batches", () => {
+test("handles a single write with 200,000 batches", () => {
   const flushPolicy = policy(1000);
   const count = 200_000;
   const ends = Array.from({ length: count }, (_, index) => index + 1);

@@ -40,7 +40,7 @@ function listen(log: Log): { advanced: number; failures: DiskError[] } {
 }
 
 describe("append", () => {
-  test("gives offsets at once and stamps them in place, with the checksum intact", async () => {
+  test("assigns offsets synchronously and stamps them into the batch, keeping the CRC valid", async () => {
     const { open } = logWorld();
     const log = await open();
     const batches = [batchOf(3), batchOf(1), batchOf(2)];
@@ -63,7 +63,7 @@ describe("append", () => {
     { flushMessages: Infinity, writeCount: 2 },
     { flushMessages: 1, writeCount: 1 },
   ])(
-    "writes a large batch at once, unless a sync is to cover others too: flush.messages=$flushMessages",
+    "writes a large batch at once unless fsyncs are being grouped: flush.messages=$flushMessages",
     async ({ flushMessages, writeCount }) => {
       const { open, disk } = logWorld();
       const log = await open();
@@ -81,7 +81,7 @@ describe("append", () => {
     },
   );
 
-  test("writes what one turn brought in one write, as it came", async () => {
+  test("writes the batches of one tick unchanged, in a single writev", async () => {
     const { open, disk } = logWorld();
     const log = await open();
     const chunk = Buffer.concat([batchOf(1), batchOf(2), batchOf(3)]);
@@ -91,7 +91,7 @@ describe("append", () => {
     expect(disk.content(`${DIRECTORY}/00000000000000000000.log`)).toEqual(chunk);
   });
 
-  test("refuses a batch that no segment can hold", async () => {
+  test("rejects a batch larger than segment.bytes", async () => {
     const { open } = logWorld();
     const log = await open({ segmentBytes: 100 });
     expect(() => log.append(batchOf(1, 100), CLIENT)).toThrow(
@@ -100,7 +100,7 @@ describe("append", () => {
     expect(log.logEndOffset).toBe(0);
   });
 
-  test("answers a repeat with the old offsets and writes nothing (X2)", async () => {
+  test("returns the original offsets for a retry and writes nothing", async () => {
     const { open, disk } = logWorld();
     const log = await open();
     const producer = { producerId: 5, producerEpoch: 0 };
@@ -115,7 +115,7 @@ describe("append", () => {
     expect(disk.count("writev")).toBe(writes);
   });
 
-  test("knows a repeat of a batch that is not even written yet", async () => {
+  test("detects a retry of a batch that is not written yet", async () => {
     const { open } = logWorld();
     const log = await open();
     const batch = (): Buffer =>
@@ -124,7 +124,7 @@ describe("append", () => {
     expect(log.append(batch(), CLIENT).kind).toBe("duplicate");
   });
 
-  test("checks a client's timestamps against their window, and nobody else's", async () => {
+  test("validates timestamps only for client batches", async () => {
     const { open, clock } = logWorld();
     const log = await open({ timestampBeforeMaxMs: 1_000, timestampAfterMaxMs: 500 });
     const at = (delta: number): Buffer => batchOf(1, 20, { timestampMs: clock.wallMs() + delta });
@@ -138,7 +138,7 @@ describe("append", () => {
     expect(log.logEndOffset).toBe(4);
   });
 
-  test("with LogAppendTime sets the broker's time, and the checksum right", async () => {
+  test("sets the broker's timestamp and updates the CRC with LogAppendTime", async () => {
     const { open, clock } = logWorld();
     const log = await open({ timestampType: "LogAppendTime", timestampAfterMaxMs: 0 });
     const batch = batchOf(2, 20, { timestampMs: 5 });
@@ -152,11 +152,11 @@ describe("append", () => {
   });
 });
 
-describe("a new segment begins", () => {
+describe("segment roll", () => {
   const names = (disk: { names: (directory: string) => string[] }): string[] =>
     disk.names(DIRECTORY).filter((name) => name.endsWith(".log"));
 
-  test("before a batch that would make it too large", async () => {
+  test("happens before a batch that would exceed segment.bytes", async () => {
     const { open, disk } = logWorld();
     const size = batchOf(1).length;
     const log = await open({ segmentBytes: 3 * size });
@@ -167,7 +167,7 @@ describe("a new segment begins", () => {
     expect((await readAll(log)).length).toBe(7);
   });
 
-  test("when the batches' own times say that it is too old", async () => {
+  test("happens when batch timestamps span more than segment.ms", async () => {
     const { open } = logWorld();
     const log = await open({ segmentMs: 1_000 });
     for (const timestampMs of [T0, T0 + 1_000, T0 + 1_001, T0 + 1_002]) {
@@ -177,7 +177,7 @@ describe("a new segment begins", () => {
     expect(log.segmentBaseOffsets).toEqual([0, 2]);
   });
 
-  test("when an index is full", async () => {
+  test("happens when an index is full", async () => {
     const { open } = logWorld();
     // The limit fits four time index entries, of which the last is reserved for the roll.
     const log = await open({ indexIntervalBytes: 1, segmentIndexBytes: 4 * 12 });
@@ -188,7 +188,7 @@ describe("a new segment begins", () => {
     expect(log.segmentBaseOffsets).toEqual([0, 4, 8]);
   });
 
-  test("when an offset would no longer fit beside the base offset", async () => {
+  test("happens when a relative offset would overflow an int32", async () => {
     const { open } = logWorld();
     const log = await open();
     const wide = (lastOffsetDelta: number): Buffer => {
@@ -205,7 +205,7 @@ describe("a new segment begins", () => {
     expect(log.segmentBaseOffsets).toEqual([0, 2 ** 31]);
   });
 
-  test("only when the name of the one before is durable: names may survive in any order (S3)", async () => {
+  test("creates the new file only after the previous segment's directory entry is durable", async () => {
     const { open, disk } = logWorld();
     const log = await open({ segmentBytes: batchOf(1).length, flushMessages: Infinity });
     for (let i = 0; i < 2; i += 1) log.append(batchOf(1), CLIENT);
@@ -220,7 +220,7 @@ describe("a new segment begins", () => {
     );
   });
 
-  test("whose name is durable before anything in it counts as flushed (E17, S15)", async () => {
+  test("counts nothing in the new segment as flushed until its directory entry is durable", async () => {
     const { open, disk } = logWorld();
     const size = batchOf(1).length;
     const log = await open({ segmentBytes: size, flushMessages: 1 });
@@ -238,7 +238,7 @@ describe("a new segment begins", () => {
     expect(log.flushedEndOffset).toBe(2);
   });
 
-  test("and the one before has a snapshot and indexes, all synced", async () => {
+  test("fsyncs the rolled segment with its indexes and a producer snapshot", async () => {
     const { open, disk } = logWorld();
     const size = batchOf(1).length;
     const log = await open({ segmentBytes: 4 * size, indexIntervalBytes: 1 });
@@ -258,7 +258,7 @@ describe("a new segment begins", () => {
 });
 
 describe("flush", () => {
-  test("a new partition's directory says durably whose it is before it takes batches", async () => {
+  test("makes partition.metadata durable before writing the first batch", async () => {
     const { open, disk } = logWorld();
     const log = await open({}, { topicId: "AAAAAAAAAAAAAAAAAAAAAQ" as never });
     const release = disk.hold("syncDir", "/data");
@@ -278,7 +278,7 @@ describe("flush", () => {
     expect(log.writtenEndOffset).toBe(1);
   });
 
-  test("the name of the first segment and the epochs are durable with the first batch", async () => {
+  test("makes the first segment's directory entry and the leader epochs durable with the first batch", async () => {
     const { open, disk } = logWorld();
     const log = await open({ flushMessages: 1 }, { topicId: "AAAAAAAAAAAAAAAAAAAAAQ" as never });
     log.append(batchOf(1), CLIENT);
@@ -302,7 +302,7 @@ describe("flush", () => {
     expect(disk.count("syncDir", "/data")).toBe(1);
   });
 
-  test("one sync covers all that queued up while others were running (S5)", async () => {
+  test("covers all batches written during earlier fsyncs with a single fsync", async () => {
     const { open, disk } = logWorld();
     const log = await open({ flushMessages: 1 });
     const events = listen(log);
@@ -327,7 +327,7 @@ describe("flush", () => {
     expect(events.advanced - advanced).toBe(3);
   });
 
-  test("a sync counts only when those that began before it have succeeded (S5, S8)", async () => {
+  test("counts an fsync only once all earlier ones have succeeded", async () => {
     const { open, disk } = logWorld();
     const log = await open({ flushMessages: 1 });
     listen(log);
@@ -348,7 +348,7 @@ describe("flush", () => {
   });
 
   test.each(["first", "second"])(
-    "when the %s of two syncs fails, no batch of either counts (S8)",
+    "counts neither of two overlapping fsyncs if the %s fails",
     async (which) => {
       const { open, disk } = logWorld();
       const log = await open({ flushMessages: 1 });
@@ -370,7 +370,7 @@ describe("flush", () => {
     },
   );
 
-  test("after so many milliseconds since the first unsynced byte", async () => {
+  test("fsyncs flush.ms after the first unsynced write", async () => {
     const { open, clock, disk } = logWorld();
     const log = await open({ flushMs: 100 });
     log.append(batchOf(1), CLIENT);
@@ -386,7 +386,7 @@ describe("flush", () => {
     expect(log.flushedEndOffset).toBe(2);
   });
 
-  test("what is overdue no longer counts (R4)", async () => {
+  test("stops counting data as safe when its fsync is overdue", async () => {
     const { open, clock, disk } = logWorld();
     const log = await open({ flushMs: 100 });
     disk.hold("datasync", ".log");
@@ -398,7 +398,7 @@ describe("flush", () => {
     expect(log.safeEndOffset).toBe(0);
   });
 
-  test("never happens by itself without a policy, but on request", async () => {
+  test("fsyncs only on request when there is no flush policy", async () => {
     const { open, clock, disk } = logWorld();
     const log = await open();
     log.append(batchOf(1), CLIENT);
@@ -409,7 +409,7 @@ describe("flush", () => {
     expect(log.flushedEndOffset).toBe(1);
   });
 
-  test("settings that leave the policy as it is cost no sync", async () => {
+  test("does not fsync for a config update that leaves the policy unchanged", async () => {
     const { open, disk } = logWorld();
     const log = await open();
     log.append(batchOf(1), CLIENT);
@@ -420,7 +420,7 @@ describe("flush", () => {
     expect(disk.count("datasync")).toBe(0);
   });
 
-  test("a stricter policy takes effect at once", async () => {
+  test("applies a stricter policy at once", async () => {
     const { open } = logWorld();
     const log = await open();
     log.append(batchOf(1), CLIENT);
@@ -432,12 +432,12 @@ describe("flush", () => {
   });
 });
 
-describe("a failed write or sync is final (R9, S8)", () => {
+describe("a disk error fails the log", () => {
   test.each([
     ["write", "writev", "EIO"],
     ["write to a full disk", "writev", "ENOSPC"],
     ["sync", "datasync", "EIO"],
-    ["creation of the segment", "open", "EIO"],
+    ["segment creation", "open", "EIO"],
   ] as const)("%s", async (_name, operation, code) => {
     const { open, disk } = logWorld();
     const failed: DiskError[] = [];
@@ -458,11 +458,11 @@ describe("a failed write or sync is final (R9, S8)", () => {
     await settle();
     const calls = disk.calls.length;
     await settle();
-    expect(disk.calls.length, "nothing is tried again").toBe(calls);
+    expect(disk.calls.length, "no I/O is retried").toBe(calls);
     await log.close();
   });
 
-  test("a sync that succeeds after another one failed moves nothing", async () => {
+  test("an fsync that succeeds after a failure does not advance the flushed offset", async () => {
     const { open, disk } = logWorld();
     const log = await open({ flushMessages: 1 });
     log.append(batchOf(1), CLIENT);
@@ -480,7 +480,7 @@ describe("a failed write or sync is final (R9, S8)", () => {
   });
 });
 
-describe("a bug under the writer is nobody's to handle: it ends the process", () => {
+describe("an unexpected error in the writer becomes an unhandled rejection", () => {
   const unhandled: unknown[] = [];
   const note = (error: unknown): void => void unhandled.push(error);
   let before: NodeJS.UnhandledRejectionListener[] = [];
@@ -496,7 +496,7 @@ describe("a bug under the writer is nobody's to handle: it ends the process", ()
     for (const listener of before) process.on("unhandledRejection", listener);
   });
 
-  test.each(["writev", "datasync"] as const)("in %s", async (operation) => {
+  test.each(["writev", "datasync"] as const)("when thrown by %s", async (operation) => {
     const { open, disk } = logWorld();
     const log = await open({ flushMessages: 1 });
     const bug = new RangeError("a bug");
@@ -505,13 +505,13 @@ describe("a bug under the writer is nobody's to handle: it ends the process", ()
     await expect(log.flush()).rejects.toBe(bug);
     await settle();
     expect(unhandled).toEqual([bug]);
-    expect(() => log.append(batchOf(1), CLIENT)).toThrow("takes no batches");
-    await expect(log.flush()).rejects.toThrow("flushes nothing");
-    await expect(log.close(), "nor is its end an orderly one").rejects.toBe(bug);
+    expect(() => log.append(batchOf(1), CLIENT)).toThrow("must not be given batches");
+    await expect(log.flush()).rejects.toThrow("must not flush");
+    await expect(log.close(), "close does not report a clean shutdown").rejects.toBe(bug);
     expect(disk.names(DIRECTORY).filter((name) => name.endsWith(".snapshot"))).toEqual([]);
   });
 
-  test("or in who hears of the advance", async () => {
+  test("when thrown by the listener", async () => {
     const { open } = logWorld();
     const log = await open();
     const bug = new RangeError("a bug");
@@ -529,7 +529,7 @@ describe("a bug under the writer is nobody's to handle: it ends the process", ()
 });
 
 describe("read", () => {
-  test("returns the batch that contains the offset, whole", async () => {
+  test("returns the whole batch that contains the offset", async () => {
     const { open } = logWorld();
     const log = await open();
     log.append(batchOf(5), CLIENT);
@@ -541,7 +541,7 @@ describe("read", () => {
     expect(nextOffset).toBe(10);
   });
 
-  test("never goes beyond the end offset, nor beyond what is written (S18)", async () => {
+  test("never reads past the end offset or the written offset", async () => {
     const { open, disk } = logWorld();
     const log = await open();
     for (let i = 0; i < 4; i += 1) log.append(batchOf(1), CLIENT);
@@ -560,7 +560,7 @@ describe("read", () => {
     }
   });
 
-  test("keeps to the bytes, but gives one batch where one must be given", async () => {
+  test("respects maxBytes, except for the first batch with minOneBatch", async () => {
     const { open } = logWorld();
     const log = await open();
     const size = batchOf(1, 50).length;
@@ -576,7 +576,7 @@ describe("read", () => {
     expect(await bytes(0, false)).toBe(0);
   });
 
-  test("a consumer that goes on where it stopped costs one read each time", async () => {
+  test("needs one disk read per sequential fetch", async () => {
     const { open, disk } = logWorld();
     const log = await open();
     for (let i = 0; i < 100; i += 1) log.append(batchOf(1, 3_000), CLIENT);
@@ -593,7 +593,7 @@ describe("read", () => {
     expect(disk.count("read") - before).toBe(readCount);
   });
 
-  test("finds the same batches from every offset, with every limit, while the log grows", async () => {
+  test("returns the right batches for any offset and limit", async () => {
     const batch = fc.record({
       count: fc.integer({ min: 1, max: 6 }),
       bytes: fc.integer({ min: 0, max: 400 }),
@@ -654,7 +654,7 @@ describe("read", () => {
     );
   });
 
-  test("an index entry that leads astray is found out, and the index made anew", async () => {
+  test("detects a wrong index entry and rebuilds the index", async () => {
     const { open, disk } = logWorld();
     const size = batchOf(1).length;
     let log = await open({ segmentBytes: 10 * size, indexIntervalBytes: 1 });
@@ -677,7 +677,7 @@ describe("read", () => {
     expect(disk.content(path)).toEqual(good);
   });
 
-  test("bytes that cannot be a batch are answered as corrupt, not served (R10)", async () => {
+  test("fails with CORRUPT_MESSAGE on bytes that are not a batch", async () => {
     const { open, disk } = logWorld();
     const log = await open();
     for (let i = 0; i < 3; i += 1) log.append(batchOf(1), CLIENT);
@@ -714,7 +714,7 @@ describe("timestamps", () => {
   }
 
   test.each([600, 100_000])(
-    "the first record at or after, segments of %i",
+    "finds the first record at or after a timestamp (segment.bytes=%i)",
     async (segmentBytes) => {
       const { log, times } = await filled(segmentBytes);
       for (let target = T0 - 5; target < T0 + 640; target += 3) {
@@ -730,22 +730,25 @@ describe("timestamps", () => {
     },
   );
 
-  test.each([600, 100_000])("the first of the greatest, segments of %i", async (segmentBytes) => {
-    const { log, times } = await filled(segmentBytes);
-    for (const endOffset of [3, 9, 33, 90, 177, 180]) {
-      const max = Math.max(...times.slice(0, endOffset));
-      const offset = times.indexOf(max);
-      const leaderEpoch = offset < 90 ? 1 : 2;
-      expect(await log.findMaxTimestamp(endOffset, offload)).toEqual({
-        offset,
-        timestampMs: max,
-        leaderEpoch,
-      });
-    }
-  });
+  test.each([600, 100_000])(
+    "finds the first record with the max timestamp (segment.bytes=%i)",
+    async (segmentBytes) => {
+      const { log, times } = await filled(segmentBytes);
+      for (const endOffset of [3, 9, 33, 90, 177, 180]) {
+        const max = Math.max(...times.slice(0, endOffset));
+        const offset = times.indexOf(max);
+        const leaderEpoch = offset < 90 ? 1 : 2;
+        expect(await log.findMaxTimestamp(endOffset, offload)).toEqual({
+          offset,
+          timestampMs: max,
+          leaderEpoch,
+        });
+      }
+    },
+  );
 
   test.each([1, 3])(
-    "the greatest is that of the records that are left, batches of %i",
+    "ignores deleted records when finding the max timestamp (%i records per batch)",
     async (batchSize) => {
       const { open } = logWorld();
       const log = await open({ segmentBytes: 600, indexIntervalBytes: 100 });
@@ -769,7 +772,7 @@ describe("timestamps", () => {
     },
   );
 
-  test("the greatest is not that of a batch which compaction has left empty", async () => {
+  test("ignores a batch emptied by compaction when finding the max timestamp", async () => {
     const { open } = logWorld();
     const log = await open();
     log.append(batchOf(1, 20, { timestampMs: T0 }), CLIENT);
@@ -786,7 +789,7 @@ describe("timestamps", () => {
     expect(found).toMatchObject({ offset: 0, timestampMs: T0 });
   });
 
-  test("a batch that grows beyond the bound is found by its first offset", async () => {
+  test("falls back to the first offset of a batch that is too large to decompress", async () => {
     const { open } = logWorld();
     const log = await open();
     log.append(batchOf(1, 20, { timestampMs: T0 }), CLIENT);
@@ -797,7 +800,7 @@ describe("timestamps", () => {
     await settle();
     const bounded: Offload = {
       decompress: (type, bytes) => offload.decompress(type, bytes, 1_000),
-      compress: () => Promise.reject(new Error("nothing is packed")),
+      compress: () => Promise.reject(new Error("unexpected compression")),
     };
     const found = { offset: 1, timestampMs: T0 + 9, leaderEpoch: 0 };
     expect(await log.findByTimestamp(BigInt(T0 + 5), 3, bounded)).toEqual(found);
@@ -806,7 +809,7 @@ describe("timestamps", () => {
     expect(await log.findMaxTimestamp(3, bounded)).toEqual({ ...found, offset: 2 });
   });
 
-  test("an empty log has none, and none is beyond the greatest", async () => {
+  test("returns null for an empty log or a timestamp past the max", async () => {
     const { open } = logWorld();
     const log = await open();
     expect(await log.findMaxTimestamp(10, offload)).toBeNull();
@@ -816,7 +819,7 @@ describe("timestamps", () => {
     expect(await log.findByTimestamp(2n ** 63n - 1n, 10, offload)).toBeNull();
   });
 
-  test("a time index that contradicts the batches is made anew", async () => {
+  test("rebuilds a time index that contradicts the batches", async () => {
     const { log, disk, open, times } = await filled(100_000);
     await log.close();
     const path = `${DIRECTORY}/00000000000000000000.timeindex`;
@@ -834,7 +837,7 @@ describe("timestamps", () => {
 });
 
 describe("leader epochs", () => {
-  test("follow the batches, and are in the file when the log is flushed", async () => {
+  test("track the batches and are checkpointed on flush", async () => {
     const { open, disk } = logWorld();
     const log = await open();
     for (const leaderEpoch of [3, 3, 5]) log.append(batchOf(2), { leaderEpoch, origin: "client" });
@@ -850,7 +853,7 @@ describe("leader epochs", () => {
 });
 
 describe("close", () => {
-  test("writes and syncs what was queued, and refuses what comes after", async () => {
+  test("flushes queued batches and rejects later operations", async () => {
     const { open, disk } = logWorld();
     const log = await open();
     for (let i = 0; i < 3; i += 1) log.append(batchOf(1), CLIENT);
@@ -866,7 +869,7 @@ describe("close", () => {
     await expect(reading).rejects.toMatchObject({ errorName: "NOT_LEADER_OR_FOLLOWER" });
   });
 
-  test("lets a read that has begun come to its end", async () => {
+  test("lets a read in progress finish", async () => {
     const { open, disk } = logWorld();
     const log = await open();
     log.append(batchOf(1), CLIENT);
@@ -881,11 +884,11 @@ describe("close", () => {
   });
 
   test.each([
-    ["the creation of a segment", "open", "/00000000000000000000.log"],
+    ["a segment creation", "open", "/00000000000000000000.log"],
     ["a write", "writev", ".log"],
-    ["a sync", "datasync", ".log"],
-    ["the epochs' replacement", "rename", "leader-epoch-checkpoint.tmp"],
-  ] as const)("and abandon wait for %s that has begun", async (_name, operation, path) => {
+    ["an fsync", "datasync", ".log"],
+    ["a leader epoch checkpoint rename", "rename", "leader-epoch-checkpoint.tmp"],
+  ] as const)("abandon waits for %s in progress", async (_name, operation, path) => {
     const { open, disk } = logWorld();
     const log = await open({ flushMessages: 1 });
     const release = disk.hold(operation, path);
@@ -901,15 +904,15 @@ describe("close", () => {
     await abandoning;
     const calls = disk.calls.length;
     await settle();
-    expect(disk.calls.length, "nothing reaches the disk after it").toBe(calls);
+    expect(disk.calls.length, "no I/O happens after abandon").toBe(calls);
     expect(log.failure).toBeNull();
     if (operation === "open") expect(disk.count("writev", ".log")).toBe(0);
   });
 
   test.each([
-    ["the epochs", "rename", "leader-epoch-checkpoint.tmp", 1],
+    ["the leader epoch checkpoint", "rename", "leader-epoch-checkpoint.tmp", 1],
     ["a rolled segment's snapshot", "open", ".snapshot", 2],
-  ] as const)("and abandon wait for %s where a sync has failed", async (...theCase) => {
+  ] as const)("abandon waits for %s after a failed fsync", async (...theCase) => {
     const [, operation, path, batchCount] = theCase;
     const { open, disk } = logWorld();
     const log = await open({ segmentBytes: 120 });
@@ -917,7 +920,7 @@ describe("close", () => {
     disk.fail("datasync", "/00000000000000000000.log", "EIO");
     for (let i = 0; i < batchCount; i += 1) log.append(batchOf(1), CLIENT);
     await settle();
-    await expect(log.flush(), "the failure is told at once").rejects.toThrow("EIO");
+    await expect(log.flush(), "the failure is reported at once").rejects.toThrow("EIO");
     let isAbandoned = false;
     const abandoning = log.abandon().then(() => {
       isAbandoned = true;

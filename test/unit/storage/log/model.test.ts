@@ -139,7 +139,7 @@ class Run {
   }
 
   get log(): Log {
-    if (this.#log === null) throw new Error("the log is open");
+    if (this.#log === null) throw new Error("the log is not open");
     return this.#log;
   }
 
@@ -288,10 +288,10 @@ function asEntry(completed: {
 }
 
 test.each([
-  ["truncate, append, roll, remove and start again", CONFIG],
+  ["truncate, append, roll, delete and restart", CONFIG],
   ["the same with zeros ahead of the log's end", PREALLOCATED],
 ])(
-  "%s: as a plain list of batches (S3, S10, S11, X6, X7)",
+  "%s: the log matches a plain list of batches",
   async (_name, config) => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 40 }), async (steps) => {

@@ -60,8 +60,8 @@ async function recovered(
   return { ...world, log };
 }
 
-describe("a torn tail is cut at a batch border", () => {
-  test("wherever in the last batch it was torn (E1)", async () => {
+describe("a torn tail", () => {
+  test("is truncated to a batch boundary wherever the last batch was torn", async () => {
     const whole = await killed(3);
     const bytes = whole.content(file(0, ".log"));
     for (let length = 2 * SIZE; length <= 3 * SIZE; length += 1) {
@@ -75,7 +75,7 @@ describe("a torn tail is cut at a batch border", () => {
     }
   });
 
-  test("when its bytes are zeros behind any byte of it (E18, S17)", async () => {
+  test("is truncated when the last batch turns to zeros at any byte", async () => {
     const whole = await killed(3);
     const bytes = whole.content(file(0, ".log"));
     for (let from = 2 * SIZE; from < 3 * SIZE; from += 1) {
@@ -89,7 +89,7 @@ describe("a torn tail is cut at a batch border", () => {
     }
   });
 
-  test("when any one bit of it is flipped", async () => {
+  test("is truncated when any single bit of the last batch is flipped", async () => {
     const whole = await killed(3);
     const bytes = whole.content(file(0, ".log"));
     for (let bit = 2 * SIZE * 8; bit < 3 * SIZE * 8; bit += 1) {
@@ -106,7 +106,7 @@ describe("a torn tail is cut at a batch border", () => {
     }
   });
 
-  test("and appending goes on from there, with the same bytes as ever", async () => {
+  test("is overwritten by the next append", async () => {
     const torn = await killed(3);
     torn.put(file(0, ".log"), torn.content(file(0, ".log")).subarray(0, 3 * SIZE - 1));
     const { log, open, disk } = await recovered(torn);
@@ -118,7 +118,7 @@ describe("a torn tail is cut at a batch border", () => {
     expect(disk.content(file(0, ".log")).length).toBe(2 * SIZE + next.length);
   });
 
-  test("the cut is durable before anything is appended", async () => {
+  test("is truncated durably before the first append", async () => {
     const torn = await killed(3);
     torn.put(file(0, ".log"), torn.content(file(0, ".log")).subarray(0, 3 * SIZE - 1));
     const { disk } = await recovered(torn);
@@ -128,14 +128,14 @@ describe("a torn tail is cut at a batch border", () => {
   });
 });
 
-describe("a bit that changes on its way from the disk, not on it", () => {
+describe("a transient bit flip during a read", () => {
   test.each([
     ["in a base offset", 6],
     ["in a length", 10],
     ["in a checksum", 18],
     ["in a producer id", 50],
     ["in a record", SIZE - 2],
-  ])("%s cuts nothing off, and hides no producer", async (_where, at) => {
+  ])("%s causes no truncation and loses no producer state", async (_where, at) => {
     const disk = await killed(8, SMALL);
     const { log: whole } = await recovered(disk, SMALL);
     const { dependencies, clock } = logWorld(disk);
@@ -149,7 +149,7 @@ describe("a bit that changes on its way from the disk, not on it", () => {
     expect(log.producerEntries()).toEqual(whole.producerEntries());
   });
 
-  test("is not put on it, whichever read it came with", async () => {
+  test("is never written back to the disk, whichever read it hits", async () => {
     const flushed = { ...CONFIG, flushMessages: 1 };
     const disk = await killed(8, flushed);
     for (let after = 0; after < 4; after += 1) {
@@ -165,8 +165,8 @@ describe("a bit that changes on its way from the disk, not on it", () => {
   });
 });
 
-describe("damage above the recovery point", () => {
-  test("in a rolled segment cuts all that follows, newest first, and says so", async () => {
+describe("corruption above the recovery point", () => {
+  test("in a rolled segment deletes all later segments, newest first, and logs a warning", async () => {
     const disk = await killed(17, SMALL);
     const bytes = disk.content(file(5, ".log"));
     bytes.writeUInt8(bytes.readUInt8(2 * SIZE + 70) ^ 1, 2 * SIZE + 70);
@@ -191,7 +191,7 @@ describe("damage above the recovery point", () => {
     );
   });
 
-  test("a segment that lost its end whole leaves no gap behind", async () => {
+  test("leaves no gap when a segment lost whole batches at its end", async () => {
     const disk = await killed(12, SMALL);
     disk.put(file(5, ".log"), disk.content(file(5, ".log")).subarray(0, 3 * SIZE));
     const { log } = await recovered(disk, SMALL);
@@ -199,7 +199,7 @@ describe("damage above the recovery point", () => {
     expect(log.segmentBaseOffsets).toEqual([0, 5]);
   });
 
-  test("snapshots and epochs from beyond the cut are gone (S10, S11)", async () => {
+  test("removes the snapshots and leader epochs after the truncation point", async () => {
     const disk = await killed(17, SMALL);
     disk.put(file(5, ".log"), disk.content(file(5, ".log")).subarray(0, 2 * SIZE));
     const { log, disk: after } = await recovered(disk, SMALL);
@@ -212,7 +212,7 @@ describe("damage above the recovery point", () => {
   });
 });
 
-test("what a failed sync has lost does not count as durable after a restart (R9)", async () => {
+test("rewrites data that a failed fsync lost before counting it as durable", async () => {
   const flushed = { flushMessages: 1 };
   // Linux keeps the batches that it failed to write in the page cache, but never writes them again.
   const cache = await killed(9, flushed);
@@ -229,7 +229,7 @@ test("what a failed sync has lost does not count as durable after a restart (R9)
   expect([left.logEndOffset, left.corruptRanges]).toEqual([9, []]);
 });
 
-test("recovery leaves the producers at each border of segments, as rolling does (S11)", async () => {
+test("recovery writes a producer snapshot at each segment boundary, as a roll does", async () => {
   const whole = await closed(17, SMALL);
   const boundaries = [5, 10, 15].map((offset) => file(offset, ".snapshot"));
   const disk = whole.clone();
@@ -238,7 +238,7 @@ test("recovery leaves the producers at each border of segments, as rolling does 
   for (const path of boundaries) expect(after.content(path), path).toEqual(whole.content(path));
 });
 
-describe("damage below the recovery point (S4, S16, R10)", () => {
+describe("corruption below the recovery point", () => {
   test.each<[string, (disk: ScriptedDisk) => void]>([
     [
       "a flipped bit",
@@ -253,30 +253,33 @@ describe("damage below the recovery point (S4, S16, R10)", () => {
       (disk) => disk.put(file(5, ".log"), disk.content(file(5, ".log")).subarray(0, 2 * SIZE)),
     ],
     ["an empty last segment", (disk) => disk.put(file(5, ".log"), Buffer.alloc(0))],
-  ])("%s is kept, and the log goes on behind its durable point", async (_name, corrupt) => {
-    const disk = await killed(9, SMALL);
-    corrupt(disk);
-    const { log, said, disk: after } = await recovered(disk, SMALL, { recoveryPoint: 8 });
-    expect(log.failure).toBeNull();
-    // Only the bit flip leaves the batch above the recovery point readable.
-    expect(log.logEndOffset).toBeGreaterThanOrEqual(8);
-    expect(after.content(file(0, ".log"))).toEqual(disk.content(file(0, ".log")));
-    expect(after.content(file(5, ".log"))).toEqual(disk.content(file(5, ".log")));
-    expect(said.filter(({ level }) => level === "error")).toMatchObject([
-      { fields: { recoveryPoint: 8, damagedCount: 1 } },
-    ]);
-    const before = { offset: 0, endOffset: 5, maxBytes: 10_000, minOneBatch: true };
-    expect((await log.read(before)).nextOffset).toBe(5);
-    const { baseOffset } = log.append(batchOf(1), { leaderEpoch: 1, origin: "client" });
-    expect(baseOffset).toBe(log.logEndOffset - 1);
-    await log.close();
-    // The next recovery does not truncate durable data either.
-    const again = await recovered(after, SMALL, { recoveryPoint: baseOffset + 1 });
-    expect(again.log.logEndOffset).toBe(baseOffset + 1);
-    await again.log.close();
-  });
+  ])(
+    "%s is left in place, and the log continues at or after the recovery point",
+    async (_name, corrupt) => {
+      const disk = await killed(9, SMALL);
+      corrupt(disk);
+      const { log, said, disk: after } = await recovered(disk, SMALL, { recoveryPoint: 8 });
+      expect(log.failure).toBeNull();
+      // Only the bit flip leaves the batch above the recovery point readable.
+      expect(log.logEndOffset).toBeGreaterThanOrEqual(8);
+      expect(after.content(file(0, ".log"))).toEqual(disk.content(file(0, ".log")));
+      expect(after.content(file(5, ".log"))).toEqual(disk.content(file(5, ".log")));
+      expect(said.filter(({ level }) => level === "error")).toMatchObject([
+        { fields: { recoveryPoint: 8, damagedCount: 1 } },
+      ]);
+      const before = { offset: 0, endOffset: 5, maxBytes: 10_000, minOneBatch: true };
+      expect((await log.read(before)).nextOffset).toBe(5);
+      const { baseOffset } = log.append(batchOf(1), { leaderEpoch: 1, origin: "client" });
+      expect(baseOffset).toBe(log.logEndOffset - 1);
+      await log.close();
+      // The next recovery does not truncate durable data either.
+      const again = await recovered(after, SMALL, { recoveryPoint: baseOffset + 1 });
+      expect(again.log.logEndOffset).toBe(baseOffset + 1);
+      await again.log.close();
+    },
+  );
 
-  test("up to the log's end does not keep what lies before it from being deleted", async () => {
+  test("at the end of the log does not prevent deleting the segments before it", async () => {
     const disk = await killed(9, SMALL);
     disk.put(file(5, ".log"), disk.content(file(5, ".log")).subarray(0, 2 * SIZE));
     const { log, disk: after } = await recovered(disk, SMALL, { recoveryPoint: 8 });
@@ -286,7 +289,7 @@ describe("damage below the recovery point (S4, S16, R10)", () => {
     expect(segments).toEqual(["00000000000000000008.log"]);
   });
 
-  test("is not looked for in segments that were flushed whole: that is the readers' matter", async () => {
+  test("is not searched for in fully flushed segments, which are validated on read", async () => {
     const disk = await killed(12, SMALL);
     const { disk: after } = await recovered(disk, SMALL, { recoveryPoint: 10 });
     expect(after.count("read", file(0, ".log"))).toBe(0);
@@ -294,13 +297,13 @@ describe("damage below the recovery point (S4, S16, R10)", () => {
   });
 });
 
-describe("what stands beside the log is made anew when it is not right (E14, S9)", () => {
+describe("recovery rebuilds invalid indexes, snapshots and checkpoints", () => {
   const everySuffix = [".index", ".timeindex", ".snapshot"] as const;
   const corruptions: [string, (content: Buffer) => Buffer | null][] = [
     ["missing", () => null],
     ["empty", () => Buffer.alloc(0)],
     ["zeros", (content) => Buffer.alloc(content.length)],
-    ["cut short", (content) => content.subarray(0, content.length - 5)],
+    ["truncated", (content) => content.subarray(0, content.length - 5)],
     ["noise", (content) => Buffer.from(content.map((byte, i) => byte ^ ((i * 37 + 11) & 0xff)))],
   ];
 
@@ -309,7 +312,7 @@ describe("what stands beside the log is made anew when it is not right (E14, S9)
   );
 
   test.each(cases)(
-    "$suffix files $name, after a clean stop and after a kill",
+    "$suffix files that are $name, after a clean shutdown and after a kill",
     async ({ suffix, damage: corrupt }) => {
       const good = await closed(17, SMALL);
       for (const isClean of [true, false]) {
@@ -345,9 +348,9 @@ describe("what stands beside the log is made anew when it is not right (E14, S9)
   test.each([
     ["missing", null],
     ["zeros", Buffer.alloc(12)],
-    ["of another epoch", Buffer.from("0\n2\n0 0\n9 8\n")],
-    ["of an epoch that came later", Buffer.from("0\n1\n7 0\n")],
-  ])("the leader epochs %s", async (_name, content) => {
+    ["wrong about one epoch", Buffer.from("0\n2\n0 0\n9 8\n")],
+    ["ahead of the batches", Buffer.from("0\n1\n7 0\n")],
+  ])("a leader epoch checkpoint that is %s", async (_name, content) => {
     const good = await closed(17, SMALL);
     for (const isClean of [true, false]) {
       const disk = good.clone();
@@ -364,7 +367,7 @@ describe("what stands beside the log is made anew when it is not right (E14, S9)
     }
   });
 
-  test("temporary files and indexes without a segment are swept away", async () => {
+  test("and deletes temporary files and orphaned indexes", async () => {
     const disk = await closed(3);
     disk.put(`${DIRECTORY}/leader-epoch-checkpoint.tmp`, Buffer.from("0\n"));
     disk.put(file(99, ".index"), Buffer.alloc(8));
@@ -374,8 +377,8 @@ describe("what stands beside the log is made anew when it is not right (E14, S9)
   });
 });
 
-describe("a clean start", () => {
-  test("reads only the end, and finds all as it was", async () => {
+describe("opening after a clean shutdown", () => {
+  test("reads only the last segment and restores the same state", async () => {
     const disk = await closed(17, SMALL);
     const { log, disk: after } = await recovered(disk, SMALL, { isClean: true, recoveryPoint: 17 });
     expect(log.logEndOffset).toBe(17);
@@ -388,7 +391,7 @@ describe("a clean start", () => {
     expect(after.count("writev") + after.count("datasync")).toBe(0);
   });
 
-  test("reads only the end, though Kafka has noted a leader that wrote nothing", async () => {
+  test("reads only the last segment even if Kafka checkpointed an epoch without batches", async () => {
     const disk = await closed(17, SMALL);
     const epochs = "0\n4\n0 0\n1 8\n2 16\n3 17\n";
     disk.put(`${DIRECTORY}/leader-epoch-checkpoint`, Buffer.from(epochs));
@@ -397,7 +400,7 @@ describe("a clean start", () => {
     expect(after.count("read", file(0, ".log"))).toBe(0);
   });
 
-  test("cuts nothing at a gap that compaction left, though no checkpoint speaks of it", async () => {
+  test("does not truncate at a compaction gap between segments when there is no checkpoint", async () => {
     const disk = await closed(17, SMALL);
     for (const suffix of [".log", ".index", ".timeindex"])
       await disk.memory.remove(file(5, suffix));
@@ -409,7 +412,7 @@ describe("a clean start", () => {
     expect(log.corruptRanges).toEqual([]);
   });
 
-  test("cuts off no batch behind a gap that another's compaction left, either", async () => {
+  test("does not truncate at a gap replicated from a compacted leader", async () => {
     const compacted = { cleanupPolicy: { compacts: true, deletes: false } };
     const world = logWorld();
     const log = await world.open(compacted);
@@ -423,7 +426,7 @@ describe("a clean start", () => {
     expect([again.logEndOffset, again.corruptRanges]).toEqual([8, []]);
   });
 
-  test("syncs nothing where the last segment has no batch yet", async () => {
+  test("needs no fsync if the last segment is empty", async () => {
     const { open, disk } = logWorld();
     const log = await open();
     log.append(batchOf(1), CLIENT);
@@ -434,7 +437,7 @@ describe("a clean start", () => {
     expect([after.disk.count("datasync"), after.said]).toEqual([0, []]);
   });
 
-  test("goes on with the indexes as if there had been no stop", async () => {
+  test("continues the indexes as if there had been no restart", async () => {
     const config = { indexIntervalBytes: 3 * SIZE };
     const unbroken = logWorld();
     const log = await unbroken.open(config);
@@ -451,7 +454,7 @@ describe("a clean start", () => {
     }
   });
 
-  test("an empty log is opened and closed without a trace", async () => {
+  test("creates no files for an empty log", async () => {
     const { open, disk } = logWorld();
     await (await open()).close();
     expect(disk.names(DIRECTORY)).toEqual([]);
@@ -460,7 +463,7 @@ describe("a clean start", () => {
   });
 });
 
-test("recovering twice is recovering once, also when the first time was cut off (S6)", async () => {
+test("recovery is idempotent, even if it is interrupted at any disk call", async () => {
   const torn = await killed(17, SMALL);
   torn.put(file(10, ".log"), torn.content(file(10, ".log")).subarray(0, 4 * SIZE + 30));
   const once = await recovered(torn, SMALL, { recoveryPoint: 6 });
@@ -478,7 +481,7 @@ test("recovering twice is recovering once, also when the first time was cut off 
 });
 
 test.each([true, false])(
-  "a log that cannot be opened leaves no file open, whichever call is refused (after a clean stop: %s)",
+  "a failed open leaks no file, whichever disk call fails (clean shutdown: %s)",
   async (isClean) => {
     const disk = await (isClean ? closed(17, SMALL) : killed(17, SMALL));
     const options = { isClean, recoveryPoint: isClean ? 17 : 6 };
@@ -496,7 +499,7 @@ test.each([true, false])(
   },
 );
 
-test("recovery gives the event loop a turn after every 5 ms of work", async () => {
+test("recovery yields to the event loop after every 5 ms of work", async () => {
   const disk = await killed(600);
   const { clock, dependencies } = logWorld(disk);
   let yields = 0;

@@ -13,8 +13,8 @@ function stamped(baseOffset: number, leaderEpoch: number, recordCount = 2): Buff
 
 const epochsOf = (log: Log) => [0, 3, 5].map((epoch) => log.endOffsetForEpoch(epoch));
 
-describe("a follower's log", () => {
-  test("has the leader's bytes, offsets and epochs, and keeps them over a restart (R-1)", async () => {
+describe("Log.appendReplicated", () => {
+  test("keeps the leader's bytes, offsets and epochs across a restart", async () => {
     const { open } = logWorld();
     const log = await open();
     const batches = [stamped(0, 0), stamped(2, 3), stamped(4, 3), stamped(6, 5)];
@@ -35,7 +35,7 @@ describe("a follower's log", () => {
     await again.close();
   });
 
-  test("has the gaps that a compaction has left in the leader's", async () => {
+  test("keeps the offset gaps of a compacted leader log", async () => {
     const { open } = logWorld();
     const log = await open();
     const batches = [stamped(0, 0), stamped(10, 3), stamped(40, 3)];
@@ -52,7 +52,7 @@ describe("a follower's log", () => {
     await again.close();
   });
 
-  test("takes its producers from the batches, without judging them again", async () => {
+  test("updates producer state without validating sequences", async () => {
     const { open } = logWorld();
     const log = await open();
     // The leader expired the producer in between and let it start again at sequence 0.
@@ -62,7 +62,7 @@ describe("a follower's log", () => {
     await log.close();
   });
 
-  test("takes nothing below its end (S1)", async () => {
+  test("asserts that a batch does not start below the log end offset", async () => {
     const { open } = logWorld();
     const log = await open();
     log.appendReplicated(stamped(0, 0));

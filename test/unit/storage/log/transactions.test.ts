@@ -30,8 +30,8 @@ async function opened(config = {}) {
   return { ...world, log, ...writer(log) };
 }
 
-describe("the first unstable offset (X7)", () => {
-  test("is where the oldest open transaction begins", async () => {
+describe("firstUnstableOffset", () => {
+  test("is the first offset of the oldest open transaction", async () => {
     const { log, append, commit } = await opened();
     append(1, false);
     expect(log.firstUnstableOffset(1)).toBeNull();
@@ -44,7 +44,7 @@ describe("the first unstable offset (X7)", () => {
     expect(log.firstUnstableOffset(5)).toBeNull();
   });
 
-  test("stays while the marker is at or above the high watermark", async () => {
+  test("does not advance while the marker is at or above the high watermark", async () => {
     const { log, append, commit } = await opened();
     append(2);
     const marker = commit(2);
@@ -53,7 +53,7 @@ describe("the first unstable offset (X7)", () => {
     expect(log.firstUnstableOffset(marker + 1)).toBeNull();
   });
 
-  test.each([true, false])("is the same after a start, clean or not (%s)", async (isClean) => {
+  test.each([true, false])("survives a restart (clean shutdown: %s)", async (isClean) => {
     const { log, append, commit, disk } = await opened({ segmentBytes: 300 });
     append(1);
     for (let i = 0; i < 5; i += 1) append(2);
@@ -70,7 +70,7 @@ describe("the first unstable offset (X7)", () => {
     expect(again.firstUnstableOffset(end + 1)).toBeNull();
   });
 
-  test("a marker without a transaction ends none, and one that wrote nothing here is no abort", async () => {
+  test("ignores an abort marker for a producer without an open transaction", async () => {
     const { log, append, abort, disk } = await opened();
     abort(5);
     append(5, false);
@@ -81,8 +81,8 @@ describe("the first unstable offset (X7)", () => {
   });
 });
 
-describe("aborted transactions (X6)", () => {
-  test("are those that overlap the range, in the order of their markers", async () => {
+describe("abortedTransactions", () => {
+  test("returns the transactions that overlap the range, in marker order", async () => {
     const { log, append, abort, commit } = await opened({ segmentBytes: 400 });
     append(1); // 0
     append(2); // 1
@@ -104,7 +104,7 @@ describe("aborted transactions (X6)", () => {
     expect(await log.abortedTransactions(8, 8)).toEqual([]);
   });
 
-  test("lie in the segment of their marker, as Kafka's tool reads them, durable with it", async () => {
+  test("are stored in Kafka's format in the marker's segment and fsynced when it rolls", async () => {
     const { log, append, abort, disk } = await opened();
     append(1);
     abort(1);
@@ -121,7 +121,7 @@ describe("aborted transactions (X6)", () => {
   });
 
   test.each(["clean", "killed", "index lost", "any bit of the index flipped"])(
-    "are found again after a start: %s (S9, E14)",
+    "are found again after a restart: %s",
     async (how) => {
       const { log, append, abort, disk } = await opened({ segmentBytes: 300 });
       append(1);
@@ -164,8 +164,8 @@ describe("aborted transactions (X6)", () => {
   );
 });
 
-describe("what may be appended", () => {
-  test("nothing outside of a producer's open transaction", async () => {
+describe("transactional validation on append", () => {
+  test("rejects a non-transactional batch while the producer has an open transaction", async () => {
     const { append, commit } = await opened();
     append(1);
     expect(() => append(1, false)).toThrow(
@@ -179,7 +179,7 @@ describe("what may be appended", () => {
     expect(log.append(next, CLIENT).baseOffset).toBe(2);
   });
 
-  test("no marker of an older producer or coordinator epoch", async () => {
+  test("rejects a marker with an older producer epoch or coordinator epoch", async () => {
     const { log, append } = await opened();
     append(1, true, 3);
     const marker = (producerEpoch: number, coordinatorEpoch: number) => () =>

@@ -52,8 +52,8 @@ async function worldAfterCrash() {
 
 const FLUSHED = { ...CONFIG, flushMessages: 1 };
 
-describe("a full directory", () => {
-  test("refuses what does not fit, goes on within two seconds of room, and keeps what it had", async () => {
+describe("a full log directory", () => {
+  test("rejects writes, keeps its data, and resumes within two seconds once space is freed", async () => {
     const { clock, disk, open } = world();
     const manager = await open();
     const [a, b] = [
@@ -85,7 +85,7 @@ describe("a full directory", () => {
     await again.close(null);
   });
 
-  test("is one as well in which no file can be opened, until one can", async () => {
+  test("also covers running out of file descriptors", async () => {
     const { clock, disk, open } = world();
     const manager = await open(["/a"]);
     const log = await manager.openLog(partition(0), { ...FLUSHED, segmentBytes: 200 });
@@ -107,7 +107,7 @@ describe("a full directory", () => {
     await manager.close(null);
   });
 
-  test("whose checkpoint did not fit fails no log, and has it when there is room", async () => {
+  test("fails no log when only a checkpoint write fails, and rewrites it later", async () => {
     const { clock, disk, memory, open, said } = world();
     const manager = await open(["/a"]);
     const log = await manager.openLog(partition(0), FLUSHED);
@@ -115,7 +115,7 @@ describe("a full directory", () => {
     await log.flush();
     disk.setRules([{ ...full("/a"), path: "checkpoint.tmp" }]);
     await clock.advance(5_000);
-    expect(said.some(({ message }) => message.startsWith("the log directory is full"))).toBe(true);
+    expect(said.some(({ message }) => message.startsWith("Log directory is full"))).toBe(true);
     expect(log.failure).toBeNull();
     disk.setRules([]);
     await clock.advance(1_000);
@@ -125,7 +125,7 @@ describe("a full directory", () => {
     await manager.close(null);
   });
 
-  test("takes no new partition while another has room", async () => {
+  test("gets no new partitions while another directory has space", async () => {
     const { disk, open } = world();
     const manager = await open();
     await manager.openLog(partition(0), CONFIG);
@@ -141,7 +141,7 @@ describe("a full directory", () => {
     await manager.close(null);
   });
 
-  test("tells when what was refused may be opened", async () => {
+  test("notifies the listener once it has recovered, so that failed opens can be retried", async () => {
     const { clock, disk, open } = await worldAfterCrash();
     const manager = await open(["/a"]);
     let recoveryCount = 0;
@@ -159,7 +159,7 @@ describe("a full directory", () => {
     await manager.close(null);
   });
 
-  test("in which a log cannot be recovered that nobody opens ends nothing, and is not left as clean", async () => {
+  test("survives a failed recovery of an unopened log, and is then not marked clean", async () => {
     const { clock, disk, open } = await worldAfterCrash();
     const manager = await open(["/a"]);
     disk.setRules([full("/a")]);
@@ -175,7 +175,7 @@ describe("a full directory", () => {
     expect((await open(["/a"])).previousBrokerEpoch).toBeNull();
   });
 
-  test("that is deleted from never gives an old recovery point to a new log", async () => {
+  test("never gives a deleted log's recovery point to a new log", async () => {
     const { clock, disk, memory, open } = world();
     const manager = await open(["/a"]);
     const log = await manager.openLog(partition(0), FLUSHED);
@@ -196,7 +196,7 @@ describe("a full directory", () => {
     await manager.close(null);
   });
 
-  test("where a deleted log cannot be moved aside gives its records to no other topic (E16)", async () => {
+  test("never gives a deleted log's records to a new topic when the rename fails", async () => {
     const { clock, disk, open } = world();
     const manager = await open(["/a"]);
     const log = await manager.openLog(partition(0), FLUSHED);
@@ -218,7 +218,7 @@ describe("a full directory", () => {
     await again.close(null);
   });
 
-  test("is offline for ever when a sync fails in it", async () => {
+  test("goes offline permanently when an fsync fails with ENOSPC", async () => {
     const { clock, disk, open } = world();
     const manager = await open();
     const log = await manager.openLog(partition(0), FLUSHED);
@@ -232,7 +232,7 @@ describe("a full directory", () => {
   });
 });
 
-test("a topic's id that was misread once is the topic's all the same (E14)", async () => {
+test("opens a partition whose topic id was misread once at startup", async () => {
   const memory = new MemoryDisk();
   const before = await world(memory).open(["/a"]);
   (await before.openLog(partition(0), FLUSHED)).append(batchOf(3), CLIENT);
@@ -248,49 +248,52 @@ test("a topic's id that was misread once is the topic's all the same (E14)", asy
   }
 });
 
-describe("a directory that cannot be opened at the start", () => {
+describe("a log directory that cannot be opened at startup", () => {
   test.each<[string, NewFaultRule]>([
     ["unreadable", { operations: ["list"], path: "/b", times: Infinity, fault: EIO }],
     [
       "not writable",
       { operations: ["lock"], path: "/b", fault: { kind: "error", code: "EACCES" } },
     ],
-    ["broken where its identity is", { path: "/b/meta.properties", times: Infinity, fault: EIO }],
-  ])("because it is %s is offline and named, and the others are served", async (_name, rule) => {
-    const memory = new MemoryDisk();
-    const before = await world(memory).open();
-    for (const index of [0, 1]) {
-      const log = await before.openLog(partition(index), FLUSHED);
-      log.append(batchOf(3), CLIENT);
-      await log.flush();
-    }
-    await before.close(8);
-    const { disk, said, open } = world(memory);
-    disk.setRules([rule]);
-    const manager = await open();
-    expect(manager.directories.map(({ path, isOnline }) => [path, isOnline])).toEqual([
-      ["/a", true],
-      ["/b", false],
-    ]);
-    expect(said.some(({ fields }) => fields["directory"] === "/b")).toBe(true);
-    // The broker cannot tell whether the offline directory was shut down cleanly.
-    expect(manager.previousBrokerEpoch).toBeNull();
-    expect((await manager.openLog(partition(0), FLUSHED)).logEndOffset).toBe(3);
-    // A log that may be in the offline directory must not be replaced by an empty one.
-    await expect(manager.openLog(partition(1), FLUSHED)).rejects.toThrow("it may lie in /b");
-    // A partition that is assigned to the online directory but missing there was never written to.
-    const directoryId = manager.directories[0]!.directoryId!;
-    const assigned = await manager.openLog({ ...partition(3), directoryId }, FLUSHED);
-    expect(assigned.directory).toBe("/a/topic-3");
-    manager.finishStart();
-    expect((await manager.openLog(partition(2), FLUSHED)).directory).toBe("/a/topic-2");
-    await manager.close(9);
-    const after = await world(memory).open();
-    expect((await after.openLog(partition(1), FLUSHED)).logEndOffset).toBe(3);
-    await after.close(10);
-  });
+    ["failing on meta.properties", { path: "/b/meta.properties", times: Infinity, fault: EIO }],
+  ])(
+    "because it is %s goes offline and is logged, while the others are served",
+    async (_name, rule) => {
+      const memory = new MemoryDisk();
+      const before = await world(memory).open();
+      for (const index of [0, 1]) {
+        const log = await before.openLog(partition(index), FLUSHED);
+        log.append(batchOf(3), CLIENT);
+        await log.flush();
+      }
+      await before.close(8);
+      const { disk, said, open } = world(memory);
+      disk.setRules([rule]);
+      const manager = await open();
+      expect(manager.directories.map(({ path, isOnline }) => [path, isOnline])).toEqual([
+        ["/a", true],
+        ["/b", false],
+      ]);
+      expect(said.some(({ fields }) => fields["directory"] === "/b")).toBe(true);
+      // The broker cannot tell whether the offline directory was shut down cleanly.
+      expect(manager.previousBrokerEpoch).toBeNull();
+      expect((await manager.openLog(partition(0), FLUSHED)).logEndOffset).toBe(3);
+      // A log that may be in the offline directory must not be replaced by an empty one.
+      await expect(manager.openLog(partition(1), FLUSHED)).rejects.toThrow("may be in /b");
+      // A partition that is assigned to the online directory but missing there was never written to.
+      const directoryId = manager.directories[0]!.directoryId!;
+      const assigned = await manager.openLog({ ...partition(3), directoryId }, FLUSHED);
+      expect(assigned.directory).toBe("/a/topic-3");
+      manager.finishStart();
+      expect((await manager.openLog(partition(2), FLUSHED)).directory).toBe("/a/topic-2");
+      await manager.close(9);
+      const after = await world(memory).open();
+      expect((await after.openLog(partition(1), FLUSHED)).logEndOffset).toBe(3);
+      await after.close(10);
+    },
+  );
 
-  test("may hold the log that the cluster knows to be there: none is served that was left elsewhere", async () => {
+  test("prevents serving a copy elsewhere of a log that may be assigned to it", async () => {
     const memory = new MemoryDisk();
     const before = await world(memory).open();
     const log = await before.openLog(partition(0), FLUSHED);
@@ -303,7 +306,7 @@ describe("a directory that cannot be opened at the start", () => {
     disk.setRules([{ operations: ["list"], path: "/b", times: Infinity, fault: EIO }]);
     const manager = await open();
     const opening = manager.openLog({ ...partition(0), directoryId }, FLUSHED);
-    await expect(opening).rejects.toThrow("it may lie in /b");
+    await expect(opening).rejects.toThrow("may be in /b");
     await manager.close(9);
     const after = await world(memory).open();
     const found = await after.openLog({ ...partition(0), directoryId }, FLUSHED);
@@ -332,9 +335,9 @@ describe("a directory that cannot be opened at the start", () => {
     return { clock, disk, memory, manager, healedCount: () => recoveryCount };
   }
 
-  test("for want of room is opened when there is room, and what lies in it is served", async () => {
+  test("because it is full is opened and served once it has space", async () => {
     const { clock, disk, memory, manager, healedCount: recoveryCount } = await fullAtStart();
-    await expect(manager.openLog(partition(1), FLUSHED)).rejects.toThrow("it may lie in /b");
+    await expect(manager.openLog(partition(1), FLUSHED)).rejects.toThrow("may be in /b");
     manager.finishStart();
     await clock.advance(10_000);
     expect(manager.directories.map(({ isOnline }) => isOnline)).toEqual([true, false]);
@@ -359,13 +362,13 @@ describe("a directory that cannot be opened at the start", () => {
     await after.close(10);
   });
 
-  test("is no reason to make a partition anew that was missing, even when it is there again (R5)", async () => {
+  test("keeps a missing partition from being recreated, even after it comes online", async () => {
     const { clock, disk, memory, manager } = await fullAtStart();
     // For example, this partition was in a third directory that has been wiped.
     const opening = (): Promise<unknown> => manager.openLog(partition(7), FLUSHED);
-    await expect(opening()).rejects.toThrow("it may lie in /b");
+    await expect(opening()).rejects.toThrow("may be in /b");
     manager.finishStart();
-    await expect(opening()).rejects.toThrow("it may lie in /b");
+    await expect(opening()).rejects.toThrow("may be in /b");
     disk.setRules([]);
     for (let seconds = 0; seconds < 2; seconds += 1) await clock.advance(1_000);
     await expect(opening()).rejects.toThrow("restart");
@@ -373,7 +376,7 @@ describe("a directory that cannot be opened at the start", () => {
     await manager.close(9);
   });
 
-  test("for want of room, and then is broken, stays offline", async () => {
+  test("because it is full stays offline if the retry hits an I/O error", async () => {
     const { clock, disk, manager, healedCount: recoveryCount } = await fullAtStart();
     let count = 0;
     disk.setRules([{ operations: ["lock"], path: "/b", times: Infinity, fault: EIO }]);
@@ -384,7 +387,7 @@ describe("a directory that cannot be opened at the start", () => {
     await manager.close(9);
   });
 
-  test("ends the start if it is the first: the metadata lies there", async () => {
+  test("fails startup if it is the first directory, which holds the metadata log", async () => {
     const { disk, open } = world();
     disk.setRules([{ operations: ["mkdir"], path: "/a", fault: { kind: "error", code: "EROFS" } }]);
     await expect(open()).rejects.toThrow(DirectoryError);
@@ -392,7 +395,7 @@ describe("a directory that cannot be opened at the start", () => {
   });
 });
 
-test("a new directory is durable with its parents before anything is in it", async () => {
+test("fsyncs the ancestors of a new log directory before creating files in it", async () => {
   const { disk, open } = world();
   const calls: string[] = [];
   disk.setRecorder(({ operation, path }) => calls.push(`${operation} ${path}`));
@@ -407,7 +410,7 @@ test("a new directory is durable with its parents before anything is in it", asy
   expect(calls.filter((call) => order.includes(call))).toEqual(order);
 });
 
-test("what a process has made of a new directory that was killed is durable before anything is made in it", async () => {
+test("fsyncs a log directory created by a killed process before creating anything in it", async () => {
   const { memory } = world();
   // A previous process created the directory and crashed before fsyncing it.
   await memory.mkdir("/var/lib/a");
@@ -430,7 +433,7 @@ test("what a process has made of a new directory that was killed is durable befo
   await manager.close(null);
 });
 
-test("a directory of a topic that nobody knows keeps no later stop from being clean", async () => {
+test("recovers a log of an unknown topic, so that the next shutdown is clean", async () => {
   const { memory, open } = world();
   const first = await open(["/a"]);
   const log = await first.openLog(partition(0), CONFIG);
@@ -448,7 +451,7 @@ test("a directory of a topic that nobody knows keeps no later stop from being cl
   await third.close(8);
 });
 
-test("a deletion that is stopped on its way is finished by the next start", async () => {
+test("finishes an interrupted deletion at the next startup", async () => {
   const { disk, memory, open } = world();
   const manager = await open(["/a"]);
   const log = await manager.openLog(partition(0), FLUSHED);
@@ -466,7 +469,7 @@ test("a deletion that is stopped on its way is finished by the next start", asyn
   await next.close(null);
 });
 
-test("a directory that could not be opened for its sync is synced the next time", async () => {
+test("DirectorySync retries after it failed to open the directory", async () => {
   const syncDir = vi.fn<() => Promise<void>>();
   syncDir.mockRejectedValueOnce(new DiskError("EMFILE", "/a", "open")).mockResolvedValue();
   const sync = new DirectorySync({ syncDir }, "/a");
@@ -475,7 +478,7 @@ test("a directory that could not be opened for its sync is synced the next time"
   expect(syncDir).toHaveBeenCalledTimes(2);
 });
 
-test("who waited while a directory could not be opened has it synced, and all after them", async () => {
+test("DirectorySync still fsyncs for callers that waited during a failed open", async () => {
   const syncDir = vi.fn<() => Promise<void>>();
   syncDir.mockRejectedValueOnce(new DiskError("EMFILE", "/a", "open")).mockResolvedValue();
   const sync = new DirectorySync({ syncDir }, "/a");
@@ -486,7 +489,7 @@ test("who waited while a directory could not be opened has it synced, and all af
   expect(syncDir).toHaveBeenCalledTimes(4);
 });
 
-test("a failed sync of a directory is not tried again, by nobody (R9)", async () => {
+test("DirectorySync never retries a failed fsync", async () => {
   const { disk, memory } = world();
   await memory.mkdir("/a");
   let count = 0;

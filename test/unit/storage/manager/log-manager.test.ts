@@ -48,8 +48,8 @@ async function codeOf(opening: Promise<unknown>): Promise<string> {
   return "opened";
 }
 
-describe("whose directory it is", () => {
-  test("an empty one becomes this node's, durably, before anything is in it", async () => {
+describe("log directory identity", () => {
+  test("durably formats an empty directory before using it", async () => {
     const { disk, start } = managerWorld();
     const manager = await start();
     const text = String(disk.content("/data/meta.properties"));
@@ -69,7 +69,7 @@ describe("whose directory it is", () => {
     await manager.close(null);
   });
 
-  test("it keeps its ids over restarts, and gives its cluster id to a new one beside it", async () => {
+  test("keeps its ids across restarts and gives a new directory the same cluster id", async () => {
     const { start, disk } = managerWorld();
     const first = await start();
     await first.close(null);
@@ -83,7 +83,7 @@ describe("whose directory it is", () => {
     await both.close(null);
   });
 
-  test("a directory of Kafka's is taken, comments and all", async () => {
+  test("accepts a meta.properties written by Kafka", async () => {
     const { start, disk } = managerWorld();
     await disk.memory.mkdir("/data");
     disk.put(
@@ -100,14 +100,14 @@ describe("whose directory it is", () => {
   test.each<[string, Partial<LogManagerOptions>, RegExp]>([
     ["another node", { nodeId: 2 }, /^OTHER_NODE: .*\/data belongs to node 1.*node\.id=1/],
     ["another cluster", { clusterId: "other" }, /^OTHER_CLUSTER: .*\/data belongs to cluster/],
-  ])("%s is refused, and may try again", async (_name, options, message) => {
+  ])("rejects a directory of %s and releases the lock", async (_name, options, message) => {
     const { start, disk } = managerWorld();
     await (await start()).close(null);
     expect(await codeOf(managerWorld(disk).start(options))).toMatch(message);
     await (await start()).close(null);
   });
 
-  test("a second broker is refused while the first lives", async () => {
+  test("rejects a second broker while the first is running", async () => {
     const { start, disk } = managerWorld();
     const first = await start();
     expect(await codeOf(managerWorld(disk).start())).toMatch(/^LOCKED: .*\/data is in use/);
@@ -118,32 +118,32 @@ describe("whose directory it is", () => {
   test.each([
     ["noise", "\0\0\0"],
     ["an old version", "version=0\nbroker.id=1\ncluster.id=abc\n"],
-    ["no cluster", "version=1\nnode.id=1\ndirectory.id=AAAAAAAAAAAAAAAAAAAABQ\n"],
+    ["no cluster id", "version=1\nnode.id=1\ndirectory.id=AAAAAAAAAAAAAAAAAAAABQ\n"],
     ["no directory id", "version=1\nnode.id=1\ncluster.id=abc\n"],
-  ])("meta.properties with %s is named, with the way out", async (_name, text) => {
+  ])("reports a meta.properties with %s, and the remedy", async (_name, text) => {
     const { start, disk } = managerWorld();
     await disk.memory.mkdir("/data");
     disk.put("/data/meta.properties", Buffer.from(text));
     expect(await codeOf(start())).toMatch(/^DAMAGED_META: \/data\/meta\.properties .*restore it/);
   });
 
-  test("the one with the metadata log is refused unless it is the first: all topics would be unknown", async () => {
+  test("rejects a metadata log outside the first directory", async () => {
     const { start, disk } = managerWorld();
     await (await start()).close(7);
     await disk.memory.mkdir("/data/__cluster_metadata-0");
     const opening = managerWorld(disk).start({ logDirs: ["/new", "/data"] });
-    expect(await codeOf(opening)).toMatch(/^NOT_FIRST: .*name \/data first/);
+    expect(await codeOf(opening)).toMatch(/^NOT_FIRST: .*list \/data first/);
     const again = await managerWorld(disk).start({ logDirs: ["/data", "/new"] });
     await again.close(8);
   });
 
-  test("logs without meta.properties are not taken for an empty directory", async () => {
+  test("does not format a directory that has partitions but no meta.properties", async () => {
     const { start, disk } = managerWorld();
     await disk.memory.mkdir("/data/topic-0");
-    expect(await codeOf(start())).toMatch(/^DAMAGED_META: .*holds logs \(topic-0\)/);
+    expect(await codeOf(start())).toMatch(/^DAMAGED_META: .*contains partitions \(topic-0\)/);
   });
 
-  test("a directory that cannot be written is named", async () => {
+  test("names a directory that is not writable", async () => {
     const { start, disk } = managerWorld();
     disk.fail("mkdir", "/data", "EACCES");
     expect(await codeOf(start())).toMatch(/^NOT_WRITABLE: log directory \/data .*EACCES/);
@@ -151,7 +151,7 @@ describe("whose directory it is", () => {
 });
 
 describe("partitions", () => {
-  test("are spread over the directories, and found again", async () => {
+  test("are spread across the directories and found again after a restart", async () => {
     const { start, disk } = managerWorld();
     const logDirs = ["/a", "/b"];
     const manager = await start({ logDirs });
@@ -179,7 +179,7 @@ describe("partitions", () => {
     await again.close(9);
   });
 
-  test("those made at once sync nothing, and share the syncs of their parent when they are written", async () => {
+  test("need no fsync on creation and share the parent directory's fsyncs on first write", async () => {
     const { start, disk } = managerWorld();
     const manager = await start();
     const before = disk.count("syncDir", "/data");
@@ -201,7 +201,7 @@ describe("partitions", () => {
     await manager.close(null);
   });
 
-  test("a directory of another topic id is moved aside, never reused (E16)", async () => {
+  test("set aside a directory with another topic id instead of reusing it", async () => {
     const { start, disk, said } = managerWorld();
     const manager = await start();
     const old = await manager.openLog(partition(0), CONFIG);
@@ -213,14 +213,14 @@ describe("partitions", () => {
     log.append(batchOf(1), CLIENT);
     const stray = disk.names("/data").filter((name) => /^topic-0\.[0-9a-f]{32}-stray\//.test(name));
     expect(stray.some((name) => name.endsWith("/00000000000000000000.log"))).toBe(true);
-    expect(said.some(({ message }) => message.includes("another topic"))).toBe(true);
+    expect(said.some(({ message }) => message.includes("different topic id"))).toBe(true);
     await manager.close(null);
     const again = await managerWorld(disk).start();
     expect(again.partitionsOnDisk()).toEqual([partition(0, TOPIC_B)]);
     await again.close(null);
   });
 
-  test("is the topic's own with any bit of its partition.metadata flipped (E14)", async () => {
+  test("repair any single flipped bit in partition.metadata", async () => {
     const { start, disk } = managerWorld();
     const manager = await start();
     (await manager.openLog(partition(0), CONFIG)).append(batchOf(4), CLIENT);
@@ -239,7 +239,7 @@ describe("partitions", () => {
     }
   });
 
-  test("one that cannot say whose it is may be the partition's own if it has data: nobody leads without (E14)", async () => {
+  test("are not opened if they are non-empty and partition.metadata is corrupt", async () => {
     const { start, disk } = managerWorld();
     const manager = await start();
     for (const index of [0, 1]) await manager.openLog(partition(index), CONFIG);
@@ -260,7 +260,7 @@ describe("partitions", () => {
     await repaired.close(null);
   });
 
-  test("one that is set aside is none any more; it stays, and each start says what room it takes", async () => {
+  test("stay on disk once set aside, and their size is logged at each startup", async () => {
     const { start, disk } = managerWorld();
     const manager = await start();
     (await manager.openLog(partition(0), CONFIG)).append(batchOf(5), CLIENT);
@@ -289,7 +289,7 @@ describe("partitions", () => {
     await last.close(4);
   });
 
-  test("a deleted one is gone, and its name free, also when the process dies on the way", async () => {
+  test("free their name on deletion, even if the process crashes midway", async () => {
     const { start, disk } = managerWorld();
     const manager = await start();
     const log = await manager.openLog(partition(0), CONFIG);
@@ -316,7 +316,7 @@ describe("partitions", () => {
     await later.close(null);
   });
 
-  test("a recovery point of a deleted log is not taken for one of its successor", async () => {
+  test("do not inherit the recovery point of a deleted log", async () => {
     const { start, disk, clock } = managerWorld();
     const manager = await start({ checkpointIntervalMs: 100 });
     const log = await manager.openLog(partition(0), CONFIG);
@@ -338,8 +338,8 @@ describe("partitions", () => {
   });
 });
 
-describe("a topic that is deleted and made anew", () => {
-  test("while its batches are written is a new one, on a disk that is well", async () => {
+describe("a deleted and recreated topic", () => {
+  test("starts empty and keeps the directory online, even with writes in flight", async () => {
     const directory = mkdtempSync(join(tmpdir(), "holdfast-logs-"));
     try {
       const { dependencies, said } = logWorld();
@@ -368,7 +368,7 @@ describe("a topic that is deleted and made anew", () => {
     }
   });
 
-  test("after its creation was refused takes nothing offline", async () => {
+  test("takes no directory offline after a failed open", async () => {
     const { start, disk } = managerWorld();
     await (await start()).close(null);
     await disk.memory.mkdir("/data/topic-0");
@@ -388,30 +388,33 @@ describe("a topic that is deleted and made anew", () => {
   test.each([
     ["first", ["/a", "/b"]],
     ["last", ["/b", "/a"]],
-  ])("is found by its id when the old one's directory is back, as the %s", async (_at, logDirs) => {
-    const { start, disk } = managerWorld();
-    const manager = await start({ logDirs: ["/a", "/b"] });
-    const old = await manager.openLog(partition(0), CONFIG);
-    expect(old.directory).toBe("/a/topic-0");
-    old.append(batchOf(1), CLIENT);
-    await old.flush();
-    disk.fail("datasync", "/a/topic-0/00000000000000000000.log", "EIO");
-    old.append(batchOf(1), CLIENT);
-    await expect(old.flush()).rejects.toThrow("EIO");
-    await manager.deleteLog("topic", 0);
-    const log = await manager.openLog(partition(0, TOPIC_B), CONFIG);
-    for (let i = 0; i < 5; i += 1) log.append(batchOf(1), CLIENT);
-    await manager.close(1);
-    const again = await managerWorld(disk.clone()).start({ logDirs });
-    const found = await again.openLog(partition(0, TOPIC_B), CONFIG);
-    expect([found.directory, found.logEndOffset]).toEqual(["/b/topic-0", 5]);
-    expect(again.partitionsOnDisk()).toEqual([partition(0, TOPIC_B)]);
-    expect(again.log("topic", 0)).toBe(found);
-    await again.close(2);
-  });
+  ])(
+    "is found by topic id when the old topic's directory is back online as the %s",
+    async (_at, logDirs) => {
+      const { start, disk } = managerWorld();
+      const manager = await start({ logDirs: ["/a", "/b"] });
+      const old = await manager.openLog(partition(0), CONFIG);
+      expect(old.directory).toBe("/a/topic-0");
+      old.append(batchOf(1), CLIENT);
+      await old.flush();
+      disk.fail("datasync", "/a/topic-0/00000000000000000000.log", "EIO");
+      old.append(batchOf(1), CLIENT);
+      await expect(old.flush()).rejects.toThrow("EIO");
+      await manager.deleteLog("topic", 0);
+      const log = await manager.openLog(partition(0, TOPIC_B), CONFIG);
+      for (let i = 0; i < 5; i += 1) log.append(batchOf(1), CLIENT);
+      await manager.close(1);
+      const again = await managerWorld(disk.clone()).start({ logDirs });
+      const found = await again.openLog(partition(0, TOPIC_B), CONFIG);
+      expect([found.directory, found.logEndOffset]).toEqual(["/b/topic-0", 5]);
+      expect(again.partitionsOnDisk()).toEqual([partition(0, TOPIC_B)]);
+      expect(again.log("topic", 0)).toBe(found);
+      await again.close(2);
+    },
+  );
 });
 
-test("of two directories that hold a name, the one of the topic that is meant is deleted", async () => {
+test("deletes only the given topic's log when two directories hold the same name", async () => {
   const { start, disk } = managerWorld();
   const logDirs = ["/a", "/b"];
   const manager = await start({ logDirs });
@@ -427,8 +430,8 @@ test("of two directories that hold a name, the one of the topic that is meant is
   await again.close(2);
 });
 
-describe("a clean stop", () => {
-  test("leaves the mark with the broker epoch, which the next start takes away for good (R5)", async () => {
+describe("clean shutdown", () => {
+  test("writes a marker with the broker epoch, which the next startup durably deletes", async () => {
     const { start, disk } = managerWorld();
     const manager = await start();
     await manager.openLog(partition(0), CONFIG);
@@ -450,7 +453,7 @@ describe("a clean stop", () => {
     await again.close(null);
   });
 
-  test("names no epoch any more where a log has gone since: nobody may believe that it is there (R5)", async () => {
+  test("reports no broker epoch if a log was removed while the broker was down", async () => {
     const { start, disk } = managerWorld();
     const manager = await start();
     for (const index of [0, 1, 2]) await manager.openLog(partition(index), CONFIG);
@@ -470,7 +473,7 @@ describe("a clean stop", () => {
     await last.close(13);
   });
 
-  test("of a node that was never registered is clean, but names no epoch", async () => {
+  test("reports no broker epoch for a broker that never registered", async () => {
     const { start, disk } = managerWorld();
     await (await start()).close(null);
     expect(String(disk.content("/data/.kafka_cleanshutdown"))).toBe(
@@ -481,7 +484,7 @@ describe("a clean stop", () => {
     await again.close(null);
   });
 
-  test("is one only if all directories had one", async () => {
+  test("requires the marker in every directory", async () => {
     const { start, disk } = managerWorld();
     const logDirs = ["/a", "/b"];
     await (await start({ logDirs })).close(5);
@@ -491,7 +494,7 @@ describe("a clean stop", () => {
     await again.close(null);
   });
 
-  test("is not claimed while a partition still has to be recovered", async () => {
+  test("writes no marker while a partition still needs recovery", async () => {
     const { start, disk } = managerWorld();
     const manager = await start();
     for (const index of [0, 1]) await manager.openLog(partition(index), CONFIG);
@@ -512,7 +515,7 @@ describe("a clean stop", () => {
 });
 
 describe("checkpoints", () => {
-  test("are written now and then, whole, and only when something has changed", async () => {
+  test("are written periodically, and only when their content has changed", async () => {
     const { start, disk, clock } = managerWorld();
     const manager = await start({
       checkpointIntervalMs: 60_000,
@@ -540,7 +543,7 @@ describe("checkpoints", () => {
     await manager.close(null);
   });
 
-  test("say nothing beyond the end that a log has when it was cut, though its replica does not know yet", async () => {
+  test("never exceed the truncation point, even while the replica still reports its old high watermark", async () => {
     const { start, disk, clock } = managerWorld();
     const manager = await start();
     const log = await manager.openLog(partition(0), CONFIG);
@@ -562,7 +565,7 @@ describe("checkpoints", () => {
     await manager.close(null);
   });
 
-  test("have the logs forget the transactions below them, also where nobody reads", async () => {
+  test("prune completed transactions below the high watermark, even without reads", async () => {
     const { start, clock } = managerWorld();
     const manager = await start();
     const log = await manager.openLog(partition(0), CONFIG);
@@ -580,7 +583,7 @@ describe("checkpoints", () => {
     await manager.close(null);
   });
 
-  test("tell damage from a torn tail five seconds after the sync (R10)", async () => {
+  test("let recovery tell corruption from a torn tail five seconds after an fsync", async () => {
     const { start, disk, clock } = managerWorld();
     const manager = await start();
     const log = await manager.openLog(partition(0), { ...CONFIG, flushMessages: 1 });
@@ -599,7 +602,7 @@ describe("checkpoints", () => {
     await manager.close(null);
   });
 
-  test("what a start has recovered the next one does not go over again, however soon it comes", async () => {
+  test("record recovered data right after startup, so that it is not scanned again", async () => {
     const { start, disk } = managerWorld();
     const log = await (await start()).openLog(partition(0), CONFIG);
     log.append(batchOf(10), CLIENT);
@@ -614,7 +617,7 @@ describe("checkpoints", () => {
     );
   });
 
-  test("of partitions that nobody has opened are kept", async () => {
+  test("keep the entries of partitions that were not opened", async () => {
     const { start, disk } = managerWorld();
     const manager = await start();
     for (const index of [0, 1]) {
@@ -630,7 +633,7 @@ describe("checkpoints", () => {
     );
   });
 
-  test("a damaged one costs a longer scan, no more (E14)", async () => {
+  test("only cause a longer scan when corrupt", async () => {
     const { start, disk } = managerWorld();
     const manager = await start();
     (await manager.openLog(partition(0), CONFIG)).append(batchOf(4), CLIENT);
@@ -646,8 +649,8 @@ describe("checkpoints", () => {
   });
 });
 
-describe("a failed disk takes its directory offline for ever, and no other (R9)", () => {
-  test("with all its logs", async () => {
+describe("a disk failure", () => {
+  test("takes its directory and all logs in it offline, but no other directory", async () => {
     const { start, disk } = managerWorld();
     const manager = await start({ logDirs: ["/a", "/b"] });
     const logs = await Promise.all(
@@ -670,7 +673,7 @@ describe("a failed disk takes its directory offline for ever, and no other (R9)"
     expect(disk.exists("/b/.kafka_cleanshutdown")).toBe(true);
   });
 
-  test("and with one that was being opened", async () => {
+  test("also fails a log that was being opened", async () => {
     const { start, disk } = managerWorld();
     const manager = await start();
     const log = await manager.openLog(partition(0), { ...CONFIG, flushMessages: 1 });
@@ -686,7 +689,7 @@ describe("a failed disk takes its directory offline for ever, and no other (R9)"
     await manager.close(null);
   });
 
-  test("a checkpoint that cannot be written, too", async () => {
+  test("during a checkpoint write takes the directory offline", async () => {
     const { start, disk, clock } = managerWorld();
     const manager = await start();
     await manager.openLog(partition(0), CONFIG);
@@ -700,7 +703,7 @@ describe("a failed disk takes its directory offline for ever, and no other (R9)"
     await manager.close(null);
   });
 
-  test("but a log that is damaged is not offline: what is good of it is served (R10)", async () => {
+  test("is not assumed for a corrupt log, which stays online", async () => {
     const { start, disk } = managerWorld();
     const manager = await start();
     for (const index of [0, 1]) {
@@ -723,7 +726,7 @@ describe("a failed disk takes its directory offline for ever, and no other (R9)"
   });
 });
 
-test("idempotent producers are forgotten after producer.id.expiration.ms", async () => {
+test("expires idempotent producers after producer.id.expiration.ms", async () => {
   const { start, clock } = managerWorld();
   const manager = await start({ producerIdExpirationMs: () => 1_000_000 });
   const log = await manager.openLog(partition(0), CONFIG);
@@ -739,7 +742,7 @@ test("idempotent producers are forgotten after producer.id.expiration.ms", async
   await manager.close(null);
 });
 
-test("logs that are made by the hundred leave the event loop to others in between", async () => {
+test("yields to the event loop while creating hundreds of logs", async () => {
   const { dependencies, start } = managerWorld();
   const manager = await start();
   const madeCount = () => [...manager.logsOnline()].length;
@@ -755,8 +758,8 @@ test("logs that are made by the hundred leave the event loop to others in betwee
   await manager.close(null);
 });
 
-describe("a log is made at once", () => {
-  test("without the disk, and is found again with what was written to it", async () => {
+describe("syncLogFactory", () => {
+  test("creates a log without I/O, which is found again after a restart", async () => {
     const { disk, start } = managerWorld();
     const manager = await start();
     await settle();
@@ -773,7 +776,7 @@ describe("a log is made at once", () => {
     await again.close(null);
   });
 
-  test("only where the cluster has it, and when nothing of the name is left (E16)", async () => {
+  test("returns null unless the directory is assigned and the partition name is unused", async () => {
     const manager = await managerWorld().start();
     const id = { ...partition(0), directoryId: manager.directories[0]!.directoryId! };
     expect(manager.syncLogFactory(partition(0))).toBeNull();
@@ -789,7 +792,7 @@ describe("a log is made at once", () => {
     await manager.close(null);
   });
 
-  test("beside a deleted one that a checkpoint still knows, but not in its place", async () => {
+  test("returns null only for the partition that has a stale checkpoint entry", async () => {
     const manager = await managerWorld().start();
     const { directoryId } = manager.directories[0]!;
     const log = await manager.openLog(partition(0, TOPIC_B), CONFIG);
@@ -805,7 +808,7 @@ describe("a log is made at once", () => {
     await manager.close(null);
   });
 
-  test("and has failed if its directory has gone offline in between (R9)", async () => {
+  test("creates a failed log if the directory has gone offline in the meantime", async () => {
     const manager = await managerWorld().start();
     const id = { ...partition(0), directoryId: manager.directories[0]!.directoryId! };
     const create = manager.syncLogFactory(id)!;

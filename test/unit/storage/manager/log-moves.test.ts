@@ -62,8 +62,8 @@ async function append(log: Log, { run }: Pick<World, "run">, count: number): Pro
 const otherThan = (path: string | undefined): string => PATHS.find((each) => each !== path)!;
 const hex = (batches: readonly Buffer[]) => batches.map((batch) => batch.toString("hex"));
 
-describe("a log that is moved", () => {
-  test("is the same in the other directory, and nothing of it is left where it was", async () => {
+describe("moving a log between directories", () => {
+  test("produces an identical log in the destination and removes the source", async () => {
     const world = diskWorld(1);
     const { run } = world;
     const { logs, idOf, disk } = await start(world);
@@ -100,7 +100,7 @@ describe("a log that is moved", () => {
     await run(logs.close(null));
   });
 
-  test("is told as a future one while it is copied, with what it lacks", async () => {
+  test("reports the copy as a future log with its offset lag", async () => {
     const world = diskWorld(2);
     const { run } = world;
     const { logs } = await start(world);
@@ -119,7 +119,7 @@ describe("a log that is moved", () => {
     await run(logs.close(null));
   });
 
-  test("is told as one that is served, in one directory, at every moment of the way", async () => {
+  test("reports exactly one current log at all times", async () => {
     const world = diskWorld(4);
     const { run, steps } = world;
     const { logs } = await start(world);
@@ -145,7 +145,7 @@ describe("a log that is moved", () => {
     await run(logs.close(null));
   });
 
-  test("stays where it was when the cluster cannot be told, and goes on there", async () => {
+  test("keeps the log in the source if the controller rejects the assignment", async () => {
     const world = diskWorld(3);
     const { run } = world;
     const { logs } = await start(world);
@@ -176,7 +176,7 @@ describe("a log that is moved", () => {
     await run(logs.close(null));
   });
 
-  test("stays where it was when the disk that it went to fails before the old one is gone", async () => {
+  test("keeps the log in the source if the destination fails before the source is deleted", async () => {
     const world = diskWorld(3);
     const { run } = world;
     const { logs } = await start(world);
@@ -200,7 +200,7 @@ describe("a log that is moved", () => {
     await run(logs.close(null));
   });
 
-  test("is served where it went though a full disk keeps what it has left, and can go back", async () => {
+  test("serves the destination even if a full disk keeps the source from being deleted, and can move back", async () => {
     const world = diskWorld(3);
     const { run } = world;
     const { logs, disk } = await start(world);
@@ -224,7 +224,7 @@ describe("a log that is moved", () => {
     await run(logs.close(null));
   });
 
-  test("counts as synced where it stays only when it is, though a full disk kept it from its end (S4)", async () => {
+  test("does not count unsynced data as flushed after a full disk prevented a clean close", async () => {
     for (let seed = 0; seed < 4; seed += 1) {
       const world = diskWorld(seed);
       const { run, steps } = world;
@@ -255,7 +255,7 @@ describe("a log that is moved", () => {
     }
   });
 
-  test("that is cut while it is copied, and grows again, arrives as it is then", async () => {
+  test("copies the current content of a log that is truncated and grows again during the move", async () => {
     const world = diskWorld(6);
     const { run } = world;
     const { logs } = await start(world);
@@ -275,7 +275,7 @@ describe("a log that is moved", () => {
     await run(logs.close(null));
   });
 
-  test("whose topic is deleted meanwhile is gone, and so is its copy", async () => {
+  test("aborts and removes the copy if the topic is deleted meanwhile", async () => {
     const world = diskWorld(4);
     const { run, steps } = world;
     const { logs, disk } = await start(world);
@@ -294,7 +294,7 @@ describe("a log that is moved", () => {
     await run(logs.close(null));
   });
 
-  test("is begun anew after a restart", async () => {
+  test("reports an interrupted move after a restart", async () => {
     const world = diskWorld(5);
     const { run } = world;
     const first = await start(world);
@@ -310,7 +310,7 @@ describe("a log that is moved", () => {
   });
 });
 
-test("S4, S15: whenever the power is cut, the log is whole where the cluster knows it to be", async () => {
+test("a power loss at any point of a move leaves a complete log in the assigned directory", async () => {
   let interruptedCount = 0;
   let movedCount = 0;
   for (let seed = 0; seed < SEEDS; seed += 1) {

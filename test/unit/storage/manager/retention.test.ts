@@ -40,15 +40,15 @@ function deletableEnd(...args: Parameters<typeof findDeletableSegments>): number
   return findDeletableSegments(...args)?.endOffset ?? null;
 }
 
-describe("by time", () => {
+describe("retention by time", () => {
   const config = { ...KEEP, retentionMs: 1_000 };
 
-  test("go those whose newest record is too old, up to the first that is not", () => {
+  test("selects expired segments up to the first one that has not expired", () => {
     expect(deletableEnd(segments(3_000, 1_001, 1_000, 5_000, 0), config, CONTEXT)).toBe(20);
     expect(deletableEnd(segments(1_000, 3_000), config, CONTEXT)).toBeNull();
   });
 
-  test("goes the active one when all have expired, and is rolled for it; an empty one does not", () => {
+  test("includes an expired active segment unless it is empty", () => {
     const all = segments(3_000, 2_000);
     expect(findDeletableSegments(all, config, CONTEXT)).toMatchObject({
       endOffset: 20,
@@ -63,19 +63,16 @@ describe("by time", () => {
   });
 
   test.each([
-    ["from the future", -3_600_000],
-    ["that is none", NOW_MS + 1],
-  ])(
-    "a stamp %s neither deletes nor protects: the time we have seen it counts (E8)",
-    (_name, age) => {
-      const all = segments(age, 0);
-      const context = (unchangedMs: number) => ({ ...CONTEXT, unchangedForMs: () => unchangedMs });
-      expect(deletableEnd(all, config, context(1_000))).toBeNull();
-      expect(deletableEnd(all, config, context(1_001))).toBe(10);
-    },
-  );
+    ["in the future", -3_600_000],
+    ["missing", NOW_MS + 1],
+  ])("uses the observed age when the timestamp is %s", (_name, age) => {
+    const all = segments(age, 0);
+    const context = (unchangedMs: number) => ({ ...CONTEXT, unchangedForMs: () => unchangedMs });
+    expect(deletableEnd(all, config, context(1_000))).toBeNull();
+    expect(deletableEnd(all, config, context(1_001))).toBe(10);
+  });
 
-  test("a clock that was set back makes nothing older, and one set right again goes on", () => {
+  test("deletes nothing while the clock is set back, and resumes once it is corrected", () => {
     const all = segments(2_000, 0);
     const back = { ...CONTEXT, nowMs: NOW_MS - 3_600_000 };
     expect(deletableEnd(all, config, back)).toBeNull();
@@ -83,7 +80,7 @@ describe("by time", () => {
   });
 });
 
-describe("by size", () => {
+describe("retention by size", () => {
   test.each([
     [400, null],
     [399, null],
@@ -92,18 +89,23 @@ describe("by size", () => {
     [200, 20],
     [199, 20],
     [0, 40],
-  ])("of 400 bytes with retention.bytes=%d those below %s go", (retentionBytes, expected) => {
-    expect(deletableEnd(segments(0, 0, 0, 0), { ...KEEP, retentionBytes }, CONTEXT)).toBe(expected);
-  });
+  ])(
+    "with 400 bytes and retention.bytes=%d, selects the segments below %s",
+    (retentionBytes, expected) => {
+      expect(deletableEnd(segments(0, 0, 0, 0), { ...KEEP, retentionBytes }, CONTEXT)).toBe(
+        expected,
+      );
+    },
+  );
 
-  test("what time takes counts, too", () => {
+  test("counts expired segments toward the size limit", () => {
     const config = { ...KEEP, retentionBytes: 300, retentionMs: 1_000 };
     expect(deletableEnd(segments(2_000, 0, 0, 0), config, CONTEXT)).toBe(10);
   });
 });
 
-describe("whatever the reason", () => {
-  test("nothing goes that reaches beyond the high watermark (S13)", () => {
+describe("retention limits", () => {
+  test("never selects a segment that extends past the high watermark", () => {
     const config = { ...KEEP, retentionMs: 1_000, retentionBytes: 0 };
     const all = segments(9_000, 9_000, 9_000);
     expect(deletableEnd(all, config, { ...CONTEXT, highWatermark: 19 })).toBe(10);
@@ -112,7 +114,7 @@ describe("whatever the reason", () => {
     ).toBeNull();
   });
 
-  test("without delete in its policy a log loses only what lies below its start", () => {
+  test("without cleanup.policy=delete, selects only segments below the log start offset", () => {
     const compacted = {
       ...{ retentionBytes: 0, retentionMs: 0 },
       cleanupPolicy: { compacts: true, deletes: false },
@@ -124,7 +126,7 @@ describe("whatever the reason", () => {
   });
 });
 
-describe("applied to a log", () => {
+describe("Retention.apply", () => {
   const HOUR_MS = 3_600_000;
 
   /** Creates four segments of two records each, one hour apart. The last one is active. */
@@ -147,7 +149,7 @@ describe("applied to a log", () => {
     return { ...world, log, look: applyAfter, stayAt: setHighWatermark, startMs };
   }
 
-  test("moves the start behind what has expired, and what is there still reads", async () => {
+  test("advances the log start offset past expired segments and keeps the rest readable", async () => {
     const { log, look: applyAfter } = await filled();
     expect(await applyAfter(HOUR_MS)).toBe(0);
     expect(await applyAfter(2 * HOUR_MS)).toBe(2);
@@ -158,7 +160,7 @@ describe("applied to a log", () => {
     ).rejects.toMatchObject({ errorName: "OFFSET_OUT_OF_RANGE" });
   });
 
-  test("empties a log of which all has expired, and its offsets go on", async () => {
+  test("empties a fully expired log without reusing offsets", async () => {
     const { log, look: applyAfter } = await filled();
     await applyAfter(7 * HOUR_MS);
     expect(await applyAfter(1)).toBe(8);
@@ -166,7 +168,7 @@ describe("applied to a log", () => {
     expect(log.append(batchOf(1), CLIENT).baseOffset).toBe(8);
   });
 
-  test("waits for the high watermark (S13)", async () => {
+  test("waits for the high watermark", async () => {
     const { look: applyAfter, stayAt: setHighWatermark } = await filled();
     setHighWatermark(3);
     expect(await applyAfter(7 * HOUR_MS)).toBe(2);
@@ -175,7 +177,7 @@ describe("applied to a log", () => {
     expect(await applyAfter(1)).toBe(8);
   });
 
-  test("counts a stamp from the future from when we have seen it last change (E8)", async () => {
+  test("ages a segment with a future timestamp from its last observed change", async () => {
     const {
       log,
       look: applyAfter,
@@ -195,7 +197,7 @@ describe("applied to a log", () => {
     expect(await applyAfter(1)).toBe(10);
   });
 
-  test("keeps fresh records whose producer left the greatest timestamp of its batches out", async () => {
+  test("keeps recent records whose producer did not set the batch's max timestamp", async () => {
     const { open, clock } = logWorld();
     const log = await open({ retentionMs: HOUR_MS });
     const clientBatches = new ClientBatches({ clock, offload: await InlineOffload.open() });
@@ -213,7 +215,7 @@ describe("applied to a log", () => {
     expect(log.logStartOffset).toBe(0);
   });
 
-  test.each([true, false])("goes on after a restart (in order: %s)", async (isClean) => {
+  test.each([true, false])("works after a restart (clean shutdown: %s)", async (isClean) => {
     const { log, open, clock } = await filled();
     await (isClean ? log.close() : log.abandon());
     const again = await open({ retentionMs: HOUR_MS * 2.5, segmentMs: 60_000 }, { isClean });
@@ -229,7 +231,7 @@ describe("applied to a log", () => {
     });
   });
 
-  test("leaves a log alone that was closed or has failed, and goes on with the others", async () => {
+  test("skips a closed log and continues with the others", async () => {
     const one = await filled();
     const two = await filled();
     await one.log.close();

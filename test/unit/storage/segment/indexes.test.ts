@@ -16,7 +16,7 @@ function indexAll(batches: readonly Buffer[]): SegmentIndexes {
   return indexes;
 }
 
-test("indexes made anew forget the greatest time of a batch that was found damaged (flips 9274, 17954)", () => {
+test("rebuilt indexes drop the max timestamp of a batch that turned out to be corrupt", () => {
   const batches = [batchAt(0, 10), batchAt(1, 99), batchAt(2, 20), batchAt(3, 30)];
   const older = indexAll(batches);
   const [first, , third, fourth] = batches;

@@ -51,8 +51,8 @@ async function readEverywhere(log: Log) {
   return { served, refused: rejected };
 }
 
-describe("a batch whose bytes have changed on the disk", () => {
-  test("is refused with the name of the file, the position and the offset (R10)", async () => {
+describe("a corrupt batch", () => {
+  test("is rejected with the file name, position and offset", async () => {
     const { read, damage: corrupt, sizeBytes } = await stored();
     corrupt(10, 70, (byte) => byte ^ 1);
     const rejection = await read(20).catch((error: unknown) => error);
@@ -62,7 +62,7 @@ describe("a batch whose bytes have changed on the disk", () => {
     expect(String(rejection)).toContain("offset 20");
   });
 
-  test("ends the answer before it: the good ones come first", async () => {
+  test("ends a read early, so that the valid batches before it are returned", async () => {
     const { read, damage: corrupt, batches } = await stored();
     corrupt(10, 70, (byte) => byte ^ 1);
     const { records, nextOffset } = await read(14);
@@ -70,7 +70,7 @@ describe("a batch whose bytes have changed on the disk", () => {
     expect(records.equals(Buffer.concat(batches.slice(7, 10)))).toBe(true);
   });
 
-  test("is looked for in the whole segment once, not with every read", async () => {
+  test("triggers only one scan of the segment, not one per read", async () => {
     const { read, damage: corrupt, disk } = await stored();
     corrupt(10, 70, (byte) => byte ^ 1);
     await expect(read(20)).rejects.toThrow();
@@ -82,19 +82,19 @@ describe("a batch whose bytes have changed on the disk", () => {
   });
 });
 
-describe("what no checksum covers is checked as well", () => {
+describe("validation of fields outside the CRC", () => {
   const BASE_OFFSET_AT = 7;
   const LEADER_EPOCH_AT = 15;
 
   test.each([
-    ["a base offset that was raised", BASE_OFFSET_AT, (byte: number) => byte + 1],
-    ["a base offset that was lowered", BASE_OFFSET_AT, (byte: number) => byte - 1],
-    ["a leader epoch", LEADER_EPOCH_AT, (byte: number) => byte ^ 2],
-    ["a high bit of the base offset", 2, (byte: number) => byte ^ 4],
-    ["a length that is too large", 8, (byte: number) => byte ^ 0x40],
-    ["a length that is a little larger", 11, (byte: number) => byte + 1],
-    ["the format", 16, (byte: number) => byte ^ 1],
-  ])("%s is never served", async (_name, at, change) => {
+    ["a raised base offset", BASE_OFFSET_AT, (byte: number) => byte + 1],
+    ["a lowered base offset", BASE_OFFSET_AT, (byte: number) => byte - 1],
+    ["a changed leader epoch", LEADER_EPOCH_AT, (byte: number) => byte ^ 2],
+    ["a flipped high bit in the base offset", 2, (byte: number) => byte ^ 4],
+    ["a much larger length", 8, (byte: number) => byte ^ 0x40],
+    ["a slightly larger length", 11, (byte: number) => byte + 1],
+    ["a wrong magic", 16, (byte: number) => byte ^ 1],
+  ])("never serves a batch with %s", async (_name, at, change) => {
     for (const batch of [0, 1, 10, COUNT - 1]) {
       const { log, damage: corrupt, batches } = await stored({}, false);
       corrupt(batch, at, change);
@@ -106,7 +106,7 @@ describe("what no checksum covers is checked as well", () => {
     }
   });
 
-  test("any flipped bit is refused or makes no difference, and nothing before it is lost", async () => {
+  test("never serves altered data after a random bit flip, and keeps earlier batches readable", async () => {
     const random = new SeededRandom(20261123);
     for (let round = 0; round < 60; round += 1) {
       const { log, damage: corrupt, batches } = await stored({}, false);
@@ -122,7 +122,7 @@ describe("what no checksum covers is checked as well", () => {
   });
 });
 
-test("an index that misleads is made anew, and everything is served", async () => {
+test("rebuilds a wrong offset index and serves every batch", async () => {
   const world = await stored();
   await world.log.close();
   const path = `${DIRECTORY}/00000000000000000000.index`;
@@ -135,13 +135,13 @@ test("an index that misleads is made anew, and everything is served", async () =
   expect([...served.values()].map(String)).toEqual(world.batches.map(String));
 });
 
-test("an offset whose batch says that it lies beyond the end is refused, not waited for", async () => {
+test("rejects a batch whose base offset is past the log end instead of returning nothing", async () => {
   const { read, damage: corrupt } = await stored({}, false);
   corrupt(0, 7, () => 200);
   await expect(read(0)).rejects.toMatchObject({ errorName: "CORRUPT_MESSAGE" });
 });
 
-test("memory of reads is used again once it is released", async () => {
+test("reuses read buffers once they are released", async () => {
   const { log } = await stored({}, false);
   for (let i = 0; i < 20; i += 1) log.append(batchOf(2, 10_000), { ...CLIENT, leaderEpoch: 3 });
   for (let i = 0; i < 20; i += 1) await eventLoopTick();

@@ -43,8 +43,8 @@ function setUp(capacitySlabs: number) {
   return { cache, state, open };
 }
 
-describe("the tail cache", () => {
-  test("gives the bytes that were added, from the batch that holds the offset on", () => {
+describe("TailCache", () => {
+  test("returns the added bytes, starting with the batch that contains the offset", () => {
     const { tail, read } = setUp(1).open();
     const batches: Buffer[] = [];
     let next = 0;
@@ -60,7 +60,7 @@ describe("the tail cache", () => {
     expect(read(9)).toBeNull();
   });
 
-  test("gives no batch that reaches the limit, and no more bytes than asked for (S18)", () => {
+  test("respects the limit offset and maxBytes", () => {
     const { add, read } = setUp(1).open();
     const sizes = [add(200), add(200), add(200)].map(({ length }) => length);
     expect(read(0, { limitOffset: 2 })).toMatchObject({ nextOffset: 2 });
@@ -71,7 +71,7 @@ describe("the tail cache", () => {
     expect(read(1, { maxBytes: 1, minOneBatch: false })!.records).toHaveLength(0);
   });
 
-  test("never holds more than its capacity, and forgets the oldest batches first", () => {
+  test("stays within its capacity by evicting the oldest batches first", () => {
     const { cache, open } = setUp(3);
     const { add, read } = open();
     for (let i = 0; i < 102; i += 1) {
@@ -83,7 +83,7 @@ describe("the tail cache", () => {
     expect(read(92)).toBeNull();
   });
 
-  test("takes slabs from the partition that was used least recently", () => {
+  test("evicts from the least recently used partition", () => {
     const { open } = setUp(3);
     const [idle, read, busy] = [open(), open(), open()];
     idle.add(100);
@@ -95,7 +95,7 @@ describe("the tail cache", () => {
     expect(busy.read(0)).not.toBeNull();
   });
 
-  test("never gives up what is not written yet: the write reads it from there", () => {
+  test("never evicts batches that are not written yet", () => {
     const { cache, state, open } = setUp(2);
     const { add, read } = open();
     state.written = 0;
@@ -109,7 +109,7 @@ describe("the tail cache", () => {
     expect(copies.slice(2).every((copy, i) => copy.equals(before[i + 2]!))).toBe(true);
   });
 
-  test("does not change bytes while they are on their way to a client", () => {
+  test("does not overwrite bytes that are lent to a response", () => {
     const { add, read } = setUp(1).open();
     add(900 * KIB);
     const lent = read(0)!;
@@ -120,7 +120,7 @@ describe("the tail cache", () => {
     expect(() => lent.release!()).toThrow(InvariantError);
   });
 
-  test("uses memory again once it is written and sent", () => {
+  test("reuses a slab once it is written and released", () => {
     const { add, read } = setUp(2).open();
     const buffers = new Set<ArrayBufferLike>();
     for (let i = 0; i < 50; i += 1) {
@@ -133,7 +133,7 @@ describe("the tail cache", () => {
   test.each([
     ["little", 100],
     ["much", 900 * KIB],
-  ])("goes on caching while clients hold on to %s of each partition", (_name, sizeBytes) => {
+  ])("keeps caching while clients hold %s of each partition", (_name, sizeBytes) => {
     const { open } = setUp(4);
     for (let i = 0; i < 4; i += 1) {
       const { add, read } = open();
@@ -145,7 +145,7 @@ describe("the tail cache", () => {
     expect(read(0)).not.toBeNull();
   });
 
-  test("takes no memory beyond its capacity while clients hold on to what they read", () => {
+  test("stays within its capacity while clients hold their reads", () => {
     const { cache, open } = setUp(12);
     const slow = Array.from({ length: 12 }, open);
     const slabs = new Set(slow.map(({ add }) => add(900 * KIB).buffer));
@@ -162,7 +162,7 @@ describe("the tail cache", () => {
     expect(read(120)).not.toBeNull();
   });
 
-  test("gives up what nobody reads before what somebody does", () => {
+  test("evicts slabs without readers first", () => {
     const { add, read } = setUp(3).open();
     add(900 * KIB);
     read(0);
@@ -170,7 +170,7 @@ describe("the tail cache", () => {
     expect([0, 8, 9, 10].map((offset) => read(offset) !== null)).toEqual([true, false, true, true]);
   });
 
-  test("finds what can be given up behind many partitions that are read", () => {
+  test("finds an evictable slab behind many pinned partitions", () => {
     const { open } = setUp(24);
     for (let i = 0; i < 24; i += 1) {
       const { add, read } = open();
@@ -182,7 +182,7 @@ describe("the tail cache", () => {
     expect(read(1)).not.toBeNull();
   });
 
-  test("lends nothing to who does not give it back", () => {
+  test("returns a copy unless mayLend is set", () => {
     const { add, read } = setUp(1).open();
     const before = Buffer.from(add(900 * KIB));
     const { records, release } = read(0, { mayLend: false })!;
@@ -192,7 +192,7 @@ describe("the tail cache", () => {
     expect(release).toBeUndefined();
   });
 
-  test("takes a batch that is larger than a slab, if it has so much room", () => {
+  test("caches a batch larger than a slab if the capacity allows", () => {
     const { cache, open } = setUp(3);
     const { add, read } = open();
     for (let i = 0; i < 10; i += 1) add(SLAB_BYTES + 100 * KIB);
@@ -203,7 +203,7 @@ describe("the tail cache", () => {
     expect(small.read(0)).toBeNull();
   });
 
-  test("of no capacity copies, and holds nothing", () => {
+  test("returns copies and holds no memory with a capacity of 0", () => {
     const { cache, open } = setUp(0);
     const { add, read } = open();
     expect(add(1000).length).toBeGreaterThan(1000);
@@ -228,7 +228,7 @@ async function settle(): Promise<void> {
 }
 
 describe("a log with a tail cache", () => {
-  test("is read at its end without a read of its file", async () => {
+  test("serves recent batches without reading the file", async () => {
     const { disk, log } = await logWithTail();
     log.append(batchOf(3), CLIENT);
     await settle();
@@ -237,14 +237,14 @@ describe("a log with a tail cache", () => {
     expect(batches).toHaveLength(1);
   });
 
-  test("shows nothing that is not written (R1)", async () => {
+  test("does not serve batches that are not written yet", async () => {
     const { log } = await logWithTail();
     log.append(batchOf(3), CLIENT);
     const options = { offset: 0, endOffset: 3, maxBytes: 1000, minOneBatch: true };
     expect((await log.read(options)).records).toHaveLength(0);
   });
 
-  test("leaves the caller's batch free to change", async () => {
+  test("lets the caller reuse the batch buffer after append", async () => {
     const { log } = await logWithTail();
     const batch = batchOf(3);
     log.append(batch, CLIENT);
@@ -255,7 +255,7 @@ describe("a log with a tail cache", () => {
     await log.close();
   });
 
-  test("gives the same bytes as its files, whatever was appended, read and forgotten", async () => {
+  test("returns the same bytes as its files for any sequence of appends and reads", async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(fc.record({ count: fc.integer({ min: 1, max: 5 }), size: fc.nat(3000) }), {
@@ -290,7 +290,7 @@ describe("a log with a tail cache", () => {
     );
   });
 
-  test("gives its memory back when it is closed", async () => {
+  test("returns its cache memory when closed", async () => {
     const { log, tailCache } = await logWithTail();
     log.append(batchOf(3), CLIENT);
     await settle();

@@ -39,7 +39,7 @@ function nameOf(error: unknown): unknown {
   return (error as { errorName?: unknown }).errorName;
 }
 
-test("a flipped bit in a time index never changes an answer (S9)", async () => {
+test("a flipped bit in a time index never changes a lookup result", async () => {
   const { disk, answers: lookUpAll } = await stored();
   const expectedResults = await lookUpAll();
   const index = disk.content(`${FIRST}.timeindex`);
@@ -54,7 +54,7 @@ test("a flipped bit in a time index never changes an answer (S9)", async () => {
   expect(disk.content(`${FIRST}.log`).equals(batches)).toBe(true);
 });
 
-test("a damaged batch is never the answer of a search, and others still are", async () => {
+test("a lookup never returns a corrupt batch, and still finds the others", async () => {
   const { disk, answers: lookUpAll } = await stored();
   const expectedResults = await lookUpAll();
   const log = disk.content(`${FIRST}.log`);

@@ -12,18 +12,18 @@ async function zeroTail(content: Buffer, from: number): Promise<number> {
 }
 
 test.each([
-  ["nothing but zeros", Buffer.alloc(10), 3, 3],
-  ["nothing at all", Buffer.alloc(10, 1), 10, 10],
+  ["only zeros", Buffer.alloc(10), 3, 3],
+  ["an empty search range", Buffer.alloc(10, 1), 10, 10],
   ["no zeros", Buffer.from([0, 0, 1]), 0, 3],
-  ["zeros at the end", Buffer.from([1, 0, 2, 0, 0]), 0, 3],
-  ["zeros up to where it looks", Buffer.from([1, 2, 0, 0]), 1, 2],
-  ["zeros of several reads", Buffer.concat([Buffer.from([1]), Buffer.alloc(3 * MIB)]), 0, 1],
+  ["a few zeros", Buffer.from([1, 0, 2, 0, 0]), 0, 3],
+  ["zeros up to the start of the search range", Buffer.from([1, 2, 0, 0]), 1, 2],
+  ["zeros that span several reads", Buffer.concat([Buffer.from([1]), Buffer.alloc(3 * MIB)]), 0, 1],
   [
-    "zeros that begin where a read does",
+    "zeros that start at a read boundary",
     Buffer.concat([Buffer.alloc(5, 1), Buffer.alloc(2 * MIB)]),
     0,
     5,
   ],
-])("a file that ends in %s", async (_name, content, from, expected) => {
+])("finds the zero tail of a file that ends in %s", async (_name, content, from, expected) => {
   expect(await zeroTail(content, from)).toBe(expected);
 });

@@ -90,7 +90,7 @@ export class ScriptedDisk implements Disk {
   /** Returns a copy of a file's content. */
   content(path: string): Buffer {
     const content = this.memory.files().get(path);
-    if (content === undefined) throw new Error(`there is no ${path}`);
+    if (content === undefined) throw new Error(`no such file: ${path}`);
     return Buffer.from(content);
   }
 
