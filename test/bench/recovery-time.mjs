@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 
 const lines = readFileSync(process.argv[2], "utf8").split("\n");
-const text = lines.find((line) => line.includes("recovered the logs"));
+const text = lines.find((line) => line.includes("Finished recovering logs"));
 if (text === undefined) throw new Error("the broker's log does not tell of a recovery");
 const { elapsedMs, scannedBytes } = JSON.parse(text);
 console.log(

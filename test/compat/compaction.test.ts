@@ -82,7 +82,7 @@ test(
         expect(report.readings.at(-1)!.records).toBeLessThan(UPDATES / 4);
         expect(bytes).toBeLessThan(report.bytes / 3);
         // It was compacted while the load ran, not only after it.
-        const rounds = broker.output.match(/compacted a log/g)?.length ?? 0;
+        const rounds = broker.output.match(/Compacted log/g)?.length ?? 0;
         expect(rounds).toBeGreaterThan(1);
         const checkpoint = await readFile(join(dataDirectory, "cleaner-offset-checkpoint"), "utf8");
         expect(checkpoint).toMatch(/^updates 0 [1-9]\d{4,}[ \t]*$/m);

@@ -105,7 +105,7 @@ export async function openMetadataLog(
   if (corruption !== null) {
     await log.abandon();
     throw new DirectoryError(
-      "DAMAGED_META",
+      "CORRUPT_METADATA",
       `${directory} is damaged below what was synced (${corruption}), ` +
         (isSingleNode ? SINGLE_NODE_REMEDY : MULTI_NODE_REMEDY),
     );

@@ -136,7 +136,7 @@ export async function readSnapshotFile(
       (bytes, at) => {
         onBatch(bytes, at);
         read.nextOffset = batchNextOffset(bytes, at);
-        return "go on";
+        return "continue";
       },
     );
     if (scan.corruption !== null) throw corruptSnapshotError(path, scan.corruption);

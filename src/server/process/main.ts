@@ -274,7 +274,7 @@ function isBadConfiguration(error: unknown): boolean {
       "NO_CLUSTER_ID",
       "NOT_WRITABLE",
       "NOT_FIRST",
-      "NAMED_TWICE",
+      "LISTED_TWICE",
     ].includes(error.code)
   );
 }

@@ -144,7 +144,7 @@ export async function visitKeys(
   bytes: Buffer,
   at: number,
   offload: Offload,
-  visit: (key: Buffer, offset: number) => "go on" | "stop",
+  visit: (key: Buffer, offset: number) => "continue" | "stop",
 ): Promise<"visited" | "stopped"> {
   const body = await decompressBatch(bytes, at, offload, MAX_DECOMPRESSED_BYTES);
   const baseOffset = batchBaseOffset(bytes, at);

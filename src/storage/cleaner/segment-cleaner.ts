@@ -54,13 +54,13 @@ export async function buildOffsetMap(
     const reached = { isFull: false };
     await visitBatches(dependencies, directory, baseOffset, async (bytes, at) => {
       const isAborted = await trackTransactions(bytes, at, transactions, dependencies.offload);
-      if (batchLastOffset(bytes, at) < startOffset) return "go on";
+      if (batchLastOffset(bytes, at) < startOffset) return "continue";
       if (!isAborted && !isControl(bytes, at)) {
         const end = await visitKeys(bytes, at, dependencies.offload, (key, offset) => {
-          if (offset < startOffset) return "go on";
+          if (offset < startOffset) return "continue";
           if (!map.put(key, offset)) return "stop";
           mappedOffset = offset + 1;
-          return "go on";
+          return "continue";
         });
         if (end === "stopped") {
           reached.isFull = true;
@@ -68,7 +68,7 @@ export async function buildOffsetMap(
         }
       }
       mappedOffset = batchLastOffset(bytes, at) + 1;
-      return "go on";
+      return "continue";
     });
     if (reached.isFull) break;
     mappedOffset = endOffset;
@@ -135,7 +135,7 @@ export async function cleanGroup(
             if (!isSame || remaining.length !== batchSizeBytes(bytes, at)) isUnchanged = false;
             target.add(remaining);
           }
-          return "go on";
+          return "continue";
         },
         () => target.write(),
       );
@@ -231,7 +231,11 @@ export async function finishSegment(
   }
 }
 
-type AsyncBatchVisitor = (bytes: Buffer, at: number, isLast: boolean) => Promise<"go on" | "stop">;
+type AsyncBatchVisitor = (
+  bytes: Buffer,
+  at: number,
+  isLast: boolean,
+) => Promise<"continue" | "stop">;
 
 /**
  * Visits each batch of an inactive segment after verifying its CRC. A rewritten batch gets a new

@@ -5,7 +5,7 @@ import { crc32c } from "../../base/crc32c.ts";
  * rebuild the content from the log.
  */
 export class CorruptFileError extends Error {
-  override readonly name = "DamagedFileError";
+  override readonly name = "CorruptFileError";
 }
 
 /** One entry of an offset checkpoint file. */

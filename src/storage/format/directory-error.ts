@@ -3,14 +3,14 @@ import { DiskError, isOutOfSpace } from "../../base/disk.ts";
 /** The reason why a log directory cannot be used. */
 export type DirectoryErrorCode =
   | "LOCKED"
-  | "NAMED_TWICE"
+  | "LISTED_TWICE"
   | "OTHER_NODE"
   | "OTHER_CLUSTER"
   | "NO_CLUSTER_ID"
   | "NOT_WRITABLE"
-  | "NO_ROOM"
+  | "NO_SPACE"
   | "NOT_FIRST"
-  | "DAMAGED_META"
+  | "CORRUPT_METADATA"
   | "PAGE_CACHE";
 
 /**
@@ -43,14 +43,14 @@ export function asDirectoryError(directory: string, error: unknown): unknown {
   }
   if (error.code === "EDEADLK") {
     return new DirectoryError(
-      "NAMED_TWICE",
+      "LISTED_TWICE",
       `log directory ${directory} is listed twice in log.dirs under different paths: remove one of them`,
       { cause: error },
     );
   }
   if (isOutOfSpace(error)) {
     return new DirectoryError(
-      "NO_ROOM",
+      "NO_SPACE",
       `log directory ${directory} cannot be opened because the disk is full (${error.message}): free up disk space`,
       { cause: error },
     );

@@ -85,7 +85,7 @@ export async function reportTruncation(
     {
       ...fields,
       reason,
-      cutBytes: truncatedBytes,
+      truncatedBytes,
       zeroBytes,
       removedSegments,
       isFollowedByValidBatch: isFollowed,
@@ -116,7 +116,11 @@ export function reportCorruption(
 ): void {
   if (corrupt.length === 0) return;
   logger.error(
-    { ...fields, damaged: corrupt.slice(0, MAX_LOGGED_RANGES), damagedCount: corrupt.length },
+    {
+      ...fields,
+      corruptRanges: corrupt.slice(0, MAX_LOGGED_RANGES),
+      corruptRangeCount: corrupt.length,
+    },
     "Log is corrupt below its recovery point and was not truncated. The listed offsets will be fetched " +
       "from another replica. Until then, reading them fails with CORRUPT_MESSAGE, and all other offsets " +
       "are served. If there is no other replica, stop the broker and restore the files from a backup",

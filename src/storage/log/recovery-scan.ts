@@ -101,7 +101,7 @@ class TailRewriter {
    * Buffers the batch at index `at` of `bytes`. Returns a promise if the buffer is full and is
    * being written.
    */
-  add(bytes: Buffer, at: number, position: number): "go on" | Promise<void> {
+  add(bytes: Buffer, at: number, position: number): "continue" | Promise<void> {
     const sizeBytes = batchSizeBytes(bytes, at);
     const endBytes = this.#byteCount + sizeBytes;
     if (endBytes > this.#chunk.length) {
@@ -112,7 +112,7 @@ class TailRewriter {
     if (this.#byteCount === 0) this.#position = position;
     bytes.copy(this.#chunk, this.#byteCount, at, at + sizeBytes);
     this.#byteCount = endBytes;
-    return endBytes < CHUNK_BYTES ? "go on" : this.write();
+    return endBytes < CHUNK_BYTES ? "continue" : this.write();
   }
 
   /** Writes the buffered batches. Do not call `add` until it resolves. Throws DiskError. */
@@ -198,7 +198,7 @@ async function scanSegment(
         const completed = producers.state.update(bytes, at, nowMs);
         if (completed?.isAborted === true) txns.add(completed);
       }
-      if (offset < durableOffset || !hasFlushPolicy(config)) return "go on";
+      if (offset < durableOffset || !hasFlushPolicy(config)) return "continue";
       return rewriter.add(bytes, at, position);
     },
   );

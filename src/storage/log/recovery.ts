@@ -228,7 +228,7 @@ class Recovery {
       },
       (bytes, at) => {
         leaderEpoch = batchLeaderEpoch(bytes, at);
-        return "go on";
+        return "continue";
       },
     );
     if (scan.corruption !== null) return null;
@@ -450,7 +450,7 @@ class Recovery {
             if (batchBaseOffset(bytes, at) >= producers.offset) {
               producers.state.update(bytes, at, nowMs);
             }
-            return "go on";
+            return "continue";
           },
         );
         if (corruptRanges.length > 0) this.#skippedCorruption.set(base, corruptRanges);

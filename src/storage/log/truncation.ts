@@ -58,7 +58,7 @@ async function scanToTruncationPoint(
   entry: OffsetPosition | null,
 ): Promise<TruncationPoint | null> {
   const startPosition = entry?.position ?? 0;
-  const point = { position: startPosition, endOffset: segment.baseOffset, isRight: entry === null };
+  const point = { position: startPosition, endOffset: segment.baseOffset, isValid: entry === null };
   await scanSkippingCorruption(
     dependencies,
     {
@@ -71,12 +71,12 @@ async function scanToTruncationPoint(
     },
     (bytes, at, position) => {
       const lastOffset = batchLastOffset(bytes, at);
-      if (position === startPosition) point.isRight ||= lastOffset === entry?.offset;
-      if (!point.isRight) return "stop";
+      if (position === startPosition) point.isValid ||= lastOffset === entry?.offset;
+      if (!point.isValid) return "stop";
       if (lastOffset < endOffset) {
         point.position = position + batchSizeBytes(bytes, at);
         point.endOffset = lastOffset + 1;
-        return "go on";
+        return "continue";
       }
       // Keep a corrupt range that ends exactly at the target offset, since it can be repaired.
       if (position > point.position && batchBaseOffset(bytes, at) === endOffset) {
@@ -86,7 +86,7 @@ async function scanToTruncationPoint(
       return "stop";
     },
   );
-  return point.isRight ? { segment, position: point.position, endOffset: point.endOffset } : null;
+  return point.isValid ? { segment, position: point.position, endOffset: point.endOffset } : null;
 }
 
 /**

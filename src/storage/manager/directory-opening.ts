@@ -57,11 +57,11 @@ export async function openDirectories(
       const directoryError = asDirectoryError(path, error);
       const isDiskError =
         directoryError instanceof DirectoryError &&
-        ["NOT_WRITABLE", "NO_ROOM"].includes(directoryError.code);
+        ["NOT_WRITABLE", "NO_SPACE"].includes(directoryError.code);
       if (!isDiskError || path === first) throw directoryError;
       unusable.push({ path, error: directoryError });
       const remedy =
-        directoryError.code === "NO_ROOM"
+        directoryError.code === "NO_SPACE"
           ? "Free up disk space and it will come online automatically"
           : "Check the disk, then restart the broker";
       dependencies.logger.error(

@@ -120,7 +120,7 @@ export class LogDirectory {
       await lock?.release();
       if (!(error instanceof CorruptFileError)) throw asDirectoryError(path, error);
       throw new DirectoryError(
-        "DAMAGED_META",
+        "CORRUPT_METADATA",
         `${path}/${META_PROPERTIES} cannot be read (${error.message}): restore it, or set ` +
           "log.dirs to a different directory",
         { cause: error },
@@ -317,7 +317,7 @@ async function ensureNoPartitions(disk: Disk, path: string): Promise<void> {
   const found = names.find((name) => parsePartitionDirectoryName(name) !== null);
   if (found === undefined) return;
   throw new DirectoryError(
-    "DAMAGED_META",
+    "CORRUPT_METADATA",
     `log directory ${path} contains partitions (${found}) but no ${META_PROPERTIES}: restore that file, or ` +
       "set log.dirs to a different directory",
   );

@@ -53,7 +53,7 @@ export class UnusableDirectories {
       onOpened(opened);
     } catch (error) {
       if (!(error instanceof DirectoryError)) throw error;
-      if (error.code === "NO_ROOM") return;
+      if (error.code === "NO_SPACE") return;
       this.#list = [...others, { path, error }];
       logger.error(
         { directory: path, error },
@@ -64,5 +64,5 @@ export class UnusableDirectories {
 }
 
 function isFull({ error }: UnusableDirectory): boolean {
-  return error.code === "NO_ROOM";
+  return error.code === "NO_SPACE";
 }

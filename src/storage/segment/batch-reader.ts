@@ -39,7 +39,7 @@ export interface BatchRange {
  * or the index that led there is wrong.
  */
 export class UnexpectedBatchError extends Error {
-  override readonly name = "MisplacedError";
+  override readonly name = "UnexpectedBatchError";
   readonly position: number;
 
   constructor(position: number, reason: string) {

@@ -80,12 +80,12 @@ export interface ScanResult {
  * Callback for each valid batch of a scan. The batch starts at index `at` of `bytes`, which is
  * valid only during the call, and at `position` in the file.
  */
-export type BatchVisitor = (bytes: Buffer, at: number, position: number) => "go on" | "stop";
+export type BatchVisitor = (bytes: Buffer, at: number, position: number) => "continue" | "stop";
 
 /** A BatchVisitor that may return a promise. The scan continues when the promise resolves. */
 export type AwaitableBatchVisitor = (
   ...batch: Parameters<BatchVisitor>
-) => "go on" | "stop" | Promise<void>;
+) => "continue" | "stop" | Promise<void>;
 
 /**
  * Scans the batches of a segment file in large reads and validates their length, magic and offset
@@ -150,7 +150,7 @@ async function scan(
   while (cursor.position < endPosition) {
     const { position } = cursor;
     const fit = batchFit(source.bytes, position - source.start, endPosition - position);
-    if (fit.kind === "damaged") return fit.reason;
+    if (fit.kind === "corrupt") return fit.reason;
     if (fit.kind === "more") {
       if (await source.moveTo(position, fit.neededBytes)) continue;
       return "unexpected end of file";
@@ -168,7 +168,7 @@ async function scan(
     cursor.position += fit.sizeBytes;
     const next = visit(bytes, position - start, position);
     if (next === "stop") break;
-    if (next !== "go on") await next;
+    if (next !== "continue") await next;
     if (slices.isOver()) await slices.next();
   }
   return null;
@@ -246,20 +246,20 @@ function isZero(bytes: Buffer, at: number): boolean {
 type Fit =
   | { readonly kind: "whole"; readonly sizeBytes: number }
   | { readonly kind: "more"; readonly neededBytes: number }
-  | { readonly kind: "damaged"; readonly reason: string };
+  | { readonly kind: "corrupt"; readonly reason: string };
 
 /**
  * Classifies the batch at `at`: it is fully in `bytes`, needs more bytes, or cannot fit in the
  * `restBytes` left in the file.
  */
 function batchFit(bytes: Buffer, at: number, restBytes: number): Fit {
-  if (restBytes < BATCH_OVERHEAD) return { kind: "damaged", reason: "incomplete batch" };
+  if (restBytes < BATCH_OVERHEAD) return { kind: "corrupt", reason: "incomplete batch" };
   if (bytes.length - at < LOG_OVERHEAD) return { kind: "more", neededBytes: BATCH_OVERHEAD };
   const sizeBytes = batchSizeBytes(bytes, at);
   if (sizeBytes < BATCH_OVERHEAD) {
-    return { kind: "damaged", reason: "invalid batch length" };
+    return { kind: "corrupt", reason: "invalid batch length" };
   }
-  if (sizeBytes > restBytes) return { kind: "damaged", reason: "incomplete batch" };
+  if (sizeBytes > restBytes) return { kind: "corrupt", reason: "incomplete batch" };
   const isWhole = sizeBytes <= bytes.length - at;
   return isWhole ? { kind: "whole", sizeBytes } : { kind: "more", neededBytes: sizeBytes };
 }

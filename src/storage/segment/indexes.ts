@@ -218,7 +218,7 @@ async function isTailValid(
   const entry = offsets.last();
   const startPosition = entry?.position ?? 0;
   const maxMs = times.last()?.timestampMs ?? -1;
-  const found = { isRight: true };
+  const found = { isValid: true };
   const scan = await scanBatches(
     dependencies,
     {
@@ -232,11 +232,11 @@ async function isTailValid(
         entry !== null && position === startPosition && batchLastOffset(bytes, at) !== entry.offset;
       const isDue = position - startPosition > segment.intervalBytes;
       const isNewer = batchMaxTimestamp(bytes, at) > maxMs;
-      found.isRight = !isMisplaced && !isDue && !isNewer;
-      return found.isRight ? "go on" : "stop";
+      found.isValid = !isMisplaced && !isDue && !isNewer;
+      return found.isValid ? "continue" : "stop";
     },
   );
-  return found.isRight && scan.corruption === null;
+  return found.isValid && scan.corruption === null;
 }
 
 /** Checks that the last time index entry holds the max timestamp of the batch that it points to. */
@@ -249,7 +249,7 @@ async function isLastTimeEntryValid(
   const entry = times.last();
   if (entry === null) return true;
   const startPosition = offsets.floor(entry.offset)?.position ?? 0;
-  const found = { isRight: false };
+  const found = { isValid: false };
   await scanBatches(
     dependencies,
     {
@@ -259,14 +259,14 @@ async function isLastTimeEntryValid(
       minOffset: offsets.baseOffset,
     },
     (bytes, at) => {
-      if (batchLastOffset(bytes, at) < entry.offset) return "go on";
-      found.isRight =
+      if (batchLastOffset(bytes, at) < entry.offset) return "continue";
+      found.isValid =
         batchBaseOffset(bytes, at) <= entry.offset &&
         batchMaxTimestamp(bytes, at) === entry.timestampMs;
       return "stop";
     },
   );
-  return found.isRight;
+  return found.isValid;
 }
 
 export interface IndexScanOptions extends Partial<ScanOptions> {
@@ -289,7 +289,7 @@ export interface IndexScanOptions extends Partial<ScanOptions> {
 export async function scanIndexes(
   dependencies: { readonly file: DiskFile; readonly clock: Clock },
   options: IndexScanOptions,
-  visit: AwaitableBatchVisitor = () => "go on",
+  visit: AwaitableBatchVisitor = () => "continue",
 ): Promise<{ readonly indexes: SegmentIndexes; readonly scan: TolerantScanResult }> {
   const indexes = SegmentIndexes.empty(options.baseOffset);
   let endPosition = 0;

@@ -112,11 +112,11 @@ async function locateAndRead(
   const ahead = hint === undefined ? null : context.readAhead.take(segment, hint);
   const first = ahead === null ? null : await ahead;
   return await segment.use(async (view) => {
-    const good = validRangeAround(segment, offset, context);
+    const validRange = validRangeAround(segment, offset, context);
     const { range, entryOffset, slackBytes } =
       hint === undefined
-        ? locate(segment, view, offset, good)
-        : { range: { ...good, position: hint, offset }, entryOffset: null, slackBytes: 0 };
+        ? locate(segment, view, offset, validRange)
+        : { range: { ...validRange, position: hint, offset }, entryOffset: null, slackBytes: 0 };
     const maxBytes = Math.min(Math.max(options.maxBytes, 0), MAX_READ_BYTES);
     const reader = new BatchReader(view.file, context.pool, range, first);
     try {

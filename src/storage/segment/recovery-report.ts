@@ -79,10 +79,10 @@ export class RecoveryReport {
     const fields = {
       recoveredLogs: this.#recoveredLogs,
       scannedBytes: this.#scannedBytes,
-      cutLogs: this.#truncatedLogs,
-      cutBytes: this.#truncatedBytes,
-      damagedLogs: this.#corruptLogs,
-      damagedStretches: this.#corruptRangeCount,
+      truncatedLogs: this.#truncatedLogs,
+      truncatedBytes: this.#truncatedBytes,
+      corruptLogs: this.#corruptLogs,
+      corruptRangeCount: this.#corruptRangeCount,
       elapsedMs: Math.round(this.#clock.nowMs() - this.#startMs),
     };
     if (this.#corruptLogs > 0) {

@@ -201,7 +201,7 @@ async function findEnd(
         minOffset: baseOffset,
         checksCrc: false,
       },
-      () => "go on",
+      () => "continue",
     );
     return scan.nextOffset;
   } finally {

@@ -36,7 +36,7 @@ export interface SearchRange {
  * rebuilds the indexes and retries.
  */
 class IndexMismatchError extends Error {
-  override readonly name = "MisleadError";
+  override readonly name = "IndexMismatchError";
 }
 
 /**
@@ -191,7 +191,7 @@ async function nextCandidate(
       if (batchBaseOffset(bytes, at) >= from.range.endOffset) return "stop";
       entryCheck.check(bytes, at);
       const isEarlier = batchMaxTimestamp(bytes, at) < from.timestampMs;
-      if (isEarlier || batchLastOffset(bytes, at) < from.range.startOffset) return "go on";
+      if (isEarlier || batchLastOffset(bytes, at) < from.range.startOffset) return "continue";
       found.batch = copyOf(bytes, at);
       return "stop";
     },
@@ -246,10 +246,10 @@ async function scanMaxTimestamp(
     const lastOffset = batchLastOffset(bytes, at);
     if (position === entry?.position && lastOffset !== entry.offset) throwIndexMismatch("offset");
     if (batchBaseOffset(bytes, at) >= range.endOffset) return "stop";
-    if (lastOffset < range.startOffset || batchRecordCount(bytes, at) === 0) return "go on";
+    if (lastOffset < range.startOffset || batchRecordCount(bytes, at) === 0) return "continue";
     if (batchBaseOffset(bytes, at) < range.startOffset) found.partialBatch = copyOf(bytes, at);
     else maxMs = Math.max(maxMs, batchMaxTimestamp(bytes, at));
-    return "go on";
+    return "continue";
   });
   if (found.partialBatch === null) return maxMs;
   for await (const { timestampMs } of recordsIn(dependencies, found.partialBatch, range)) {
@@ -278,7 +278,7 @@ async function maxBatchTimestamp(
     entryCheck.check(bytes, at);
     const timestampMs = batchMaxTimestamp(bytes, at);
     if (timestampMs > best.timestampMs) best = { timestampMs, offset: batchLastOffset(bytes, at) };
-    return "go on";
+    return "continue";
   });
   entryCheck.checkEnd();
   return best;

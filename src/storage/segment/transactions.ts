@@ -55,7 +55,7 @@ async function derive(
     (bytes, at) => {
       const completed = producers.update(bytes, at, 0);
       if (completed?.isAborted === true) aborted.push(completed);
-      return "go on";
+      return "continue";
     },
   );
   return scan.corruption === null ? aborted : null;

@@ -243,7 +243,9 @@ describe("a directory that cannot be used is named with the way out, and nothing
       await symlink(join(folder, "data"), join(folder, "link"));
       const ended = await start(`${join(folder, "data")},${join(folder, "link")}`);
       expect(ended.code).toBe(78);
-      expect(messages(ended, "fatal")[0]).toContain("is named twice in log.dirs, under two names");
+      expect(messages(ended, "fatal")[0]).toContain(
+        "is listed twice in log.dirs under different paths",
+      );
     });
   });
 

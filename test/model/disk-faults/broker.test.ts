@@ -103,7 +103,7 @@ test("a failed sync takes its directory offline, not the process; a restart has 
       { operation: "datasync", callSite, path: `${b}/${TOPIC}-*/*.log`, fault },
     ]);
     expect(await send(inB)).toContain("Disk error");
-    expect(broker.output).toContain("the log directory is offline");
+    expect(broker.output).toContain("Log directory is offline");
     // Not tried again: the rule has fired once, and it stays so.
     expect(await send(inB)).toContain("Disk error");
     expect(await send(inA)).toBe("acked");
@@ -133,7 +133,7 @@ test("a directory that had no room for the start is served when there is some", 
       { operation: ["lock", "create"], path: `${b}/**`, sticky: true, fault: noRoom },
     ]);
     const broker = await at.start();
-    expect(broker.output).toContain("make room, it goes on by itself");
+    expect(broker.output).toContain("Free up disk space and");
     const { producer, send } = await at.connect(broker);
     expect(await send(inA)).toBe("acked");
     expect(await send(inB)).not.toBe("acked");

@@ -230,8 +230,8 @@ describe("the quorum of one", () => {
     await world.run(file.writev([Buffer.from([last.readUInt8(0) ^ 4])], sizeBytes - 1));
     world.kill();
     const refusal = world.run(RaftDriver.open(world.startProcess(), OPTIONS));
-    await expect(refusal).rejects.toMatchObject({ code: "DAMAGED_META" });
-    await expect(refusal).rejects.toThrow(/checksum of a batch is wrong/);
+    await expect(refusal).rejects.toMatchObject({ code: "CORRUPT_METADATA" });
+    await expect(refusal).rejects.toThrow(/batch checksum mismatch/);
     world.kill();
     const after = await world.run(world.startProcess().disk.open(path));
     expect(await world.run(after.size())).toBe(sizeBytes);
@@ -254,7 +254,7 @@ describe("the quorum of one", () => {
     await world.run(file.truncate((await world.run(file.size())) - 1));
     world.kill();
     const refusal = world.run(RaftDriver.open(world.startProcess(), OPTIONS));
-    await expect(refusal).rejects.toMatchObject({ code: "DAMAGED_META" });
+    await expect(refusal).rejects.toMatchObject({ code: "CORRUPT_METADATA" });
   });
 
   test("no room: what waits is refused, and when room comes the node leads on with what survived", async () => {

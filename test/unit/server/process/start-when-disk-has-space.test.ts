@@ -6,7 +6,7 @@ import { logWorld } from "../../storage/support/log-world.ts";
 
 /** A start that finds no room until there is some. */
 function world() {
-  const { clock, dependencies, said } = logWorld();
+  const { clock, dependencies, logged } = logWorld();
   const state = { usableBytes: 0, isWanted: true, attemptCount: 0 };
   const disk = {
     statfs: () => Promise.resolve({ totalBytes: 1e9, usableBytes: state.usableBytes }),
@@ -20,18 +20,18 @@ function world() {
         return state.usableBytes === 0 ? Promise.reject(refusal) : Promise.resolve("started");
       },
     );
-  return { clock, said, state, begin };
+  return { clock, logged, state, begin };
 }
 
 const NO_ROOM = new DiskError("ENOSPC", "/a/x", "writev");
 
 test("a start without room says what it waits for, and goes on within a second of room", async () => {
-  const { clock, said, state, begin } = world();
+  const { clock, logged, state, begin } = world();
   const starting = begin(new KafkaError("KAFKA_STORAGE_ERROR", "refused", { cause: NO_ROOM }));
   for (let seconds = 0; seconds < 15; seconds += 1) await clock.advance(1_000);
   // It does not try while the disk says itself that there is no room.
   expect(state.attemptCount).toBe(1);
-  expect(said.map(({ message }) => message)).toEqual([
+  expect(logged.map(({ message }) => message)).toEqual([
     expect.stringContaining("log directory /a"),
     expect.stringContaining("log directory /a"),
   ]);

@@ -46,7 +46,7 @@ async function replicas(config: Partial<LogConfig> = {}) {
   };
   const start = (options: Partial<LogOptions> = {}): Promise<Log> =>
     world.open({ ...SEGMENTED, ...config }, options);
-  return { ...world, whole: original, sound: healthy, damage: corrupt, start };
+  return { ...world, original, healthy, corrupt, start };
 }
 
 const LEADER = { ...CLIENT, leaderEpoch: 2 };
@@ -54,19 +54,13 @@ const AFTER_CRASH = { isClean: false, recoveryPoint: 2 * COUNT };
 
 describe("repairLog", () => {
   test("repairs corruption found by a read and changes nothing else", async () => {
-    const {
-      whole: original,
-      sound: healthy,
-      damage: corrupt,
-      start,
-      dependencies,
-    } = await replicas();
+    const { original, healthy, corrupt, start, dependencies } = await replicas();
     corrupt(0, 1);
-    const onDamage = vi.fn();
-    const log = await start({ isClean: true, onCorruption: onDamage });
+    const onCorruption = vi.fn();
+    const log = await start({ isClean: true, onCorruption });
     expect(log.corruptRanges).toEqual([]);
     await expect(readAll(log)).rejects.toMatchObject({ errorName: "CORRUPT_MESSAGE" });
-    expect(onDamage).toHaveBeenCalledOnce();
+    expect(onCorruption).toHaveBeenCalledOnce();
     expect(log.corruptRanges).toMatchObject([{ offset: 2, endOffset: 4 }]);
     expect(await repairLog(dependencies, log, fetchFrom(healthy))).toMatchObject([{ offset: 2 }]);
     expect(log.corruptRanges).toEqual([]);
@@ -83,13 +77,7 @@ describe("repairLog", () => {
     ["in its magic", 16],
     ["in the producer id", 48],
   ])("restores a batch, and its producer state, that recovery found corrupt %s", async (...c) => {
-    const {
-      whole: original,
-      sound: healthy,
-      damage: corrupt,
-      start,
-      dependencies,
-    } = await replicas();
+    const { original, healthy, corrupt, start, dependencies } = await replicas();
     // This is the producer's last batch.
     corrupt(16, 3, c[1]);
     const log = await start(AFTER_CRASH);
@@ -103,7 +91,7 @@ describe("repairLog", () => {
   });
 
   test("does not append a retry of a corrupt batch as new while the repair is pending", async () => {
-    const { sound: healthy, damage: corrupt, start, dependencies } = await replicas();
+    const { healthy, corrupt, start, dependencies } = await replicas();
     corrupt(16, 3);
     const log = await start(AFTER_CRASH);
     // The replica layer sets this flag during a repair.
@@ -129,7 +117,7 @@ describe("repairLog", () => {
   ])(
     "finds corruption that hides producer state in an older segment after %s",
     async (_what, options) => {
-      const { sound: healthy, damage: corrupt, start, dependencies, disk } = await replicas();
+      const { healthy, corrupt, start, dependencies, disk } = await replicas();
       // Without these snapshots, recovery replays the previous segment for its producer state.
       for (const offset of [16, 24]) await disk.remove(pathOf(offset).replace(".log", ".snapshot"));
       corrupt(8, 3, 48);
@@ -142,7 +130,7 @@ describe("repairLog", () => {
   );
 
   test("repairs one corrupt batch of a segment and keeps rejecting another that no replica has", async () => {
-    const { sound: healthy, damage: corrupt, start, dependencies } = await replicas();
+    const { healthy, corrupt, start, dependencies } = await replicas();
     corrupt(8, 0);
     corrupt(8, 2);
     const log = await start({ ...AFTER_CRASH, scanOffset: 0 });
@@ -161,7 +149,7 @@ describe("repairLog", () => {
   });
 
   test("restores a missing segment", async () => {
-    const { whole: original, sound: healthy, disk, start, dependencies } = await replicas();
+    const { original, healthy, disk, start, dependencies } = await replicas();
     await disk.remove(pathOf(8));
     const log = await start({ ...AFTER_CRASH, recoveryPoint: 24, scanOffset: 0 });
     expect(log.corruptRanges).toMatchObject([{ offset: 8, endOffset: 16 }]);
@@ -170,7 +158,7 @@ describe("repairLog", () => {
   });
 
   test("does not use a replica whose log diverges before the end of the corrupt range", async () => {
-    const { sound: healthy, damage: corrupt, start, dependencies } = await replicas();
+    const { healthy, corrupt, start, dependencies } = await replicas();
     corrupt(0, 1);
     await healthy.truncateTo(4);
     for (let i = 0; i < 5; i += 1) healthy.append(batchOf(2, 60), { ...CLIENT, leaderEpoch: 3 });
@@ -182,13 +170,9 @@ describe("repairLog", () => {
   });
 
   test("keeps batches appended during the repair of the active segment", async () => {
-    const {
-      whole: original,
-      sound: healthy,
-      damage: corrupt,
-      start,
-      dependencies,
-    } = await replicas({ segmentBytes: 1e6 });
+    const { original, healthy, corrupt, start, dependencies } = await replicas({
+      segmentBytes: 1e6,
+    });
     corrupt(0, 3);
     const log = await start(AFTER_CRASH);
     const fetch = fetchFrom(healthy);
@@ -207,48 +191,35 @@ describe("repairLog on a compacted log", () => {
   const COMPACTED = { cleanupPolicy: { compacts: true, deletes: false } };
 
   test("replaces only the corrupt batch if the replica has the identical one", async () => {
-    const {
-      whole: original,
-      sound: healthy,
-      damage: corrupt,
-      start,
-      dependencies,
-    } = await replicas(COMPACTED);
+    const { original, healthy, corrupt, start, dependencies } = await replicas(COMPACTED);
     corrupt(0, 1);
-    const forgetCleaning = vi.fn(() => Promise.resolve());
+    const lowerCleanerCheckpoint = vi.fn(() => Promise.resolve());
     const log = await start({
       ...AFTER_CRASH,
       scanOffset: 0,
-      lowerCleanerCheckpoint: forgetCleaning,
+      lowerCleanerCheckpoint,
     });
     await repairLog(dependencies, log, fetchFrom(healthy));
     expect(textOf(await readAll(log))).toEqual(original);
-    expect(forgetCleaning).not.toHaveBeenCalled();
+    expect(lowerCleanerCheckpoint).not.toHaveBeenCalled();
   });
 
   test("otherwise replaces all inactive segments from the corrupt one on, newest first", async () => {
-    const {
-      whole: original,
-      sound: healthy,
-      damage: corrupt,
-      start,
-      dependencies,
-      disk,
-    } = await replicas(COMPACTED);
+    const { original, healthy, corrupt, start, dependencies, disk } = await replicas(COMPACTED);
     // Corrupt the CRC field, so that the header no longer identifies the batch.
     corrupt(8, 1, 20);
-    const forgetCleaning = vi.fn(() => Promise.resolve());
+    const lowerCleanerCheckpoint = vi.fn(() => Promise.resolve());
     const log = await start({
       ...AFTER_CRASH,
       scanOffset: 0,
-      lowerCleanerCheckpoint: forgetCleaning,
+      lowerCleanerCheckpoint,
     });
     expect(await log.retireSegment(log.segments.active)).toBe(true);
     disk.calls.length = 0;
     await repairLog(dependencies, log, fetchFrom(healthy));
     expect(textOf(await readAll(log))).toEqual(original);
     expect(log.corruptRanges).toEqual([]);
-    expect(forgetCleaning).toHaveBeenCalledWith(8);
+    expect(lowerCleanerCheckpoint).toHaveBeenCalledWith(8);
     const replaced = disk.calls.filter(
       ({ operation, path }) => operation === "rename" && path.endsWith(".log.swap"),
     );

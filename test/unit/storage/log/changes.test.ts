@@ -518,7 +518,7 @@ describe("replaceSegments", () => {
   });
 });
 
-describe("heal", () => {
+describe("recover", () => {
   const options = { flushMessages: 1 } as const;
 
   test.each([
@@ -535,7 +535,7 @@ describe("heal", () => {
       log.setListener({
         onAdvance: () => undefined,
         onFailure: (error) => events.push(`failed: ${error.code}`),
-        onRecovered: () => events.push("healed"),
+        onRecovered: () => events.push("recovered"),
       });
       const isWrite = operation === "writev" && path === ".log";
       // For the write case the files already exist. Otherwise the failing batch creates them.
@@ -554,7 +554,7 @@ describe("heal", () => {
       await log.recover();
       expect(log.failure).toBeNull();
       expect(events[0]).toBe("failed: ENOSPC");
-      expect(events.at(-1)).toBe("healed");
+      expect(events.at(-1)).toBe("recovered");
       const end = log.logEndOffset;
       expect(end).toBeGreaterThanOrEqual(acked);
       log.append(batchOf(2), CLIENT);

@@ -171,19 +171,19 @@ describe("corruption above the recovery point", () => {
     const bytes = disk.content(file(5, ".log"));
     bytes.writeUInt8(bytes.readUInt8(2 * SIZE + 70) ^ 1, 2 * SIZE + 70);
     disk.put(file(5, ".log"), bytes);
-    const { log, said, disk: after } = await recovered(disk, SMALL, { recoveryPoint: 6 });
+    const { log, logged, disk: after } = await recovered(disk, SMALL, { recoveryPoint: 6 });
     expect(log.logEndOffset).toBe(7);
     expect(log.segmentBaseOffsets).toEqual([0, 5]);
     const removed = after.calls.filter(
       ({ operation, path }) => operation === "remove" && path.endsWith(".log"),
     );
     expect(removed.map(({ path }) => path)).toEqual([file(15, ".log"), file(10, ".log")]);
-    expect(said).toContainEqual(
+    expect(logged).toContainEqual(
       expect.objectContaining({
         level: "warn",
-        facts: expect.objectContaining({
+        fields: expect.objectContaining({
           logEndOffset: 7,
-          cutBytes: 3 * SIZE,
+          truncatedBytes: 3 * SIZE,
           removedSegments: [10, 15],
           isFollowedByValidBatch: true,
         }) as unknown,
@@ -258,14 +258,14 @@ describe("corruption below the recovery point", () => {
     async (_name, corrupt) => {
       const disk = await killed(9, SMALL);
       corrupt(disk);
-      const { log, said, disk: after } = await recovered(disk, SMALL, { recoveryPoint: 8 });
+      const { log, logged, disk: after } = await recovered(disk, SMALL, { recoveryPoint: 8 });
       expect(log.failure).toBeNull();
       // Only the bit flip leaves the batch above the recovery point readable.
       expect(log.logEndOffset).toBeGreaterThanOrEqual(8);
       expect(after.content(file(0, ".log"))).toEqual(disk.content(file(0, ".log")));
       expect(after.content(file(5, ".log"))).toEqual(disk.content(file(5, ".log")));
-      expect(said.filter(({ level }) => level === "error")).toMatchObject([
-        { fields: { recoveryPoint: 8, damagedCount: 1 } },
+      expect(logged.filter(({ level }) => level === "error")).toMatchObject([
+        { fields: { recoveryPoint: 8, corruptRangeCount: 1 } },
       ]);
       const before = { offset: 0, endOffset: 5, maxBytes: 10_000, minOneBatch: true };
       expect((await log.read(before)).nextOffset).toBe(5);
@@ -308,12 +308,12 @@ describe("recovery rebuilds invalid indexes, snapshots and checkpoints", () => {
   ];
 
   const cases = everySuffix.flatMap((suffix) =>
-    corruptions.map(([name, corrupt]) => ({ suffix, name, damage: corrupt })),
+    corruptions.map(([name, corrupt]) => ({ suffix, name, corrupt })),
   );
 
   test.each(cases)(
     "$suffix files that are $name, after a clean shutdown and after a kill",
-    async ({ suffix, damage: corrupt }) => {
+    async ({ suffix, corrupt }) => {
       const good = await closed(17, SMALL);
       for (const isClean of [true, false]) {
         const disk = good.clone();
@@ -434,7 +434,7 @@ describe("opening after a clean shutdown", () => {
     await log.close();
     const after = await recovered(disk, {}, { isClean: true, recoveryPoint: 1 });
     expect(after.log.segmentBaseOffsets).toEqual([0, 1]);
-    expect([after.disk.count("datasync"), after.said]).toEqual([0, []]);
+    expect([after.disk.count("datasync"), after.logged]).toEqual([0, []]);
   });
 
   test("continues the indexes as if there had been no restart", async () => {

@@ -22,14 +22,14 @@ function full(path: string): NewFaultRule {
 }
 
 function world(memory = new MemoryDisk()) {
-  const { clock, dependencies, said } = logWorld();
+  const { clock, dependencies, logged } = logWorld();
   const disk = new FaultyDisk({ disk: memory, clock });
   const open = (logDirs: readonly string[] = ["/a", "/b"]): Promise<LogManager> =>
     LogManager.open(
       { ...dependencies, disk, random: new SeededRandom(7) },
       { logDirs, nodeId: 1, clusterId: null },
     );
-  return { clock, memory, disk, said, open };
+  return { clock, memory, disk, logged, open };
 }
 
 const partition = (partitionIndex: number, topicId = TOPIC_ID) => ({
@@ -108,14 +108,14 @@ describe("a full log directory", () => {
   });
 
   test("fails no log when only a checkpoint write fails, and rewrites it later", async () => {
-    const { clock, disk, memory, open, said } = world();
+    const { clock, disk, memory, open, logged } = world();
     const manager = await open(["/a"]);
     const log = await manager.openLog(partition(0), FLUSHED);
     log.append(batchOf(2), CLIENT);
     await log.flush();
     disk.setRules([{ ...full("/a"), path: "checkpoint.tmp" }]);
     await clock.advance(5_000);
-    expect(said.some(({ message }) => message.startsWith("Log directory is full"))).toBe(true);
+    expect(logged.some(({ message }) => message.startsWith("Log directory is full"))).toBe(true);
     expect(log.failure).toBeNull();
     disk.setRules([]);
     await clock.advance(1_000);
@@ -267,14 +267,14 @@ describe("a log directory that cannot be opened at startup", () => {
         await log.flush();
       }
       await before.close(8);
-      const { disk, said, open } = world(memory);
+      const { disk, logged, open } = world(memory);
       disk.setRules([rule]);
       const manager = await open();
       expect(manager.directories.map(({ path, isOnline }) => [path, isOnline])).toEqual([
         ["/a", true],
         ["/b", false],
       ]);
-      expect(said.some(({ fields }) => fields["directory"] === "/b")).toBe(true);
+      expect(logged.some(({ fields }) => fields["directory"] === "/b")).toBe(true);
       // The broker cannot tell whether the offline directory was shut down cleanly.
       expect(manager.previousBrokerEpoch).toBeNull();
       expect((await manager.openLog(partition(0), FLUSHED)).logEndOffset).toBe(3);
@@ -332,11 +332,11 @@ describe("a log directory that cannot be opened at startup", () => {
     const manager = await open();
     let recoveryCount = 0;
     manager.setRecoveryListener(() => (recoveryCount += 1));
-    return { clock, disk, memory, manager, healedCount: () => recoveryCount };
+    return { clock, disk, memory, manager, recoveryCount: () => recoveryCount };
   }
 
   test("because it is full is opened and served once it has space", async () => {
-    const { clock, disk, memory, manager, healedCount: recoveryCount } = await fullAtStart();
+    const { clock, disk, memory, manager, recoveryCount } = await fullAtStart();
     await expect(manager.openLog(partition(1), FLUSHED)).rejects.toThrow("may be in /b");
     manager.finishStart();
     await clock.advance(10_000);
@@ -377,7 +377,7 @@ describe("a log directory that cannot be opened at startup", () => {
   });
 
   test("because it is full stays offline if the retry hits an I/O error", async () => {
-    const { clock, disk, manager, healedCount: recoveryCount } = await fullAtStart();
+    const { clock, disk, manager, recoveryCount } = await fullAtStart();
     let count = 0;
     disk.setRules([{ operations: ["lock"], path: "/b", times: Infinity, fault: EIO }]);
     disk.setFaultListener(() => (count += 1));

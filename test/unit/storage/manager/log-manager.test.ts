@@ -124,7 +124,9 @@ describe("log directory identity", () => {
     const { start, disk } = managerWorld();
     await disk.memory.mkdir("/data");
     disk.put("/data/meta.properties", Buffer.from(text));
-    expect(await codeOf(start())).toMatch(/^DAMAGED_META: \/data\/meta\.properties .*restore it/);
+    expect(await codeOf(start())).toMatch(
+      /^CORRUPT_METADATA: \/data\/meta\.properties .*restore it/,
+    );
   });
 
   test("rejects a metadata log outside the first directory", async () => {
@@ -140,7 +142,7 @@ describe("log directory identity", () => {
   test("does not format a directory that has partitions but no meta.properties", async () => {
     const { start, disk } = managerWorld();
     await disk.memory.mkdir("/data/topic-0");
-    expect(await codeOf(start())).toMatch(/^DAMAGED_META: .*contains partitions \(topic-0\)/);
+    expect(await codeOf(start())).toMatch(/^CORRUPT_METADATA: .*contains partitions \(topic-0\)/);
   });
 
   test("names a directory that is not writable", async () => {
@@ -202,7 +204,7 @@ describe("partitions", () => {
   });
 
   test("set aside a directory with another topic id instead of reusing it", async () => {
-    const { start, disk, said } = managerWorld();
+    const { start, disk, logged } = managerWorld();
     const manager = await start();
     const old = await manager.openLog(partition(0), CONFIG);
     old.append(batchOf(5), CLIENT);
@@ -213,7 +215,7 @@ describe("partitions", () => {
     log.append(batchOf(1), CLIENT);
     const stray = disk.names("/data").filter((name) => /^topic-0\.[0-9a-f]{32}-stray\//.test(name));
     expect(stray.some((name) => name.endsWith("/00000000000000000000.log"))).toBe(true);
-    expect(said.some(({ message }) => message.includes("different topic id"))).toBe(true);
+    expect(logged.some(({ message }) => message.includes("different topic id"))).toBe(true);
     await manager.close(null);
     const again = await managerWorld(disk).start();
     expect(again.partitionsOnDisk()).toEqual([partition(0, TOPIC_B)]);
@@ -269,17 +271,19 @@ describe("partitions", () => {
     const second = await world.start();
     await second.setAside("topic", 0, TOPIC_A);
     expect(second.partitionsOnDisk()).toEqual([]);
-    const movedTo = String(world.said[0]?.fields["movedTo"]);
+    const movedTo = String(world.logged[0]?.fields["movedTo"]);
     expect(movedTo).toMatch(/^\/data\/topic-0\.[0-9a-f]{32}-stray$/);
     expect((await second.openLog(partition(0), CONFIG)).logEndOffset).toBe(0);
     await second.close(2);
-    const { said, start: startAgain } = managerWorld(disk);
+    const { logged, start: startAgain } = managerWorld(disk);
     const third = await startAgain();
     await settle();
     const sizeBytes = disk
       .names(movedTo)
       .reduce((sum, name) => sum + disk.content(`${movedTo}/${name}`).length, 0);
-    expect(said.map((line) => line.fields)).toEqual([{ directory: "/data", count: 1, sizeBytes }]);
+    expect(logged.map((line) => line.fields)).toEqual([
+      { directory: "/data", count: 1, sizeBytes },
+    ]);
     expect(third.partitionsOnDisk()).toEqual([]);
     await third.close(3);
     // An operator can restore the log by renaming it back.
@@ -342,7 +346,7 @@ describe("a deleted and recreated topic", () => {
   test("starts empty and keeps the directory online, even with writes in flight", async () => {
     const directory = mkdtempSync(join(tmpdir(), "holdfast-logs-"));
     try {
-      const { dependencies, said } = logWorld();
+      const { dependencies, logged } = logWorld();
       const manager = await LogManager.open(
         { ...dependencies, disk: new NodeDisk(), random: new SeededRandom(1) },
         { ...ONE_DIR, logDirs: [directory] },
@@ -360,7 +364,7 @@ describe("a deleted and recreated topic", () => {
         await manager.deleteLog("topic", 0);
         expect(log.failure).toBeNull();
       }
-      expect(said).toEqual([]);
+      expect(logged).toEqual([]);
       expect(manager.directories[0]!.isOnline).toBe(true);
       await manager.close(null);
     } finally {
@@ -463,10 +467,10 @@ describe("clean shutdown", () => {
     expect(whole.previousBrokerEpoch).toBe(11);
     await whole.close(null);
     await disk.memory.remove("/data/topic-1");
-    const { said, start: startAgain } = managerWorld(disk);
+    const { logged, start: startAgain } = managerWorld(disk);
     const again = await startAgain();
     expect(again.previousBrokerEpoch).toBeNull();
-    expect(said.map(({ fields }) => fields["logs"])).toEqual([["topic-1"]]);
+    expect(logged.map(({ fields }) => fields["logs"])).toEqual([["topic-1"]]);
     await again.close(12);
     const last = await managerWorld(disk).start();
     expect(last.previousBrokerEpoch).toBe(12);

@@ -146,11 +146,11 @@ describe("Retention.apply", () => {
       return log.logStartOffset;
     };
     const setHighWatermark = (offset: number) => (highWatermark = offset);
-    return { ...world, log, look: applyAfter, stayAt: setHighWatermark, startMs };
+    return { ...world, log, applyAfter, setHighWatermark, startMs };
   }
 
   test("advances the log start offset past expired segments and keeps the rest readable", async () => {
-    const { log, look: applyAfter } = await filled();
+    const { log, applyAfter } = await filled();
     expect(await applyAfter(HOUR_MS)).toBe(0);
     expect(await applyAfter(2 * HOUR_MS)).toBe(2);
     expect(log.segmentBaseOffsets).toEqual([2, 4, 6]);
@@ -161,7 +161,7 @@ describe("Retention.apply", () => {
   });
 
   test("empties a fully expired log without reusing offsets", async () => {
-    const { log, look: applyAfter } = await filled();
+    const { log, applyAfter } = await filled();
     await applyAfter(7 * HOUR_MS);
     expect(await applyAfter(1)).toBe(8);
     expect(log.sizeBytes).toBe(0);
@@ -169,7 +169,7 @@ describe("Retention.apply", () => {
   });
 
   test("waits for the high watermark", async () => {
-    const { look: applyAfter, stayAt: setHighWatermark } = await filled();
+    const { applyAfter, setHighWatermark } = await filled();
     setHighWatermark(3);
     expect(await applyAfter(7 * HOUR_MS)).toBe(2);
     setHighWatermark(8);
@@ -178,12 +178,7 @@ describe("Retention.apply", () => {
   });
 
   test("ages a segment with a future timestamp from its last observed change", async () => {
-    const {
-      log,
-      look: applyAfter,
-      stayAt: setHighWatermark,
-      startMs,
-    } = await filled({ retentionMs: HOUR_MS });
+    const { log, applyAfter, setHighWatermark, startMs } = await filled({ retentionMs: HOUR_MS });
     log.append(batchOf(1, 20, { timestampMs: startMs + 1_000_000 * HOUR_MS }), CLIENT);
     await log.flush();
     // The earlier segments have expired by their own timestamps.

@@ -119,7 +119,7 @@ test("a segment ends with its last batch before the next one is made, so that a 
 });
 
 test("after an orderly stop the file ends with its last batch, durably", async () => {
-  const { disk, open, said } = logWorld();
+  const { disk, open, logged } = logWorld();
   const log = await open(AHEAD);
   await append(log, 3);
   await log.close();
@@ -128,7 +128,7 @@ test("after an orderly stop the file ends with its last batch, durably", async (
   expect(calls.slice(-2)).toEqual(["truncate", "datasync"]);
   const again = await open(AHEAD, { isClean: true, recoveryPoint: 3 });
   expect(again.logEndOffset).toBe(3);
-  expect(said).toEqual([]);
+  expect(logged).toEqual([]);
 });
 
 test("a kill loses nothing, and zeros are no torn tail", async () => {
@@ -138,7 +138,7 @@ test("a kill loses nothing, and zeros are no torn tail", async () => {
     const world = logWorld(disk.clone());
     const log = await world.open(AHEAD, { recoveryPoint });
     expect(await readAll(log)).toEqual(batches);
-    expect(world.said).toEqual([]);
+    expect(world.logged).toEqual([]);
     expect(behind(world.disk, 0, 3).length).toBe(0);
     await append(log, 1);
     expect(behind(world.disk, 0, 4).length).toBeGreaterThan(0);
@@ -153,12 +153,14 @@ test("a batch torn over zeros is cut as any torn tail (E1)", async () => {
     const torn = disk.clone();
     const whole = Buffer.from(bytes);
     torn.put(file(0), whole.fill(0, length));
-    const { open, said, disk: after } = logWorld(torn);
+    const { open, logged, disk: after } = logWorld(torn);
     const log = await open(AHEAD);
     expect(log.logEndOffset, `torn at ${length}`).toBe(2);
     expect(after.content(file(0)).length).toBe(2 * SIZE);
-    expect(said.map(({ message }) => message)).toEqual(
-      whole.subarray(2 * SIZE).every((byte) => byte === 0) ? [] : ["recovery cut a torn tail"],
+    expect(logged.map(({ message }) => message)).toEqual(
+      whole.subarray(2 * SIZE).every((byte) => byte === 0)
+        ? []
+        : ["Recovery truncated a torn write at the end of the log"],
     );
   }
 });
@@ -166,10 +168,10 @@ test("a batch torn over zeros is cut as any torn tail (E1)", async () => {
 test("zeros where batches were durable are damage (R10, S16)", async () => {
   const { disk } = await killed(3);
   disk.put(file(0), disk.content(file(0)).fill(0, 2 * SIZE));
-  const { open, said } = logWorld(disk);
+  const { open, logged } = logWorld(disk);
   const log = await open(AHEAD, { recoveryPoint: 3 });
   expect(log.logEndOffset).toBe(3);
-  expect(said).toMatchObject([{ level: "error", fields: { damagedCount: 1 } }]);
+  expect(logged).toMatchObject([{ level: "error", fields: { corruptRangeCount: 1 } }]);
   const lost = { offset: 2, endOffset: 3, maxBytes: 1_000, minOneBatch: true };
   await expect(log.read(lost)).rejects.toMatchObject({ errorName: "CORRUPT_MESSAGE" });
   expect((await log.read({ ...lost, offset: 0, endOffset: 2 })).nextOffset).toBe(2);

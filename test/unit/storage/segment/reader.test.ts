@@ -32,7 +32,7 @@ async function stored(config: Partial<LogConfig> = {}, isReopened = true) {
     bytes[batch * sizeBytes + at] = change(bytes[batch * sizeBytes + at]!) & 0xff;
     world.disk.put(PATH, bytes);
   };
-  return { ...world, log: current, sizeBytes, batches, read, damage: corrupt };
+  return { ...world, log: current, sizeBytes, batches, read, corrupt };
 }
 
 /** Reads each batch separately. Returns the served batches by offset, and the rejected offsets. */
@@ -48,12 +48,12 @@ async function readEverywhere(log: Log) {
       rejected.push(offset);
     }
   }
-  return { served, refused: rejected };
+  return { served, rejected };
 }
 
 describe("a corrupt batch", () => {
   test("is rejected with the file name, position and offset", async () => {
-    const { read, damage: corrupt, sizeBytes } = await stored();
+    const { read, corrupt, sizeBytes } = await stored();
     corrupt(10, 70, (byte) => byte ^ 1);
     const rejection = await read(20).catch((error: unknown) => error);
     expect(rejection).toMatchObject({ errorName: "CORRUPT_MESSAGE" });
@@ -63,7 +63,7 @@ describe("a corrupt batch", () => {
   });
 
   test("ends a read early, so that the valid batches before it are returned", async () => {
-    const { read, damage: corrupt, batches } = await stored();
+    const { read, corrupt, batches } = await stored();
     corrupt(10, 70, (byte) => byte ^ 1);
     const { records, nextOffset } = await read(14);
     expect(nextOffset).toBe(20);
@@ -71,7 +71,7 @@ describe("a corrupt batch", () => {
   });
 
   test("triggers only one scan of the segment, not one per read", async () => {
-    const { read, damage: corrupt, disk } = await stored();
+    const { read, corrupt, disk } = await stored();
     corrupt(10, 70, (byte) => byte ^ 1);
     await expect(read(20)).rejects.toThrow();
     const readsBefore = disk.count("read", ".log");
@@ -96,9 +96,9 @@ describe("validation of fields outside the CRC", () => {
     ["a wrong magic", 16, (byte: number) => byte ^ 1],
   ])("never serves a batch with %s", async (_name, at, change) => {
     for (const batch of [0, 1, 10, COUNT - 1]) {
-      const { log, damage: corrupt, batches } = await stored({}, false);
+      const { log, corrupt, batches } = await stored({}, false);
       corrupt(batch, at, change);
-      const { served, refused: rejected } = await readEverywhere(log);
+      const { served, rejected } = await readEverywhere(log);
       for (const [offset, records] of served) {
         expect(records.equals(batches[offset / 2]!), `batch ${batch}, offset ${offset}`).toBe(true);
       }
@@ -109,7 +109,7 @@ describe("validation of fields outside the CRC", () => {
   test("never serves altered data after a random bit flip, and keeps earlier batches readable", async () => {
     const random = new SeededRandom(20261123);
     for (let round = 0; round < 60; round += 1) {
-      const { log, damage: corrupt, batches } = await stored({}, false);
+      const { log, corrupt, batches } = await stored({}, false);
       const batch = randomBelow(random, COUNT);
       const bit = 1 << randomBelow(random, 8);
       corrupt(batch, randomBelow(random, batches[0]!.length), (byte) => byte ^ bit);
@@ -130,13 +130,13 @@ test("rebuilds a wrong offset index and serves every batch", async () => {
   index.writeInt32BE(index.readInt32BE(12) + 5, 12);
   world.disk.put(path, index);
   const log = await world.open({ indexIntervalBytes: 500 }, { isClean: true });
-  const { served, refused: rejected } = await readEverywhere(log);
+  const { served, rejected } = await readEverywhere(log);
   expect(rejected).toEqual([]);
   expect([...served.values()].map(String)).toEqual(world.batches.map(String));
 });
 
 test("rejects a batch whose base offset is past the log end instead of returning nothing", async () => {
-  const { read, damage: corrupt } = await stored({}, false);
+  const { read, corrupt } = await stored({}, false);
   corrupt(0, 7, () => 200);
   await expect(read(0)).rejects.toMatchObject({ errorName: "CORRUPT_MESSAGE" });
 });

@@ -32,7 +32,7 @@ async function stored() {
     await opened.close();
     return all;
   };
-  return { ...world, answers: lookUpAll };
+  return { ...world, lookUpAll };
 }
 
 function nameOf(error: unknown): unknown {
@@ -40,7 +40,7 @@ function nameOf(error: unknown): unknown {
 }
 
 test("a flipped bit in a time index never changes a lookup result", async () => {
-  const { disk, answers: lookUpAll } = await stored();
+  const { disk, lookUpAll } = await stored();
   const expectedResults = await lookUpAll();
   const index = disk.content(`${FIRST}.timeindex`);
   expect(index.length).toBeGreaterThanOrEqual(36);
@@ -55,7 +55,7 @@ test("a flipped bit in a time index never changes a lookup result", async () => 
 });
 
 test("a lookup never returns a corrupt batch, and still finds the others", async () => {
-  const { disk, answers: lookUpAll } = await stored();
+  const { disk, lookUpAll } = await stored();
   const expectedResults = await lookUpAll();
   const log = disk.content(`${FIRST}.log`);
   const sizeBytes = batchOf(2).length;

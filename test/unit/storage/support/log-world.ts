@@ -44,7 +44,7 @@ export function logWorld(disk = new ScriptedDisk()) {
     options: Partial<Omit<LogOptions, "config">> = {},
   ): Promise<Log> =>
     Log.open(dependencies, { directory: DIRECTORY, ...options, config: { ...CONFIG, ...config } });
-  return { disk, clock, said: logged, dependencies, open };
+  return { disk, clock, logged, dependencies, open };
 }
 
 /** Builds a batch of `recordCount` records with values of `valueBytes` bytes. */
