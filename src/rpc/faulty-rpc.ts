@@ -16,12 +16,12 @@ import {
 import { nodeIdIn } from "./hello.ts";
 
 /** Nothing that one node says reaches the other; null: any node. */
-export interface PeerCut {
+export interface BlockedLink {
   readonly from: number | null;
   readonly to: number | null;
 }
 
-export interface CutRpcOptions {
+export interface FaultyRpcOptions {
   readonly nodeId: number;
   /** Whom this node finds where. What it has found since counts as well. */
   readonly nodes: readonly (RpcAddress & { readonly nodeId: number })[];
@@ -33,23 +33,23 @@ export interface CutRpcOptions {
  * let in or reached through a cut. Each node of both sides minds the cuts that concern it, so that
  * nothing passes whoever hears of them first. Without cuts it adds nothing.
  */
-export class CutRpc implements Rpc {
+export class FaultyRpc implements Rpc {
   readonly #dependencies: { readonly rpc: Rpc; readonly clock: Clock };
   readonly #nodeId: number;
   readonly #nodeIds: Map<string, number>;
   readonly #streams = new Set<CutStream>();
-  #cuts: readonly PeerCut[] = [];
+  #cuts: readonly BlockedLink[] = [];
 
   constructor(
     dependencies: { readonly rpc: Rpc; readonly clock: Clock },
-    { nodeId, nodes }: CutRpcOptions,
+    { nodeId, nodes }: FaultyRpcOptions,
   ) {
     this.#dependencies = dependencies;
     this.#nodeId = nodeId;
     this.#nodeIds = new Map(nodes.map((node) => [addressText(node), node.nodeId]));
   }
 
-  setCuts(cuts: readonly PeerCut[]): void {
+  setBlockedLinks(cuts: readonly BlockedLink[]): void {
     this.#cuts = cuts;
     for (const stream of [...this.#streams]) stream.onCuts();
   }

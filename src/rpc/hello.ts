@@ -20,9 +20,9 @@ export interface Hello {
 }
 
 /** A hello, or why the node that said it is no peer of this one. */
-export type HelloVerdict =
+export type HelloCheck =
   | { readonly kind: "peer"; readonly hello: Hello }
-  | { readonly kind: "stranger"; readonly message: string };
+  | { readonly kind: "rejected"; readonly message: string };
 
 export function encodeHello(hello: Hello): Buffer {
   const writer = new ProtobufWriter();
@@ -40,7 +40,7 @@ export function encodeHello(hello: Hello): Buffer {
  * Judges what the other side of a stream says of itself: a node of another cluster, or of another version,
  * is turned away with a sentence that names both; so is one that has this node's own id.
  */
-export function judgeHello(bytes: Buffer, self: Hello): HelloVerdict {
+export function checkHello(bytes: Buffer, self: Hello): HelloCheck {
   let reader: ProtobufReader;
   try {
     reader = new ProtobufReader(bytes);
@@ -71,7 +71,7 @@ export function nodeIdIn(bytes: Buffer): number | null {
   }
 }
 
-function judge(hello: Hello, self: Hello): HelloVerdict {
+function judge(hello: Hello, self: Hello): HelloCheck {
   const { nodeId, clusterId } = hello;
   if (clusterId !== self.clusterId) {
     return stranger(
@@ -100,6 +100,6 @@ function readHello(reader: ProtobufReader): Hello {
   };
 }
 
-function stranger(message: string): HelloVerdict {
-  return { kind: "stranger", message };
+function stranger(message: string): HelloCheck {
+  return { kind: "rejected", message };
 }

@@ -8,7 +8,7 @@ import {
   type RpcEnd,
   type RpcStream,
 } from "../base/rpc.ts";
-import { encodeHello, type Hello, judgeHello, REACHED_ITSELF } from "./hello.ts";
+import { encodeHello, type Hello, checkHello, REACHED_ITSELF } from "./hello.ts";
 
 export interface PeerLinkDependencies {
   readonly rpc: Pick<Rpc, "open">;
@@ -120,12 +120,12 @@ export class PeerLink {
 
   #onOpen(answer: Buffer): void {
     const { hello, nodeId, address } = this.#options;
-    const verdict = judgeHello(answer, hello());
-    if (verdict.kind === "stranger") {
-      this.reject(verdict.message);
+    const result = checkHello(answer, hello());
+    if (result.kind === "rejected") {
+      this.reject(result.message);
       return;
     }
-    const peer = verdict.hello;
+    const peer = result.hello;
     if (nodeId !== null && peer.nodeId !== nodeId) {
       this.reject(`${addressText(address)} should be node ${nodeId}, and is node ${peer.nodeId}`);
       return;

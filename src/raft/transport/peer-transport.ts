@@ -6,7 +6,7 @@ import type {
   RpcStream,
 } from "../../base/rpc.ts";
 import { addressText } from "../../base/rpc.ts";
-import { encodeHello, type Hello, judgeHello, REACHED_ITSELF } from "../../rpc/hello.ts";
+import { encodeHello, type Hello, checkHello, REACHED_ITSELF } from "../../rpc/hello.ts";
 import { PeerLink, type PeerLinkDependencies } from "../../rpc/peer-link.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";
 import { decodeRaftMessage, encodeRaftMessage } from "./raft-codec.ts";
@@ -160,12 +160,12 @@ export class PeerTransport implements RaftTransport {
   #admit({ bytes, remote }: RpcOpening): RpcAdmission {
     if (this.#isClosed) return { kind: "rejected", message: "this node is stopping" };
     const self = this.#options.hello();
-    const verdict = judgeHello(bytes, self);
-    if (verdict.kind === "stranger") {
-      this.#complain(remote, verdict.message);
-      return { kind: "rejected", message: verdict.message };
+    const result = checkHello(bytes, self);
+    if (result.kind === "rejected") {
+      this.#complain(remote, result.message);
+      return { kind: "rejected", message: result.message };
     }
-    const { hello } = verdict;
+    const { hello } = result;
     return {
       kind: "admitted",
       answer: encodeHello(self),

@@ -1,6 +1,6 @@
 import type { Logger } from "../../base/logger.ts";
 import type { RpcAdmission, RpcOpening, RpcService, RpcStream } from "../../base/rpc.ts";
-import { encodeHello, type Hello, judgeHello } from "../../rpc/hello.ts";
+import { encodeHello, type Hello, checkHello } from "../../rpc/hello.ts";
 import { FollowerStream, type FollowerStreamDependencies } from "./follower-stream.ts";
 import type { Follower } from "./replication-ports.ts";
 
@@ -48,9 +48,9 @@ export class FollowerStreams {
   #admit({ bytes, remote }: RpcOpening): RpcAdmission {
     if (this.#isClosed) return { kind: "rejected", message: "this node is stopping" };
     const self = this.#options.hello();
-    const verdict = judgeHello(bytes, self);
-    if (verdict.kind === "stranger") return this.#reject(remote, verdict.message);
-    const { nodeId, brokerEpoch } = verdict.hello;
+    const result = checkHello(bytes, self);
+    if (result.kind === "rejected") return this.#reject(remote, result.message);
+    const { nodeId, brokerEpoch } = result.hello;
     if (brokerEpoch === null) {
       return this.#reject(remote, `node ${nodeId} has not registered as a broker`);
     }

@@ -9,7 +9,7 @@ import type {
   RpcStream,
 } from "../../base/rpc.ts";
 import { type ErrorName, KafkaError, ProtocolError } from "../../protocol/errors/kafka-error.ts";
-import { encodeHello, type Hello, judgeHello } from "../../rpc/hello.ts";
+import { encodeHello, type Hello, checkHello } from "../../rpc/hello.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";
 import type { LeaderAndEpoch } from "../../raft/raft-client.ts";
 import type { ControllerAnswer, ControllerRequest } from "../controller/apis.ts";
@@ -115,16 +115,16 @@ export class ControlServer {
   #admit({ bytes, remote }: RpcOpening): RpcAdmission {
     if (this.#isClosed) return { kind: "rejected", message: "this node is stopping" };
     const self = this.#options.hello();
-    const verdict = judgeHello(bytes, self);
-    if (verdict.kind === "stranger") {
-      const { message } = verdict;
+    const result = checkHello(bytes, self);
+    if (result.kind === "rejected") {
+      const { message } = result;
       if (message !== this.#complaint) {
         this.#complaint = message;
         this.#dependencies.logger.warn({ remote }, `a stream was refused: ${message}`);
       }
       return { kind: "rejected", message };
     }
-    const { hello } = verdict;
+    const { hello } = result;
     return {
       kind: "admitted",
       answer: encodeHello(self),

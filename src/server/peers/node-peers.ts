@@ -37,7 +37,7 @@ import type { ActiveBroker } from "../metadata/image-queries.ts";
 import { REPLICATION_SERVICE } from "../../replica/stream/replication-codec.ts";
 import { ControlClient } from "./control-client.ts";
 import { CONTROL_SERVICE } from "./control-codec.ts";
-import { answering } from "../../rpc/pending-requests.ts";
+import { unaryService } from "../../rpc/unary-service.ts";
 import { ControlServer, type ExpectedBroker, type LostSession } from "./control-server.ts";
 
 export interface NodePeersDependencies extends Pick<
@@ -153,11 +153,11 @@ export class NodePeers {
       [REPLICATION_SERVICE, this.#replicate],
       [
         LOG_ENDS_SERVICE,
-        answering(this.hello, (asked) => encodeLogEnds(this.#logEndsOf(decodeAskedLogs(asked)))),
+        unaryService(this.hello, (asked) => encodeLogEnds(this.#logEndsOf(decodeAskedLogs(asked)))),
       ],
       [
         MISSING_BATCHES_SERVICE,
-        answering(this.hello, (asked) => this.#missingOf(decodeAskedBatches(asked))),
+        unaryService(this.hello, (asked) => this.#missingOf(decodeAskedBatches(asked))),
       ],
     ]);
     this.#listener = await this.rpc.listen(this.#options.listen, services);

@@ -15,7 +15,7 @@ import { dieLeavingPageCache } from "./killed.ts";
 import { openFilesLimit, openFilesWarning } from "./limits.ts";
 import { createLogger } from "./logger.ts";
 import { tellParent } from "./parent.ts";
-import { nameSourcesInStacks } from "./stacks.ts";
+import { enableLazySourceMaps } from "./stacks.ts";
 import { ListenError } from "../network/listeners.ts";
 import { reachabilityWarning } from "../network/reachability.ts";
 import { type FileFaults, type NodePorts, nodePorts } from "./node-ports.ts";
@@ -35,7 +35,7 @@ const TERMINALS = [0, 1, 2].filter((descriptor) => isatty(descriptor));
 
 /** Runs the broker until a signal or a fatal error ends the process. Called once, by program.ts. */
 export async function main(command: CommandLine & { readonly kind: "run" }): Promise<void> {
-  if (!import.meta.url.endsWith(".ts")) nameSourcesInStacks();
+  if (!import.meta.url.endsWith(".ts")) enableLazySourceMaps();
   const { config, notices } = command.loaded;
   const { logger, levels } = await createLogger(config["holdfast.log.level"]);
   const { ports, volatileDisk } = await openPorts(config, logger);

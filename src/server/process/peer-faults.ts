@@ -3,7 +3,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Rpc } from "../../base/rpc.ts";
 import { FaultRuleError } from "../../storage/disk/fault-file.ts";
-import { CutRpc, type CutRpcOptions, type PeerCut } from "../../rpc/faulty-rpc.ts";
+import { FaultyRpc, type FaultyRpcOptions, type BlockedLink } from "../../rpc/faulty-rpc.ts";
 
 /**
  * The cuts between nodes of `holdfast.peer.faults`: a JSON list such as `[{"from": 1, "to": 2}]`, where `*` is any
@@ -12,8 +12,8 @@ import { CutRpc, type CutRpcOptions, type PeerCut } from "../../rpc/faulty-rpc.t
 export class PeerFaults {
   readonly #dependencies: { readonly clock: Clock; readonly logger: Logger };
   readonly #path: string;
-  readonly #rpcs: CutRpc[] = [];
-  #cuts: readonly PeerCut[];
+  readonly #rpcs: FaultyRpc[] = [];
+  #cuts: readonly BlockedLink[];
 
   private constructor(
     dependencies: { readonly clock: Clock; readonly logger: Logger },
@@ -34,9 +34,9 @@ export class PeerFaults {
   }
 
   /** The way to other nodes, with the cuts. */
-  over(rpc: Rpc, options: CutRpcOptions): Rpc {
-    const cut = new CutRpc({ rpc, clock: this.#dependencies.clock }, options);
-    cut.setCuts(this.#cuts);
+  over(rpc: Rpc, options: FaultyRpcOptions): Rpc {
+    const cut = new FaultyRpc({ rpc, clock: this.#dependencies.clock }, options);
+    cut.setBlockedLinks(this.#cuts);
     this.#rpcs.push(cut);
     return cut;
   }
@@ -50,11 +50,11 @@ export class PeerFaults {
       this.#dependencies.logger.error({}, `${error.message}; the cuts stay as they were`);
       return;
     }
-    for (const rpc of this.#rpcs) rpc.setCuts(this.#cuts);
+    for (const rpc of this.#rpcs) rpc.setBlockedLinks(this.#cuts);
     this.#say();
   }
 
-  #read(): readonly PeerCut[] {
+  #read(): readonly BlockedLink[] {
     try {
       return parseCuts(JSON.parse(readFileSync(this.#path, "utf8")));
     } catch (error) {
@@ -78,7 +78,7 @@ export class PeerFaults {
 }
 
 /** Throws FaultRuleError. */
-export function parseCuts(value: unknown): readonly PeerCut[] {
+export function parseCuts(value: unknown): readonly BlockedLink[] {
   if (!Array.isArray(value)) {
     throw new FaultRuleError('it must be a list of cuts, such as [{"from": 1, "to": 2}]');
   }

@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
  * Nor is it read for the errors of the system: Node's streams look at the stack of each that ends a socket. The map would
  * hold up the event loop for a tenth of a second and more, just when another node has died or a client has hung up.
  */
-export function nameSourcesInStacks(): void {
+export function enableLazySourceMaps(): void {
   const maps = new Map<string, SourceMap | null>();
   Error.prepareStackTrace = (error, frames) => {
     const isEveryday = "syscall" in error;

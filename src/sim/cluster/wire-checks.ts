@@ -1,6 +1,6 @@
 import { ZERO_UUID } from "../../base/ids.ts";
 import type { Rpc, RpcService, RpcStream, RpcStreamListener } from "../../base/rpc.ts";
-import { type Hello, judgeHello } from "../../rpc/hello.ts";
+import { type Hello, checkHello } from "../../rpc/hello.ts";
 import type { ReplicaKey } from "../../raft/core/voters.ts";
 import { isSameReplica, replicaText } from "../../raft/core/voters.ts";
 import { RAFT_SERVICE } from "../../raft/transport/peer-transport.ts";
@@ -118,8 +118,8 @@ export class WireChecks {
 
   #helloOf(bytes: Buffer): Hello | null {
     const nobody = { nodeId: -1, directoryId: ZERO_UUID, brokerEpoch: null, address: null };
-    const verdict = judgeHello(bytes, { ...nobody, clusterId: this.#clusterId });
-    return verdict.kind === "peer" ? verdict.hello : null;
+    const result = checkHello(bytes, { ...nobody, clusterId: this.#clusterId });
+    return result.kind === "peer" ? result.hello : null;
   }
 
   #learn(node: ClusterNode, hello: Buffer): void {

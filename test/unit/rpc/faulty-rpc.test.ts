@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { ZERO_UUID } from "../../../src/base/ids.ts";
 import type { RpcEnd, RpcStream } from "../../../src/base/rpc.ts";
 import { encodeHello } from "../../../src/rpc/hello.ts";
-import { CutRpc } from "../../../src/rpc/faulty-rpc.ts";
+import { FaultyRpc } from "../../../src/rpc/faulty-rpc.ts";
 import { SimNodes } from "../../model/sim/sim-nodes.ts";
 
 const SERVICE = "test.Echo/Exchange";
@@ -36,7 +36,7 @@ async function world(minding: readonly number[] = [1, 2]) {
   const sim = new SimNodes();
   const nodes = [{ nodeId: 2, host: "two", port: 1000 }];
   const rpcs = ["one", "two"].map(
-    (name, index) => new CutRpc(sim.process(name), { nodeId: index + 1, nodes }),
+    (name, index) => new FaultyRpc(sim.process(name), { nodeId: index + 1, nodes }),
   );
   const accepted: Side[] = [];
   await rpcs[1]!.listen(
@@ -61,7 +61,7 @@ async function world(minding: readonly number[] = [1, 2]) {
     accepted,
     run: (ms: number) => sim.runFor(ms),
     cut: (cuts: readonly { from: number; to: number }[]) => {
-      for (const nodeId of minding) rpcs[nodeId - 1]!.setCuts(cuts);
+      for (const nodeId of minding) rpcs[nodeId - 1]!.setBlockedLinks(cuts);
     },
     open: () => {
       const side = new Side();

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { Listener } from "../../../src/base/net.ts";
 import type { RpcAdmission, RpcOpening } from "../../../src/base/rpc.ts";
 import { uuidFromBytes } from "../../../src/base/ids.ts";
-import { encodeHello, judgeHello } from "../../../src/rpc/hello.ts";
+import { encodeHello, checkHello } from "../../../src/rpc/hello.ts";
 import { GrpcRpc } from "../../../src/rpc/grpc-rpc.ts";
 import { ManualClock } from "../base/manual-clock.ts";
 import { turnUntil } from "../../support/until.ts";
@@ -29,8 +29,8 @@ describe("a stranger at the port of the nodes", () => {
   const clients: Client[] = [];
 
   function service({ bytes }: RpcOpening): RpcAdmission {
-    const verdict = judgeHello(bytes, SELF);
-    if (verdict.kind === "stranger") return { kind: "rejected", message: verdict.message };
+    const result = checkHello(bytes, SELF);
+    if (result.kind === "rejected") return { kind: "rejected", message: result.message };
     return {
       kind: "admitted",
       answer: encodeHello(SELF),

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { uuidFromBytes } from "../../../src/base/ids.ts";
-import { encodeHello, type Hello, judgeHello, REACHED_ITSELF } from "../../../src/rpc/hello.ts";
+import { encodeHello, type Hello, checkHello, REACHED_ITSELF } from "../../../src/rpc/hello.ts";
 import { protoFile } from "../../support/proto-file.ts";
 
 const proto = protoFile("src/rpc/hello.proto").message("Hello");
@@ -17,8 +17,8 @@ function helloOf(nodeId: number, special: Partial<Hello> = {}): Hello {
 }
 
 function messageOf(bytes: Buffer): string {
-  const verdict = judgeHello(bytes, helloOf(2));
-  return verdict.kind === "stranger" ? verdict.message : "a peer";
+  const result = checkHello(bytes, helloOf(2));
+  return result.kind === "rejected" ? result.message : "a peer";
 }
 
 describe("hello", () => {
@@ -27,9 +27,9 @@ describe("hello", () => {
     helloOf(0, { brokerEpoch: 0, address: { host: "", port: 1 } }),
     helloOf(3, { brokerEpoch: null, address: null }),
   ])("a node of the cluster is known by what it says: %#", (hello) => {
-    expect(judgeHello(encodeHello(hello), helloOf(2))).toEqual({ kind: "peer", hello });
+    expect(checkHello(encodeHello(hello), helloOf(2))).toEqual({ kind: "peer", hello });
     const byWayOfProto = proto.encode(proto.decode(encodeHello(hello)));
-    expect(judgeHello(byWayOfProto, helloOf(2))).toEqual({ kind: "peer", hello });
+    expect(checkHello(byWayOfProto, helloOf(2))).toEqual({ kind: "peer", hello });
   });
 
   test("the fields have the numbers of the .proto", () => {
@@ -67,7 +67,7 @@ describe("hello", () => {
   test.each(["", "00", "ffffffff", "08", "1801", "474554202f20485454502f312e31"])(
     "bytes that are no hello are refused: %s",
     (hex) => {
-      expect(judgeHello(Buffer.from(hex, "hex"), helloOf(2)).kind).toBe("stranger");
+      expect(checkHello(Buffer.from(hex, "hex"), helloOf(2)).kind).toBe("rejected");
     },
   );
 

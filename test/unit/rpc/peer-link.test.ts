@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { uuidFromBytes } from "../../../src/base/ids.ts";
 import { SILENT_LOGGER } from "../../../src/base/logger.ts";
-import { encodeHello, type Hello, judgeHello } from "../../../src/rpc/hello.ts";
+import { encodeHello, type Hello, checkHello } from "../../../src/rpc/hello.ts";
 import { PeerLink } from "../../../src/rpc/peer-link.ts";
 import { SimNodes } from "../../model/sim/sim-nodes.ts";
 
@@ -20,8 +20,8 @@ test.each([
   const nodes = new SimNodes();
   let there = helloOf(2);
   const service = (opening: { readonly bytes: Buffer }) => {
-    const verdict = judgeHello(opening.bytes, there);
-    if (verdict.kind === "stranger") return { kind: "rejected", message: verdict.message } as const;
+    const result = checkHello(opening.bytes, there);
+    if (result.kind === "rejected") return { kind: "rejected", message: result.message } as const;
     const onStream = () => ({ onMessage: () => undefined, onEnd: () => undefined });
     return { kind: "admitted", answer: encodeHello(there), onStream } as const;
   };

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { pathToFileURL } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
-import { nameSourcesInStacks } from "../../../../src/server/process/stacks.ts";
+import { enableLazySourceMaps } from "../../../../src/server/process/stacks.ts";
 
 /** The one line of the error's stack, were it made at the beginning of a program that has a source map. */
 function placeOf(error: Error): string {
@@ -18,7 +18,7 @@ function placeOf(error: Error): string {
     getColumnNumber: () => 1,
     toString: () => `${url}:1:1`,
   };
-  nameSourcesInStacks();
+  enableLazySourceMaps();
   try {
     const stack = Error.prepareStackTrace(error, [frame as unknown as NodeJS.CallSite]) as string;
     return stack.slice(stack.lastIndexOf("/") + 1);

@@ -1,15 +1,15 @@
 import type { RpcService } from "../base/rpc.ts";
-import { encodeHello, type Hello, judgeHello } from "./hello.ts";
+import { encodeHello, type Hello, checkHello } from "./hello.ts";
 import { ProtobufError } from "./protobuf.ts";
 
 /** Serves members of this cluster that ask one question a stream. `answer` may throw ProtobufError. */
-export function answering(
+export function unaryService(
   hello: () => Hello,
   answer: (question: Buffer) => Buffer | Promise<Buffer>,
 ): RpcService {
   return ({ bytes }) => {
-    const verdict = judgeHello(bytes, hello());
-    if (verdict.kind === "stranger") return { kind: "rejected", message: verdict.message };
+    const result = checkHello(bytes, hello());
+    if (result.kind === "rejected") return { kind: "rejected", message: result.message };
     return {
       kind: "admitted",
       answer: encodeHello(hello()),
