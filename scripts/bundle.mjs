@@ -1,12 +1,12 @@
-// npm run bundle: puts together what bin/broker and bin/cluster run, in dist/bin (docs/decisions/0007).
+// npm run bundle: builds the bundles in dist/bin that bin/broker and bin/cluster run (decision 0007).
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { build } from "esbuild";
 import { CODE_CACHE, compileProgram, SCRIPT } from "../bin/program.js";
 
-/** Needed before the first answer, and so part of the script. All other packages are loaded when they are wanted. */
-const BUNDLED_PACKAGES = ["pino"];
+/** The packages that are needed at startup, and are therefore bundled. All others are loaded on demand. */
+const BUNDLED_PACKAGES = ["pino", "protobufjs"];
 
 const { dependencies } = JSON.parse(readFileSync("package.json", "utf8"));
 const common = {
@@ -19,7 +19,7 @@ const common = {
   logLevel: "warning",
 };
 
-// V8 tells a cache of another script only by its length.
+// Remove the old code cache: V8 would accept it for any new script of the same length.
 rmSync(dirname(SCRIPT), { recursive: true, force: true });
 
 await build({
@@ -42,7 +42,8 @@ await build({
   supported: { "dynamic-import": false },
 });
 
-// All functions, not only those that have run. The cache notes the flags, so they are the usual ones again when it is made.
+// Compile all functions eagerly so that the cache holds them all. The cache records the V8 flags, so restore
+// the default before creating it.
 setFlagsFromString("--no-lazy");
 const script = compileProgram();
 setFlagsFromString("--lazy");

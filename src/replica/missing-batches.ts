@@ -1,11 +1,12 @@
-import { uuidFromBytes, uuidToBytes } from "../base/ids.ts";
+import { uuidToBytes } from "../base/ids.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
-import { ProtobufError, ProtobufReader, ProtobufWriter } from "../rpc/protobuf.ts";
+import { absentIfNone, uuidField } from "../rpc/protobuf.ts";
 import type { LogReadResult } from "../storage/segment/log-config.ts";
 import type { FetchedBatches, MissingRange } from "../storage/cleaner/segment-repair.ts";
 import type { AskedLog } from "./partition/log-ends.ts";
 import type { PartitionLog } from "./partition/partition-log.ts";
 import { batchesOf } from "./partition/replicated-batches.ts";
+import * as wire from "./stream/replication.generated.ts";
 
 // What a replica with damage in its log asks of another one (R10, decision 0014).
 
@@ -38,42 +39,37 @@ export async function readMissing(
 }
 
 export function encodeAskedBatches({ range, offset, ...log }: AskedBatches): Buffer {
-  const writer = new ProtobufWriter();
-  writer.bytes(1, uuidToBytes(log.topicId));
-  writer.uint(2, log.partitionIndex);
-  writer.uint(3, offset);
-  writer.uint(4, range.endOffset);
-  writer.uint(5, range.anchor.offset);
-  writer.optionalUint(6, range.anchor.leaderEpoch === -1 ? null : range.anchor.leaderEpoch);
-  return writer.finish();
+  return wire.MissingBatchesRequest.encode({
+    topicId: uuidToBytes(log.topicId),
+    partitionIndex: log.partitionIndex,
+    offset,
+    endOffset: range.endOffset,
+    anchorOffset: range.anchor.offset,
+    anchorEpoch: absentIfNone(range.anchor.leaderEpoch),
+  });
 }
 
 /** Throws ProtobufError. */
 export function decodeAskedBatches(bytes: Buffer): AskedBatches {
-  const reader = new ProtobufReader(bytes);
-  const topicId = reader.bytes(1);
-  if (topicId.length !== 16) throw new ProtobufError("a topic id has sixteen bytes");
-  const offset = reader.uint(3);
-  const anchor = { offset: reader.uint(5), leaderEpoch: reader.optionalUint(6) ?? -1 };
+  const request = wire.MissingBatchesRequest.decode(bytes);
+  const { partitionIndex, offset, endOffset } = request;
+  const anchor = { offset: request.anchorOffset, leaderEpoch: request.anchorEpoch ?? -1 };
   return {
-    topicId: uuidFromBytes(topicId),
-    partitionIndex: reader.uint(2),
+    topicId: uuidField(request.topicId, "topic id"),
+    partitionIndex,
     offset,
-    range: { offset, endOffset: reader.uint(4), anchor },
+    range: { offset, endOffset, anchor },
   };
 }
 
 export function encodeFetchedBatches(found: FetchedBatches | null): Buffer {
-  const writer = new ProtobufWriter();
-  writer.bool(1, found !== null);
-  writer.bytes(2, found?.records ?? Buffer.alloc(0));
-  return writer.finish();
+  const records = found?.records ?? Buffer.alloc(0);
+  return wire.MissingBatchesResponse.encode({ isAvailable: found !== null, records });
 }
 
 /** null: that replica does not have them, or what came is not what it has sent. Throws ProtobufError. */
 export function decodeFetchedBatches(bytes: Buffer, offset: number): FetchedBatches | null {
-  const reader = new ProtobufReader(bytes);
-  const records = reader.bytes(2);
-  const batches = reader.bool(1) ? batchesOf(records, { leaderEpoch: Infinity }) : null;
+  const { isAvailable, records } = wire.MissingBatchesResponse.decode(bytes);
+  const batches = isAvailable ? batchesOf(records, { leaderEpoch: Infinity }) : null;
   return batches && { records, nextOffset: batches.at(-1)?.nextOffset ?? offset };
 }

@@ -1,105 +1,108 @@
-import { type Uuid, uuidFromBytes, uuidToBytes } from "../base/ids.ts";
+import { type Uuid, uuidToBytes } from "../base/ids.ts";
 import type { RpcAddress } from "../base/rpc.ts";
-import { ProtobufError, ProtobufReader, ProtobufWriter } from "./protobuf.ts";
+import * as wire from "./hello.generated.ts";
+import { ProtobufError, uuidField } from "./protobuf.ts";
 
-/** Raised with every change that an older node would take for something else. */
+/** The version of the protocol between nodes. Increment it for any change that an older node would misread. */
 export const PEERS_PROTOCOL_VERSION = 1;
 
-/** Told to an opener that has reached itself, as by a list of addresses that is the same on each node. */
+/**
+ * The rejection for a node that has connected to itself, for example through an address list that is
+ * the same on all nodes. The client recognizes this exact text, so it is part of the wire format.
+ */
 export const REACHED_ITSELF = "it is the very node that has opened the stream";
 
-/** Who a node is, as it says at the beginning of each stream (hello.proto). */
+/** The rejection for a client that sends no handshake. */
+export const NOT_A_NODE = "this port is for the nodes of a Holdfast cluster";
+
+/** The handshake with which a node identifies itself at the start of each stream (hello.proto). */
 export interface Hello {
   readonly clusterId: string;
   readonly nodeId: number;
   readonly directoryId: Uuid;
-  /** null: it has registered no broker yet, or is none. */
+  /** Null if the node is not a broker, or has not registered yet. */
   readonly brokerEpoch: number | null;
-  /** Where it can be reached itself; null: nowhere. */
+  /** The address at which other nodes can reach this one, or null if it has none. */
   readonly address: RpcAddress | null;
 }
 
-/** A hello, or why the node that said it is no peer of this one. */
+/** The result of `checkHello`: the peer's handshake, or the reason for rejecting it. */
 export type HelloCheck =
   | { readonly kind: "peer"; readonly hello: Hello }
   | { readonly kind: "rejected"; readonly message: string };
 
+/** Encodes a handshake with the current protocol version. */
 export function encodeHello(hello: Hello): Buffer {
-  const writer = new ProtobufWriter();
-  writer.uint(1, PEERS_PROTOCOL_VERSION);
-  writer.string(2, hello.clusterId);
-  writer.uint(3, hello.nodeId);
-  writer.bytes(4, uuidToBytes(hello.directoryId));
-  writer.optionalUint(5, hello.brokerEpoch);
-  writer.string(6, hello.address?.host ?? "");
-  writer.uint(7, hello.address?.port ?? 0);
-  return writer.finish();
+  return wire.Hello.encode({
+    protocolVersion: PEERS_PROTOCOL_VERSION,
+    clusterId: hello.clusterId,
+    nodeId: hello.nodeId,
+    directoryId: uuidToBytes(hello.directoryId),
+    brokerEpoch: hello.brokerEpoch,
+    host: hello.address?.host ?? "",
+    port: hello.address?.port ?? 0,
+  });
 }
 
 /**
- * Judges what the other side of a stream says of itself: a node of another cluster, or of another version,
- * is turned away with a sentence that names both; so is one that has this node's own id.
+ * Validates a peer's handshake against this node's own. It is rejected if it is malformed, has another
+ * protocol version or cluster id, or has this node's id. This catches misconfiguration; only TLS
+ * authenticates a peer.
  */
 export function checkHello(bytes: Buffer, self: Hello): HelloCheck {
-  let reader: ProtobufReader;
   try {
-    reader = new ProtobufReader(bytes);
-    const version = reader.uint(1);
-    const nodeId = reader.uint(3);
-    if (version !== PEERS_PROTOCOL_VERSION) {
-      return stranger(
-        version === 0
-          ? "this port is for the nodes of a Holdfast cluster"
-          : `node ${nodeId} speaks version ${version} of the protocol between nodes, ` +
-              `node ${self.nodeId} version ${PEERS_PROTOCOL_VERSION}`,
+    const message = wire.Hello.decode(bytes);
+    const { protocolVersion, nodeId } = message;
+    if (protocolVersion === 0) return rejected(NOT_A_NODE);
+    if (protocolVersion !== PEERS_PROTOCOL_VERSION) {
+      return rejected(
+        `node ${nodeId} uses version ${protocolVersion} of the protocol between nodes, ` +
+          `but node ${self.nodeId} uses version ${PEERS_PROTOCOL_VERSION}`,
       );
     }
-    return judge(readHello(reader), self);
+    return checkIdentity(helloFromWire(message), self);
   } catch (error) {
-    if (error instanceof ProtobufError) return stranger(`the hello is damaged: ${error.message}`);
+    if (error instanceof ProtobufError) return rejected(`invalid handshake: ${error.message}`);
     throw error;
   }
 }
 
-/** Who says the hello, be it a peer or a stranger; null: it is none. */
+/** Returns the node id in a handshake without checking the rest, or null if it cannot be decoded. */
 export function nodeIdIn(bytes: Buffer): number | null {
   try {
-    return new ProtobufReader(bytes).uint(3);
+    return wire.Hello.decode(bytes).nodeId;
   } catch (error) {
     if (error instanceof ProtobufError) return null;
     throw error;
   }
 }
 
-function judge(hello: Hello, self: Hello): HelloCheck {
+function checkIdentity(hello: Hello, self: Hello): HelloCheck {
   const { nodeId, clusterId } = hello;
   if (clusterId !== self.clusterId) {
-    return stranger(
+    return rejected(
       `node ${nodeId} belongs to cluster ${clusterId}, node ${self.nodeId} to cluster ${self.clusterId}`,
     );
   }
   if (nodeId === self.nodeId) {
-    if (hello.directoryId === self.directoryId) return stranger(REACHED_ITSELF);
-    return stranger(`two nodes have node.id=${nodeId}: each needs its own`);
+    if (hello.directoryId === self.directoryId) return rejected(REACHED_ITSELF);
+    return rejected(`two nodes have node.id=${nodeId}; give each node a unique id`);
   }
   return { kind: "peer", hello };
 }
 
-function readHello(reader: ProtobufReader): Hello {
-  const directoryId = reader.bytes(4);
-  if (directoryId.length !== 16) throw new ProtobufError("a directory id has sixteen bytes");
-  const host = reader.string(6);
-  const port = reader.uint(7);
-  if (port > 65_535) throw new ProtobufError("a port is at most 65535");
+function helloFromWire(message: wire.Hello): Hello {
+  const { host, port } = message;
+  if (port > 65_535) throw new ProtobufError(`port ${port} is out of range`);
   return {
-    clusterId: reader.string(2),
-    nodeId: reader.uint(3),
-    directoryId: uuidFromBytes(directoryId),
-    brokerEpoch: reader.optionalUint(5),
+    clusterId: message.clusterId,
+    nodeId: message.nodeId,
+    directoryId: uuidField(message.directoryId, "directory id"),
+    brokerEpoch: message.brokerEpoch ?? null,
     address: port === 0 ? null : { host, port },
   };
 }
 
-function stranger(message: string): HelloCheck {
+function rejected(message: string): HelloCheck {
   return { kind: "rejected", message };
 }

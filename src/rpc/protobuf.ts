@@ -1,244 +1,164 @@
+import protobuf, { type Field, type INamespace, type Reader, type Type } from "protobufjs/light.js";
 import { assert } from "../base/assert.ts";
-import { uvarintBytes, writeUvarint } from "../protocol/codec/uvarint.ts";
+import { type Uuid, UUID_BYTES, uuidFromBytes } from "../base/ids.ts";
 
-// The wire form of Protocol Buffers, as far as messages between nodes need it: whole numbers from 0 to 2^53,
-// booleans, texts, bytes, messages. The .proto files beside the codecs say what is where; tests read each
-// message with a package that knows them. Values that are the default are left out, as in proto3.
+// The runtime of the `*.generated.ts` files. protobufjs compiles an encoder and a decoder from each
+// schema. This file adds the size and range checks that protobufjs does not have.
 
-/** Bytes that are no such message. */
+/** Thrown when bytes from a peer are not a valid message. */
 export class ProtobufError extends Error {
   override readonly name = "ProtobufError";
 }
 
-/** A message has no more fields than this, so that small ones cannot fill the memory. */
+/** The encoder and decoder of one message type of a .proto file. */
+export interface MessageCodec<T> {
+  /** Encodes a message. Each `bytes` field is copied once, into the result. */
+  encode(message: T): Buffer;
+  /** Decodes a message. Its `bytes` fields share memory with the input. Throws ProtobufError. */
+  decode(bytes: Buffer): T;
+}
+
+/** The max number of fields in one message. Each element of a repeated field counts as a field. */
 const MAX_FIELDS = 65_536;
-const VARINT = 0;
-const FIXED64 = 1;
-const BYTES = 2;
-const FIXED32 = 5;
+/** The max number of embedded messages at all depths together. Each takes two bytes but a whole object. */
+const MAX_EMBEDDED_MESSAGES = 2 * MAX_FIELDS;
+const MAX_UINT32 = 2 ** 32 - 1;
 
-const NO_BYTES = Buffer.alloc(0);
+const WIRE_TYPE = { varint: 0, fixed64: 1, lengthDelimited: 2, fixed32: 5 } as const;
+const VARINT_TYPES: ReadonlySet<string> = new Set(["uint32", "uint64", "bool"]);
+const PLAIN_OBJECT = { longs: Number, defaults: true };
 
-/** Writes one message, field by field. */
-export class ProtobufWriter {
-  /** Varints and bytes, in their order. */
-  readonly #parts: (number | Buffer)[] = [];
-  #lengthBytes = 0;
+/** Returns a factory for the codecs of a schema. Each is compiled on first use, to keep startup fast. */
+export function codecFactory(schema: INamespace): <T>(name: string) => MessageCodec<T> {
+  let root: protobuf.Root | undefined;
+  return <T>(name: string): MessageCodec<T> => {
+    let cached: Type | undefined;
+    const type = (): Type => (cached ??= (root ??= loadSchema(schema)).lookupType(name));
+    return {
+      encode: (message) => encode(type(), message as Record<string, unknown>),
+      decode: (bytes) => decode(type(), bytes) as T,
+    };
+  };
+}
 
-  uint(field: number, value: number): void {
-    if (value !== 0) this.#number(field, value);
-  }
+/** Converts a `bytes` field to a UUID. Throws ProtobufError if it has the wrong length. */
+export function uuidField(bytes: Buffer, name: string): Uuid {
+  if (bytes.length === UUID_BYTES) return uuidFromBytes(bytes);
+  throw new ProtobufError(`${name} has ${bytes.length} bytes instead of ${UUID_BYTES}`);
+}
 
-  /** null: left out, which is not the same as 0. */
-  optionalUint(field: number, value: number | null): void {
-    if (value !== null) this.#number(field, value);
-  }
+/** Maps Kafka's -1 for "no epoch" or "no offset" to an absent optional field. */
+export function absentIfNone(value: number): number | null {
+  return value === -1 ? null : value;
+}
 
-  bool(field: number, value: boolean): void {
-    if (value) this.#number(field, 1);
-  }
+function loadSchema(schema: INamespace): protobuf.Root {
+  const root = protobuf.Root.fromJSON(schema);
+  root.resolveAll();
+  return root;
+}
 
-  /** Each as a field of its own, also when it is empty. */
-  repeatedUint(field: number, values: readonly number[]): void {
-    for (const value of values) this.#number(field, value);
-  }
+function encode(type: Type, message: Record<string, unknown>): Buffer {
+  assertEncodable(type, message);
+  // Under Node, protobufjs writes into a Buffer.
+  return type.encode(message).finish() as Buffer;
+}
 
-  string(field: number, text: string): void {
-    this.bytes(field, Buffer.from(text, "utf8"));
-  }
-
-  bytes(field: number, bytes: Buffer): void {
-    if (bytes.length > 0) this.#delimited(field, bytes);
-  }
-
-  /** Written also when there is nothing in it. */
-  message(field: number, write: (writer: ProtobufWriter) => void): void {
-    this.#varint(field * 8 + BYTES);
-    const lengthIndex = this.#parts.push(0) - 1;
-    const start = this.#lengthBytes;
-    write(this);
-    const innerBytes = this.#lengthBytes - start;
-    this.#parts[lengthIndex] = innerBytes;
-    this.#lengthBytes += uvarintBytes(innerBytes);
-  }
-
-  /** The one place where bytes are copied. */
-  finish(): Buffer {
-    const bytes = Buffer.allocUnsafe(this.#lengthBytes);
-    let at = 0;
-    for (const part of this.#parts) {
-      if (typeof part === "number") {
-        at = writeUvarint(bytes, at, part);
-      } else {
-        bytes.set(part, at);
-        at += part.length;
-      }
-    }
-    return bytes;
-  }
-
-  #number(field: number, value: number): void {
-    assert(Number.isSafeInteger(value) && value >= 0, "a field's number is whole and not below 0");
-    this.#varint(field * 8 + VARINT);
-    this.#varint(value);
-  }
-
-  #delimited(field: number, bytes: Buffer): void {
-    this.#varint(field * 8 + BYTES);
-    this.#varint(bytes.length);
-    this.#parts.push(bytes);
-    this.#lengthBytes += bytes.length;
-  }
-
-  #varint(value: number): void {
-    this.#parts.push(value);
-    this.#lengthBytes += uvarintBytes(value);
+/** protobufjs would silently wrap an integer that does not fit its field, and omit an inherited property. */
+function assertEncodable(type: Type, message: Record<string, unknown>): void {
+  for (const field of type.fieldsArray) {
+    const value = message[field.name];
+    if (value === undefined || value === null) continue;
+    assert(Object.hasOwn(message, field.name), "a field is an own property");
+    if (!field.repeated) assertValueEncodable(field, value);
+    else for (const element of value as readonly unknown[]) assertValueEncodable(field, element);
   }
 }
 
-interface Entry {
-  readonly field: number;
-  readonly value: number | Buffer;
-}
-
-/** One message, read; its bytes are slices of what was given. A field that is not there has its default. */
-export class ProtobufReader {
-  /** As they came. A message has few kinds of them: to look through all is cheaper than to sort them. */
-  readonly #entries: Entry[] = [];
-
-  /** Throws ProtobufError. */
-  constructor(bytes: Buffer) {
-    const cursor = new Cursor(bytes);
-    for (let count = 0; !cursor.isAtEnd; count += 1) {
-      if (count === MAX_FIELDS) throw new ProtobufError(`more than ${MAX_FIELDS} fields`);
-      this.#entries.push(cursor.entry());
-    }
-  }
-
-  /** The numbers of the fields, as they came. */
-  get fields(): Iterable<number> {
-    return this.#entries.map(({ field }) => field);
-  }
-
-  uint(field: number): number {
-    return this.optionalUint(field) ?? 0;
-  }
-
-  optionalUint(field: number): number | null {
-    const value = this.#last(field);
-    return value === undefined ? null : asNumber(field, value);
-  }
-
-  bool(field: number): boolean {
-    return this.uint(field) !== 0;
-  }
-
-  repeatedUint(field: number): readonly number[] {
-    return this.#all(field).flatMap((value) =>
-      // A writer may also pack them all into one.
-      typeof value === "number" ? value : new Cursor(value).packed(),
-    );
-  }
-
-  string(field: number): string {
-    return this.bytes(field).toString("utf8");
-  }
-
-  bytes(field: number): Buffer {
-    const value = this.#last(field);
-    return value === undefined ? NO_BYTES : asBytes(field, value);
-  }
-
-  /** null: it is not there. */
-  message(field: number): ProtobufReader | null {
-    const value = this.#last(field);
-    return value === undefined ? null : new ProtobufReader(asBytes(field, value));
-  }
-
-  messages(field: number): readonly ProtobufReader[] {
-    return this.#all(field).map((value) => new ProtobufReader(asBytes(field, value)));
-  }
-
-  #last(field: number): Entry["value"] | undefined {
-    let last;
-    for (const entry of this.#entries) if (entry.field === field) last = entry.value;
-    return last;
-  }
-
-  #all(field: number): Entry["value"][] {
-    const values = [];
-    for (const entry of this.#entries) if (entry.field === field) values.push(entry.value);
-    return values;
+function assertValueEncodable(field: Field, value: unknown): void {
+  if (field.resolvedType instanceof protobuf.Type) {
+    assertEncodable(field.resolvedType, value as Record<string, unknown>);
+  } else if (typeof value === "number") {
+    const max = field.type === "uint32" ? MAX_UINT32 : Number.MAX_SAFE_INTEGER;
+    assert(Number.isInteger(value) && value >= 0 && value <= max, "an integer fits its field");
   }
 }
 
-class Cursor {
-  readonly #bytes: Buffer;
-  #at = 0;
-
-  constructor(bytes: Buffer) {
-    this.#bytes = bytes;
-  }
-
-  get isAtEnd(): boolean {
-    return this.#at === this.#bytes.length;
-  }
-
-  entry(): Entry {
-    const tag = this.varint();
-    const field = Math.floor(tag / 8);
-    if (field === 0) throw new ProtobufError("a field has the number 0");
-    switch (tag % 8) {
-      case VARINT:
-        return { field, value: this.varint() };
-      case BYTES:
-        return { field, value: this.#take(this.varint()) };
-      case FIXED64:
-        return { field, value: this.#take(8) };
-      case FIXED32:
-        return { field, value: this.#take(4) };
-      default:
-        throw new ProtobufError(`wire type ${tag % 8} is not known`);
-    }
-  }
-
-  varint(): number {
-    let value = 0;
-    for (let factor = 1; ; factor *= 128) {
-      const byte = this.#bytes[this.#at];
-      if (byte === undefined) throw new ProtobufError("it ends within a number");
-      this.#at += 1;
-      value += (byte & 0x7f) * factor;
-      if (value > Number.MAX_SAFE_INTEGER) throw new ProtobufError("a number is beyond 2^53");
-      if (byte < 0x80) return value;
-      if (factor > Number.MAX_SAFE_INTEGER) throw new ProtobufError("a number is too long");
-    }
-  }
-
-  packed(): number[] {
-    const values: number[] = [];
-    while (!this.isAtEnd) {
-      if (values.length === MAX_FIELDS) throw new ProtobufError(`more than ${MAX_FIELDS} numbers`);
-      values.push(this.varint());
-    }
-    return values;
-  }
-
-  #take(length: number): Buffer {
-    const end = this.#at + length;
-    if (end > this.#bytes.length) throw new ProtobufError("it ends within a field");
-    const bytes = this.#bytes.subarray(this.#at, end);
-    this.#at = end;
-    return bytes;
+function decode(type: Type, bytes: Buffer): unknown {
+  try {
+    validate(type, bytes, { embeddedCount: 0 });
+    return type.toObject(type.decode(bytes), PLAIN_OBJECT);
+  } catch (error) {
+    if (error instanceof ProtobufError) throw error;
+    // protobufjs reports malformed input as a plain Error or RangeError.
+    throw new ProtobufError(`malformed ${type.name}: ${String(error)}`, { cause: error });
   }
 }
 
-function asNumber(field: number, value: number | Buffer): number {
-  if (typeof value === "number") return value;
-  throw new ProtobufError(`field ${field} should be a number`);
+/**
+ * Scans a message before the decoder allocates anything for it. The decoder alone would build any
+ * number of objects, ignore wire types, and round integers above 2^53.
+ */
+function validate(type: Type, bytes: Uint8Array, total: { embeddedCount: number }): void {
+  const reader = protobuf.Reader.create(bytes);
+  let fieldCount = 0;
+  while (reader.pos < reader.len) {
+    const tag = reader.uint32();
+    if (tag >>> 3 === 0) throw new ProtobufError(`${type.name} has a field with number 0`);
+    const field = type.fieldsById[tag >>> 3];
+    if (field === undefined) skipUnknown(reader, tag & 7);
+    fieldCount += field === undefined ? 1 : validateField(field, tag & 7, reader, total);
+    if (fieldCount > MAX_FIELDS) {
+      throw new ProtobufError(`${type.name} has more than ${MAX_FIELDS} fields`);
+    }
+  }
 }
 
-function asBytes(field: number, value: number | Buffer): Buffer {
-  if (typeof value !== "number") return value;
-  throw new ProtobufError(`field ${field} should be bytes`);
+/** Scans one field. Returns how many fields it counts as: a packed field counts once per element. */
+function validateField(
+  field: Field,
+  wireType: number,
+  reader: Reader,
+  total: { embeddedCount: number },
+): number {
+  const isVarint = VARINT_TYPES.has(field.type);
+  if (isVarint && field.repeated && wireType === WIRE_TYPE.lengthDelimited) {
+    const packed = protobuf.Reader.create(reader.bytes());
+    let count = 0;
+    for (; packed.pos < packed.len && count <= MAX_FIELDS; count += 1)
+      validateVarint(field, packed);
+    return Math.max(1, count);
+  }
+  if (wireType !== (isVarint ? WIRE_TYPE.varint : WIRE_TYPE.lengthDelimited)) {
+    throw new ProtobufError(`field ${field.name} has the wrong wire type ${wireType}`);
+  }
+  if (isVarint) {
+    validateVarint(field, reader);
+  } else if (field.resolvedType instanceof protobuf.Type) {
+    total.embeddedCount += 1;
+    if (total.embeddedCount > MAX_EMBEDDED_MESSAGES) {
+      throw new ProtobufError(`more than ${MAX_EMBEDDED_MESSAGES} embedded messages`);
+    }
+    validate(field.resolvedType, reader.bytes(), total);
+  } else {
+    reader.skip(reader.uint32());
+  }
+  return 1;
+}
+
+/** Reads with the same method as the decoder, so that both agree on where the next field starts. */
+function validateVarint(field: Field, reader: Reader): void {
+  if (field.type !== "uint64") reader.uint32();
+  else if (reader.uint64().high >>> 21 !== 0) {
+    throw new ProtobufError(`field ${field.name} is larger than 2^53 - 1`);
+  }
+  if (reader.pos > reader.len) throw new ProtobufError(`field ${field.name} is truncated`);
+}
+
+/** Skips a field that a newer version has added. Groups do not exist in proto3. */
+function skipUnknown(reader: Reader, wireType: number): void {
+  if (!Object.values<number>(WIRE_TYPE).includes(wireType)) {
+    throw new ProtobufError(`unsupported wire type ${wireType}`);
+  }
+  reader.skipType(wireType);
 }

@@ -2,12 +2,13 @@ import { loadSync, type MessageTypeDefinition } from "@grpc/proto-loader";
 
 export interface ProtoMessage {
   encode(value: object): Buffer;
+  /** Decodes a message and fills in defaults, so that an omitted field equals one that was sent as 0. */
   decode(bytes: Buffer): Record<string, unknown>;
 }
 
-/** What a package that reads .proto files makes of them: the oracle for the codecs by hand. */
+/** Loads a .proto file as any gRPC client would, bypassing our generated code and its validation. */
 export function protoFile(path: string) {
-  const definitions = loadSync(path, { longs: Number, oneofs: true, enums: String });
+  const definitions = loadSync(path, { longs: Number, defaults: true });
   return {
     message: (name: string): ProtoMessage => {
       const type = definitions[`holdfast.${name}`] as MessageTypeDefinition<object, object>;
@@ -16,7 +17,7 @@ export function protoFile(path: string) {
         decode: (bytes) => type.deserialize(bytes) as Record<string, unknown>,
       };
     },
-    /** Of all methods, as gRPC writes them. */
+    /** The gRPC paths of all methods in the file. */
     paths: Object.values(definitions).flatMap((definition) =>
       "format" in definition
         ? []

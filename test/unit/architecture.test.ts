@@ -86,8 +86,8 @@ const DOORS: readonly { readonly module: RegExp; readonly files: RegExp }[] = [
     files: /^src\/(cluster\/|cli\/)/,
   },
   { module: /^(node:)?(worker_threads|cluster|dgram|http|https)$/, files: /^$/ },
-  { module: /^(node:)?http2$/, files: /\/grpc-[a-z-]+\.ts$/ },
-  { module: /^@grpc\//, files: /^$/ },
+  { module: /^@grpc\//, files: /^src\/rpc\/grpc-/ },
+  { module: /^protobufjs/, files: /^src\/rpc\/protobuf\.ts$/ },
 ];
 
 describe("architecture", () => {
@@ -173,7 +173,7 @@ describe("architecture", () => {
     expect(lengths.filter(({ lines }) => lines > 40)).toEqual([]);
   });
 
-  test("the lock file names no registry and no dependency runs a script on installation", () => {
+  test("the lock file names no registry and only protobufjs has an install script", () => {
     const lock = readFileSync("package-lock.json", "utf8");
     expect(lock).not.toContain('"resolved"');
     const packages = (
@@ -184,7 +184,9 @@ describe("architecture", () => {
     const scripted = Object.entries(packages)
       .filter(([, entry]) => entry.hasInstallScript === true && entry.dev !== true)
       .map(([name]) => name);
-    expect(scripted).toEqual([]);
+    // @grpc/grpc-js requires protobufjs 7. Its postinstall script only reads two package.json files and
+    // may print a warning about a version range; the package works without it.
+    expect(scripted).toEqual(["node_modules/protobufjs"]);
   });
 
   test("every path that the map names exists", () => {

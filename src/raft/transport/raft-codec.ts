@@ -1,299 +1,125 @@
-import { uuidFromBytes, uuidToBytes } from "../../base/ids.ts";
-import { ProtobufError, ProtobufReader, ProtobufWriter } from "../../rpc/protobuf.ts";
-import type { Batch, FetchOutcome, SnapshotId } from "../core/messages.ts";
+import { uuidToBytes } from "../../base/ids.ts";
+import { ProtobufError, uuidField } from "../../rpc/protobuf.ts";
+import type { FetchOutcome } from "../core/messages.ts";
 import type { ReplicaKey } from "../core/voters.ts";
+import * as wire from "./raft.generated.ts";
 import type { RaftMessage } from "./transport.ts";
 
+// Converts between the Raft core's messages and those of raft.proto. A field that has the same name and
+// type in both is passed on as it is; the encoder ignores properties that are not in the schema.
+
 type Kind = RaftMessage["kind"];
-type Of<K extends Kind> = Extract<RaftMessage, { readonly kind: K }>;
+type WireKind = keyof wire.RaftMessage;
 
-/** One kind of message: its number in raft.proto's oneof, and its fields. */
-interface Codec<K extends Kind> {
-  readonly number: number;
-  write(writer: ProtobufWriter, message: Of<K>): void;
-  read(reader: ProtobufReader): Of<K>;
-}
-
-const CODECS: { readonly [K in Kind]: Codec<K> } = {
-  vote: {
-    number: 1,
-    write: (writer, message) => {
-      writer.uint(1, message.epoch);
-      writer.bool(2, message.isPreVote);
-      writeReplica(writer, 3, message.voter);
-      writer.uint(4, message.lastEpoch);
-      writer.uint(5, message.endOffset);
-    },
-    read: (reader) => ({
-      kind: "vote",
-      epoch: reader.uint(1),
-      isPreVote: reader.bool(2),
-      voter: readReplica(reader, 3),
-      lastEpoch: reader.uint(4),
-      endOffset: reader.uint(5),
-    }),
-  },
-  voteAnswer: {
-    number: 2,
-    write: (writer, message) => {
-      writer.uint(1, message.epoch);
-      writer.optionalUint(2, message.leaderId);
-      writer.bool(3, message.isPreVote);
-      writer.bool(4, message.isGranted);
-    },
-    read: (reader) => ({
-      kind: "voteAnswer",
-      epoch: reader.uint(1),
-      leaderId: reader.optionalUint(2),
-      isPreVote: reader.bool(3),
-      isGranted: reader.bool(4),
-    }),
-  },
-  beginQuorumEpoch: {
-    number: 3,
-    write: (writer, { epoch }) => writer.uint(1, epoch),
-    read: (reader) => ({ kind: "beginQuorumEpoch", epoch: reader.uint(1) }),
-  },
-  endQuorumEpoch: {
-    number: 4,
-    write: (writer, message) => {
-      writer.uint(1, message.epoch);
-      for (const replica of message.preferredSuccessors) writeReplica(writer, 2, replica);
-    },
-    read: (reader) => ({
-      kind: "endQuorumEpoch",
-      epoch: reader.uint(1),
-      preferredSuccessors: reader.messages(2).map(replicaOf),
-    }),
-  },
-  fetch: {
-    number: 5,
-    write: (writer, message) => {
-      writer.uint(1, message.epoch);
-      writer.uint(2, message.fetchOffset);
-      writer.uint(3, message.lastFetchedEpoch);
-      writer.uint(4, message.highWatermark);
-    },
-    read: (reader) => ({
-      kind: "fetch",
-      epoch: reader.uint(1),
-      fetchOffset: reader.uint(2),
-      lastFetchedEpoch: reader.uint(3),
-      highWatermark: reader.uint(4),
-    }),
-  },
-  fetchAnswer: {
-    number: 6,
-    write: (writer, message) => {
-      writer.uint(1, message.epoch);
-      writer.uint(2, message.fetchOffset);
-      writer.uint(3, message.lastFetchedEpoch);
-      writer.uint(4, message.highWatermark);
-      writeOutcome(writer, message.outcome);
-    },
-    read: (reader) => ({
-      kind: "fetchAnswer",
-      epoch: reader.uint(1),
-      fetchOffset: reader.uint(2),
-      lastFetchedEpoch: reader.uint(3),
-      highWatermark: reader.uint(4),
-      outcome: readOutcome(reader),
-    }),
-  },
-  refusal: {
-    number: 7,
-    write: (writer, message) => {
-      writer.uint(1, message.epoch);
-      writer.optionalUint(2, message.leaderId);
-    },
-    read: (reader) => ({
-      kind: "refusal",
-      epoch: reader.uint(1),
-      leaderId: reader.optionalUint(2),
-    }),
-  },
-  askPromise: {
-    number: 8,
-    write: (writer, message) => {
-      writer.string(1, message.clusterId);
-      writer.repeatedUint(2, message.voterIds);
-    },
-    read: (reader) => ({
-      kind: "askPromise",
-      clusterId: reader.string(1),
-      voterIds: reader.repeatedUint(2),
-    }),
-  },
-  promised: {
-    number: 9,
-    write: (writer, message) => {
-      writer.string(1, message.clusterId);
-      writeReplica(writer, 2, message.founder);
-    },
-    read: (reader) => ({
-      kind: "promised",
-      clusterId: reader.string(1),
-      founder: readReplica(reader, 2),
-    }),
-  },
-  askFormed: {
-    number: 10,
-    write: (writer, { clusterId }) => writer.string(1, clusterId),
-    read: (reader) => ({ kind: "askFormed", clusterId: reader.string(1) }),
-  },
-  formed: {
-    number: 11,
-    write: (writer, message) => {
-      writer.string(1, message.clusterId);
-      for (const replica of message.voters) writeReplica(writer, 2, replica);
-    },
-    read: (reader) => ({
-      kind: "formed",
-      clusterId: reader.string(1),
-      voters: reader.messages(2).map(replicaOf),
-    }),
-  },
-  fetchSnapshot: {
-    number: 12,
-    write: (writer, message) => {
-      writer.uint(1, message.epoch);
-      writeSnapshotId(writer, 2, message.id);
-      writer.uint(3, message.position);
-    },
-    read: (reader) => ({
-      kind: "fetchSnapshot",
-      epoch: reader.uint(1),
-      id: readSnapshotId(reader, 2),
-      position: reader.uint(3),
-    }),
-  },
-  snapshotChunk: {
-    number: 13,
-    write: (writer, message) => {
-      writer.uint(1, message.epoch);
-      writeSnapshotId(writer, 2, message.id);
-      writer.uint(3, message.position);
-      writer.uint(4, message.sizeBytes);
-      writer.bytes(5, message.bytes);
-    },
-    read: (reader) => ({
-      kind: "snapshotChunk",
-      epoch: reader.uint(1),
-      id: readSnapshotId(reader, 2),
-      position: reader.uint(3),
-      sizeBytes: reader.uint(4),
-      bytes: reader.bytes(5),
-    }),
-  },
-  snapshotGone: {
-    number: 14,
-    write: (writer, message) => {
-      writer.uint(1, message.epoch);
-      writeSnapshotId(writer, 2, message.id);
-    },
-    read: (reader) => ({
-      kind: "snapshotGone",
-      epoch: reader.uint(1),
-      id: readSnapshotId(reader, 2),
-    }),
-  },
+const TO_WIRE: {
+  readonly [K in Kind]: (message: Extract<RaftMessage, { readonly kind: K }>) => wire.RaftMessage;
+} = {
+  vote: (message) => ({ vote: { ...message, voter: replicaToWire(message.voter) } }),
+  voteAnswer: (message) => ({ voteResponse: message }),
+  beginQuorumEpoch: (message) => ({ beginQuorumEpoch: message }),
+  endQuorumEpoch: ({ epoch, preferredSuccessors }) => ({
+    endQuorumEpoch: { epoch, preferredSuccessors: preferredSuccessors.map(replicaToWire) },
+  }),
+  fetch: (message) => ({ fetch: message }),
+  fetchAnswer: (message) => ({ fetchResponse: { ...message, ...outcomeToWire(message.outcome) } }),
+  refusal: (message) => ({ rejection: message }),
+  askPromise: (message) => ({ promiseRequest: message }),
+  promised: ({ clusterId, founder }) => ({
+    promiseResponse: { clusterId, founder: replicaToWire(founder) },
+  }),
+  askFormed: (message) => ({ formedRequest: message }),
+  formed: ({ clusterId, voters }) => ({
+    formedResponse: { clusterId, voters: voters.map(replicaToWire) },
+  }),
+  fetchSnapshot: (message) => ({ fetchSnapshot: message }),
+  snapshotChunk: (message) => ({ snapshotChunk: message }),
+  snapshotGone: (message) => ({ snapshotNotFound: message }),
 };
 
-// Each kind is given the codec of its own kind, which the types of a table cannot say.
-const ALL = Object.values(CODECS) as readonly Codec<Kind>[];
-const BY_NUMBER = new Map(ALL.map((codec) => [codec.number, codec]));
+const FROM_WIRE: {
+  readonly [K in WireKind]: (fields: NonNullable<wire.RaftMessage[K]>) => RaftMessage;
+} = {
+  vote: (fields) => ({ kind: "vote", ...fields, voter: replicaFromWire(fields.voter) }),
+  voteResponse: (fields) => ({ kind: "voteAnswer", ...fields, leaderId: fields.leaderId ?? null }),
+  beginQuorumEpoch: (fields) => ({ kind: "beginQuorumEpoch", ...fields }),
+  endQuorumEpoch: ({ epoch, preferredSuccessors }) => ({
+    kind: "endQuorumEpoch",
+    epoch,
+    preferredSuccessors: preferredSuccessors.map(replicaFromWire),
+  }),
+  fetch: (fields) => ({ kind: "fetch", ...fields }),
+  fetchResponse: (fields) => ({
+    kind: "fetchAnswer",
+    epoch: fields.epoch,
+    fetchOffset: fields.fetchOffset,
+    lastFetchedEpoch: fields.lastFetchedEpoch,
+    highWatermark: fields.highWatermark,
+    outcome: outcomeFromWire(fields),
+  }),
+  rejection: ({ epoch, leaderId }) => ({ kind: "refusal", epoch, leaderId: leaderId ?? null }),
+  promiseRequest: (fields) => ({ kind: "askPromise", ...fields }),
+  promiseResponse: ({ clusterId, founder }) => ({
+    kind: "promised",
+    clusterId,
+    founder: replicaFromWire(founder),
+  }),
+  formedRequest: (fields) => ({ kind: "askFormed", ...fields }),
+  formedResponse: ({ clusterId, voters }) => ({
+    kind: "formed",
+    clusterId,
+    voters: voters.map(replicaFromWire),
+  }),
+  fetchSnapshot: (fields) => ({ kind: "fetchSnapshot", ...fields, id: snapshotId(fields.id) }),
+  snapshotChunk: (fields) => ({ kind: "snapshotChunk", ...fields, id: snapshotId(fields.id) }),
+  snapshotNotFound: (fields) => ({ kind: "snapshotGone", ...fields, id: snapshotId(fields.id) }),
+};
 
-/** The message as raft.proto has it. */
+/** Encodes a message as a `RaftMessage` of raft.proto. */
 export function encodeRaftMessage(message: RaftMessage): Buffer {
-  const codec = CODECS[message.kind] as Codec<Kind>;
-  const writer = new ProtobufWriter();
-  writer.message(codec.number, (fields) => codec.write(fields, message));
-  return writer.finish();
+  // TypeScript cannot see that the table entry matches the message's kind.
+  const toWire = TO_WIRE[message.kind] as (message: RaftMessage) => wire.RaftMessage;
+  return wire.RaftMessage.encode(toWire(message));
 }
 
-/** The message; its batches are slices of the bytes. Throws ProtobufError for what is none. */
+/** Decodes a message. Batches and snapshot chunks share memory with the input. Throws ProtobufError. */
 export function decodeRaftMessage(bytes: Buffer): RaftMessage {
-  const reader = new ProtobufReader(bytes);
-  for (const number of reader.fields) {
-    const codec = BY_NUMBER.get(number);
-    if (codec === undefined) continue;
-    const fields = reader.message(number);
-    if (fields !== null) return codec.read(fields);
-  }
-  throw new ProtobufError("it is no message of the quorum that this version knows");
+  const message = wire.RaftMessage.decode(bytes);
+  // A decoded oneof has a property only for the member that was sent.
+  const [kind] = Object.keys(message) as WireKind[];
+  if (kind === undefined) throw new ProtobufError("unknown type of Raft message");
+  const fromWire = FROM_WIRE[kind] as (fields: unknown) => RaftMessage;
+  return fromWire(message[kind]);
 }
 
-function writeOutcome(writer: ProtobufWriter, outcome: FetchOutcome): void {
+function outcomeToWire(
+  outcome: FetchOutcome,
+): Pick<wire.FetchResponse, "records" | "diverging" | "snapshot"> {
   switch (outcome.kind) {
     case "records":
-      writer.message(5, (records) => {
-        for (const batch of outcome.batches) records.message(1, (to) => writeBatch(to, batch));
-      });
-      return;
+      return { records: outcome };
     case "diverging":
-      writer.message(6, (diverging) => {
-        diverging.uint(1, outcome.epoch);
-        diverging.uint(2, outcome.endOffset);
-      });
-      return;
+      return { diverging: outcome };
     case "snapshot":
-      writeSnapshotId(writer, 7, outcome.id);
-      return;
+      return { snapshot: outcome.id };
   }
 }
 
-function readOutcome(reader: ProtobufReader): FetchOutcome {
-  const records = reader.message(5);
-  if (records !== null) return { kind: "records", batches: records.messages(1).map(readBatch) };
-  const diverging = reader.message(6);
-  if (diverging === null) return { kind: "snapshot", id: readSnapshotId(reader, 7) };
-  return { kind: "diverging", epoch: diverging.uint(1), endOffset: diverging.uint(2) };
+function outcomeFromWire({ records, diverging, snapshot }: wire.FetchResponse): FetchOutcome {
+  if (records) return { kind: "records", ...records };
+  if (diverging) return { kind: "diverging", ...diverging };
+  return { kind: "snapshot", id: snapshotId(snapshot ?? null) };
 }
 
-function writeSnapshotId(writer: ProtobufWriter, field: number, id: SnapshotId): void {
-  writer.message(field, (to) => {
-    to.uint(1, id.endOffset);
-    to.uint(2, id.epoch);
-  });
+function snapshotId(id: wire.SnapshotId | null): wire.SnapshotId {
+  if (id === null) throw new ProtobufError("the snapshot id is missing");
+  return id;
 }
 
-function readSnapshotId(reader: ProtobufReader, field: number): SnapshotId {
-  const id = reader.message(field);
-  if (id === null) throw new ProtobufError("no snapshot is named");
-  return { endOffset: id.uint(1), epoch: id.uint(2) };
+function replicaToWire({ nodeId, directoryId }: ReplicaKey): wire.ReplicaKey {
+  return { nodeId, directoryId: uuidToBytes(directoryId) };
 }
 
-function writeBatch(writer: ProtobufWriter, batch: Batch): void {
-  writer.uint(1, batch.baseOffset);
-  writer.uint(2, batch.endOffset);
-  writer.uint(3, batch.leaderEpoch);
-  writer.bytes(4, batch.bytes);
-}
-
-function readBatch(reader: ProtobufReader): Batch {
-  return {
-    baseOffset: reader.uint(1),
-    endOffset: reader.uint(2),
-    leaderEpoch: reader.uint(3),
-    bytes: reader.bytes(4),
-  };
-}
-
-function writeReplica(writer: ProtobufWriter, field: number, replica: ReplicaKey): void {
-  writer.message(field, (to) => {
-    to.uint(1, replica.nodeId);
-    to.bytes(2, uuidToBytes(replica.directoryId));
-  });
-}
-
-function readReplica(reader: ProtobufReader, field: number): ReplicaKey {
-  const replica = reader.message(field);
-  if (replica === null) throw new ProtobufError("a replica is not named");
-  return replicaOf(replica);
-}
-
-function replicaOf(reader: ProtobufReader): ReplicaKey {
-  const directoryId = reader.bytes(2);
-  if (directoryId.length !== 16) throw new ProtobufError("a directory id has sixteen bytes");
-  return { nodeId: reader.uint(1), directoryId: uuidFromBytes(directoryId) };
+function replicaFromWire(replica: wire.ReplicaKey | null): ReplicaKey {
+  if (replica === null) throw new ProtobufError("the replica key is missing");
+  return { nodeId: replica.nodeId, directoryId: uuidField(replica.directoryId, "directory id") };
 }

@@ -1,5 +1,6 @@
-import { type Uuid, uuidFromBytes, uuidToBytes } from "../../base/ids.ts";
-import { ProtobufError, ProtobufReader, ProtobufWriter } from "../../rpc/protobuf.ts";
+import { type Uuid, uuidToBytes } from "../../base/ids.ts";
+import { absentIfNone, uuidField } from "../../rpc/protobuf.ts";
+import * as wire from "../stream/replication.generated.ts";
 import type { PartitionLog } from "./partition-log.ts";
 
 // What the active controller asks brokers when nobody is left who is known to have all that is committed (R11).
@@ -39,49 +40,42 @@ export interface LogEnds {
 }
 
 export function encodeAskedLogs(asked: readonly AskedLog[]): Buffer {
-  const writer = new ProtobufWriter();
-  for (const log of asked) writer.message(1, (to) => writeLog(to, log));
-  return writer.finish();
+  return wire.LogEndsRequest.encode({ partitions: asked.map(partitionToWire) });
 }
 
 /** Throws ProtobufError. */
 export function decodeAskedLogs(bytes: Buffer): readonly AskedLog[] {
-  return new ProtobufReader(bytes).messages(1).map(readLog);
+  return wire.LogEndsRequest.decode(bytes).partitions.map(partitionFromWire);
 }
 
 export function encodeLogEnds({ brokerEpoch, ends }: LogEnds): Buffer {
-  const writer = new ProtobufWriter();
-  writer.uint(1, brokerEpoch);
-  for (const end of ends) {
-    writer.message(2, (to) => {
-      writeLog(to, end);
-      to.optionalUint(3, end.lastEpoch === -1 ? null : end.lastEpoch);
-      to.uint(4, end.endOffset);
-      to.bool(5, end.isDamaged);
-    });
-  }
-  return writer.finish();
+  return wire.LogEndsResponse.encode({
+    brokerEpoch,
+    ends: ends.map((end) => ({
+      ...partitionToWire(end),
+      lastEpoch: absentIfNone(end.lastEpoch),
+      endOffset: end.endOffset,
+      isCorrupt: end.isDamaged,
+    })),
+  });
 }
 
 /** Throws ProtobufError. */
 export function decodeLogEnds(bytes: Buffer): LogEnds {
-  const reader = new ProtobufReader(bytes);
-  const ends = reader.messages(2).map((from) => ({
-    ...readLog(from),
-    lastEpoch: from.optionalUint(3) ?? -1,
-    endOffset: from.uint(4),
-    isDamaged: from.bool(5),
+  const response = wire.LogEndsResponse.decode(bytes);
+  const ends = response.ends.map((end): LogEnd => ({
+    ...partitionFromWire(end),
+    lastEpoch: end.lastEpoch ?? -1,
+    endOffset: end.endOffset,
+    isDamaged: end.isCorrupt,
   }));
-  return { brokerEpoch: reader.uint(1), ends };
+  return { brokerEpoch: response.brokerEpoch, ends };
 }
 
-function writeLog(writer: ProtobufWriter, { topicId, partitionIndex }: AskedLog): void {
-  writer.bytes(1, uuidToBytes(topicId));
-  writer.uint(2, partitionIndex);
+function partitionToWire({ topicId, partitionIndex }: AskedLog): wire.TopicIdPartition {
+  return { topicId: uuidToBytes(topicId), partitionIndex };
 }
 
-function readLog(reader: ProtobufReader): AskedLog {
-  const topicId = reader.bytes(1);
-  if (topicId.length !== 16) throw new ProtobufError("a topic id has sixteen bytes");
-  return { topicId: uuidFromBytes(topicId), partitionIndex: reader.uint(2) };
+function partitionFromWire({ topicId, partitionIndex }: wire.TopicIdPartition): AskedLog {
+  return { topicId: uuidField(topicId, "topic id"), partitionIndex };
 }

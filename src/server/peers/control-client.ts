@@ -11,8 +11,8 @@ import type { ControllerAnswer, ControllerRequest } from "../controller/apis.ts"
 import type { ControllerChannel } from "../lifecycle/controller-client.ts";
 import {
   CONTROL_SERVICE,
-  type ControlAnswer,
-  decodeControlAnswer,
+  type ControlResponse,
+  decodeControlResponse,
   encodeControlRequest,
 } from "./control-codec.ts";
 
@@ -135,9 +135,9 @@ export class ControlClient implements ControllerChannel {
   }
 
   #onMessage(link: PeerLink, bytes: Buffer): void {
-    let answer: ControlAnswer;
+    let answer: ControlResponse;
     try {
-      answer = decodeControlAnswer(bytes);
+      answer = decodeControlResponse(bytes);
     } catch (error) {
       if (!(error instanceof ProtobufError)) throw error;
       link.reject(`a damaged answer of the controller: ${error.message}`);
@@ -145,8 +145,8 @@ export class ControlClient implements ControllerChannel {
     }
     const { correlationId, outcome } = answer;
     const pending = this.#take(correlationId);
-    if (outcome.kind === "answered") {
-      pending?.resolve(outcome.answer);
+    if (outcome.kind === "success") {
+      pending?.resolve(outcome.response);
       return;
     }
     if (outcome.error === "NOT_CONTROLLER") {

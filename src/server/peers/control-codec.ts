@@ -1,83 +1,74 @@
 import { type ErrorName, errorNamed } from "../../protocol/errors/kafka-error.ts";
-import { ProtobufReader, ProtobufWriter } from "../../rpc/protobuf.ts";
 import type { LeaderAndEpoch } from "../../raft/raft-client.ts";
 import type { ControllerAnswer, ControllerRequest } from "../controller/apis.ts";
+import * as wire from "./control.generated.ts";
 
-/** As control.proto names it. */
+/** The gRPC method of the stream from a broker to the active controller (control.proto). */
 export const CONTROL_SERVICE = "holdfast.Control/Exchange";
 
-/** A request on its way to the active controller. */
+/** A request from a broker to the active controller. */
 export interface ControlRequest extends ControllerRequest {
   readonly correlationId: number;
-  /** Under which the sender is registered; null: it is not, or no broker. */
+  /** The sender's broker epoch, or null if it is not a registered broker. */
   readonly brokerEpoch: number | null;
 }
 
-export interface ControlAnswer {
+/** The response to the `ControlRequest` with the same correlation id. */
+export interface ControlResponse {
   readonly correlationId: number;
   readonly outcome:
-    | { readonly kind: "answered"; readonly answer: ControllerAnswer }
+    | { readonly kind: "success"; readonly response: ControllerAnswer }
     | {
-        readonly kind: "refused";
+        readonly kind: "error";
         readonly error: ErrorName;
         readonly message: string;
-        /** Who leads as far as the answering node knows. */
+        /** The quorum leader, as far as the responding node knows. */
         readonly leader: LeaderAndEpoch;
       };
 }
 
+/** A response in which every field has its default value. */
+const EMPTY_RESPONSE: wire.ControlResponse = {
+  correlationId: 0,
+  error: "",
+  errorMessage: "",
+  body: Buffer.alloc(0),
+  leaderEpoch: 0,
+};
+
+/** Encodes a request to the active controller. */
 export function encodeControlRequest(request: ControlRequest): Buffer {
-  const writer = new ProtobufWriter();
-  writer.uint(1, request.correlationId);
-  writer.uint(2, request.apiKey);
-  writer.uint(3, request.apiVersion);
-  writer.bytes(4, request.body);
-  writer.optionalUint(5, request.brokerEpoch);
-  return writer.finish();
+  return wire.ControlRequest.encode(request);
 }
 
-/** Throws ProtobufError. */
+/** Decodes a request. Its body shares memory with the input. Throws ProtobufError. */
 export function decodeControlRequest(bytes: Buffer): ControlRequest {
-  const reader = new ProtobufReader(bytes);
-  return {
-    correlationId: reader.uint(1),
-    apiKey: reader.uint(2),
-    apiVersion: reader.uint(3),
-    body: reader.bytes(4),
-    brokerEpoch: reader.optionalUint(5),
-  };
+  const request = wire.ControlRequest.decode(bytes);
+  return { ...request, brokerEpoch: request.brokerEpoch ?? null };
 }
 
-export function encodeControlAnswer({ correlationId, outcome }: ControlAnswer): Buffer {
-  const writer = new ProtobufWriter();
-  writer.uint(1, correlationId);
-  switch (outcome.kind) {
-    case "answered":
-      writer.optionalUint(4, outcome.answer.lastOffset);
-      writer.bytes(5, outcome.answer.body);
-      break;
-    case "refused":
-      writer.string(2, outcome.error);
-      writer.string(3, outcome.message);
-      writer.optionalUint(6, outcome.leader.leaderId);
-      writer.uint(7, outcome.leader.leaderEpoch);
-      break;
-  }
-  return writer.finish();
+/** Encodes a response to a broker. */
+export function encodeControlResponse({ correlationId, outcome }: ControlResponse): Buffer {
+  const fields =
+    outcome.kind === "success"
+      ? { lastOffset: outcome.response.lastOffset, body: outcome.response.body }
+      : {
+          error: outcome.error,
+          errorMessage: outcome.message,
+          leaderId: outcome.leader.leaderId,
+          leaderEpoch: outcome.leader.leaderEpoch,
+        };
+  return wire.ControlResponse.encode({ ...EMPTY_RESPONSE, correlationId, ...fields });
 }
 
-/** Throws ProtobufError. */
-export function decodeControlAnswer(bytes: Buffer): ControlAnswer {
-  const reader = new ProtobufReader(bytes);
-  const correlationId = reader.uint(1);
-  const error = reader.string(2);
+/** Decodes a response. Its body shares memory with the input. Throws ProtobufError. */
+export function decodeControlResponse(bytes: Buffer): ControlResponse {
+  const response = wire.ControlResponse.decode(bytes);
+  const { correlationId, error, errorMessage: message } = response;
   if (error === "") {
-    const answer = { lastOffset: reader.optionalUint(4), body: reader.bytes(5) };
-    return { correlationId, outcome: { kind: "answered", answer } };
+    const result = { lastOffset: response.lastOffset ?? null, body: response.body };
+    return { correlationId, outcome: { kind: "success", response: result } };
   }
-  const leader = { leaderId: reader.optionalUint(6), leaderEpoch: reader.uint(7) };
-  return {
-    correlationId,
-    outcome: { kind: "refused", error: errorNamed(error), message: reader.string(3), leader },
-  };
+  const leader = { leaderId: response.leaderId ?? null, leaderEpoch: response.leaderEpoch };
+  return { correlationId, outcome: { kind: "error", error: errorNamed(error), message, leader } };
 }

@@ -14,10 +14,10 @@ import { ProtobufError } from "../../rpc/protobuf.ts";
 import type { LeaderAndEpoch } from "../../raft/raft-client.ts";
 import type { ControllerAnswer, ControllerRequest } from "../controller/apis.ts";
 import {
-  type ControlAnswer,
+  type ControlResponse,
   type ControlRequest,
   decodeControlRequest,
-  encodeControlAnswer,
+  encodeControlResponse,
 } from "./control-codec.ts";
 
 /** A process that is gone: it has no stream, and nobody listens where it could be reached (R16). */
@@ -165,20 +165,20 @@ export class ControlServer {
     void this.#outcomeOf(request, session.hello).then((outcome) => {
       session.requestCount -= 1;
       const { correlationId } = request;
-      session.stream.send(encodeControlAnswer({ correlationId, outcome }));
+      session.stream.send(encodeControlResponse({ correlationId, outcome }));
     });
   }
 
   async #outcomeOf(
     { apiKey, apiVersion, body }: ControlRequest,
     from: Hello,
-  ): Promise<ControlAnswer["outcome"]> {
+  ): Promise<ControlResponse["outcome"]> {
     const { serve, leader } = this.#options;
     try {
       const answer = await serve({ apiKey, apiVersion, body }, from);
-      return { kind: "answered", answer };
+      return { kind: "success", response: answer };
     } catch (error) {
-      return { kind: "refused", ...this.#refusalOf(error), leader: leader() };
+      return { kind: "error", ...this.#refusalOf(error), leader: leader() };
     }
   }
 

@@ -120,7 +120,7 @@ describe("a stranger at the port of the nodes", () => {
       "cluster other",
     ],
     ["of our own id", encodeHello({ ...SELF, directoryId: OTHER }), "two nodes have node.id=1"],
-    ["that is damaged", Buffer.from("08011aff", "hex"), "damaged"],
+    ["that is damaged", Buffer.from("08011aff", "hex"), "invalid handshake"],
     ["that is empty", Buffer.alloc(0), "for the nodes of a Holdfast cluster"],
   ])("with a hello %s is refused with a reason", async (_what, hello, reason) => {
     const metadata = new Metadata();

@@ -5,14 +5,14 @@ import { protoFile } from "../../support/proto-file.ts";
 
 const proto = protoFile("src/rpc/hello.proto").message("Hello");
 
-function helloOf(nodeId: number, special: Partial<Hello> = {}): Hello {
+function helloOf(nodeId: number, overrides: Partial<Hello> = {}): Hello {
   return {
     clusterId: "4L6g3nShT-eMCtK--X86sw",
     nodeId,
     directoryId: uuidFromBytes(Buffer.alloc(16, nodeId)),
     brokerEpoch: 2 ** 45,
     address: { host: "10.0.0.7", port: 9093 },
-    ...special,
+    ...overrides,
   };
 }
 
@@ -26,13 +26,21 @@ describe("hello", () => {
     helloOf(1),
     helloOf(0, { brokerEpoch: 0, address: { host: "", port: 1 } }),
     helloOf(3, { brokerEpoch: null, address: null }),
-  ])("a node of the cluster is known by what it says: %#", (hello) => {
+  ])("accepts node %# of the same cluster", (hello) => {
     expect(checkHello(encodeHello(hello), helloOf(2))).toEqual({ kind: "peer", hello });
-    const byWayOfProto = proto.encode(proto.decode(encodeHello(hello)));
-    expect(checkHello(byWayOfProto, helloOf(2))).toEqual({ kind: "peer", hello });
+    const throughProto = proto.encode(proto.decode(encodeHello(hello)));
+    expect(checkHello(throughProto, helloOf(2))).toEqual({ kind: "peer", hello });
   });
 
-  test("the fields have the numbers of the .proto", () => {
+  test("accepts the bytes that earlier releases send", () => {
+    const pinned = Buffer.from(
+      "08011216344c3667336e5368542d654d43744b2d2d583836737718012210010101010101010101010101010101012880808080808008320831302e302e302e37388547",
+      "hex",
+    );
+    expect(checkHello(pinned, helloOf(2))).toEqual({ kind: "peer", hello: helloOf(1) });
+  });
+
+  test("writes each value to the right field of hello.proto", () => {
     expect(proto.decode(encodeHello(helloOf(1)))).toMatchObject({
       protocolVersion: 1,
       clusterId: "4L6g3nShT-eMCtK--X86sw",
@@ -44,19 +52,19 @@ describe("hello", () => {
     });
   });
 
-  test("another cluster is refused, and both are named", () => {
+  test("rejects another cluster and names both ids", () => {
     expect(messageOf(encodeHello(helloOf(1, { clusterId: "other" })))).toBe(
       "node 1 belongs to cluster other, node 2 to cluster 4L6g3nShT-eMCtK--X86sw",
     );
   });
 
-  test("another version is refused, and both are named, whatever else it says", () => {
+  test("rejects another protocol version before checking other fields", () => {
     expect(messageOf(proto.encode({ protocolVersion: 2, nodeId: 1 }))).toBe(
-      "node 1 speaks version 2 of the protocol between nodes, node 2 version 1",
+      "node 1 uses version 2 of the protocol between nodes, but node 2 uses version 1",
     );
   });
 
-  test("a node with our own id is refused", () => {
+  test("rejects a node with this node's id", () => {
     const directoryId = uuidFromBytes(Buffer.alloc(16, 99));
     expect(messageOf(encodeHello(helloOf(2, { directoryId })))).toContain(
       "two nodes have node.id=2",
@@ -65,18 +73,20 @@ describe("hello", () => {
   });
 
   test.each(["", "00", "ffffffff", "08", "1801", "474554202f20485454502f312e31"])(
-    "bytes that are no hello are refused: %s",
+    "rejects the malformed handshake '%s'",
     (hex) => {
       expect(checkHello(Buffer.from(hex, "hex"), helloOf(2)).kind).toBe("rejected");
     },
   );
 
-  test("a directory id that is none, or a port that is none, is refused", () => {
+  test("rejects an invalid directory id or port", () => {
     const fields = { protocolVersion: 1, clusterId: helloOf(1).clusterId, nodeId: 1 };
     expect(messageOf(proto.encode({ ...fields, directoryId: Buffer.alloc(3) }))).toContain(
-      "damaged",
+      "invalid handshake",
     );
     const directoryId = Buffer.alloc(16, 1);
-    expect(messageOf(proto.encode({ ...fields, directoryId, port: 70_000 }))).toContain("damaged");
+    expect(messageOf(proto.encode({ ...fields, directoryId, port: 70_000 }))).toContain(
+      "invalid handshake",
+    );
   });
 });

@@ -1,82 +1,121 @@
-import { fc } from "../../support/fast-check.ts";
 import { describe, expect, test } from "vitest";
-import { ProtobufError, ProtobufReader, ProtobufWriter } from "../../../src/rpc/protobuf.ts";
+import { codecFactory, ProtobufError } from "../../../src/rpc/protobuf.ts";
+import { fc } from "../../support/fast-check.ts";
+import { runProgram } from "../../support/programs.ts";
 
-function written(write: (writer: ProtobufWriter) => void): Buffer {
-  const writer = new ProtobufWriter();
-  write(writer);
-  return writer.finish();
+interface Sample {
+  readonly small?: number;
+  readonly numbers?: readonly number[];
+  readonly large?: number | null;
+  readonly payload?: Buffer;
+  readonly children?: readonly Sample[];
 }
 
-describe("protobuf", () => {
-  test("any whole number from 0 to 2^53 - 1 comes back as it went", () => {
+const codec = codecFactory({
+  nested: {
+    Sample: {
+      oneofs: { _large: { oneof: ["large"] } },
+      fields: {
+        small: { id: 1, type: "uint32" },
+        numbers: { id: 2, type: "uint32", rule: "repeated" },
+        large: { id: 3, type: "uint64", options: { proto3_optional: true } },
+        payload: { id: 4, type: "bytes" },
+        children: { id: 5, type: "Sample", rule: "repeated" },
+      },
+    },
+  },
+})<Sample>("Sample");
+
+function decodeHex(hex: string): Sample {
+  return codec.decode(Buffer.from(hex, "hex"));
+}
+
+test("the generated files are up to date with the .proto files", async () => {
+  const result = await runProgram(process.execPath, ["scripts/generate-protobuf.mjs", "--check"]);
+  expect(result).toMatchObject({ exitCode: 0, stderr: "" });
+});
+
+describe("a protobuf codec", () => {
+  test("round-trips every integer from 0 to 2^53 - 1", () => {
     fc.assert(
-      fc.property(fc.maxSafeNat(), (value) => {
-        const reader = new ProtobufReader(written((writer) => writer.optionalUint(3, value)));
-        expect(reader.optionalUint(3)).toBe(value);
+      fc.property(fc.maxSafeNat(), (large) => {
+        expect(codec.decode(codec.encode({ large })).large).toBe(large);
       }),
+      { examples: [[Number.MAX_SAFE_INTEGER]] },
     );
   });
 
-  test("a number that is left out is not the same as 0", () => {
-    const reader = new ProtobufReader(
-      written((writer) => {
-        writer.optionalUint(1, null);
-        writer.optionalUint(2, 0);
-      }),
-    );
-    expect([reader.optionalUint(1), reader.optionalUint(2)]).toEqual([null, 0]);
+  test.each<Sample>([
+    { small: -1 },
+    { small: 2 ** 32 },
+    { large: 2 ** 53 },
+    { large: 0.5 },
+    { numbers: [NaN] },
+    { children: [{ large: -1 }] },
+  ])("does not encode an integer that is out of range: %o", (message) => {
+    expect(() => codec.encode(message)).toThrow("an integer fits its field");
   });
 
-  test("the last of a field counts, and unknown fields do not", () => {
-    const reader = new ProtobufReader(
-      Buffer.from("08010802" + "290102030405060708" + "3d01020304" + "9a060161", "hex"),
-    );
-    expect(reader.uint(1)).toBe(2);
+  test("distinguishes an absent optional field from 0", () => {
+    expect(codec.decode(codec.encode({ large: null })).large).toBeUndefined();
+    expect(codec.decode(codec.encode({ large: 0 })).large).toBe(0);
   });
 
-  test("numbers are read one by one and packed", () => {
-    const single = new ProtobufReader(written((writer) => writer.repeatedUint(2, [0, 1, 300])));
-    expect(single.repeatedUint(2)).toEqual([0, 1, 300]);
-    const packed = new ProtobufReader(Buffer.from("12040001ac02", "hex"));
-    expect(packed.repeatedUint(2)).toEqual([0, 1, 300]);
+  test("takes the last value of a field and skips unknown fields", () => {
+    expect(decodeHex("08010802" + "310102030405060708" + "3d01020304" + "9a060161").small).toBe(2);
+  });
+
+  test("reads both packed and unpacked repeated integers", () => {
+    expect(decodeHex("1000100110ac02").numbers).toEqual([0, 1, 300]);
+    expect(decodeHex("12040001ac02").numbers).toEqual([0, 1, 300]);
+  });
+
+  test("decodes a nested bytes field as a view of the input", () => {
+    const bytes = codec.encode({ children: [{ payload: Buffer.from("abc") }] });
+    const payload = codec.decode(bytes).children![0]!.payload!;
+    bytes.fill("x");
+    expect(payload.toString()).toBe("xxx");
   });
 
   test.each([
-    ["ends within a tag", "80"],
-    ["ends within a number", "0880"],
-    ["ends within a field", "0a0561"],
-    ["ends within eight bytes", "0901"],
-    ["has a number beyond 2^53", "08ffffffffffffffffff01"],
-    ["has a number without an end", "08" + "80".repeat(20)],
-    ["has a field of number 0", "0001"],
-    ["has a group", "0b"],
-    ["has a length beyond 2^53", "0affffffffffffffff7f61"],
-  ])("a message that %s is refused", (_what, hex) => {
-    expect(() => new ProtobufReader(Buffer.from(hex, "hex"))).toThrow(ProtobufError);
+    ["a truncated tag", "80"],
+    ["a truncated uint32", "0880"],
+    ["a truncated uint64", "18808080"],
+    ["a truncated bytes field", "220561"],
+    ["a truncated fixed64", "3101"],
+    ["the integer 2^53", "188080808080808010"],
+    ["the integer 2^64 - 1", "18ffffffffffffffffff01"],
+    ["an endless varint", "18" + "80".repeat(20)],
+    ["field number 0", "0001"],
+    ["a group", "3334"],
+    ["a length above 2^53", "22ffffffffffffffff7f61"],
+    ["an integer in a bytes field", "2000"],
+    ["an integer in a message field", "2800"],
+    ["bytes in an integer field", "0a00"],
+  ])("rejects %s", (_what, hex) => {
+    expect(() => decodeHex(hex)).toThrow(ProtobufError);
   });
 
-  test("a field of the wrong type is refused where it is asked for", () => {
-    const reader = new ProtobufReader(Buffer.from("08011200", "hex"));
-    expect(() => reader.bytes(1)).toThrow(ProtobufError);
-    expect(() => reader.message(1)).toThrow(ProtobufError);
-    expect(() => reader.uint(2)).toThrow(ProtobufError);
+  test.each([
+    ["fields", "0801".repeat(65_537)],
+    ["empty repeated messages", "2a00".repeat(2_000_000)],
+    ["packed integers", "12818004" + "00".repeat(65_537)],
+    ["packed integers in several fields", ("12808002" + "00".repeat(32_768)).repeat(3)],
+  ])("rejects too many %s", (_what, hex) => {
+    expect(() => decodeHex(hex)).toThrow("more than 65536 fields");
   });
 
-  test("a message of too many small fields is refused before it fills the memory", () => {
-    const bytes = Buffer.concat(Array.from({ length: 65_537 }, () => Buffer.from("0801", "hex")));
-    expect(() => new ProtobufReader(bytes)).toThrow("more than 65536 fields");
+  test("limits embedded messages across all depths", () => {
+    const child = { children: Array.from({ length: 50_000 }, () => ({})) };
+    const bytes = codec.encode({ children: [child, child, child] });
+    expect(() => codec.decode(bytes)).toThrow("more than 131072 embedded messages");
   });
 
-  test("no bytes whatever make it throw anything else", () => {
+  test("throws only ProtobufError on arbitrary input", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         try {
-          const reader = new ProtobufReader(Buffer.from(bytes));
-          for (const field of reader.fields) {
-            reader.repeatedUint(field);
-            reader.messages(field);
-          }
+          codec.decode(Buffer.from(bytes));
         } catch (error) {
           expect(error).toBeInstanceOf(ProtobufError);
         }

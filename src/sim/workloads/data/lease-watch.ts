@@ -2,7 +2,7 @@ import type { Rpc, RpcStream } from "../../../base/rpc.ts";
 import { CONTROLLER_APIS } from "../../../protocol/apis.ts";
 import {
   CONTROL_SERVICE,
-  decodeControlAnswer,
+  decodeControlResponse,
   decodeControlRequest,
 } from "../../../server/peers/control-codec.ts";
 import type { ClusterNode, NodeProcess } from "../../cluster/node.ts";
@@ -66,9 +66,9 @@ export class LeaseWatch {
   }
 
   #onAnswer(process: NodeProcess, sentMs: Map<number, number>, message: Buffer): void {
-    const { correlationId, outcome } = decodeControlAnswer(message);
+    const { correlationId, outcome } = decodeControlResponse(message);
     const heartbeatMs = sentMs.get(correlationId);
-    if (heartbeatMs === undefined || outcome.kind !== "answered") return;
+    if (heartbeatMs === undefined || outcome.kind !== "success") return;
     this.#confirmedMs.set(process, Math.max(heartbeatMs, this.confirmedMs(process)));
   }
 }

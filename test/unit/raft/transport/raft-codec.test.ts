@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { uuidFromBytes, uuidToBytes } from "../../../../src/base/ids.ts";
+import { uuidFromBytes } from "../../../../src/base/ids.ts";
 import { ProtobufError } from "../../../../src/rpc/protobuf.ts";
 import { decodeRaftMessage, encodeRaftMessage } from "../../../../src/raft/transport/raft-codec.ts";
 import type { RaftMessage } from "../../../../src/raft/transport/transport.ts";
@@ -8,10 +8,10 @@ import { protoFile } from "../../../support/proto-file.ts";
 const first = { nodeId: 1, directoryId: uuidFromBytes(Buffer.alloc(16, 0xa1)) };
 const second = { nodeId: 0, directoryId: uuidFromBytes(Buffer.alloc(16, 0xff)) };
 const id = { endOffset: 2 ** 40, epoch: 3 };
-const answered = { epoch: 7, fetchOffset: 40, lastFetchedEpoch: 6, highWatermark: 39 };
+const fetchFields = { epoch: 7, fetchOffset: 40, lastFetchedEpoch: 6, highWatermark: 39 };
 const batch = { baseOffset: 40, endOffset: 43, leaderEpoch: 7, bytes: Buffer.from("a batch") };
 
-/** Each kind, with all fields and with those that are 0, none or empty. */
+/** Every kind of message, with all fields set and with fields that are 0, null or empty. */
 const MESSAGES: readonly RaftMessage[] = [
   { kind: "vote", epoch: 5, isPreVote: true, voter: first, lastEpoch: 4, endOffset: 2 ** 50 },
   { kind: "vote", epoch: 0, isPreVote: false, voter: second, lastEpoch: 0, endOffset: 0 },
@@ -21,13 +21,13 @@ const MESSAGES: readonly RaftMessage[] = [
   { kind: "beginQuorumEpoch", epoch: 0 },
   { kind: "endQuorumEpoch", epoch: 5, preferredSuccessors: [first, second] },
   { kind: "endQuorumEpoch", epoch: 5, preferredSuccessors: [] },
-  { kind: "fetch", ...answered },
+  { kind: "fetch", ...fetchFields },
   { kind: "fetch", epoch: 0, fetchOffset: 0, lastFetchedEpoch: 0, highWatermark: 0 },
-  { kind: "fetchAnswer", ...answered, outcome: { kind: "records", batches: [batch, batch] } },
-  { kind: "fetchAnswer", ...answered, outcome: { kind: "records", batches: [] } },
-  { kind: "fetchAnswer", ...answered, outcome: { kind: "diverging", epoch: 0, endOffset: 0 } },
-  { kind: "fetchAnswer", ...answered, outcome: { kind: "diverging", epoch: 6, endOffset: 12 } },
-  { kind: "fetchAnswer", ...answered, outcome: { kind: "snapshot", id } },
+  { kind: "fetchAnswer", ...fetchFields, outcome: { kind: "records", batches: [batch, batch] } },
+  { kind: "fetchAnswer", ...fetchFields, outcome: { kind: "records", batches: [] } },
+  { kind: "fetchAnswer", ...fetchFields, outcome: { kind: "diverging", epoch: 0, endOffset: 0 } },
+  { kind: "fetchAnswer", ...fetchFields, outcome: { kind: "diverging", epoch: 6, endOffset: 12 } },
+  { kind: "fetchAnswer", ...fetchFields, outcome: { kind: "snapshot", id } },
   { kind: "refusal", epoch: 9, leaderId: 2 },
   { kind: "refusal", epoch: 9, leaderId: null },
   { kind: "askPromise", clusterId: "the cluster", voterIds: [0, 1, 300] },
@@ -40,67 +40,62 @@ const MESSAGES: readonly RaftMessage[] = [
   { kind: "snapshotGone", epoch: 8, id },
 ];
 
+/** MESSAGES as earlier releases encode them. These bytes pin the wire format: never regenerate them. */
+const PINNED = [
+  "0a25080510011a1408011210a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a12004288080808080808002",
+  "0a141a121210ffffffffffffffffffffffffffffffff",
+  "12080805100018012001",
+  "1200",
+  "1a020805",
+  "1a00",
+  "222c0805121408011210a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a112121210ffffffffffffffffffffffffffffffff",
+  "22020805",
+  "2a080807102818062027",
+  "2a00",
+  "322c08071028180620272a220a0f0828102b18072207612062617463680a0f0828102b1807220761206261746368",
+  "320a08071028180620272a00",
+  "320a08071028180620273200",
+  "320e080710281806202732040806100c",
+  "321308071028180620273a09088080808080201003",
+  "3a0408091002",
+  "3a020809",
+  "42140a0b74686520636c75737465721000100110ac02",
+  "4a230a0b74686520636c7573746572121408011210a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1",
+  "520d0a0b74686520636c7573746572",
+  "5a370a0b74686520636c7573746572121408011210a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a112121210ffffffffffffffffffffffffffffffff",
+  "621308081209088080808080201003188080808020",
+  "620408081200",
+  "6a18080812090880808080802010031805200c2a056279746573",
+  "720d08081209088080808080201003",
+];
+
+const CASES = MESSAGES.map(
+  (message, index) => [message.kind, message, Buffer.from(PINNED[index]!, "hex")] as const,
+);
+
 const proto = protoFile("src/raft/transport/raft.proto").message("RaftMessage");
 
-describe("the codec of raft messages", () => {
-  test.each(MESSAGES.map((message) => [message.kind, message] as const))(
-    "%s comes back as it went",
-    (_kind, message) => {
-      expect(decodeRaftMessage(encodeRaftMessage(message))).toEqual(message);
-    },
-  );
+describe("the Raft message codec", () => {
+  test.each(CASES)("round-trips %s", (_kind, message) => {
+    expect(decodeRaftMessage(encodeRaftMessage(message))).toEqual(message);
+  });
 
-  test.each(MESSAGES.map((message) => [message.kind, message] as const))(
-    "%s means the same to a package that reads raft.proto, there and back",
-    (kind, message) => {
-      const theirs = proto.decode(encodeRaftMessage(message));
-      expect(theirs["kind"]).toBe(kind);
-      const fields = theirs[kind] as Record<string, unknown>;
-      expect(fields).toMatchObject(asProto(message));
-      expect(decodeRaftMessage(proto.encode(theirs))).toEqual(message);
-    },
-  );
+  test.each(CASES)("keeps the wire format of %s", (_kind, message, pinned) => {
+    expect(decodeRaftMessage(pinned)).toEqual(message);
+    expect(proto.decode(encodeRaftMessage(message))).toEqual(proto.decode(pinned));
+  });
 
   test.each(["", "00", "0a", "0a00", "ffff", "3200", "9a060161"])(
-    "bytes that are none: %s",
+    "rejects the malformed message '%s'",
     (hex) => {
       expect(() => decodeRaftMessage(Buffer.from(hex, "hex"))).toThrow(ProtobufError);
     },
   );
 
-  test("records are not copied", () => {
-    const message = MESSAGES.find(({ kind }) => kind === "snapshotChunk")!;
-    const bytes = encodeRaftMessage(message);
+  test("decodes a snapshot chunk without copying it", () => {
+    const bytes = encodeRaftMessage(MESSAGES.find(({ kind }) => kind === "snapshotChunk")!);
     const chunk = decodeRaftMessage(bytes);
-    expect(chunk.kind === "snapshotChunk" && chunk.bytes.buffer).toBe(bytes.buffer);
+    bytes.fill("x");
+    expect(chunk).toMatchObject({ bytes: Buffer.from("xxxxx") });
   });
 });
-
-/** Our message in the words of proto-loader: what is the default is left out there, too. */
-function asProto(message: RaftMessage): Record<string, unknown> {
-  const fields = Object.entries(message).filter(([key]) => key !== "kind");
-  return Object.fromEntries(fields.flatMap(([key, value]) => protoField(key, value)));
-}
-
-function protoField(key: string, value: unknown): [string, unknown][] {
-  if (value === null || value === 0 || value === false) return [];
-  if (Array.isArray(value)) {
-    return value.length === 0 ? [] : [[key, value.map((item: unknown) => protoValue(item))]];
-  }
-  if (key === "outcome") {
-    const { kind, ...rest } = value as { kind: string; id?: object };
-    return [[kind, protoValue(rest.id ?? rest)]];
-  }
-  return [[key, protoValue(value)]];
-}
-
-function protoValue(value: unknown): unknown {
-  if (typeof value !== "object" || value === null || Buffer.isBuffer(value)) return value;
-  return Object.fromEntries(
-    Object.entries(value).flatMap(([key, inner]: [string, unknown]): [string, unknown][] =>
-      key === "directoryId" && typeof inner === "string"
-        ? [[key, uuidToBytes(inner as typeof first.directoryId)]]
-        : protoField(key, inner),
-    ),
-  );
-}

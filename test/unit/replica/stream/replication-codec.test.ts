@@ -1,6 +1,6 @@
 import { fc } from "../../../support/fast-check.ts";
 import { describe, expect, test } from "vitest";
-import { uuidFromBytes, uuidToBytes } from "../../../../src/base/ids.ts";
+import { uuidFromBytes } from "../../../../src/base/ids.ts";
 import { errorNames } from "../../../../src/protocol/errors/kafka-error.ts";
 import { ProtobufError } from "../../../../src/rpc/protobuf.ts";
 import { stampBatch } from "../../../../src/protocol/records/batch.ts";
@@ -36,7 +36,9 @@ import { batch } from "../support.ts";
 
 const proto = protoFile("src/replica/stream/replication.proto");
 
-// Slots and epochs are uint32, and what is 0 or none is left out.
+const TOPIC_ID = uuidFromBytes(Buffer.alloc(16, 3));
+
+// Slots and epochs are uint32. The value 0 is tested often because it must stay distinct from an absent field.
 const small = fc.oneof(fc.constant(0), fc.integer({ min: 0, max: 2 ** 32 - 1 }));
 const large = fc.oneof(fc.constant(0), fc.maxSafeNat());
 const orNone = (value: fc.Arbitrary<number>) => fc.oneof(fc.constant(-1), value);
@@ -60,8 +62,7 @@ const followerMessage: fc.Arbitrary<FollowerMessage> = fc.record({
     fc.record(
       {
         ...{ slot: small, session: large, receivedOffset: large, safeOffset: large },
-        // Some 0 is left out by proto-loader, and this one would not be.
-        logStartOffset: large.filter((offset) => offset > 0),
+        logStartOffset: large,
         isHeld: fc.constant(true),
       },
       { requiredKeys: ["slot", "session", "receivedOffset", "safeOffset"] },
@@ -74,49 +75,53 @@ const frame: fc.Arbitrary<Frame> = fc.record({
   ...{ slot: small, session: large, leaderEpoch: small },
   ...{ highWatermark: large, logStartOffset: large, records: bytes },
 });
-const place = { slot: small, session: large };
-const answer: fc.Arbitrary<LeaderAnswer> = fc.oneof(
+const sessionKey = { slot: small, session: large };
+const sessionEnd: fc.Arbitrary<LeaderAnswer> = fc.oneof(
   fc.record({
-    ...place,
+    ...sessionKey,
     kind: fc.constant("diverging" as const),
     epoch: orNone(small),
     endOffset: orNone(large),
   }),
   fc.record({
-    ...place,
+    ...sessionKey,
     kind: fc.constant("outOfRange" as const),
     logStartOffset: large,
     logEndOffset: large,
   }),
   fc.record({
-    ...place,
+    ...sessionKey,
     kind: fc.constant("refused" as const),
     error: fc.constantFrom(...errorNames()),
   }),
 );
 const leaderMessage: fc.Arbitrary<LeaderMessage> = fc.record({
   frames: fc.array(frame),
-  answers: fc.array(answer),
+  answers: fc.array(sessionEnd),
 });
 
-describe("the codec between brokers", () => {
-  test("has the name of replication.proto", () => {
+describe("the replication codec", () => {
+  test("uses the method names of replication.proto", () => {
     const services = [REPLICATION_SERVICE, LOG_ENDS_SERVICE, MISSING_BATCHES_SERVICE];
     expect(proto.paths).toEqual(services.map((name) => `/${name}`));
   });
 
-  test("what a damaged replica asks for comes back as it went, and means the same to the package (R10)", () => {
+  test("round-trips a request for missing batches and keeps its wire format", () => {
     const anchor = { offset: 2 ** 41, leaderEpoch: -1 };
-    const asked = {
-      ...{ topicId: uuidFromBytes(Buffer.alloc(16, 3)), partitionIndex: 2, offset: 2 ** 40 },
+    const request = {
+      ...{ topicId: TOPIC_ID, partitionIndex: 2, offset: 2 ** 40 },
       range: { offset: 2 ** 40, endOffset: 2 ** 41, anchor },
     };
-    const bytes = encodeAskedBatches(asked);
-    expect(decodeAskedBatches(bytes)).toEqual(asked);
-    expect(proto.message("AskedBatches").decode(bytes)).toMatchObject({ partitionIndex: 2 });
+    expect(decodeAskedBatches(encodeAskedBatches(request))).toEqual(request);
+    const range = { ...request.range, anchor: { offset: 2 ** 41 + 1, leaderEpoch: 6 } };
+    expectWireFormat(
+      "MissingBatchesRequest",
+      encodeAskedBatches({ ...request, range }),
+      "0a100303030303030303030303030303030310021880808080802020808080808040288180808080403006",
+    );
   });
 
-  test("what comes instead is whole and sound, or nothing (R10)", () => {
+  test("decodes missing batches only if they pass their checksum", () => {
     const records = batch(3);
     stampBatch(records, 0, 7, 1);
     const found = { records, nextOffset: 10 };
@@ -124,80 +129,89 @@ describe("the codec between brokers", () => {
     const none = { records: Buffer.alloc(0), nextOffset: 7 };
     expect(decodeFetchedBatches(encodeFetchedBatches(none), 7)).toEqual(none);
     expect(decodeFetchedBatches(encodeFetchedBatches(null), 7)).toBeNull();
-    const rotten = Buffer.from(records);
-    rotten[70] = rotten[70]! ^ 1;
-    const bytes = encodeFetchedBatches({ records: rotten, nextOffset: 10 });
+    const corrupt = Buffer.from(records);
+    corrupt[70] = corrupt[70]! ^ 1;
+    const bytes = encodeFetchedBatches({ records: corrupt, nextOffset: 10 });
     expect(decodeFetchedBatches(bytes, 7)).toBeNull();
   });
 
-  test("how far logs go comes back as it went, and means the same to the package (R11)", () => {
-    const log = { topicId: uuidFromBytes(Buffer.alloc(16, 3)), partitionIndex: 2 };
+  test("round-trips log end offsets and keeps their wire format", () => {
+    const log = { topicId: TOPIC_ID, partitionIndex: 2 };
     expect(decodeAskedLogs(encodeAskedLogs([log]))).toEqual([log]);
     const none = { ...log, lastEpoch: -1, endOffset: 0, isDamaged: false };
     const some = { ...log, lastEpoch: 4, endOffset: 2 ** 40, isDamaged: true };
     const bytes = encodeLogEnds({ brokerEpoch: 77, ends: [none, some] });
     expect(decodeLogEnds(bytes)).toEqual({ brokerEpoch: 77, ends: [none, some] });
-    const topicId = uuidToBytes(log.topicId);
-    const theirs = { topicId, partitionIndex: 2 };
-    expect(proto.message("AskedLogs").decode(encodeAskedLogs([log]))).toEqual({ logs: [theirs] });
-    expect(proto.message("LogEndsOfBroker").decode(bytes)).toMatchObject({
-      ends: [theirs, theirs],
-    });
+    expectWireFormat(
+      "LogEndsRequest",
+      encodeAskedLogs([log]),
+      "0a140a10030303030303030303030303030303031002",
+    );
+    expectWireFormat(
+      "LogEndsResponse",
+      bytes,
+      "084d12140a10030303030303030303030303030303031002121f0a100303030303030303030303030303030310021804208080808080202801",
+    );
   });
 
-  test("what a follower says comes back as it went", () => {
+  test("round-trips any follower message, also through the .proto file", () => {
     fc.assert(
       fc.property(followerMessage, (message) => {
-        expect(decodeFollowerMessage(encodeFollowerMessage(message))).toEqual(message);
+        const encoded = encodeFollowerMessage(message);
+        expect(decodeFollowerMessage(encoded)).toEqual(message);
+        expect(decodeFollowerMessage(throughProto("FollowerMessage", encoded))).toEqual(message);
       }),
     );
   });
 
-  test("what a leader says comes back as it went", () => {
+  test("round-trips any leader message, also through the .proto file", () => {
     fc.assert(
       fc.property(leaderMessage, (message) => {
-        expect(decodeLeaderMessage(encodeLeaderMessage(message))).toEqual(message);
+        const encoded = encodeLeaderMessage(message);
+        expect(decodeLeaderMessage(encoded)).toEqual(message);
+        expect(decodeLeaderMessage(throughProto("LeaderMessage", encoded))).toEqual(message);
       }),
     );
   });
 
-  test("what a follower says means the same to a package that reads replication.proto", () => {
-    const type = proto.message("FollowerMessage");
-    fc.assert(
-      fc.property(followerMessage, (message) => {
-        const theirs = type.decode(encodeFollowerMessage(message));
-        expect(theirs).toEqual(
-          asProto({
-            droppedSlots: message.droppedSlots,
-            statements: message.statements.map((statement) => ({
-              ...withoutNone(statement),
-              topicId: uuidToBytes(statement.topicId),
-            })),
-            progress: message.progress,
-            consumedBytes: message.consumedBytes,
-          }),
-        );
-        expect(decodeFollowerMessage(type.encode(theirs))).toEqual(message);
-      }),
+  test("keeps the wire format of follower messages", () => {
+    const position = { slot: 1, session: 2, topicId: TOPIC_ID, partitionIndex: 4, leaderEpoch: 5 };
+    const message: FollowerMessage = {
+      droppedSlots: [0, 300],
+      statements: [
+        { ...position, fetchOffset: 6, lastFetchedEpoch: 7, logStartOffset: 8, directory: 9 },
+      ],
+      progress: [
+        { slot: 1, session: 2, receivedOffset: 3, safeOffset: 4, logStartOffset: 0, isHeld: true },
+      ],
+      consumedBytes: 10,
+    };
+    const pinned = expectWireFormat(
+      "FollowerMessage",
+      encodeFollowerMessage(message),
+      "080008ac021222080110021a10030303030303030303030303030303032004280530063807400848091a0c080110021803200428003001200a",
     );
+    expect(decodeFollowerMessage(pinned)).toEqual(message);
   });
 
-  test("what a leader says means the same to a package that reads replication.proto", () => {
-    const type = proto.message("LeaderMessage");
-    fc.assert(
-      fc.property(leaderMessage, (message) => {
-        const theirs = type.decode(encodeLeaderMessage(message));
-        const answers = message.answers.map(({ slot, session, ...outcome }) => ({
-          ...{ slot, session, outcome: outcome.kind },
-          [outcome.kind]: protoOutcome(outcome),
-        }));
-        expect(theirs).toEqual(asProto({ frames: message.frames, answers }));
-        expect(decodeLeaderMessage(type.encode(theirs))).toEqual(message);
-      }),
+  test("keeps the wire format of leader messages", () => {
+    const message: LeaderMessage = {
+      frames: [{ ...FRAME, records: Buffer.from("abc") }],
+      answers: [
+        { slot: 1, session: 2, kind: "diverging", epoch: 3, endOffset: 4 },
+        { slot: 1, session: 2, kind: "outOfRange", logStartOffset: 3, logEndOffset: 4 },
+        { slot: 1, session: 2, kind: "refused", error: "FENCED_LEADER_EPOCH" },
+      ],
+    };
+    const pinned = expectWireFormat(
+      "LeaderMessage",
+      encodeLeaderMessage(message),
+      "0a0f080110021803200428053203616263120a080110021a0408031004120a080110022204080310041219080110022a1346454e4345445f4c45414445525f45504f4348",
     );
+    expect(decodeLeaderMessage(pinned)).toEqual(message);
   });
 
-  test("records are not copied where they are read", () => {
+  test("decodes records without copying them", () => {
     const records = Buffer.alloc(1_000, 7);
     const message = encodeLeaderMessage({ frames: [{ ...FRAME, records }], answers: [] });
     const [read] = decodeLeaderMessage(message).frames;
@@ -205,36 +219,38 @@ describe("the codec between brokers", () => {
     expect(read!.records.buffer).toBe(message.buffer);
     records.fill(8);
     expect(read!.records[0]).toBe(7);
+    message.fill(9);
+    expect(read!.records[0]).toBe(9);
   });
 
   test.each([
     ["a length beyond the end", "1205", decodeFollowerMessage],
-    ["a statement that is a number", "1001", decodeFollowerMessage],
-    ["a statement without a topic", "1200", decodeFollowerMessage],
+    ["a fetch position that is a number", "1001", decodeFollowerMessage],
+    ["a fetch position without a topic", "1200", decodeFollowerMessage],
     ["a topic id of two bytes", "12041a020102", decodeFollowerMessage],
     ["a number beyond 2^53", "20ffffffffffffffff7f", decodeFollowerMessage],
-    ["a wire type that is not known", "ffff", decodeFollowerMessage],
-    ["a frame within which it ends", "0a03320a00", decodeLeaderMessage],
+    ["an unknown wire type", "ffff", decodeFollowerMessage],
+    ["a truncated frame", "0a03320a00", decodeLeaderMessage],
     ["records that are a number", "0a023001", decodeLeaderMessage],
-    ["an answer that says nothing", "120408011002", decodeLeaderMessage],
+    ["a session end without a reason", "120408011002", decodeLeaderMessage],
     ["field 0", "00", decodeLeaderMessage],
-  ] as const)("bytes that are no message: %s", (_what, hex, decode) => {
+  ] as const)("rejects %s", (_what, hex, decode) => {
     expect(() => decode(Buffer.from(hex, "hex"))).toThrow(ProtobufError);
   });
 
-  test("an error that this version does not know is an unknown one", () => {
+  test("maps an error name from a newer version to UNKNOWN_SERVER_ERROR", () => {
     const sent = proto.message("LeaderMessage").encode({
-      answers: [{ slot: 1, session: 2, refused: "ERROR_OF_TOMORROW" }],
+      sessionEnds: [{ slot: 1, session: 2, error: "ERROR_OF_TOMORROW" }],
     });
     expect(decodeLeaderMessage(sent).answers).toEqual([
       { slot: 1, session: 2, kind: "refused", error: "UNKNOWN_SERVER_ERROR" },
     ]);
   });
 
-  test("whatever bytes come: a message, or ProtobufError, and nothing else", () => {
+  test("throws only ProtobufError on arbitrary input", () => {
     const anything = fc.oneof(
       bytes,
-      // Right ones of which one byte is not.
+      // Valid messages with one corrupt byte.
       fc
         .tuple(leaderMessage, fc.nat(), fc.integer({ min: 0, max: 255 }))
         .map(([message, at, value]) => {
@@ -257,7 +273,7 @@ describe("the codec between brokers", () => {
     );
   });
 
-  test("more fields than any message has are refused before anything is made of them", () => {
+  test("rejects a message with too many frames", () => {
     const many = Buffer.alloc(2 * 70_000, Buffer.from("0a00", "hex"));
     expect(() => decodeLeaderMessage(many)).toThrow("more than 65536 fields");
   });
@@ -267,32 +283,17 @@ const FRAME: Omit<Frame, "records"> = {
   ...{ slot: 1, session: 2, leaderEpoch: 3, highWatermark: 4, logStartOffset: 5 },
 };
 
-function protoOutcome(outcome: Partial<LeaderAnswer>): unknown {
-  if (outcome.kind === "refused") return outcome.error;
-  return withoutNone(Object.fromEntries(Object.entries(outcome).filter(([key]) => key !== "kind")));
+/**
+ * Checks that an encoded message has the same content as the bytes that earlier releases send for it, and returns
+ * those. They pin the wire format: never regenerate them.
+ */
+function expectWireFormat(name: string, encoded: Buffer, pinnedHex: string): Buffer {
+  const pinned = Buffer.from(pinnedHex, "hex");
+  expect(proto.message(name).decode(encoded)).toEqual(proto.message(name).decode(pinned));
+  return pinned;
 }
 
-function withoutNone(fields: object): Record<string, unknown> {
-  return Object.fromEntries(
-    Object.entries(fields).filter(([, value]) => (value as unknown) !== -1),
-  );
-}
-
-/** Fields of which -1 means that they are not there: with 0 they are. */
-const OPTIONAL = new Set(["lastFetchedEpoch", "epoch", "endOffset"]);
-
-/** Our message in the words of proto-loader: of other fields the default is left out. */
-function asProto(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(asProto);
-  if (typeof value !== "object" || value === null || Buffer.isBuffer(value)) return value;
-  const fields = Object.entries(value as Record<string, unknown>);
-  return Object.fromEntries(
-    fields
-      .filter(([key, field]) => OPTIONAL.has(key) || !isDefault(field))
-      .map(([key, field]) => [key, asProto(field)]),
-  );
-}
-
-function isDefault(field: unknown): boolean {
-  return field === 0 || ((Array.isArray(field) || Buffer.isBuffer(field)) && field.length === 0);
+/** Decodes and encodes a message again with nothing but replication.proto. */
+function throughProto(name: string, encoded: Buffer): Buffer {
+  return proto.message(name).encode(proto.message(name).decode(encoded));
 }

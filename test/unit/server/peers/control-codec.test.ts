@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
 import {
   CONTROL_SERVICE,
-  type ControlAnswer,
+  type ControlResponse,
   type ControlRequest,
-  decodeControlAnswer,
+  decodeControlResponse,
   decodeControlRequest,
-  encodeControlAnswer,
+  encodeControlResponse,
   encodeControlRequest,
 } from "../../../../src/server/peers/control-codec.ts";
 import { RAFT_SERVICE } from "../../../../src/raft/transport/peer-transport.ts";
@@ -20,66 +20,77 @@ const REQUESTS: readonly ControlRequest[] = [
 ];
 
 const leader = { leaderId: 0, leaderEpoch: 9 };
-const ANSWERS: readonly ControlAnswer[] = [
+const RESPONSES: readonly ControlResponse[] = [
   {
     correlationId: 5,
-    outcome: { kind: "answered", answer: { lastOffset: 0, body: Buffer.from("answer") } },
+    outcome: { kind: "success", response: { lastOffset: 0, body: Buffer.from("answer") } },
   },
   {
     correlationId: 0,
-    outcome: { kind: "answered", answer: { lastOffset: null, body: Buffer.alloc(0) } },
+    outcome: { kind: "success", response: { lastOffset: null, body: Buffer.alloc(0) } },
   },
   {
     correlationId: 6,
-    outcome: { kind: "refused", error: "NOT_CONTROLLER", message: "not me", leader },
+    outcome: { kind: "error", error: "NOT_CONTROLLER", message: "not me", leader },
   },
   {
     correlationId: 7,
     outcome: {
-      ...{ kind: "refused", error: "STALE_BROKER_EPOCH", message: "" },
+      ...{ kind: "error", error: "STALE_BROKER_EPOCH", message: "" },
       leader: { leaderId: null, leaderEpoch: 0 },
     },
   },
 ];
 
-describe("the codec of the control stream", () => {
-  test.each(REQUESTS)(
-    "a request comes back as it went, also by way of the .proto: %#",
-    (request) => {
-      const bytes = encodeControlRequest(request);
-      expect(decodeControlRequest(bytes)).toEqual(request);
-      const proto = control.message("ControlRequest");
-      expect(decodeControlRequest(proto.encode(proto.decode(bytes)))).toEqual(request);
-    },
-  );
-
-  test.each(ANSWERS)("an answer comes back as it went, also by way of the .proto: %#", (answer) => {
-    const bytes = encodeControlAnswer(answer);
-    expect(decodeControlAnswer(bytes)).toEqual(answer);
-    const proto = control.message("ControlAnswer");
-    expect(decodeControlAnswer(proto.encode(proto.decode(bytes)))).toEqual(answer);
+describe("the control stream codec", () => {
+  test.each(REQUESTS)("round-trips request %#, also through the .proto file", (request) => {
+    const bytes = encodeControlRequest(request);
+    expect(decodeControlRequest(bytes)).toEqual(request);
+    const proto = control.message("ControlRequest");
+    expect(decodeControlRequest(proto.encode(proto.decode(bytes)))).toEqual(request);
   });
 
-  test("the fields have the numbers of the .proto", () => {
+  test.each(RESPONSES)("round-trips response %#, also through the .proto file", (response) => {
+    const bytes = encodeControlResponse(response);
+    expect(decodeControlResponse(bytes)).toEqual(response);
+    const proto = control.message("ControlResponse");
+    expect(decodeControlResponse(proto.encode(proto.decode(bytes)))).toEqual(response);
+  });
+
+  test("decodes the bytes that earlier releases send", () => {
+    const requests = ["08808080808020103f18012204626f64792807", "2800", "0801103e1804220178"];
+    const responses = [
+      "080520002a06616e73776572",
+      "",
+      "0806120e4e4f545f434f4e54524f4c4c45521a066e6f74206d6530003809",
+      "080712125354414c455f42524f4b45525f45504f4348",
+    ];
+    expect(requests.map((hex) => decodeControlRequest(Buffer.from(hex, "hex")))).toEqual(REQUESTS);
+    expect(responses.map((hex) => decodeControlResponse(Buffer.from(hex, "hex")))).toEqual(
+      RESPONSES,
+    );
+  });
+
+  test("writes each value to the right field of control.proto", () => {
     const [request] = REQUESTS;
     expect(control.message("ControlRequest").decode(encodeControlRequest(request!))).toMatchObject({
       ...{ correlationId: 2 ** 40, apiKey: 63, apiVersion: 1, brokerEpoch: 7 },
       body: Buffer.from("body"),
     });
-    expect(control.message("ControlAnswer").decode(encodeControlAnswer(ANSWERS[2]!))).toMatchObject(
-      {
-        ...{ correlationId: 6, error: "NOT_CONTROLLER", errorMessage: "not me" },
-        ...{ leaderId: 0, leaderEpoch: 9 },
-      },
-    );
+    expect(
+      control.message("ControlResponse").decode(encodeControlResponse(RESPONSES[2]!)),
+    ).toMatchObject({
+      ...{ correlationId: 6, error: "NOT_CONTROLLER", errorMessage: "not me" },
+      ...{ leaderId: 0, leaderEpoch: 9 },
+    });
   });
 
-  test("an error that a newer node has is taken for one that nobody knows", () => {
-    const bytes = control.message("ControlAnswer").encode({ correlationId: 1, error: "NEWER" });
-    expect(decodeControlAnswer(bytes).outcome).toMatchObject({ error: "UNKNOWN_SERVER_ERROR" });
+  test("maps an error name from a newer version to UNKNOWN_SERVER_ERROR", () => {
+    const bytes = control.message("ControlResponse").encode({ correlationId: 1, error: "NEWER" });
+    expect(decodeControlResponse(bytes).outcome).toMatchObject({ error: "UNKNOWN_SERVER_ERROR" });
   });
 
-  test("the services are called as the .proto files call them", () => {
+  test("uses the method names of the .proto files", () => {
     expect(control.paths).toEqual([`/${CONTROL_SERVICE}`]);
     expect(protoFile("src/raft/transport/raft.proto").paths).toEqual([`/${RAFT_SERVICE}`]);
   });
