@@ -1,156 +1,121 @@
-import type { Http2Stream } from "node:http2";
-import type { Socket } from "node:net";
-import type { Clock, Timer } from "../base/clock.ts";
-import { LOST, PING_MS, type RpcEnd, type RpcStream, type RpcStreamListener } from "../base/rpc.ts";
-import { GrpcWireError, MessageReader, prefixOf } from "./grpc-wire.ts";
+import type { Readable, Writable } from "node:stream";
+import { type ChannelOptions, Metadata } from "@grpc/grpc-js";
+import { PING_MS, type RpcEnd, type RpcStream, type RpcStreamListener } from "../base/rpc.ts";
 
-/** A timer that is later has met a stall. */
-const LATE_MS = 50;
-
-export interface GrpcCallDependencies {
-  readonly clock: Clock;
-  readonly stream: Http2Stream;
-  /** Of the connection, which is the call's own. */
-  readonly socket: Socket;
-}
+/** The metadata key of the handshake: the client's is in the request, the server's in the response. */
+export const HELLO_KEY = "holdfast-hello-bin";
 
 export interface GrpcCallOptions {
+  /** The peer's address, for log messages. */
   readonly remote: string;
-  readonly maxMessageBytes: number;
-  /** Called once, when the call is over for whichever reason, and before the listener hears of it. */
-  readonly onOver: () => void;
+  /** Aborts the call and discards unsent messages. */
+  readonly abort: () => void;
+  /** Called once when the call has finished for any reason, before the listener is notified. */
+  readonly onFinished: () => void;
 }
 
-/** What both ends of a gRPC call do alike: messages both ways, pings, one end. How it begins is its owner's affair. */
+/**
+ * Adapts either end of a bidirectional grpc-js call to `RpcStream`. The client and the server learn
+ * in different ways that a call has ended, so the owner watches for that and calls `finish`.
+ */
 export class GrpcCall implements RpcStream {
   readonly remote: string;
-  readonly #dependencies: GrpcCallDependencies;
-  readonly #reader: MessageReader;
-  readonly #onOver: () => void;
-  /** null: not yet, or this side has ended the call and hears no more. */
+  readonly #call: Readable & Writable;
+  readonly #options: GrpcCallOptions;
+  /** Null before `listen`, and after this side has closed the call. */
   #listener: RpcStreamListener | null = null;
   #queuedBytes = 0;
+  /** Counted apart from the bytes because a message can be empty. */
   #queuedCount = 0;
-  #pingTimer: Timer | null = null;
-  /** Since the last ping: its answer, or bytes of messages, behind which that may wait. */
-  #wasHeard = true;
-  #state: "open" | "ending" | "over" = "open";
+  #state: "open" | "ending" | "finished" = "open";
 
-  constructor(dependencies: GrpcCallDependencies, options: GrpcCallOptions) {
+  constructor(call: Readable & Writable, options: GrpcCallOptions) {
     this.remote = options.remote;
-    this.#dependencies = dependencies;
-    this.#reader = new MessageReader(options.maxMessageBytes);
-    this.#onOver = options.onOver;
-    dependencies.stream
-      .on("error", ({ message }: Error) => this.abort({ kind: "lost", message }))
-      .on("close", () => this.finish(LOST));
+    this.#call = call;
+    this.#options = options;
   }
 
   get queuedBytes(): number {
     return this.#queuedBytes;
   }
 
-  /** Whether neither side has ended it. */
+  /** Whether neither side has ended the call. */
   get isOpen(): boolean {
     return this.#state === "open";
   }
 
-  /** Who is told of it from now on. */
+  /** Starts reading messages and delivers them, and later the end of the call, to the listener. */
   listen(listener: RpcStreamListener): void {
     if (this.isOpen) this.#listener = listener;
-  }
-
-  /** The call was admitted: messages are read. `onEnd`: the other side has sent all, and the last of them was whole. */
-  begin(onEnd: () => void): void {
-    if (this.#state === "over") return;
-    this.#dependencies.stream
-      .on("data", (chunk: Buffer) => this.#onData(chunk))
-      .on("end", () => (this.#reader.isInMessage ? this.abort(LOST) : onEnd()));
-    this.#pingLater();
+    this.#call.on("data", (message: Buffer) => this.#listener?.onMessage(message));
   }
 
   send(message: Buffer): void {
-    const { stream } = this.#dependencies;
-    if (!this.isOpen || !stream.writable) return;
+    if (!this.isOpen) return;
     this.#queuedBytes += message.length;
     this.#queuedCount += 1;
-    stream.cork();
-    stream.write(prefixOf(message));
-    stream.write(message, () => {
+    this.#call.write(message, () => {
       this.#queuedBytes -= message.length;
       this.#queuedCount -= 1;
       if (this.#queuedCount === 0) this.#listener?.onDrain?.();
     });
-    stream.uncork();
   }
 
-  /** It is over when the other side has taken it all, or is gone. */
+  /** Half-closes the call. It finishes when the peer has received everything or has disconnected. */
   end(): void {
     if (!this.isOpen) return;
     this.#state = "ending";
     this.#listener = null;
-    this.#dependencies.stream.end();
+    this.#call.end();
   }
 
   destroy(): void {
     this.#listener = null;
-    this.abort(LOST);
+    this.#options.abort();
+    this.#release();
   }
 
-  /** As `finish`, and the connection goes with all that waits in it. */
-  abort(end: RpcEnd): void {
-    this.#dependencies.socket.destroy();
-    this.finish(end);
-  }
-
-  /** The listener is told, unless this side has ended the call. The first end counts. */
+  /** Reports the end to the listener, unless this side has closed the call. Only the first end counts. */
   finish(end: RpcEnd): void {
-    if (this.#state === "over") return;
     const listener = this.#listener;
-    this.#state = "over";
     this.#listener = null;
-    this.#pingTimer?.cancel();
-    this.#onOver();
+    this.#release();
     listener?.onEnd(end);
   }
 
-  #onData(chunk: Buffer): void {
-    if (this.#state === "over") return;
-    this.#wasHeard = true;
-    this.#reader.push(chunk);
-    for (let message = this.#next(); message !== null; message = this.#next()) {
-      this.#listener?.onMessage(message);
-    }
+  #release(): void {
+    if (this.#state === "finished") return;
+    this.#state = "finished";
+    this.#options.onFinished();
   }
+}
 
-  #next(): Buffer | null {
-    try {
-      return this.#reader.next();
-    } catch (error) {
-      if (!(error instanceof GrpcWireError)) throw error;
-      this.abort({ kind: "lost", message: error.message });
-      return null;
-    }
-  }
+/** The grpc-js options that the client and the server have in common. */
+export function commonOptions(maxMessageBytes: number): ChannelOptions {
+  return {
+    "grpc.max_receive_message_length": maxMessageBytes,
+    "grpc.max_send_message_length": -1,
+    "grpc.keepalive_time_ms": PING_MS,
+    "grpc.keepalive_timeout_ms": PING_MS,
+    "grpc.keepalive_permit_without_calls": 1,
+    "grpc.enable_channelz": 0,
+  };
+}
 
-  #pingLater(mayBePutOff = true): void {
-    const { clock } = this.#dependencies;
-    const dueMs = clock.nowMs() + PING_MS;
-    this.#pingTimer = clock.after(PING_MS, () => {
-      // This process has stood still: the ping may not have left, or its answer was not read.
-      if (mayBePutOff && clock.nowMs() - dueMs > LATE_MS) this.#pingLater(false);
-      else this.#ping();
-    });
-  }
+/** Builds the metadata that carries a handshake. */
+export function helloMetadata(hello: Buffer): Metadata {
+  const metadata = new Metadata();
+  metadata.set(HELLO_KEY, hello);
+  return metadata;
+}
 
-  #ping(): void {
-    const { session } = this.#dependencies.stream;
-    if (session === undefined || session.destroyed || !this.#wasHeard) {
-      this.abort({ kind: "lost", message: `no answer to a ping in ${PING_MS} ms` });
-      return;
-    }
-    this.#wasHeard = false;
-    session.ping((error) => (this.#wasHeard ||= error === null));
-    this.#pingLater();
-  }
+/** Returns the handshake in the metadata, or null if there is none. */
+export function helloIn(metadata: Metadata): Buffer | null {
+  const [hello] = metadata.get(HELLO_KEY);
+  return Buffer.isBuffer(hello) ? hello : null;
+}
+
+/** The serializer and deserializer of every call. Messages are encoded above the `Rpc` port. */
+export function passThrough(message: Buffer): Buffer {
+  return message;
 }

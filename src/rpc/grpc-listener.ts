@@ -1,78 +1,81 @@
-import {
-  createSecureServer,
-  createServer as createPlainServer,
-  type IncomingHttpHeaders,
-  type ServerHttp2Session,
-  type ServerHttp2Stream,
-} from "node:http2";
 import { createServer, type Server as NetServer, type Socket } from "node:net";
-import type { SecureContextOptions } from "node:tls";
+import {
+  type ConnectionInjector,
+  type MethodDefinition,
+  Server,
+  ServerCredentials,
+  type ServerDuplexStream,
+  status,
+} from "@grpc/grpc-js";
 import { assert } from "../base/assert.ts";
 import type { Clock, Timer } from "../base/clock.ts";
 import type { Listener } from "../base/net.ts";
-import { ENDED, LOST, type RpcAddress, type RpcAdmission, type RpcService } from "../base/rpc.ts";
-import { GrpcCall } from "./grpc-call.ts";
 import {
-  CONTENT_TYPE,
-  HELLO_HEADER,
-  helloOf,
-  SESSION_OPTIONS,
-  STATUS,
-  statusHeaders,
-} from "./grpc-wire.ts";
+  ENDED,
+  LOST,
+  type RpcAddress,
+  type RpcAdmission,
+  type RpcService,
+  type RpcTls,
+} from "../base/rpc.ts";
+import { commonOptions, GrpcCall, helloIn, helloMetadata, passThrough } from "./grpc-call.ts";
+import { NOT_A_NODE } from "./hello.ts";
 
-/** A connection on which no stream was admitted, or the last has ended, is closed after so long. */
-const STRANGER_TIMEOUT_MS = 10_000;
-/** With more of them, the oldest goes: nobody can fill the memory without being a node of the cluster. */
-const MAX_STRANGERS = 64;
+/** A connection is unverified while it carries no accepted stream. It is closed after this long. */
+const UNVERIFIED_TIMEOUT_MS = 10_000;
+/** Beyond this many unverified connections the oldest is closed, which bounds the memory they use. */
+const MAX_UNVERIFIED_CONNECTIONS = 64;
 const MAX_STREAMS_PER_CONNECTION = 16;
 const BACKLOG = 511;
+/** A rejection may quote the client's handshake, and it must still fit into an HTTP/2 header. */
+const MAX_REJECTION_CHARACTERS = 1_000;
 
-const RESPONSE = { ":status": 200, "content-type": CONTENT_TYPE };
+type ServerCall = ServerDuplexStream<Buffer, Buffer>;
 
 export interface GrpcListenerOptions {
   readonly address: RpcAddress;
   readonly services: ReadonlyMap<string, RpcService>;
-  /** null: plaintext. */
-  readonly tls: SecureContextOptions | null;
+  /** Null for plaintext. */
+  readonly tls: RpcTls | null;
   readonly maxMessageBytes: number;
 }
 
-interface Guest {
-  readonly remote: string;
+interface PeerConnection {
   readonly socket: Socket;
-  /** Admitted ones that have not ended. */
+  /** The number of accepted streams that have not finished. */
   streamCount: number;
+  /** Closes the connection if it stays unverified. */
   timer: Timer | null;
 }
 
-/** A port for other nodes. Connections are accepted here and counted, and only then given to HTTP/2. */
+/**
+ * The gRPC server for other nodes. It accepts TCP connections itself and then hands them to grpc-js,
+ * which has no way to limit connections that never complete a handshake.
+ */
 export class GrpcListener implements Listener {
   readonly host: string;
   readonly port: number;
   readonly #clock: Clock;
-  readonly #options: GrpcListenerOptions;
-  /** It does not listen itself. */
-  readonly #http2Server: NetServer;
   readonly #netServer: NetServer;
-  /** By address and port of the other side. */
-  readonly #guests = new Map<string, Guest>();
+  readonly #server: Server;
+  readonly #injector: ConnectionInjector;
+  /** Keyed by the peer's `address:port`, as `getPeer()` of a call returns it. Oldest first. */
+  readonly #connections = new Map<string, PeerConnection>();
   #isClosed = false;
 
-  /** Rejects with an Error whose `code` is the system's. */
-  static open(
+  /** Starts listening. Rejects with the system's error, whose `code` is for example EADDRINUSE. */
+  static async open(
     dependencies: { readonly clock: Clock },
     options: GrpcListenerOptions,
   ): Promise<GrpcListener> {
     const { host, port } = options.address;
     const netServer = createServer({ noDelay: true });
-    return new Promise((resolve, reject) => {
-      netServer.once("error", reject);
-      netServer.listen({ ...(host === "" ? {} : { host }), port, backlog: BACKLOG }, () => {
-        netServer.removeListener("error", reject);
-        resolve(new GrpcListener(dependencies, options, netServer));
-      });
+    await new Promise<void>((resolve, reject) => {
+      // The handler stays: a later error, such as EMFILE, loses one connection but not the listener.
+      netServer.on("error", reject);
+      netServer.listen({ ...(host === "" ? {} : { host }), port, backlog: BACKLOG }, resolve);
     });
+    return new GrpcListener(dependencies, options, netServer);
   }
 
   private constructor(
@@ -86,121 +89,127 @@ export class GrpcListener implements Listener {
     this.port = address.port;
     this.#clock = dependencies.clock;
     this.#netServer = netServer;
-    this.#options = options;
-    this.#http2Server = http2Server(options.tls).on("session", (session: ServerHttp2Session) =>
-      this.#onSession(session),
-    );
+    this.#server = new Server({
+      ...commonOptions(options.maxMessageBytes),
+      "grpc.max_concurrent_streams": MAX_STREAMS_PER_CONNECTION,
+    });
+    for (const [name, service] of options.services) {
+      // Deferred, because grpc-js would catch an exception (a bug of ours) and send it to the peer.
+      const handler = (call: ServerCall): void => queueMicrotask(() => this.#onCall(call, service));
+      this.#server.addService({ [name]: streamingMethod(name) }, { [name]: handler });
+    }
+    this.#injector = this.#server.createConnectionInjector(serverCredentials(options.tls));
     netServer.on("connection", (socket) => this.#onConnection(socket));
-    // Out of file descriptors, for one: that connection is lost, the listener goes on.
-    netServer.on("error", () => undefined);
   }
 
   close(): Promise<void> {
     if (!this.#isClosed) {
       this.#isClosed = true;
       this.#netServer.close();
-      for (const { socket } of this.#guests.values()) socket.destroy();
+      for (const { socket } of this.#connections.values()) socket.destroy();
+      this.#server.forceShutdown();
     }
     return Promise.resolve();
   }
 
   #onConnection(socket: Socket): void {
-    const remote = remoteOf(socket);
-    const guest: Guest = { remote, socket, streamCount: 0, timer: null };
-    this.#guests.set(remote, guest);
+    const remote = `${socket.remoteAddress ?? ""}:${socket.remotePort ?? 0}`;
+    const connection: PeerConnection = { socket, streamCount: 0, timer: null };
+    this.#connections.set(remote, connection);
     socket.on("error", () => undefined);
     socket.once("close", () => {
-      guest.timer?.cancel();
-      if (this.#guests.get(remote) === guest) this.#guests.delete(remote);
+      connection.timer?.cancel();
+      if (this.#connections.get(remote) === connection) this.#connections.delete(remote);
     });
-    this.#expectStream(guest);
-    this.#maybeEvict();
-    this.#http2Server.emit("connection", socket);
+    this.#startUnverifiedTimer(connection);
+    this.#evictOldestUnverified();
+    this.#injector.injectConnection(socket);
   }
 
-  #expectStream(guest: Guest): void {
-    guest.timer = this.#clock.after(STRANGER_TIMEOUT_MS, () => guest.socket.destroy());
+  #startUnverifiedTimer(connection: PeerConnection): void {
+    connection.timer = this.#clock.after(UNVERIFIED_TIMEOUT_MS, () => connection.socket.destroy());
   }
 
-  #maybeEvict(): void {
-    const strangers = [...this.#guests.values()].filter(({ streamCount }) => streamCount === 0);
-    if (strangers.length > MAX_STRANGERS) strangers[0]?.socket.destroy();
+  #evictOldestUnverified(): void {
+    const unverified = [...this.#connections.values()].filter(
+      ({ socket, streamCount }) => streamCount === 0 && !socket.destroyed,
+    );
+    if (unverified.length > MAX_UNVERIFIED_CONNECTIONS) unverified[0]?.socket.destroy();
   }
 
-  #onSession(session: ServerHttp2Session): void {
-    const guest = this.#guests.get(remoteOf(session.socket));
-    if (guest === undefined) {
-      session.destroy();
-      return;
-    }
-    // Node would only end its half of the connection, and wait for the other.
-    session.on("error", () => guest.socket.destroy());
-    session.on("stream", (stream, headers) => this.#onStream(guest, stream, headers));
-  }
-
-  #onStream(guest: Guest, stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
-    stream.on("error", () => undefined);
-    if (stream.closed || stream.destroyed || guest.socket.destroyed) return;
-    const method = headers[":path"] ?? "";
-    const service = this.#options.services.get(method.slice(1));
-    if (service === undefined || headers[":method"] !== "POST") {
-      refuse(stream, STATUS.unimplemented, "this node does not implement that method");
-      return;
-    }
-    const bytes = helloOf(headers);
+  #onCall(call: ServerCall, service: RpcService): void {
+    const remote = call.getPeer();
+    const connection = this.#connections.get(remote);
+    if (connection === undefined || connection.socket.destroyed || call.cancelled) return;
+    const bytes = helloIn(call.metadata);
     if (bytes === null) {
-      refuse(stream, STATUS.permissionDenied, "this port is for the nodes of a Holdfast cluster");
+      rejectCall(call, NOT_A_NODE);
       return;
     }
-    const admission = service({ bytes, remote: guest.remote });
-    if (admission.kind === "rejected") refuse(stream, STATUS.permissionDenied, admission.message);
-    if (admission.kind === "admitted") this.#accept(guest, stream, admission);
+    const admission = service({ bytes, remote });
+    if (admission.kind === "rejected") rejectCall(call, admission.message);
+    if (admission.kind === "admitted") this.#accept(connection, call, admission);
   }
 
   #accept(
-    guest: Guest,
-    stream: ServerHttp2Stream,
+    connection: PeerConnection,
+    call: ServerCall,
     { answer, onStream }: RpcAdmission & { readonly kind: "admitted" },
   ): void {
-    const { remote, socket } = guest;
-    guest.streamCount += 1;
-    guest.timer?.cancel();
-    const onOver = (): void => {
-      guest.streamCount -= 1;
-      if (guest.streamCount === 0 && !socket.destroyed) this.#expectStream(guest);
-    };
-    const hello = { [HELLO_HEADER]: answer.toString("base64") };
-    stream.respond({ ...RESPONSE, ...hello }, { waitForTrailers: true });
-    stream.once("wantTrailers", () => stream.sendTrailers(statusHeaders(STATUS.ok, "")));
-    const call = new GrpcCall(
-      { clock: this.#clock, stream, socket },
-      { remote, maxMessageBytes: this.#options.maxMessageBytes, onOver },
-    );
-    call.listen(onStream(call));
-    call.begin(() => {
-      // Node tells an end, too, of a stream that was reset or has lost its connection.
-      const isBroken = stream.aborted || stream.destroyed;
-      if (call.isOpen && !isBroken) stream.end();
-      call.finish(isBroken ? LOST : ENDED);
+    const { socket } = connection;
+    connection.streamCount += 1;
+    connection.timer?.cancel();
+    call.sendMetadata(helloMetadata(answer));
+    const stream = new GrpcCall(call, {
+      remote: call.getPeer(),
+      // A node opens one connection per stream, so this affects no other stream.
+      abort: () => socket.destroy(),
+      onFinished: () => {
+        connection.streamCount -= 1;
+        if (connection.streamCount === 0 && !socket.destroyed) {
+          this.#startUnverifiedTimer(connection);
+        }
+      },
+    });
+    stream.listen(onStream(stream));
+    call.on("close", () => stream.finish(LOST));
+    call.on("end", () => {
+      // A broken connection also ends the request stream, so "end" alone does not mean a half-close.
+      const isBroken = socket.destroyed || socket.readableEnded || socket.writableEnded;
+      if (stream.isOpen && !isBroken) call.end();
+      stream.finish(isBroken ? LOST : ENDED);
     });
   }
 }
 
-function http2Server(tls: SecureContextOptions | null): NetServer {
-  const settings = {
-    ...SESSION_OPTIONS.settings,
-    maxConcurrentStreams: MAX_STREAMS_PER_CONNECTION,
+function streamingMethod(name: string): MethodDefinition<Buffer, Buffer> {
+  return {
+    path: `/${name}`,
+    requestStream: true,
+    responseStream: true,
+    requestSerialize: passThrough,
+    requestDeserialize: passThrough,
+    responseSerialize: passThrough,
+    responseDeserialize: passThrough,
   };
-  const options = { ...SESSION_OPTIONS, settings };
-  if (tls === null) return createPlainServer(options);
-  return createSecureServer({ ...options, ...tls, requestCert: true, rejectUnauthorized: true });
 }
 
-function remoteOf({ remoteAddress = "", remotePort = 0 }: Socket): string {
-  return `${remoteAddress}:${remotePort}`;
+function serverCredentials(tls: RpcTls | null): ServerCredentials {
+  if (tls === null) return ServerCredentials.createInsecure();
+  const keyPair = {
+    private_key: Buffer.from(tls.privateKey),
+    cert_chain: Buffer.from(tls.certificateChain),
+  };
+  const requireClientCertificate = true;
+  return ServerCredentials.createSsl(
+    Buffer.from(tls.authorities),
+    [keyPair],
+    requireClientCertificate,
+  );
 }
 
-/** gRPC's "Trailers-Only". Node resets a stream that was answered and never read, so nothing more is taken on it. */
-function refuse(stream: ServerHttp2Stream, code: number, message: string): void {
-  stream.respond({ ...RESPONSE, ...statusHeaders(code, message) }, { endStream: true });
+function rejectCall(call: ServerCall, message: string): void {
+  // The round trip through UTF-8 replaces an unpaired surrogate, on which grpc-js would throw.
+  const details = Buffer.from(message.slice(0, MAX_REJECTION_CHARACTERS)).toString();
+  call.emit("error", { code: status.PERMISSION_DENIED, details });
 }

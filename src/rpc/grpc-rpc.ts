@@ -1,6 +1,15 @@
-import { type ClientHttp2Stream, connect, type IncomingHttpHeaders } from "node:http2";
-import { connect as connectTcp, isIP, type Socket } from "node:net";
-import { connect as connectTls, type SecureContextOptions } from "node:tls";
+import { isIP } from "node:net";
+import { checkServerIdentity } from "node:tls";
+import {
+  type ChannelOptions,
+  Client,
+  credentials,
+  logVerbosity,
+  type Metadata,
+  setLogVerbosity,
+  status,
+  type StatusObject,
+} from "@grpc/grpc-js";
 import type { Clock } from "../base/clock.ts";
 import type { Listener } from "../base/net.ts";
 import {
@@ -17,43 +26,52 @@ import {
   type RpcTls,
   UNANSWERED,
 } from "../base/rpc.ts";
-import { GrpcCall } from "./grpc-call.ts";
+import { commonOptions, GrpcCall, helloIn, helloMetadata, passThrough } from "./grpc-call.ts";
 import { GrpcListener } from "./grpc-listener.ts";
-import {
-  CONTENT_TYPE,
-  HELLO_HEADER,
-  helloOf,
-  SESSION_OPTIONS,
-  STATUS,
-  statusOf,
-} from "./grpc-wire.ts";
 
 export interface GrpcRpcOptions {
-  /** null: plaintext. */
+  /** Null for plaintext. */
   readonly tls: RpcTls | null;
-  /** A message of more ends its stream. */
+  /** Receiving a larger message ends the stream. */
   readonly maxMessageBytes?: number;
 }
 
-/** Above the largest batch that a broker takes (socket.request.max.bytes is 100 MiB). */
+/** Larger than any batch that a broker accepts: socket.request.max.bytes defaults to 100 MiB. */
 const MAX_MESSAGE_BYTES = 128 * 1024 * 1024;
-/**
- * What may be on its way to the opener, as records are. The other way keeps HTTP/2's 64 KiB, which a socket takes at once:
- * Node 20 reads nothing while a write waits, so two ends that both filled their sockets would wait for each other.
- */
-const WINDOW_BYTES = 8 * 1024 * 1024;
 
-/** Streams between nodes over gRPC (design.md, section 8; decisions/0017). Imported only when there is another node. */
+const CLIENT_OPTIONS: ChannelOptions = {
+  // The flow control window from server to client, the direction in which records travel. The other
+  // direction must keep HTTP/2's 64 KiB, which always fits into a socket buffer: Node 20 stops reading
+  // while a write is pending, so two ends that both filled their socket buffers would deadlock.
+  "grpc-node.flow_control_window": 8 * 1024 * 1024,
+  // Each stream has its own connection, so that heartbeats never queue behind records.
+  "grpc.use_local_subchannel_pool": 1,
+  // A channel serves one connection attempt. `PeerLink` decides when to try again.
+  "grpc.enable_retries": 0,
+  "grpc.service_config_disable_resolution": 1,
+  "grpc.enable_http_proxy": 0,
+};
+
+const NO_HANDSHAKE: RpcEnd = {
+  kind: "rejected",
+  message: "the server sent no handshake, so it is not a Holdfast node",
+};
+
+/**
+ * The `Rpc` port on @grpc/grpc-js (decision 0017). The broker imports this module on demand, so that
+ * a single-node cluster never loads gRPC.
+ */
 export class GrpcRpc implements Rpc {
   readonly #clock: Clock;
-  readonly #tls: SecureContextOptions | null;
+  readonly #tls: RpcTls | null;
   readonly #maxMessageBytes: number;
 
   constructor(dependencies: { readonly clock: Clock }, options: GrpcRpcOptions) {
-    const { tls } = options;
     this.#clock = dependencies.clock;
-    this.#tls = tls && { ca: tls.authorities, cert: tls.certificateChain, key: tls.privateKey };
+    this.#tls = options.tls;
     this.#maxMessageBytes = options.maxMessageBytes ?? MAX_MESSAGE_BYTES;
+    // By default grpc-js prints a line for each malformed header, which lets any client flood stderr.
+    if (process.env["GRPC_VERBOSITY"] === undefined) setLogVerbosity(logVerbosity.NONE);
   }
 
   listen(address: RpcAddress, services: ReadonlyMap<string, RpcService>): Promise<Listener> {
@@ -69,84 +87,62 @@ export class GrpcRpc implements Rpc {
     opening: Buffer,
     listener: RpcStreamListener,
   ): RpcStream {
-    const socket = dial(address, this.#tls);
-    // Before the session hears of it, which tells its streams only that they are cancelled.
-    socket.on("error", (error) => call.abort(endOf(error)));
-    const stream = request(socket, this.#tls === null ? "http" : "https", service, opening);
-    const openTimer = this.#clock.after(OPEN_TIMEOUT_MS, () => call.abort(UNANSWERED));
-    const onOver = (): void => {
-      openTimer.cancel();
-      socket.destroy();
-    };
-    const call = new GrpcCall(
-      { clock: this.#clock, stream, socket },
-      { remote: addressText(address), maxMessageBytes: this.#maxMessageBytes, onOver },
-    );
-    call.listen(listener);
-    let end = LOST;
-    stream.on("trailers", (trailers: IncomingHttpHeaders) => (end = endBy(trailers)));
-    stream.on("response", (headers) => {
-      openTimer.cancel();
-      const answer = helloOf(headers);
-      if (answer === null) {
-        const message = statusOf(headers)?.message ?? "whoever listens there is no node of ours";
-        call.abort({ kind: "rejected", message });
-        return;
-      }
-      if (call.isOpen) listener.onOpen?.(answer);
-      call.begin(() => call.finish(end));
+    const client = this.#createClient(address);
+    const metadata = helloMetadata(opening);
+    const call = client.makeBidiStreamRequest(`/${service}`, passThrough, passThrough, metadata);
+    const openTimer = this.#clock.after(OPEN_TIMEOUT_MS, () => stream.finish(UNANSWERED));
+    const stream = new GrpcCall(call, {
+      remote: addressText(address),
+      abort: () => call.cancel(),
+      onFinished: () => {
+        openTimer.cancel();
+        call.cancel();
+        client.close();
+      },
     });
-    return call;
+    stream.listen(listener);
+    call.on("metadata", (response: Metadata) => {
+      openTimer.cancel();
+      const hello = helloIn(response);
+      if (hello === null) stream.finish(NO_HANDSHAKE);
+      else if (stream.isOpen) listener.onOpen?.(hello);
+    });
+    let end = LOST;
+    call.on("status", (result: StatusObject) => (end = endOf(result)));
+    // "error" only repeats the status. "end" follows the status, after the last message was delivered.
+    call.on("error", () => undefined).on("end", () => stream.finish(end));
+    return stream;
+  }
+
+  #createClient(address: RpcAddress): Client {
+    // The host comes from another node. grpc-js throws on a line break, and the resolver of Node 20
+    // would cut the name off at a zero byte. With a space instead, the lookup simply fails.
+    const host = address.host.replaceAll(/[^!-~]/g, " ") || "localhost";
+    // The scheme is explicit because a host may be named like one, such as "unix".
+    const target = `dns:///${addressText({ host, port: address.port })}`;
+    const options = { ...commonOptions(this.#maxMessageBytes), ...CLIENT_OPTIONS };
+    const tls = this.#tls;
+    if (tls === null) return new Client(target, credentials.createInsecure(), options);
+    const ssl = credentials.createSsl(
+      Buffer.from(tls.authorities),
+      Buffer.from(tls.privateKey),
+      Buffer.from(tls.certificateChain),
+      { checkServerIdentity: (_name, certificate) => checkServerIdentity(host, certificate) },
+    );
+    // grpc-js would send an IP address as the TLS server name, which RFC 6066 forbids and Node has
+    // deprecated. Send a placeholder instead; the certificate is checked against `host` either way.
+    const serverName = isIP(host) === 0 ? host : "holdfast.invalid";
+    return new Client(target, ssl, { ...options, "grpc.ssl_target_name_override": serverName });
   }
 }
 
-function dial(address: RpcAddress, tls: SecureContextOptions | null): Socket {
-  const { port } = address;
-  // It is what another node says. Newer Nodes throw for a zero byte, older ones take the name to end there.
-  const host = address.host.replaceAll("\0", " ");
-  if (tls === null) return connectTcp({ host, port });
-  // An address is no server name (RFC 6066); the certificate is held against either.
-  const name = isIP(host) === 0 ? { servername: host } : {};
-  return connectTls({ ...tls, ...name, host, port, ALPNProtocols: ["h2"] });
-}
-
-function request(
-  socket: Socket,
-  scheme: "http" | "https",
-  service: string,
-  opening: Buffer,
-): ClientHttp2Stream {
-  // No node looks at the authority, and not every host makes a URL.
-  const session = connect(`${scheme}://holdfast`, {
-    ...SESSION_OPTIONS,
-    settings: { ...SESSION_OPTIONS.settings, initialWindowSize: WINDOW_BYTES },
-    createConnection: () => socket,
-  });
-  // Its stream is told as well.
-  session.on("error", () => undefined);
-  session.once("connect", () => {
-    if (!session.destroyed) session.setLocalWindowSize(WINDOW_BYTES);
-  });
-  return session.request({
-    ":method": "POST",
-    ":path": `/${service}`,
-    "content-type": CONTENT_TYPE,
-    te: "trailers",
-    [HELLO_HEADER]: opening.toString("base64"),
-  });
-}
-
-function endBy(trailers: IncomingHttpHeaders): RpcEnd {
-  const status = statusOf(trailers);
-  if (status === null) return LOST;
-  if (status.code === STATUS.ok) return ENDED;
-  return { kind: "lost", message: status.message };
-}
-
-/** A host that has several addresses is tried at each, and fails with the errors of all. */
-function endOf(error: Error): RpcEnd {
-  const errors = (error instanceof AggregateError ? error.errors : [error]) as Error[];
-  const isRefused = errors.some((one) => "code" in one && one.code === "ECONNREFUSED");
-  const message = errors.map((one) => one.message).join("; ");
-  return { kind: isRefused ? "refused" : "lost", message };
+function endOf({ code, details }: StatusObject): RpcEnd {
+  if (code === status.OK) return ENDED;
+  if (code === status.PERMISSION_DENIED || code === status.UNIMPLEMENTED) {
+    return { kind: "rejected", message: details };
+  }
+  // A refused connection shows that the peer's process has exited (rule `fast-failure-detection`).
+  // grpc-js reports it only in the text of the status; the tests fail if that wording changes.
+  const isRefused = code === status.UNAVAILABLE && details.includes("connect ECONNREFUSED");
+  return { kind: isRefused ? "refused" : "lost", message: details };
 }

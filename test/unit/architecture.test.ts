@@ -85,7 +85,7 @@ const DOORS: readonly { readonly module: RegExp; readonly files: RegExp }[] = [
     module: /^(node:)?child_process$/,
     files: /^src\/(cluster\/|cli\/)/,
   },
-  { module: /^(node:)?(worker_threads|cluster|dgram|http|https)$/, files: /^$/ },
+  { module: /^(node:)?(worker_threads|cluster|dgram|http|https|http2)$/, files: /^$/ },
   { module: /^@grpc\//, files: /^src\/rpc\/grpc-/ },
   { module: /^protobufjs/, files: /^src\/rpc\/protobuf\.ts$/ },
 ];

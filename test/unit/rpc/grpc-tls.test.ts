@@ -14,8 +14,8 @@ function pem(name: string): string {
   return readFileSync(`test/support/certificates/${name}`, "utf8");
 }
 
-/** Whom it trusts, and who it is. */
-function tlsOf(authority: "cluster" | "stranger", node: "cluster" | "stranger"): RpcTls {
+/** Returns a TLS configuration that trusts `authority` and presents the certificate of `node`. */
+function tlsOf(authority: "cluster" | "untrusted", node: "cluster" | "untrusted"): RpcTls {
   return {
     authorities: pem(`${authority}-authority.pem`),
     certificateChain: pem(`${node}-node.pem`),
@@ -30,12 +30,12 @@ function rpcWith(tls: RpcTls | null): GrpcRpc {
   );
 }
 
-describe("streams between nodes with certificates of both sides", () => {
+describe("streams with mutual TLS", () => {
   let port: Listener;
-  let admitted: number;
+  let acceptedCount: number;
 
   beforeEach(async () => {
-    admitted = 0;
+    acceptedCount = 0;
     port = await rpcWith(tlsOf("cluster", "cluster")).listen(
       { host: "127.0.0.1", port: 0 },
       new Map([
@@ -45,7 +45,7 @@ describe("streams between nodes with certificates of both sides", () => {
             kind: "admitted",
             answer: Buffer.from("welcome"),
             onStream: () => {
-              admitted += 1;
+              acceptedCount += 1;
               return { onMessage: () => undefined, onEnd: () => undefined };
             },
           }),
@@ -56,40 +56,47 @@ describe("streams between nodes with certificates of both sides", () => {
 
   afterEach(() => port.close());
 
-  async function opened(tls: RpcTls | null): Promise<string> {
-    const told: string[] = [];
-    const address = { host: "127.0.0.1", port: port.port };
+  async function opened(tls: RpcTls | null, host = "127.0.0.1"): Promise<string> {
+    const events: string[] = [];
+    const address = { host, port: port.port };
     const stream = rpcWith(tls).open(address, "test.Any/Exchange", Buffer.from("me"), {
-      onOpen: (answer) => void told.push(answer.toString()),
+      onOpen: (hello) => void events.push(hello.toString()),
       onMessage: () => undefined,
-      onEnd: (end: RpcEnd) => void told.push(end.kind),
+      onEnd: (end: RpcEnd) => void events.push(end.kind),
     });
-    await turnUntil(() => told.length > 0);
+    await turnUntil(() => events.length > 0);
     stream.destroy();
-    return told[0]!;
+    return events[0]!;
   }
 
-  test("a node of the cluster is admitted", async () => {
+  test("accepts a node of the cluster", async () => {
     expect(await opened(tlsOf("cluster", "cluster"))).toBe("welcome");
   });
 
-  test.each([
-    ["that has a certificate of another authority", tlsOf("cluster", "stranger")],
-    ["that does not trust our authority", tlsOf("stranger", "cluster")],
-    ["that has none and speaks plaintext", null],
-  ])("whoever opens a stream %s gets none", async (_what, tls) => {
-    expect(await opened(tls)).not.toBe("welcome");
-    expect(admitted).toBe(0);
+  test("checks the server's certificate against the host name or IP address", async () => {
+    const tls = tlsOf("cluster", "cluster");
+    expect(await opened(tls, "localhost")).toBe("welcome");
+    // This reaches the same listener, but the certificate does not name it.
+    expect(await opened(tls, "::ffff:127.0.0.1")).toBe("lost");
   });
 
-  test("garbage instead of a handshake is cut off", async () => {
+  test.each([
+    ["with a certificate from another CA", tlsOf("cluster", "untrusted")],
+    ["that does not trust our CA", tlsOf("untrusted", "cluster")],
+    ["that uses plaintext", null],
+  ])("rejects a client %s", async (_what, tls) => {
+    expect(await opened(tls)).not.toBe("welcome");
+    expect(acceptedCount).toBe(0);
+  });
+
+  test("closes a connection that sends garbage instead of a TLS handshake", async () => {
     const socket = connect(port.port, "127.0.0.1");
-    let isOver = false;
-    socket.on("error", () => undefined).on("close", () => (isOver = true));
+    let isClosed = false;
+    socket.on("error", () => undefined).on("close", () => (isClosed = true));
     socket.write(Buffer.alloc(5_000, 0x41));
     socket.resume();
-    await turnUntil(() => isOver);
-    expect(admitted).toBe(0);
+    await turnUntil(() => isClosed);
+    expect(acceptedCount).toBe(0);
   });
 });
 

@@ -21,10 +21,10 @@ const SELF = {
 
 const OTHER = uuidFromBytes(Buffer.alloc(16, 2));
 
-describe("a stranger at the port of the nodes", () => {
+describe("unverified connections to the gRPC listener", () => {
   let clock: ManualClock;
   let port: Listener;
-  let admitted: number;
+  let acceptedCount: number;
   const sockets: Socket[] = [];
   const clients: Client[] = [];
 
@@ -35,7 +35,7 @@ describe("a stranger at the port of the nodes", () => {
       kind: "admitted",
       answer: encodeHello(SELF),
       onStream: (stream) => {
-        admitted += 1;
+        acceptedCount += 1;
         return { onMessage: (message) => stream.send(message), onEnd: () => undefined };
       },
     };
@@ -43,7 +43,7 @@ describe("a stranger at the port of the nodes", () => {
 
   beforeEach(async () => {
     clock = new ManualClock();
-    admitted = 0;
+    acceptedCount = 0;
     const rpc = new GrpcRpc({ clock }, { tls: null });
     port = await rpc.listen({ host: "127.0.0.1", port: 0 }, new Map([[SERVICE, service]]));
   });
@@ -56,24 +56,24 @@ describe("a stranger at the port of the nodes", () => {
 
   function dial(bytes: Buffer | string = ""): {
     readonly socket: Socket;
-    readonly got: Buffer[];
-    isOver: boolean;
+    readonly received: Buffer[];
+    isClosed: boolean;
   } {
     const socket = connect(port.port, "127.0.0.1");
     sockets.push(socket);
-    const state = { socket, got: [] as Buffer[], isOver: false };
-    socket.on("data", (chunk: Buffer) => state.got.push(chunk));
-    socket.on("error", () => undefined).on("close", () => (state.isOver = true));
+    const state = { socket, received: [] as Buffer[], isClosed: false };
+    socket.on("data", (chunk: Buffer) => state.received.push(chunk));
+    socket.on("error", () => undefined).on("close", () => (state.isClosed = true));
     if (bytes.length > 0) socket.write(bytes);
     return state;
   }
 
-  /** How a call of a gRPC client ends. */
+  /** Makes a call with a plain gRPC client and resolves with its error. */
   function call(method: string, metadata = new Metadata()): Promise<ServiceError> {
     const client = new Client(`127.0.0.1:${port.port}`, credentials.createInsecure());
     clients.push(client);
-    const asItIs = (bytes: Buffer): Buffer => bytes;
-    const stream = client.makeBidiStreamRequest(method, asItIs, asItIs, metadata);
+    const passThrough = (bytes: Buffer): Buffer => bytes;
+    const stream = client.makeBidiStreamRequest(method, passThrough, passThrough, metadata);
     stream.write(Buffer.alloc(100_000));
     stream.on("data", () => undefined);
     return new Promise((resolve) => stream.on("error", resolve));
@@ -82,32 +82,32 @@ describe("a stranger at the port of the nodes", () => {
   test.each([
     ["garbage", Buffer.from("c0ffee".repeat(1000), "hex")],
     ["HTTP/1", Buffer.from("GET / HTTP/1.1\r\nHost: here\r\n\r\n")],
-    // ApiVersions, version 3, from a client that was given the controllers' port.
+    // ApiVersions, version 3, from a client that was configured with the controller port.
     [
-      "a Kafka client",
+      "a Kafka request",
       Buffer.from("0000001b0012000300000001000474657374000474657374063100", "hex"),
     ],
-    ["TLS, where there is none", Buffer.from("16030100c8010000c40303", "hex")],
-  ])("that speaks %s is cut off, and is told nothing of use", async (_what, bytes) => {
-    const stranger = dial(bytes);
-    await turnUntil(() => stranger.isOver);
-    expect(Buffer.concat(stranger.got).length).toBeLessThan(200);
-    expect(admitted).toBe(0);
+    ["TLS to a plaintext port", Buffer.from("16030100c8010000c40303", "hex")],
+  ])("closes a connection that sends %s, and reveals nothing", async (_what, bytes) => {
+    const connection = dial(bytes);
+    await turnUntil(() => connection.isClosed);
+    expect(Buffer.concat(connection.received).length).toBeLessThan(200);
+    expect(acceptedCount).toBe(0);
   });
 
-  test("that says nothing is cut off after ten seconds", async () => {
-    const stranger = dial();
+  test("closes an idle connection after ten seconds", async () => {
+    const connection = dial();
     await turnUntil(() => clock.pendingCount === 1);
     await clock.advance(9_999);
-    expect(stranger.socket.destroyed).toBe(false);
+    expect(connection.socket.destroyed).toBe(false);
     await clock.advance(1);
-    await turnUntil(() => stranger.isOver);
+    await turnUntil(() => connection.isClosed);
   });
 
-  test("that is a gRPC client without a hello is refused, and cut off after ten seconds", async () => {
+  test("rejects a gRPC call without a handshake, and disconnects after ten seconds", async () => {
     const error = await call(`/${SERVICE}`);
     expect(error.details).toBe("this port is for the nodes of a Holdfast cluster");
-    expect(admitted).toBe(0);
+    expect(acceptedCount).toBe(0);
     expect(clock.pendingCount).toBe(1);
     await clock.advance(10_000);
     expect(clock.pendingCount).toBe(0);
@@ -115,77 +115,93 @@ describe("a stranger at the port of the nodes", () => {
 
   test.each([
     [
-      "of another cluster",
+      "from another cluster",
       encodeHello({ ...SELF, nodeId: 2, clusterId: "other" }),
       "cluster other",
     ],
-    ["of our own id", encodeHello({ ...SELF, directoryId: OTHER }), "two nodes have node.id=1"],
-    ["that is damaged", Buffer.from("08011aff", "hex"), "invalid handshake"],
+    [
+      "with this node's id",
+      encodeHello({ ...SELF, directoryId: OTHER }),
+      "two nodes have node.id=1",
+    ],
+    ["that is malformed", Buffer.from("08011aff", "hex"), "invalid handshake"],
     ["that is empty", Buffer.alloc(0), "for the nodes of a Holdfast cluster"],
-  ])("with a hello %s is refused with a reason", async (_what, hello, reason) => {
+  ])("rejects a handshake %s and gives the reason", async (_what, hello, reason) => {
     const metadata = new Metadata();
     metadata.set("holdfast-hello-bin", hello);
     expect((await call(`/${SERVICE}`, metadata)).details).toContain(reason);
-    expect(admitted).toBe(0);
+    expect(acceptedCount).toBe(0);
   });
 
-  test("that asks for another service, or for gRPC's own ones, finds none", async () => {
+  test("shortens a rejection that quotes a huge cluster id", async () => {
+    const metadata = new Metadata();
+    const clusterId = "😀".repeat(5_000);
+    // One of the two lengths makes the limit fall inside a surrogate pair.
+    for (const prefix of ["", "x"]) {
+      metadata.set("holdfast-hello-bin", encodeHello({ ...SELF, clusterId: prefix + clusterId }));
+      const { details } = await call(`/${SERVICE}`, metadata);
+      expect(details).toContain("belongs to cluster");
+      expect(details).toHaveLength(1_000);
+    }
+  });
+
+  test("serves no other method, not even gRPC reflection", async () => {
     for (const method of ["/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", "/a.B/C"]) {
       expect((await call(method)).details).toContain("does not implement");
     }
   });
 
-  test("that comes in hundreds costs no more than sixty-four connections, and shuts nobody out", async () => {
-    const strangers = Array.from({ length: 300 }, () => dial());
-    await turnUntil(() => strangers.filter(({ isOver }) => isOver).length === 300 - 64);
+  test("keeps at most 64 unverified connections and still accepts a node", async () => {
+    const connections = Array.from({ length: 300 }, () => dial());
+    await turnUntil(() => connections.filter(({ isClosed }) => isClosed).length === 300 - 64);
     expect(clock.pendingCount).toBe(64);
-    // The oldest have gone; a node of the cluster still comes in, and stays.
+    // The oldest were closed. A node of the cluster can still connect, and is never evicted.
     const rpc = new GrpcRpc({ clock }, { tls: null });
     const opens: Buffer[] = [];
     const ends: string[] = [];
     let echoCount = 0;
     const hello = encodeHello({ ...SELF, nodeId: 2 });
     const stream = rpc.open({ host: "127.0.0.1", port: port.port }, SERVICE, hello, {
-      onOpen: (answer) => void opens.push(answer),
+      onOpen: (response) => void opens.push(response),
       onMessage: () => void (echoCount += 1),
       onEnd: ({ kind }) => void ends.push(kind),
     });
     await turnUntil(() => opens.length === 1);
     const more = Array.from({ length: 100 }, () => dial());
-    await turnUntil(() => more.filter(({ isOver }) => isOver).length === 100 - 64);
-    // Second by second: an echo is behind the pings and their answers.
+    await turnUntil(() => more.filter(({ isClosed }) => isClosed).length === 100 - 64);
+    // The accepted stream keeps working long after the timeout for unverified connections.
     for (let second = 1; second <= 60; second += 1) {
       await clock.advance(1_000);
       stream.send(Buffer.from("still there?"));
       await turnUntil(() => echoCount === second || ends.length > 0);
     }
-    await turnUntil(() => more.every(({ isOver }) => isOver));
-    expect([admitted, ends]).toEqual([1, []]);
+    await turnUntil(() => more.every(({ isClosed }) => isClosed));
+    expect([acceptedCount, ends]).toEqual([1, []]);
     stream.end();
   });
 
-  test("that sends a header without end is cut off before it fills the memory", async () => {
+  test("closes a connection that sends an endless header before it exhausts memory", async () => {
     // The preface, empty SETTINGS, then a HEADERS frame that is never complete: END_HEADERS is not set.
     const preface = Buffer.concat([
       Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"),
       Buffer.from("000000040000000000", "hex"),
       Buffer.from("000001010000000001" + "82", "hex"),
     ]);
-    const stranger = dial(preface);
+    const connection = dial(preface);
     const continuation = Buffer.concat([
       Buffer.from("004000090000000001", "hex"),
       Buffer.alloc(0x4000, 0x61),
     ]);
     let sentBytes = 0;
-    const pour = (): void => {
-      while (!stranger.isOver && sentBytes < 64 * 1024 * 1024) {
+    const flood = (): void => {
+      while (!connection.isClosed && sentBytes < 64 * 1024 * 1024) {
         sentBytes += continuation.length;
-        if (!stranger.socket.write(continuation)) break;
+        if (!connection.socket.write(continuation)) break;
       }
     };
-    stranger.socket.on("drain", pour);
-    pour();
-    await turnUntil(() => stranger.isOver);
+    connection.socket.on("drain", flood);
+    flood();
+    await turnUntil(() => connection.isClosed);
     expect(sentBytes).toBeLessThan(8 * 1024 * 1024);
   });
 });

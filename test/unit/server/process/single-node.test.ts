@@ -31,6 +31,6 @@ test("a lone node loads nothing of gRPC", () => {
     expect(loaded.filter((path) => /grpc|http2/.test(path))).toEqual([]);
   }
   // The way of looking would find it.
-  expect([...loadedWith("src/rpc/grpc-rpc.ts")]).toContain("node:http2");
+  expect([...loadedWith("src/rpc/grpc-rpc.ts")]).toContain("@grpc/grpc-js");
   expect([...loadedWith("src/server/process/main.ts")]).toContain("src/server/broker.ts");
 });

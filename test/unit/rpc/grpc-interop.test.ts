@@ -1,0 +1,242 @@
+import { once } from "node:events";
+import { createServer as createHttp2Server, type ServerHttp2Stream } from "node:http2";
+import { type AddressInfo, connect, createServer, type Server as NetServer } from "node:net";
+import { promisify } from "node:util";
+import {
+  Client,
+  credentials,
+  Metadata,
+  Server,
+  ServerCredentials,
+  type ServerDuplexStream,
+  status,
+  type StatusObject,
+} from "@grpc/grpc-js";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { type Clock, SystemClock } from "../../../src/base/clock.ts";
+import { PING_MS, type RpcEnd, type RpcService } from "../../../src/base/rpc.ts";
+import { GrpcRpc } from "../../../src/rpc/grpc-rpc.ts";
+import { HELLO_KEY } from "../../../src/rpc/grpc-call.ts";
+import { ManualClock } from "../base/manual-clock.ts";
+import { turnUntil } from "../../support/until.ts";
+
+const SERVICE = "test.Echo/Exchange";
+const TEXTS = ["one", "", "x".repeat(3 * 1024 * 1024), "last"];
+
+const passThrough = (bytes: Buffer): Buffer => bytes;
+
+function helloWith(text: string): Metadata {
+  const metadata = new Metadata();
+  metadata.set(HELLO_KEY, Buffer.from(text));
+  return metadata;
+}
+
+/** Opens a stream with `GrpcRpc` and records its events. */
+function open(port: number, options: { clock?: Clock; host?: string } = {}) {
+  const { clock = new SystemClock(), host = "127.0.0.1" } = options;
+  const received: string[] = [];
+  const ends: RpcEnd[] = [];
+  const rpc = new GrpcRpc({ clock }, { tls: null });
+  const stream = rpc.open({ host, port }, SERVICE, Buffer.from("me"), {
+    onOpen: (hello) => void received.push(hello.toString()),
+    onMessage: (message) => void received.push(message.toString()),
+    onEnd: (end) => void ends.push(end),
+  });
+  onTestFinished(() => stream.destroy());
+  return { stream, received, ends };
+}
+
+/** Starts a `GrpcRpc` listener that echoes every message. */
+async function echo(clock: Clock = new SystemClock()) {
+  const ends: RpcEnd[] = [];
+  const service: RpcService = ({ bytes }) => ({
+    kind: "admitted",
+    answer: Buffer.from(`welcome ${bytes.toString()}`),
+    onStream: (stream) => ({
+      onMessage: (message) => stream.send(message),
+      onEnd: (end) => void ends.push(end),
+    }),
+  });
+  const rpc = new GrpcRpc({ clock }, { tls: null });
+  const listener = await rpc.listen({ host: "127.0.0.1", port: 0 }, new Map([[SERVICE, service]]));
+  onTestFinished(() => listener.close());
+  return { port: listener.port, ends };
+}
+
+async function portOf(server: NetServer): Promise<number> {
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  return (server.address() as AddressInfo).port;
+}
+
+describe("interoperability with plain grpc-js", () => {
+  async function plainServer(handler: (call: ServerDuplexStream<Buffer, Buffer>) => void) {
+    const server = new Server();
+    server.register<Buffer, Buffer>(`/${SERVICE}`, handler, passThrough, passThrough, "bidi");
+    onTestFinished(() => server.forceShutdown());
+    const bind = promisify(server.bindAsync.bind(server));
+    return await bind("127.0.0.1:0", ServerCredentials.createInsecure());
+  }
+
+  test("serves a plain client", async () => {
+    const { port, ends } = await echo();
+    const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());
+    onTestFinished(() => client.close());
+    const call = client.makeBidiStreamRequest(
+      `/${SERVICE}`,
+      passThrough,
+      passThrough,
+      helloWith("them"),
+    );
+    const received: string[] = [];
+    call.on("metadata", (metadata: Metadata) => received.push(String(metadata.get(HELLO_KEY))));
+    call.on("data", (message: Buffer) => received.push(message.toString()));
+    for (const text of TEXTS) call.write(Buffer.from(text));
+    call.end();
+    const [{ code }] = (await once(call, "status")) as [StatusObject];
+    await turnUntil(() => received.length > TEXTS.length);
+    expect([code, received]).toEqual([status.OK, ["welcome them", ...TEXTS]]);
+    expect(ends.map(({ kind }) => kind)).toEqual(["ended"]);
+  });
+
+  test("calls a plain server", async () => {
+    const port = await plainServer((call) => {
+      call.sendMetadata(helloWith(`welcome ${String(call.metadata.get(HELLO_KEY))}`));
+      call.on("data", (message: Buffer) => {
+        call.write(message);
+        if (message.toString() === "last") call.end();
+      });
+    });
+    const { stream, received, ends } = open(port);
+    for (const text of TEXTS) stream.send(Buffer.from(text));
+    await turnUntil(() => ends.length > 0);
+    expect([received, ends[0]!.kind]).toEqual([["welcome me", ...TEXTS], "ended"]);
+  });
+
+  test("reports the rejection of a plain server", async () => {
+    const details = "100 % über: id=1";
+    const port = await plainServer((call) =>
+      call.emit("error", { code: status.PERMISSION_DENIED, details }),
+    );
+    const { ends } = open(port);
+    await turnUntil(() => ends.length > 0);
+    expect(ends).toEqual([{ kind: "rejected", message: details }]);
+  });
+});
+
+describe("a stream to something that is not a node", () => {
+  const ADMITTED = { ":status": 200, [HELLO_KEY]: "" };
+
+  test.each<[string, RpcEnd["kind"], (stream: ServerHttp2Stream) => void]>([
+    ["responds with 404", "rejected", (stream) => stream.respond({ ":status": 404 })],
+    [
+      "ends without a status",
+      "lost",
+      (stream) => {
+        stream.respond(ADMITTED);
+        stream.end();
+      },
+    ],
+  ])("a server that %s is reported as %s", async (_what, kind, respond) => {
+    const server = createHttp2Server().on("stream", (stream) => {
+      stream.on("error", () => undefined);
+      respond(stream);
+    });
+    const { ends } = open(await portOf(server));
+    await turnUntil(() => ends.length > 0);
+    expect(ends.map((end) => end.kind)).toEqual([kind]);
+  });
+
+  test("times out if the server stays silent", async () => {
+    const clock = new ManualClock();
+    const { ends } = open(await portOf(createServer((socket) => socket.resume())), { clock });
+    await clock.advance(2_999);
+    expect(ends).toEqual([]);
+    await clock.advance(1);
+    expect(ends.map(({ kind }) => kind)).toEqual(["timedOut"]);
+  });
+
+  test("delivers nothing of a message that the server cuts short", async () => {
+    const server = createHttp2Server().on("stream", (stream) => {
+      stream.on("error", () => undefined);
+      stream.respond(ADMITTED, { waitForTrailers: true });
+      stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
+      stream.end(Buffer.from("0000000002ff", "hex"));
+    });
+    const { received, ends } = open(await portOf(server));
+    await turnUntil(() => ends.length > 0);
+    expect([received, ends.length]).toEqual([[""], 1]);
+  });
+
+  test.each([`localhost\0${"x".repeat(300)}`, "local\nhost", "[", "a:b]"])(
+    "reports invalid host name %# as lost",
+    async (host) => {
+      const { ends } = open((await echo()).port, { host });
+      await turnUntil(() => ends.length > 0);
+      expect(ends[0]!.kind).toBe("lost");
+    },
+  );
+
+  test("reports a refused connection when connecting by host name", async () => {
+    const server = createServer();
+    const port = await portOf(server);
+    server.close();
+    const { ends } = open(port, { host: "localhost" });
+    await turnUntil(() => ends.length > 0);
+    expect(ends[0]!.kind).toBe("refused");
+  });
+});
+
+describe("keepalive", () => {
+  /** Opens a stream through a proxy that can drop all traffic. The test controls the timers of grpc-js. */
+  async function openThroughProxy() {
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const server = await echo(new ManualClock());
+    const network = { isDown: false };
+    const proxy = createServer((socket) => {
+      const upstream = connect(server.port, "127.0.0.1");
+      onTestFinished(() => void upstream.destroy());
+      socket
+        .on("data", (chunk) => network.isDown || upstream.write(chunk))
+        .on("error", () => undefined);
+      upstream
+        .on("data", (chunk) => network.isDown || socket.write(chunk))
+        .on("error", () => undefined);
+    });
+    const client = open(await portOf(proxy), { clock: new ManualClock() });
+    await turnUntil(() => client.received.length > 0);
+    /** Waits for two round trips, by which time both ends have received the acks of earlier pings. */
+    const roundTrips = async (): Promise<void> => {
+      for (const text of ["first", "second"]) {
+        client.stream.send(Buffer.from(text));
+        await turnUntil(() => client.received.at(-1) === text || client.ends.length > 0);
+      }
+    };
+    return { client, server, network, roundTrips };
+  }
+
+  test("keeps a stream open while the peer acknowledges pings", async () => {
+    const { client, server, roundTrips } = await openThroughProxy();
+    for (let round = 0; round < 5; round += 1) {
+      vi.advanceTimersByTime(PING_MS);
+      await roundTrips();
+    }
+    expect([client.ends, server.ends]).toEqual([[], []]);
+  });
+
+  test("tolerates an ack that arrives just before the timeout", async () => {
+    const { client, server, roundTrips } = await openThroughProxy();
+    vi.advanceTimersByTime(2 * PING_MS - 1);
+    await roundTrips();
+    expect([client.ends, server.ends]).toEqual([[], []]);
+  });
+
+  test("ends the stream on both sides when the network drops all traffic", async () => {
+    const { client, server, network } = await openThroughProxy();
+    network.isDown = true;
+    vi.advanceTimersByTime(2 * PING_MS);
+    await turnUntil(() => client.ends.length > 0 && server.ends.length > 0);
+    expect([...client.ends, ...server.ends].map(({ kind }) => kind)).toEqual(["lost", "lost"]);
+  });
+});
