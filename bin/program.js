@@ -1,6 +1,6 @@
 "use strict";
 
-// The broker as one script, with V8's bytecode of it beside it (docs/decisions/0007). scripts/bundle.mjs makes both.
+// Loads the bundled broker together with its V8 code cache (decision 0007). scripts/bundle.mjs builds both.
 
 const { existsSync, readFileSync } = require("node:fs");
 const { createRequire } = require("node:module");
@@ -13,21 +13,12 @@ const SCRIPT = join(__dirname, "..", "dist", "bin", "broker.js");
 const CODE_CACHE = `${SCRIPT}.cache`;
 const SCRIPT_URL = pathToFileURL(SCRIPT).href;
 
-const V8_FLAGS = [
-  // The buffers that come and go with each message count for V8 as growth of its heap, which is small here. Left to itself
-  // it collects all of it several times a second under replication, and that is half of the processor time.
-  "--heap-growing-percent=300",
-  // The way of a request is a hundred small functions, and it finds the processor's caches cold. With V8's 920 bytes the
-  // inlining ends in the middle of `validateRecords`; twice that saves a twelfth of the processor time, for a second of compiling.
-  "--max-inlined-bytecode-size-cumulative=2000",
-  // Between two requests no object of a request is alive. A collection that finds it so drops their shapes, and with them all that
-  // was compiled for them: seconds of compiling, and of slow acks. The memory reducer does so after each quiet time, whatever is
-  // to be retained. Only Node's command line could switch it off; but it can be put off, until the program is loaded.
-  "--retain-maps-for-n-gc=1000000",
-  `--gc-memory-reducer-start-delay-ms=${2 ** 31 - 1}`,
-];
+// Lets the heap grow to four times its live size between full garbage collections. V8 counts short-lived message
+// buffers as heap growth, and the broker's heap is small. Measured under replication without this flag: eight full
+// collections per second, which took half of the CPU time. Identical runs differ by about 5 %.
+const HEAP_GROWTH_FLAG = "--heap-growing-percent=300";
 
-/** The exports of src/server/process/program.ts; null: it was not built. */
+/** Returns the exports of src/server/process/program.ts, or null if the bundle has not been built. */
 function loadProgram() {
   if (!existsSync(SCRIPT)) return null;
   const program = { exports: {} };
@@ -36,9 +27,9 @@ function loadProgram() {
   return program.exports;
 }
 
-/** Sets the flags, for the whole process: V8 leaves a cache aside that was made with other ones, or by another version of it. */
+/** Sets the V8 flag for the process and compiles the bundle. V8 ignores a cache made with other flags or another version. */
 function compileProgram(cachedData) {
-  setFlagsFromString(V8_FLAGS.join(" "));
+  setFlagsFromString(HEAP_GROWTH_FLAG);
   return new Script(readFileSync(SCRIPT, "utf8"), { filename: SCRIPT_URL, cachedData });
 }
 
