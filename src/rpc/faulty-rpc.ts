@@ -15,7 +15,7 @@ import {
 } from "../base/rpc.ts";
 import { nodeIdIn } from "./hello.ts";
 
-/** Nothing that one node says reaches the other; null: any node. */
+/** A direction in which all traffic is blocked, given by node ids. Null matches any node. */
 export interface BlockedLink {
   readonly from: number | null;
   readonly to: number | null;
@@ -23,22 +23,22 @@ export interface BlockedLink {
 
 export interface FaultyRpcOptions {
   readonly nodeId: number;
-  /** Whom this node finds where. What it has found since counts as well. */
+  /** The nodes whose addresses are configured. Further addresses are learned from handshakes. */
   readonly nodes: readonly (RpcAddress & { readonly nodeId: number })[];
 }
 
 /**
- * The way to other nodes, cut as a network is: in one direction or both, by silence and not by a reset. What
- * was under way waits, and arrives if the cut is mended before keepalive gives the connection up; nobody is
- * let in or reached through a cut. Each node of both sides minds the cuts that concern it, so that
- * nothing passes whoever hears of them first. Without cuts it adds nothing.
+ * Wraps an `Rpc` to inject network partitions, in one direction or both. As on a real network, a blocked link
+ * is silent and does not reset connections. Messages are held, and are delivered if the partition heals before
+ * the keepalive timeout. No new stream opens across a blocked link. Both nodes enforce each blocked link, so it
+ * takes effect as soon as either of them has loaded it.
  */
 export class FaultyRpc implements Rpc {
   readonly #dependencies: { readonly rpc: Rpc; readonly clock: Clock };
   readonly #nodeId: number;
   readonly #nodeIds: Map<string, number>;
-  readonly #streams = new Set<CutStream>();
-  #cuts: readonly BlockedLink[] = [];
+  readonly #streams = new Set<FaultyStream>();
+  #blockedLinks: readonly BlockedLink[] = [];
 
   constructor(
     dependencies: { readonly rpc: Rpc; readonly clock: Clock },
@@ -49,14 +49,17 @@ export class FaultyRpc implements Rpc {
     this.#nodeIds = new Map(nodes.map((node) => [addressText(node), node.nodeId]));
   }
 
-  setBlockedLinks(cuts: readonly BlockedLink[]): void {
-    this.#cuts = cuts;
-    for (const stream of [...this.#streams]) stream.onCuts();
+  /** Replaces the set of blocked links. It also applies to streams that are already open. */
+  setBlockedLinks(links: readonly BlockedLink[]): void {
+    this.#blockedLinks = links;
+    for (const stream of [...this.#streams]) stream.onLinksChanged();
   }
 
   listen(address: RpcAddress, services: ReadonlyMap<string, RpcService>): Promise<Listener> {
-    const cut = [...services].map(([name, service]) => [name, this.#admission(service)] as const);
-    return this.#dependencies.rpc.listen(address, new Map(cut));
+    const wrapped = [...services].map(
+      ([name, service]) => [name, this.#admission(service)] as const,
+    );
+    return this.#dependencies.rpc.listen(address, new Map(wrapped));
   }
 
   open(
@@ -66,20 +69,20 @@ export class FaultyRpc implements Rpc {
     listener: RpcStreamListener,
   ): RpcStream {
     const { rpc } = this.#dependencies;
-    const place = addressText(address);
-    const nodeId = this.#nodeIds.get(place) ?? null;
-    const stream = this.#stream(nodeId, { remote: place, listener });
-    if (this.#isCut(nodeId)) {
-      stream.onCuts();
+    const remote = addressText(address);
+    const nodeId = this.#nodeIds.get(remote) ?? null;
+    const stream = this.#stream(nodeId, { remote, listener });
+    if (this.#isUnreachable(nodeId)) {
+      stream.onLinksChanged();
       return stream;
     }
-    stream.join(
+    stream.attach(
       rpc.open(address, service, opening, {
-        ...stream.heard,
-        onOpen: (answer) => {
-          const found = nodeIdIn(answer);
-          if (found !== null) this.#nodeIds.set(place, found);
-          stream.onOpen(found, answer);
+        ...stream.innerListener,
+        onOpen: (peerHello) => {
+          const peerId = nodeIdIn(peerHello);
+          if (peerId !== null) this.#nodeIds.set(remote, peerId);
+          stream.onOpen(peerId, peerHello);
         },
       }),
     );
@@ -89,81 +92,86 @@ export class FaultyRpc implements Rpc {
   #admission(service: RpcService): RpcService {
     return (opening) => {
       const nodeId = nodeIdIn(opening.bytes);
-      if (this.#isCut(nodeId)) return { kind: "silent" };
+      if (this.#isUnreachable(nodeId)) return { kind: "silent" };
       const admission = service(opening);
       if (admission.kind !== "admitted") return admission;
       return {
         ...admission,
         onStream: (inner) => {
           const stream = this.#stream(nodeId, { remote: inner.remote, listener: null });
-          stream.join(inner);
+          stream.attach(inner);
           stream.listen(admission.onStream(stream));
-          return stream.heard;
+          return stream.innerListener;
         },
       };
     };
   }
 
-  #stream(nodeId: number | null, side: Pick<CutStreamOptions, "remote" | "listener">): CutStream {
-    const stream = new CutStream(this.#dependencies.clock, {
+  #stream(
+    nodeId: number | null,
+    side: Pick<FaultyStreamOptions, "remote" | "listener">,
+  ): FaultyStream {
+    const stream = new FaultyStream(this.#dependencies.clock, {
       ...side,
       nodeId,
-      isCut: (direction, peer) =>
-        direction === "there"
-          ? this.#isSilent(this.#nodeId, peer)
-          : this.#isSilent(peer, this.#nodeId),
-      onOver: () => this.#streams.delete(stream),
+      isBlocked: (direction, peer) =>
+        direction === "outbound"
+          ? this.#isBlocked(this.#nodeId, peer)
+          : this.#isBlocked(peer, this.#nodeId),
+      onFinished: () => this.#streams.delete(stream),
     });
     this.#streams.add(stream);
     return stream;
   }
 
-  /** No connection comes to be if either direction is cut. */
-  #isCut(nodeId: number | null): boolean {
-    return this.#isSilent(this.#nodeId, nodeId) || this.#isSilent(nodeId, this.#nodeId);
+  /** Whether either direction is blocked. A TCP handshake needs both. */
+  #isUnreachable(nodeId: number | null): boolean {
+    return this.#isBlocked(this.#nodeId, nodeId) || this.#isBlocked(nodeId, this.#nodeId);
   }
 
-  #isSilent(from: number | null, to: number | null): boolean {
-    // A node that has reached itself is no other one; who is not known yet is not cut off.
+  #isBlocked(from: number | null, to: number | null): boolean {
+    // Never block a node's connection to itself, or a peer whose id is not known yet.
     if (from === null || to === null || from === to) return false;
-    return this.#cuts.some((cut) => (cut.from ?? from) === from && (cut.to ?? to) === to);
+    return this.#blockedLinks.some(
+      (link) => (link.from ?? from) === from && (link.to ?? to) === to,
+    );
   }
 }
 
-interface CutStreamOptions {
+interface FaultyStreamOptions {
   readonly remote: string;
   readonly nodeId: number | null;
   readonly listener: RpcStreamListener | null;
-  readonly isCut: (direction: "there" | "back", nodeId: number | null) => boolean;
-  readonly onOver: () => void;
+  readonly isBlocked: (direction: "outbound" | "inbound", nodeId: number | null) => boolean;
+  readonly onFinished: () => void;
 }
 
-/** One side's end of a stream, with what waits at a cut. */
-class CutStream implements RpcStream {
+/** One end of a stream. It holds back sends and incoming events while their direction is blocked. */
+class FaultyStream implements RpcStream {
   readonly remote: string;
   readonly #clock: Clock;
-  readonly #options: CutStreamOptions;
+  readonly #options: FaultyStreamOptions;
   #nodeId: number | null;
-  /** null: opened through a cut, and so to nobody. */
+  /** The real stream. Null if the link was blocked at the time of opening. */
   #inner: RpcStream | null = null;
   #listener: RpcStreamListener | null;
   #outgoing: (() => void)[] = [];
   #incoming: (() => void)[] = [];
   #heldBytes = 0;
-  #patience: Timer | null = null;
-  /** `left`: this side has closed it, and hears no more. */
-  #state: "open" | "left" | "over" = "open";
+  #timeout: Timer | null = null;
+  /** `closing`: this side has closed the stream, and its listener gets no more calls. */
+  #state: "open" | "closing" | "finished" = "open";
 
-  /** What the inner stream tells. */
-  readonly heard: RpcStreamListener = {
-    onMessage: (message) => this.#hear(() => this.#listener?.onMessage(message)),
+  /** The listener to register on the real stream. */
+  readonly innerListener: RpcStreamListener = {
+    onMessage: (message) => this.#whenReceivable(() => this.#listener?.onMessage(message)),
     onDrain: () => {
       if (this.#state === "open" && this.#heldBytes === 0) this.#listener?.onDrain?.();
     },
-    onEnd: (end) => this.#hear(() => this.#finish(end)),
+    onEnd: (end) => this.#whenReceivable(() => this.#finish(end)),
   };
 
-  constructor(clock: Clock, options: CutStreamOptions) {
+  constructor(clock: Clock, options: FaultyStreamOptions) {
     this.#clock = clock;
     this.#options = options;
     this.remote = options.remote;
@@ -175,7 +183,7 @@ class CutStream implements RpcStream {
     return this.#heldBytes + (this.#inner?.queuedBytes ?? 0);
   }
 
-  join(inner: RpcStream): void {
+  attach(inner: RpcStream): void {
     this.#inner = inner;
   }
 
@@ -183,90 +191,90 @@ class CutStream implements RpcStream {
     this.#listener = listener;
   }
 
-  onOpen(nodeId: number | null, answer: Buffer): void {
+  onOpen(nodeId: number | null, peerHello: Buffer): void {
     this.#nodeId = nodeId;
-    this.onCuts();
-    this.#hear(() => this.#listener?.onOpen?.(answer));
+    this.onLinksChanged();
+    this.#whenReceivable(() => this.#listener?.onOpen?.(peerHello));
   }
 
   send(message: Buffer): void {
     if (this.#state !== "open") return;
-    if (this.#isCut("there")) this.#heldBytes += message.length;
-    this.#say(() => this.#inner?.send(message));
+    if (this.#isBlocked("outbound")) this.#heldBytes += message.length;
+    this.#whenSendable(() => this.#inner?.send(message));
   }
 
   end(): void {
-    this.#leave(() => this.#inner?.end());
+    this.#close(() => this.#inner?.end());
   }
 
   destroy(): void {
-    // What an `end` has left to be sent goes, too.
-    if (this.#state === "over") this.#inner?.destroy();
-    else this.#leave(() => this.#inner?.destroy());
+    // After `end`, the real stream may still have unsent messages. Discard those too.
+    if (this.#state === "finished") this.#inner?.destroy();
+    else this.#close(() => this.#inner?.destroy());
   }
 
-  /** Goes on where a cut was mended; gives up where one lasts. */
-  onCuts(): void {
-    if (this.#state === "over") return;
-    if (!this.#isCut("there")) {
+  /** Releases what was held in each direction that has healed, and starts or cancels the timeout. */
+  onLinksChanged(): void {
+    if (this.#state === "finished") return;
+    if (!this.#isBlocked("outbound")) {
       this.#heldBytes = 0;
-      for (const say of this.#outgoing.splice(0)) say();
+      for (const action of this.#outgoing.splice(0)) action();
     }
-    if (!this.#isCut("back")) for (const hear of this.#incoming.splice(0)) hear();
-    this.#minds(this.#isCut("there") || this.#isCut("back"));
+    if (!this.#isBlocked("inbound")) for (const deliver of this.#incoming.splice(0)) deliver();
+    this.#updateTimeout(this.#isBlocked("outbound") || this.#isBlocked("inbound"));
   }
 
-  /** How long it is waited for answers that a cut holds up. */
-  #minds(isBroken: boolean): void {
-    const isAnswerable = this.#inner !== null;
-    if (isBroken) {
-      const timeoutMs = isAnswerable ? 2 * PING_MS : OPEN_TIMEOUT_MS;
-      this.#patience ??= this.#clock.after(timeoutMs, () => this.#giveUp());
+  /** Emulates the keepalive timeout, or the open timeout, while a direction is blocked. */
+  #updateTimeout(isBlocked: boolean): void {
+    const isConnected = this.#inner !== null;
+    if (isBlocked) {
+      const timeoutMs = isConnected ? 2 * PING_MS : OPEN_TIMEOUT_MS;
+      this.#timeout ??= this.#clock.after(timeoutMs, () => this.#onTimeout());
       return;
     }
-    this.#patience?.cancel();
-    this.#patience = null;
-    // Whoever opens another one now reaches somebody.
-    if (!isAnswerable) this.#finish(LOST);
+    this.#timeout?.cancel();
+    this.#timeout = null;
+    // The partition has healed. Fail this attempt now, so that the caller can reconnect.
+    if (!isConnected) this.#finish(LOST);
   }
 
-  #isCut(direction: "there" | "back"): boolean {
-    return this.#options.isCut(direction, this.#nodeId);
+  #isBlocked(direction: "outbound" | "inbound"): boolean {
+    return this.#options.isBlocked(direction, this.#nodeId);
   }
 
-  #say(say: () => void): void {
-    if (this.#isCut("there")) this.#outgoing.push(say);
-    else say();
+  #whenSendable(action: () => void): void {
+    if (this.#isBlocked("outbound")) this.#outgoing.push(action);
+    else action();
   }
 
-  #hear(tell: () => void): void {
-    const hear = (): void => {
-      if (this.#state === "open") tell();
+  #whenReceivable(notify: () => void): void {
+    const deliver = (): void => {
+      if (this.#state === "open") notify();
     };
-    if (this.#isCut("back")) this.#incoming.push(hear);
-    else hear();
+    if (this.#isBlocked("inbound")) this.#incoming.push(deliver);
+    else deliver();
   }
 
-  #leave(close: () => void): void {
-    if (this.#state === "over") return;
-    this.#state = "left";
-    this.#say(() => {
+  #close(close: () => void): void {
+    if (this.#state === "finished") return;
+    this.#state = "closing";
+    this.#whenSendable(() => {
       close();
       this.#finish(null);
     });
   }
 
-  #giveUp(): void {
+  #onTimeout(): void {
     this.#inner?.destroy();
     this.#finish(this.#inner === null ? UNANSWERED : LOST);
   }
 
   #finish(end: RpcEnd | null): void {
-    if (this.#state === "over") return;
-    const isHeard = this.#state === "open";
-    this.#state = "over";
-    this.#patience?.cancel();
-    this.#options.onOver();
-    if (isHeard && end !== null) this.#listener?.onEnd(end);
+    if (this.#state === "finished") return;
+    const shouldNotify = this.#state === "open";
+    this.#state = "finished";
+    this.#timeout?.cancel();
+    this.#options.onFinished();
+    if (shouldNotify && end !== null) this.#listener?.onEnd(end);
   }
 }

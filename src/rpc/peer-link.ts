@@ -20,27 +20,28 @@ export interface PeerLinkDependencies {
 export interface PeerLinkOptions {
   readonly service: string;
   readonly address: RpcAddress;
-  /** Who should be there; null: whoever it is. */
+  /** The node id expected at the address, or null to accept any node. */
   readonly nodeId: number | null;
-  /** What this node says of itself, at each opening. */
+  /** Returns this node's handshake. Called for each new stream. */
   readonly hello: () => Hello;
 }
 
 export interface PeerLinkListener {
-  /** The other side has been found to be a node of this cluster. */
+  /** Called when the peer's handshake has been accepted. */
   onOpen?(peer: Hello): void;
   onMessage(peer: Hello, message: Buffer): void;
-  /** The stream is over, or could not be opened; what was sent on it may be lost. Another attempt follows. */
+  /** Called when a stream has ended or failed to open. Sent messages may be lost. The link then reconnects. */
   onEnd(end: RpcEnd): void;
 }
 
-/** After a refusal: soon at first, so that a node that comes back is found, and at most once a second. */
+/** The reconnect backoff starts low, so that a restarted node is found quickly, and then doubles. */
 const MIN_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 1_000;
 
 /**
- * The way to one node: a stream that is opened again whenever it is over. The first attempt after a stream
- * that was open for a while is made at once, as a refusal then tells that the process is gone (R16).
+ * A stream to one node that reconnects whenever it ends. After a stream that was open for a while, the first
+ * attempt is immediate: if that connection is refused, the peer's process has exited, and there is no need to
+ * wait for a timeout (rule `fast-failure-detection`).
  */
 export class PeerLink {
   readonly #dependencies: PeerLinkDependencies;
@@ -51,8 +52,8 @@ export class PeerLink {
   #openedAtMs = -Infinity;
   #backoffMs = 0;
   #retry: Timer | null = null;
-  /** What was last complained of; said once. */
-  #complaint = "";
+  /** The last rejection that was logged, so that retries do not repeat it. */
+  #lastWarning = "";
   #isClosed = false;
 
   constructor(
@@ -69,28 +70,28 @@ export class PeerLink {
     return this.#options.address;
   }
 
-  /** Who is there, while the stream is open. */
+  /** The peer's handshake while the stream is open, otherwise null. */
   get peer(): Hello | null {
     return this.#peer;
   }
 
-  /** Whether what is sent now has a chance to arrive. */
+  /** Whether a stream is open or being opened, so that a message sent now can arrive. */
   get isConnecting(): boolean {
     return this.#stream !== null;
   }
 
-  /** Bytes that were sent and have not left. */
+  /** Bytes passed to `send` that have not been written to the network yet. */
   get queuedBytes(): number {
     return this.#stream?.queuedBytes ?? 0;
   }
 
-  /** Called once. */
+  /** Opens the first stream. The owner calls this once. */
   start(): void {
     const { rpc } = this.#dependencies;
     const { address, service, hello } = this.#options;
     this.#retry = null;
     this.#stream = rpc.open(address, service, encodeHello(hello()), {
-      onOpen: (answer) => this.#onOpen(answer),
+      onOpen: (peerHello) => this.#onOpen(peerHello),
       onMessage: (message) => {
         if (this.#peer !== null) this.#listener.onMessage(this.#peer, message);
       },
@@ -98,12 +99,12 @@ export class PeerLink {
     });
   }
 
-  /** Dropped unless a stream is open or being opened. */
+  /** Sends a message, or drops it if no stream is open or being opened. */
   send(message: Buffer): void {
     this.#stream?.send(message);
   }
 
-  /** Ends the stream after what was sent; nothing is called any more. */
+  /** Ends the stream after the queued messages and stops reconnecting. The listener gets no more calls. */
   close(): void {
     this.#isClosed = true;
     this.#retry?.cancel();
@@ -112,61 +113,63 @@ export class PeerLink {
     this.#peer = null;
   }
 
-  /** The other side does not keep to the protocol. */
+  /** Aborts the stream because the peer has violated the protocol. The link reconnects later. */
   reject(message: string): void {
     this.#stream?.destroy();
     this.#onEnd({ kind: "rejected", message });
   }
 
-  #onOpen(answer: Buffer): void {
-    const { hello, nodeId, address } = this.#options;
-    const result = checkHello(answer, hello());
+  #onOpen(peerHello: Buffer): void {
+    const { hello, nodeId } = this.#options;
+    const result = checkHello(peerHello, hello());
     if (result.kind === "rejected") {
       this.reject(result.message);
       return;
     }
     const peer = result.hello;
     if (nodeId !== null && peer.nodeId !== nodeId) {
-      this.reject(`${addressText(address)} should be node ${nodeId}, and is node ${peer.nodeId}`);
+      this.reject(`expected node ${nodeId} at this address, but found node ${peer.nodeId}`);
       return;
     }
     this.#peer = peer;
     this.#openedAtMs = this.#dependencies.clock.nowMs();
-    this.#complaint = "";
+    this.#lastWarning = "";
     this.#listener.onOpen?.(peer);
   }
 
   #onEnd(end: RpcEnd): void {
     const { clock } = this.#dependencies;
-    // One that was over again at once may have been closed by somebody who will do so the next time, too.
-    const hasLasted = this.#peer !== null && clock.nowMs() - this.#openedAtMs >= MAX_BACKOFF_MS;
-    if (hasLasted) this.#backoffMs = 0;
+    // Keep backing off after a short-lived stream: the peer may close the next one just as quickly.
+    const wasStable = this.#peer !== null && clock.nowMs() - this.#openedAtMs >= MAX_BACKOFF_MS;
+    if (wasStable) this.#backoffMs = 0;
     this.#stream = null;
     this.#peer = null;
     const hasReachedItself = end.kind === "rejected" && end.message === REACHED_ITSELF;
-    // Where another node should be, its name leads here for a while only: machines take over each other's addresses.
+    // Stop if a bootstrap address turns out to be our own. If a specific node is expected, keep trying: its
+    // host name may resolve to us only for a while, because containers reuse each other's IP addresses.
     if (hasReachedItself && this.#options.nodeId === null) {
       this.#isClosed = true;
       return;
     }
-    if (end.kind === "rejected") this.#complain(end.message);
+    if (end.kind === "rejected") this.#warnOnce(end.message);
     this.#listener.onEnd(end);
     if (!this.#isClosed) this.#retryLater(end);
   }
 
   #retryLater({ kind }: RpcEnd): void {
     const { clock, random } = this.#dependencies;
-    // Who was turned away once will be so again, until somebody has changed the settings.
+    // A rejection repeats until an operator changes the configuration, so retry at the slowest rate.
     const delayMs = kind === "rejected" ? MAX_BACKOFF_MS : this.#backoffMs;
     this.#backoffMs = Math.min(MAX_BACKOFF_MS, Math.max(MIN_BACKOFF_MS, 2 * this.#backoffMs));
     const jitter = 0.5 + random.uint32() / 2 ** 33;
     this.#retry = clock.after(delayMs * jitter, () => this.start());
   }
 
-  #complain(message: string): void {
-    if (message === this.#complaint) return;
-    this.#complaint = message;
+  #warnOnce(message: string): void {
+    if (message === this.#lastWarning) return;
+    this.#lastWarning = message;
     const { logger } = this.#dependencies;
-    logger.warn({ address: this.#options.address }, `no stream to another node: ${message}`);
+    const { address } = this.#options;
+    logger.warn({ address }, `Cannot open a stream to ${addressText(address)}: ${message}`);
   }
 }

@@ -2,10 +2,13 @@ import type { RpcService } from "../base/rpc.ts";
 import { encodeHello, type Hello, checkHello } from "./hello.ts";
 import { ProtobufError } from "./protobuf.ts";
 
-/** Serves members of this cluster that ask one question a stream. `answer` may throw ProtobufError. */
+/**
+ * Creates a service for nodes of this cluster that send one request per stream and wait for its response.
+ * If `handle` throws ProtobufError, the request was malformed and the stream is aborted.
+ */
 export function unaryService(
   hello: () => Hello,
-  answer: (question: Buffer) => Buffer | Promise<Buffer>,
+  handle: (request: Buffer) => Buffer | Promise<Buffer>,
 ): RpcService {
   return ({ bytes }) => {
     const result = checkHello(bytes, hello());
@@ -14,10 +17,10 @@ export function unaryService(
       kind: "admitted",
       answer: encodeHello(hello()),
       onStream: (stream) => ({
-        onMessage: (question) => {
+        onMessage: (request) => {
           const send = async (): Promise<void> => {
             try {
-              stream.send(await answer(question));
+              stream.send(await handle(request));
             } catch (error) {
               if (!(error instanceof ProtobufError)) throw error;
               stream.destroy();

@@ -2,8 +2,8 @@ import { readCommandLine } from "./command-line.ts";
 import { main } from "./main.ts";
 
 /**
- * All of bin/broker, which loads this file with `require`: libuv fixes the size of its thread pool when the pool is first
- * used, and `import` uses it.
+ * The entry point of bin/broker. The launcher loads it with `require` rather than `import`, because `import` uses
+ * libuv's thread pool, whose size is fixed on first use and must be set from the configuration first.
  */
 export async function run(commandLine: readonly string[]): Promise<void> {
   const command = readCommandLine(commandLine);

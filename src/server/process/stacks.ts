@@ -3,28 +3,29 @@ import { SourceMap, type SourceMapPayload } from "node:module";
 import { fileURLToPath } from "node:url";
 
 /**
- * From now on stacks name the places in our sources, as with Node's --enable-source-maps. But a map is
- * read when the first stack is, not when the program is: that would be a seventh of the time to start.
- * Nor is it read for the errors of the system: Node's streams look at the stack of each that ends a socket. The map would
- * hold up the event loop for a tenth of a second and more, just when another node has died or a client has hung up.
+ * Makes stack traces point into the TypeScript sources, like Node's --enable-source-maps. Unlike that flag, it
+ * loads a source map only when a stack trace first needs it, which saves a seventh of the startup time.
+ *
+ * System errors are not mapped. Node's streams read the stack of every error that closes a socket, and loading
+ * the map would block the event loop for 100 ms or more just when a peer has crashed or a client has disconnected.
  */
 export function enableLazySourceMaps(): void {
   const maps = new Map<string, SourceMap | null>();
   Error.prepareStackTrace = (error, frames) => {
-    const isEveryday = "syscall" in error;
-    const places = frames.map((frame: Frame) =>
-      isEveryday ? String(frame) : inSources(frame, maps),
+    const isSystemError = "syscall" in error;
+    const locations = frames.map((frame: Frame) =>
+      isSystemError ? String(frame) : mapFrame(frame, maps),
     );
-    return [String(error), ...places.map((place) => `    at ${place}`)].join("\n");
+    return [String(error), ...locations.map((location) => `    at ${location}`)].join("\n");
   };
 }
 
-/** The types leave out that V8's frames know how they are written. */
+/** A V8 stack frame. Node's type declarations omit its `toString`. */
 interface Frame extends NodeJS.CallSite {
   toString(): string;
 }
 
-function inSources(frame: Frame, maps: Map<string, SourceMap | null>): string {
+function mapFrame(frame: Frame, maps: Map<string, SourceMap | null>): string {
   const text = frame.toString();
   const url = frame.getFileName();
   if (url?.startsWith("file:") !== true) return text;
@@ -37,16 +38,16 @@ function inSources(frame: Frame, maps: Map<string, SourceMap | null>): string {
   const origin = map?.findEntry(line - 1, column - 1);
   if (origin === undefined || !("originalSource" in origin)) return text;
   const source = fileURLToPath(new URL(origin.originalSource, url));
-  const place = `${source}:${origin.originalLine + 1}:${origin.originalColumn + 1}`;
-  return text.replace(`${url}:${line}:${column}`, place);
+  const location = `${source}:${origin.originalLine + 1}:${origin.originalColumn + 1}`;
+  return text.replace(`${url}:${line}:${column}`, location);
 }
 
-/** null: there is none. */
+/** Loads a source map. Returns null if it is missing or invalid. */
 function readMap(url: string): SourceMap | null {
   try {
     return new SourceMap(JSON.parse(readFileSync(fileURLToPath(url), "utf8")) as SourceMapPayload);
   } catch {
-    // Handled: the place is named as it is in the program.
+    // Handled: the stack trace keeps the location in the bundle.
     return null;
   }
 }

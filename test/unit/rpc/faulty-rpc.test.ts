@@ -12,15 +12,15 @@ const BOTH = [
 ];
 
 class Side {
-  readonly told: string[] = [];
+  readonly received: string[] = [];
   readonly ends: RpcEnd["kind"][] = [];
   stream: RpcStream | null = null;
   readonly listener = {
-    onOpen: () => void this.told.push("open"),
-    onMessage: (message: Buffer) => void this.told.push(message.toString()),
+    onOpen: () => void this.received.push("open"),
+    onMessage: (message: Buffer) => void this.received.push(message.toString()),
     onEnd: ({ kind }: RpcEnd) => void this.ends.push(kind),
   };
-  say(text: string): void {
+  send(text: string): void {
     this.stream!.send(Buffer.from(text));
   }
 }
@@ -31,8 +31,8 @@ function hello(nodeId: number): Buffer {
   });
 }
 
-/** Node 2 listens, node 1 opens; which of them minds cuts is the test's choice. */
-async function world(minding: readonly number[] = [1, 2]) {
+/** Sets up node 1 as the client and node 2 as the server. Only the `enforcing` nodes apply blocked links. */
+async function world(enforcing: readonly number[] = [1, 2]) {
   const sim = new SimNodes();
   const nodes = [{ nodeId: 2, host: "two", port: 1000 }];
   const rpcs = ["one", "two"].map(
@@ -60,8 +60,8 @@ async function world(minding: readonly number[] = [1, 2]) {
   return {
     accepted,
     run: (ms: number) => sim.runFor(ms),
-    cut: (cuts: readonly { from: number; to: number }[]) => {
-      for (const nodeId of minding) rpcs[nodeId - 1]!.setBlockedLinks(cuts);
+    block: (links: readonly { from: number; to: number }[]) => {
+      for (const nodeId of enforcing) rpcs[nodeId - 1]!.setBlockedLinks(links);
     },
     open: () => {
       const side = new Side();
@@ -71,90 +71,90 @@ async function world(minding: readonly number[] = [1, 2]) {
   };
 }
 
-test("without a cut it adds nothing", async () => {
+test("passes everything through while no link is blocked", async () => {
   const { run, open, accepted } = await world();
-  const near = open();
-  near.say("hello");
+  const client = open();
+  client.send("hello");
   await run(100);
-  accepted[0]!.say("welcome");
-  near.stream!.end();
+  accepted[0]!.send("welcome");
+  client.stream!.end();
   await run(100);
-  expect(near).toMatchObject({ told: ["open"], ends: [] });
-  expect(accepted[0]).toMatchObject({ told: ["hello"], ends: ["ended"] });
+  expect(client).toMatchObject({ received: ["open"], ends: [] });
+  expect(accepted[0]).toMatchObject({ received: ["hello"], ends: ["ended"] });
 });
 
-test("a short cut is silence: what was said in it arrives afterwards, in order", async () => {
-  const { run, open, accepted, cut } = await world();
-  const near = open();
+test("holds messages during a short partition and then delivers them in order", async () => {
+  const { run, open, accepted, block } = await world();
+  const client = open();
   await run(100);
-  cut(BOTH);
-  near.say("one");
-  near.say("two");
-  accepted[0]!.say("three");
-  expect(near.stream!.queuedBytes).toBe(6);
+  block(BOTH);
+  client.send("one");
+  client.send("two");
+  accepted[0]!.send("three");
+  expect(client.stream!.queuedBytes).toBe(6);
   await run(1_000);
-  expect(accepted[0]!.told).toEqual([]);
-  cut([]);
+  expect(accepted[0]!.received).toEqual([]);
+  block([]);
   await run(100);
-  expect(accepted[0]).toMatchObject({ told: ["one", "two"], ends: [] });
-  expect(near).toMatchObject({ told: ["open", "three"], ends: [] });
-  expect(near.stream!.queuedBytes).toBe(0);
+  expect(accepted[0]).toMatchObject({ received: ["one", "two"], ends: [] });
+  expect(client).toMatchObject({ received: ["open", "three"], ends: [] });
+  expect(client.stream!.queuedBytes).toBe(0);
 });
 
 test.each([[[1, 2]], [[1]], [[2]]])(
-  "a cut that lasts loses the connection, and no other comes to be, if nodes %j mind it",
-  async (minding) => {
-    const { run, open, accepted, cut } = await world(minding);
-    const near = open();
+  "ends the stream and blocks new ones during a long partition enforced by nodes %j",
+  async (enforcing) => {
+    const { run, open, accepted, block } = await world(enforcing);
+    const client = open();
     await run(100);
-    cut(BOTH);
+    block(BOTH);
     await run(3_900);
-    expect([...near.ends, ...accepted[0]!.ends]).toEqual([]);
+    expect([...client.ends, ...accepted[0]!.ends]).toEqual([]);
     await run(200);
-    expect([near.ends, accepted[0]!.ends]).toEqual([["lost"], ["lost"]]);
+    expect([client.ends, accepted[0]!.ends]).toEqual([["lost"], ["lost"]]);
     const next = open();
-    next.say("does anybody hear me?");
+    next.send("never delivered");
     await run(3_100);
-    expect(next).toMatchObject({ told: [], ends: ["timedOut"] });
+    expect(next).toMatchObject({ received: [], ends: ["timedOut"] });
     expect(accepted).toHaveLength(1);
-    cut([]);
+    block([]);
     const last = open();
     await run(100);
-    expect(last.told).toEqual(["open"]);
+    expect(last.received).toEqual(["open"]);
   },
 );
 
-test("one direction: the other side is still heard, until answers are missed", async () => {
-  const { run, open, accepted, cut } = await world();
-  const near = open();
+test("delivers in the open direction of a one-way partition until the keepalive times out", async () => {
+  const { run, open, accepted, block } = await world();
+  const client = open();
   await run(100);
-  cut([{ from: 1, to: 2 }]);
-  near.say("unheard");
-  accepted[0]!.say("heard");
+  block([{ from: 1, to: 2 }]);
+  client.send("blocked");
+  accepted[0]!.send("delivered");
   await run(100);
-  expect(near.told).toEqual(["open", "heard"]);
-  expect(accepted[0]!.told).toEqual([]);
+  expect(client.received).toEqual(["open", "delivered"]);
+  expect(accepted[0]!.received).toEqual([]);
   await run(4_000);
-  expect([near.ends, accepted[0]!.ends]).toEqual([["lost"], ["lost"]]);
+  expect([client.ends, accepted[0]!.ends]).toEqual([["lost"], ["lost"]]);
 });
 
-test("a death behind a cut is not seen: silence, and no refusal (R16)", async () => {
-  const { run, open, accepted, cut } = await world();
-  const near = open();
+test("hides a peer's crash behind a partition until the keepalive times out", async () => {
+  const { run, open, accepted, block } = await world();
+  const client = open();
   await run(100);
-  cut(BOTH);
+  block(BOTH);
   accepted[0]!.stream!.destroy();
   await run(1_000);
-  expect(near.ends).toEqual([]);
+  expect(client.ends).toEqual([]);
   await run(3_000);
-  expect(near.ends).toEqual(["lost"]);
+  expect(client.ends).toEqual(["lost"]);
 });
 
-test("whoever waits for an answer when the cut is mended need not wait any longer", async () => {
-  const { run, open, cut } = await world();
-  cut(BOTH);
-  const near = open();
+test("fails a pending open as soon as the partition heals", async () => {
+  const { run, open, block } = await world();
+  block(BOTH);
+  const client = open();
   await run(100);
-  cut([]);
-  expect(near.ends).toEqual(["lost"]);
+  block([]);
+  expect(client.ends).toEqual(["lost"]);
 });

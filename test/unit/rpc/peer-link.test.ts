@@ -14,16 +14,16 @@ function helloOf(nodeId: number): Hello {
 }
 
 test.each([
-  ["a known node is found though its name has led back here for a while", 1, 1],
-  ["an address of a list that is this node's own is not tried again", null, null],
+  ["reaches an expected node whose host name resolved to this node for a while", 1, 1],
+  ["stops retrying a bootstrap address that is this node's own", null, null],
 ])("%s", async (_name, nodeId, foundId) => {
   const nodes = new SimNodes();
-  let there = helloOf(2);
+  let server = helloOf(2);
   const service = (opening: { readonly bytes: Buffer }) => {
-    const result = checkHello(opening.bytes, there);
+    const result = checkHello(opening.bytes, server);
     if (result.kind === "rejected") return { kind: "rejected", message: result.message } as const;
     const onStream = () => ({ onMessage: () => undefined, onEnd: () => undefined });
-    return { kind: "admitted", answer: encodeHello(there), onStream } as const;
+    return { kind: "admitted", answer: encodeHello(server), onStream } as const;
   };
   await nodes.process("there").rpc.listen(ADDRESS, new Map([["s", service]]));
   const { rpc, clock } = nodes.process("here");
@@ -35,7 +35,7 @@ test.each([
   link.start();
   await nodes.runFor(10_000);
   expect(link.peer).toBeNull();
-  there = helloOf(1);
+  server = helloOf(1);
   await nodes.runFor(5_000);
   expect(link.peer?.nodeId ?? null).toBe(foundId);
 });

@@ -1,13 +1,13 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 
-/** Passes bytes on, until it resets both sides as the system does for a process that dies. */
+/** Starts a TCP proxy. `break` closes both sides of each connection, as the kernel does when a process crashes. */
 async function proxyTo(target: number) {
   const sockets = new Set<Socket>();
-  const server = createServer((near) => {
-    const far = connect(target, "127.0.0.1");
+  const server = createServer((client) => {
+    const upstream = connect(target, "127.0.0.1");
     for (const [from, to] of [
-      [near, far],
-      [far, near],
+      [client, upstream],
+      [upstream, client],
     ] as const) {
       sockets.add(from);
       from.on("error", () => undefined).on("close", () => to.destroy());
@@ -25,7 +25,7 @@ async function proxyTo(target: number) {
   };
 }
 
-/** Ways to ports of this machine that a test can break, and closes at its end. */
+/** Creates breakable proxies to local ports. The test calls `close` when it is done. */
 export function proxies() {
   const servers: Server[] = [];
   return {

@@ -235,7 +235,7 @@ describe("PeerTransport", () => {
     await start(3);
     await nodes.runFor(1_000);
     expect(one.warnings).toEqual([
-      "no stream to another node: node-3:9093 should be node 2, and is node 3",
+      "Cannot open a stream to node-3:9093: expected node 2 at this address, but found node 3",
     ]);
   });
 

@@ -4,8 +4,8 @@ import { pathToFileURL } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
 import { enableLazySourceMaps } from "../../../../src/server/process/stacks.ts";
 
-/** The one line of the error's stack, were it made at the beginning of a program that has a source map. */
-function placeOf(error: Error): string {
+/** Returns the location in the error's stack trace, as if it was thrown at 1:1 of a script with a source map. */
+function locationOf(error: Error): string {
   const folder = mkdtempSync(`${tmpdir()}/holdfast-stacks-`);
   const before = Object.getOwnPropertyDescriptor(Error, "prepareStackTrace")!;
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -27,11 +27,11 @@ function placeOf(error: Error): string {
   }
 }
 
-test("a stack names the place in the sources", () => {
-  expect(placeOf(new Error("a bug"))).toBe("source.ts:3:1");
+test("maps a stack trace to the source file", () => {
+  expect(locationOf(new Error("a bug"))).toBe("source.ts:3:1");
 });
 
-test("no source map is read because a client has hung up", () => {
+test("does not load a source map for a system error such as EPIPE", () => {
   const error = Object.assign(new Error("write EPIPE"), { code: "EPIPE", syscall: "write" });
-  expect(placeOf(error)).toBe("program.js:1:1");
+  expect(locationOf(error)).toBe("program.js:1:1");
 });
