@@ -6,7 +6,7 @@ import type {
   RpcStream,
 } from "../../base/rpc.ts";
 import { addressText } from "../../base/rpc.ts";
-import { encodeHello, type Hello, judgeHello, REACHED_ITSELF } from "../../rpc/hello.ts";
+import { encodeHello, type Hello, checkHello, REACHED_ITSELF } from "../../rpc/hello.ts";
 import { PeerLink, type PeerLinkDependencies } from "../../rpc/peer-link.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";
 import { decodeRaftMessage, encodeRaftMessage } from "./raft-codec.ts";
@@ -173,8 +173,8 @@ export class PeerTransport implements RaftTransport {
   #admit({ bytes, remote }: RpcOpening): RpcAdmission {
     if (this.#isClosed) return { kind: "rejected", message: "this node is stopping" };
     const self = this.#options.hello();
-    const result = judgeHello(bytes, self);
-    if (result.kind === "stranger") {
+    const result = checkHello(bytes, self);
+    if (result.kind === "rejected") {
       this.#logRejection(remote, result.message);
       return { kind: "rejected", message: result.message };
     }

@@ -11,8 +11,8 @@ import type { ControllerResponse, ControllerRequest } from "../controller/apis.t
 import type { ControllerChannel } from "../lifecycle/controller-client.ts";
 import {
   CONTROL_SERVICE,
-  type ControlAnswer,
-  decodeControlAnswer,
+  type ControlResponse,
+  decodeControlResponse,
   encodeControlRequest,
 } from "./control-codec.ts";
 
@@ -147,9 +147,9 @@ export class ControlClient implements ControllerChannel {
   }
 
   #onMessage(link: PeerLink, bytes: Buffer): void {
-    let response: ControlAnswer;
+    let response: ControlResponse;
     try {
-      response = decodeControlAnswer(bytes);
+      response = decodeControlResponse(bytes);
     } catch (error) {
       if (!(error instanceof ProtobufError)) throw error;
       link.reject(`a damaged answer of the controller: ${error.message}`);
@@ -157,7 +157,7 @@ export class ControlClient implements ControllerChannel {
     }
     const { correlationId, outcome } = response;
     const pending = this.#take(correlationId);
-    if (outcome.kind === "answered") {
+    if (outcome.kind === "success") {
       pending?.resolve(outcome.response);
       return;
     }

@@ -9,15 +9,15 @@ import type {
   RpcStream,
 } from "../../base/rpc.ts";
 import { type ErrorName, KafkaError, ProtocolError } from "../../protocol/errors/kafka-error.ts";
-import { encodeHello, type Hello, judgeHello } from "../../rpc/hello.ts";
+import { encodeHello, type Hello, checkHello } from "../../rpc/hello.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";
 import type { LeaderAndEpoch } from "../../raft/raft-client.ts";
 import type { ControllerResponse, ControllerRequest } from "../controller/apis.ts";
 import {
-  type ControlAnswer,
+  type ControlResponse,
   type ControlRequest,
   decodeControlRequest,
-  encodeControlAnswer,
+  encodeControlResponse,
 } from "./control-codec.ts";
 
 /**
@@ -133,8 +133,8 @@ export class ControlServer {
   #admit({ bytes, remote }: RpcOpening): RpcAdmission {
     if (this.#isClosed) return { kind: "rejected", message: "this node is stopping" };
     const self = this.#options.hello();
-    const result = judgeHello(bytes, self);
-    if (result.kind === "stranger") {
+    const result = checkHello(bytes, self);
+    if (result.kind === "rejected") {
       const { message } = result;
       if (message !== this.#lastRejection) {
         this.#lastRejection = message;
@@ -183,20 +183,20 @@ export class ControlServer {
     void this.#outcomeOf(request, session.hello).then((outcome) => {
       session.requestCount -= 1;
       const { correlationId } = request;
-      session.stream.send(encodeControlAnswer({ correlationId, outcome }));
+      session.stream.send(encodeControlResponse({ correlationId, outcome }));
     });
   }
 
   async #outcomeOf(
     { apiKey, apiVersion, body }: ControlRequest,
     from: Hello,
-  ): Promise<ControlAnswer["outcome"]> {
+  ): Promise<ControlResponse["outcome"]> {
     const { serve, leader } = this.#options;
     try {
       const response = await serve({ apiKey, apiVersion, body }, from);
-      return { kind: "answered", response };
+      return { kind: "success", response: response };
     } catch (error) {
-      return { kind: "refused", ...this.#errorOf(error), leader: leader() };
+      return { kind: "error", ...this.#errorOf(error), leader: leader() };
     }
   }
 

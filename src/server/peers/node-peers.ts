@@ -37,7 +37,7 @@ import type { ActiveBroker } from "../metadata/image-queries.ts";
 import { REPLICATION_SERVICE } from "../../replica/stream/replication-codec.ts";
 import { ControlClient } from "./control-client.ts";
 import { CONTROL_SERVICE } from "./control-codec.ts";
-import { answering } from "../../rpc/pending-requests.ts";
+import { unaryService } from "../../rpc/unary-service.ts";
 import { ControlServer, type ExpectedBroker, type LostSession } from "./control-server.ts";
 
 export interface NodePeersDependencies extends Pick<
@@ -159,13 +159,15 @@ export class NodePeers {
       [REPLICATION_SERVICE, this.#replicate],
       [
         LOG_ENDS_SERVICE,
-        answering(this.hello, (request) =>
+        unaryService(this.hello, (request) =>
           encodeLogEnds(this.#logEndsOf(decodeLogEndsRequest(request))),
         ),
       ],
       [
         MISSING_BATCHES_SERVICE,
-        answering(this.hello, (request) => this.#missingOf(decodeMissingBatchesRequest(request))),
+        unaryService(this.hello, (request) =>
+          this.#missingOf(decodeMissingBatchesRequest(request)),
+        ),
       ],
     ]);
     this.#listener = await this.rpc.listen(this.#options.listen, services);

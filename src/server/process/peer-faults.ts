@@ -3,7 +3,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Rpc } from "../../base/rpc.ts";
 import { FaultRuleError } from "../../storage/disk/fault-file.ts";
-import { CutRpc, type CutRpcOptions, type PeerCut } from "../../rpc/faulty-rpc.ts";
+import { FaultyRpc, type FaultyRpcOptions, type BlockedLink } from "../../rpc/faulty-rpc.ts";
 
 /**
  * Injects the network partitions listed in the `holdfast.peer.faults` file, for testing. The file
@@ -13,8 +13,8 @@ import { CutRpc, type CutRpcOptions, type PeerCut } from "../../rpc/faulty-rpc.t
 export class PeerFaults {
   readonly #dependencies: { readonly clock: Clock; readonly logger: Logger };
   readonly #path: string;
-  readonly #rpcs: CutRpc[] = [];
-  #blockedLinks: readonly PeerCut[];
+  readonly #rpcs: FaultyRpc[] = [];
+  #blockedLinks: readonly BlockedLink[];
 
   private constructor(
     dependencies: { readonly clock: Clock; readonly logger: Logger },
@@ -35,9 +35,9 @@ export class PeerFaults {
   }
 
   /** Wraps `rpc` so that it drops the blocked traffic. */
-  over(rpc: Rpc, options: CutRpcOptions): Rpc {
-    const cut = new CutRpc({ rpc, clock: this.#dependencies.clock }, options);
-    cut.setCuts(this.#blockedLinks);
+  over(rpc: Rpc, options: FaultyRpcOptions): Rpc {
+    const cut = new FaultyRpc({ rpc, clock: this.#dependencies.clock }, options);
+    cut.setBlockedLinks(this.#blockedLinks);
     this.#rpcs.push(cut);
     return cut;
   }
@@ -51,11 +51,11 @@ export class PeerFaults {
       this.#dependencies.logger.error({}, `${error.message}; the cuts stay as they were`);
       return;
     }
-    for (const rpc of this.#rpcs) rpc.setCuts(this.#blockedLinks);
+    for (const rpc of this.#rpcs) rpc.setBlockedLinks(this.#blockedLinks);
     this.#logFaults();
   }
 
-  #read(): readonly PeerCut[] {
+  #read(): readonly BlockedLink[] {
     try {
       return parseBlockedLinks(JSON.parse(readFileSync(this.#path, "utf8")));
     } catch (error) {
@@ -79,7 +79,7 @@ export class PeerFaults {
 }
 
 /** Validates the parsed JSON of a peer faults file. Throws FaultRuleError. */
-export function parseBlockedLinks(value: unknown): readonly PeerCut[] {
+export function parseBlockedLinks(value: unknown): readonly BlockedLink[] {
   if (!Array.isArray(value)) {
     throw new FaultRuleError('it must be a list of cuts, such as [{"from": 1, "to": 2}]');
   }
