@@ -13,22 +13,25 @@ import {
 import { createTopics } from "../../../../src/server/controller/create-topics.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import { clusterOf, DEFAULTS, topic, uuid } from "./cluster-image.ts";
-import { CONTEXT } from "./deciding.ts";
+import { CONTEXT } from "./fake-controller.ts";
 
 const REMOVAL = { kind: "remove", voter: { nodeId: 3, directoryId: uuid() } } as const;
 
-interface Outcomes {
-  /** Why no change of the voters is taken. */
-  readonly refusal?: KafkaError;
-  /** What becomes of an append. */
+interface FakeRaftOptions {
+  /** The error with which every voter change is rejected. */
+  readonly rejection?: KafkaError;
+  /** Returns the commit promise of each append. */
   readonly commit?: () => Promise<void>;
 }
 
-/** A log that takes everything, unless it is told otherwise. */
-function world(image: MetadataImage, { refusal, commit = () => Promise.resolve() }: Outcomes = {}) {
+/** Creates an active controller on a fake Raft log that accepts every append by default. */
+function setUp(
+  image: MetadataImage,
+  { rejection, commit = () => Promise.resolve() }: FakeRaftOptions = {},
+) {
   const changes: VoterChange[] = [];
   let nextOffset = image.offset + 1;
-  const place = (count: number) => {
+  const reserve = (count: number) => {
     const baseOffset = nextOffset;
     nextOffset += count;
     return { baseOffset, lastOffset: nextOffset - 1, committed: commit() };
@@ -37,11 +40,11 @@ function world(image: MetadataImage, { refusal, commit = () => Promise.resolve()
     get nextOffset() {
       return nextOffset;
     },
-    append: (_leaderEpoch: number, values: readonly Buffer[]) => place(values.length),
+    append: (_leaderEpoch: number, values: readonly Buffer[]) => reserve(values.length),
     changeVoters: (change: VoterChange) => {
-      if (refusal !== undefined) throw refusal;
+      if (rejection !== undefined) throw rejection;
       changes.push(change);
-      return place(1);
+      return reserve(1);
     },
   } as unknown as RaftClient;
   const controller = new ActiveController(raft);
@@ -56,7 +59,7 @@ function creation(name: string) {
   return (image: MetadataImage) => createTopics(image, request, DEFAULTS);
 }
 
-/** Of broker 1, which has applied all. */
+/** Returns the operation for a heartbeat from broker 1, which has applied all metadata. */
 function heartbeat(image: MetadataImage, over: Partial<ControllerContext> = {}) {
   const { brokerEpoch } = image.brokers.get(1)!;
   const beat = {
@@ -68,7 +71,7 @@ function heartbeat(image: MetadataImage, over: Partial<ControllerContext> = {}) 
 
 test("a change of the voters has its place in the log, and decisions go on behind it", () => {
   const image = clusterOf(1);
-  const { controller, changes } = world(image);
+  const { controller, changes } = setUp(image);
   const first = controller.run(voters);
   expect(first).toMatchObject({ response: "done", lastOffset: image.offset + 1 });
   expect(changes).toEqual([REMOVAL]);
@@ -80,7 +83,7 @@ test("a change of the voters has its place in the log, and decisions go on behin
 
 test("what the quorum refuses changes nothing", () => {
   const image = clusterOf(1);
-  const { controller } = world(image, { refusal: new KafkaError("VOTER_NOT_FOUND") });
+  const { controller } = setUp(image, { rejection: new KafkaError("VOTER_NOT_FOUND") });
   expect(() => controller.run(voters)).toThrow(new KafkaError("VOTER_NOT_FOUND"));
   expect(controller.image).toBe(image);
   expect(controller.run(creation("x")).lastOffset).toBe(image.offset + 2);
@@ -89,7 +92,7 @@ test("what the quorum refuses changes nothing", () => {
 test("what changes nothing is certain when the change that it rests on is", async () => {
   const image = clusterOf(1);
   const lost = new KafkaError("NOT_CONTROLLER");
-  const { controller } = world(image, { commit: () => Promise.reject(lost) });
+  const { controller } = setUp(image, { commit: () => Promise.reject(lost) });
   const first = controller.run(creation("x"));
   const again = controller.run(creation("x"));
   expect(again.response.map(({ errorCode }) => errorName(errorCode))).toEqual([
@@ -97,14 +100,14 @@ test("what changes nothing is certain when the change that it rests on is", asyn
   ]);
   expect(again.lastOffset).toBe(first.lastOffset);
   await expect(again.committed).rejects.toBe(lost);
-  // Those of the next leader's time rest on what is committed.
+  // After a new activation, operations depend on committed records only.
   controller.activate(5, image);
   await controller.run(() => ({ records: [], response: null })).committed;
 });
 
 test("R13: a heartbeat that changes nothing does not wait for the disk", async () => {
   const image = clusterOf(1);
-  const { controller } = world(image, { commit: () => new Promise(() => undefined) });
+  const { controller } = setUp(image, { commit: () => new Promise(() => undefined) });
   controller.run(creation("x"));
   const { response, committed } = controller.run(heartbeat(image));
   expect(response).toMatchObject({ errorCode: 0, isFenced: false });
@@ -113,7 +116,7 @@ test("R13: a heartbeat that changes nothing does not wait for the disk", async (
 
 test("R15: a controller that stood still confirms no broker, its own above all", () => {
   const image = clusterOf(1);
-  const { controller } = world(image);
+  const { controller } = setUp(image);
   const quorum = () => ({ ...CONTEXT.quorum(), leadsUntilMs: 3_000 });
   const beatAt = (nowMs: number) => () =>
     controller.run(heartbeat(image, { quorum, nowMs: () => nowMs })).response;
@@ -124,7 +127,7 @@ test("R15: a controller that stood still confirms no broker, its own above all",
 test("a decision of several batches that are all lost is refused, and nothing else happens", async () => {
   const image = clusterOf(1);
   const commit = () => Promise.reject(new KafkaError("NOT_CONTROLLER"));
-  const { controller } = world(image, { commit });
+  const { controller } = setUp(image, { commit });
   const unhandled: unknown[] = [];
   const note = (reason: unknown) => unhandled.push(reason);
   process.on("unhandledRejection", note);

@@ -41,7 +41,7 @@ function changed(fields: Partial<PartitionImage>, image = IMAGE): MetadataImage 
   return apply(image, [metadataRecord("partitionChange", { topicId, partitionId: 0, ...fields })]);
 }
 
-interface Over {
+interface Overrides {
   readonly brokerId?: number;
   readonly epochs?: ReadonlyMap<number, number>;
   readonly leaderEpoch?: number;
@@ -51,8 +51,8 @@ interface Over {
   readonly partitionIndex?: number;
 }
 
-/** The leader asks for the ISR, knowing what the image says unless told otherwise. */
-function ask(image: MetadataImage, isr: readonly number[], over: Over = {}) {
+/** Sends AlterPartition as the leader, with the image's current epochs unless overridden. */
+function requestIsr(image: MetadataImage, isr: readonly number[], over: Overrides = {}) {
   const { leader, leaderEpoch, partitionEpoch } = partitionOf(image);
   const { brokerId = leader, epochs, topicId: id = topicId, partitionIndex = 0, ...fields } = over;
   const { records, response } = alterPartition(
@@ -95,7 +95,7 @@ function ask(image: MetadataImage, isr: readonly number[], over: Over = {}) {
 
 describe("AlterPartition", () => {
   test("takes the leader's ISR and answers with what holds now", () => {
-    const { error, result, partition } = ask(IMAGE, [1, 2]);
+    const { error, result, partition } = requestIsr(IMAGE, [1, 2]);
     expect(error).toBe("NONE");
     expect(partition).toMatchObject({ isr: [1, 2], leader: 1, leaderEpoch: 0, partitionEpoch: 1 });
     expect(result).toMatchObject({
@@ -106,17 +106,17 @@ describe("AlterPartition", () => {
 
   test("KIP-966: an ISR below min.insync.replicas leaves an ELR, a full one has none", () => {
     const image = changed({ isr: [1, 2] });
-    const shrunk = ask(image, [1]).partition;
+    const shrunk = requestIsr(image, [1]).partition;
     expect(shrunk).toMatchObject({ isr: [1], eligibleLeaderReplicas: [2] });
     const again = changed({ isr: [1], eligibleLeaderReplicas: [2], lastKnownElr: [3] });
-    expect(ask(again, [1, 2]).partition).toMatchObject({
+    expect(requestIsr(again, [1, 2]).partition).toMatchObject({
       ...{ isr: [1, 2], eligibleLeaderReplicas: [], lastKnownElr: [] },
     });
   });
 
   test("R-13: of another state than the one that holds changes nothing", () => {
     const image = changed({ leader: 1, isr: [1, 2] });
-    const stale: readonly (readonly [Over, string])[] = [
+    const stale: readonly (readonly [Overrides, string])[] = [
       [{ leaderEpoch: 0 }, "FENCED_LEADER_EPOCH"],
       [{ leaderEpoch: 2 }, "NOT_CONTROLLER"],
       [{ partitionEpoch: 0 }, "INVALID_UPDATE_VERSION"],
@@ -126,37 +126,39 @@ describe("AlterPartition", () => {
       [{ topicId: uuid() }, "UNKNOWN_TOPIC_ID"],
     ];
     for (const [over, expected] of stale) {
-      expect(ask(image, [1], over)).toMatchObject({ error: expected, records: [] });
+      expect(requestIsr(image, [1], over)).toMatchObject({ error: expected, records: [] });
     }
   });
 
   test("R-13: a leader that asks for the ISR that holds voids what it has asked for before", () => {
-    const { result, records, partition } = ask(IMAGE, [1, 2, 3]);
+    const { result, records, partition } = requestIsr(IMAGE, [1, 2, 3]);
     expect(result).toMatchObject({ errorCode: 0, partitionEpoch: 1, isr: [1, 2, 3] });
     expect(partition).toMatchObject({ leader: 1, leaderEpoch: 0, partitionEpoch: 1 });
-    const late = ask(apply(IMAGE, records), [1, 2], { partitionEpoch: 0 });
+    const late = requestIsr(apply(IMAGE, records), [1, 2], { partitionEpoch: 0 });
     expect(late).toMatchObject({ error: "INVALID_UPDATE_VERSION", records: [] });
   });
 
-  test.each<[string, number[], Over]>([
+  test.each<[string, number[], Overrides]>([
     ["with who is no replica", [1, 4], {}],
     ["with a member twice", [1, 2, 2], {}],
     ["of nobody", [], {}],
     ["that is recovering, though the leader was not", [1], { leaderRecoveryState: 1 }],
     ["in a state that there is not", [1], { leaderRecoveryState: 7 }],
   ])("an ISR %s is refused", (_why, isr, over) => {
-    expect(ask(IMAGE, isr, over)).toMatchObject({ error: "INVALID_REQUEST", records: [] });
+    expect(requestIsr(IMAGE, isr, over)).toMatchObject({ error: "INVALID_REQUEST", records: [] });
   });
 
   test("R13: a leader that names all members but itself has one of them lead, and leaves the ISR", () => {
-    const { error, partition } = ask(changed({ leader: 1, isr: [1, 2, 3] }), [2, 3]);
+    const { error, partition } = requestIsr(changed({ leader: 1, isr: [1, 2, 3] }), [2, 3]);
     expect(error).toBe("NEW_LEADER_ELECTED");
     expect(partition).toMatchObject({ leader: 2, leaderEpoch: 2, isr: [2, 3] });
   });
 
   test("R10: without their epochs it stays a member", () => {
     const epochs = new Map([2, 3].map((brokerId) => [brokerId, -1]));
-    const { error, records } = ask(changed({ leader: 1, isr: [1, 2, 3] }), [2, 3], { epochs });
+    const { error, records } = requestIsr(changed({ leader: 1, isr: [1, 2, 3] }), [2, 3], {
+      epochs,
+    });
     expect(error).toBe("NEW_LEADER_ELECTED");
     const next = apply(changed({ leader: 1, isr: [1, 2, 3] }), records);
     expect(partitionOf(next)).toMatchObject({ leader: 2, leaderEpoch: 2, isr: [1, 2, 3] });
@@ -164,25 +166,25 @@ describe("AlterPartition", () => {
 
   test("R10: where it is the last member, one of the ELR leads; where there is none, it stays", () => {
     const alone = changed({ leader: 1, isr: [1], eligibleLeaderReplicas: [3] });
-    const { error, records } = ask(alone, []);
+    const { error, records } = requestIsr(alone, []);
     expect(error).toBe("NEW_LEADER_ELECTED");
     expect(partitionOf(apply(alone, records))).toMatchObject({
       ...{ leader: 3, isr: [3], eligibleLeaderReplicas: [1] },
     });
     const last = changed({ leader: 1, isr: [1], eligibleLeaderReplicas: [] });
-    expect(ask(last, [])).toMatchObject({ error: "INELIGIBLE_REPLICA", records: [] });
+    expect(requestIsr(last, [])).toMatchObject({ error: "INELIGIBLE_REPLICA", records: [] });
   });
 
   test("R11: a leader that has lost what others may have leads on in a new epoch, if nobody else can", () => {
     const over = { leaderRecoveryState: 1 };
     const led = changed({ leader: 1, isr: [1, 2, 3] });
-    const next = ask(led, [2, 3], over);
+    const next = requestIsr(led, [2, 3], over);
     expect(next.error).toBe("NEW_LEADER_ELECTED");
     expect(partitionOf(apply(led, next.records))).toMatchObject({
       ...{ leader: 2, leaderEpoch: 2, isr: [2, 3], eligibleLeaderReplicas: [] },
     });
     const alone = changed({ leader: 1, isr: [1], eligibleLeaderReplicas: [] });
-    const again = ask(alone, [], over);
+    const again = requestIsr(alone, [], over);
     expect(again.error).toBe("NEW_LEADER_ELECTED");
     expect(partitionOf(apply(alone, again.records))).toMatchObject({
       ...{ leader: 1, leaderEpoch: 2, isr: [1] },
@@ -191,8 +193,11 @@ describe("AlterPartition", () => {
 
   test("R-12, KIP-903: a member is the incarnation that is registered, active, and has its directory", () => {
     const image = changed({ isr: [1] });
-    const refused = (from: MetadataImage, over: Over = {}) =>
-      expect(ask(from, [1, 2], over)).toMatchObject({ error: "INELIGIBLE_REPLICA", records: [] });
+    const refused = (from: MetadataImage, over: Overrides = {}) =>
+      expect(requestIsr(from, [1, 2], over)).toMatchObject({
+        error: "INELIGIBLE_REPLICA",
+        records: [],
+      });
     refused(image, { epochs: new Map([[2, epochOf(image, 2) - 1]]) });
     refused(image, { epochs: new Map([[2, -1]]) });
     refused(apply(image, fenceBroker(image, 2, topicConfigs).records));
@@ -200,7 +205,7 @@ describe("AlterPartition", () => {
     refused(
       changed({ directories: [...partitionOf(image).directories].fill(uuid(), 1, 2) }, image),
     );
-    expect(ask(image, [1, 2]).error).toBe("NONE");
+    expect(requestIsr(image, [1, 2]).error).toBe("NONE");
   });
 
   test("of a process that is not registered any more is refused as a whole", () => {
@@ -210,8 +215,13 @@ describe("AlterPartition", () => {
 
   test("after an unclean election one member settles what is committed before others join", () => {
     const recovering = changed({ leader: 2, isr: [2], leaderRecoveryState: 1 });
-    expect(ask(recovering, [2, 1], { leaderRecoveryState: 1 }).error).toBe("INVALID_REQUEST");
-    expect(ask(recovering, [2]).partition).toMatchObject({ leaderRecoveryState: 0, isr: [2] });
+    expect(requestIsr(recovering, [2, 1], { leaderRecoveryState: 1 }).error).toBe(
+      "INVALID_REQUEST",
+    );
+    expect(requestIsr(recovering, [2]).partition).toMatchObject({
+      leaderRecoveryState: 0,
+      isr: [2],
+    });
   });
 });
 
@@ -239,9 +249,9 @@ describe("a reassignment", () => {
       ...{ leader: 1, isr: [1, 2, 3], leaderEpoch: 0 },
     });
     expect(partition.directories[1]).toBe(image.brokers.get(4)!.logDirs[0]);
-    const half = ask(image, [1, 2]);
+    const half = requestIsr(image, [1, 2]);
     expect(half.partition.replicas).toEqual([2, 4, 1, 3]);
-    const whole = ask(image, [1, 2, 3, 4]);
+    const whole = requestIsr(image, [1, 2, 3, 4]);
     expect(whole.error).toBe("NEW_LEADER_ELECTED");
     expect(whole.partition).toMatchObject({
       ...{ replicas: [2, 4], addingReplicas: [], removingReplicas: [], isr: [2, 4] },
@@ -252,18 +262,18 @@ describe("a reassignment", () => {
 
   test("waits for nobody who stays, unless there will be fewer replicas", () => {
     const isDown = { isr: [1, 3] };
-    const same = ask(changed(isDown, reassign(IMAGE, [1, 2, 4]).image), [1, 3, 4]);
+    const same = requestIsr(changed(isDown, reassign(IMAGE, [1, 2, 4]).image), [1, 3, 4]);
     expect(same.partition).toMatchObject({
       ...{ replicas: [1, 2, 4], addingReplicas: [], removingReplicas: [], isr: [1, 4] },
       leader: 1,
     });
-    const fewer = ask(changed(isDown, reassign(IMAGE, [2, 4]).image), [1, 3, 4]);
+    const fewer = requestIsr(changed(isDown, reassign(IMAGE, [2, 4]).image), [1, 3, 4]);
     expect(fewer.partition).toMatchObject({ replicas: [2, 4, 1, 3], isr: [1, 3, 4] });
   });
 
   test("raises the leader epoch when it takes replicas away, though the leader stays", () => {
     const { image } = reassign(IMAGE, [1, 4]);
-    const { partition, error } = ask(image, [1, 4]);
+    const { partition, error } = requestIsr(image, [1, 4]);
     expect(error).toBe("NONE");
     expect(partition).toMatchObject({ replicas: [1, 4], leader: 1, leaderEpoch: 1 });
   });
@@ -360,7 +370,7 @@ describe("a reassignment", () => {
 });
 
 describe("AssignReplicasToDirs", () => {
-  const assign = (directoryId: ReturnType<typeof uuid>, over: Partial<Over> = {}) => {
+  const assign = (directoryId: ReturnType<typeof uuid>, over: Partial<Overrides> = {}) => {
     const { brokerId = 2, topicId: id = topicId, partitionIndex = 0 } = over;
     const { records, response } = assignReplicasToDirs(
       IMAGE,

@@ -24,8 +24,8 @@ const PLACED = withTopics(
 );
 const { topicId } = PLACED.topicsByName.get("x")!;
 
-/** All came back from a crash: nobody is known to have all that is committed. */
-const STRANDED = reachable(
+/** The state after a crash of all replicas: the ISR and ELR are empty. */
+const LEADERLESS = reachable(
   apply(PLACED, [
     metadataRecord("partitionChange", {
       ...{ topicId, partitionId: 0, leader: -1, isr: [] },
@@ -45,14 +45,14 @@ function reachable(image: MetadataImage): MetadataImage {
 describe("the looks for the best log (R11)", () => {
   let image: MetadataImage;
   let clock: ManualClock;
-  let asked: (readonly [brokerId: number, logs: readonly TopicIdPartition[]])[];
-  /** Of each broker that answers; null: its log is not open. */
+  let requests: (readonly [brokerId: number, logs: readonly TopicIdPartition[]])[];
+  /** The end offset that each responsive broker reports. Null means that its log is not open. */
   let ends: Map<number, number | null>;
 
   beforeEach(() => {
-    image = STRANDED;
+    image = LEADERLESS;
     clock = new ManualClock();
-    asked = [];
+    requests = [];
     ends = new Map();
   });
 
@@ -68,18 +68,18 @@ describe("the looks for the best log (R11)", () => {
       },
     };
     const askLogEnds: BestLogElectionsDependencies["fetchLogEnds"] = ({ brokerId }, logs) => {
-      asked.push([brokerId, logs]);
+      requests.push([brokerId, logs]);
       const endOffset = ends.get(brokerId);
       if (endOffset === undefined) return Promise.reject(new Error("nobody is there"));
       const { brokerEpoch } = image.brokers.get(brokerId)!;
       if (endOffset === null) {
-        // Once, so that a loop of questions comes to an end, and is seen.
+        // Respond only once, so that a request loop ends and shows up in the request count.
         ends.delete(brokerId);
         return Promise.resolve({ brokerEpoch, ends: [] });
       }
       const end = { lastEpoch: 0, endOffset, isCorrupt: false };
-      const answer: LogEnds = { brokerEpoch, ends: logs.map((each) => ({ ...each, ...end })) };
-      return Promise.resolve(answer);
+      const response: LogEnds = { brokerEpoch, ends: logs.map((each) => ({ ...each, ...end })) };
+      return Promise.resolve(response);
     };
     return new BestLogElections({
       controller: controller as ActiveController,
@@ -98,21 +98,21 @@ describe("the looks for the best log (R11)", () => {
     ]);
     elections().poll();
     await settle();
-    expect(asked.map(([brokerId]) => brokerId).sort()).toEqual([2, 3]);
+    expect(requests.map(([brokerId]) => brokerId).sort()).toEqual([2, 3]);
     expect(partition()).toMatchObject({ leader: 3, isr: [3], leaderRecoveryState: 0 });
   });
 
   test("ask again who has not answered, and take whom there is when the wait is over", async () => {
     ends = new Map([[2, 5]]);
-    const looks = elections();
-    looks.poll();
+    const bestLogs = elections();
+    bestLogs.poll();
     await settle();
     expect(partition().leader).toBe(-1);
-    looks.poll();
+    bestLogs.poll();
     await settle();
-    expect(asked.map(([brokerId]) => brokerId).sort()).toEqual([2, 3, 3]);
+    expect(requests.map(([brokerId]) => brokerId).sort()).toEqual([2, 3, 3]);
     clock.advance(WAIT_MS);
-    looks.poll();
+    bestLogs.poll();
     expect(partition()).toMatchObject({ leader: 2, isr: [2], leaderRecoveryState: 1 });
   });
 
@@ -121,12 +121,12 @@ describe("the looks for the best log (R11)", () => {
       [2, null],
       [3, null],
     ]);
-    const looks = elections();
-    looks.poll();
+    const bestLogs = elections();
+    bestLogs.poll();
     await settle();
-    expect(asked).toHaveLength(2);
+    expect(requests).toHaveLength(2);
     ends.set(2, 5).set(3, 9);
-    looks.poll();
+    bestLogs.poll();
     await settle();
     expect(partition().leader).toBe(3);
   });
@@ -143,18 +143,18 @@ describe("the looks for the best log (R11)", () => {
     };
     strand(other, [1, 3]);
     ends = new Map([[2, 5]]);
-    const looks = elections();
-    looks.poll();
+    const bestLogs = elections();
+    bestLogs.poll();
     await settle();
     clock.advance(WAIT_MS);
-    looks.poll();
+    bestLogs.poll();
     expect(partition().leader).toBe(2);
     strand(topicId);
-    looks.poll();
+    bestLogs.poll();
     await settle();
     expect(partition().leader).toBe(-1);
     ends.set(3, 9);
-    looks.poll();
+    bestLogs.poll();
     await settle();
     expect(partition().leader).toBe(3);
   });
@@ -169,7 +169,7 @@ describe("the looks for the best log (R11)", () => {
     ]);
     elections().poll();
     await settle();
-    expect(asked.map(([brokerId]) => brokerId)).toEqual([2]);
+    expect(requests.map(([brokerId]) => brokerId)).toEqual([2]);
     expect(partition().leader).toBe(-1);
   });
 
@@ -177,6 +177,6 @@ describe("the looks for the best log (R11)", () => {
     image = reachable(PLACED);
     elections().poll();
     await settle();
-    expect(asked).toEqual([]);
+    expect(requests).toEqual([]);
   });
 });

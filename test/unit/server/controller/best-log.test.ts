@@ -26,9 +26,9 @@ const log = (
 
 describe("R11: the best log", () => {
   test("is waited for until all have answered, or the time is up", () => {
-    const answers = new Map([[1, log(3, 10)]]);
-    expect(chooseBestLog([1, 2], answers, false)).toEqual({ kind: "wait" });
-    expect(chooseBestLog([1, 2], answers, true)).toEqual({
+    const logEnds = new Map([[1, log(3, 10)]]);
+    expect(chooseBestLog([1, 2], logEnds, false)).toEqual({ kind: "wait" });
+    expect(chooseBestLog([1, 2], logEnds, true)).toEqual({
       ...{ kind: "elect", brokerId: 1, mayLoseData: true },
     });
     expect(chooseBestLog([1, 2], new Map(), true)).toEqual({ kind: "nobody" });
@@ -39,31 +39,31 @@ describe("R11: the best log", () => {
     ["in one epoch the longer log", log(3, 6), log(3, 5), 1],
     ["between equals the first", log(3, 5), log(3, 5), 1],
   ])("is by epoch and end: %s", (_rule, one, two, brokerId) => {
-    const answers = new Map([
+    const logEnds = new Map([
       [1, one],
       [2, two],
     ]);
-    expect(chooseBestLog([1, 2], answers, false)).toEqual({
+    expect(chooseBestLog([1, 2], logEnds, false)).toEqual({
       ...{ kind: "elect", brokerId, mayLoseData: false },
     });
   });
 
   test("R10: is not a damaged one; another that is taken instead is exposed", () => {
-    const answers = new Map([
+    const logEnds = new Map([
       [1, log(3, 10, { isCorrupt: true })],
       [2, log(3, 5)],
     ]);
-    expect(chooseBestLog([1, 2], answers, false)).toEqual({
+    expect(chooseBestLog([1, 2], logEnds, false)).toEqual({
       ...{ kind: "elect", brokerId: 2, mayLoseData: true },
     });
   });
 
   test("R10: is a damaged one where there is no other", () => {
-    const answers = new Map([
+    const logEnds = new Map([
       [1, log(3, 10, { isCorrupt: true })],
       [2, log(3, 15, { isCorrupt: true })],
     ]);
-    expect(chooseBestLog([1, 2], answers, false)).toEqual({
+    expect(chooseBestLog([1, 2], logEnds, false)).toEqual({
       ...{ kind: "elect", brokerId: 2, mayLoseData: true },
     });
   });
@@ -82,8 +82,8 @@ function changed(fields: object, image = IMAGE): MetadataImage {
 const partitionOf = (image: MetadataImage) => image.topicsById.get(topicId)!.partitions[0]!;
 
 describe("an election by R11", () => {
-  const stranded = changed({ leader: -1, isr: [], lastKnownElr: [2, 3] });
-  const heard = (image: MetadataImage, ...ends: (readonly [number, number])[]) =>
+  const leaderless = changed({ leader: -1, isr: [], lastKnownElr: [2, 3] });
+  const reported = (image: MetadataImage, ...ends: (readonly [number, number])[]) =>
     new Map(
       ends.map(([id, end]) => [
         id,
@@ -92,14 +92,14 @@ describe("an election by R11", () => {
     );
   const elect = (
     image: MetadataImage,
-    answers: ReadonlyMap<number, ReportedLogEnd>,
+    logEnds: ReadonlyMap<number, ReportedLogEnd>,
     { isDeadlinePassed = false, partitionEpoch = partitionOf(image).partitionEpoch } = {},
   ) => {
     const command = {
       topicId,
       partitionIndex: 0,
       partitionEpoch,
-      logEnds: answers,
+      logEnds,
       isDeadlinePassed,
     };
     const { records, response } = electBestLog(image, command, topicConfigs);
@@ -107,8 +107,8 @@ describe("an election by R11", () => {
   };
 
   test("takes the best of all, without a mark; the others stay known until it is followed", () => {
-    expect(partitionsAwaitingBestLog(stranded).map(({ topic: { name } }) => name)).toEqual(["x"]);
-    const { error, partition } = elect(stranded, heard(stranded, [2, 5], [3, 9]));
+    expect(partitionsAwaitingBestLog(leaderless).map(({ topic: { name } }) => name)).toEqual(["x"]);
+    const { error, partition } = elect(leaderless, reported(leaderless, [2, 5], [3, 9]));
     expect(error).toBeNull();
     expect(partition).toMatchObject({
       ...{ leader: 3, isr: [3], lastKnownElr: [2], leaderRecoveryState: 0 },
@@ -117,46 +117,48 @@ describe("an election by R11", () => {
   });
 
   test("R-18: takes the best of those present when the time is up, and marks it", () => {
-    const { partition } = elect(stranded, heard(stranded, [2, 5]), { isDeadlinePassed: true });
+    const { partition } = elect(leaderless, reported(leaderless, [2, 5]), {
+      isDeadlinePassed: true,
+    });
     expect(partition).toMatchObject({ leader: 2, isr: [2], leaderRecoveryState: 1 });
   });
 
   test("counts nothing that another incarnation said", () => {
-    const answers = new Map([[2, log(0, 50)], ...heard(stranded, [3, 9])]);
-    expect(elect(stranded, answers).error).toBe("ELIGIBLE_LEADERS_NOT_AVAILABLE");
+    const logEnds = new Map([[2, log(0, 50)], ...reported(leaderless, [3, 9])]);
+    expect(elect(leaderless, logEnds).error).toBe("ELIGIBLE_LEADERS_NOT_AVAILABLE");
   });
 
   test("is not made twice, nor on an old state, nor where a clean member is waited for", () => {
-    const answers = heard(stranded, [2, 5], [3, 9]);
-    expect(elect(stranded, answers, { partitionEpoch: 0 }).error).toBe("INVALID_UPDATE_VERSION");
+    const logEnds = reported(leaderless, [2, 5], [3, 9]);
+    expect(elect(leaderless, logEnds, { partitionEpoch: 0 }).error).toBe("INVALID_UPDATE_VERSION");
     const waiting = changed({
       leader: -1,
       isr: [],
       eligibleLeaderReplicas: [1],
       lastKnownElr: [2],
     });
-    expect(elect(waiting, answers).error).toBe("ELECTION_NOT_NEEDED");
+    expect(elect(waiting, logEnds).error).toBe("ELECTION_NOT_NEEDED");
     expect(partitionsAwaitingBestLog(waiting)).toEqual([]);
   });
 
   test("falls to anybody only when nobody was heard in time and that is enabled", () => {
     const late = { isDeadlinePassed: true };
-    expect(elect(stranded, new Map(), late).error).toBe("ELIGIBLE_LEADERS_NOT_AVAILABLE");
-    const enabled = withUncleanElections(stranded);
-    // As long as the best log is looked for, nobody else is taken.
+    expect(elect(leaderless, new Map(), late).error).toBe("ELIGIBLE_LEADERS_NOT_AVAILABLE");
+    const enabled = withUncleanElections(leaderless);
+    // No unclean election happens while a best-log election is pending.
     expect(electLeaderlessPartitions(enabled, topicConfigs).records).toEqual([]);
     expect(elect(enabled, new Map(), late).partition.leaderRecoveryState).toBe(1);
   });
 
   test("R9: waits for one whose directory has failed though its broker answers, and not for ever", () => {
-    const { brokers } = stranded;
+    const { brokers } = leaderless;
     const second = { ...brokers.get(2)!, logDirs: [uuid()] };
-    const image = { ...stranded, brokers: new Map([...brokers, [2, second]]) };
+    const image = { ...leaderless, brokers: new Map([...brokers, [2, second]]) };
     const failed = log(0, 9, { brokerEpoch: second.brokerEpoch, isCorrupt: true });
-    const answers = new Map([[2, failed], ...heard(image, [3, 5])]);
-    expect(elect(image, answers).error).toBe("ELIGIBLE_LEADERS_NOT_AVAILABLE");
+    const logEnds = new Map([[2, failed], ...reported(image, [3, 5])]);
+    expect(elect(image, logEnds).error).toBe("ELIGIBLE_LEADERS_NOT_AVAILABLE");
     const late = { isDeadlinePassed: true };
-    expect(elect(image, answers, late).partition).toMatchObject({
+    expect(elect(image, logEnds, late).partition).toMatchObject({
       ...{ leader: 3, leaderRecoveryState: 1 },
     });
     const alone = new Map([[2, failed]]);
@@ -206,7 +208,7 @@ describe("the looks at all partitions", () => {
         metadataRecord("partitionChange", { topicId: id, partitionId, leader: 2 }),
       ),
     );
-    const look = balanceLeaders(moved, topicConfigs, 2);
-    expect([look.records.length, look.response.hasMore]).toEqual([2, true]);
+    const run = balanceLeaders(moved, topicConfigs, 2);
+    expect([run.records.length, run.response.hasMore]).toEqual([2, true]);
   });
 });

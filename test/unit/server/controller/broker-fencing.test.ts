@@ -29,7 +29,7 @@ import {
 import {
   apply,
   clusterOf,
-  decide,
+  runOperations,
   decoded,
   DEFAULTS,
   registration,
@@ -37,7 +37,7 @@ import {
   uuid,
   withTopics,
 } from "./cluster-image.ts";
-import { CONFIG_RULES } from "./deciding.ts";
+import { CONFIG_RULES } from "./fake-controller.ts";
 
 const { topicConfigs } = DEFAULTS;
 const MIN_2 = [{ name: "min.insync.replicas", value: "2" }];
@@ -54,7 +54,7 @@ function changed(image: MetadataImage, fields: Partial<PartitionImage>, name = "
 }
 
 const fenced = (image: MetadataImage, ...brokerIds: number[]): MetadataImage =>
-  decide(
+  runOperations(
     image,
     ...brokerIds.map((id) => (current: MetadataImage) => fenceBroker(current, id, topicConfigs)),
   );
@@ -64,7 +64,7 @@ const SESSIONS: HeartbeatContext["sessions"] = {
   fencingOffset: ({ offset }) => offset,
 };
 
-function beat(
+function heartbeat(
   image: MetadataImage,
   brokerId: number,
   over: Partial<HeartbeatCommand> = {},
@@ -91,7 +91,7 @@ describe("a broker that is fenced", () => {
     const sessions = new BrokerSessions({ sessionTimeoutMs: 9_000 });
     const { brokerEpoch } = IMAGE.brokers.get(1)!;
     const isFencedAt = (image: MetadataImage, metadataOffset: number): boolean => {
-      const after = beat(image, 1, { currentMetadataOffset: metadataOffset }, sessions);
+      const after = heartbeat(image, 1, { currentMetadataOffset: metadataOffset }, sessions);
       sessions.touch({ brokerId: 1, brokerEpoch, metadataOffset }, after.image, 0);
       return after.answer.isFenced;
     };
@@ -128,7 +128,7 @@ describe("a broker that is fenced", () => {
     const stranded = fenced(IMAGE, 1, 2, 3);
     expect(partitionOf(stranded).eligibleLeaderReplicas).toEqual([2, 3]);
     const operation = { name: "min.insync.replicas", operation: "SET", value: "1" } as const;
-    const lowered = decide(stranded, (image) =>
+    const lowered = runOperations(stranded, (image) =>
       alterConfigs(
         image,
         {
@@ -144,7 +144,7 @@ describe("a broker that is fenced", () => {
       ),
     );
     expect(partitionOf(lowered).eligibleLeaderReplicas).toEqual([2, 3]);
-    expect(partitionOf(beat(lowered, 3).image)).toMatchObject({
+    expect(partitionOf(heartbeat(lowered, 3).image)).toMatchObject({
       ...{ leader: 3, isr: [3], eligibleLeaderReplicas: [] },
     });
   });
@@ -178,8 +178,8 @@ describe("a broker that is fenced", () => {
   });
 });
 
-const foundDead = (image: MetadataImage, ...brokerIds: number[]): MetadataImage =>
-  decide(
+const fencedAsDead = (image: MetadataImage, ...brokerIds: number[]): MetadataImage =>
+  runOperations(
     image,
     ...brokerIds.map((brokerId) => (current: MetadataImage) => {
       const { brokerEpoch } = current.brokers.get(brokerId)!;
@@ -187,15 +187,15 @@ const foundDead = (image: MetadataImage, ...brokerIds: number[]): MetadataImage 
     }),
   );
 
-/** Back after a crash, and let lead. */
-function returned(image: MetadataImage, brokerId: number): MetadataImage {
+/** Re-registers the broker after a crash and unfences it. */
+function restartedUncleanly(image: MetadataImage, brokerId: number): MetadataImage {
   const { logDirs } = image.brokers.get(brokerId)!;
-  const again = decide(image, (current) =>
+  const again = runOperations(image, (current) =>
     registerIncarnation(current, registration(brokerId, { logDirs }), {
       ...{ nextOffset: current.offset + 1, hasSession: false, topicConfigs },
     }),
   );
-  return beat(again, brokerId).image;
+  return heartbeat(again, brokerId).image;
 }
 
 describe("R11: brokers that died together", () => {
@@ -209,24 +209,24 @@ describe("R11: brokers that died together", () => {
     );
 
   test("and are found one after the other: the first is asked for its log as well", () => {
-    // 2 is back first, and finds 1 dead while 3 still counts as alive.
-    const first = foundDead(returned(withMin(1), 2), 1);
+    // Broker 2 returns first. Broker 1 is then detected as dead while broker 3 still appears alive.
+    const first = fencedAsDead(restartedUncleanly(withMin(1), 2), 1);
     expect(partitionOf(first)).toMatchObject({ leader: 3, isr: [3], lastKnownElr: [2, 1] });
-    const all = returned(returned(foundDead(first, 3), 3), 1);
+    const all = restartedUncleanly(restartedUncleanly(fencedAsDead(first, 3), 3), 1);
     expect(partitionOf(all)).toMatchObject({ leader: NO_LEADER, isr: [], lastKnownElr: [2, 1, 3] });
   });
 
   test("are all asked, in whatever order they are found dead and come back", () => {
     const ids = [1, 2, 3];
     const order = fc.shuffledSubarray(ids, { minLength: 3 });
-    // Below 0: it is back.
+    // A positive id means that the broker is detected as dead, a negative one that it restarts.
     const news = fc.shuffledSubarray([...ids, ...ids.map((id) => -id)], { minLength: 6 });
     fc.assert(
       fc.property(news, order, fc.constantFrom(1, 2, 3), (steps, replicas, min) => {
         let image = withMin(min, replicas);
         for (const [index, step] of steps.entries()) {
-          if (step < 0) image = returned(image, -step);
-          else if (!steps.slice(0, index).includes(-step)) image = foundDead(image, step);
+          if (step < 0) image = restartedUncleanly(image, -step);
+          else if (!steps.slice(0, index).includes(-step)) image = fencedAsDead(image, step);
         }
         const { leader, lastKnownElr } = partitionOf(image);
         expect([leader, [...lastKnownElr].sort()]).toEqual([NO_LEADER, ids]);
@@ -235,19 +235,19 @@ describe("R11: brokers that died together", () => {
   });
 
   test("a dead one is forgotten when those who go on without it were heard of", () => {
-    const one = foundDead(withMin(2), 1);
+    const one = fencedAsDead(withMin(2), 1);
     expect(partitionOf(one)).toMatchObject({ leader: 2, isr: [2, 3], lastKnownElr: [1] });
-    const settled = decide(one, (image) => clearDeadFromLastKnownElr(image, topicConfigs));
+    const settled = runOperations(one, (image) => clearDeadFromLastKnownElr(image, topicConfigs));
     expect(partitionOf(settled)).toMatchObject({ leader: 2, isr: [2, 3], lastKnownElr: [] });
     expect(clearDeadFromLastKnownElr(settled, topicConfigs)).toEqual({ records: [], response: 0 });
   });
 
   test.each<[string, (image: MetadataImage) => MetadataImage]>([
-    ["it is back, and its leader will say", (image) => returned(image, 1)],
-    ["nobody leads", (image) => foundDead(image, 2, 3)],
+    ["it is back, and its leader will say", (image) => restartedUncleanly(image, 1)],
+    ["nobody leads", (image) => fencedAsDead(image, 2, 3)],
     ["the leader may lack something itself", (image) => changed(image, { leaderRecoveryState: 1 })],
   ])("a dead one is not forgotten while %s", (_why, then) => {
-    const image = then(foundDead(withMin(1), 1));
+    const image = then(fencedAsDead(withMin(1), 1));
     expect(partitionOf(image).lastKnownElr).toContain(1);
     expect(clearDeadFromLastKnownElr(image, topicConfigs).records).toEqual([]);
   });
@@ -257,11 +257,11 @@ describe("a heartbeat", () => {
   test("R5: lets a broker lead only when it has applied its own registration", () => {
     const image = fenced(IMAGE, 1, 2, 3);
     const { brokerEpoch } = image.brokers.get(2)!;
-    const early = beat(image, 2, { currentMetadataOffset: brokerEpoch - 1 });
+    const early = heartbeat(image, 2, { currentMetadataOffset: brokerEpoch - 1 });
     expect(early.answer).toEqual({ isCaughtUp: false, isFenced: true, shouldShutDown: false });
     expect(early.records).toEqual([]);
     const justRegistered = { ...SESSIONS, fencingOffset: () => brokerEpoch };
-    const late = beat(image, 2, { currentMetadataOffset: brokerEpoch }, justRegistered);
+    const late = heartbeat(image, 2, { currentMetadataOffset: brokerEpoch }, justRegistered);
     expect(late.answer).toEqual({ isCaughtUp: true, isFenced: false, shouldShutDown: false });
     expect(partitionOf(late.image)).toMatchObject({ leader: 2, isr: [2] });
     expect(partitionOf(late.image).eligibleLeaderReplicas).toEqual([3]);
@@ -269,7 +269,7 @@ describe("a heartbeat", () => {
 
   test("of an incarnation that is not registered is refused in Kafka's words", () => {
     const expected = IMAGE.brokers.get(1)!.brokerEpoch;
-    expect(() => beat(IMAGE, 1, { brokerEpoch: 999 })).toThrow(
+    expect(() => heartbeat(IMAGE, 1, { brokerEpoch: 999 })).toThrow(
       new KafkaError(
         "STALE_BROKER_EPOCH",
         `Expected broker epoch ${expected}, but got broker epoch 999`,
@@ -278,39 +278,39 @@ describe("a heartbeat", () => {
   });
 
   test("that wants to be fenced is fenced, and stays so while it wants it", () => {
-    const { image, answer } = beat(IMAGE, 1, { wantFence: true });
-    expect(answer.isFenced).toBe(true);
-    expect(beat(image, 1, { wantFence: true }).records).toEqual([]);
+    const { image, answer: response } = heartbeat(IMAGE, 1, { wantFence: true });
+    expect(response.isFenced).toBe(true);
+    expect(heartbeat(image, 1, { wantFence: true }).records).toEqual([]);
   });
 
   test("that changes nothing writes nothing", () => {
-    expect(beat(IMAGE, 1)).toMatchObject({ records: [], answer: { isFenced: false } });
+    expect(heartbeat(IMAGE, 1)).toMatchObject({ records: [], answer: { isFenced: false } });
   });
 });
 
 describe("a controlled shutdown", () => {
   test("moves what others can lead, then lets the broker go when all know of it", () => {
     const waiting = { ...SESSIONS, isShutdownPropagated: () => false };
-    const leaving = beat(IMAGE, 1, { wantShutDown: true }, waiting);
+    const leaving = heartbeat(IMAGE, 1, { wantShutDown: true }, waiting);
     expect(leaving.answer).toMatchObject({ isFenced: false, shouldShutDown: false });
     expect(partitionOf(leaving.image)).toMatchObject({ leader: 2, isr: [2, 3] });
     expect(leaving.image.brokers.get(1)).toMatchObject({
       isFenced: false,
       isInControlledShutdown: true,
     });
-    const asked = beat(leaving.image, 1, { wantShutDown: true }, waiting);
+    const asked = heartbeat(leaving.image, 1, { wantShutDown: true }, waiting);
     expect(asked).toMatchObject({ records: [], answer: { shouldShutDown: false } });
-    const gone = beat(leaving.image, 1, { wantShutDown: true });
+    const gone = heartbeat(leaving.image, 1, { wantShutDown: true });
     expect(gone.answer).toMatchObject({ isFenced: true, shouldShutDown: true });
     expect(gone.image.brokers.get(1)!.isFenced).toBe(true);
   });
 
   test("keeps what nobody else can lead until it is let go", () => {
     const image = withTopics(IMAGE, topic("sole", on(1)));
-    const leaving = beat(image, 1, { wantShutDown: true });
+    const leaving = heartbeat(image, 1, { wantShutDown: true });
     expect(partitionOf(leaving.image, "sole")).toMatchObject({ leader: 1, isr: [1] });
     expect(partitionOf(leaving.image).leader).toBe(2);
-    const gone = beat(leaving.image, 1, { wantShutDown: true });
+    const gone = heartbeat(leaving.image, 1, { wantShutDown: true });
     expect(gone.answer.shouldShutDown).toBe(true);
     expect(partitionOf(gone.image, "sole")).toMatchObject({
       leader: NO_LEADER,
@@ -324,25 +324,25 @@ describe("a controlled shutdown", () => {
       { isr: [1] },
       "y",
     );
-    const leaving = beat(image, 1, { wantShutDown: true });
+    const leaving = heartbeat(image, 1, { wantShutDown: true });
     expect(partitionOf(leaving.image, "y")).toMatchObject({ leader: 1, isr: [1] });
   });
 
   test("of who leads nothing for others is granted at once", () => {
-    expect(beat(IMAGE, 3, { wantShutDown: true }).answer.shouldShutDown).toBe(true);
+    expect(heartbeat(IMAGE, 3, { wantShutDown: true }).answer.shouldShutDown).toBe(true);
   });
 
   test("is not taken back by a heartbeat that was sent before it", () => {
-    const leaving = beat(IMAGE, 1, { wantShutDown: true });
+    const leaving = heartbeat(IMAGE, 1, { wantShutDown: true });
     const stopped = fenced(leaving.image, 1);
-    expect(beat(stopped, 1)).toMatchObject({ records: [], answer: { isFenced: true } });
+    expect(heartbeat(stopped, 1)).toMatchObject({ records: [], answer: { isFenced: true } });
   });
 });
 
 describe("R9: a directory that fails", () => {
   const [left, right] = [uuid(), uuid()];
   const image = withTopics(
-    decide(
+    runOperations(
       clusterOf(2),
       (current) =>
         registerIncarnation(current, registration(1, { logDirs: [left, right] }), {
@@ -350,7 +350,7 @@ describe("R9: a directory that fails", () => {
           hasSession: false,
           topicConfigs,
         }),
-      (current) => ({ records: beat(current, 1).records, response: null }),
+      (current) => ({ records: heartbeat(current, 1).records, response: null }),
     ),
     topic("x", on(1, 2)),
     topic("y", on(1, 2)),
@@ -362,11 +362,11 @@ describe("R9: a directory that fails", () => {
   );
 
   test("takes its replicas out of ISR and ELR, and its leaderships to others; the rest goes on", () => {
-    const after = beat(placed, 1, { offlineLogDirs: [left] }).image;
+    const after = heartbeat(placed, 1, { offlineLogDirs: [left] }).image;
     expect(partitionOf(after)).toMatchObject({ leader: 2, isr: [2], lastKnownElr: [1] });
     expect(partitionOf(after, "y")).toBe(partitionOf(placed, "y"));
     expect(after.brokers.get(1)!.logDirs).toEqual([right]);
-    expect(beat(after, 1, { offlineLogDirs: [left] }).records).toEqual([]);
+    expect(heartbeat(after, 1, { offlineLogDirs: [left] }).records).toEqual([]);
   });
 
   test("and is the last one fences the broker", () => {
@@ -378,9 +378,9 @@ describe("R9: a directory that fails", () => {
 });
 
 describe("a registration among others", () => {
-  const terms = { nextOffset: 100, hasSession: false, topicConfigs };
-  const register = (command: RegisterBrokerCommand, over: Partial<typeof terms> = {}) =>
-    registerIncarnation(IMAGE, command, { ...terms, ...over });
+  const params = { nextOffset: 100, hasSession: false, topicConfigs };
+  const register = (command: RegisterBrokerCommand, over: Partial<typeof params> = {}) =>
+    registerIncarnation(IMAGE, command, { ...params, ...over });
   const known = IMAGE.brokers.get(1)!;
 
   test("R5: the id is taken while the old session lasts, unless its directory is held", () => {
@@ -433,7 +433,7 @@ describe("a registration among others", () => {
       previousBrokerEpoch: known.brokerEpoch,
     });
     const { records, response } = registerIncarnation(image, command, {
-      ...terms,
+      ...params,
       nextOffset: image.offset + 1,
     });
     expect(response).toMatchObject({ isClean: true, lostReplicas: [] });
@@ -446,15 +446,15 @@ describe("a registration among others", () => {
     const image = changed(IMAGE, { isr: [1], eligibleLeaderReplicas: [2] });
     const { logDirs, brokerEpoch: previousBrokerEpoch } = known;
     const command = registration(1, { logDirs, previousBrokerEpoch });
-    const registered = decide(image, (current) =>
-      registerIncarnation(current, command, { ...terms, nextOffset: current.offset + 1 }),
+    const registered = runOperations(image, (current) =>
+      registerIncarnation(current, command, { ...params, nextOffset: current.offset + 1 }),
     );
     expect(partitionOf(registered)).toEqual(partitionOf(image));
     const sessions = new BrokerSessions({ sessionTimeoutMs: 9000 });
     sessions.reset(registered, 0);
     const [dead] = sessions.expired(9000);
     expect(dead).toEqual({ brokerId: 1, brokerEpoch: registered.brokers.get(1)!.brokerEpoch });
-    expect(partitionOf(foundDead(registered, 1))).toMatchObject({
+    expect(partitionOf(fencedAsDead(registered, 1))).toMatchObject({
       ...{ leader: 2, isr: [2], eligibleLeaderReplicas: [1] },
     });
   });
@@ -463,10 +463,10 @@ describe("a registration among others", () => {
     const { logDirs, brokerEpoch: previousBrokerEpoch } = known;
     const command = registration(1, { logDirs, previousBrokerEpoch });
     const decision = (image: MetadataImage) =>
-      registerIncarnation(image, command, { ...terms, nextOffset: image.offset + 1 });
-    const once = decide(IMAGE, decision);
+      registerIncarnation(image, command, { ...params, nextOffset: image.offset + 1 });
+    const once = runOperations(IMAGE, decision);
     const { brokerEpoch } = once.brokers.get(1)!;
-    for (const image of [once, beat(once, 1).image]) {
+    for (const image of [once, heartbeat(once, 1).image]) {
       expect(decision(image)).toMatchObject({ records: [], response: { brokerEpoch } });
     }
   });
@@ -478,13 +478,13 @@ describe("a registration among others", () => {
     const image = withTopics(IMAGE, topic("many", { assignments }));
     const command = registration(1, { logDirs: known.logDirs });
     const decision = (current: MetadataImage) =>
-      registerIncarnation(current, command, { ...terms, nextOffset: current.offset + 1 });
+      registerIncarnation(current, command, { ...params, nextOffset: current.offset + 1 });
     const begun = apply(image, decision(image).records.slice(0, 1));
     expect(decision(begun).records).toHaveLength(10_001);
   });
 
   test("K16: of the very first broker has the offset of its record, whatever is before it", () => {
-    const { response, records } = registerIncarnation(EMPTY_IMAGE, registration(1), terms);
+    const { response, records } = registerIncarnation(EMPTY_IMAGE, registration(1), params);
     expect(response).toEqual({ brokerEpoch: 100, isClean: true, lostReplicas: [] });
     expect(decoded(records).map(({ kind }) => kind)).toEqual(["registerBroker"]);
   });
@@ -492,7 +492,7 @@ describe("a registration among others", () => {
 
 describe("a broker that is unregistered", () => {
   test("is gone, and what it had is asked for before anybody else leads in its place (R11)", () => {
-    const image = decide(fenced(IMAGE, 1, 2), (current) =>
+    const image = runOperations(fenced(IMAGE, 1, 2), (current) =>
       unregisterBroker(current, 2, topicConfigs),
     );
     expect(image.brokers.has(2)).toBe(false);
@@ -538,7 +538,7 @@ describe("sessions", () => {
 
   test("a broker may stop when all that clients are sent to have applied what it handed over", () => {
     const known = sessions();
-    const leaving = beat(IMAGE, 1, { wantShutDown: true }).image;
+    const leaving = heartbeat(IMAGE, 1, { wantShutDown: true }).image;
     for (const id of [1, 2, 3]) known.touch({ ...of(id), metadataOffset: IMAGE.offset }, IMAGE, 0);
     known.touch({ ...of(1), metadataOffset: IMAGE.offset }, leaving, 0);
     expect(known.isShutdownPropagated(leaving, 1)).toBe(false);

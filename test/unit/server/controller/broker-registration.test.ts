@@ -16,7 +16,7 @@ import {
 import {
   apply,
   clusterOf,
-  decide,
+  runOperations,
   decoded,
   DEFAULTS,
   registration,
@@ -30,10 +30,10 @@ const { topicConfigs } = DEFAULTS;
 const partitionOf = (image: MetadataImage, name = "x", index = 0) =>
   image.topicsByName.get(name)!.partitions[index]!;
 
-/** A topic whose first replica is on broker 1. */
+/** A topic with replicas on brokers 1 and 2, led by broker 1. */
 const ON_BOTH = topic("x", { assignments: [{ partitionIndex: 0, brokerIds: [1, 2] }] });
 
-/** The broker comes back as a new process, on its old directories unless told otherwise. */
+/** Restarts a broker as a new incarnation, by default with its old log directories. */
 function restart(
   image: MetadataImage,
   over: Partial<RegisterBrokerCommand> & { brokerId: number },
@@ -44,20 +44,20 @@ function restart(
   const { isClean } = registered.response;
   const { brokerId } = command;
   const { hasOfflineDirectories = false } = command;
-  const fenced = decide(apply(image, registered.records), (current) =>
+  const fenced = runOperations(apply(image, registered.records), (current) =>
     fenceReplicas(current, { brokerId, isClean, hasOfflineDirectories }, topicConfigs),
   );
   return {
     isClean,
-    /** Between registration and unfencing. */
+    /** The image after registration and before unfencing. */
     fenced,
-    unfenced: decide(fenced, (current) => unfenceBroker(current, brokerId, topicConfigs)),
+    unfenced: runOperations(fenced, (current) => unfenceBroker(current, brokerId, topicConfigs)),
   };
 }
 
 describe("a new cluster", () => {
   test("begins with Kafka's levels, once, and without those that are not served", () => {
-    const image = decide(EMPTY_IMAGE, bootstrapCluster);
+    const image = runOperations(EMPTY_IMAGE, bootstrapCluster);
     expect([...image.features]).toEqual([
       ["metadata.version", 30],
       ["eligible.leader.replicas.version", 1],
@@ -177,7 +177,7 @@ describe("R5, E12: a replica whose directory is gone", () => {
     });
     const offline = { leader: NO_LEADER, isr: [], eligibleLeaderReplicas: [], lastKnownElr: [] };
     expect(partitionOf(unfenced)).toMatchObject({ ...offline, leaderEpoch: 1 });
-    // Nor at the start after that.
+    // It is not elected after another restart either.
     expect(partitionOf(restart(unfenced, { brokerId: 1 }).unfenced)).toMatchObject(offline);
   });
 
@@ -204,7 +204,7 @@ describe("R5, E12: a replica whose directory is gone", () => {
 
   test("does not hinder those in other directories", () => {
     const [left, right] = [uuid(), uuid()];
-    const image = decide(
+    const image = runOperations(
       EMPTY_IMAGE,
       (current) => registerBroker(current, registration(1, { logDirs: [left, right] }), 0),
       (current) => unfenceBroker(current, 1, topicConfigs),
@@ -212,7 +212,7 @@ describe("R5, E12: a replica whose directory is gone", () => {
     const created = withTopics(image, topic("x", { numPartitions: 2 }));
     expect(partitionOf(created).directories).toEqual([UNASSIGNED_DIRECTORY]);
     const { topicId } = created.topicsByName.get("x")!;
-    const assigned = decide(created, (current) =>
+    const assigned = runOperations(created, (current) =>
       assignReplicasToDirs(
         current,
         {

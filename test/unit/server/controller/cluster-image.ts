@@ -21,7 +21,7 @@ import { TopicConfigs } from "../../../../src/server/metadata/topic-configs.ts";
 
 const random = new SeededRandom("cluster image");
 
-/** An id of its own for each call. */
+/** Returns a new, deterministic UUID on each call. */
 export function uuid(): Uuid {
   return randomUuid(random);
 }
@@ -32,7 +32,7 @@ export const DEFAULTS = {
   topicConfigs: new TopicConfigs(() => null),
 };
 
-/** The image after the records, as if they had been committed in one batch. */
+/** Returns the image after committing the records as one batch. */
 export function apply(image: MetadataImage, records: readonly Buffer[]): MetadataImage {
   if (records.length === 0) return image;
   const builder = new ImageBuilder(image);
@@ -46,12 +46,12 @@ export function apply(image: MetadataImage, records: readonly Buffer[]): Metadat
   return builder.build().image;
 }
 
-/** Runs decisions one after the other, each on what the ones before made. */
-export function decide(
+/** Runs controller operations in sequence, applying each one's records before the next. */
+export function runOperations(
   image: MetadataImage,
-  ...decisions: ((image: MetadataImage) => ControllerResult<unknown>)[]
+  ...operations: ((image: MetadataImage) => ControllerResult<unknown>)[]
 ): MetadataImage {
-  return decisions.reduce((current, run) => apply(current, run(current).records), image);
+  return operations.reduce((current, run) => apply(current, run(current).records), image);
 }
 
 export function decoded(records: readonly Buffer[]): MetadataRecord[] {
@@ -76,9 +76,9 @@ export function registration(
   };
 }
 
-/** A formed cluster with these brokers, all unfenced. */
+/** Returns the image of a bootstrapped cluster with these brokers, all unfenced. */
 export function clusterOf(...brokerIds: number[]): MetadataImage {
-  return decide(
+  return runOperations(
     EMPTY_IMAGE,
     bootstrapCluster,
     ...brokerIds.flatMap((brokerId) => [
@@ -92,7 +92,7 @@ export function topic(name: string, over: Partial<CreatableTopic> = {}): Creatab
   return { name, numPartitions: -1, replicationFactor: -1, assignments: [], configs: [], ...over };
 }
 
-/** The image with the topics in it. */
+/** Returns the image after creating the topics. Throws if one is rejected. */
 export function withTopics(image: MetadataImage, ...topics: CreatableTopic[]): MetadataImage {
   const topicIds = topics.map(() => uuid());
   const { records, response } = createTopics(
@@ -100,7 +100,7 @@ export function withTopics(image: MetadataImage, ...topics: CreatableTopic[]): M
     { topics, topicIds, validateOnly: false },
     DEFAULTS,
   );
-  const refusal = response.find(({ errorCode }) => errorCode !== 0);
-  if (refusal !== undefined) throw new Error(`cannot create ${JSON.stringify(refusal)}`);
+  const rejection = response.find(({ errorCode }) => errorCode !== 0);
+  if (rejection !== undefined) throw new Error(`cannot create ${JSON.stringify(rejection)}`);
   return apply(image, records);
 }

@@ -4,12 +4,12 @@ import {
   type PartitionImage,
 } from "../../../../src/server/metadata/image.ts";
 
-/** What the replicas of a partition really have. */
+/** The model's ground truth about how much data each replica of a partition has. */
 export interface Replication {
-  /** What was acknowledged by all of an ISR that was large enough. */
+  /** The committed log length: acknowledged by all members of an ISR that met min ISR. */
   committed: number;
   readonly lengths: Map<number, number>;
-  /** What the leader of `leaderEpoch` knows of each replica. */
+  /** Each replica's fetch position, as known to the leader of `leaderEpoch`. */
   readonly positions: Map<number, number>;
   leaderEpoch?: number;
 }
@@ -17,12 +17,12 @@ export interface Replication {
 export interface Change {
   readonly before: MetadataImage;
   readonly image: MetadataImage;
-  readonly what: string;
+  readonly operation: string;
   readonly replication: ReadonlyMap<number, Replication>;
-  /** Whether the registered incarnation runs. */
+  /** Whether the broker's registered incarnation is running. */
   readonly isRunning: (brokerId: number) => boolean;
   readonly isUncleanEnabled: boolean;
-  /** After the change. */
+  /** The value of min.insync.replicas after the change. */
   readonly minInsyncReplicas: number;
 }
 
@@ -33,8 +33,11 @@ export interface Findings {
 
 const RECOVERING = 1;
 
-/** What a change has broken; the elections that it made, for counting. */
-export function problemsOf(change: Change): Findings {
+/**
+ * Checks a metadata change against the invariants. Returns the first violation, and the kinds of
+ * election that occurred.
+ */
+export function checkInvariants(change: Change): Findings {
   const elections: string[] = [];
   for (const [topicId, topic] of change.image.topicsById) {
     const old = change.before.topicsById.get(topicId);
@@ -48,7 +51,7 @@ export function problemsOf(change: Change): Findings {
         assignmentProblem(change, before, partition) ??
         electionProblem(change, before, partition, elections);
       if (problem === null) continue;
-      const found = `${change.what}, partition ${index}: ${problem}`;
+      const found = `${change.operation}, partition ${index}: ${problem}`;
       return { problem: `${found}\n${JSON.stringify({ before, partition })}`, elections };
     }
   }
@@ -65,7 +68,10 @@ function shapeProblem(partition: PartitionImage): string | null {
   return null;
 }
 
-/** R6, R-16: who is not in an ISR that commits falls behind, and is not eligible. */
+/**
+ * Checks that the ELR is empty while the ISR can commit, since replicas outside that ISR fall
+ * behind.
+ */
 function eligibilityProblem(
   { minInsyncReplicas }: Change,
   { leader, isr, replicas, eligibleLeaderReplicas }: PartitionImage,
@@ -84,9 +90,9 @@ function epochProblem(before: PartitionImage, partition: PartitionImage): string
   return null;
 }
 
-/** R-20: replicas go only when a reassignment is complete or given up. */
+/** Checks that replicas are removed only when a reassignment completes or is cancelled. */
 function assignmentProblem(
-  { what }: Change,
+  { operation }: Change,
   before: PartitionImage,
   partition: PartitionImage,
 ): string | null {
@@ -97,16 +103,16 @@ function assignmentProblem(
   );
   const awaited = added.length < gone.length ? partition.replicas : added;
   const isComplete = awaited.every((id) => partition.isr.includes(id));
-  const isGivenUp = before.replicas.every(
+  const isCancelled = before.replicas.every(
     (id) => partition.replicas.includes(id) || before.addingReplicas.includes(id),
   );
-  if (!isComplete && !(what === "reassign" && isGivenUp))
+  if (!isComplete && !(operation === "reassign" && isCancelled))
     return "R-20: before the new ones are in sync";
   return partition.leaderEpoch > before.leaderEpoch ? null : "R-20: without a new leader epoch";
 }
 
 function electionProblem(
-  { image, replication, isRunning, what, isUncleanEnabled }: Change,
+  { image, replication, isRunning, operation, isUncleanEnabled }: Change,
   before: PartitionImage,
   { leader, leaderEpoch, leaderRecoveryState, partitionIndex }: PartitionImage,
   elections: string[],
@@ -123,11 +129,11 @@ function electionProblem(
   const state = replication.get(partitionIndex);
   if (state === undefined) return null;
   const length = state.lengths.get(leader) ?? 0;
-  if (isUnclean && !isLastKnown && !isUncleanEnabled && what !== "elect unclean") {
+  if (isUnclean && !isLastKnown && !isUncleanEnabled && operation !== "elect unclean") {
     return "R-18: an unclean election where it is not enabled";
   }
   if (length >= state.committed) return null;
-  // One that is gone for now does not lead really: when it comes back, R5 looks at it.
+  // A stopped broker does not serve as leader. It is demoted when it registers again.
   if (!isRunning(leader)) return null;
   if (!isLastKnown && !isUnclean) return "R-2, R-16: it lacks what is committed, and was elected";
   state.committed = length;

@@ -5,18 +5,18 @@ import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import { ClusterModel, type Planted } from "./cluster-model.ts";
 
 const SEEDS = 200;
-/** The search for a planted mistake ends where it is found. */
+/** Max seeds to try for a planted bug. The search stops at the first seed that finds it. */
 const MAX_PLANTED_SEEDS = 2_000;
 const STEPS = 250;
 
-/** The first problem that some seed finds, and how often each thing happened until then. */
+/** Runs seeds until one finds a violation. Returns it, with the counts of all events up to then. */
 function explore(planted?: Planted) {
   const counts = new Map<string, number>();
   const lastSeed = planted === undefined ? SEEDS : MAX_PLANTED_SEEDS;
   for (let seed = 1; seed <= lastSeed; seed += 1) {
     const model = new ClusterModel(seed, planted);
     const steps = model.run(STEPS);
-    for (const [what, count] of model.counts) counts.set(what, (counts.get(what) ?? 0) + count);
+    for (const [event, count] of model.counts) counts.set(event, (counts.get(event) ?? 0) + count);
     if (planted === undefined) expect(model.replayed()).toEqual(model.image);
     if (model.problem !== null) return { problem: model.problem, seed, steps, counts };
   }
@@ -27,18 +27,18 @@ describe("whatever brokers and operators do, in any order", () => {
   test("R-6, R-9, R-12, R-13, R-16, R-18, R-20, R5 and K16 hold", () => {
     const { problem, seed, counts } = explore();
     expect({ problem, seed }).toEqual({ problem: null, seed: null });
-    // What does not happen is not tested.
-    for (const what of [
+    // Check that every kind of event actually occurred.
+    for (const event of [
       ...["accepted", "clean shutdown", "unclean registration", "R16", "expire", "reassign"],
       ...["balance", "leaderless", "best log", "configure", "failed directory", "unregister"],
       ...["cut", "clean", "unclean", "last known", "elect unclean", "elect preferred"],
     ]) {
-      expect(counts.get(what) ?? 0, what).toBeGreaterThan(5);
+      expect(counts.get(event) ?? 0, event).toBeGreaterThan(5);
     }
   });
 });
 
-/** Changes of partitions, written again without some of what they say. */
+/** Builds a planted bug that alters every PartitionChangeRecord before it is written. */
 function rewritten(
   change: (record: PartitionChangeRecord, before: MetadataImage) => object,
 ): NonNullable<Planted["record"]> {

@@ -41,43 +41,44 @@ import {
 } from "../../../../src/server/controller/leader-balance.ts";
 import { alterPartitionReassignments } from "../../../../src/server/controller/partition-reassignments.ts";
 import { apply, DEFAULTS, registration, topic, uuid } from "./cluster-image.ts";
-import { CONFIG_RULES } from "./deciding.ts";
-import { problemsOf, type Replication } from "./cluster-invariants.ts";
+import { CONFIG_RULES } from "./fake-controller.ts";
+import { checkInvariants, type Replication } from "./cluster-invariants.ts";
 
 const { topicConfigs } = DEFAULTS;
 const BROKER_IDS = [1, 2, 3, 4];
 const TOPIC = "t";
-/** Decisions that may be as large as the cluster, and be split. */
+/** Cluster-wide operations, whose records may be split over several batches. */
 const SPLIT: ReadonlySet<string> = new Set([
   ...["register", "heartbeat", "expire", "R16", "unregister", "failed directory"],
 ]);
 
-/** A broker's process and disk. */
+/** The process and disk state of one modelled broker. */
 interface Machine {
   directories: [Uuid, ...Uuid[]];
-  /** Of the process that runs; null: none does. */
+  /** Broker epoch of the running process, or null if the broker is stopped. */
   brokerEpoch: number | null;
-  /** What .kafka_cleanshutdown says; null: there is none. */
+  /** The broker epoch in .kafka_cleanshutdown, or null if the file is absent. */
   cleanEpoch: number | null;
 }
 
-/** A mistake planted into the decisions. */
+/** A bug planted in the controller, to check that the model detects it. */
 export interface Planted {
-  /** What elections are decided on. */
+  /** Alters the image on which elections run. */
   readonly seen?: (image: MetadataImage) => MetadataImage;
   readonly request?: (
     request: AlterPartitionCommand,
     image: MetadataImage,
   ) => AlterPartitionCommand;
-  /** What of a decision is written. */
+  /** Alters or drops a record before it is written. */
   readonly record?: (entry: MetadataRecord, value: Buffer, before: MetadataImage) => Buffer | null;
 }
 
 type Pending = AlterPartitionCommand;
 
 /**
- * A cluster that only decides: random commands go to the controller, and replicas hold lengths of logs
- * instead of records, lost as machines lose them. After every command all invariants are looked at.
+ * A model of a cluster without real logs or network. It sends random commands to the controller's
+ * operations, represents each replica by its log length, and checks all invariants after every
+ * command.
  */
 export class ClusterModel {
   readonly #random: SeededRandom;
@@ -89,7 +90,7 @@ export class ClusterModel {
   #pending: Pending[] = [];
   image: MetadataImage;
   problem: string | null = null;
-  /** How often each thing happened, so that a test can say that it did. */
+  /** The number of times each kind of event occurred, so that tests can assert coverage. */
   readonly counts = new Map<string, number>();
 
   constructor(seed: number, planted: Planted = {}) {
@@ -100,7 +101,7 @@ export class ClusterModel {
     for (const brokerId of BROKER_IDS) {
       this.#machines.set(brokerId, { directories: [uuid()], brokerEpoch: null, cleanEpoch: null });
       this.#start(brokerId);
-      while (this.image.brokers.get(brokerId)?.isFenced === true) this.#beat(brokerId, false);
+      while (this.image.brokers.get(brokerId)?.isFenced === true) this.#heartbeat(brokerId, false);
     }
     const assignments = [
       { partitionIndex: 0, brokerIds: [1, 2, 3] },
@@ -123,7 +124,10 @@ export class ClusterModel {
     }
   }
 
-  /** Runs until a problem is found; the number of steps that were made. */
+  /**
+   * Runs up to `steps` random steps, stopping at the first violation. Returns the number of steps
+   * run.
+   */
   run(steps: number): number {
     for (let step = 0; step < steps; step += 1) {
       if (this.problem !== null) return step;
@@ -132,7 +136,7 @@ export class ClusterModel {
     return steps;
   }
 
-  /** What the log alone adds up to (K16): every record since the beginning, replayed. */
+  /** Returns the image built by replaying every record from the start. */
   replayed(): MetadataImage {
     return apply(EMPTY_IMAGE, this.#values);
   }
@@ -145,7 +149,7 @@ export class ClusterModel {
     if (roll < 27) this.#replicate();
     else if (roll < 37) this.#propose();
     else if (roll < 47) this.#deliver();
-    else if (roll < 57) this.#beat(brokerId, this.#below(12) === 0);
+    else if (roll < 57) this.#heartbeat(brokerId, this.#below(12) === 0);
     else if (roll < 65 && !isUp) this.#start(brokerId);
     else if (roll < 68 && isUp) this.#stop(brokerId, this.#below(2) === 0);
     else if (roll < 74) this.#expire(brokerId);
@@ -167,14 +171,14 @@ export class ClusterModel {
     else if (this.#below(4) === 0) this.#unregister(brokerId);
   }
 
-  /** Leaders append, followers that run copy, and what all of the ISR have is committed. */
+  /** Leaders append, running followers fetch, and whatever the whole ISR has becomes committed. */
   #replicate(): void {
     for (const partition of this.#partitions()) {
       const { leader, isr, leaderEpoch, replicas } = partition;
       if (!this.#isCurrent(leader)) continue;
       const state = this.#state(partition);
       const { lengths, positions } = state;
-      // What was said to another leader, or in another epoch, counts for nothing (R-10).
+      // Fetch positions from another leader epoch do not count (invariant `same-epoch-progress`).
       if (state.leaderEpoch !== leaderEpoch) positions.clear();
       state.leaderEpoch = leaderEpoch;
       const length = (lengths.get(leader) ?? 0) + this.#below(3);
@@ -192,7 +196,7 @@ export class ClusterModel {
     }
   }
 
-  /** R-7: a leader counts who it has asked to be let in. */
+  /** Returns the members of in-flight ISR proposals, which the high watermark must also cover. */
   #pendingIsr({ partitionIndex, leaderEpoch }: PartitionImage): number[] {
     return this.#pending.flatMap(({ topics }) =>
       topics.flatMap(({ partitions }) =>
@@ -205,7 +209,7 @@ export class ClusterModel {
     );
   }
 
-  /** A leader asks for another ISR: those who have all that is committed, as it knows them now. */
+  /** A leader proposes a new ISR, chosen from the replicas that it knows to be caught up. */
   #propose(): void {
     const partition = this.#pick(this.#partitions());
     const { leader, replicas, partitionIndex, leaderEpoch, partitionEpoch } = partition;
@@ -245,22 +249,24 @@ export class ClusterModel {
     this.#pending.push(request);
   }
 
-  /** A request arrives, perhaps late. */
+  /** Delivers a random pending AlterPartition request, which may be stale by now. */
   #deliver(): void {
     const request = this.#pending.splice(this.#below(Math.max(1, this.#pending.length)), 1)[0];
     if (request === undefined) return;
-    // The leader that asked is gone, and its request with it: it will not count the answer.
+    // The sender has restarted, and its request is lost with it.
     if (this.image.brokers.get(request.brokerId)?.brokerEpoch !== request.brokerEpoch) return;
     const sent = this.#planted.request?.(request, this.image) ?? request;
     const before = this.image;
-    const answer = this.#run("alterPartition", (image) =>
+    const response = this.#run("alterPartition", (image) =>
       alterPartition(image, sent, topicConfigs),
     );
-    const isAccepted = answer?.[0]?.partitions[0]?.errorCode === 0;
+    const isAccepted = response?.[0]?.partitions[0]?.errorCode === 0;
     if (isAccepted) this.#checkAccepted(request, before);
   }
 
-  /** R-12, R-13: what was accepted was asked of this very state, with the incarnations that are there. */
+  /**
+   * Checks that an accepted AlterPartition carried the current partition epoch and broker epochs.
+   */
   #checkAccepted(request: AlterPartitionCommand, before: MetadataImage): void {
     this.#count("accepted");
     const [wanted] = request.topics[0]!.partitions;
@@ -274,7 +280,7 @@ export class ClusterModel {
     }
   }
 
-  #beat(brokerId: number, wantShutDown: boolean): void {
+  #heartbeat(brokerId: number, wantShutDown: boolean): void {
     const machine = this.#machine(brokerId);
     const { brokerEpoch } = machine;
     if (brokerEpoch === null || !this.#isCurrent(brokerId)) return;
@@ -283,21 +289,21 @@ export class ClusterModel {
       ...{ brokerId, brokerEpoch, currentMetadataOffset, wantShutDown },
       ...{ wantFence: false, offlineLogDirs: [] },
     };
-    const terms = { sessions: this.#sessions, topicConfigs };
-    const answer = this.#run("heartbeat", (image) => brokerHeartbeat(image, beat, terms));
+    const params = { sessions: this.#sessions, topicConfigs };
+    const response = this.#run("heartbeat", (image) => brokerHeartbeat(image, beat, params));
     const touch = { brokerId, brokerEpoch, metadataOffset: currentMetadataOffset };
     this.#sessions.touch(touch, this.image, 0);
-    if (answer?.shouldShutDown !== true) return;
+    if (response?.shouldShutDown !== true) return;
     machine.cleanEpoch = brokerEpoch;
     machine.brokerEpoch = null;
     this.#count("clean shutdown");
   }
 
-  /** A new process; whether the old one left its mark says what its logs are worth. */
+  /** Starts a new broker process, which registers with its clean shutdown epoch if it has one. */
   #start(brokerId: number): void {
     const machine = this.#machine(brokerId);
     const before = this.image;
-    const answer = this.#run("register", (image) =>
+    const response = this.#run("register", (image) =>
       registerIncarnation(
         image,
         registration(brokerId, {
@@ -308,15 +314,18 @@ export class ClusterModel {
         { nextOffset: image.offset + 1, hasSession: false, topicConfigs },
       ),
     );
-    if (answer === undefined) return;
-    if (answer.brokerEpoch !== before.offset + 1) this.problem ??= "K16: not its own offset";
-    if (!answer.isClean) this.#checkRaised(brokerId, before);
-    machine.brokerEpoch = answer.brokerEpoch;
+    if (response === undefined) return;
+    if (response.brokerEpoch !== before.offset + 1) this.problem ??= "K16: not its own offset";
+    if (!response.isClean) this.#checkEpochBumped(brokerId, before);
+    machine.brokerEpoch = response.brokerEpoch;
     machine.cleanEpoch = null;
   }
 
-  /** R5: what the incarnation before gave out is not given out again in the same epoch. */
-  #checkRaised(brokerId: number, before: MetadataImage): void {
+  /**
+   * Checks that an unclean restart bumps the leader epoch, so that offsets are not reused within an
+   * epoch.
+   */
+  #checkEpochBumped(brokerId: number, before: MetadataImage): void {
     this.#count("unclean registration");
     for (const [index, old] of (before.topicsByName.get(TOPIC)?.partitions ?? []).entries()) {
       const members = [...old.isr, ...old.eligibleLeaderReplicas, ...old.lastKnownElr, old.leader];
@@ -326,14 +335,14 @@ export class ClusterModel {
     }
   }
 
-  /** kill -9, or a power cut that takes what was not synced. */
+  /** Stops a broker with kill -9, or with a power loss that drops unsynced records. */
   #stop(brokerId: number, losesData: boolean): void {
     this.#machine(brokerId).brokerEpoch = null;
     if (losesData) this.#shorten(brokerId, () => this.#below(4));
     if (this.#below(2) === 0) return;
-    // E4: back before anybody has noticed.
+    // Restart before the controller has noticed the failure.
     this.#start(brokerId);
-    this.#beat(brokerId, false);
+    this.#heartbeat(brokerId, false);
   }
 
   #expire(anyId: number): void {
@@ -377,10 +386,10 @@ export class ClusterModel {
     );
   }
 
-  /** R11: whoever runs says how long its log is. */
+  /** Runs best-log elections with the log lengths of the running brokers. */
   #recover(): void {
     for (const { topic: found, partition } of partitionsAwaitingBestLog(this.image)) {
-      const answers = new Map(
+      const logEnds = new Map(
         partition.lastKnownElr.flatMap((id) => {
           const { brokerEpoch } = this.#machine(id);
           const endOffset = this.#state(partition).lengths.get(id) ?? 0;
@@ -395,7 +404,7 @@ export class ClusterModel {
             ...{
               topicId: found.topicId,
               partitionIndex: partition.partitionIndex,
-              logEnds: answers,
+              logEnds,
             },
             partitionEpoch: partition.partitionEpoch,
             isDeadlinePassed: this.#below(2) === 0,
@@ -444,7 +453,7 @@ export class ClusterModel {
       ),
       response: null,
     }));
-    // Its only one: the process ends with it.
+    // This was the broker's only directory, so the process exits.
     this.#machine(brokerId).brokerEpoch = null;
     this.#shorten(brokerId, () => this.#below(4));
   }
@@ -469,8 +478,11 @@ export class ClusterModel {
     }
   }
 
-  /** Decides, writes, and looks at what has come of it. */
-  #run<A>(what: string, decision: (image: MetadataImage) => ControllerResult<A>): A | undefined {
+  /** Runs a controller operation, applies its records and checks the invariants. */
+  #run<A>(
+    operation: string,
+    decision: (image: MetadataImage) => ControllerResult<A>,
+  ): A | undefined {
     if (this.problem !== null) return undefined;
     const { records, response } = decision(this.image);
     const written = records.flatMap((value) => {
@@ -480,26 +492,27 @@ export class ClusterModel {
         []
       );
     });
-    // A controller that fails between two batches leaves the first ones, and nobody is answered (R5).
-    const isCut = SPLIT.has(what) && written.length > 1 && this.#below(8) === 0;
-    if (isCut) {
+    // Simulate a controller failure between two batches: only a prefix is written, and no response
+    // is sent.
+    const isPartial = SPLIT.has(operation) && written.length > 1 && this.#below(8) === 0;
+    if (isPartial) {
       written.length = 1 + this.#below(written.length - 1);
       this.#count("cut");
     }
     if (written.length === 0) return response;
-    this.#count(what);
+    this.#count(operation);
     this.#values.push(...written);
     const before = this.image;
     this.image = apply(before, written);
-    const { problem, elections } = problemsOf({
-      ...{ before, image: this.image, what, replication: this.#replication },
+    const { problem, elections } = checkInvariants({
+      ...{ before, image: this.image, operation, replication: this.#replication },
       isRunning: (brokerId) => this.#isCurrent(brokerId),
       isUncleanEnabled: this.#isUncleanEnabled(before),
       minInsyncReplicas: this.#minInsync(),
     });
     this.problem ??= problem;
     for (const election of elections) this.#count(election);
-    return isCut ? undefined : response;
+    return isPartial ? undefined : response;
   }
 
   #isUncleanEnabled(image: MetadataImage): boolean {
@@ -534,7 +547,7 @@ export class ClusterModel {
     return this.#machines.get(brokerId)?.brokerEpoch !== null;
   }
 
-  /** Whether the process that runs is the incarnation that is registered. */
+  /** Whether the broker's running process is its registered incarnation. */
   #isCurrent(brokerId: number): boolean {
     const epoch = this.#machines.get(brokerId)?.brokerEpoch;
     const registered = this.image.brokers.get(brokerId)?.brokerEpoch;
@@ -549,7 +562,7 @@ export class ClusterModel {
     return randomBelow(this.#random, bound);
   }
 
-  #count(what: string): void {
-    this.counts.set(what, (this.counts.get(what) ?? 0) + 1);
+  #count(operation: string): void {
+    this.counts.set(operation, (this.counts.get(operation) ?? 0) + 1);
   }
 }

@@ -19,7 +19,7 @@ const grow = (name: string, count: number, ...replicas: number[][]): CreateParti
   assignments: replicas.length === 0 ? null : replicas.map((brokerIds) => ({ brokerIds })),
 });
 
-function ask(
+function run(
   topics: readonly CreatePartitionsTopic[],
   { image = IMAGE, validateOnly = false } = {},
 ) {
@@ -38,8 +38,8 @@ function ask(
 
 describe("CreatePartitions", () => {
   test("adds what is missing, in turn after those that are there, and leaves those alone", () => {
-    const { partitions, answer } = ask([grow("x", 5)]);
-    expect(answer).toEqual([["x", "NONE", null]]);
+    const { partitions, answer: response } = run([grow("x", 5)]);
+    expect(response).toEqual([["x", "NONE", null]]);
     expect(partitions("x").slice(0, 3)).toEqual(IMAGE.topicsByName.get("x")!.partitions);
     expect(partitions("x").map(({ leader }) => leader)).toEqual([1, 2, 1, 2, 1]);
     expect(partitions("x")[4]).toMatchObject({
@@ -52,20 +52,22 @@ describe("CreatePartitions", () => {
   });
 
   test("new partitions have as many replicas as the old ones, and go on behind them", () => {
-    const [first, second] = ask([grow("y", 2)]).partitions("y");
+    const [first, second] = run([grow("y", 2)]).partitions("y");
     expect(second?.replicas).toEqual(first?.replicas.toReversed());
     expect(second?.replicas).toHaveLength(2);
   });
 
   test("takes the replicas that the client chose, in its order", () => {
-    const { partitions } = ask([grow("x", 5, [2], [1])]);
+    const { partitions } = run([grow("x", 5, [2], [1])]);
     expect(partitions("x").map(({ replicas }) => replicas)).toEqual([[1], [2], [1], [2], [1]]);
   });
 
   test("only says what would happen when it is asked to", () => {
-    const { recordCount, answer } = ask([grow("x", 5), grow("x2", 5)], { validateOnly: true });
+    const { recordCount, answer: response } = run([grow("x", 5), grow("x2", 5)], {
+      validateOnly: true,
+    });
     expect(recordCount).toBe(0);
-    expect(answer.map(([name, error]) => [name, error])).toEqual([
+    expect(response.map(([name, error]) => [name, error])).toEqual([
       ["x", "NONE"],
       ["x2", "UNKNOWN_TOPIC_OR_PARTITION"],
     ]);
@@ -124,8 +126,8 @@ describe("CreatePartitions", () => {
     ],
   ])("%s is refused, and the other topics are grown", (_what, wanted, error, message) => {
     const other = wanted.name === "x" ? "y" : "x";
-    const { answer, partitions, recordCount } = ask([wanted, grow(other, 4)]);
-    expect(answer).toEqual([
+    const { answer: response, partitions, recordCount } = run([wanted, grow(other, 4)]);
+    expect(response).toEqual([
       [wanted.name, error, message],
       [other, "NONE", null],
     ]);
@@ -134,8 +136,8 @@ describe("CreatePartitions", () => {
   });
 
   test("a topic that is named twice is not touched", () => {
-    const { answer, recordCount } = ask([grow("x", 4), grow("y", 2), grow("x", 5)]);
-    expect(answer).toEqual([
+    const { answer: response, recordCount } = run([grow("x", 4), grow("y", 2), grow("x", 5)]);
+    expect(response).toEqual([
       ["y", "NONE", null],
       ["x", "INVALID_REQUEST", "Duplicate topic name."],
     ]);
@@ -143,8 +145,8 @@ describe("CreatePartitions", () => {
   });
 
   test("topics share the bound on what a request may change", () => {
-    const { answer } = ask([grow("x", 6003), grow("y", 6001)]);
-    expect(answer.map(([name, error]) => [name, error])).toEqual([
+    const { answer: response } = run([grow("x", 6003), grow("y", 6001)]);
+    expect(response.map(([name, error]) => [name, error])).toEqual([
       ["x", "NONE"],
       ["y", "POLICY_VIOLATION"],
     ]);

@@ -24,8 +24,9 @@ const configs = (values: Record<string, string | null>) =>
 const manual = (...brokerIds: number[][]) =>
   brokerIds.map((ids, partitionIndex) => ({ partitionIndex, brokerIds: ids }));
 
-// Names, codes and words as a Kafka 4.3.1 node gave them to its own Admin client, but for two notes.
-const REFUSALS: [string, CreatableTopic, string, string][] = [
+// The error codes and messages were recorded from Kafka 4.3.1 with its own Admin client, except
+// where noted.
+const REJECTIONS: [string, CreatableTopic, string, string][] = [
   ["an existing topic", topic("plain"), "TOPIC_ALREADY_EXISTS", "Topic 'plain' already exists."],
   [
     "the metadata log's name",
@@ -83,7 +84,7 @@ const REFUSALS: [string, CreatableTopic, string, string][] = [
     "Replication factor must be larger than 0, or -1 to use the default value.",
   ],
   [
-    // Kafka 4.3 goes on "... or some brokers have all their log directories cordoned."
+    // Kafka 4.3 added the "... or some brokers have all their log directories cordoned." suffix.
     "more replicas than brokers",
     topic("x", { numPartitions: 1, replicationFactor: 3 }),
     "INVALID_REPLICATION_FACTOR",
@@ -156,7 +157,7 @@ const REFUSALS: [string, CreatableTopic, string, string][] = [
 ];
 
 describe("CreateTopics refuses, in Kafka's words,", () => {
-  test.each(REFUSALS)("%s", (_what, wanted, error, message) => {
+  test.each(REJECTIONS)("%s", (_what, wanted, error, message) => {
     const { records, response } = create([wanted]);
     expect(records).toEqual([]);
     expect(response).toHaveLength(1);

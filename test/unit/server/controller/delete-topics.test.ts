@@ -32,9 +32,9 @@ function remove(...references: TopicReference[]) {
 
 describe("DeleteTopics", () => {
   test("takes names and ids, and answers with both", () => {
-    const { removed, answer } = remove(byName("x"), byId(idOf("y")));
+    const { removed, answer: response } = remove(byName("x"), byId(idOf("y")));
     expect(removed).toEqual([{ topicId: idOf("x") }, { topicId: idOf("y") }]);
-    expect(answer).toEqual([
+    expect(response).toEqual([
       { name: "x", topicId: idOf("x"), error: "NONE", errorMessage: null },
       { name: "y", topicId: idOf("y"), error: "NONE", errorMessage: null },
     ]);
@@ -76,16 +76,16 @@ describe("DeleteTopics", () => {
     ["a name twice", [byName("x"), byName("x")], "INVALID_REQUEST", "Duplicate topic name."],
     ["an id twice", [byId(idOf("x")), byId(idOf("x"))], "INVALID_REQUEST", "Duplicate topic id."],
   ])("refuses %s and deletes nothing", (_what, references, error, errorMessage) => {
-    const { removed, answer } = remove(...references);
+    const { removed, answer: response } = remove(...references);
     expect(removed).toEqual([]);
-    expect(answer).toHaveLength(1);
-    expect(answer[0]).toMatchObject({ error, errorMessage });
+    expect(response).toHaveLength(1);
+    expect(response[0]).toMatchObject({ error, errorMessage });
   });
 
   test("refuses a topic that is named both ways, and deletes it by neither", () => {
-    const { removed, answer } = remove(byId(idOf("x")), byName("x"), byName("y"));
+    const { removed, answer: response } = remove(byId(idOf("x")), byName("x"), byName("y"));
     expect(removed).toEqual([{ topicId: idOf("y") }]);
-    expect(answer.map(({ error }) => error)).toEqual([
+    expect(response.map(({ error }) => error)).toEqual([
       "INVALID_REQUEST",
       "INVALID_REQUEST",
       "NONE",

@@ -19,7 +19,7 @@ type Change = Partial<
   Pick<PartitionImage, "leader" | "isr" | "eligibleLeaderReplicas" | "lastKnownElr" | "directories">
 >;
 
-/** The image after a change of x-0. */
+/** Returns the image after a change to partition x-0. */
 function changed(fields: Change, image = IMAGE): MetadataImage {
   const { topicId } = image.topicsByName.get("x")!;
   return apply(image, [metadataRecord("partitionChange", { topicId, partitionId: 0, ...fields })]);
@@ -89,7 +89,7 @@ describe("a preferred election", () => {
   test("R-16: an eligible replica may lead when the ISR is empty, and only then", () => {
     const empty = changed({ leader: -1, isr: [], eligibleLeaderReplicas: [2, 3] });
     const { partition } = elect(empty, "preferred");
-    // One member is enough here (min.insync.replicas is 1), so nobody else keeps up by itself (R6).
+    // min.insync.replicas is 1, so the new leader can commit alone and the ELR is cleared.
     expect(partition).toMatchObject({ leader: 2, isr: [2], eligibleLeaderReplicas: [] });
     const waiting = fenced(changed({ leader: -1, isr: [1], eligibleLeaderReplicas: [2] }), 1);
     expect(elect(waiting, "preferred").results).toEqual([

@@ -4,11 +4,11 @@ import { fenceBroker, unfenceBroker } from "../../../../src/server/controller/br
 import { registerBroker } from "../../../../src/server/controller/broker-registration.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../../src/server/metadata/image.ts";
 import { type PlacementSpec, placeReplicas } from "../../../../src/server/controller/placement.ts";
-import { decide, DEFAULTS, registration, uuid } from "./cluster-image.ts";
+import { runOperations, DEFAULTS, registration, uuid } from "./cluster-image.ts";
 
-/** Brokers from 1 on, each with the rack that stands in its place. */
+/** Returns a cluster with one broker per argument, numbered from 1, each in the given rack. */
 function racked(...racks: (string | null)[]): MetadataImage {
-  return decide(
+  return runOperations(
     EMPTY_IMAGE,
     ...racks.flatMap((rack, index) => [
       (image: MetadataImage) =>
@@ -19,8 +19,14 @@ function racked(...racks: (string | null)[]): MetadataImage {
 }
 
 function place(image: MetadataImage, over: Partial<PlacementSpec>) {
-  const terms = { partitionCount: 1, replicationFactor: 1, topicId: uuid(), existing: [], ...over };
-  const result = placeReplicas(image, terms);
+  const params = {
+    partitionCount: 1,
+    replicationFactor: 1,
+    topicId: uuid(),
+    existing: [],
+    ...over,
+  };
+  const result = placeReplicas(image, params);
   return result.kind === "placed" ? result.placements : result.reason;
 }
 
@@ -33,7 +39,7 @@ function placed(image: MetadataImage, over: Partial<PlacementSpec>) {
 const counts = (ids: readonly number[]) =>
   [...new Set(ids)].sort().map((id) => ids.filter((each) => each === id).length);
 const fenced = (image: MetadataImage, ...ids: number[]) =>
-  decide(
+  runOperations(
     image,
     ...ids.map((id) => (each: MetadataImage) => fenceBroker(each, id, DEFAULTS.topicConfigs)),
   );
@@ -70,8 +76,8 @@ describe("placement", () => {
       { length: 600 },
       () => placed(image, { replicationFactor: 3 })[0]![0]!,
     );
-    const least = Math.min(...counts(small));
-    expect(least).toBeGreaterThan(60);
+    const min = Math.min(...counts(small));
+    expect(min).toBeGreaterThan(60);
   });
 
   test("who follows a leader differs, so that its partitions go to many when it fails", () => {

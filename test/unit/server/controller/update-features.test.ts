@@ -16,7 +16,7 @@ const to = (
   upgradeType: UpgradeType = "upgrade",
 ): FeatureUpdate => ({ feature, maxVersionLevel, upgradeType });
 
-function ask(...updates: FeatureUpdate[]) {
+function run(...updates: FeatureUpdate[]) {
   const { records, response } = updateFeatures(IMAGE, { nodeId: 1, updates, validateOnly: false });
   return { error: response, levels: finalizedLevels(apply(IMAGE, records)) };
 }
@@ -33,7 +33,7 @@ test("a cluster tells of its metadata, of eligible leaders and of its quorum", (
 
 describe("UpdateFeatures", () => {
   test("moves a level down when it is asked for a downgrade, and up again", () => {
-    const off = ask(to(ELR, 0, "safe downgrade"));
+    const off = run(to(ELR, 0, "safe downgrade"));
     expect(off.error).toBeNull();
     expect(off.levels.has(ELR)).toBe(false);
     const lowered = apply(
@@ -70,7 +70,7 @@ describe("UpdateFeatures", () => {
   });
 
   test("moves all levels or none", () => {
-    const { error, levels } = ask(to(ELR, 0, "safe downgrade"), to("metadata.version", 31));
+    const { error, levels } = run(to(ELR, 0, "safe downgrade"), to("metadata.version", 31));
     expect(error?.name).toBe("INVALID_UPDATE_VERSION");
     expect(levels.get(ELR)).toBe(1);
   });
@@ -88,7 +88,7 @@ describe("UpdateFeatures", () => {
     [to("kraft.version", 0, "unsafe downgrade"), "Can't downgrade the version of this feature."],
     [to(ELR, 1, "unknown"), "The controller does not support the given upgrade type."],
   ])("%j is refused, in Kafka's words", (update, reason) => {
-    const { error } = ask(update);
+    const { error } = run(update);
     expect(error).toEqual({
       name: "INVALID_UPDATE_VERSION",
       message: `Invalid update version ${update.maxVersionLevel} for feature ${update.feature}. ${reason}`,

@@ -8,9 +8,9 @@ import { GroupWorld } from "./support/group-world.ts";
 
 type PartitionPart = Parameters<typeof partitionCoordinatorLog>[0];
 
-/** A partition that notes what it is asked. */
+/** Creates a fake partition that records its calls. */
 function openPartition() {
-  const asked: unknown[] = [];
+  const calls: unknown[] = [];
   const state = { logStartOffset: 1, highWatermark: 4, logEndOffset: 9 };
   const partition = {
     get logStartOffset() {
@@ -24,31 +24,31 @@ function openPartition() {
     },
     mayAck: false,
     appendAsLeader: (_batch: Buffer, options: unknown) => {
-      asked.push(options);
+      calls.push(options);
       return { result: { baseOffset: 9 }, acked: Promise.resolve() };
     },
     whenCommitted: (endOffset: number) => {
-      asked.push(endOffset);
+      calls.push(endOffset);
       return Promise.resolve();
     },
     log: {
       read: (options: unknown) => {
-        asked.push(options);
+        calls.push(options);
         return Promise.resolve({ records: Buffer.alloc(0), nextOffset: 9 });
       },
     },
   };
-  return { partition: partition as unknown as PartitionPart, state, asked };
+  return { partition: partition as unknown as PartitionPart, state, asked: calls };
 }
 
 test("a coordinator's records ask for all replicas, and reads reach to the end of the log", async () => {
-  const { partition, state, asked } = openPartition();
+  const { partition, state, asked: calls } = openPartition();
   const log = partitionCoordinatorLog(partition);
   expect(log).toMatchObject({ startOffset: 1, highWatermark: 4, endOffset: 9, mayAck: false });
   expect(log.append(Buffer.alloc(1)).baseOffset).toBe(9);
   await log.read(4, 100);
   await log.whenCommitted(7);
-  expect(asked).toEqual([
+  expect(calls).toEqual([
     { requiredAcks: -1, origin: "coordinator" },
     { offset: 4, endOffset: 9, maxBytes: 100, minOneBatch: true },
     7,

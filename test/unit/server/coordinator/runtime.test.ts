@@ -48,7 +48,7 @@ describe("loading", () => {
   test("what is above the high watermark may have been acknowledged: nothing is told before it is committed (G3)", async () => {
     const before = await GroupWorld.open();
     await before.commit(1);
-    before.log.commitsAtOnce = false;
+    before.log.autoCommit = false;
     before.startCommit(2);
     await before.clock.settle();
     const world = new GroupWorld({}, before.log);
@@ -68,7 +68,7 @@ describe("loading", () => {
     const log = new MemoryLog();
     const before = await GroupWorld.open({}, log);
     await before.commit(1);
-    log.damage = new KafkaError("KAFKA_STORAGE_ERROR");
+    log.readError = new KafkaError("KAFKA_STORAGE_ERROR");
     const world = await GroupWorld.open({}, log);
     expect(await world.commit(2)).toEqual(["NOT_COORDINATOR"]);
   });
@@ -92,16 +92,18 @@ describe("loading", () => {
   });
 });
 
-/** What is left of a batch whose place must be known. */
+/** Builds an empty batch, like those that compaction leaves behind. */
 function emptyBatch(baseOffset: number): Buffer {
-  const nobody = { producerId: -1, producerEpoch: -1, baseSequence: -1, leaderEpoch: 0 };
+  const noProducer = { producerId: -1, producerEpoch: -1, baseSequence: -1, leaderEpoch: 0 };
   const times = { baseTimestamp: 0, maxTimestamp: 0 };
-  const header = { ...nobody, ...times, attributes: 0, lastOffsetDelta: 4, recordCount: 0 };
+  const header = { ...noProducer, ...times, attributes: 0, lastOffsetDelta: 4, recordCount: 0 };
   return encodeBatch({ ...header, baseOffset }, Buffer.alloc(0));
 }
 
 describe("loading a compacted log", () => {
-  /** The records of these groups' last commits, each in a batch at its own offset. */
+  /**
+   * Builds a log with one commit batch at each of the given offsets, each for a different group.
+   */
   async function compactedLog(offsets: readonly number[]): Promise<MemoryLog> {
     const log = new MemoryLog();
     for (const offset of offsets) {
@@ -158,7 +160,7 @@ describe("leadership", () => {
     const world = await GroupWorld.open();
     const joins = [await world.startMember({ groupId: "a" }), await world.startMember()];
     await world.clock.advance(1_000);
-    world.log.commitsAtOnce = false;
+    world.log.autoCommit = false;
     const commit = world.startCommit(1, { groupId: "simple" });
     await world.clock.settle();
     world.coordinator.onResignation(0);
@@ -184,7 +186,7 @@ describe("leadership", () => {
     const world = await GroupWorld.open();
     const [leader, follower] = await world.stableGroup(2);
     expect(await world.leave(follower!)).toEqual(["NONE"]);
-    world.log.commitsAtOnce = false;
+    world.log.autoCommit = false;
     const commit = world.startCommit(1, { groupId: "simple" });
     await world.clock.settle();
     world.coordinator.onLeadership(0, 1, world.log);
@@ -260,11 +262,11 @@ describe("the log", () => {
   test("that refuses leaves the state as it was, and what comes after is served", async () => {
     const world = await GroupWorld.open();
     await world.commit(1);
-    world.log.refusal = new KafkaError("NOT_ENOUGH_REPLICAS");
+    world.log.appendError = new KafkaError("NOT_ENOUGH_REPLICAS");
     const commits = [world.startCommit(2), world.startCommit(3, { groupId: "new" })];
     await world.clock.settle();
     for (const { value } of commits) expect(value).toEqual({ error: "COORDINATOR_NOT_AVAILABLE" });
-    world.log.refusal = null;
+    world.log.appendError = null;
     expect(await world.fetch()).toBe(1);
     expect(await world.fetch("group", true)).toBe(1);
     expect(await world.commit(0, { groupId: "new", generationId: 1, memberId: "x" })).toEqual([
@@ -277,7 +279,7 @@ describe("the log", () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     await world.commit(1, { groupId: "simple" });
-    world.log.refusal = new KafkaError("NOT_ENOUGH_REPLICAS");
+    world.log.appendError = new KafkaError("NOT_ENOUGH_REPLICAS");
     for (let i = 0; i < 3; i += 1) {
       await world.clock.advance(9_000);
       const commit = world.startCommit(2, { groupId: "simple" });
@@ -295,21 +297,21 @@ describe("the log", () => {
     const [leader, follower] = joins.map(({ value }) => member(value!));
     const waiting = world.sync(follower!);
     await world.clock.settle();
-    world.log.refusal = new KafkaError("NOT_ENOUGH_REPLICAS");
+    world.log.appendError = new KafkaError("NOT_ENOUGH_REPLICAS");
     const leading = world.sync(leader!, {});
     await world.clock.settle();
     expect(syncErrorOf(leading)).toBe("COORDINATOR_NOT_AVAILABLE");
     expect(syncErrorOf(waiting)).toBe("COORDINATOR_NOT_AVAILABLE");
-    world.log.refusal = null;
+    world.log.appendError = null;
     expect(await world.heartbeat(follower!)).toBe("REBALANCE_IN_PROGRESS");
   });
 
   test("that refuses what an expiry decided is asked again", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
-    world.log.refusal = new KafkaError("NOT_ENOUGH_REPLICAS");
+    world.log.appendError = new KafkaError("NOT_ENOUGH_REPLICAS");
     await world.clock.advance(11_000);
-    world.log.refusal = null;
+    world.log.appendError = null;
     expect(await world.heartbeat({ ...leader!, generationId: 77 })).toBe("ILLEGAL_GENERATION");
     await world.clock.advance(1_000);
     expect(await world.heartbeat(leader!)).toBe("UNKNOWN_MEMBER_ID");
@@ -318,11 +320,11 @@ describe("the log", () => {
   test("that refuses the deletion of a topic's offsets is asked again", async () => {
     const world = await GroupWorld.open();
     await world.commit(1);
-    world.log.refusal = new KafkaError("NOT_ENOUGH_REPLICAS");
+    world.log.appendError = new KafkaError("NOT_ENOUGH_REPLICAS");
     world.coordinator.onTopicsDeleted([{ name: "topic", topicId: TOPIC_ID }]);
     await world.clock.advance(2_000);
     expect(await world.fetch()).toBe(1);
-    world.log.refusal = null;
+    world.log.appendError = null;
     await world.clock.advance(1_000);
     expect(await world.fetch()).toBe(-1);
   });
@@ -332,10 +334,10 @@ describe("the log", () => {
     const commitFor = (topicId: Uuid, ...offsets: OffsetToCommit[]) =>
       world.commit(0, { offsets: offsets.map((offset) => ({ ...offset, topicId })) });
     await commitFor(TOPIC_ID, offsetOf("topic", 0, 5), offsetOf("topic", 1, 5));
-    world.log.refusal = new KafkaError("NOT_ENOUGH_REPLICAS");
+    world.log.appendError = new KafkaError("NOT_ENOUGH_REPLICAS");
     world.coordinator.onTopicsDeleted([{ name: "topic", topicId: TOPIC_ID }]);
     await world.clock.settle();
-    world.log.refusal = null;
+    world.log.appendError = null;
     expect(await commitFor(OTHER_TOPIC_ID, offsetOf("topic", 0, 1))).toEqual(["NONE"]);
     await world.clock.advance(1_000);
     expect(await world.fetchAll()).toEqual(["topic-0=1"]);
@@ -343,7 +345,7 @@ describe("the log", () => {
 
   test("that does not commit in time ends the answer, not the commit", async () => {
     const world = await GroupWorld.open({ writeTimeoutMs: 5_000 });
-    world.log.commitsAtOnce = false;
+    world.log.autoCommit = false;
     const commit = world.startCommit(1);
     await world.clock.advance(4_999);
     expect(commit.isSettled).toBe(false);
@@ -358,7 +360,7 @@ describe("the log", () => {
   test("that does not commit for long ends every answer in its time", async () => {
     const world = await GroupWorld.open({ writeTimeoutMs: 5_000 });
     const [leader] = await world.stableGroup(1);
-    world.log.commitsAtOnce = false;
+    world.log.autoCommit = false;
     world.startCommit(1, leader);
     await world.clock.advance(6_000);
     for (let i = 0; i < 3; i += 1) {
@@ -378,14 +380,14 @@ describe("the log", () => {
   test("that does not commit for long lets groups change so often and no more", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
-    world.log.commitsAtOnce = false;
+    world.log.autoCommit = false;
     world.startCommit(1, leader);
     await world.clock.advance(5_001);
     const joins = Array.from({ length: 1_001 }, () => world.join());
     const heartbeat = world.startHeartbeat(leader!);
     await world.clock.settle();
-    const refused = joins.filter(({ isSettled }) => isSettled).map(joinErrorOf);
-    expect(new Set(refused)).toEqual(new Set(["COORDINATOR_NOT_AVAILABLE"]));
+    const rejected = joins.filter(({ isSettled }) => isSettled).map(joinErrorOf);
+    expect(new Set(rejected)).toEqual(new Set(["COORDINATOR_NOT_AVAILABLE"]));
     expect(joins[0]!.isSettled || heartbeat.isSettled).toBe(false);
     world.log.commit();
     await world.clock.settle();
@@ -401,7 +403,7 @@ describe("the log", () => {
   test("that loses an append is read again: the log says what is true", async () => {
     const world = await GroupWorld.open();
     await world.commit(1);
-    world.log.commitsAtOnce = false;
+    world.log.autoCommit = false;
     const commit = world.startCommit(2);
     await world.clock.settle();
     world.log.lose(new KafkaError("UNKNOWN_SERVER_ERROR"));
@@ -416,7 +418,7 @@ describe("the log", () => {
   test("that loses an append because leadership or the disk went is not served from", async () => {
     for (const name of ["NOT_LEADER_OR_FOLLOWER", "KAFKA_STORAGE_ERROR"] as const) {
       const world = await GroupWorld.open();
-      world.log.commitsAtOnce = false;
+      world.log.autoCommit = false;
       const commit = world.startCommit(2);
       await world.clock.settle();
       world.log.lose(new KafkaError(name));
@@ -429,7 +431,7 @@ describe("the log", () => {
   test("an answer never overtakes what it rests on", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
-    world.log.commitsAtOnce = false;
+    world.log.autoCommit = false;
     const commit = world.startCommit(1, leader);
     await world.clock.settle();
     const heartbeat = world.startHeartbeat(leader!);

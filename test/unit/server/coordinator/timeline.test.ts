@@ -37,7 +37,7 @@ test("commit and rollback agree with a map that is copied at every position", ()
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const timeline = new Timeline();
       const map = new TimelineMap<number, number>(timeline);
-      /** The whole map after each position; the first is the committed one. */
+      /** A copy of the map after each position. The first is the committed one. */
       let copies: { position: number; content: Map<number, number> }[] = [
         { position: 0, content: new Map() },
       ];

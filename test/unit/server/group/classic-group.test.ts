@@ -61,9 +61,9 @@ describe("joining", () => {
 
   test("a member that comes when all have left the initial rebalance is taken", async () => {
     const world = await GroupWorld.open();
-    const asked = world.join();
+    const pending = world.join();
     await world.clock.settle();
-    const { memberId } = asked.value!;
+    const { memberId } = pending.value!;
     world.join({ memberId });
     await world.clock.settle();
     expect(await world.leave({ memberId })).toEqual(["NONE"]);
@@ -185,7 +185,7 @@ describe("a generation", () => {
     const waiting = world.sync(follower!);
     await world.clock.settle();
     expect(waiting.isSettled).toBe(false);
-    world.log.commitsAtOnce = false;
+    world.log.autoCommit = false;
     const leading = world.sync(leader!, { [leader!.memberId]: "a", [follower!.memberId]: "b" });
     await world.clock.settle();
     expect(waiting.isSettled || leading.isSettled).toBe(false);

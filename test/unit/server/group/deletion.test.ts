@@ -4,22 +4,22 @@ import { GroupWorld, offsetOf, watch } from "../coordinator/support/group-world.
 import { subscription } from "../coordinator/support/subscription.ts";
 
 async function deleteGroup(world: GroupWorld, groupId = "group") {
-  const answer = watch(world.coordinator.deleteGroup(groupId));
+  const result = watch(world.coordinator.deleteGroup(groupId));
   await world.clock.settle();
-  return answer.value!.error ?? "NONE";
+  return result.value!.error ?? "NONE";
 }
 
 async function deleteOffsets(world: GroupWorld, topic: string, groupId = "group") {
   const partitions = [0, 1].map((partitionIndex) => ({ topic, partitionIndex }));
-  const answer = watch(world.coordinator.deleteOffsets(groupId, partitions));
+  const result = watch(world.coordinator.deleteOffsets(groupId, partitions));
   await world.clock.settle();
-  const { value } = answer;
+  const { value } = result;
   return value!.error ?? value!.value.map((code) => errorName(code)).join();
 }
 
 async function listed(world: GroupWorld): Promise<string[]> {
-  const answer = await world.coordinator.listGroups({ states: [], types: [] });
-  return answer.error === null ? answer.value.map(({ groupId }) => groupId).sort() : [answer.error];
+  const result = await world.coordinator.listGroups({ states: [], types: [] });
+  return result.error === null ? result.value.map(({ groupId }) => groupId).sort() : [result.error];
 }
 
 describe("a group that is deleted", () => {
@@ -51,11 +51,11 @@ describe("a group that is deleted", () => {
 
   test("forgets the ids that it has given out", async () => {
     const world = await GroupWorld.open();
-    const asked = world.join();
+    const pending = world.join();
     await world.clock.settle();
     expect(await deleteGroup(world)).toBe("NONE");
     expect(await listed(world)).toEqual([]);
-    const joined = world.join({ memberId: asked.value!.memberId });
+    const joined = world.join({ memberId: pending.value!.memberId });
     await world.clock.settle();
     expect(errorName(joined.value!.errorCode)).toBe("UNKNOWN_MEMBER_ID");
   });
@@ -91,9 +91,9 @@ describe("a group that is deleted", () => {
   test("stays as it was when the log refuses", async () => {
     const world = await GroupWorld.open();
     await world.commit(5);
-    world.log.refusal = new KafkaError("NOT_ENOUGH_REPLICAS");
+    world.log.appendError = new KafkaError("NOT_ENOUGH_REPLICAS");
     expect(await deleteGroup(world)).toBe("COORDINATOR_NOT_AVAILABLE");
-    world.log.refusal = null;
+    world.log.appendError = null;
     expect(await listed(world)).toEqual(["group"]);
     expect(await world.fetch()).toBe(5);
   });
@@ -114,8 +114,8 @@ describe("offsets that are deleted", () => {
     const [leader] = await world.stableGroup(1, { protocols: subscription("topic") });
     const offsets = [offsetOf("topic", 0, 1), offsetOf("left", 0, 2)];
     await world.commit(0, { ...leader, offsets });
-    const refused = "GROUP_SUBSCRIBED_TO_TOPIC,GROUP_SUBSCRIBED_TO_TOPIC";
-    expect(await deleteOffsets(world, "topic")).toBe(refused);
+    const rejected = "GROUP_SUBSCRIBED_TO_TOPIC,GROUP_SUBSCRIBED_TO_TOPIC";
+    expect(await deleteOffsets(world, "topic")).toBe(rejected);
     expect(await deleteOffsets(world, "left")).toBe("NONE,NONE");
     expect(await world.fetchAll()).toEqual(["topic-0=1"]);
   });

@@ -5,15 +5,15 @@ import { GroupWorld, RANGE, watch } from "../coordinator/support/group-world.ts"
 import { MemoryLog } from "../coordinator/support/memory-log.ts";
 
 async function list(world: GroupWorld, filter: Partial<GroupFilter> = {}) {
-  const answer = await world.coordinator.listGroups({ states: [], types: [], ...filter });
-  if (answer.error !== null) return answer.error;
-  return answer.value.map(({ groupId, groupState }) => `${groupId} ${groupState}`).sort();
+  const result = await world.coordinator.listGroups({ states: [], types: [], ...filter });
+  if (result.error !== null) return result.error;
+  return result.value.map(({ groupId, groupState }) => `${groupId} ${groupState}`).sort();
 }
 
 async function describeGroup(world: GroupWorld, groupId = "group") {
-  const [answer] = await world.coordinator.describeGroups([groupId]);
-  if (answer!.error !== null) throw new Error(answer!.error);
-  return answer!.value;
+  const [result] = await world.coordinator.describeGroups([groupId]);
+  if (result!.error !== null) throw new Error(result!.error);
+  return result!.value;
 }
 
 async function openWorld(): Promise<GroupWorld> {
@@ -37,14 +37,14 @@ test("groups are listed with their states, filtered as Kafka filters", async () 
 
 test("a simple group has no protocol type", async () => {
   const world = await openWorld();
-  const answer = await world.coordinator.listGroups({ states: [], types: [] });
-  const types = answer.error === null && answer.value.map((group) => group.protocolType).sort();
+  const result = await world.coordinator.listGroups({ states: [], types: [] });
+  const types = result.error === null && result.value.map((group) => group.protocolType).sort();
   expect(types).toEqual(["", "consumer", "consumer"]);
 });
 
 test("what a failover could take back is not listed yet", async () => {
   const world = await openWorld();
-  world.log.commitsAtOnce = false;
+  world.log.autoCommit = false;
   world.startCommit(1, { groupId: "new" });
   await world.clock.settle();
   expect(await list(world, { states: ["empty"] })).toEqual(["simple Empty"]);
@@ -58,13 +58,13 @@ test("others have their turn every 5 ms while many are described", async () => {
   const world = await openWorld();
   world.clock.tickMs = 1;
   const before = world.clock.pollCount;
-  const answer = watch(world.coordinator.describeGroups(Array<string>(20).fill("stable")));
+  const result = watch(world.coordinator.describeGroups(Array<string>(20).fill("stable")));
   await Promise.resolve();
   expect(world.clock.pollCount - before).toBe(1);
-  expect(answer.isSettled).toBe(false);
+  expect(result.isSettled).toBe(false);
   world.clock.tickMs = 0;
   await world.clock.settle();
-  expect(answer.value).toHaveLength(20);
+  expect(result.value).toHaveLength(20);
 });
 
 test("while one partition loads no list is given; one that cannot be read is left out", async () => {
@@ -81,10 +81,10 @@ test("while one partition loads no list is given; one that cannot be read is lef
   open();
   await world.clock.settle();
   expect(await list(world)).toHaveLength(6);
-  const damaged = new MemoryLog();
-  damaged.batches.push(...loading.batches);
-  damaged.damage = new KafkaError("KAFKA_STORAGE_ERROR");
-  world.coordinator.onLeadership(2, 0, damaged);
+  const unreadable = new MemoryLog();
+  unreadable.batches.push(...loading.batches);
+  unreadable.readError = new KafkaError("KAFKA_STORAGE_ERROR");
+  world.coordinator.onLeadership(2, 0, unreadable);
   await world.clock.settle();
   expect(await list(world)).toHaveLength(6);
 });

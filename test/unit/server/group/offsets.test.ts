@@ -100,7 +100,7 @@ describe("fetching", () => {
     expect(await world.fetch("nobody")).toBe(-1);
     expect(await world.fetchAll("nobody")).toEqual([]);
     await world.commit(1);
-    const answer = await world.coordinator.fetchOffsets(
+    const result = await world.coordinator.fetchOffsets(
       {
         groupId: "group",
         topics: [
@@ -111,7 +111,7 @@ describe("fetching", () => {
       false,
     );
     const none = { offset: -1, leaderEpoch: -1, metadata: "" };
-    expect(answer.error === null && answer.value).toMatchObject([
+    expect(result.error === null && result.value).toMatchObject([
       {
         topic: "topic",
         partitions: [
@@ -126,7 +126,7 @@ describe("fetching", () => {
   test("an offset that is not committed yet is not shown, as a failover could take it back", async () => {
     const world = await GroupWorld.open();
     await world.commit(1);
-    world.log.commitsAtOnce = false;
+    world.log.autoCommit = false;
     const commit = world.startCommit(2, {
       offsets: [offsetOf("topic", 0, 2), offsetOf("new", 0, 2)],
     });
@@ -143,7 +143,7 @@ describe("fetching", () => {
   test("require-stable waits for commits that are under way", async () => {
     const world = await GroupWorld.open();
     await world.commit(1);
-    world.log.commitsAtOnce = false;
+    world.log.autoCommit = false;
     world.startCommit(2);
     await world.clock.settle();
     let offset: number | undefined;
@@ -155,8 +155,8 @@ describe("fetching", () => {
         },
         true,
       )
-      .then((answer) => {
-        offset = answer.error === null ? answer.value[0]!.partitions[0]!.offset : -2;
+      .then((result) => {
+        offset = result.error === null ? result.value[0]!.partitions[0]!.offset : -2;
       });
     await world.clock.settle();
     expect(offset).toBeUndefined();
@@ -184,8 +184,8 @@ describe("fetching", () => {
     await world.commit(0, { offsets: [{ ...offsetOf("topic", 0, 5), topicId: oldId }] });
     const offsetFor = async (topicId: typeof ZERO_UUID) => {
       const topics = [{ topic: "topic", topicId, partitionIndexes: [0] }];
-      const answer = await world.coordinator.fetchOffsets({ groupId: "group", topics }, false);
-      return answer.error === null && answer.value[0]!.partitions[0]!.offset;
+      const result = await world.coordinator.fetchOffsets({ groupId: "group", topics }, false);
+      return result.error === null && result.value[0]!.partitions[0]!.offset;
     };
     expect(await offsetFor(oldId)).toBe(5);
     expect(await offsetFor(newId)).toBe(-1);

@@ -70,7 +70,7 @@ describe("records of __consumer_offsets", () => {
       try {
         record = decodeGroupRecord(key, value);
       } catch (error) {
-        // Extreme integers that are not computed with safely, or unknown tags: refused, never misread.
+        // Vectors with unsafe integers or unknown tags must be rejected rather than misread.
         expect(error).toBeInstanceOf(KafkaError);
         return;
       }

@@ -14,7 +14,7 @@ import { OPTIONS } from "../coordinator/support/group-world.ts";
 const GROUPS = ["first", "second"];
 const INSTANCES = [null, null, null, "static-1", "static-2"];
 
-/** What a test may do; the numbers choose among what there is. */
+/** Random test steps. The numeric fields select among the existing groups, members and variants. */
 const steps = fc.array(
   fc.record({
     kind: fc.constantFrom(
@@ -43,7 +43,7 @@ const steps = fc.array(
     who: fc.nat(9),
     what: fc.nat(9),
     elapsedMs: fc.constantFrom(0, 10, 5_000, 3_600_000),
-    /** The log refuses: all is as before. */
+    /** Whether the log may reject the command's records, which must restore the previous state. */
     isRefused: fc.boolean(),
     version: fc.constantFrom(0, 3, 4, 9),
   }),
@@ -51,8 +51,8 @@ const steps = fc.array(
 );
 type Step = (typeof steps extends fc.Arbitrary<infer T> ? T : never)[0];
 
-/** What somebody waits for an answer of; the rest are deadlines and the broker's own. */
-const ASKED = new Set([
+/** The command kinds that have a response. The others come from timers or the broker itself. */
+const REQUEST_KINDS = new Set([
   "join",
   "sync",
   "heartbeat",
@@ -62,12 +62,12 @@ const ASKED = new Set([
   "deleteOffsets",
 ]);
 
-/** The core driven step by step, with the tickets, timers and records that it gives out. */
+/** Drives GroupCore one step at a time, tracking its tickets, timers and records. */
 class Driver {
   readonly core = new GroupCore({ ...OPTIONS, maxSize: 4, offsetsRetentionMs: 7_200_000 });
   readonly timeline = new Timeline();
   readonly state: GroupsState = this.core.createState(this.timeline);
-  /** Knows nothing but what was written. */
+  /** The state rebuilt from the written records alone, as after a failover. */
   readonly follower: GroupsState = this.core.createState(new Timeline());
   readonly #timers = new Map<string, GroupCommand>();
   readonly #open = new Set<number>();
@@ -80,8 +80,8 @@ class Driver {
     const command = this.#commandOf(step);
     if (command === null) return;
     const before = this.timeline.position;
-    const isRefused = step.isRefused && step.what > 6;
-    const snapshot = isRefused ? describe(this.state) : "";
+    const isRejected = step.isRefused && step.what > 6;
+    const snapshot = isRejected ? describe(this.state) : "";
     this.timeline.advance(before + 1);
     this.#ticket += 1;
     try {
@@ -90,7 +90,7 @@ class Driver {
         ticket: this.#ticket,
       });
       const encoded = outcome.records.map((record) => this.core.encode(record));
-      if (isRefused) {
+      if (isRejected) {
         this.timeline.rollback(before);
         expect(describe(this.state)).toBe(snapshot);
         return;
@@ -98,8 +98,8 @@ class Driver {
       for (const { key, value } of encoded) {
         this.core.replay(this.follower, this.core.decode(key, value)!);
       }
-      if (ASKED.has(command.kind)) this.#open.add(this.#ticket);
-      for (const { ticket } of outcome.replies) this.#answer(ticket);
+      if (REQUEST_KINDS.has(command.kind)) this.#open.add(this.#ticket);
+      for (const { ticket } of outcome.replies) this.#complete(ticket);
       for (const change of outcome.timers) {
         if (change.kind === "schedule") this.#timers.set(change.key, change.command);
         else this.#timers.delete(change.key);
@@ -110,11 +110,11 @@ class Driver {
     }
   }
 
-  #answer(ticket: number): void {
+  #complete(ticket: number): void {
     expect(this.#open.delete(ticket), "a request is answered once").toBe(true);
   }
 
-  /** Every request that is not answered is held by exactly one member. */
+  /** Checks that every request without a response is held by exactly one member. */
   checkTickets(): void {
     const held: number[] = [];
     for (const [, group] of this.state.groups.entries()) {
@@ -243,7 +243,7 @@ function offsetsOf(state: GroupsState): string[] {
     .sort();
 }
 
-/** What of a group a failover keeps. */
+/** Serializes the parts of a group that survive a failover. */
 function durable(group: ClassicGroup): string {
   return text({
     state: group.state,
@@ -281,7 +281,7 @@ function text(value: unknown): string {
   );
 }
 
-/** What must hold of every group after every command. */
+/** Checks the invariants that hold for every group after every command. */
 function checkGroup(group: ClassicGroup): void {
   const members = [...group.members.values()];
   expect(group.awaitingJoinCount).toBe(
@@ -299,7 +299,7 @@ function checkGroup(group: ClassicGroup): void {
   for (const id of group.staticMembers.values()) expect(group.members.has(id)).toBe(true);
 }
 
-/** What a failover now would find. */
+/** Checks that a failover at this point would restore the durable state. */
 function checkFailover({ state, follower }: Driver): void {
   expect(offsetsOf(follower)).toEqual(offsetsOf(state));
   expect([...follower.groups.keys()].sort()).toEqual([...state.groups.keys()].sort());
@@ -339,7 +339,7 @@ test("whatever happens, a failover finds what the log says, and nobody is forgot
     }),
     { numRuns: 100 },
   );
-  // The steps reach what the test is about.
+  // Check that the generated steps reach every group state.
   expect(Math.min(...Object.values(reached))).toBeGreaterThan(100);
   expect(offsets).toBeGreaterThan(100);
 });

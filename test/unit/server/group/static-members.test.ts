@@ -9,7 +9,7 @@ import {
   syncErrorOf,
 } from "../coordinator/support/group-world.ts";
 
-/** A stable group of static members "one", "two", …; the leader first. */
+/** Forms a stable group of the static members "one", "two", …, and returns them leader first. */
 async function staticGroup(world: GroupWorld, count: number): Promise<Member[]> {
   const names = ["one", "two", "three"].slice(0, count);
   const joins = names.map((groupInstanceId) => world.join({ groupInstanceId }));
@@ -25,7 +25,10 @@ async function settled(world: GroupWorld, options: JoinOptions) {
   return join;
 }
 
-/** Not fenced by the id that "two" had before: clients take that for final. */
+/**
+ * Checks that member "two" is not fenced by its previous id after a failover, which clients treat
+ * as fatal.
+ */
 async function expectKnownAfterFailover(world: GroupWorld, memberId: string) {
   const next = await world.failOver();
   const again = await settled(next, { groupInstanceId: "two", memberId });

@@ -5,7 +5,7 @@ import {
   registerBroker,
 } from "../../../../src/server/controller/broker-registration.ts";
 import { EMPTY_IMAGE } from "../../../../src/server/metadata/image.ts";
-import { clusterOf, decide, registration } from "../controller/cluster-image.ts";
+import { clusterOf, runOperations, registration } from "../controller/cluster-image.ts";
 
 const ONLINE = { path: "/data/a", directoryId: null, isOnline: true };
 const OFFLINE = { path: "/data/b", directoryId: null, isOnline: false };
@@ -38,7 +38,7 @@ test("a broker that the controller does not know is not ready", () => {
 });
 
 test("a fenced broker is not ready, whoever is the active controller", () => {
-  const fenced = decide(EMPTY_IMAGE, bootstrapCluster, (image) =>
+  const fenced = runOperations(EMPTY_IMAGE, bootstrapCluster, (image) =>
     registerBroker(image, registration(1), image.offset + 1),
   );
   expect(unhealthy({ image: fenced })).toEqual(["registration: The broker is fenced."]);

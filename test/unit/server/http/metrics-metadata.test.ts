@@ -9,7 +9,7 @@ import { MetricsText } from "../../../../src/server/http/metrics-text.ts";
 import {
   apply,
   clusterOf,
-  decide,
+  runOperations,
   registration,
   topic,
   withTopics,
@@ -25,7 +25,9 @@ const IMAGE = (() => {
   ];
   const assignments = replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }));
   const image = withTopics(
-    decide(clusterOf(1, 2), (before) => registerBroker(before, registration(3), before.offset + 1)),
+    runOperations(clusterOf(1, 2), (before) =>
+      registerBroker(before, registration(3), before.offset + 1),
+    ),
     topic("x", { assignments }),
   );
   const { topicId } = image.topicsByName.get("x")!;

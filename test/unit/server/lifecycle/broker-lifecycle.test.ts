@@ -7,22 +7,25 @@ import { startControlledShutdown } from "../../../../src/server/controller/broke
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import type { MetadataManager } from "../../../../src/server/lifecycle/metadata-manager.ts";
 import { drained, ManualClock } from "../../base/manual-clock.ts";
-import { clusterOf, decide, DEFAULTS } from "../controller/cluster-image.ts";
+import { clusterOf, runOperations, DEFAULTS } from "../controller/cluster-image.ts";
 
 const HEARTBEAT_MS = 2_000;
 
-/** Broker 1 of several, which a controller answers whatever its own metadata log does. */
+/**
+ * Starts broker 1 of three, with a controller that always responds regardless of the local metadata
+ * log.
+ */
 async function registered() {
   const clock = new ManualClock();
   const image = clusterOf(1, 2, 3);
   const { brokerEpoch } = image.brokers.get(1)!;
   const listeners: ((image: MetadataImage) => void)[] = [];
-  /** Offsets that the heartbeats have told, and the registration. */
-  const told: (number | undefined)[] = [];
+  /** The metadata offset of each heartbeat, and undefined for the registration. */
+  const reportedOffsets: (number | undefined)[] = [];
   const metadata = {
     ...{ image, hasFailed: false },
     submit: (_command: object, request: { readonly currentMetadataOffset?: number }) => {
-      told.push(request.currentMetadataOffset);
+      reportedOffsets.push(request.currentMetadataOffset);
       return Promise.resolve({ errorCode: 0, isFenced: false, brokerEpoch });
     },
     whenCommitted: () => Promise.resolve(),
@@ -57,7 +60,7 @@ async function registered() {
     for (const listener of listeners) listener(next);
     return drained();
   };
-  return { clock, metadata, lifecycle, told, serve };
+  return { clock, metadata, lifecycle, told: reportedOffsets, serve };
 }
 
 test("heartbeats renew no lease while there is no room for what the controllers decide (R15)", async () => {
@@ -73,14 +76,14 @@ test("heartbeats renew no lease while there is no room for what the controllers 
 });
 
 test("a broker that stops need not wait for the next heartbeats of those that know", async () => {
-  const { clock, metadata, told, serve } = await registered();
-  const before = told.length;
-  const left = decide(metadata.image, (image) =>
+  const { clock, metadata, told: reportedOffsets, serve } = await registered();
+  const before = reportedOffsets.length;
+  const left = runOperations(metadata.image, (image) =>
     startControlledShutdown(image, 2, DEFAULTS.topicConfigs),
   );
   await serve(left);
-  expect(told.slice(before)).toEqual([left.offset]);
-  // The others come in their time, as ever.
+  expect(reportedOffsets.slice(before)).toEqual([left.offset]);
+  // Later heartbeats follow at the usual interval.
   await clock.advance(2 * HEARTBEAT_MS);
-  expect(told.slice(before)).toHaveLength(3);
+  expect(reportedOffsets.slice(before)).toHaveLength(3);
 });

@@ -8,7 +8,7 @@ import { clusterOverrides, topicOverrides } from "../../../../src/server/metadat
 import { TopicConfigs } from "../../../../src/server/metadata/topic-configs.ts";
 import { breakable, fillable, SimWorld } from "../../raft/sim-world.ts";
 import { topic, uuid } from "../controller/cluster-image.ts";
-import { createTopics, deleteTopics } from "../controller/deciding.ts";
+import { createTopics, deleteTopics } from "../controller/fake-controller.ts";
 import { openManager, startNode } from "./sim-node.ts";
 
 const NOW = { validateOnly: false, timeoutMs: 30_000 };
@@ -18,12 +18,12 @@ describe("an answered command", () => {
   test("E15, R12: survives any power cut, with the id that was told", async () => {
     for (let seed = 0; seed < 40; seed += 1) {
       const world = new SimWorld(seed);
-      /** Name to id of what was answered; null: answered as deleted. */
-      const answered = new Map<string, Uuid | null>();
+      /** The acknowledged id of each topic by name, or null if its deletion was acknowledged. */
+      const acknowledged = new Map<string, Uuid | null>();
       const unknown = new Set<string>();
       for (let round = 0; round < 3; round += 1) {
         const { manager } = await startNode(world);
-        check(manager.image.topicsByName, answered, unknown);
+        check(manager.image.topicsByName, acknowledged, unknown);
         for (let index = 0; index < 6; index += 1) {
           const name = `t${randomBelow(world.random, 8)}`;
           const isThere = manager.image.topicsByName.has(name);
@@ -33,7 +33,7 @@ describe("an answered command", () => {
             : createTopics(manager, [topic(name)], NOW);
           void done.then(([result]) => {
             if (result?.errorCode !== 0) return;
-            answered.set(name, isThere ? null : result.topicId);
+            acknowledged.set(name, isThere ? null : result.topicId);
             unknown.delete(name);
           });
           await world.steps(randomBelow(world.random, 25));
@@ -41,8 +41,8 @@ describe("an answered command", () => {
         world.cutPower();
       }
       const { manager } = await startNode(world);
-      check(manager.image.topicsByName, answered, unknown);
-      expect(answered.size).toBeGreaterThan(0);
+      check(manager.image.topicsByName, acknowledged, unknown);
+      expect(acknowledged.size).toBeGreaterThan(0);
     }
   });
 
@@ -145,13 +145,13 @@ describe("a topic that is missing", () => {
   test("is made once for all who ask at the same time, and all find it led", async () => {
     const world = new SimWorld(5);
     const { manager, host } = await startNode(world);
-    const asked = Array.from({ length: 5 }, async () => {
+    const requests = Array.from({ length: 5 }, async () => {
       const errors = await manager.ensureTopics(["x", "a b"], NOW);
       expect([...errors.keys()]).toEqual(["a b"]);
       expect(host.led.has("x-0")).toBe(true);
       expect(manager.image.topicsByName.has("x")).toBe(true);
     });
-    await world.run(Promise.all(asked));
+    await world.run(Promise.all(requests));
     expect(host.events.filter((event) => event.startsWith("lead x-0"))).toHaveLength(1);
   });
 
@@ -192,7 +192,7 @@ describe("a start", () => {
     world.kill();
     const second = await startNode(world);
     expect(second.brokerEpoch).toBeGreaterThan(first.brokerEpoch);
-    // Opened once, in the epoch that holds, never in one before.
+    // Each partition is opened once, in the current leader epoch.
     expect(second.host.events.sort()).toEqual(["lead x-0 2", "lead x-1 2"]);
   });
 
@@ -274,7 +274,7 @@ describe("a start", () => {
     const disks: ReturnType<typeof fillable>[] = [];
     const { manager, raft } = await startNode(world, {
       ...{ logDirs, directoryOf: () => logDirs[1]! },
-      bend: (disk) => {
+      wrapDisk: (disk) => {
         disks.push(fillable(disk));
         return disks[0]!.disk;
       },
@@ -296,7 +296,7 @@ describe("a start", () => {
     const world = new SimWorld(11);
     let breakSyncs: (() => void) | null = null;
     const { manager, lifecycle } = await startNode(world, {
-      bend: (disk) => {
+      wrapDisk: (disk) => {
         const bent = breakable(disk);
         ({ breakSyncs } = bent);
         return bent.disk;
@@ -305,8 +305,8 @@ describe("a start", () => {
     breakSyncs!();
     const [created] = await world.run(createTopics(manager, [topic("x")], NOW));
     expect(errorName(created!.errorCode)).toBe("KAFKA_STORAGE_ERROR");
-    const [refused] = await world.run(createTopics(manager, [topic("y")], NOW));
-    expect(errorName(refused!.errorCode)).toBe("NOT_CONTROLLER");
+    const [rejected] = await world.run(createTopics(manager, [topic("y")], NOW));
+    expect(errorName(rejected!.errorCode)).toBe("NOT_CONTROLLER");
     await expect(world.run(lifecycle.allocateProducerIds())).rejects.toMatchObject({
       errorName: "NOT_CONTROLLER",
     });
@@ -334,16 +334,16 @@ describe("a start", () => {
 
 function check(
   topics: ReadonlyMap<string, { readonly topicId: Uuid }>,
-  answered: ReadonlyMap<string, Uuid | null>,
+  acknowledged: ReadonlyMap<string, Uuid | null>,
   unknown: Set<string>,
 ): void {
-  for (const [name, topicId] of answered) {
+  for (const [name, topicId] of acknowledged) {
     if (unknown.has(name)) continue;
     expect(topics.get(name)?.topicId ?? null).toBe(topicId);
   }
-  // What was not answered may have happened: from now on it is what is there.
+  // An unacknowledged command may or may not have taken effect. Adopt whichever state survived.
   for (const name of unknown) {
-    (answered as Map<string, Uuid | null>).set(name, topics.get(name)?.topicId ?? null);
+    (acknowledged as Map<string, Uuid | null>).set(name, topics.get(name)?.topicId ?? null);
   }
   unknown.clear();
 }

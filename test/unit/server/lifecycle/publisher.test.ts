@@ -95,7 +95,7 @@ describe("the publisher", () => {
 
   test("a topic of many partitions is removed over several turns of the event loop", async () => {
     const [host, clock] = [new RecordingHost(), new ManualClock()];
-    // Each takes a millisecond.
+    // Each removal takes one millisecond.
     clock.nowMs = () => host.events.length;
     const image = withTopics(IMAGE, topic("wide", on(...Array<number>(100).fill(1))));
     const { records } = deleteTopics(image, [{ name: "wide", topicId: ZERO_UUID }]);
@@ -134,27 +134,27 @@ describe("the publisher", () => {
     const host = new RecordingHost();
     const publisher = publisherFor(host);
     await publisher.apply(deltaFromEmpty(IMAGE));
-    let goOn = (): void => undefined;
-    host.becomeFollower = () => new Promise((resolve) => (goOn = resolve));
+    let resume = (): void => undefined;
+    host.becomeFollower = () => new Promise((resolve) => (resume = resolve));
     const { topicId } = IMAGE.topicsByName.get("mine")!;
     const change = metadataRecord("partitionChange", { partitionId: 0, topicId, leader: 2 });
     const followed = delta(IMAGE, [change]);
     await publisher.apply(followed);
     const record = { resourceType: 2, resourceName: "mine", name: "flush.messages", value: "1" };
     await publisher.apply(delta(followed.image, [metadataRecord("config", record)]));
-    host.settings.clear();
-    goOn();
+    host.configs.clear();
+    resume();
     await new Promise((resolve) => setImmediate(resolve));
-    // What was set meanwhile it had not heard of.
-    expect(host.settings.get("mine")?.config.flushMessages).toBe(1);
+    // The replica missed the config change in the meantime, so it is applied again.
+    expect(host.configs.get("mine")?.config.flushMessages).toBe(1);
   });
 
   test("a replica that is moved between directories is in its new one before anybody asks where it lies", async () => {
     const host = new RecordingHost();
     const publisher = publisherFor(host);
     await publisher.apply(deltaFromEmpty(IMAGE));
-    let goOn = (): void => undefined;
-    host.becomeFollower = () => new Promise((resolve) => (goOn = resolve));
+    let resume = (): void => undefined;
+    host.becomeFollower = () => new Promise((resolve) => (resume = resolve));
     const { topicId } = IMAGE.topicsByName.get("both")!;
     const fields = { partitionId: 0, topicId, leader: 2, directories: [uuid(), uuid()] };
     let isApplied = false;
@@ -163,7 +163,7 @@ describe("the publisher", () => {
       .then(() => (isApplied = true));
     await new Promise((resolve) => setImmediate(resolve));
     expect(isApplied).toBe(false);
-    goOn();
+    resume();
     await applied;
   });
 
@@ -199,7 +199,7 @@ describe("the publisher", () => {
     const same = (epoch: number) => [`lead __consumer_offsets-0 ${epoch}`];
     const follows = (leaderId: number) => [`follow __consumer_offsets-0 ${leaderId}`];
     expect(await change({ leader: -1 })).toEqual(["resign 0", ...follows(-1)]);
-    // Nobody leads yet: it stays as it is.
+    // The partition is still leaderless, so nothing happens.
     expect(await change({ isr: [1] })).toEqual([]);
     expect(await change({ leader: 1 })).toEqual(led(2));
     expect(await change({ replicas: [1, 2] })).toEqual(same(2));
@@ -234,10 +234,10 @@ describe("the publisher", () => {
 
   test("what the disk refused is tried again, unless the cluster has decided otherwise since", async () => {
     const host = new RecordingHost();
-    host.refusal = new Error("no room");
+    host.openError = new Error("no room");
     const publisher = publisherFor(host);
     await publisher.apply(deltaFromEmpty(IMAGE));
-    host.refusal = null;
+    host.openError = null;
     const { topicId } = IMAGE.topicsByName.get("mine")!;
     await publisher.apply(
       delta(IMAGE, [metadataRecord("partitionChange", { partitionId: 0, topicId, leader: 2 })]),
@@ -268,20 +268,22 @@ describe("the publisher", () => {
     expect(host.events).toHaveLength(1);
   });
 
-  /** Its partition is opened at the second attempt, and meanwhile the cluster decides something. */
+  /**
+   * Retries opening a topic's offline partition, and applies `record` while that is in progress.
+   */
   async function retriedDuring(name: string, record: Buffer): Promise<RecordingHost> {
-    let goOn = (): void => undefined;
+    let resume = (): void => undefined;
     let opening: Promise<void> = Promise.resolve();
     const host = new RecordingHost(() => opening);
     const publisher = publisherFor(host);
     await publisher.apply(deltaFromEmpty(IMAGE));
     host.offline.add(`${IMAGE.topicsByName.get(name)!.topicId}-0`);
     host.events.length = 0;
-    opening = new Promise((resolve) => (goOn = resolve));
+    opening = new Promise((resolve) => (resume = resolve));
     const retried = publisher.retry();
     const applied = publisher.apply(delta(IMAGE, [record]));
     await new Promise((resolve) => setImmediate(resolve));
-    goOn();
+    resume();
     await Promise.all([retried, applied]);
     return host;
   }
@@ -291,7 +293,7 @@ describe("the publisher", () => {
     const record = metadataRecord("config", { ...config, value: "2" });
     const host = await retriedDuring("mine", record);
     expect(host.events).toEqual(["configure mine", "lead mine-0 0", "configure mine"]);
-    expect(host.settings.get("mine")?.minInsyncReplicas).toBe(2);
+    expect(host.configs.get("mine")?.minInsyncReplicas).toBe(2);
   });
 
   test("no coordinator begins for a partition that another leads when it is open at last", async () => {
@@ -314,10 +316,10 @@ describe("the publisher", () => {
 
   test("a coordinator begins, too, when its partition is led at the second attempt of its epoch", async () => {
     const host = new RecordingHost();
-    host.refusal = new Error("no room");
+    host.openError = new Error("no room");
     const publisher = publisherFor(host);
     await publisher.apply(deltaFromEmpty(IMAGE));
-    host.refusal = null;
+    host.openError = null;
     const { topicId } = IMAGE.topicsByName.get("__consumer_offsets")!;
     await publisher.apply(
       delta(IMAGE, [metadataRecord("partitionChange", { partitionId: 0, topicId, isr: [1] })]),
@@ -339,7 +341,7 @@ describe("the publisher", () => {
     const host = new RecordingHost();
     const record = { ...resource, name: "unclean.leader.election.enable", value: "true" };
     await publisherFor(host).apply(delta(IMAGE, [metadataRecord("config", record)]));
-    expect(host.settings.get("mine")?.isUncleanElectionEnabled).toBe(true);
+    expect(host.configs.get("mine")?.isUncleanElectionEnabled).toBe(true);
   });
 
   test("one partition that cannot be opened does not stop the others; a bug does", async () => {
@@ -358,17 +360,17 @@ describe("the publisher", () => {
 
   test("opens no more than so many at a time", async () => {
     let openCount = 0;
-    let greatest = 0;
+    let maxOpenCount = 0;
     const host = new RecordingHost(async () => {
       openCount += 1;
-      greatest = Math.max(greatest, openCount);
+      maxOpenCount = Math.max(maxOpenCount, openCount);
       await new Promise((resolve) => setImmediate(resolve));
       openCount -= 1;
     });
     const image = withTopics(clusterOf(1), topic("wide", { numPartitions: 50 }));
     await publisherFor(host, 4).apply(deltaFromEmpty(image));
     expect(host.led.size).toBe(50);
-    expect(greatest).toBe(4);
+    expect(maxOpenCount).toBe(4);
   });
 });
 

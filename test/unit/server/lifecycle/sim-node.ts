@@ -17,20 +17,23 @@ import {
 import { LOG_DIRECTORY, type SimWorld } from "../../raft/sim-world.ts";
 import type { TopicConfigs } from "../../../../src/server/metadata/topic-configs.ts";
 import { DEFAULTS } from "../controller/cluster-image.ts";
-import { CONFIG_RULES } from "../controller/deciding.ts";
+import { CONFIG_RULES } from "../controller/fake-controller.ts";
 
 const DIRECTORY_ID = "rVOkE_ZvVwdXAkHJFrWK8g" as Uuid;
 
-/** Replicas and coordinator that only write down what they are told, each after a while. */
+/**
+ * A fake replica manager and group coordinator that records its calls. Asynchronous calls first
+ * await `wait`.
+ */
 export class RecordingHost {
   readonly events: string[] = [];
   readonly led = new Map<string, PublishedLeadership>();
-  /** By topic: what was changed last. */
-  readonly settings = new Map<string, PublishedConfig>();
-  /** By topic id and partition. */
+  /** The last config update of each topic. */
+  readonly configs = new Map<string, PublishedConfig>();
+  /** The offline partitions, as `topicId-partition`. */
   readonly offline = new Set<string>();
-  /** Logs that are to be led cannot be opened. */
-  refusal: Error | null = null;
+  /** If set, `becomeLeader` fails with this error and marks the partition offline. */
+  openError: Error | null = null;
   readonly #wait: () => Promise<void>;
 
   constructor(wait: () => Promise<void> = () => Promise.resolve()) {
@@ -40,9 +43,9 @@ export class RecordingHost {
   async becomeLeader(leadership: PublishedLeadership): Promise<PublishedLeadership> {
     await this.#wait();
     const { topicId, partitionIndex } = leadership;
-    if (this.refusal !== null) {
+    if (this.openError !== null) {
       this.offline.add(`${topicId}-${partitionIndex}`);
-      throw this.refusal;
+      throw this.openError;
     }
     this.offline.delete(`${topicId}-${partitionIndex}`);
     const key = `${leadership.topic}-${partitionIndex}`;
@@ -51,7 +54,7 @@ export class RecordingHost {
     return leadership;
   }
 
-  /** Those that wait for `makeDeferred`; null: it defers none. */
+  /** The partitions waiting for `makeDeferred`, or null to disable deferral. */
   deferred: PublishedLeadership[] | null = null;
 
   maybeLeadDeferred(leadership: PublishedLeadership): boolean {
@@ -64,7 +67,7 @@ export class RecordingHost {
   }
 
   setClusterTopics(): void {
-    // It is not asked about partitions.
+    // This fake never looks up partitions.
   }
 
   isOffline(topicId: Uuid, partitionIndex: number): boolean {
@@ -86,14 +89,14 @@ export class RecordingHost {
   }
 
   async remove(topic: string, partitionIndex: number): Promise<void> {
-    // Out of sight from the call on.
+    // The partition disappears immediately, before the deletion completes.
     this.led.delete(`${topic}-${partitionIndex}`);
     this.events.push(`remove ${topic}-${partitionIndex}`);
     await this.#wait();
   }
 
-  updateConfig(topic: string, settings: PublishedConfig): void {
-    this.settings.set(topic, settings);
+  updateConfig(topic: string, configs: PublishedConfig): void {
+    this.configs.set(topic, configs);
     this.events.push(`configure ${topic}`);
   }
 
@@ -106,14 +109,14 @@ export class RecordingHost {
   }
 }
 
-interface Settings {
+interface ManagerConfig {
   readonly topicConfigs?: TopicConfigs;
   readonly brokerText?: (key: string) => string | null;
-  /** Left out: the node is the whole cluster. */
+  /** Omit this for a single-node cluster. */
   readonly askLogEnds?: FetchLogEnds;
 }
 
-/** The metadata of node 1, over that log. */
+/** Opens the MetadataManager of node 1 on the given Raft client. */
 export function openManager(
   process: Omit<ReturnType<SimWorld["startProcess"]>, "disk">,
   raft: RaftClient,
@@ -121,7 +124,7 @@ export function openManager(
     topicConfigs = DEFAULTS.topicConfigs,
     brokerText = CONFIG_RULES.brokerText,
     askLogEnds,
-  }: Settings = {},
+  }: ManagerConfig = {},
 ): Promise<MetadataManager> {
   return MetadataManager.open(
     { raft, channel: null, fetchLogEnds: askLogEnds ?? null, ...process },
@@ -145,19 +148,22 @@ export function openManager(
   );
 }
 
-/** A node's metadata on a simulated machine, registered; without replicas. */
+/**
+ * Starts and registers the metadata components of a node on a simulated machine, with a
+ * RecordingHost instead of real replicas.
+ */
 export async function startNode(
   world: SimWorld,
   over: Partial<BrokerRegistration> &
-    Settings & {
+    ManagerConfig & {
       readonly previousBrokerEpoch?: number | null;
       readonly logDirs?: readonly Uuid[];
-      readonly bend?: (disk: Disk) => Disk;
+      readonly wrapDisk?: (disk: Disk) => Disk;
     } = {},
 ) {
   const { topicConfigs = DEFAULTS.topicConfigs } = over;
   const whole = world.startProcess();
-  const process = { ...whole, disk: over.bend?.(whole.disk) ?? whole.disk };
+  const process = { ...whole, disk: over.wrapDisk?.(whole.disk) ?? whole.disk };
   const raft = await world.run(
     RaftDriver.open(process, {
       logDirectory: LOG_DIRECTORY,
@@ -166,7 +172,7 @@ export async function startNode(
     }),
   );
   const manager = await world.run(openManager(process, raft, over));
-  // Opening a log takes a while, so that whatever does not wait for it shows.
+  // Opening a log takes time, which exposes any code that fails to wait for it.
   const host = new RecordingHost(() => new Promise((resolve) => process.clock.after(5, resolve)));
   const publisher = new BrokerMetadataPublisher(
     {

@@ -9,7 +9,7 @@ const problem = (values: Record<string, string>) =>
 const invalid = (name: string, value: string, reason: string) =>
   `Invalid value ${value} for configuration ${name}: ${reason}`;
 
-// As Kafka 4.3.1 answered, but for the last two.
+// The expected results were recorded from Kafka 4.3.1, except for the last two.
 test.each<[string, string, string | null]>([
   ["segment.bytes", "abc", "Not a number of type INT"],
   ["segment.bytes", "", "Not a number of type INT"],

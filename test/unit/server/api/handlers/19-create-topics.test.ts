@@ -6,14 +6,14 @@ import type {
 } from "../../../../../src/protocol/messages/19-create-topics.ts";
 import { createTopicsHandler } from "../../../../../src/server/api/handlers/19-create-topics.ts";
 import { clusterOf, topic } from "../../controller/cluster-image.ts";
-import { deciding } from "../../controller/deciding.ts";
+import { dryRunController } from "../../controller/fake-controller.ts";
 import { call, FakeContext } from "./support.ts";
 
 async function create(version: number, request: Partial<CreateTopicsRequest>) {
-  const metadata = deciding(clusterOf(1));
+  const metadata = dryRunController(clusterOf(1));
   const handler = createTopicsHandler({ metadata });
   const answer = await call(handler, new FakeContext(version), { topics: [], ...request });
-  return { answer: answer as CreateTopicsResponse, asked: metadata.asked };
+  return { answer: answer as CreateTopicsResponse, asked: metadata.requests };
 }
 
 test.each([2, 3, 4, 5, 6, 7])(

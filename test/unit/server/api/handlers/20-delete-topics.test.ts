@@ -7,7 +7,7 @@ import type {
 } from "../../../../../src/protocol/messages/20-delete-topics.ts";
 import { deleteTopicsHandler } from "../../../../../src/server/api/handlers/20-delete-topics.ts";
 import { clusterOf, topic, withTopics } from "../../controller/cluster-image.ts";
-import { deciding } from "../../controller/deciding.ts";
+import { dryRunController } from "../../controller/fake-controller.ts";
 import { call, FakeContext } from "./support.ts";
 
 const IMAGE = withTopics(clusterOf(1), topic("x"));
@@ -19,7 +19,7 @@ async function remove(
   isDeletionEnabled = true,
 ) {
   const handler = deleteTopicsHandler({
-    metadata: deciding(IMAGE),
+    metadata: dryRunController(IMAGE),
     isDeletionEnabled,
   });
   const answer = await call(handler, new FakeContext(version), {

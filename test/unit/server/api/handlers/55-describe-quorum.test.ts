@@ -8,7 +8,7 @@ import type {
 import { describeQuorumHandler } from "../../../../../src/server/api/handlers/55-describe-quorum.ts";
 import { DESCRIBE_QUORUM } from "../../../../../src/server/controller/quorum-commands.ts";
 import { clusterOf, uuid } from "../../controller/cluster-image.ts";
-import { deciding } from "../../controller/deciding.ts";
+import { dryRunController } from "../../controller/fake-controller.ts";
 import { call, FakeContext } from "./support.ts";
 
 const [ONE, TWO, THREE, OBSERVER] = [uuid(), uuid(), uuid(), uuid()];
@@ -45,7 +45,7 @@ const CONTROLLER = {
 };
 
 async function ask(topics: DescribeQuorumRequest["topics"], version = 2) {
-  const handler = describeQuorumHandler({ metadata: deciding(clusterOf(1), CONTROLLER) });
+  const handler = describeQuorumHandler({ metadata: dryRunController(clusterOf(1), CONTROLLER) });
   return (await call(handler, new FakeContext(version), { topics })) as DescribeQuorumResponse;
 }
 

@@ -6,11 +6,11 @@ import type {
 } from "../../../../../src/protocol/messages/60-describe-cluster.ts";
 import { describeClusterHandler } from "../../../../../src/server/api/handlers/60-describe-cluster.ts";
 import { registerBroker } from "../../../../../src/server/controller/broker-registration.ts";
-import { clusterOf, decide, registration } from "../../controller/cluster-image.ts";
+import { clusterOf, runOperations, registration } from "../../controller/cluster-image.ts";
 import { call, FakeContext } from "./support.ts";
 
 /** Brokers 2 and 1 serve, 3 is fenced. */
-const IMAGE = decide(clusterOf(2, 1), (image) =>
+const IMAGE = runOperations(clusterOf(2, 1), (image) =>
   registerBroker(image, registration(3, { rack: "r" }), image.offset + 1),
 );
 

@@ -12,12 +12,12 @@ import { unregisterBrokerHandler } from "../../../../../src/server/api/handlers/
 import { updateFeaturesHandler } from "../../../../../src/server/api/handlers/57-update-features.ts";
 import { type ApiError, apiError } from "../../../../../src/server/controller/controller.ts";
 import { clusterOf, topic, withTopics } from "../../controller/cluster-image.ts";
-import { answering, deciding } from "../../controller/deciding.ts";
+import { stubController, dryRunController } from "../../controller/fake-controller.ts";
 import { call, FakeContext } from "./support.ts";
 
 test.each([0, 1, 2, 3])("CreatePartitions %i: passes on what the client wants", async (version) => {
   const results = [{ name: "x", errorCode: 37, errorMessage: "why" }];
-  const metadata = answering({ throttleTimeMs: 0, results });
+  const metadata = stubController({ throttleTimeMs: 0, results });
   const handler = createPartitionsHandler({ metadata });
   const topics = [{ name: "x", count: 5, assignments: [{ brokerIds: [1] }] }];
   const answer = await call(handler, new FakeContext(version), {
@@ -25,7 +25,7 @@ test.each([0, 1, 2, 3])("CreatePartitions %i: passes on what the client wants", 
     timeoutMs: 12,
     validateOnly: true,
   });
-  expect(metadata.asked).toEqual([
+  expect(metadata.requests).toEqual([
     { request: { topics, validateOnly: true, timeoutMs: 12 }, timeoutMs: 12 },
   ]);
   expect(answer).toMatchObject({ results });
@@ -38,21 +38,21 @@ test.each([0, 1])(
     const [before] = image.topicsByName.get("x")!.partitions;
     const replicas = [...before!.replicas, before!.replicas.includes(1) ? 2 : 1];
     const ask = async (partitions: { partitionIndex: number; replicas: number[] | null }[]) => {
-      const metadata = deciding(image);
+      const metadata = dryRunController(image);
       const request = { timeoutMs: 77, topics: [{ name: "x", partitions }] };
       const handler = alterPartitionReassignmentsHandler({ metadata });
       const answer = await call(handler, new FakeContext(version), request);
-      expect(metadata.asked).toMatchObject([{ timeoutMs: 77, request }]);
+      expect(metadata.requests).toMatchObject([{ timeoutMs: 77, request }]);
       return (answer as AlterPartitionReassignmentsResponse).responses[0]!.partitions;
     };
     expect(await ask([{ partitionIndex: 0, replicas }])).toMatchObject([{ errorCode: 0 }]);
     const [refused] = await ask([{ partitionIndex: 0, replicas: null }]);
     expect(errorName(refused!.errorCode)).toBe("NO_REASSIGNMENT_IN_PROGRESS");
-    const metadata = deciding(image);
+    const metadata = dryRunController(image);
     const handler = listPartitionReassignmentsHandler({ metadata });
     const listed = await call(handler, new FakeContext(0), { timeoutMs: 78, topics: null });
     expect(listed).toMatchObject({ errorCode: 0, topics: [] });
-    expect(metadata.asked).toMatchObject([{ timeoutMs: 78 }]);
+    expect(metadata.requests).toMatchObject([{ timeoutMs: 78 }]);
   },
 );
 
@@ -60,7 +60,7 @@ test.each([
   [2, "NONE"],
   [9, "BROKER_ID_NOT_REGISTERED"],
 ])("UnregisterBroker %i: %s", async (brokerId, error) => {
-  const metadata = deciding(clusterOf(1, 2));
+  const metadata = dryRunController(clusterOf(1, 2));
   const answer = await call(unregisterBrokerHandler({ metadata }), new FakeContext(0), {
     brokerId,
   });
@@ -70,7 +70,7 @@ test.each([
 describe("ElectLeaders", () => {
   async function ask(version: number, electionType: number) {
     const handler = electLeadersHandler({
-      metadata: deciding(withTopics(clusterOf(1), topic("x", { numPartitions: 2 }))),
+      metadata: dryRunController(withTopics(clusterOf(1), topic("x", { numPartitions: 2 }))),
     });
     const topicPartitions = [{ topic: "x", partitions: [0, 1] }];
     const request = { topicPartitions, timeoutMs: 1, electionType };
@@ -107,7 +107,7 @@ describe("UpdateFeatures", () => {
     update: { readonly allowDowngrade?: boolean; readonly upgradeType?: number },
     error: ApiError | null = null,
   ) {
-    const metadata = answering({
+    const metadata = stubController({
       throttleTimeMs: 0,
       errorCode: errorCode(error?.name ?? "NONE"),
       errorMessage: error?.message ?? null,
@@ -117,7 +117,7 @@ describe("UpdateFeatures", () => {
     const answer = await call(handler, new FakeContext(version), {
       featureUpdates: [{ feature: "f", maxVersionLevel: 3, allowDowngrade: false, ...update }],
     });
-    return { asked: metadata.asked, answer: answer as UpdateFeaturesResponse };
+    return { asked: metadata.requests, answer: answer as UpdateFeaturesResponse };
   }
 
   test.each([

@@ -6,7 +6,7 @@ import type { RemoveRaftVoterResponse } from "../../../../../src/protocol/messag
 import { addRaftVoterHandler } from "../../../../../src/server/api/handlers/80-add-raft-voter.ts";
 import { removeRaftVoterHandler } from "../../../../../src/server/api/handlers/81-remove-raft-voter.ts";
 import { uuid } from "../../controller/cluster-image.ts";
-import { answering } from "../../controller/deciding.ts";
+import { stubController } from "../../controller/fake-controller.ts";
 import { call, FakeContext } from "./support.ts";
 
 const DONE = { throttleTimeMs: 0, errorCode: 0, errorMessage: null };
@@ -19,10 +19,10 @@ const VOTER = {
 };
 
 async function add(over: Partial<typeof VOTER> & { clusterId?: string | null }, version = 1) {
-  const metadata = answering(DONE);
+  const metadata = stubController(DONE);
   const handler = addRaftVoterHandler({ metadata, clusterId: "ours" });
   const answer = await call(handler, new FakeContext(version), { ...VOTER, ...over });
-  return { ...(answer as AddRaftVoterResponse), asked: metadata.asked };
+  return { ...(answer as AddRaftVoterResponse), asked: metadata.requests };
 }
 
 describe("AddRaftVoter", () => {
@@ -53,10 +53,10 @@ test.each([
   ["another", 4, "INCONSISTENT_CLUSTER_ID"],
   ["ours", -4, "INVALID_REQUEST"],
 ])("RemoveRaftVoter of cluster %s, voter %i: %s", async (clusterId, voterId, error) => {
-  const metadata = answering(DONE);
+  const metadata = stubController(DONE);
   const handler = removeRaftVoterHandler({ metadata, clusterId: "ours" });
   const request = { clusterId, voterId, voterDirectoryId: uuid() };
   const answer = await call(handler, new FakeContext(0), request);
   expect(errorName((answer as RemoveRaftVoterResponse).errorCode)).toBe(error);
-  expect(metadata.asked).toHaveLength(error === "NONE" ? 1 : 0);
+  expect(metadata.requests).toHaveLength(error === "NONE" ? 1 : 0);
 });

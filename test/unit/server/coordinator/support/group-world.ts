@@ -30,13 +30,16 @@ export const OPTIONS: GroupCoordinatorOptions = {
   writeTimeoutMs: 5_000,
 };
 
-/** Uncompressed logs never ask, and batches are packed at once. */
+/**
+ * Decompresses inline. The coordinator compresses its batches synchronously and never offloads
+ * that.
+ */
 const OFFLOAD: Offload = {
   decompress: (type, bytes, maxBytes) => Promise.resolve(decompressSync(type, bytes, maxBytes)),
   compress: () => Promise.reject(new Error("a coordinator packs its batches itself")),
 };
 
-/** A promise that a test can look at without waiting for it. */
+/** The state of a promise, which a test can inspect without awaiting it. */
 export interface Watched<T> {
   value: T | undefined;
   isSettled: boolean;
@@ -75,7 +78,7 @@ export interface Member {
   readonly generationId: number;
 }
 
-/** One group coordinator on one partition, with time and log in the test's hands. */
+/** A test fixture: one group coordinator on one in-memory partition, with a manual clock. */
 export class GroupWorld {
   readonly clock = new TestClock();
   readonly log: MemoryLog;
@@ -96,7 +99,7 @@ export class GroupWorld {
     );
   }
 
-  /** A world whose coordinator has loaded. */
+  /** Creates a fixture whose coordinator has finished loading. */
   static async open(
     options: Partial<GroupCoordinatorOptions> = {},
     log?: MemoryLog,
@@ -108,7 +111,9 @@ export class GroupWorld {
     return world;
   }
 
-  /** Another coordinator takes over: it has the committed log and nothing else. */
+  /**
+   * Simulates a failover. Returns a new coordinator that has only the committed part of the log.
+   */
   async failOver(options: Partial<GroupCoordinatorOptions> = {}): Promise<GroupWorld> {
     this.coordinator.onResignation(0);
     await this.clock.settle();
@@ -183,19 +188,19 @@ export class GroupWorld {
   }
 
   async leave(...members: (Partial<LeavingMember> & { memberId: string })[]): Promise<ErrorName[]> {
-    const answer = watch(
+    const result = watch(
       this.coordinator.leaveGroup(
         "group",
         members.map((member) => ({ groupInstanceId: null, reason: null, ...member })),
       ),
     );
     await this.clock.settle();
-    const { value } = answer;
+    const { value } = result;
     if (value!.error !== null) return [value!.error];
     return value!.value.map((result) => errorName(result.errorCode));
   }
 
-  /** Commits `offset` for partition 0 of "topic", or what `request` says. */
+  /** Starts committing `offset` for partition 0 of "topic", unless `request` overrides that. */
   startCommit(offset: number, request: Partial<CommitRequest> = {}) {
     return watch(
       this.coordinator.commitOffsets({
@@ -212,32 +217,35 @@ export class GroupWorld {
   }
 
   async commit(offset: number, request: Partial<CommitRequest> = {}): Promise<ErrorName[]> {
-    const answer = this.startCommit(offset, request);
+    const result = this.startCommit(offset, request);
     await this.clock.settle();
-    const { value } = answer;
+    const { value } = result;
     if (value!.error !== null) return [value!.error];
     return value!.value.map((code) => errorName(code));
   }
 
-  /** The committed offset of partition 0 of "topic"; -1: none. Throws the error's name. */
+  /**
+   * Returns the committed offset of partition 0 of "topic", or -1. Throws an Error whose message is
+   * the Kafka error name.
+   */
   async fetch(groupId = "group", requireStable = false): Promise<number> {
-    const answer = watch(
+    const result = watch(
       this.coordinator.fetchOffsets(
         { groupId, topics: [{ topic: "topic", topicId: ZERO_UUID, partitionIndexes: [0] }] },
         requireStable,
       ),
     );
     await this.clock.settle();
-    const { value } = answer;
+    const { value } = result;
     if (value!.error !== null) throw new Error(value!.error);
     return value!.value[0]!.partitions[0]!.offset;
   }
 
-  /** Everything that the group has committed, as "topic-0=5". */
+  /** Returns all the group's committed offsets, formatted as "topic-0=5". */
   async fetchAll(groupId = "group"): Promise<string[]> {
-    const answer = watch(this.coordinator.fetchOffsets({ groupId, topics: null }, false));
+    const result = watch(this.coordinator.fetchOffsets({ groupId, topics: null }, false));
     await this.clock.settle();
-    const { value } = answer;
+    const { value } = result;
     if (value!.error !== null) throw new Error(value!.error);
     return value!.value
       .flatMap(({ topic, partitions }) =>
@@ -246,14 +254,17 @@ export class GroupWorld {
       .sort();
   }
 
-  /** A dynamic member with its own id, joining; settled when the group is. */
+  /** Obtains a member id and joins with it. The result settles when the join phase completes. */
   async startMember(options: JoinOptions = {}): Promise<Watched<JoinGroupResponse>> {
     const first = this.join(options);
     await this.clock.settle();
     return this.join({ ...options, memberId: first.value!.memberId });
   }
 
-  /** A stable group of `count` dynamic members: leader first, each with assignment "for <index>". */
+  /**
+   * Forms a stable group of `count` dynamic members and returns them, leader first. Each is
+   * assigned "for <index>".
+   */
   async stableGroup(count: number, options: JoinOptions = {}): Promise<Member[]> {
     const joins: Watched<JoinGroupResponse>[] = [];
     for (let i = 0; i < count; i += 1) joins.push(await this.startMember(options));
@@ -264,7 +275,7 @@ export class GroupWorld {
     return this.assign(members, options.groupId);
   }
 
-  /** Syncs everybody; the member whose JoinGroup named it leader is first in the result. */
+  /** Sends SyncGroup for all members. The first one must be the leader. */
   async assign(members: readonly Member[], groupId = "group"): Promise<Member[]> {
     const [leader] = members;
     const assignments = Object.fromEntries(

@@ -3,7 +3,9 @@ import type { Encodable, Infer, Message } from "../../../../../src/protocol/code
 import type { TypedApiHandler } from "../../../../../src/server/api/api-handler.ts";
 import { call, FakeContext } from "../../api/handlers/support.ts";
 
-/** Sends the request through the version's bytes and back, as a client sees it. */
+/**
+ * Calls a handler, round-tripping the request and response through the given version's wire format.
+ */
 export async function callBytes<Req extends Message, Res extends Message>(
   handler: TypedApiHandler<Req, Res>,
   apiVersion: number,
@@ -14,7 +16,7 @@ export async function callBytes<Req extends Message, Res extends Message>(
   return response;
 }
 
-/** All versions that the handler serves. */
+/** Lists all API versions that the handler supports. */
 export function versionsOf(handler: { readonly minVersion: number; readonly maxVersion: number }) {
   return Array.from(
     { length: handler.maxVersion - handler.minVersion + 1 },

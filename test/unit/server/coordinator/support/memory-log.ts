@@ -14,26 +14,26 @@ interface Waiter {
   readonly reject: (error: KafkaError) => void;
 }
 
-/** A partition's log in memory. The test decides when it commits, refuses or fails. */
+/** An in-memory coordinator log. The test controls when it commits, rejects appends or fails. */
 export class MemoryLog implements CoordinatorLog {
   leaderEpoch = 0;
   readonly writer = this;
   readonly startOffset = 0;
   highWatermark = 0;
   readonly batches: Buffer[] = [];
-  /** False: the high watermark waits for `commit`. */
-  commitsAtOnce = true;
-  /** False: it was cut off, and another may lead. */
+  /** If false, the high watermark advances only when `commit` is called. */
+  autoCommit = true;
+  /** Set to false to simulate an expired leader lease. */
   mayAck = true;
-  /** Thrown at the next appends. */
-  refusal: KafkaError | null = null;
-  /** Read errors. */
-  damage: KafkaError | null = null;
-  /** Reads wait for it. */
+  /** If set, `append` throws this error. */
+  appendError: KafkaError | null = null;
+  /** If set, `read` rejects with this error. */
+  readError: KafkaError | null = null;
+  /** Reads wait for this promise. */
   gate: Promise<void> = Promise.resolve();
   #waiters: Waiter[] = [];
 
-  /** Compaction has left nothing between the last batch and this. */
+  /** A log end offset beyond the last batch, simulating a gap left by compaction. */
   compactedEnd = 0;
 
   get endOffset(): number {
@@ -46,11 +46,11 @@ export class MemoryLog implements CoordinatorLog {
   }
 
   append(batch: Buffer): { readonly baseOffset: number; readonly committed: Promise<void> } {
-    if (this.refusal !== null) throw this.refusal;
+    if (this.appendError !== null) throw this.appendError;
     const baseOffset = this.endOffset;
     stampBatch(batch, 0, baseOffset, this.leaderEpoch);
     this.batches.push(batch);
-    if (this.commitsAtOnce) this.commit();
+    if (this.autoCommit) this.commit();
     return { baseOffset, committed: this.whenCommitted(this.endOffset) };
   }
 
@@ -67,7 +67,7 @@ export class MemoryLog implements CoordinatorLog {
 
   async read(offset: number, maxBytes: number): Promise<{ records: Buffer; nextOffset: number }> {
     await this.gate;
-    if (this.damage !== null) throw this.damage;
+    if (this.readError !== null) throw this.readError;
     const taken: Buffer[] = [];
     let bytes = 0;
     for (const batch of this.batches) {
@@ -83,7 +83,7 @@ export class MemoryLog implements CoordinatorLog {
     };
   }
 
-  /** The high watermark reaches the end, or this far. */
+  /** Advances the high watermark to `endOffset`, by default the log end. */
   commit(endOffset = this.endOffset): void {
     this.highWatermark = endOffset;
     const done = this.#waiters.filter((waiter) => waiter.endOffset <= endOffset);
@@ -91,12 +91,12 @@ export class MemoryLog implements CoordinatorLog {
     for (const { resolve } of done) resolve();
   }
 
-  /** What is not committed never will be reported so. The records stay. */
+  /** Rejects all pending commit waits. The records stay in the log. */
   lose(error: KafkaError): void {
     for (const { reject } of this.#waiters.splice(0)) reject(error);
   }
 
-  /** Another leader never had what is above the high watermark. */
+  /** Drops the uncommitted records, as if a leader that never had them took over. */
   truncateToHighWatermark(): void {
     this.lose(new KafkaError("NOT_LEADER_OR_FOLLOWER"));
     while (this.endOffset > this.highWatermark) this.batches.pop();

@@ -1,4 +1,4 @@
-/** The protocols of a consumer that subscribes to the topics. */
+/** Builds the JoinGroup protocols of a consumer that subscribes to the topics. */
 export function subscription(...topics: string[]) {
   const parts = topics.flatMap((topic) => {
     const length = Buffer.alloc(2);

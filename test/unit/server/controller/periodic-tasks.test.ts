@@ -8,7 +8,7 @@ import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import { ManualClock } from "../../replica/support.ts";
 import { apply, clusterOf, DEFAULTS, topic, withTopics } from "./cluster-image.ts";
 
-const LOOK_MS = 500;
+const INTERVAL_MS = 500;
 const SESSION_MS = 9_000;
 const NODE_ID = 4;
 
@@ -21,7 +21,7 @@ describe("R11: what the active controller makes of brokers that are found dead",
   let image: MetadataImage;
   let clock: ManualClock;
   let sessions: BrokerSessions;
-  let duties: PeriodicTasks;
+  let tasks: PeriodicTasks;
 
   beforeEach(() => {
     image = IMAGE;
@@ -37,7 +37,7 @@ describe("R11: what the active controller makes of brokers that are found dead",
         return { response, lastOffset: null, committed: Promise.resolve() };
       },
     };
-    duties = new PeriodicTasks(
+    tasks = new PeriodicTasks(
       {
         controller: controller as ActiveController,
         ...{ sessions, clock, logger: SILENT_LOGGER, fetchLogEnds: null },
@@ -49,7 +49,7 @@ describe("R11: what the active controller makes of brokers that are found dead",
       },
       { nodeId: NODE_ID },
     );
-    duties.start();
+    tasks.start();
   });
 
   const partition = () => image.topicsByName.get("x")!.partitions[0]!;
@@ -57,7 +57,7 @@ describe("R11: what the active controller makes of brokers that are found dead",
     const { brokerEpoch } = image.brokers.get(brokerId)!;
     return { brokerId, brokerEpoch };
   };
-  const hear = (...brokerIds: number[]) => {
+  const heartbeatFrom = (...brokerIds: number[]) => {
     for (const brokerId of brokerIds) {
       const beat = { ...incarnation(brokerId), metadataOffset: image.offset };
       sessions.touch(beat, image, clock.nowMs());
@@ -65,19 +65,19 @@ describe("R11: what the active controller makes of brokers that are found dead",
   };
 
   test("they stay known until all others were heard of since", () => {
-    hear(1, 2, 3, NODE_ID);
-    duties.brokerGone(incarnation(1));
+    heartbeatFrom(1, 2, 3, NODE_ID);
+    tasks.brokerGone(incarnation(1));
     expect(partition()).toMatchObject({ leader: 2, isr: [2, 3], lastKnownElr: [1] });
-    hear(2, NODE_ID);
-    clock.advance(LOOK_MS);
+    heartbeatFrom(2, NODE_ID);
+    clock.advance(INTERVAL_MS);
     expect(partition().lastKnownElr).toEqual([1]);
-    hear(3);
-    clock.advance(LOOK_MS);
+    heartbeatFrom(3);
+    clock.advance(INTERVAL_MS);
     expect(partition()).toMatchObject({ leader: 2, isr: [2, 3], lastKnownElr: [] });
   });
 
   test("none is forgotten whose session ends with that of all others", () => {
-    clock.advance(SESSION_MS + LOOK_MS);
+    clock.advance(SESSION_MS + INTERVAL_MS);
     const { leader, isr, eligibleLeaderReplicas, lastKnownElr } = partition();
     expect([leader, isr]).toEqual([-1, []]);
     expect([...eligibleLeaderReplicas, ...lastKnownElr].sort()).toEqual([1, 2, 3]);

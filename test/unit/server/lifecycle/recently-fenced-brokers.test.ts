@@ -13,8 +13,8 @@ test("a broker is lately fenced for five seconds, and not when it was fenced bef
     listener = given;
     return () => undefined;
   };
-  const latelyFenced = new RecentlyFencedBrokers({ subscribe }, { nowMs: () => nowMs });
-  const tell = (image: MetadataImage): void => {
+  const recentlyFenced = new RecentlyFencedBrokers({ subscribe }, { nowMs: () => nowMs });
+  const publish = (image: MetadataImage): void => {
     listener(image, { previous } as MetadataDelta);
     previous = image;
   };
@@ -24,17 +24,17 @@ test("a broker is lately fenced for five seconds, and not when it was fenced bef
   const without2 = change("fenceBroker", all, 2);
   const without2And3 = change("fenceBroker", without2, 3);
 
-  tell(without2);
-  expect(latelyFenced.has(2)).toBe(false);
-  tell(without2And3);
-  expect([1, 2, 3].filter((id) => latelyFenced.has(id))).toEqual([3]);
+  publish(without2);
+  expect(recentlyFenced.has(2)).toBe(false);
+  publish(without2And3);
+  expect([1, 2, 3].filter((id) => recentlyFenced.has(id))).toEqual([3]);
   nowMs += 4_999;
-  tell(without2And3);
-  expect(latelyFenced.has(3)).toBe(true);
+  publish(without2And3);
+  expect(recentlyFenced.has(3)).toBe(true);
   nowMs += 1;
-  expect(latelyFenced.has(3)).toBe(false);
+  expect(recentlyFenced.has(3)).toBe(false);
 
-  tell(change("unfenceBroker", without2And3, 3));
-  tell(without2And3);
-  expect(latelyFenced.has(3)).toBe(true);
+  publish(change("unfenceBroker", without2And3, 3));
+  publish(without2And3);
+  expect(recentlyFenced.has(3)).toBe(true);
 });

@@ -11,7 +11,7 @@ import { ManualClock } from "../../storage/support/manual-clock.ts";
 import { clusterOf, DEFAULTS, topic, uuid, withTopics } from "../controller/cluster-image.ts";
 import { RecordingHost } from "./sim-node.ts";
 
-/** What creates the topic on top of the image. */
+/** Returns the batch that creates a topic on top of `image`. */
 function creation(image: MetadataImage, name: string) {
   const request = { topics: [topic(name)], topicIds: [uuid()], validateOnly: false };
   const { records } = createTopics(image, request, DEFAULTS);
@@ -20,14 +20,14 @@ function creation(image: MetadataImage, name: string) {
   return { baseOffset, lastOffset, leaderEpoch: 1, timestampMs: 0, records };
 }
 
-/** Of a cluster that has a topic. */
-function publicationWith(name: string): MetadataLoader {
-  const publication = new MetadataLoader({ nodeId: 1 });
+/** Returns a loader for a cluster with one topic. */
+function loaderWith(name: string): MetadataLoader {
+  const loader = new MetadataLoader({ nodeId: 1 });
   const image = clusterOf(1);
   const whole = { isFirst: true, isLast: true, records: [...imageRecords(image)] };
-  publication.load({ endOffset: image.offset + 1, leaderEpoch: 1, timestampMs: 0, ...whole });
-  publication.add([creation(publication.committedImage(), name)]);
-  return publication;
+  loader.load({ endOffset: image.offset + 1, leaderEpoch: 1, timestampMs: 0, ...whole });
+  loader.add([creation(loader.committedImage(), name)]);
+  return loader;
 }
 
 function targetOf(host: RecordingHost) {
@@ -49,36 +49,36 @@ function targetOf(host: RecordingHost) {
 }
 
 test("K17: what is committed while a node starts is applied there, whoever looks at it meanwhile", async () => {
-  const publication = publicationWith("before");
+  const loader = loaderWith("before");
   const host = new RecordingHost();
   const target = targetOf(host);
   let prepared = (): void => undefined;
   const preparing = new Promise<void>((resolve) => (prepared = resolve));
-  const starting = publication.start(target, () => preparing);
-  publication.add([creation(publication.committedImage(), "meanwhile")]);
-  // As a node does that is elected, or takes a snapshot, before its logs are open.
-  const seen = publication.committedImage();
+  const starting = loader.start(target, () => preparing);
+  loader.add([creation(loader.committedImage(), "meanwhile")]);
+  // A node calls this if it is elected or takes a snapshot before its logs are open.
+  const seen = loader.committedImage();
   expect([...seen.topicsByName.keys()]).toEqual(["before", "meanwhile"]);
   prepared();
   await starting;
-  publication.add([creation(seen, "after")]);
-  await publication.whenApplied(publication.committedImage().offset);
+  loader.add([creation(seen, "after")]);
+  await loader.whenApplied(loader.committedImage().offset);
   expect([...host.led.keys()]).toEqual(["before-0", "meanwhile-0", "after-0"]);
-  expect([...publication.image.topicsByName.keys()]).toEqual(["before", "meanwhile", "after"]);
+  expect([...loader.image.topicsByName.keys()]).toEqual(["before", "meanwhile", "after"]);
 });
 
 test("a topic that was deleted after a node's own snapshot is known to be gone when it starts", async () => {
   const image = withTopics(clusterOf(1), topic("gone"), topic("kept"));
   const { topicId } = image.topicsByName.get("gone")!;
-  const publication = new MetadataLoader({ nodeId: 1 });
+  const loader = new MetadataLoader({ nodeId: 1 });
   const whole = { isFirst: true, isLast: true, records: [...imageRecords(image)] };
-  publication.load({ endOffset: image.offset + 1, leaderEpoch: 1, timestampMs: 0, ...whole });
+  loader.load({ endOffset: image.offset + 1, leaderEpoch: 1, timestampMs: 0, ...whole });
   const offset = image.offset + 1;
   const { records } = deleteTopics(image, [{ name: null, topicId }]);
-  const place = { baseOffset: offset, lastOffset: offset, leaderEpoch: 1, timestampMs: 0 };
-  publication.add([{ ...place, records }]);
+  const position = { baseOffset: offset, lastOffset: offset, leaderEpoch: 1, timestampMs: 0 };
+  loader.add([{ ...position, records }]);
   let removed: ReadonlySet<Uuid> = new Set();
-  await publication.start(targetOf(new RecordingHost()), ({ removedTopicIds }) => {
+  await loader.start(targetOf(new RecordingHost()), ({ removedTopicIds }) => {
     removed = removedTopicIds;
     return Promise.resolve();
   });
@@ -86,16 +86,16 @@ test("a topic that was deleted after a node's own snapshot is known to be gone w
 });
 
 test("what a partition is told rests on an image that can be seen by then, and is not served yet", async () => {
-  const publication = publicationWith("first");
+  const loader = loaderWith("first");
   const seen: string[][] = [];
   const host = new RecordingHost(() => {
-    const images = [publication.pendingImage, publication.image];
+    const images = [loader.pendingImage, loader.image];
     seen.push(images.map(({ topicsByName }) => [...topicsByName.keys()].join()));
     return Promise.resolve();
   });
-  await publication.start(targetOf(host), () => Promise.resolve());
-  publication.add([creation(publication.committedImage(), "second")]);
-  await publication.whenApplied(publication.committedImage().offset);
+  await loader.start(targetOf(host), () => Promise.resolve());
+  loader.add([creation(loader.committedImage(), "second")]);
+  await loader.whenApplied(loader.committedImage().offset);
   expect(seen).toEqual([
     ["first", ""],
     ["first,second", "first"],

@@ -21,13 +21,13 @@ export const CONFIG_RULES = {
   brokerListDefault,
 };
 
-/** Of one node that has written nothing. */
+/** The quorum of a single node with an empty log. */
 const QUORUM: QuorumDescription = {
   ...{ leaderId: 1, leaderEpoch: 1, voters: [], replicas: [] },
   ...{ highWatermark: 0, endOffset: 0, flushedEndOffset: 0, leadsUntilMs: Infinity },
 };
 
-/** Of a controller that leads alone. */
+/** The context of a single active controller. */
 export const CONTEXT: ControllerContext = {
   ...{ nodeId: 1, defaults: DEFAULTS, configRules: CONFIG_RULES },
   random: new SeededRandom("deciding"),
@@ -37,14 +37,17 @@ export const CONTEXT: ControllerContext = {
   quorum: () => QUORUM,
 };
 
-type Executing = Pick<MetadataManager, "execute">;
+type CommandExecutor = Pick<MetadataManager, "execute">;
 
-/** A controller that decides on one image and appends nothing; `asked` is what it was asked. */
-export function deciding(
+/**
+ * A fake controller that runs commands on a fixed image and discards their records. `requests`
+ * records the calls.
+ */
+export function dryRunController(
   image: MetadataImage,
   over: Partial<ControllerContext> = {},
-): Executing & { readonly asked: unknown[] } {
-  const asked: unknown[] = [];
+): CommandExecutor & { readonly requests: unknown[] } {
+  const requests: unknown[] = [];
   const context = {
     ...CONTEXT,
     random: new SeededRandom("deciding"),
@@ -52,30 +55,34 @@ export function deciding(
     ...over,
   };
   return {
-    asked,
+    requests,
     execute<Req extends Message, Res extends Message>(
       command: ControllerCommand<Req, Res>,
       request: Infer<Req>,
       timeoutMs: number,
     ): Promise<Infer<Res>> {
-      asked.push({ request, timeoutMs });
+      requests.push({ request, timeoutMs });
       return Promise.resolve(command.decide(request, context)(image, image.offset + 1).response);
     },
   };
 }
 
-/** A controller that gives one answer, whatever it is asked. */
-export function answering(answer: unknown): Executing & { readonly asked: unknown[] } {
-  const asked: unknown[] = [];
+/**
+ * A fake controller that returns the same response to every command. `requests` records the calls.
+ */
+export function stubController(
+  response: unknown,
+): CommandExecutor & { readonly requests: unknown[] } {
+  const requests: unknown[] = [];
   return {
-    asked,
+    requests,
     execute: <Req extends Message, Res extends Message>(
       _command: ControllerCommand<Req, Res>,
       request: Infer<Req>,
       timeoutMs: number,
     ) => {
-      asked.push({ request, timeoutMs });
-      return Promise.resolve(answer as Infer<Res>);
+      requests.push({ request, timeoutMs });
+      return Promise.resolve(response as Infer<Res>);
     },
   };
 }
@@ -86,7 +93,7 @@ interface Options {
 }
 
 export async function createTopics(
-  manager: Executing,
+  manager: CommandExecutor,
   topics: readonly CreatableTopic[],
   options: Options,
 ) {
@@ -95,7 +102,7 @@ export async function createTopics(
 }
 
 export async function deleteTopics(
-  manager: Executing,
+  manager: CommandExecutor,
   topics: readonly { readonly name: string | null; readonly topicId: Uuid }[],
   { timeoutMs }: Pick<Options, "timeoutMs">,
 ) {

@@ -13,25 +13,31 @@ test.each<[ErrorName, ErrorName, boolean]>([
   ["REQUEST_TIMED_OUT", "LEADER_NOT_AVAILABLE", false],
   ["TOPIC_ALREADY_EXISTS", "LEADER_NOT_AVAILABLE", false],
   ["INVALID_TOPIC_EXCEPTION", "INVALID_TOPIC_EXCEPTION", false],
-])("a topic that could not be made (%s) is answered with %s", async (error, told, isLogged) => {
-  const logger = new RecordingLogger();
-  const creation = new AutoTopicCreation({
-    topics: { ensureTopics: () => Promise.resolve(new Map([["x", apiError(error)]])) },
-    clock: new ManualClock(),
-    logger,
-  });
-  expect([...(await creation.create(["x"]))]).toEqual([["x", told]]);
-  expect(logger.lines.map(({ facts }) => facts)).toEqual(isLogged ? [{ topic: "x", error }] : []);
-});
+])(
+  "a topic that could not be made (%s) is answered with %s",
+  async (error, clientError, isLogged) => {
+    const logger = new RecordingLogger();
+    const creation = new AutoTopicCreation({
+      topics: { ensureTopics: () => Promise.resolve(new Map([["x", apiError(error)]])) },
+      clock: new ManualClock(),
+      logger,
+    });
+    expect([...(await creation.create(["x"]))]).toEqual([["x", clientError]]);
+    expect(logger.lines.map(({ facts }) => facts)).toEqual(isLogged ? [{ topic: "x", error }] : []);
+  },
+);
 
 describe("a topic that takes long to make", () => {
-  /** One that is made when the test says so, and what the controller was asked for. */
+  /**
+   * Sets up creations that finish only when the test calls a finisher. `requests` records the
+   * controller calls.
+   */
   function slowCreation() {
     const clock = new ManualClock();
-    const asked: (readonly string[])[] = [];
+    const requests: (readonly string[])[] = [];
     const finishers: (() => void)[] = [];
     const ensureTopics = (names: readonly string[]) => {
-      asked.push(names);
+      requests.push(names);
       return new Promise<ReadonlyMap<string, ApiError>>((resolve) => {
         finishers.push(() => resolve(new Map()));
       });
@@ -41,19 +47,19 @@ describe("a topic that takes long to make", () => {
       clock,
       logger: SILENT_LOGGER,
     });
-    return { clock, asked, finishers, creation };
+    return { clock, asked: requests, finishers, creation };
   }
 
   test("holds its clients up for a second in all, and is made once", async () => {
-    const { clock, asked, finishers, creation } = slowCreation();
+    const { clock, asked: requests, finishers, creation } = slowCreation();
     const first = creation.create(["x"]);
     await clock.advance(1_000);
     expect([...(await first)]).toEqual([["x", "LEADER_NOT_AVAILABLE"]]);
     expect([...(await creation.create(["x"]))]).toEqual([["x", "LEADER_NOT_AVAILABLE"]]);
-    expect(asked).toEqual([["x"]]);
+    expect(requests).toEqual([["x"]]);
     finishers[0]!();
     await drained();
-    // It was deleted since.
+    // The topic has been deleted since, so it is created again.
     const again = creation.create(["x"]);
     finishers[1]!();
     expect([...(await again)]).toEqual([]);
@@ -61,12 +67,12 @@ describe("a topic that takes long to make", () => {
   });
 
   test("is one of a thousand at most; others are not begun", async () => {
-    const { clock, asked, creation } = slowCreation();
+    const { clock, asked: requests, creation } = slowCreation();
     const names = Array.from({ length: 1_001 }, (_, index) => `t${index}`);
     const first = creation.create(names);
     await clock.advance(1_000);
     expect((await first).size).toBe(1_000);
     expect([...(await creation.create(["t1000"]))]).toEqual([]);
-    expect(asked).toEqual([names.slice(0, 1_000)]);
+    expect(requests).toEqual([names.slice(0, 1_000)]);
   });
 });
