@@ -64,7 +64,10 @@ export class ControllerApis {
   async serve({ apiKey, apiVersion, body }: ControllerRequest): Promise<ControllerResponse> {
     const command = this.#commands.get(apiKey);
     if (command === undefined) {
-      throw new KafkaError("UNSUPPORTED_VERSION", `the controller does not serve API ${apiKey}`);
+      throw new KafkaError(
+        "UNSUPPORTED_VERSION",
+        `The controller does not support API key ${apiKey}.`,
+      );
     }
     const { api } = command;
     const request = codecFor(api.request, apiVersion).decode(body);

@@ -124,7 +124,10 @@ export class BestLogElections {
       }
     } catch (error) {
       // The next poll retries.
-      logger.debug({ brokerId, error }, "a broker has not said how far its logs go");
+      logger.debug(
+        { brokerId, error },
+        "Failed to fetch log end offsets from a broker; will retry",
+      );
       return;
     } finally {
       this.#brokersInFlight.delete(brokerId);
@@ -158,9 +161,9 @@ export class BestLogElections {
       }
       const mayLoseData = best.kind !== "elect" || best.mayLoseData;
       const fields = { topic: topic.name, partitionIndex, ...best, answers: [...logEnds] };
-      const message = "elected the greatest log of those that are left (R11)";
-      if (mayLoseData)
-        logger.warn(fields, `${message}; records that were acknowledged may be lost`);
+      const message =
+        "Elected the replica with the most complete log because the ISR and ELR are empty";
+      if (mayLoseData) logger.warn(fields, `${message}; acknowledged records may have been lost`);
       else logger.info(fields, message);
     }
   }

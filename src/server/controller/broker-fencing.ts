@@ -277,7 +277,7 @@ export function isInIsrOrElr(
 }
 
 export function registeredBroker(image: MetadataImage, brokerId: number): BrokerImage {
-  return must(image.brokers.get(brokerId), "the broker is registered");
+  return must(image.brokers.get(brokerId), "broker must be registered");
 }
 
 /**

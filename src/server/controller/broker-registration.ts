@@ -123,7 +123,7 @@ export function fenceReplicas(
   topicConfigs: TopicConfigs,
 ): ControllerResult<{ readonly lostReplicas: readonly string[] }> {
   const broker = registeredBroker(image, brokerId);
-  assert(broker.isFenced, "replicas are looked at before the broker is unfenced (R5)");
+  assert(broker.isFenced, "broker must be fenced while its replicas are demoted");
   const lostReplicas: string[] = [];
   const records = updatePartitions(image, topicConfigs, (topic, partition) => {
     if (!partition.replicas.includes(brokerId)) return null;

@@ -23,17 +23,17 @@ export const CLIENT_METRICS_CONFIGS: Readonly<Record<string, ClientMetricsSpec>>
   "interval.ms": {
     type: intType({}),
     defaultText: "300000",
-    doc: "How often clients send metrics. No effect: they are not asked yet.",
+    doc: "The interval at which clients push metrics. Has no effect: client metrics are not collected yet.",
   },
   match: {
     type: listType(),
     defaultText: "",
-    doc: "Which clients send metrics. No effect: they are not asked yet.",
+    doc: "Patterns that select the clients that push metrics. Has no effect: client metrics are not collected yet.",
   },
   metrics: {
     type: listType(),
     defaultText: "",
-    doc: "Prefixes of the metrics that clients send. No effect: they are not asked yet.",
+    doc: "Name prefixes of the metrics that clients push. Has no effect: client metrics are not collected yet.",
   },
 };
 

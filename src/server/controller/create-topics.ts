@@ -64,7 +64,7 @@ export function createTopics(
   const results: CreatableTopicResult[] = [];
   const newNames = new Map<string, string>();
   for (const [index, topic] of unique.entries()) {
-    const topicId = must(command.topicIds[index], "there is an id for each topic");
+    const topicId = must(command.topicIds[index], "every new topic must have a topic id");
     const plan = planTopic(image, topic, topicId, { ...defaults, topicConfigs }, newNames);
     if (plan.error !== null) {
       results.push(createTopicError(topic.name, plan.error));

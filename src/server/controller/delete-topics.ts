@@ -82,7 +82,10 @@ function find(
     const topic = image.topicsById.get(topicId);
     if (topic === undefined) return apiError("UNKNOWN_TOPIC_ID");
     return requested.names.has(topic.name)
-      ? apiError("INVALID_REQUEST", "The provided topic id maps to a name that was supplied, too.")
+      ? apiError(
+          "INVALID_REQUEST",
+          "The provided topic id maps to a name that was already supplied.",
+        )
       : pick(topic);
   }
   if (topicId !== ZERO_UUID) {

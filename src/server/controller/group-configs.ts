@@ -154,10 +154,16 @@ function bounded(protocol: string, rest: string, min: number): GroupConfigSpec {
     defaultText: null,
     min: `group.${protocol}.min.${rest}`,
     max: `group.${protocol}.max.${rest}`,
-    doc: `No effect: the group protocol of ${protocol} groups is not built yet.`,
+    doc: `Has no effect: the ${protocol} group protocol is not implemented yet.`,
   };
 }
 
 function own(what: string, type: ConfigType<unknown>, defaultText: string): GroupConfigSpec {
-  return { type, defaultText, min: null, max: null, doc: `No effect: ${what} are not built yet.` };
+  return {
+    type,
+    defaultText,
+    min: null,
+    max: null,
+    doc: `Has no effect: ${what} are not implemented yet.`,
+  };
 }

@@ -75,7 +75,7 @@ export function newPartitionRecords(
       isr,
       removingReplicas: [],
       addingReplicas: [],
-      leader: must(isr[0], "a new partition has an active replica"),
+      leader: must(isr[0], "new partition must have a replica on an active broker"),
       leaderEpoch: 0,
       partitionEpoch: 0,
       directories: directoriesFor(image, replicas),

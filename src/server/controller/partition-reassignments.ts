@@ -52,7 +52,7 @@ export function alterPartitionReassignments(
       return unknown(`Unable to find partition ${name}:${requested.partitionIndex}.`);
     }
     if (reassigned.has(partition)) {
-      return apiError("INVALID_REQUEST", "The partition is named more than once.");
+      return apiError("INVALID_REQUEST", "The partition is listed more than once in the request.");
     }
     const rules = rulesOf(topic);
     const target =

@@ -105,7 +105,7 @@ export class PeriodicTasks {
    * expire (rule `fast-failure-detection`).
    */
   brokerGone(incarnation: BrokerIncarnation): void {
-    this.#fence(incarnation, "its process is gone");
+    this.#fence(incarnation, "its process has exited");
   }
 
   #schedule(): void {
@@ -125,7 +125,7 @@ export class PeriodicTasks {
       // Never fence this node's own broker: it is evidently alive, even if it was too busy to send
       // heartbeats.
       if (incarnation.brokerId === this.#nodeId) continue;
-      this.#fence(incarnation, "its session has ended");
+      this.#fence(incarnation, "its session has expired");
     }
   }
 
@@ -170,7 +170,7 @@ export class PeriodicTasks {
     sessions.end(incarnation);
     if (!isFenced) return;
     this.#lastDeathOffset = controller.image?.offset ?? null;
-    logger.warn({ ...incarnation }, `fenced a broker: ${reason}`);
+    logger.warn({ ...incarnation }, `Fenced a broker because ${reason}`);
   }
 
   /**

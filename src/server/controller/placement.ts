@@ -92,7 +92,10 @@ class Stripes {
     const round = Math.floor(this.#placedCount / count);
     this.#placedCount += 1;
     const rackOrder = Array.from({ length: count }, (_, distance) => {
-      const rack = must(this.#racks[(this.#firstRack + distance) % count], "within the ring");
+      const rack = must(
+        this.#racks[(this.#firstRack + distance) % count],
+        "rack index must be in range",
+      );
       // Shift each rack by a different amount, so that consecutive leaders get different followers.
       rack.begin(round + distance);
       return rack;
@@ -171,7 +174,7 @@ class Ring {
     if (this.#takenCount === this.#ids.length) return null;
     const id = this.#ids[(this.#first + this.#takenCount) % this.#ids.length];
     this.#takenCount += 1;
-    return must(id, "within the ring");
+    return must(id, "broker index must be in range");
   }
 
   shuffle(random: Random): void {
@@ -182,7 +185,10 @@ class Ring {
 function shuffle(items: unknown[], random: Random): void {
   for (let last = items.length - 1; last > 0; last -= 1) {
     const other = randomBelow(random, last + 1);
-    const [a, b] = [must(items[last], "within the list"), must(items[other], "within the list")];
+    const [a, b] = [
+      must(items[last], "index must be in range"),
+      must(items[other], "index must be in range"),
+    ];
     items[last] = b;
     items[other] = a;
   }

@@ -34,7 +34,7 @@ export function allocateProducerIds(
   const firstProducerId = Math.max(image.nextProducerId, greatestKnownId + 1);
   const nextProducerId = firstProducerId + PRODUCER_ID_BLOCK_SIZE;
   if (nextProducerId > Number.MAX_SAFE_INTEGER) {
-    throw new KafkaError("UNKNOWN_SERVER_ERROR", "all producer ids are used up");
+    throw new KafkaError("UNKNOWN_SERVER_ERROR", "All producer ids have been allocated.");
   }
   return {
     records: [metadataRecord("producerIds", { brokerId, brokerEpoch, nextProducerId })],

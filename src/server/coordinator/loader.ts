@@ -63,7 +63,10 @@ export async function loadShard(
         offset = committedEnd;
         continue;
       }
-      throw new KafkaError("KAFKA_STORAGE_ERROR", `the log ends at ${offset}, not ${endOffset}`);
+      throw new KafkaError(
+        "KAFKA_STORAGE_ERROR",
+        `The coordinator log ends at offset ${offset}, expected ${endOffset}.`,
+      );
     }
     const slice = new TimeSlice(clock);
     for (let position = 0; position < records.length && target.isCurrent();) {
@@ -90,13 +93,19 @@ class BatchReplayer {
   async replayBatch(bytes: Buffer, position: number): Promise<void> {
     const { log, logger, offload } = this.#dependencies;
     if (!isBatchCrcValid(bytes, position)) {
-      throw new KafkaError("CORRUPT_MESSAGE", `checksum of ${batchBaseOffset(bytes, position)}`);
+      throw new KafkaError(
+        "CORRUPT_MESSAGE",
+        `The batch at offset ${batchBaseOffset(bytes, position)} has an invalid checksum.`,
+      );
     }
     if (isControl(bytes, position)) return;
     if (isTransactional(bytes, position)) {
       // Transactions are not supported yet, so such a batch can only come from a log that Apache
       // Kafka wrote.
-      logger.warn({ nextOffset: batchNextOffset(bytes, position) }, "transactional batch left out");
+      logger.warn(
+        { nextOffset: batchNextOffset(bytes, position) },
+        "Skipped a transactional batch while loading the coordinator",
+      );
       return;
     }
     if (!this.#isUncommitted && batchNextOffset(bytes, position) > log.highWatermark) {
@@ -107,7 +116,10 @@ class BatchReplayer {
     for (const { key, value } of records) {
       this.count += 1;
       if (key === null || !this.#target.replay({ key, value })) {
-        logger.warn({ nextOffset: batchNextOffset(bytes, position) }, "record of unknown type");
+        logger.warn(
+          { nextOffset: batchNextOffset(bytes, position) },
+          "Skipped a record of unknown type while loading the coordinator",
+        );
       }
     }
   }

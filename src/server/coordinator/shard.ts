@@ -175,7 +175,7 @@ export class Shard<State, Command, Rec> {
   /** Calls `query` with the shard's state. Throws KafkaError if the shard is loading or closed. */
   read<T>(query: (state: State) => T): T {
     if (this.#phase !== "active")
-      throw must(this.#unavailableError(), "a shard that is not active refuses");
+      throw must(this.#unavailableError(), "an inactive shard must have an error to report");
     // A new leader's high watermark can lag behind commits that the previous leader acknowledged
     // (invariant `acked-commit-survives`).
     if (this.#log.highWatermark < this.#loadedOffset) {
@@ -193,7 +193,10 @@ export class Shard<State, Command, Rec> {
       case "active":
         return this.#waiting.size < MAX_WAITING_REQUESTS
           ? null
-          : new KafkaError("COORDINATOR_NOT_AVAILABLE", "too many requests wait here");
+          : new KafkaError(
+              "COORDINATOR_NOT_AVAILABLE",
+              "Too many requests are waiting for this coordinator.",
+            );
     }
   }
 
@@ -222,7 +225,7 @@ export class Shard<State, Command, Rec> {
       if (!(error instanceof KafkaError)) throw error;
       // The partition is unreadable. It stays unavailable until it is repaired or another broker
       // leads it.
-      this.#logger.error({ err: error }, "coordinator could not load");
+      this.#logger.error({ err: error }, "Failed to load the coordinator partition");
       this.close();
     }
   }
@@ -232,14 +235,14 @@ export class Shard<State, Command, Rec> {
     this.#loadedOffset = endOffset;
     // Debug level, because a broker loads 50 of these at startup by default.
     const { leaderEpoch } = this;
-    this.#logger.debug({ recordCount, endOffset, leaderEpoch }, "coordinator loaded");
+    this.#logger.debug({ recordCount, endOffset, leaderEpoch }, "Loaded the coordinator partition");
     if (this.#timeline.position > 0) {
       // The state includes records above the high watermark. Hold all responses until they commit.
       this.#track(this.#timeline.position, [], this.#log.whenCommitted(endOffset));
     }
     this.#timeline.advance(this.#timeline.position + 1);
     const outcome = this.#core.onLoaded(this.#state, this.#dependencies.clock.wallMs());
-    assert(outcome.records.length === 0, "loading writes nothing");
+    assert(outcome.records.length === 0, "onLoaded must not produce records");
     this.#timers.apply(outcome.timers);
     this.#replyAfterLast(outcome.replies);
     const queued = this.#queued;
@@ -301,7 +304,10 @@ export class Shard<State, Command, Rec> {
     const hasGrown =
       this.#timeline.uncommittedCount > Math.max(uncommittedCount, MAX_UNCOMMITTED_CHANGES);
     if (isBounded && hasGrown && this.#inFlight.some(({ hasTimedOut }) => hasTimedOut)) {
-      throw new KafkaError("COORDINATOR_NOT_AVAILABLE", "too many changes wait for the log");
+      throw new KafkaError(
+        "COORDINATOR_NOT_AVAILABLE",
+        "Too many group changes are waiting to be committed.",
+      );
     }
     return { outcome, records };
   }
@@ -313,7 +319,7 @@ export class Shard<State, Command, Rec> {
   #toKafkaError(error: unknown): KafkaError {
     if (error instanceof KafkaError) return error;
     if (!(error instanceof ProtocolError)) throw error;
-    this.#logger.warn({ err: error }, "a record cannot be written");
+    this.#logger.warn({ err: error }, "Failed to encode a coordinator record");
     return new KafkaError("UNKNOWN_SERVER_ERROR", error.message, { cause: error });
   }
 
@@ -446,7 +452,7 @@ export class Shard<State, Command, Rec> {
    */
   #onAppendLost(error: unknown): void {
     if (!(error instanceof KafkaError)) throw error;
-    this.#logger.warn({ err: error }, "coordinator lost an append");
+    this.#logger.warn({ err: error }, "Coordinator records were appended but failed to commit");
     this.#failAll(error);
     if (error.errorName === "NOT_LEADER_OR_FOLLOWER" || error.errorName === "KAFKA_STORAGE_ERROR") {
       this.close();

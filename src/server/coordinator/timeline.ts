@@ -41,7 +41,7 @@ export class Timeline {
 
   /** Moves to a later position. Subsequent changes are attributed to it and can be rolled back. */
   advance(position: number): void {
-    assert(position > this.#position, "positions of a timeline rise", () => ({
+    assert(position > this.#position, "timeline position must increase", () => ({
       position,
       current: this.#position,
     }));
@@ -78,7 +78,7 @@ export class Timeline {
    * TimelineMap only.
    */
   record(undo: () => void, commit: () => void): void {
-    assert(this.#isRecording, "changes are recorded at a position");
+    assert(this.#isRecording, "timeline must be advanced before a change is recorded");
     this.#changes.push({ position: this.#position, undo, commit });
   }
 }

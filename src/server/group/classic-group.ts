@@ -159,14 +159,14 @@ export function selectProtocol(group: ClassicGroup): string {
     const vote = protocols.find(
       ({ name }) => group.protocolCounts.get(name) === group.members.size,
     );
-    const { name } = must(vote, "members have a protocol in common");
+    const { name } = must(vote, "members must have a protocol in common");
     votes.set(name, (votes.get(name) ?? 0) + 1);
   }
   let selected: string | null = null;
   for (const [name, count] of votes) {
     if (selected === null || count > (votes.get(selected) ?? 0)) selected = name;
   }
-  return must(selected, "somebody votes");
+  return must(selected, "group must have a member to select a protocol");
 }
 
 /**
@@ -257,23 +257,30 @@ export class GroupDraft implements Mutable<ClassicGroup> {
   }
 
   member(memberId: string): GroupMember {
-    return must(this.members.get(memberId), "the member is in the group");
+    return must(this.members.get(memberId), "member must be in the group");
   }
 
   transitionTo(state: GroupState, nowMs: number): void {
-    assert(PREVIOUS_STATES[state].includes(this.state), "a legal move of a group", () => ({
-      from: this.state,
-      to: state,
-    }));
+    assert(
+      PREVIOUS_STATES[state].includes(this.state),
+      "group state transition must be valid",
+      () => ({
+        from: this.state,
+        to: state,
+      }),
+    );
     this.previousState = this.state;
     this.state = state;
     this.stateTimestampMs = nowMs;
   }
 
   add(member: GroupMember): void {
-    assert(!this.members.has(member.memberId), "a member is added once");
+    assert(!this.members.has(member.memberId), "member id must not already be in the group");
     if (member.groupInstanceId !== null) {
-      assert(!this.staticMembers.has(member.groupInstanceId), "an instance is added once");
+      assert(
+        !this.staticMembers.has(member.groupInstanceId),
+        "group instance id must not already be in the group",
+      );
       this.staticMembers.set(member.groupInstanceId, member.memberId);
     }
     this.leaderId ??= member.memberId;
@@ -315,7 +322,10 @@ export class GroupDraft implements Mutable<ClassicGroup> {
     this.#uncount(old);
     this.members.delete(oldMemberId);
     this.pendingSyncMembers.delete(oldMemberId);
-    this.staticMembers.set(must(member.groupInstanceId, "it is static"), member.memberId);
+    this.staticMembers.set(
+      must(member.groupInstanceId, "static member must have a group instance id"),
+      member.memberId,
+    );
     if (this.leaderId === oldMemberId) this.leaderId = member.memberId;
     this.#put(member);
   }

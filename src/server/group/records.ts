@@ -92,7 +92,7 @@ export function decodeGroupRecord(key: Buffer, value: Buffer | null): GroupRecor
     }
   } catch (cause) {
     if (!(cause instanceof ProtocolError)) throw cause;
-    throw new KafkaError("CORRUPT_MESSAGE", `a group record is damaged: ${cause.message}`, {
+    throw new KafkaError("CORRUPT_MESSAGE", `Malformed group record: ${cause.message}`, {
       cause,
     });
   }
@@ -130,7 +130,8 @@ function decodeOffset(key: Buffer, value: Buffer | null): GroupRecord {
 }
 
 function versionOf(value: Buffer): number {
-  if (value.length < 2) throw new ProtocolError("truncated", "a value without its version");
+  if (value.length < 2)
+    throw new ProtocolError("truncated", "value is too short to contain a version");
   return value.readInt16BE();
 }
 

@@ -53,7 +53,10 @@ function groupOf(groupId: string, value: GroupMetadataValue): ClassicGroup {
       group.members.has(memberId) ||
       (groupInstanceId !== null && group.staticMembers.has(groupInstanceId))
     ) {
-      throw new KafkaError("CORRUPT_MESSAGE", `group ${groupId} has a member twice`);
+      throw new KafkaError(
+        "CORRUPT_MESSAGE",
+        `The record of group ${groupId} contains a duplicate member.`,
+      );
     }
     group.add({
       memberId,

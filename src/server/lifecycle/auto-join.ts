@@ -49,12 +49,15 @@ export async function autoJoinQuorum(
         ackWhenCommitted: true,
       };
       await metadata.submit(ADD_RAFT_VOTER, joining, TIMEOUT_MS);
-      logger.info({ voterId, voterDirectoryId }, "this node has a vote in the quorum now");
+      logger.info({ voterId, voterDirectoryId }, "Joined the controller quorum as a voter");
     } catch (error) {
       // This node may not have caught up yet, or another voter change is in progress. The next
       // check retries.
       if (!(error instanceof KafkaError)) throw error;
-      logger.debug({ error: error.errorName }, `no vote in the quorum yet: ${error.message}`);
+      logger.debug(
+        { error: error.errorName },
+        `Cannot join the controller quorum yet: ${error.message}`,
+      );
     }
   }
 }

@@ -95,7 +95,7 @@ export class AutoTopicCreation {
     if (error === "REQUEST_TIMED_OUT" || error === "TOPIC_ALREADY_EXISTS") {
       return "LEADER_NOT_AVAILABLE";
     }
-    this.#logger.warn({ topic, error }, `cannot create a topic that a client asks for: ${message}`);
+    this.#logger.warn({ topic, error }, `Failed to auto-create a topic: ${message}`);
     return "UNKNOWN_TOPIC_OR_PARTITION";
   }
 }

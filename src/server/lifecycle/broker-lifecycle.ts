@@ -124,7 +124,7 @@ export class BrokerLifecycle {
    * Rejects with KafkaError if the registration is permanently rejected or `close` is called first.
    */
   async start(registration: BrokerRegistration): Promise<number> {
-    assert(this.#brokerEpoch === null, "a process registers once");
+    assert(this.#brokerEpoch === null, "broker must be registered only once per process");
     const { metadata, logger } = this.#dependencies;
     const { nodeId } = this.#options;
     const brokerEpoch = await this.#register(registration);
@@ -135,8 +135,10 @@ export class BrokerLifecycle {
     await metadata.publish({
       ...registration,
       assignDirectories: (replicas) =>
-        this.#retry("the place of replicas is not noted yet", isDefiniteError, () =>
-          this.assignDirectories(replicas),
+        this.#retry(
+          "Failed to assign replicas to log directories; will retry",
+          isDefiniteError,
+          () => this.assignDirectories(replicas),
         ),
     });
     this.#logLostReplicas(metadata.image, registration.broker.hasOfflineDirectories === true);
@@ -187,7 +189,10 @@ export class BrokerLifecycle {
     const deadlineMs = clock.nowMs() + timeoutMs;
     while (clock.nowMs() < deadlineMs) {
       if (!hasQuorum()) {
-        logger.info({}, "stopping without a successor: too few controllers are left to choose one");
+        logger.info(
+          {},
+          "Skipping controlled shutdown: too few controllers are running to elect new leaders",
+        );
         return;
       }
       try {
@@ -197,13 +202,16 @@ export class BrokerLifecycle {
         throwIfError(response);
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error;
-        logger.warn({ error: error.errorName }, `leaving the cluster: ${error.message}`);
+        logger.warn(
+          { error: error.errorName },
+          `Controlled shutdown request failed: ${error.message}`,
+        );
       }
       await delay(clock, SHUTDOWN_POLL_MS);
     }
     logger.warn(
       { timeoutMs },
-      "stopping without a successor: no controller has chosen one in time",
+      "Controlled shutdown timed out; stopping without moving partition leadership",
     );
   }
 
@@ -232,11 +240,19 @@ export class BrokerLifecycle {
       logDirs: [...logDirs, ...(hasOfflineDirectories === true ? [LOST_DIRECTORY] : [])],
       previousBrokerEpoch: previousBrokerEpoch ?? -1,
     };
-    return this.#retry("not registered yet", isFatalRegistrationError, async () => {
-      const response = await metadata.submit(BROKER_REGISTRATION, request, REGISTRATION_TIMEOUT_MS);
-      throwIfError(response);
-      return response.brokerEpoch;
-    });
+    return this.#retry(
+      "Failed to register with the controller; will retry",
+      isFatalRegistrationError,
+      async () => {
+        const response = await metadata.submit(
+          BROKER_REGISTRATION,
+          request,
+          REGISTRATION_TIMEOUT_MS,
+        );
+        throwIfError(response);
+        return response.brokerEpoch;
+      },
+    );
   }
 
   /**
@@ -311,7 +327,10 @@ export class BrokerLifecycle {
       if (!(error instanceof KafkaError)) throw error;
       nextMs = Math.min(nextMs, RETRY_MS);
       if (!this.#isClosed) {
-        logger.warn({ brokerId: nodeId, error: error.errorName }, `heartbeat: ${error.message}`);
+        logger.warn(
+          { brokerId: nodeId, error: error.errorName },
+          `Broker heartbeat failed: ${error.message}`,
+        );
       }
     }
     if (this.#isClosed || this.#wantsShutDown) return;
@@ -336,7 +355,7 @@ export class BrokerLifecycle {
   }
 
   #incarnation() {
-    const brokerEpoch = must(this.#brokerEpoch, "a broker registers first");
+    const brokerEpoch = must(this.#brokerEpoch, "broker must be registered first");
     return { brokerId: this.#options.nodeId, brokerEpoch };
   }
 
@@ -345,8 +364,8 @@ export class BrokerLifecycle {
     if (lost.length === 0) return;
     this.#dependencies.logger.error(
       { lostReplicas: lost.slice(0, MAX_LOGGED_REPLICAS), lostCount: lost.length },
-      "the directory of these replicas is gone, and their data with it: where no other replica is " +
-        "left, the partition stays offline until its topic is deleted",
+      "The log directory of these replicas no longer exists and their data is lost. A partition " +
+        "with no other replica stays offline until its topic is deleted",
     );
   }
 }

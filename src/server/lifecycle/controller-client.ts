@@ -95,7 +95,7 @@ export class ControllerClient {
       } catch (error) {
         if (!(error instanceof KafkaError) || !RETRIABLE_ERRORS.has(error.errorName)) throw error;
         if (clock.nowMs() + RETRY_BACKOFF_MS >= deadlineMs) {
-          const message = `no controller has answered in ${timeoutMs} ms: ${error.message}`;
+          const message = `No controller responded within ${timeoutMs} ms: ${error.message}`;
           throw new KafkaError("REQUEST_TIMED_OUT", message, { cause: error });
         }
       }

@@ -107,7 +107,7 @@ export class MetadataLoader {
    */
   load({ endOffset, leaderEpoch, timestampMs, records, isFirst, isLast }: SnapshotPart): void {
     if (isFirst) this.#loading = new ImageBuilder(EMPTY_IMAGE);
-    const loading = must(this.#loading, "a snapshot begins with its first part");
+    const loading = must(this.#loading, "the first part of a snapshot must be loaded first");
     for (const value of records) loading.replay(decodeMetadataRecord(value));
     if (!isLast) return;
     this.#loading = null;
@@ -204,7 +204,7 @@ export class MetadataLoader {
   }
 
   #takeNext(): MetadataDelta {
-    const built = must(this.#next, "there is something to apply").build();
+    const built = must(this.#next, "there must be unpublished metadata").build();
     const delta = this.#needsFullDiff ? deltaBetween(this.#pendingImage, built.image) : built;
     this.#next = null;
     this.#needsFullDiff = false;

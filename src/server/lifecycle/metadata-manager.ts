@@ -310,7 +310,10 @@ export class MetadataManager {
     const errors = await this.ensureTopics([name], { timeoutMs: INTERNAL_TOPIC_TIMEOUT_MS });
     const error = errors.get(name);
     if (error === undefined) return;
-    this.#logger.warn({ topic: name, error: error.name }, `cannot create it: ${error.message}`);
+    this.#logger.warn(
+      { topic: name, error: error.name },
+      `Failed to create an internal topic: ${error.message}`,
+    );
     throw new KafkaError(error.name, error.message);
   }
 
@@ -322,7 +325,7 @@ export class MetadataManager {
     this.#periodicTasks.stop();
     await this.#raft.close();
     this.#controller.deactivate();
-    await this.#loader.close(new KafkaError("NOT_CONTROLLER", "the node is shutting down"));
+    await this.#loader.close(new KafkaError("NOT_CONTROLLER", "The node is shutting down."));
   }
 
   /**
@@ -368,7 +371,7 @@ export class MetadataManager {
       this.#controller.activate(leaderEpoch, image);
       this.#periodicTasks.start();
       this.#notifyActive(image);
-      this.#logger.debug({ leaderEpoch }, "this node is the active controller");
+      this.#logger.debug({ leaderEpoch }, "Became the active controller");
     } else {
       this.#periodicTasks.stop();
       this.#controller.deactivate();
@@ -385,10 +388,10 @@ export class MetadataManager {
 
   #onFailure(error: Error): void {
     this.#hasFailed = true;
-    const message = "the metadata log has failed";
+    const message = "The metadata log has failed";
     this.#logger.error(
       { error },
-      `${message}: no topic is created, deleted or changed; others are served`,
+      `${message}; existing topics are still served, but topics cannot be created, deleted or changed`,
     );
     this.#periodicTasks.stop();
     this.#controller.deactivate();

@@ -397,7 +397,7 @@ export class BrokerMetadataPublisher<P> implements MetadataPublisher {
       if (error instanceof MailboxClosedError) return;
       // The partition returns errors to its own clients. One bad disk must not stop the other
       // partitions.
-      this.#logger.error({ topic, partitionIndex, err: error }, `partition could not be ${action}`);
+      this.#logger.error({ topic, partitionIndex, err: error }, `Partition could not be ${action}`);
     }
   }
 

@@ -39,13 +39,14 @@ export async function removeStrays(
     const fields = { topic, partitionIndex, topicId };
     if (removedTopicIds.has(topicId)) {
       await stored.deleteLog(topic, partitionIndex, topicId);
-      logger.info(fields, "deleted what was left of a deleted topic");
+      logger.info(fields, "Deleted a leftover partition directory of a deleted topic");
       continue;
     }
     const current = image.topicsByName.get(topic)?.partitions[partitionIndex];
     if (current?.replicas.includes(nodeId) === true) continue;
     const isElsewhere = findPartition(image, fields) !== undefined;
     if (isElsewhere) await stored.setAside(topic, partitionIndex, topicId);
-    else logger.warn(fields, "this partition is not known here: it stays, and takes room");
+    else
+      logger.warn(fields, "Partition directory is not in the cluster metadata; leaving it on disk");
   }
 }

@@ -121,10 +121,14 @@ export class ImageBuilder {
 
   /** Replays one committed batch and advances the image's offset to the end of it. */
   replayBatch(batch: CommittedBatch): void {
-    assert(batch.baseOffset === this.#offset + 1, "batches are replayed without gaps (K5)", () => ({
-      baseOffset: batch.baseOffset,
-      offset: this.#offset,
-    }));
+    assert(
+      batch.baseOffset === this.#offset + 1,
+      "metadata batch must start at the offset after the image's offset",
+      () => ({
+        baseOffset: batch.baseOffset,
+        offset: this.#offset,
+      }),
+    );
     for (const value of batch.records) this.replay(decodeMetadataRecord(value));
     this.#offset = batch.lastOffset;
     this.#epoch = batch.leaderEpoch;
@@ -135,7 +139,7 @@ export class ImageBuilder {
    * records.
    */
   setOffsetAndEpoch(offset: number, epoch: number): void {
-    assert(offset >= this.#offset, "an image never goes back (K17)");
+    assert(offset >= this.#offset, "image offset must not decrease");
     this.#offset = offset;
     this.#epoch = epoch;
   }
@@ -190,7 +194,10 @@ export class ImageBuilder {
         return;
       case "partitionChange": {
         const partitions = this.#partitionsOf(record.topicId);
-        const partition = must(partitions[record.partitionId], "a changed partition exists");
+        const partition = must(
+          partitions[record.partitionId],
+          "PartitionChangeRecord must refer to an existing partition",
+        );
         partitions[record.partitionId] = mergeChange(partition, record);
         return;
       }
@@ -213,7 +220,7 @@ export class ImageBuilder {
         else this.#features.set(record.name, record.featureLevel);
         return;
       case "producerIds":
-        assert(record.nextProducerId > this.#nextProducerId, "producer ids only rise (X4)");
+        assert(record.nextProducerId > this.#nextProducerId, "nextProducerId must increase");
         this.#nextProducerId = record.nextProducerId;
         return;
       case "noOp":
@@ -221,12 +228,16 @@ export class ImageBuilder {
       default:
         // This controller never writes other record types. Skipping one would leave the image
         // incomplete.
-        assert(false, "a metadata record is of a kind that is supported", () => kind);
+        assert(false, "metadata record type must be supported", () => kind);
     }
   }
 
   #addTopic({ name, topicId }: RecordOf<"topic">): void {
-    assert(!this.#topicsByName.current.has(name), "a new topic's name is free", () => name);
+    assert(
+      !this.#topicsByName.current.has(name),
+      "TopicRecord must not reuse the name of an existing topic",
+      () => name,
+    );
     const topic: TopicImage = { name, topicId, partitions: [] };
     this.#topicsByName.set(name, topic);
     this.#topicsById.set(topicId, topic);
@@ -237,7 +248,10 @@ export class ImageBuilder {
   }
 
   #removeTopic(topicId: Uuid): void {
-    const { name } = must(this.#topicsById.current.get(topicId), "a removed topic exists");
+    const { name } = must(
+      this.#topicsById.current.get(topicId),
+      "RemoveTopicRecord must refer to an existing topic",
+    );
     this.#topicsById.delete(topicId);
     this.#topicsByName.delete(name);
     this.#configs.delete(configKey(TOPIC_RESOURCE, name));
@@ -256,7 +270,7 @@ export class ImageBuilder {
     const cleared =
       topicName === ""
         ? [...topics.values()]
-        : [must(topics.get(topicName), "a topic whose ELR is cleared exists")];
+        : [must(topics.get(topicName), "ClearElrRecord must refer to an existing topic")];
     for (const { topicId } of cleared) {
       const partitions = this.#partitionsOf(topicId);
       for (const [index, partition] of partitions.entries()) {
@@ -298,8 +312,11 @@ export class ImageBuilder {
   }
 
   #registered(brokerId: number, brokerEpoch: number): BrokerImage {
-    const broker = must(this.#brokers.current.get(brokerId), "a changed broker is registered");
-    assert(broker.brokerEpoch === brokerEpoch, "a change names the broker's incarnation (K16)");
+    const broker = must(
+      this.#brokers.current.get(brokerId),
+      "record must refer to a registered broker",
+    );
+    assert(broker.brokerEpoch === brokerEpoch, "record must carry the registered broker epoch");
     return broker;
   }
 
@@ -316,7 +333,10 @@ export class ImageBuilder {
   #partitionsOf(topicId: Uuid): PartitionImage[] {
     let partitions = this.#partitions.get(topicId);
     if (partitions === undefined) {
-      const topic = must(this.#topicsById.current.get(topicId), "a partition's topic exists");
+      const topic = must(
+        this.#topicsById.current.get(topicId),
+        "partition record must refer to an existing topic",
+      );
       partitions = [...topic.partitions];
       this.#partitions.set(topicId, partitions);
       this.#touchedTopicIds.add(topicId);
@@ -325,11 +345,14 @@ export class ImageBuilder {
   }
 
   #freeze(topicId: Uuid): void {
-    const partitions = must(this.#partitions.get(topicId), "a touched topic has partitions");
+    const partitions = must(
+      this.#partitions.get(topicId),
+      "modified topic must have a partition list",
+    );
     for (let index = 0; index < partitions.length; index += 1) {
-      assert(partitions[index] !== undefined, "partitions have no gaps");
+      assert(partitions[index] !== undefined, "partition indexes must have no gaps");
     }
-    const topic = must(this.#topicsById.current.get(topicId), "a touched topic exists");
+    const topic = must(this.#topicsById.current.get(topicId), "modified topic must exist");
     const frozen = { ...topic, partitions };
     this.#topicsById.set(topicId, frozen);
     this.#topicsByName.set(topic.name, frozen);

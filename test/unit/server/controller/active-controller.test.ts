@@ -69,7 +69,7 @@ function heartbeat(image: MetadataImage, over: Partial<ControllerContext> = {}) 
   return BROKER_HEARTBEAT.decide(beat, { ...CONTEXT, ...over });
 }
 
-test("a change of the voters has its place in the log, and decisions go on behind it", () => {
+test("a voter change takes a log offset, and later operations follow it", () => {
   const image = clusterOf(1);
   const { controller, changes } = setUp(image);
   const first = controller.run(voters);
@@ -81,7 +81,7 @@ test("a change of the voters has its place in the log, and decisions go on behin
   expect(controller.image?.topicsByName.has("x")).toBe(true);
 });
 
-test("what the quorum refuses changes nothing", () => {
+test("a rejected voter change leaves the image unchanged", () => {
   const image = clusterOf(1);
   const { controller } = setUp(image, { rejection: new KafkaError("VOTER_NOT_FOUND") });
   expect(() => controller.run(voters)).toThrow(new KafkaError("VOTER_NOT_FOUND"));
@@ -89,7 +89,7 @@ test("what the quorum refuses changes nothing", () => {
   expect(controller.run(creation("x")).lastOffset).toBe(image.offset + 2);
 });
 
-test("what changes nothing is certain when the change that it rests on is", async () => {
+test("an operation without records fails if the uncommitted records it read are lost", async () => {
   const image = clusterOf(1);
   const lost = new KafkaError("NOT_CONTROLLER");
   const { controller } = setUp(image, { commit: () => Promise.reject(lost) });
@@ -105,7 +105,7 @@ test("what changes nothing is certain when the change that it rests on is", asyn
   await controller.run(() => ({ records: [], response: null })).committed;
 });
 
-test("R13: a heartbeat that changes nothing does not wait for the disk", async () => {
+test("a heartbeat without records does not wait for earlier records to commit", async () => {
   const image = clusterOf(1);
   const { controller } = setUp(image, { commit: () => new Promise(() => undefined) });
   controller.run(creation("x"));
@@ -114,7 +114,7 @@ test("R13: a heartbeat that changes nothing does not wait for the disk", async (
   await committed;
 });
 
-test("R15: a controller that stood still confirms no broker, its own above all", () => {
+test("a paused controller rejects heartbeats once its leadership may have expired", () => {
   const image = clusterOf(1);
   const { controller } = setUp(image);
   const quorum = () => ({ ...CONTEXT.quorum(), leadsUntilMs: 3_000 });
@@ -124,7 +124,7 @@ test("R15: a controller that stood still confirms no broker, its own above all",
   expect(beatAt(60_000)).toThrow(new KafkaError("NOT_CONTROLLER"));
 });
 
-test("a decision of several batches that are all lost is refused, and nothing else happens", async () => {
+test("losing all batches of an operation fails it without an unhandled rejection", async () => {
   const image = clusterOf(1);
   const commit = () => Promise.reject(new KafkaError("NOT_CONTROLLER"));
   const { controller } = setUp(image, { commit });

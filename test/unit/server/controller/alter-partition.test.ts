@@ -94,7 +94,7 @@ function requestIsr(image: MetadataImage, isr: readonly number[], over: Override
 }
 
 describe("AlterPartition", () => {
-  test("takes the leader's ISR and answers with what holds now", () => {
+  test("applies the leader's ISR and returns the new partition state", () => {
     const { error, result, partition } = requestIsr(IMAGE, [1, 2]);
     expect(error).toBe("NONE");
     expect(partition).toMatchObject({ isr: [1, 2], leader: 1, leaderEpoch: 0, partitionEpoch: 1 });
@@ -104,7 +104,7 @@ describe("AlterPartition", () => {
     });
   });
 
-  test("KIP-966: an ISR below min.insync.replicas leaves an ELR, a full one has none", () => {
+  test("fills the ELR below min ISR and clears it when min ISR is met", () => {
     const image = changed({ isr: [1, 2] });
     const shrunk = requestIsr(image, [1]).partition;
     expect(shrunk).toMatchObject({ isr: [1], eligibleLeaderReplicas: [2] });
@@ -114,7 +114,7 @@ describe("AlterPartition", () => {
     });
   });
 
-  test("R-13: of another state than the one that holds changes nothing", () => {
+  test("rejects stale or future epochs, a non-leader and unknown partitions", () => {
     const image = changed({ leader: 1, isr: [1, 2] });
     const stale: readonly (readonly [Overrides, string])[] = [
       [{ leaderEpoch: 0 }, "FENCED_LEADER_EPOCH"],
@@ -130,7 +130,7 @@ describe("AlterPartition", () => {
     }
   });
 
-  test("R-13: a leader that asks for the ISR that holds voids what it has asked for before", () => {
+  test("invalidates earlier requests when the leader requests the current ISR", () => {
     const { result, records, partition } = requestIsr(IMAGE, [1, 2, 3]);
     expect(result).toMatchObject({ errorCode: 0, partitionEpoch: 1, isr: [1, 2, 3] });
     expect(partition).toMatchObject({ leader: 1, leaderEpoch: 0, partitionEpoch: 1 });
@@ -139,22 +139,22 @@ describe("AlterPartition", () => {
   });
 
   test.each<[string, number[], Overrides]>([
-    ["with who is no replica", [1, 4], {}],
-    ["with a member twice", [1, 2, 2], {}],
-    ["of nobody", [], {}],
-    ["that is recovering, though the leader was not", [1], { leaderRecoveryState: 1 }],
-    ["in a state that there is not", [1], { leaderRecoveryState: 7 }],
-  ])("an ISR %s is refused", (_why, isr, over) => {
+    ["with a broker that is not a replica", [1, 4], {}],
+    ["with a duplicate member", [1, 2, 2], {}],
+    ["that is empty", [], {}],
+    ["marked as recovering when the leader is not", [1], { leaderRecoveryState: 1 }],
+    ["with an unknown recovery state", [1], { leaderRecoveryState: 7 }],
+  ])("rejects an ISR %s", (_why, isr, over) => {
     expect(requestIsr(IMAGE, isr, over)).toMatchObject({ error: "INVALID_REQUEST", records: [] });
   });
 
-  test("R13: a leader that names all members but itself has one of them lead, and leaves the ISR", () => {
+  test("elects another ISR member when the leader resigns, and removes the old leader from the ISR", () => {
     const { error, partition } = requestIsr(changed({ leader: 1, isr: [1, 2, 3] }), [2, 3]);
     expect(error).toBe("NEW_LEADER_ELECTED");
     expect(partition).toMatchObject({ leader: 2, leaderEpoch: 2, isr: [2, 3] });
   });
 
-  test("R10: without their epochs it stays a member", () => {
+  test("keeps a resigning leader in the ISR if the request omits the broker epochs", () => {
     const epochs = new Map([2, 3].map((brokerId) => [brokerId, -1]));
     const { error, records } = requestIsr(changed({ leader: 1, isr: [1, 2, 3] }), [2, 3], {
       epochs,
@@ -164,7 +164,7 @@ describe("AlterPartition", () => {
     expect(partitionOf(next)).toMatchObject({ leader: 2, leaderEpoch: 2, isr: [1, 2, 3] });
   });
 
-  test("R10: where it is the last member, one of the ELR leads; where there is none, it stays", () => {
+  test("elects an ELR member when the last ISR member resigns, and rejects the request if there is none", () => {
     const alone = changed({ leader: 1, isr: [1], eligibleLeaderReplicas: [3] });
     const { error, records } = requestIsr(alone, []);
     expect(error).toBe("NEW_LEADER_ELECTED");
@@ -175,7 +175,7 @@ describe("AlterPartition", () => {
     expect(requestIsr(last, [])).toMatchObject({ error: "INELIGIBLE_REPLICA", records: [] });
   });
 
-  test("R11: a leader that has lost what others may have leads on in a new epoch, if nobody else can", () => {
+  test("starts a new epoch when the leader reports lost records, re-electing it if no other replica can lead", () => {
     const over = { leaderRecoveryState: 1 };
     const led = changed({ leader: 1, isr: [1, 2, 3] });
     const next = requestIsr(led, [2, 3], over);
@@ -191,7 +191,7 @@ describe("AlterPartition", () => {
     });
   });
 
-  test("R-12, KIP-903: a member is the incarnation that is registered, active, and has its directory", () => {
+  test("rejects a member that has a stale broker epoch, is fenced or has lost its directory", () => {
     const image = changed({ isr: [1] });
     const refused = (from: MetadataImage, over: Overrides = {}) =>
       expect(requestIsr(from, [1, 2], over)).toMatchObject({
@@ -208,12 +208,12 @@ describe("AlterPartition", () => {
     expect(requestIsr(image, [1, 2]).error).toBe("NONE");
   });
 
-  test("of a process that is not registered any more is refused as a whole", () => {
+  test("rejects the whole request if the sender's broker epoch is stale", () => {
     const request = { brokerId: 1, brokerEpoch: 999, topics: [] };
     expect(() => alterPartition(IMAGE, request, topicConfigs)).toThrow(KafkaError);
   });
 
-  test("after an unclean election one member settles what is committed before others join", () => {
+  test("requires the leader to recover from an unclean election before followers join the ISR", () => {
     const recovering = changed({ leader: 2, isr: [2], leaderRecoveryState: 1 });
     expect(requestIsr(recovering, [2, 1], { leaderRecoveryState: 1 }).error).toBe(
       "INVALID_REQUEST",
@@ -241,8 +241,8 @@ function reassign(image: MetadataImage, replicas: readonly number[] | null, allo
   return { error: errorName(errorCode), errorMessage, image: after, partition: partitionOf(after) };
 }
 
-describe("a reassignment", () => {
-  test("R-20: adds first, and removes only when the new ones are in the ISR", () => {
+describe("partition reassignment", () => {
+  test("adds the new replicas first and removes the old ones once the new ones are in the ISR", () => {
     const { partition, image } = reassign(IMAGE, [2, 4]);
     expect(partition).toMatchObject({
       ...{ replicas: [2, 4, 1, 3], addingReplicas: [4], removingReplicas: [1, 3] },
@@ -260,7 +260,7 @@ describe("a reassignment", () => {
     expect(whole.partition.directories).toHaveLength(2);
   });
 
-  test("waits for nobody who stays, unless there will be fewer replicas", () => {
+  test("waits for out-of-sync remaining replicas only if the replication factor decreases", () => {
     const isDown = { isr: [1, 3] };
     const same = requestIsr(changed(isDown, reassign(IMAGE, [1, 2, 4]).image), [1, 3, 4]);
     expect(same.partition).toMatchObject({
@@ -271,14 +271,14 @@ describe("a reassignment", () => {
     expect(fewer.partition).toMatchObject({ replicas: [2, 4, 1, 3], isr: [1, 3, 4] });
   });
 
-  test("raises the leader epoch when it takes replicas away, though the leader stays", () => {
+  test("bumps the leader epoch when replicas are removed, even if the leader stays", () => {
     const { image } = reassign(IMAGE, [1, 4]);
     const { partition, error } = requestIsr(image, [1, 4]);
     expect(error).toBe("NONE");
     expect(partition).toMatchObject({ replicas: [1, 4], leader: 1, leaderEpoch: 1 });
   });
 
-  test("that only puts replicas in another order is done at once", () => {
+  test("completes immediately if it only reorders the replicas", () => {
     expect(reassign(IMAGE, [3, 1, 2]).partition).toMatchObject({
       ...{ replicas: [3, 1, 2], addingReplicas: [], removingReplicas: [], leader: 1 },
     });
@@ -286,14 +286,14 @@ describe("a reassignment", () => {
     expect(directories).toEqual([3, 1, 2].map((id) => IMAGE.brokers.get(id)!.logDirs[0]));
   });
 
-  test("that is changed on its way still waits for those that have not caught up", () => {
+  test("still waits for the new replicas if it is replaced while in progress", () => {
     const first = reassign(IMAGE, [1, 2, 4]).image;
     expect(reassign(first, [1, 4]).partition).toMatchObject({
       ...{ replicas: [1, 4, 2, 3], addingReplicas: [4], removingReplicas: [2, 3] },
     });
   });
 
-  test("that is cancelled leaves what there was", () => {
+  test("restores the original replicas when cancelled", () => {
     const { image } = reassign(IMAGE, [2, 4]);
     const { partition, error } = reassign(image, null);
     expect(error).toBe("NONE");
@@ -304,7 +304,7 @@ describe("a reassignment", () => {
     expect(reassign(IMAGE, null).error).toBe("NO_REASSIGNMENT_IN_PROGRESS");
   });
 
-  test("is not cancelled where only a new replica has everything", () => {
+  test("cannot be cancelled if only a new replica is in the ISR", () => {
     const image = changed({ isr: [4], leader: 4 }, reassign(IMAGE, [4]).image);
     expect(reassign(image, null)).toMatchObject({
       error: "INVALID_REPLICA_ASSIGNMENT",
@@ -316,31 +316,32 @@ describe("a reassignment", () => {
 
   test.each<[string, Partial<PartitionImage>, string]>([
     [
-      "only a new one has everything",
+      "only a new replica is in the ELR",
       { eligibleLeaderReplicas: [4] },
       "INVALID_REPLICA_ASSIGNMENT",
     ],
-    ["a new one may have the most", { lastKnownElr: [1, 4] }, "INVALID_REPLICA_ASSIGNMENT"],
-    ["no new one has got anywhere", { lastKnownElr: [1, 2] }, "NONE"],
-  ])(
-    "of whose replicas all are down, when %s, is cancelled accordingly",
-    (_when, members, error) => {
-      const down = { leader: NO_LEADER, isr: [], ...members };
-      expect(reassign(changed(down, reassign(IMAGE, [4]).image), null).error).toBe(error);
-    },
-  );
+    [
+      "a new replica is in the last known ELR",
+      { lastKnownElr: [1, 4] },
+      "INVALID_REPLICA_ASSIGNMENT",
+    ],
+    ["no new replica is a leader candidate", { lastKnownElr: [1, 2] }, "NONE"],
+  ])("handles a cancellation with all replicas offline when %s", (_when, members, error) => {
+    const down = { leader: NO_LEADER, isr: [], ...members };
+    expect(reassign(changed(down, reassign(IMAGE, [4]).image), null).error).toBe(error);
+  });
 
   test.each<[number[], string, string]>([
     [[], "INVALID_REPLICA_ASSIGNMENT", "an empty replica list."],
     [[1, 1], "INVALID_REPLICA_ASSIGNMENT", "the broker 1 more than once."],
     [[9], "INVALID_REPLICA_ASSIGNMENT", "broker 9, but no such broker is registered."],
-  ])("to %j is refused in Kafka's words", (replicas, error, message) => {
+  ])("rejects the replica list %j with Kafka's message", (replicas, error, message) => {
     const refused = reassign(IMAGE, replicas);
     expect(refused.error).toBe(error);
     expect(refused.errorMessage).toBe(`The manual partition assignment includes ${message}`);
   });
 
-  test("KIP-860: does not change the replication factor unless that is wanted", () => {
+  test("changes the replication factor only if the request allows it (KIP-860)", () => {
     expect(reassign(IMAGE, [1, 2], false)).toMatchObject({
       error: "INVALID_REPLICATION_FACTOR",
       errorMessage: "The replication factor is changed from 3 to 2",
@@ -348,7 +349,7 @@ describe("a reassignment", () => {
     expect(reassign(IMAGE, [1, 2, 4], false).error).toBe("NONE");
   });
 
-  test("is listed while it is under way, and only then", () => {
+  test("is listed only while in progress", () => {
     const { image } = reassign(IMAGE, [2, 4]);
     const listed = [
       {
@@ -386,19 +387,19 @@ describe("AssignReplicasToDirs", () => {
     return { error: errorName(errorCode), partition: partitionOf(apply(IMAGE, records)), records };
   };
 
-  test("notes where a replica lies, and nothing where it was known", () => {
+  test("writes nothing if the directory is already assigned", () => {
     const [known] = IMAGE.brokers.get(2)!.logDirs;
     expect(assign(known!)).toMatchObject({ error: "NONE", records: [] });
   });
 
-  test("R9: a replica in a directory that is not there leaves the ISR", () => {
+  test("removes a replica from the ISR if its directory is offline", () => {
     const directoryId = uuid();
     const { partition } = assign(directoryId);
     expect(partition).toMatchObject({ isr: [1, 3], lastKnownElr: [2] });
     expect(partition.directories[1]).toBe(directoryId);
   });
 
-  test("of what is not there, or not the broker's, is refused", () => {
+  test("rejects unknown partitions and partitions that the broker does not host", () => {
     expect(assign(uuid(), { topicId: uuid() }).error).toBe("UNKNOWN_TOPIC_ID");
     expect(assign(uuid(), { partitionIndex: 4 }).error).toBe("UNKNOWN_TOPIC_OR_PARTITION");
     expect(assign(uuid(), { brokerId: 4 }).error).toBe("NOT_LEADER_OR_FOLLOWER");

@@ -42,7 +42,7 @@ function reachable(image: MetadataImage): MetadataImage {
   return { ...image, brokers: new Map(brokers) };
 }
 
-describe("the looks for the best log (R11)", () => {
+describe("BestLogElections", () => {
   let image: MetadataImage;
   let clock: ManualClock;
   let requests: (readonly [brokerId: number, logs: readonly TopicIdPartition[]])[];
@@ -70,7 +70,7 @@ describe("the looks for the best log (R11)", () => {
     const askLogEnds: BestLogElectionsDependencies["fetchLogEnds"] = ({ brokerId }, logs) => {
       requests.push([brokerId, logs]);
       const endOffset = ends.get(brokerId);
-      if (endOffset === undefined) return Promise.reject(new Error("nobody is there"));
+      if (endOffset === undefined) return Promise.reject(new Error("connection refused"));
       const { brokerEpoch } = image.brokers.get(brokerId)!;
       if (endOffset === null) {
         // Respond only once, so that a request loop ends and shows up in the request count.
@@ -91,7 +91,7 @@ describe("the looks for the best log (R11)", () => {
 
   const partition = () => image.topicsById.get(topicId)!.partitions[0]!;
 
-  test("ask the last known members, and let the greatest lead when all have answered", async () => {
+  test("elects the most complete log once all last known ELR members have responded", async () => {
     ends = new Map([
       [2, 5],
       [3, 9],
@@ -102,7 +102,7 @@ describe("the looks for the best log (R11)", () => {
     expect(partition()).toMatchObject({ leader: 3, isr: [3], leaderRecoveryState: 0 });
   });
 
-  test("ask again who has not answered, and take whom there is when the wait is over", async () => {
+  test("retries unresponsive brokers, and elects from the others when the wait expires", async () => {
     ends = new Map([[2, 5]]);
     const bestLogs = elections();
     bestLogs.poll();
@@ -116,7 +116,7 @@ describe("the looks for the best log (R11)", () => {
     expect(partition()).toMatchObject({ leader: 2, isr: [2], leaderRecoveryState: 1 });
   });
 
-  test("seed 581: ask who says nothing of a log with the next look, not at once", async () => {
+  test("retries a response that omits the log on the next poll, not immediately", async () => {
     ends = new Map([
       [2, null],
       [3, null],
@@ -131,7 +131,7 @@ describe("the looks for the best log (R11)", () => {
     expect(partition().leader).toBe(3);
   });
 
-  test("wait anew for a partition that was led in between, whatever else is awaited", async () => {
+  test("starts over for a partition that had a leader in between, while another election is pending", async () => {
     image = withTopics(
       image,
       topic("y", { assignments: [{ partitionIndex: 0, brokerIds: [1, 2, 3] }] }),
@@ -159,7 +159,7 @@ describe("the looks for the best log (R11)", () => {
     expect(partition().leader).toBe(3);
   });
 
-  test("ask nobody who is fenced, and wait for it", async () => {
+  test("waits for a fenced broker without sending it requests", async () => {
     const { brokers } = image;
     const fenced = { ...brokers.get(3)!, isFenced: true };
     image = { ...image, brokers: new Map([...brokers, [3, fenced]]) };
@@ -173,7 +173,7 @@ describe("the looks for the best log (R11)", () => {
     expect(partition().leader).toBe(-1);
   });
 
-  test("do nothing where somebody leads, or is waited for", async () => {
+  test("sends no requests for a partition that has a leader", async () => {
     image = reachable(PLACED);
     elections().poll();
     await settle();

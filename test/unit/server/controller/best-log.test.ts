@@ -24,8 +24,8 @@ const log = (
   ...over,
 });
 
-describe("R11: the best log", () => {
-  test("is waited for until all have answered, or the time is up", () => {
+describe("chooseBestLog", () => {
+  test("waits until all candidates have responded or the deadline has passed", () => {
     const logEnds = new Map([[1, log(3, 10)]]);
     expect(chooseBestLog([1, 2], logEnds, false)).toEqual({ kind: "wait" });
     expect(chooseBestLog([1, 2], logEnds, true)).toEqual({
@@ -35,10 +35,10 @@ describe("R11: the best log", () => {
   });
 
   test.each<[string, ReportedLogEnd, ReportedLogEnd, number]>([
-    ["a newer epoch before a longer log", log(2, 100), log(3, 5), 2],
-    ["in one epoch the longer log", log(3, 6), log(3, 5), 1],
-    ["between equals the first", log(3, 5), log(3, 5), 1],
-  ])("is by epoch and end: %s", (_rule, one, two, brokerId) => {
+    ["a later epoch beats a longer log", log(2, 100), log(3, 5), 2],
+    ["the longer log wins within an epoch", log(3, 6), log(3, 5), 1],
+    ["the first candidate wins a tie", log(3, 5), log(3, 5), 1],
+  ])("orders by last epoch, then end offset: %s", (_rule, one, two, brokerId) => {
     const logEnds = new Map([
       [1, one],
       [2, two],
@@ -48,7 +48,7 @@ describe("R11: the best log", () => {
     });
   });
 
-  test("R10: is not a damaged one; another that is taken instead is exposed", () => {
+  test("prefers an intact log to a longer corrupt one, and reports possible data loss", () => {
     const logEnds = new Map([
       [1, log(3, 10, { isCorrupt: true })],
       [2, log(3, 5)],
@@ -58,7 +58,7 @@ describe("R11: the best log", () => {
     });
   });
 
-  test("R10: is a damaged one where there is no other", () => {
+  test("elects a corrupt log if all logs are corrupt", () => {
     const logEnds = new Map([
       [1, log(3, 10, { isCorrupt: true })],
       [2, log(3, 15, { isCorrupt: true })],
@@ -81,7 +81,7 @@ function changed(fields: object, image = IMAGE): MetadataImage {
 
 const partitionOf = (image: MetadataImage) => image.topicsById.get(topicId)!.partitions[0]!;
 
-describe("an election by R11", () => {
+describe("electBestLog", () => {
   const leaderless = changed({ leader: -1, isr: [], lastKnownElr: [2, 3] });
   const reported = (image: MetadataImage, ...ends: (readonly [number, number])[]) =>
     new Map(
@@ -106,7 +106,7 @@ describe("an election by R11", () => {
     return { error: response?.name ?? null, partition: partitionOf(apply(image, records)) };
   };
 
-  test("takes the best of all, without a mark; the others stay known until it is followed", () => {
+  test("elects the best log as recovered, and keeps the other candidates in the last known ELR", () => {
     expect(partitionsAwaitingBestLog(leaderless).map(({ topic: { name } }) => name)).toEqual(["x"]);
     const { error, partition } = elect(leaderless, reported(leaderless, [2, 5], [3, 9]));
     expect(error).toBeNull();
@@ -116,19 +116,19 @@ describe("an election by R11", () => {
     });
   });
 
-  test("R-18: takes the best of those present when the time is up, and marks it", () => {
+  test("elects the best reported log after the deadline, and marks the leader as recovering", () => {
     const { partition } = elect(leaderless, reported(leaderless, [2, 5]), {
       isDeadlinePassed: true,
     });
     expect(partition).toMatchObject({ leader: 2, isr: [2], leaderRecoveryState: 1 });
   });
 
-  test("counts nothing that another incarnation said", () => {
+  test("ignores a report with a stale broker epoch", () => {
     const logEnds = new Map([[2, log(0, 50)], ...reported(leaderless, [3, 9])]);
     expect(elect(leaderless, logEnds).error).toBe("ELIGIBLE_LEADERS_NOT_AVAILABLE");
   });
 
-  test("is not made twice, nor on an old state, nor where a clean member is waited for", () => {
+  test("rejects a stale partition epoch, and does nothing while the ELR has a member", () => {
     const logEnds = reported(leaderless, [2, 5], [3, 9]);
     expect(elect(leaderless, logEnds, { partitionEpoch: 0 }).error).toBe("INVALID_UPDATE_VERSION");
     const waiting = changed({
@@ -141,7 +141,7 @@ describe("an election by R11", () => {
     expect(partitionsAwaitingBestLog(waiting)).toEqual([]);
   });
 
-  test("falls to anybody only when nobody was heard in time and that is enabled", () => {
+  test("falls back to an unclean election only after the deadline and if enabled", () => {
     const late = { isDeadlinePassed: true };
     expect(elect(leaderless, new Map(), late).error).toBe("ELIGIBLE_LEADERS_NOT_AVAILABLE");
     const enabled = withUncleanElections(leaderless);
@@ -150,7 +150,7 @@ describe("an election by R11", () => {
     expect(elect(enabled, new Map(), late).partition.leaderRecoveryState).toBe(1);
   });
 
-  test("R9: waits for one whose directory has failed though its broker answers, and not for ever", () => {
+  test("waits until the deadline for a candidate whose directory has failed", () => {
     const { brokers } = leaderless;
     const second = { ...brokers.get(2)!, logDirs: [uuid()] };
     const image = { ...leaderless, brokers: new Map([...brokers, [2, second]]) };
@@ -178,8 +178,8 @@ function withUncleanElections(image: MetadataImage): MetadataImage {
   ]);
 }
 
-describe("the looks at all partitions", () => {
-  test("give partitions back to their first replicas, where those have all that is committed", () => {
+describe("periodic elections", () => {
+  test("move leadership back to the preferred replica if it is in the ISR", () => {
     const moved = changed({ leader: 2 });
     const { records, response } = balanceLeaders(moved, topicConfigs);
     expect(partitionOf(apply(moved, records))).toMatchObject({ leader: 1, leaderEpoch: 2 });
@@ -188,13 +188,13 @@ describe("the looks at all partitions", () => {
     expect(balanceLeaders(IMAGE, topicConfigs).records).toEqual([]);
   });
 
-  test("elect where a controller failed before it had", () => {
+  test("complete an election that a failed controller left undone", () => {
     const left = changed({ leader: -1, isr: [], eligibleLeaderReplicas: [3] });
     const { records } = electLeaderlessPartitions(left, topicConfigs);
     expect(partitionOf(apply(left, records))).toMatchObject({ leader: 3, isr: [3] });
   });
 
-  test("do no more than so much at a time, and say so", () => {
+  test("stop at the limit and report that more remain", () => {
     const wide = withTopics(
       clusterOf(1, 2),
       topic("w", {

@@ -86,8 +86,8 @@ function heartbeat(
   return { answer: response, records, image: apply(image, records) };
 }
 
-describe("a broker that is fenced", () => {
-  test("R15: stays so until it knows that, whatever else is decided meanwhile", () => {
+describe("fencing a broker", () => {
+  test("keeps it fenced until it has applied its fencing, even as the log grows", () => {
     const sessions = new BrokerSessions({ sessionTimeoutMs: 9_000 });
     const { brokerEpoch } = IMAGE.brokers.get(1)!;
     const isFencedAt = (image: MetadataImage, metadataOffset: number): boolean => {
@@ -102,7 +102,7 @@ describe("a broker that is fenced", () => {
     expect(isFencedAt(later, deposed.offset)).toBe(false);
   });
 
-  test("leads nothing and is in no ISR; the fencing itself comes last", () => {
+  test("removes its leaderships and ISR memberships, with the fencing record last", () => {
     const { records } = fenceBroker(IMAGE, 1, topicConfigs);
     expect(decoded(records).map(({ kind }) => kind)).toEqual([
       "partitionChange",
@@ -114,7 +114,7 @@ describe("a broker that is fenced", () => {
     expect(fenceBroker(after, 1, topicConfigs).records).toEqual([]);
   });
 
-  test("KIP-966: below min.insync.replicas who leaves the ISR stays eligible, the last one too", () => {
+  test("moves it to the ELR below min ISR, even as the last ISR member", () => {
     const two = fenced(IMAGE, 1, 2);
     expect(partitionOf(two)).toMatchObject({ leader: 3, isr: [3], eligibleLeaderReplicas: [2] });
     expect(partitionOf(fenced(two, 3))).toMatchObject({
@@ -124,7 +124,7 @@ describe("a broker that is fenced", () => {
     });
   });
 
-  test("R6: min.insync.replicas changes, and a leaderless partition keeps who is eligible till one leads", () => {
+  test("keeps the ELR of a leaderless partition across a min.insync.replicas change", () => {
     const stranded = fenced(IMAGE, 1, 2, 3);
     expect(partitionOf(stranded).eligibleLeaderReplicas).toEqual([2, 3]);
     const operation = { name: "min.insync.replicas", operation: "SET", value: "1" } as const;
@@ -149,7 +149,7 @@ describe("a broker that is fenced", () => {
     });
   });
 
-  test("without the feature of ELR the last member stays in the ISR, as in Kafka before it", () => {
+  test("keeps the last member in the ISR if ELR is disabled", () => {
     const off = { name: "eligible.leader.replicas.version", featureLevel: 0 };
     const image = fenced(apply(IMAGE, [metadataRecord("featureLevel", off)]), 1, 2, 3);
     expect(partitionOf(image)).toMatchObject({
@@ -159,7 +159,7 @@ describe("a broker that is fenced", () => {
     });
   });
 
-  test("R-18: one that may lack records leads only where that is enabled, and is marked", () => {
+  test("elects an out-of-sync replica only if unclean elections are enabled, and marks it as recovering", () => {
     const lagging = (configs: typeof UNCLEAN) => {
       const image = withTopics(IMAGE, topic("y", { ...on(1, 2), configs }));
       return partitionOf(fenced(changed(image, { isr: [1] }, "y"), 1), "y");
@@ -168,7 +168,7 @@ describe("a broker that is fenced", () => {
     expect(lagging(UNCLEAN)).toMatchObject({ leader: 2, isr: [2], leaderRecoveryState: 1 });
   });
 
-  test("R16: only the incarnation that is known to be gone is fenced", () => {
+  test("ignores a death report with a stale broker epoch", () => {
     const { brokerEpoch } = IMAGE.brokers.get(1)!;
     const now = { brokerId: 1, brokerEpoch };
     expect(fenceDeadBroker(IMAGE, now, topicConfigs).response).toBe(true);
@@ -198,7 +198,7 @@ function restartedUncleanly(image: MetadataImage, brokerId: number): MetadataIma
   return heartbeat(again, brokerId).image;
 }
 
-describe("R11: brokers that died together", () => {
+describe("brokers that die at the same time", () => {
   const withMin = (min: number, replicas = [1, 2, 3]) =>
     withTopics(
       clusterOf(1, 2, 3),
@@ -208,7 +208,7 @@ describe("R11: brokers that died together", () => {
       }),
     );
 
-  test("and are found one after the other: the first is asked for its log as well", () => {
+  test("all end up in the last known ELR when they are detected one by one", () => {
     // Broker 2 returns first. Broker 1 is then detected as dead while broker 3 still appears alive.
     const first = fencedAsDead(restartedUncleanly(withMin(1), 2), 1);
     expect(partitionOf(first)).toMatchObject({ leader: 3, isr: [3], lastKnownElr: [2, 1] });
@@ -216,7 +216,7 @@ describe("R11: brokers that died together", () => {
     expect(partitionOf(all)).toMatchObject({ leader: NO_LEADER, isr: [], lastKnownElr: [2, 1, 3] });
   });
 
-  test("are all asked, in whatever order they are found dead and come back", () => {
+  test("all end up in the last known ELR, in any order of detection and restart", () => {
     const ids = [1, 2, 3];
     const order = fc.shuffledSubarray(ids, { minLength: 3 });
     // A positive id means that the broker is detected as dead, a negative one that it restarts.
@@ -234,7 +234,7 @@ describe("R11: brokers that died together", () => {
     );
   });
 
-  test("a dead one is forgotten when those who go on without it were heard of", () => {
+  test("leave the last known ELR once the remaining ISR is confirmed alive", () => {
     const one = fencedAsDead(withMin(2), 1);
     expect(partitionOf(one)).toMatchObject({ leader: 2, isr: [2, 3], lastKnownElr: [1] });
     const settled = runOperations(one, (image) => clearDeadFromLastKnownElr(image, topicConfigs));
@@ -243,18 +243,18 @@ describe("R11: brokers that died together", () => {
   });
 
   test.each<[string, (image: MetadataImage) => MetadataImage]>([
-    ["it is back, and its leader will say", (image) => restartedUncleanly(image, 1)],
-    ["nobody leads", (image) => fencedAsDead(image, 2, 3)],
-    ["the leader may lack something itself", (image) => changed(image, { leaderRecoveryState: 1 })],
-  ])("a dead one is not forgotten while %s", (_why, then) => {
+    ["it has restarted and may rejoin the ISR", (image) => restartedUncleanly(image, 1)],
+    ["the partition has no leader", (image) => fencedAsDead(image, 2, 3)],
+    ["the leader is recovering", (image) => changed(image, { leaderRecoveryState: 1 })],
+  ])("a dead broker stays in the last known ELR while %s", (_why, then) => {
     const image = then(fencedAsDead(withMin(1), 1));
     expect(partitionOf(image).lastKnownElr).toContain(1);
     expect(clearDeadFromLastKnownElr(image, topicConfigs).records).toEqual([]);
   });
 });
 
-describe("a heartbeat", () => {
-  test("R5: lets a broker lead only when it has applied its own registration", () => {
+describe("BrokerHeartbeat", () => {
+  test("unfences a broker only after it has applied its own registration", () => {
     const image = fenced(IMAGE, 1, 2, 3);
     const { brokerEpoch } = image.brokers.get(2)!;
     const early = heartbeat(image, 2, { currentMetadataOffset: brokerEpoch - 1 });
@@ -267,7 +267,7 @@ describe("a heartbeat", () => {
     expect(partitionOf(late.image).eligibleLeaderReplicas).toEqual([3]);
   });
 
-  test("of an incarnation that is not registered is refused in Kafka's words", () => {
+  test("rejects a stale broker epoch with Kafka's message", () => {
     const expected = IMAGE.brokers.get(1)!.brokerEpoch;
     expect(() => heartbeat(IMAGE, 1, { brokerEpoch: 999 })).toThrow(
       new KafkaError(
@@ -277,19 +277,19 @@ describe("a heartbeat", () => {
     );
   });
 
-  test("that wants to be fenced is fenced, and stays so while it wants it", () => {
+  test("keeps a broker fenced for as long as it sets wantFence", () => {
     const { image, answer: response } = heartbeat(IMAGE, 1, { wantFence: true });
     expect(response.isFenced).toBe(true);
     expect(heartbeat(image, 1, { wantFence: true }).records).toEqual([]);
   });
 
-  test("that changes nothing writes nothing", () => {
+  test("writes no records if nothing changes", () => {
     expect(heartbeat(IMAGE, 1)).toMatchObject({ records: [], answer: { isFenced: false } });
   });
 });
 
-describe("a controlled shutdown", () => {
-  test("moves what others can lead, then lets the broker go when all know of it", () => {
+describe("controlled shutdown", () => {
+  test("moves leaderships, and lets the broker stop once all brokers have applied that", () => {
     const waiting = { ...SESSIONS, isShutdownPropagated: () => false };
     const leaving = heartbeat(IMAGE, 1, { wantShutDown: true }, waiting);
     expect(leaving.answer).toMatchObject({ isFenced: false, shouldShutDown: false });
@@ -305,7 +305,7 @@ describe("a controlled shutdown", () => {
     expect(gone.image.brokers.get(1)!.isFenced).toBe(true);
   });
 
-  test("keeps what nobody else can lead until it is let go", () => {
+  test("keeps a leadership that cannot be moved until the broker stops", () => {
     const image = withTopics(IMAGE, topic("sole", on(1)));
     const leaving = heartbeat(image, 1, { wantShutDown: true });
     expect(partitionOf(leaving.image, "sole")).toMatchObject({ leader: 1, isr: [1] });
@@ -318,7 +318,7 @@ describe("a controlled shutdown", () => {
     });
   });
 
-  test("never gives a partition to who may lack records, even where that is enabled", () => {
+  test("never causes an unclean election, even if they are enabled", () => {
     const image = changed(
       withTopics(IMAGE, topic("y", { ...on(1, 2), configs: UNCLEAN })),
       { isr: [1] },
@@ -328,18 +328,18 @@ describe("a controlled shutdown", () => {
     expect(partitionOf(leaving.image, "y")).toMatchObject({ leader: 1, isr: [1] });
   });
 
-  test("of who leads nothing for others is granted at once", () => {
+  test("is granted immediately to a broker with no leadership to move", () => {
     expect(heartbeat(IMAGE, 3, { wantShutDown: true }).answer.shouldShutDown).toBe(true);
   });
 
-  test("is not taken back by a heartbeat that was sent before it", () => {
+  test("is not undone by a delayed earlier heartbeat", () => {
     const leaving = heartbeat(IMAGE, 1, { wantShutDown: true });
     const stopped = fenced(leaving.image, 1);
     expect(heartbeat(stopped, 1)).toMatchObject({ records: [], answer: { isFenced: true } });
   });
 });
 
-describe("R9: a directory that fails", () => {
+describe("a failed log directory", () => {
   const [left, right] = [uuid(), uuid()];
   const image = withTopics(
     runOperations(
@@ -361,7 +361,7 @@ describe("R9: a directory that fails", () => {
     "y",
   );
 
-  test("takes its replicas out of ISR and ELR, and its leaderships to others; the rest goes on", () => {
+  test("demotes only the replicas in that directory", () => {
     const after = heartbeat(placed, 1, { offlineLogDirs: [left] }).image;
     expect(partitionOf(after)).toMatchObject({ leader: 2, isr: [2], lastKnownElr: [1] });
     expect(partitionOf(after, "y")).toBe(partitionOf(placed, "y"));
@@ -369,7 +369,7 @@ describe("R9: a directory that fails", () => {
     expect(heartbeat(after, 1, { offlineLogDirs: [left] }).records).toEqual([]);
   });
 
-  test("and is the last one fences the broker", () => {
+  test("fences the broker if it was the last one", () => {
     const command = { brokerId: 1, directoryIds: [left, right] };
     const after = apply(placed, takeDirectoriesOffline(placed, command, topicConfigs));
     expect(after.brokers.get(1)!.isFenced).toBe(true);
@@ -377,13 +377,13 @@ describe("R9: a directory that fails", () => {
   });
 });
 
-describe("a registration among others", () => {
+describe("BrokerRegistration", () => {
   const params = { nextOffset: 100, hasSession: false, topicConfigs };
   const register = (command: RegisterBrokerCommand, over: Partial<typeof params> = {}) =>
     registerIncarnation(IMAGE, command, { ...params, ...over });
   const known = IMAGE.brokers.get(1)!;
 
-  test("R5: the id is taken while the old session lasts, unless its directory is held", () => {
+  test("rejects a duplicate id while the old session lasts, unless the new process holds its directory", () => {
     const wiped = registration(1);
     expect(() => register(wiped, { hasSession: true })).toThrow(
       new KafkaError(
@@ -412,13 +412,13 @@ describe("a registration among others", () => {
       { logDirs: IMAGE.brokers.get(2)!.logDirs },
       `Broker 2 is already registered with directory ${IMAGE.brokers.get(2)!.logDirs[0]!}`,
     ],
-  ])("with %s is refused", (_what, over, message) => {
+  ])("rejects a registration with %s", (_what, over, message) => {
     expect(() => register(registration(4, over))).toThrow(
       new KafkaError("INVALID_REGISTRATION", message),
     );
   });
 
-  test("of who cannot read what the cluster writes is refused", () => {
+  test("rejects a broker that does not support the finalized metadata.version", () => {
     const features = [{ name: "metadata.version", minVersion: 1, maxVersion: 29 }];
     expect(() => register(registration(4, { features }))).toThrow(
       "Unable to register because the broker does not support finalized version 30 of " +
@@ -426,7 +426,7 @@ describe("a registration among others", () => {
     );
   });
 
-  test("a clean one that nobody had fenced hands over what others can lead, and keeps the rest", () => {
+  test("moves the leaderships of a cleanly restarted broker where possible, and keeps the rest", () => {
     const image = withTopics(IMAGE, topic("sole", on(1)));
     const command = registration(1, {
       logDirs: known.logDirs,
@@ -442,7 +442,7 @@ describe("a registration among others", () => {
     expect(partitionOf(after, "sole")).toEqual(partitionOf(image, "sole"));
   });
 
-  test("a clean one that dies before its first heartbeat leads nothing when its session has ended", () => {
+  test("removes the leaderships of a cleanly restarted broker that dies before its first heartbeat", () => {
     const image = changed(IMAGE, { isr: [1], eligibleLeaderReplicas: [2] });
     const { logDirs, brokerEpoch: previousBrokerEpoch } = known;
     const command = registration(1, { logDirs, previousBrokerEpoch });
@@ -459,7 +459,7 @@ describe("a registration among others", () => {
     });
   });
 
-  test("asked again by the same incarnation is known, and as clean as it was", () => {
+  test("returns the same broker epoch when the same incarnation retries", () => {
     const { logDirs, brokerEpoch: previousBrokerEpoch } = known;
     const command = registration(1, { logDirs, previousBrokerEpoch });
     const decision = (image: MetadataImage) =>
@@ -471,7 +471,7 @@ describe("a registration among others", () => {
     }
   });
 
-  test("asked again by who has so many replicas that part of it may be missing, is done again", () => {
+  test("registers again on a retry if the first attempt spanned several batches", () => {
     const assignments = Array.from({ length: 9_999 }, (_, partitionIndex) => ({
       ...{ partitionIndex, brokerIds: [1] },
     }));
@@ -483,15 +483,15 @@ describe("a registration among others", () => {
     expect(decision(begun).records).toHaveLength(10_001);
   });
 
-  test("K16: of the very first broker has the offset of its record, whatever is before it", () => {
+  test("uses the record's offset as the broker epoch of the first broker", () => {
     const { response, records } = registerIncarnation(EMPTY_IMAGE, registration(1), params);
     expect(response).toEqual({ brokerEpoch: 100, isClean: true, lostReplicas: [] });
     expect(decoded(records).map(({ kind }) => kind)).toEqual(["registerBroker"]);
   });
 });
 
-describe("a broker that is unregistered", () => {
-  test("is gone, and what it had is asked for before anybody else leads in its place (R11)", () => {
+describe("UnregisterBroker", () => {
+  test("removes the broker and moves its replicas to the last known ELR", () => {
     const image = runOperations(fenced(IMAGE, 1, 2), (current) =>
       unregisterBroker(current, 2, topicConfigs),
     );
@@ -500,7 +500,7 @@ describe("a broker that is unregistered", () => {
     expect(partitionOf(image).eligibleLeaderReplicas).toEqual([]);
   });
 
-  test("that nobody knows is refused", () => {
+  test("rejects an unknown broker", () => {
     expect(() => unregisterBroker(IMAGE, 9, topicConfigs)).toThrow(
       new KafkaError("BROKER_ID_NOT_REGISTERED", "Broker ID 9 is not currently registered"),
     );
@@ -514,7 +514,7 @@ describe("sessions", () => {
     return { brokerId, brokerEpoch };
   };
 
-  test("a new active controller gives every broker its full time", () => {
+  test("gives every broker a full session on a new active controller", () => {
     const known = sessions();
     known.reset(IMAGE, 1000);
     expect(known.expired(9999)).toEqual([]);
@@ -522,7 +522,7 @@ describe("sessions", () => {
     expect(known.nextDeadlineMs()).toBe(10_000);
   });
 
-  test("a heartbeat begins the time anew, for the incarnation that sent it", () => {
+  test("renews a session only for the incarnation that sent the heartbeat", () => {
     const known = sessions();
     known.reset(IMAGE, 0);
     known.touch({ ...of(1), metadataOffset: 5 }, IMAGE, 4000);
@@ -536,7 +536,7 @@ describe("sessions", () => {
     expect(known.expired(9000)).toEqual([of(3)]);
   });
 
-  test("a broker may stop when all that clients are sent to have applied what it handed over", () => {
+  test("reports a shutdown as propagated once all active brokers have applied it", () => {
     const known = sessions();
     const leaving = heartbeat(IMAGE, 1, { wantShutDown: true }).image;
     for (const id of [1, 2, 3]) known.touch({ ...of(id), metadataOffset: IMAGE.offset }, IMAGE, 0);

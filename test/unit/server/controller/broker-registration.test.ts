@@ -55,8 +55,8 @@ function restart(
   };
 }
 
-describe("a new cluster", () => {
-  test("begins with Kafka's levels, once, and without those that are not served", () => {
+describe("bootstrapCluster", () => {
+  test("writes the initial feature levels once", () => {
     const image = runOperations(EMPTY_IMAGE, bootstrapCluster);
     expect([...image.features]).toEqual([
       ["metadata.version", 30],
@@ -66,8 +66,8 @@ describe("a new cluster", () => {
   });
 });
 
-describe("a registration", () => {
-  test("K16: has the offset of its own record as its epoch, fenced, with a new incarnation", () => {
+describe("registerBroker", () => {
+  test("registers a fenced incarnation whose broker epoch is the record's offset", () => {
     const first = clusterOf(1);
     const second = apply(first, registerBroker(first, registration(1), first.offset + 1).records);
     const broker = second.brokers.get(1)!;
@@ -76,7 +76,7 @@ describe("a registration", () => {
     expect(broker.incarnationId).not.toBe(first.brokers.get(1)!.incarnationId);
   });
 
-  test("R5: is clean only with the registered epoch; the very first one is", () => {
+  test("treats only a first start or a matching previous broker epoch as clean", () => {
     const image = clusterOf(1);
     const { brokerEpoch } = image.brokers.get(1)!;
     const isClean = (previousBrokerEpoch: number | null, known = image) =>
@@ -89,8 +89,8 @@ describe("a registration", () => {
   });
 });
 
-describe("R5: after an unclean shutdown", () => {
-  test("a sole replica leads again, in a new leader epoch, by way of LastKnownElr", () => {
+describe("restart after an unclean shutdown", () => {
+  test("re-elects a sole replica from the last known ELR in a new leader epoch", () => {
     const before = withTopics(clusterOf(1), topic("x", { numPartitions: 2 }));
     const { fenced, unfenced } = restart(before, { brokerId: 1 });
     for (const index of [0, 1]) {
@@ -110,7 +110,7 @@ describe("R5: after an unclean shutdown", () => {
     }
   });
 
-  test("it is unfenced last: no record before makes it a leader", () => {
+  test("unfences the broker before electing it", () => {
     const before = withTopics(clusterOf(1), topic("x"));
     const { fenced } = restart(before, { brokerId: 1 });
     expect(fenced.brokers.get(1)!.isFenced).toBe(true);
@@ -118,7 +118,7 @@ describe("R5: after an unclean shutdown", () => {
     expect(kinds).toEqual(["brokerRegistrationChange", "partitionChange"]);
   });
 
-  test("another member of the ISR takes over, and the returned one is no member", () => {
+  test("elects another ISR member and removes the restarted leader from the ISR", () => {
     const before = withTopics(clusterOf(1, 2), ON_BOTH);
     expect(partitionOf(before)).toMatchObject({ leader: 1, isr: [1, 2] });
     const { unfenced } = restart(before, { brokerId: 1 });
@@ -130,7 +130,7 @@ describe("R5: after an unclean shutdown", () => {
     });
   });
 
-  test("a follower's return raises the leader epoch, too", () => {
+  test("bumps the leader epoch when a follower restarts", () => {
     const before = withTopics(clusterOf(1, 2), ON_BOTH);
     const { unfenced } = restart(before, { brokerId: 2 });
     expect(partitionOf(unfenced)).toMatchObject({
@@ -141,14 +141,14 @@ describe("R5: after an unclean shutdown", () => {
     });
   });
 
-  test("R11: one of several last known replicas does not lead before the others are heard", () => {
+  test("elects none of several last known ELR members before a best-log election", () => {
     const before = withTopics(clusterOf(1, 2), ON_BOTH);
     const first = restart(before, { brokerId: 1 }).fenced;
     const both = restart(first, { brokerId: 2 }).unfenced;
     expect(partitionOf(both)).toMatchObject({ leader: NO_LEADER, isr: [], lastKnownElr: [1, 2] });
   });
 
-  test("a crash between the steps is an unclean start again, with the same end", () => {
+  test("reaches the same state if the broker crashes again before it is unfenced", () => {
     const before = withTopics(clusterOf(1), topic("x"));
     const { fenced } = restart(before, { brokerId: 1 });
     const { unfenced } = restart(fenced, { brokerId: 1 });
@@ -157,7 +157,7 @@ describe("R5: after an unclean shutdown", () => {
   });
 });
 
-test("R5: after a clean shutdown the partitions stay as they were, epoch included", () => {
+test("a restart after a clean shutdown leaves partitions and leader epochs unchanged", () => {
   const before = withTopics(clusterOf(1), topic("x"));
   const { brokerEpoch } = before.brokers.get(1)!;
   const { isClean, unfenced } = restart(before, { brokerId: 1, previousBrokerEpoch: brokerEpoch });
@@ -166,23 +166,26 @@ test("R5: after a clean shutdown the partitions stay as they were, epoch include
   expect(unfenced.brokers.get(1)!.isFenced).toBe(false);
 });
 
-describe("R5, E12: a replica whose directory is gone", () => {
-  test.each([true, false])("never leads, not even as the last member (clean: %s)", (isClean) => {
-    const before = withTopics(clusterOf(1), topic("x"));
-    const { brokerEpoch } = before.brokers.get(1)!;
-    const { unfenced } = restart(before, {
-      brokerId: 1,
-      logDirs: [uuid()],
-      previousBrokerEpoch: isClean ? brokerEpoch : null,
-    });
-    const offline = { leader: NO_LEADER, isr: [], eligibleLeaderReplicas: [], lastKnownElr: [] };
-    expect(partitionOf(unfenced)).toMatchObject({ ...offline, leaderEpoch: 1 });
-    // It is not elected after another restart either.
-    expect(partitionOf(restart(unfenced, { brokerId: 1 }).unfenced)).toMatchObject(offline);
-  });
+describe("a replica whose log directory is gone", () => {
+  test.each([true, false])(
+    "is never elected, even as the last ISR member (clean: %s)",
+    (isClean) => {
+      const before = withTopics(clusterOf(1), topic("x"));
+      const { brokerEpoch } = before.brokers.get(1)!;
+      const { unfenced } = restart(before, {
+        brokerId: 1,
+        logDirs: [uuid()],
+        previousBrokerEpoch: isClean ? brokerEpoch : null,
+      });
+      const offline = { leader: NO_LEADER, isr: [], eligibleLeaderReplicas: [], lastKnownElr: [] };
+      expect(partitionOf(unfenced)).toMatchObject({ ...offline, leaderEpoch: 1 });
+      // It is not elected after another restart either.
+      expect(partitionOf(restart(unfenced, { brokerId: 1 }).unfenced)).toMatchObject(offline);
+    },
+  );
 
   test.each([true, false])(
-    "may be offline only, and is led where nobody else has it (clean: %s)",
+    "is elected as a sole replica if the directory may only be offline (clean: %s)",
     (isClean) => {
       const image = withTopics(clusterOf(1), topic("x"));
       const previousBrokerEpoch = isClean ? image.brokers.get(1)!.brokerEpoch : null;
@@ -194,7 +197,7 @@ describe("R5, E12: a replica whose directory is gone", () => {
     },
   );
 
-  test("is named, so that somebody can be told", () => {
+  test("is reported as lost", () => {
     const before = withTopics(clusterOf(1), topic("x", { numPartitions: 2 }));
     const command = registration(1, { logDirs: [uuid()] });
     const image = apply(before, registerBroker(before, command, before.offset + 1).records);
@@ -202,7 +205,7 @@ describe("R5, E12: a replica whose directory is gone", () => {
     expect(response.lostReplicas).toEqual(["x-0", "x-1"]);
   });
 
-  test("does not hinder those in other directories", () => {
+  test("does not affect replicas in other directories", () => {
     const [left, right] = [uuid(), uuid()];
     const image = runOperations(
       EMPTY_IMAGE,

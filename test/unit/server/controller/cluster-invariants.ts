@@ -61,10 +61,12 @@ export function checkInvariants(change: Change): Findings {
 function shapeProblem(partition: PartitionImage): string | null {
   const { replicas, isr, eligibleLeaderReplicas, lastKnownElr, leader, directories } = partition;
   const members = [...isr, ...eligibleLeaderReplicas, ...lastKnownElr];
-  if (new Set(members).size < members.length) return "ISR, ELR and LastKnownElr meet";
-  if (!members.every((id) => replicas.includes(id))) return "a member is no replica";
-  if (directories.length !== replicas.length) return "not a directory for each replica";
-  if (leader !== NO_LEADER && !isr.includes(leader)) return "R-6: the leader is not in the ISR";
+  if (new Set(members).size < members.length) return "ISR, ELR and last known ELR overlap";
+  if (!members.every((id) => replicas.includes(id))) return "an ISR or ELR member is not a replica";
+  if (directories.length !== replicas.length)
+    return "the directory count differs from the replica count";
+  if (leader !== NO_LEADER && !isr.includes(leader))
+    return "leader-in-isr: the leader is not in the ISR";
   return null;
 }
 
@@ -78,15 +80,19 @@ function eligibilityProblem(
 ): string | null {
   const commits =
     leader !== NO_LEADER && isr.length >= Math.min(minInsyncReplicas, replicas.length);
-  return commits && eligibleLeaderReplicas.length > 0 ? "R-16: eligible beside a full ISR" : null;
+  return commits && eligibleLeaderReplicas.length > 0
+    ? "elr-has-committed: the ELR is not empty although the ISR meets min ISR"
+    : null;
 }
 
 function epochProblem(before: PartitionImage, partition: PartitionImage): string | null {
-  if (partition.partitionEpoch <= before.partitionEpoch) return "R-13: the partition epoch stood";
+  if (partition.partitionEpoch <= before.partitionEpoch)
+    return "partition-epoch-increases: the partition epoch did not increase";
   const isNewLeader = partition.leader !== before.leader;
   if (isNewLeader && partition.leaderEpoch <= before.leaderEpoch)
-    return "R-9: one epoch, two leaders";
-  if (partition.leaderEpoch < before.leaderEpoch) return "R-9: the leader epoch fell";
+    return "one-leader-per-epoch: the leader changed within an epoch";
+  if (partition.leaderEpoch < before.leaderEpoch)
+    return "one-leader-per-epoch: the leader epoch decreased";
   return null;
 }
 
@@ -107,8 +113,10 @@ function assignmentProblem(
     (id) => partition.replicas.includes(id) || before.addingReplicas.includes(id),
   );
   if (!isComplete && !(operation === "reassign" && isCancelled))
-    return "R-20: before the new ones are in sync";
-  return partition.leaderEpoch > before.leaderEpoch ? null : "R-20: without a new leader epoch";
+    return "reassignment-keeps-replicas: replicas were removed before the new ones were in sync";
+  return partition.leaderEpoch > before.leaderEpoch
+    ? null
+    : "reassignment-keeps-replicas: replicas were removed without a new leader epoch";
 }
 
 function electionProblem(
@@ -121,7 +129,8 @@ function electionProblem(
   const isNew = leader !== before.leader;
   const broker = image.brokers.get(leader);
   if (isNew && (broker === undefined || broker.isFenced)) return "a fenced broker was elected";
-  if (isNew && broker?.isInControlledShutdown === true) return "one that leaves was elected";
+  if (isNew && broker?.isInControlledShutdown === true)
+    return "a broker in controlled shutdown was elected";
   const isLastKnown = before.lastKnownElr.includes(leader);
   const wasSafe = [...before.isr, ...before.eligibleLeaderReplicas].includes(leader);
   const isUnclean = isNew && leaderRecoveryState === RECOVERING && !wasSafe;
@@ -130,12 +139,13 @@ function electionProblem(
   if (state === undefined) return null;
   const length = state.lengths.get(leader) ?? 0;
   if (isUnclean && !isLastKnown && !isUncleanEnabled && operation !== "elect unclean") {
-    return "R-18: an unclean election where it is not enabled";
+    return "unclean-election-opt-in: an unclean election happened although they are disabled";
   }
   if (length >= state.committed) return null;
   // A stopped broker does not serve as leader. It is demoted when it registers again.
   if (!isRunning(leader)) return null;
-  if (!isLastKnown && !isUnclean) return "R-2, R-16: it lacks what is committed, and was elected";
+  if (!isLastKnown && !isUnclean)
+    return "committed-never-lost, elr-has-committed: the elected leader lacks committed records";
   state.committed = length;
   return null;
 }

@@ -23,13 +23,13 @@ function explore(planted?: Planted) {
   return { problem: null, seed: null, steps: STEPS, counts };
 }
 
-describe("whatever brokers and operators do, in any order", () => {
-  test("R-6, R-9, R-12, R-13, R-16, R-18, R-20, R5 and K16 hold", () => {
+describe("controller model", () => {
+  test("upholds the partition invariants under random broker failures and admin commands", () => {
     const { problem, seed, counts } = explore();
     expect({ problem, seed }).toEqual({ problem: null, seed: null });
     // Check that every kind of event actually occurred.
     for (const event of [
-      ...["accepted", "clean shutdown", "unclean registration", "R16", "expire", "reassign"],
+      ...["accepted", "clean shutdown", "unclean registration", "fence dead", "expire", "reassign"],
       ...["balance", "leaderless", "best log", "configure", "failed directory", "unregister"],
       ...["cut", "clean", "unclean", "last known", "elect unclean", "elect preferred"],
     ]) {
@@ -62,7 +62,7 @@ const PLANTED: readonly (readonly [string, Planted, RegExp])[] = [
     /a fenced broker was elected/,
   ],
   [
-    "a member of an old incarnation is accepted",
+    "an ISR member with a stale broker epoch is accepted",
     {
       request: (request, image) => ({
         ...request,
@@ -78,24 +78,24 @@ const PLANTED: readonly (readonly [string, Planted, RegExp])[] = [
         })),
       }),
     },
-    /R-12/,
+    /isr-join-caught-up/,
   ],
   [
-    "the ELR is not cleared when the ISR is full again",
+    "the ELR is not cleared when min ISR is met again",
     {
       record: rewritten(({ eligibleLeaderReplicas: elr }) =>
         elr?.length === 0 ? { eligibleLeaderReplicas: null } : {},
       ),
     },
-    /R-16|meet/,
+    /elr-has-committed|overlap/,
   ],
   [
     "a change of min.insync.replicas does not clear the ELR",
     { record: (entry, value) => (entry.kind === "clearElr" ? null : value) },
-    /R-16/,
+    /elr-has-committed/,
   ],
   [
-    "the leader epoch is not raised when a member comes back uncleanly",
+    "the leader epoch is not bumped after an unclean restart",
     {
       record: rewritten(({ topicId, partitionId, leader }, before) =>
         leader === before.topicsById.get(topicId)?.partitions[partitionId]?.leader
@@ -103,10 +103,10 @@ const PLANTED: readonly (readonly [string, Planted, RegExp])[] = [
           : {},
       ),
     },
-    /R5|R-20/,
+    /restart-fencing|reassignment-keeps-replicas/,
   ],
   [
-    "an ISR is changed on an old state",
+    "an ISR change with a stale partition epoch is accepted",
     {
       request: (request, image) => ({
         ...request,
@@ -119,11 +119,11 @@ const PLANTED: readonly (readonly [string, Planted, RegExp])[] = [
         })),
       }),
     },
-    /R-13/,
+    /partition-epoch-increases/,
   ],
 ];
 
-describe("planted mistakes are found", () => {
+describe("the controller model finds planted bugs", () => {
   test.each(PLANTED)("%s", (_mistake, planted, expected) => {
     const { problem, seed } = explore(planted);
     expect(problem).toMatch(expected);

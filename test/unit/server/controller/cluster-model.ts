@@ -49,7 +49,7 @@ const BROKER_IDS = [1, 2, 3, 4];
 const TOPIC = "t";
 /** Cluster-wide operations, whose records may be split over several batches. */
 const SPLIT: ReadonlySet<string> = new Set([
-  ...["register", "heartbeat", "expire", "R16", "unregister", "failed directory"],
+  ...["register", "heartbeat", "expire", "fence dead", "unregister", "failed directory"],
 ]);
 
 /** The process and disk state of one modelled broker. */
@@ -272,11 +272,12 @@ export class ClusterModel {
     const [wanted] = request.topics[0]!.partitions;
     const partition = before.topicsByName.get(TOPIC)!.partitions[wanted!.partitionIndex]!;
     if (partition.partitionEpoch !== wanted!.partitionEpoch) {
-      this.problem ??= "R-13: a change of an old state was accepted";
+      this.problem ??=
+        "partition-epoch-increases: a request with a stale partition epoch was accepted";
     }
     for (const { brokerId, brokerEpoch } of wanted!.newIsrWithEpochs) {
       if (before.brokers.get(brokerId)?.brokerEpoch === brokerEpoch) continue;
-      this.problem ??= "R-12: an old incarnation was taken into the ISR";
+      this.problem ??= "isr-join-caught-up: a member with a stale broker epoch joined the ISR";
     }
   }
 
@@ -315,7 +316,9 @@ export class ClusterModel {
       ),
     );
     if (response === undefined) return;
-    if (response.brokerEpoch !== before.offset + 1) this.problem ??= "K16: not its own offset";
+    if (response.brokerEpoch !== before.offset + 1)
+      this.problem ??=
+        "fencing-follows-log: the broker epoch is not the offset of the registration";
     if (!response.isClean) this.#checkEpochBumped(brokerId, before);
     machine.brokerEpoch = response.brokerEpoch;
     machine.cleanEpoch = null;
@@ -331,7 +334,7 @@ export class ClusterModel {
       const members = [...old.isr, ...old.eligibleLeaderReplicas, ...old.lastKnownElr, old.leader];
       if (!members.includes(brokerId)) continue;
       if (this.#topic().partitions[index]!.leaderEpoch > old.leaderEpoch) continue;
-      this.problem ??= "R5: the leader epoch was not raised";
+      this.problem ??= "restart-fencing: the leader epoch was not bumped";
     }
   }
 
@@ -352,7 +355,9 @@ export class ClusterModel {
     if (broker === undefined) return;
     if (this.#below(2) === 0) {
       const { brokerEpoch } = broker;
-      this.#run("R16", (image) => fenceDeadBroker(image, { brokerId, brokerEpoch }, topicConfigs));
+      this.#run("fence dead", (image) =>
+        fenceDeadBroker(image, { brokerId, brokerEpoch }, topicConfigs),
+      );
     } else this.#run("expire", (image) => fenceBroker(image, brokerId, topicConfigs));
     const alive = [...this.image.brokers.values()].filter(({ isFenced }) => !isFenced);
     if (!alive.every((each) => this.#isCurrent(each.brokerId))) return;

@@ -37,7 +37,7 @@ function run(
 }
 
 describe("CreatePartitions", () => {
-  test("adds what is missing, in turn after those that are there, and leaves those alone", () => {
+  test("continues the round-robin placement and leaves existing partitions unchanged", () => {
     const { partitions, answer: response } = run([grow("x", 5)]);
     expect(response).toEqual([["x", "NONE", null]]);
     expect(partitions("x").slice(0, 3)).toEqual(IMAGE.topicsByName.get("x")!.partitions);
@@ -51,18 +51,18 @@ describe("CreatePartitions", () => {
     });
   });
 
-  test("new partitions have as many replicas as the old ones, and go on behind them", () => {
+  test("gives new partitions the topic's replication factor", () => {
     const [first, second] = run([grow("y", 2)]).partitions("y");
     expect(second?.replicas).toEqual(first?.replicas.toReversed());
     expect(second?.replicas).toHaveLength(2);
   });
 
-  test("takes the replicas that the client chose, in its order", () => {
+  test("uses a manual assignment as given", () => {
     const { partitions } = run([grow("x", 5, [2], [1])]);
     expect(partitions("x").map(({ replicas }) => replicas)).toEqual([[1], [2], [1], [2], [1]]);
   });
 
-  test("only says what would happen when it is asked to", () => {
+  test("writes nothing with validateOnly", () => {
     const { recordCount, answer: response } = run([grow("x", 5), grow("x2", 5)], {
       validateOnly: true,
     });
@@ -75,7 +75,7 @@ describe("CreatePartitions", () => {
 
   test.each<[string, CreatePartitionsTopic, string, string]>([
     [
-      "more for the offsets of groups, which would not be found any more (G3)",
+      "more partitions for __consumer_offsets",
       grow("__consumer_offsets", 60),
       "INVALID_PARTITIONS",
       "The number of partitions for the offsets topic cannot be changed.",
@@ -88,43 +88,43 @@ describe("CreatePartitions", () => {
       "The topic x currently has 3 partition(s); 2 would not be an increase.",
     ],
     [
-      "less than none",
+      "a negative count",
       grow("x", -1),
       "INVALID_PARTITIONS",
       "The topic x currently has 3 partition(s); -1 would not be an increase.",
     ],
     [
-      "assignments for others than the new ones",
+      "the wrong number of assignments",
       grow("x", 5, [1]),
       "INVALID_REPLICA_ASSIGNMENT",
       "Attempted to add 2 additional partition(s), but only 1 assignment(s) were specified.",
     ],
     [
-      "a broker that is not there",
+      "an unknown broker",
       grow("x", 4, [7]),
       "INVALID_REPLICA_ASSIGNMENT",
       "The manual partition assignment includes broker 7, but no such broker is registered.",
     ],
     [
-      "a broker twice",
+      "a duplicate broker",
       grow("y", 2, [1, 1]),
       "INVALID_REPLICA_ASSIGNMENT",
       "The manual partition assignment includes the broker 1 more than once.",
     ],
     [
-      "another replication factor",
+      "a different replication factor",
       grow("y", 2, [1]),
       "INVALID_REPLICA_ASSIGNMENT",
       "The manual partition assignment includes a partition with 1 replica(s), but this is not " +
         "consistent with previous partitions, which have 2 replica(s).",
     ],
     [
-      "more than a request may make",
+      "more partitions than one request may create",
       grow("x", 2 ** 31 - 1),
       "POLICY_VIOLATION",
       "Excessively large number of partitions per request.",
     ],
-  ])("%s is refused, and the other topics are grown", (_what, wanted, error, message) => {
+  ])("rejects %s, and still grows the other topics", (_what, wanted, error, message) => {
     const other = wanted.name === "x" ? "y" : "x";
     const { answer: response, partitions, recordCount } = run([wanted, grow(other, 4)]);
     expect(response).toEqual([
@@ -135,7 +135,7 @@ describe("CreatePartitions", () => {
     expect(recordCount).toBe(other === "x" ? 1 : 3);
   });
 
-  test("a topic that is named twice is not touched", () => {
+  test("rejects a topic that is listed twice", () => {
     const { answer: response, recordCount } = run([grow("x", 4), grow("y", 2), grow("x", 5)]);
     expect(response).toEqual([
       ["y", "NONE", null],
@@ -144,7 +144,7 @@ describe("CreatePartitions", () => {
     expect(recordCount).toBe(1);
   });
 
-  test("topics share the bound on what a request may change", () => {
+  test("applies the record limit to the whole request", () => {
     const { answer: response } = run([grow("x", 6003), grow("y", 6001)]);
     expect(response.map(([name, error]) => [name, error])).toEqual([
       ["x", "NONE"],

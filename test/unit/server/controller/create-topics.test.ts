@@ -48,7 +48,7 @@ const REJECTIONS: [string, CreatableTopic, string, string][] = [
     "Topic name is invalid: '..' is not allowed",
   ],
   [
-    "a blank",
+    "a name with a space",
     topic("a b"),
     "INVALID_TOPIC_EXCEPTION",
     "Topic name is invalid: 'a b' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'",
@@ -60,7 +60,7 @@ const REJECTIONS: [string, CreatableTopic, string, string][] = [
     `Topic name is invalid: the length of '${"x".repeat(250)}' is longer than the max allowed length 249`,
   ],
   [
-    "a name that meets another in metrics",
+    "a name that collides with another in metrics",
     topic("a_b"),
     "INVALID_TOPIC_EXCEPTION",
     "Topic 'a_b' collides with existing topic: a.b",
@@ -91,13 +91,13 @@ const REJECTIONS: [string, CreatableTopic, string, string][] = [
     "Unable to replicate the partition 3 time(s): The target replication factor of 3 cannot be reached because only 1 broker(s) are registered or some brokers have all their log directories cordoned.",
   ],
   [
-    "a setting that does not exist",
+    "an unknown config",
     topic("x", { configs: configs({ "segment.bytes": "abc", foo: "1" }) }),
     "INVALID_CONFIG",
     "Unknown topic config name: foo",
   ],
   [
-    "a null setting",
+    "a null config value",
     topic("x", { configs: configs({ "segment.bytes": null }) }),
     "INVALID_CONFIG",
     "Null value not supported for topic configs: segment.bytes",
@@ -120,7 +120,7 @@ const REJECTIONS: [string, CreatableTopic, string, string][] = [
     "The manual partition assignment includes broker 9, but no such broker is registered.",
   ],
   [
-    "a broker twice",
+    "a duplicate broker",
     topic("x", { assignments: manual([1, 1]) }),
     "INVALID_REPLICA_ASSIGNMENT",
     "The manual partition assignment includes the broker 1 more than once.",
@@ -132,7 +132,7 @@ const REJECTIONS: [string, CreatableTopic, string, string][] = [
     "The manual partition assignment includes an empty replica list.",
   ],
   [
-    "a partition twice",
+    "a duplicate partition",
     topic("x", {
       assignments: [
         { partitionIndex: 0, brokerIds: [1] },
@@ -143,20 +143,20 @@ const REJECTIONS: [string, CreatableTopic, string, string][] = [
     "Found multiple manual partition assignments for partition 0",
   ],
   [
-    "an assignment and a count",
+    "an assignment together with a partition count",
     topic("x", { numPartitions: 1, assignments: manual([1]) }),
     "INVALID_REQUEST",
     "A manual partition assignment was specified, but numPartitions was not set to -1.",
   ],
   [
-    "an assignment and a factor",
+    "an assignment together with a replication factor",
     topic("x", { replicationFactor: 1, assignments: manual([1]) }),
     "INVALID_REQUEST",
     "A manual partition assignment was specified, but replication factor was not set to -1.",
   ],
 ];
 
-describe("CreateTopics refuses, in Kafka's words,", () => {
+describe("CreateTopics rejects, with Kafka's message,", () => {
   test.each(REJECTIONS)("%s", (_what, wanted, error, message) => {
     const { records, response } = create([wanted]);
     expect(records).toEqual([]);
@@ -174,7 +174,7 @@ describe("CreateTopics refuses, in Kafka's words,", () => {
     );
   });
 
-  test("both of two names that are the same, and no other topic for it", () => {
+  test("a duplicate name, while creating the other topics", () => {
     const { response, records } = create([topic("x"), topic("y"), topic("x")]);
     expect(response.map(({ name, errorMessage }) => [name, errorMessage])).toEqual([
       ["y", null],
@@ -183,7 +183,7 @@ describe("CreateTopics refuses, in Kafka's words,", () => {
     expect(decoded(records).map(({ kind }) => kind)).toEqual(["topic", "partition"]);
   });
 
-  test("two names of one request that meet in metrics", () => {
+  test("the second of two colliding names in one request", () => {
     const { response } = create([topic("c.d"), topic("c_d")]);
     expect(response.map(({ errorCode }) => errorName(errorCode))).toEqual([
       "NONE",
@@ -191,7 +191,7 @@ describe("CreateTopics refuses, in Kafka's words,", () => {
     ]);
   });
 
-  test("a whole request that would change too much", () => {
+  test("a whole request that exceeds the record limit", () => {
     const topics = ["x", "y"].map((name) => topic(name, { numPartitions: 6_000 }));
     const { response, records } = create(topics);
     expect(records).toEqual([]);
@@ -203,7 +203,7 @@ describe("CreateTopics refuses, in Kafka's words,", () => {
 });
 
 describe("CreateTopics", () => {
-  test("writes the topic, its settings, then its partitions, led by an active replica", () => {
+  test("writes topic, config and partition records in that order, with an active leader", () => {
     const wanted = topic("x", {
       numPartitions: 2,
       configs: configs({ "segment.bytes": " 1048577 " }),
@@ -227,7 +227,7 @@ describe("CreateTopics", () => {
     ]);
   });
 
-  test("tells what was made: id, counts, and every setting with its source", () => {
+  test("returns the topic id, the counts, and every config with its source", () => {
     const { response, topicIds } = create([
       topic("x", { configs: configs({ "retention.ms": "5" }) }),
     ]);
@@ -252,7 +252,7 @@ describe("CreateTopics", () => {
     });
   });
 
-  test("with validateOnly answers as if, with an id that nobody gets, and changes nothing", () => {
+  test("returns the usual response but writes nothing with validateOnly", () => {
     const wanted = topic("x", { numPartitions: 7 });
     const { response, records, topicIds } = create([wanted], { validateOnly: true });
     expect(records).toEqual([]);
@@ -274,7 +274,7 @@ describe("CreateTopics", () => {
     ]);
   });
 
-  test("takes the broker's own defaults", () => {
+  test("applies the broker's defaults", () => {
     const topicConfigs = new TopicConfigs((key) =>
       key === "log.segment.bytes" ? "2097152" : null,
     );

@@ -31,7 +31,7 @@ function remove(...references: TopicReference[]) {
 }
 
 describe("DeleteTopics", () => {
-  test("takes names and ids, and answers with both", () => {
+  test("accepts names and ids, and returns both", () => {
     const { removed, answer: response } = remove(byName("x"), byId(idOf("y")));
     expect(removed).toEqual([{ topicId: idOf("x") }, { topicId: idOf("y") }]);
     expect(response).toEqual([
@@ -40,7 +40,7 @@ describe("DeleteTopics", () => {
     ]);
   });
 
-  test("takes the topic's settings away with it", () => {
+  test("deletes the topic's config too", () => {
     const after = apply(IMAGE, deleteTopics(IMAGE, [byName("x")]).records);
     expect(after.topicsById.has(idOf("x"))).toBe(false);
     expect(after.topicsByName.has("x")).toBe(false);
@@ -73,16 +73,21 @@ describe("DeleteTopics", () => {
       "INVALID_REQUEST",
       "You may not specify both topic name and topic id.",
     ],
-    ["a name twice", [byName("x"), byName("x")], "INVALID_REQUEST", "Duplicate topic name."],
-    ["an id twice", [byId(idOf("x")), byId(idOf("x"))], "INVALID_REQUEST", "Duplicate topic id."],
-  ])("refuses %s and deletes nothing", (_what, references, error, errorMessage) => {
+    ["a duplicate name", [byName("x"), byName("x")], "INVALID_REQUEST", "Duplicate topic name."],
+    [
+      "a duplicate id",
+      [byId(idOf("x")), byId(idOf("x"))],
+      "INVALID_REQUEST",
+      "Duplicate topic id.",
+    ],
+  ])("rejects %s and deletes nothing", (_what, references, error, errorMessage) => {
     const { removed, answer: response } = remove(...references);
     expect(removed).toEqual([]);
     expect(response).toHaveLength(1);
     expect(response[0]).toMatchObject({ error, errorMessage });
   });
 
-  test("refuses a topic that is named both ways, and deletes it by neither", () => {
+  test("rejects a topic that is listed by both name and id", () => {
     const { removed, answer: response } = remove(byId(idOf("x")), byName("x"), byName("y"));
     expect(removed).toEqual([{ topicId: idOf("y") }]);
     expect(response.map(({ error }) => error)).toEqual([

@@ -58,14 +58,14 @@ function elect(
   };
 }
 
-describe("a preferred election", () => {
-  test("gives the partition to its first replica, in a new leader epoch", () => {
+describe("preferred election", () => {
+  test("elects the preferred replica in a new leader epoch", () => {
     const { partition, results } = elect(changed({ leader: 2 }), "preferred");
     expect(results).toEqual([["x-0", "NONE"]]);
     expect(partition).toMatchObject({ leader: 1, leaderEpoch: 2, isr: [1, 2, 3] });
   });
 
-  test("is not needed where the first replica leads", () => {
+  test("is not needed if the preferred replica is the leader", () => {
     const { results, recordCount } = elect(IMAGE, "preferred");
     expect(results).toEqual([["x-0", "ELECTION_NOT_NEEDED"]]);
     expect(recordCount).toBe(0);
@@ -75,18 +75,18 @@ describe("a preferred election", () => {
     ["is fenced", fenced(changed({ leader: 2 }), 1)],
     ["is not in the ISR", changed({ leader: 2, isr: [2, 3] })],
     ["has lost its directory", changed({ leader: 2, directories: [uuid(), uuid(), uuid()] })],
-  ])("leaves the leader alone while the first replica %s", (_why, image) => {
+  ])("keeps the leader if the preferred replica %s", (_why, image) => {
     const { results, partition } = elect(image, "preferred");
     expect(results).toEqual([["x-0", "PREFERRED_LEADER_NOT_AVAILABLE"]]);
     expect(partition.leader).toBe(2);
   });
 
-  test("takes another member of the ISR rather than nobody", () => {
+  test("elects another ISR member if the partition has no leader", () => {
     const { partition } = elect(fenced(changed({ leader: -1, isr: [1, 3] }), 1), "preferred");
     expect(partition).toMatchObject({ leader: 3, isr: [1, 3] });
   });
 
-  test("R-16: an eligible replica may lead when the ISR is empty, and only then", () => {
+  test("elects an ELR member only if the ISR is empty", () => {
     const empty = changed({ leader: -1, isr: [], eligibleLeaderReplicas: [2, 3] });
     const { partition } = elect(empty, "preferred");
     // min.insync.replicas is 1, so the new leader can commit alone and the ELR is cleared.
@@ -98,10 +98,10 @@ describe("a preferred election", () => {
   });
 });
 
-describe("an unclean election", () => {
+describe("unclean election", () => {
   const stranded = changed({ leader: -1, isr: [] });
 
-  test("R-18: takes any replica that is there, and notes that it may lack something", () => {
+  test("elects any live replica and marks it as recovering", () => {
     const { partition, results } = elect(stranded, "unclean");
     expect(results).toEqual([["x-0", "NONE"]]);
     expect(partition).toMatchObject({
@@ -112,7 +112,7 @@ describe("an unclean election", () => {
     });
   });
 
-  test("R11: prefers one of the last known, who need not lack anything if it was the only one", () => {
+  test("prefers a last known ELR member, and treats the only one as clean", () => {
     const several = changed({ leader: -1, isr: [], lastKnownElr: [3, 2] });
     expect(elect(several, "unclean").partition).toMatchObject({
       leader: 3,
@@ -124,30 +124,30 @@ describe("an unclean election", () => {
     expect(elect(sole, "unclean").partition).toMatchObject({ leader: 2, leaderRecoveryState: 0 });
   });
 
-  test("prefers one that has everything", () => {
+  test("prefers an ISR member", () => {
     const { partition } = elect(changed({ leader: -1, isr: [3] }), "unclean");
     expect(partition).toMatchObject({ leader: 3, isr: [3], leaderRecoveryState: 0 });
   });
 
-  test("is not needed where somebody leads, preferred or not", () => {
+  test("is not needed if the partition has any leader", () => {
     expect(elect(changed({ leader: 2 }), "unclean").results).toEqual([
       ["x-0", "ELECTION_NOT_NEEDED"],
     ]);
   });
 
-  test("R5: never takes a replica whose directory is gone", () => {
+  test("never elects a replica whose directory is gone", () => {
     const image = changed({ leader: -1, isr: [], directories: [uuid(), uuid(), uuid()] });
     expect(elect(image, "unclean").results).toEqual([["x-0", "ELIGIBLE_LEADERS_NOT_AVAILABLE"]]);
   });
 });
 
-test("all partitions: those that need no election are not answered", () => {
+test("an election for all partitions omits those that need none from the response", () => {
   const { results, partition } = elect(changed({ leader: 2 }), "preferred", null);
   expect(results).toEqual([["x-0", "NONE"]]);
   expect(partition.leader).toBe(1);
 });
 
-test("what is not there is unknown, and does not hinder the rest", () => {
+test("unknown topics and partitions fail without affecting the rest", () => {
   const wanted = [
     { topic: "x", partitions: [7, 0] },
     { topic: "nope", partitions: [0] },

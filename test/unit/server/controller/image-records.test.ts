@@ -122,8 +122,8 @@ const image: fc.Arbitrary<MetadataImage> = fc
     };
   });
 
-describe("an image's records", () => {
-  test("K11: replayed on nothing give the same image, whatever it holds", () => {
+describe("imageRecords", () => {
+  test("reproduces any image when replayed on the empty image", () => {
     fc.assert(
       fc.property(image, (each) => {
         expect(loaded(imageRecords(each), each)).toEqual(each);
@@ -132,7 +132,7 @@ describe("an image's records", () => {
     );
   });
 
-  test("come in Kafka's order, how to read them first", () => {
+  test("uses Kafka's record order, with metadata.version first", () => {
     const whole = withTopics(
       clusterOf(1, 2),
       topic("x", { configs: [{ name: "retention.ms", value: "1" }] }),
@@ -149,12 +149,12 @@ describe("an image's records", () => {
     expect(decodeMetadataRecord(first).record).toMatchObject({ name: "metadata.version" });
   });
 
-  test("of an empty image are none", () => {
+  test("yields nothing for the empty image", () => {
     expect([...imageRecords(EMPTY_IMAGE)]).toEqual([]);
   });
 });
 
-test("a snapshot that is loaded in passing says what is gone, and takes the rest for changed", () => {
+test("deltaBetween lists the removed topics and treats all others as changed", () => {
   const before = withTopics(clusterOf(1), topic("kept"), topic("gone"));
   const { topicId } = before.topicsByName.get("gone")!;
   const after = {

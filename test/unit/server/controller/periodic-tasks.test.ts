@@ -17,7 +17,7 @@ const IMAGE = withTopics(
   topic("x", { assignments: [{ partitionIndex: 0, brokerIds: [1, 2, 3] }] }),
 );
 
-describe("R11: what the active controller makes of brokers that are found dead", () => {
+describe("PeriodicTasks", () => {
   let image: MetadataImage;
   let clock: ManualClock;
   let sessions: BrokerSessions;
@@ -64,7 +64,7 @@ describe("R11: what the active controller makes of brokers that are found dead",
     }
   };
 
-  test("they stay known until all others were heard of since", () => {
+  test("keeps a dead broker in the last known ELR until all other brokers have sent a heartbeat", () => {
     heartbeatFrom(1, 2, 3, NODE_ID);
     tasks.brokerGone(incarnation(1));
     expect(partition()).toMatchObject({ leader: 2, isr: [2, 3], lastKnownElr: [1] });
@@ -76,7 +76,7 @@ describe("R11: what the active controller makes of brokers that are found dead",
     expect(partition()).toMatchObject({ leader: 2, isr: [2, 3], lastKnownElr: [] });
   });
 
-  test("none is forgotten whose session ends with that of all others", () => {
+  test("keeps every replica as a candidate when all sessions expire together", () => {
     clock.advance(SESSION_MS + INTERVAL_MS);
     const { leader, isr, eligibleLeaderReplicas, lastKnownElr } = partition();
     expect([leader, isr]).toEqual([-1, []]);

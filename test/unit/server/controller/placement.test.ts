@@ -45,7 +45,7 @@ const fenced = (image: MetadataImage, ...ids: number[]) =>
   );
 
 describe("placement", () => {
-  test("no broker has two replicas of a partition, an active one leads, and each rack gets its share", () => {
+  test("uses distinct brokers, an active leader and as many racks as possible", () => {
     const racks = fc.array(fc.constantFrom("a", "b", "c", null), { minLength: 1, maxLength: 8 });
     fc.assert(
       fc.property(racks, fc.nat(), fc.nat(), fc.uint8Array(), (names, factor, count, bits) => {
@@ -68,7 +68,7 @@ describe("placement", () => {
     );
   });
 
-  test("leaders are even over equal racks, within a topic and over topics of one partition", () => {
+  test("balances leaders within a topic and across single-partition topics", () => {
     const image = racked("a", "a", "b", "b", "c", "c");
     const wide = placed(image, { partitionCount: 18, replicationFactor: 3 });
     expect(counts(wide.map(([leader]) => leader!))).toEqual([3, 3, 3, 3, 3, 3]);
@@ -80,7 +80,7 @@ describe("placement", () => {
     expect(min).toBeGreaterThan(60);
   });
 
-  test("who follows a leader differs, so that its partitions go to many when it fails", () => {
+  test("varies a leader's followers, so that a failover spreads its partitions", () => {
     const wide = placed(racked("a", "a", "a", "b", "b", "b"), {
       partitionCount: 60,
       replicationFactor: 2,
@@ -89,7 +89,7 @@ describe("placement", () => {
     expect(new Set(followers).size).toBeGreaterThan(1);
   });
 
-  test("fenced brokers are taken only where their rack has no other", () => {
+  test("uses a fenced broker only if its rack has no other", () => {
     const image = fenced(racked("a", "a", "b"), 1);
     const wide = placed(image, { partitionCount: 9, replicationFactor: 2 });
     expect(wide.flat()).not.toContain(1);
@@ -97,7 +97,7 @@ describe("placement", () => {
     expect(all.every(([leader]) => leader !== 1)).toBe(true);
   });
 
-  test("partitions that are added go on behind those that there are", () => {
+  test("continues after the existing partitions", () => {
     const image = racked(null, null, null);
     const existing = [[2, 3]];
     const added = placed(image, { partitionCount: 3, replicationFactor: 2, existing });
@@ -108,7 +108,7 @@ describe("placement", () => {
     ]);
   });
 
-  test("a broker that is shutting down gets nothing, and counts for nothing", () => {
+  test("ignores brokers in controlled shutdown", () => {
     const image = racked(null, null);
     const registered = [...image.brokers.values()].map((broker) => ({
       ...broker,
@@ -119,7 +119,7 @@ describe("placement", () => {
     expect(place(leaving, { replicationFactor: 2 })).toMatch(/^The target replication factor of 2/);
   });
 
-  test("without an active broker there is none, in Kafka's words", () => {
+  test("fails with Kafka's message if no broker is active", () => {
     expect(place(fenced(racked(null), 1), {})).toBe(
       "All brokers are currently fenced, or have all their log directories cordoned.",
     );

@@ -2,7 +2,7 @@ import { fc } from "../../../support/fast-check.ts";
 import { expect, test } from "vitest";
 import { recordBatches } from "../../../../src/server/controller/record-batches.ts";
 
-test("the records of a decision stay in their order, none is lost, and no batch is too large (R5)", () => {
+test("keeps all records in order and respects the batch limits", () => {
   const sizes = fc.array(fc.nat({ max: 200 }), { maxLength: 60 });
   fc.assert(
     fc.property(sizes, fc.integer({ min: 1, max: 10 }), (lengths, maxRecords) => {
@@ -19,7 +19,7 @@ test("the records of a decision stay in their order, none is lost, and no batch 
   );
 });
 
-test("what may be one batch is one: all of it survives a crash or nothing", () => {
+test("uses a single batch whenever the records fit", () => {
   const records = Array.from({ length: 10_000 }, () => Buffer.alloc(100));
   expect(recordBatches(records)).toHaveLength(1);
   expect(recordBatches([...records, Buffer.alloc(1)]).map(({ length }) => length)).toEqual([

@@ -21,7 +21,7 @@ function run(...updates: FeatureUpdate[]) {
   return { error: response, levels: finalizedLevels(apply(IMAGE, records)) };
 }
 
-test("a cluster tells of its metadata, of eligible leaders and of its quorum", () => {
+test("a new cluster finalizes metadata.version, ELR and kraft.version", () => {
   expect(finalizedLevels(IMAGE)).toEqual(
     new Map([
       ["metadata.version", 30],
@@ -32,7 +32,7 @@ test("a cluster tells of its metadata, of eligible leaders and of its quorum", (
 });
 
 describe("UpdateFeatures", () => {
-  test("moves a level down when it is asked for a downgrade, and up again", () => {
+  test("downgrades a feature and upgrades it again", () => {
     const off = run(to(ELR, 0, "safe downgrade"));
     expect(off.error).toBeNull();
     expect(off.levels.has(ELR)).toBe(false);
@@ -52,7 +52,7 @@ describe("UpdateFeatures", () => {
     expect(finalizedLevels(apply(lowered, records)).get(ELR)).toBe(1);
   });
 
-  test("writes nothing for a level that holds already, nor when it only validates", () => {
+  test("writes nothing for an unchanged level or with validateOnly", () => {
     expect(
       updateFeatures(IMAGE, {
         nodeId: 1,
@@ -69,7 +69,7 @@ describe("UpdateFeatures", () => {
     ).toEqual({ records: [], response: null });
   });
 
-  test("moves all levels or none", () => {
+  test("applies all updates or none", () => {
     const { error, levels } = run(to(ELR, 0, "safe downgrade"), to("metadata.version", 31));
     expect(error?.name).toBe("INVALID_UPDATE_VERSION");
     expect(levels.get(ELR)).toBe(1);
@@ -87,7 +87,7 @@ describe("UpdateFeatures", () => {
     [to("group.version", 1), "Local controller 1 does not support this feature."],
     [to("kraft.version", 0, "unsafe downgrade"), "Can't downgrade the version of this feature."],
     [to(ELR, 1, "unknown"), "The controller does not support the given upgrade type."],
-  ])("%j is refused, in Kafka's words", (update, reason) => {
+  ])("rejects %j with Kafka's message", (update, reason) => {
     const { error } = run(update);
     expect(error).toEqual({
       name: "INVALID_UPDATE_VERSION",
@@ -95,7 +95,7 @@ describe("UpdateFeatures", () => {
     });
   });
 
-  test("a newer level is no downgrade", () => {
+  test("rejects a downgrade to a higher level", () => {
     const off = apply(
       IMAGE,
       updateFeatures(IMAGE, {

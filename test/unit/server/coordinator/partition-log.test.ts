@@ -41,7 +41,7 @@ function openPartition() {
   return { partition: partition as unknown as PartitionPart, state, asked: calls };
 }
 
-test("a coordinator's records ask for all replicas, and reads reach to the end of the log", async () => {
+test("appends with acks=all and reads up to the log end offset", async () => {
   const { partition, state, asked: calls } = openPartition();
   const log = partitionCoordinatorLog(partition);
   expect(log).toMatchObject({ startOffset: 1, highWatermark: 4, endOffset: 9, mayAck: false });
@@ -57,7 +57,7 @@ test("a coordinator's records ask for all replicas, and reads reach to the end o
   expect(log.highWatermark).toBe(8);
 });
 
-test("who leads without a break is one writer; who leads again is another (G8)", async () => {
+test("keeps the writer token across epochs, but not across a loss of leadership", async () => {
   const running = await start(new HeldDisk());
   const lead = async (leaderEpoch: number) => {
     const partition = await running.replicas.becomeLeader(assignmentOf({ leaderEpoch }));
@@ -71,7 +71,7 @@ test("who leads without a break is one writer; who leads again is another (G8)",
   await running.close();
 });
 
-test("a coordinator that loads while a commit is being written has it when it has loaded (G3)", async () => {
+test("a coordinator that loads during a pending write sees that commit", async () => {
   const disk = new HeldDisk();
   const running = await start(disk);
   const log = partitionCoordinatorLog(running.replicas.partition("t", 0)!);

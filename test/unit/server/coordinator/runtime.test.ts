@@ -10,7 +10,7 @@ import { GroupWorld, joinErrorOf, member, offsetOf, syncErrorOf } from "./suppor
 import { MemoryLog } from "./support/memory-log.ts";
 
 describe("loading", () => {
-  test("while the log is replayed, requests are told to wait", async () => {
+  test("returns retriable errors while the log is being replayed", async () => {
     const log = new MemoryLog();
     let open!: () => void;
     log.gate = new Promise((resolve) => (open = resolve));
@@ -31,7 +31,7 @@ describe("loading", () => {
     expect(await world.fetch()).toBe(5);
   });
 
-  test("replay lets others have their turn every 5 ms", async () => {
+  test("yields to the event loop every 5 ms", async () => {
     const before = await GroupWorld.open();
     for (let i = 0; i < 20; i += 1) await before.commit(i, { groupId: `group-${i}` });
     const world = new GroupWorld({}, before.log);
@@ -45,7 +45,7 @@ describe("loading", () => {
     expect(await world.fetch("group-19")).toBe(19);
   });
 
-  test("what is above the high watermark may have been acknowledged: nothing is told before it is committed (G3)", async () => {
+  test("holds all responses until the records above the high watermark are committed", async () => {
     const before = await GroupWorld.open();
     await before.commit(1);
     before.log.autoCommit = false;
@@ -64,7 +64,7 @@ describe("loading", () => {
     expect(later.value).toEqual({ error: null, value: [0] });
   });
 
-  test("a partition that cannot be read is not served", async () => {
+  test("does not serve an unreadable partition", async () => {
     const log = new MemoryLog();
     const before = await GroupWorld.open({}, log);
     await before.commit(1);
@@ -73,14 +73,14 @@ describe("loading", () => {
     expect(await world.commit(2)).toEqual(["NOT_COORDINATOR"]);
   });
 
-  test("a batch whose checksum fails stops the load", async () => {
+  test("fails on a batch with an invalid checksum", async () => {
     const log = new MemoryLog();
     await (await GroupWorld.open({}, log)).commit(1);
     log.batches[0]!.writeUInt8(log.batches[0]!.readUInt8(70) ^ 1, 70);
     expect(await (await GroupWorld.open({}, log)).commit(2)).toEqual(["NOT_COORDINATOR"]);
   });
 
-  test("a damaged record stops the load; an unknown type does not", async () => {
+  test("fails on a malformed record but skips an unknown record type", async () => {
     const log = new MemoryLog();
     const keyOfType = (type: number) => Buffer.from([0, type, 0, 1, 65]);
     log.append(buildBatch({ records: [{ key: keyOfType(3), value: null }], timestampMs: 0 }));
@@ -117,7 +117,7 @@ describe("loading a compacted log", () => {
     return log;
   }
 
-  test("offsets that are missing, and batches of which nothing is left, are passed over", async () => {
+  test("skips offset gaps and empty batches", async () => {
     const log = await compactedLog([3, 10, 50]);
     log.batches.splice(2, 0, emptyBatch(20));
     const world = await GroupWorld.open({}, log);
@@ -126,7 +126,7 @@ describe("loading a compacted log", () => {
     ]);
   });
 
-  test("an end of which nothing is left is the end; what comes after it is found (G3)", async () => {
+  test("tolerates a gap at the end of the log, and loads records appended after it", async () => {
     const log = await compactedLog([3, 10]);
     log.compactedEnd = 100;
     log.highWatermark = 100;
@@ -138,7 +138,7 @@ describe("loading a compacted log", () => {
     expect(await (await GroupWorld.open({}, log)).fetch("group-100")).toBe(100);
   });
 
-  test("above the high watermark nothing may be missing", async () => {
+  test("fails on a gap above the high watermark", async () => {
     const log = await compactedLog([3]);
     log.compactedEnd = 100;
     log.highWatermark = 50;
@@ -148,7 +148,7 @@ describe("loading a compacted log", () => {
 });
 
 describe("leadership", () => {
-  test("elsewhere, and before __consumer_offsets exists, the coordinator is not here", async () => {
+  test("returns NOT_COORDINATOR if another broker leads or __consumer_offsets does not exist", async () => {
     const world = new GroupWorld();
     expect(await world.commit(1)).toEqual(["NOT_COORDINATOR"]);
     world.partitionCount = null;
@@ -156,7 +156,7 @@ describe("leadership", () => {
     await expect(world.fetch()).rejects.toThrow("NOT_COORDINATOR");
   });
 
-  test("when it goes, everything that waits ends with NOT_COORDINATOR (G8)", async () => {
+  test("fails all waiting requests with NOT_COORDINATOR on resignation", async () => {
     const world = await GroupWorld.open();
     const joins = [await world.startMember({ groupId: "a" }), await world.startMember()];
     await world.clock.advance(1_000);
@@ -173,7 +173,7 @@ describe("leadership", () => {
     expect(world.log.batches).toHaveLength(3);
   });
 
-  test("a commit that was decided before the resignation and not appended is not appended", async () => {
+  test("does not append a staged commit after resignation", async () => {
     const world = await GroupWorld.open();
     const commit = world.startCommit(1);
     world.coordinator.onResignation(0);
@@ -182,7 +182,7 @@ describe("leadership", () => {
     expect(world.log.batches).toHaveLength(0);
   });
 
-  test("a later epoch of a leader that stayed changes nothing for its groups", async () => {
+  test("keeps the group state when the same leader moves to a later epoch", async () => {
     const world = await GroupWorld.open();
     const [leader, follower] = await world.stableGroup(2);
     expect(await world.leave(follower!)).toEqual(["NONE"]);
@@ -199,7 +199,7 @@ describe("leadership", () => {
     expect(join.value!.members).toHaveLength(1);
   });
 
-  test("a later epoch after another leader loads anew, an earlier one changes nothing", async () => {
+  test("reloads after another leader, and ignores an earlier epoch", async () => {
     const world = await GroupWorld.open();
     await world.commit(1);
     const log = new MemoryLog();
@@ -213,7 +213,7 @@ describe("leadership", () => {
     expect(await world.fetch()).toBe(1);
   });
 
-  test("close ends what waits and leaves no timer behind", async () => {
+  test("fails waiting requests on close and ignores later leadership", async () => {
     const world = await GroupWorld.open();
     const join = await world.startMember();
     await world.clock.settle();
@@ -226,8 +226,8 @@ describe("leadership", () => {
   });
 });
 
-describe("the log", () => {
-  test("takes the commits of one turn as one batch", async () => {
+describe("writing to the log", () => {
+  test("appends the commits of one event loop tick as one batch", async () => {
     const world = await GroupWorld.open();
     const commits = Array.from({ length: 50 }, (_, index) =>
       world.startCommit(index, { groupId: `group-${index}` }),
@@ -238,17 +238,20 @@ describe("the log", () => {
     expect(world.log.recordCount).toBe(50);
   });
 
-  test.each(["gzip", "snappy", "lz4", "zstd"] as const)("is packed by %s", async (compression) => {
-    const log = new MemoryLog();
-    const world = new GroupWorld({ compression }, log);
-    world.coordinator.onLeadership(0, 0, log);
-    while (!(await world.commit(5)).includes("NONE")) await eventLoopTick();
-    expect(log.batches.map((batch) => batchCompression(batch))).toEqual([compression]);
-    const next = await world.failOver();
-    expect(await next.fetch()).toBe(5);
-  });
+  test.each(["gzip", "snappy", "lz4", "zstd"] as const)(
+    "compresses batches with %s",
+    async (compression) => {
+      const log = new MemoryLog();
+      const world = new GroupWorld({ compression }, log);
+      world.coordinator.onLeadership(0, 0, log);
+      while (!(await world.commit(5)).includes("NONE")) await eventLoopTick();
+      expect(log.batches.map((batch) => batchCompression(batch))).toEqual([compression]);
+      const next = await world.failOver();
+      expect(await next.fetch()).toBe(5);
+    },
+  );
 
-  test("takes as many batches as the largest batch demands", async () => {
+  test("splits records into batches of at most maxBatchBytes", async () => {
     const world = await GroupWorld.open({ maxBatchBytes: 400 });
     const commits = Array.from({ length: 10 }, (_, index) =>
       world.startCommit(index, { groupId: `group-${index}` }),
@@ -259,7 +262,7 @@ describe("the log", () => {
     expect(world.log.batches.every((batch) => batch.length <= 400)).toBe(true);
   });
 
-  test("that refuses leaves the state as it was, and what comes after is served", async () => {
+  test("rolls back the state after a rejected append, and keeps serving", async () => {
     const world = await GroupWorld.open();
     await world.commit(1);
     world.log.appendError = new KafkaError("NOT_ENOUGH_REPLICAS");
@@ -275,7 +278,7 @@ describe("the log", () => {
     expect(await world.commit(4)).toEqual(["NONE"]);
   });
 
-  test("that refuses a commit refuses nobody else who came with it", async () => {
+  test("does not fail read-only requests that shared a tick with a rejected commit", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     await world.commit(1, { groupId: "simple" });
@@ -290,7 +293,7 @@ describe("the log", () => {
     }
   });
 
-  test("that refuses the assignment sends everybody to join again", async () => {
+  test("starts a new rebalance if the assignment is rejected", async () => {
     const world = await GroupWorld.open();
     const joins = [await world.startMember(), await world.startMember()];
     await world.clock.advance(6_000);
@@ -306,7 +309,7 @@ describe("the log", () => {
     expect(await world.heartbeat(follower!)).toBe("REBALANCE_IN_PROGRESS");
   });
 
-  test("that refuses what an expiry decided is asked again", async () => {
+  test("retries a session expiry whose records were rejected", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     world.log.appendError = new KafkaError("NOT_ENOUGH_REPLICAS");
@@ -317,7 +320,7 @@ describe("the log", () => {
     expect(await world.heartbeat(leader!)).toBe("UNKNOWN_MEMBER_ID");
   });
 
-  test("that refuses the deletion of a topic's offsets is asked again", async () => {
+  test("retries the deletion of a topic's offsets after a rejection", async () => {
     const world = await GroupWorld.open();
     await world.commit(1);
     world.log.appendError = new KafkaError("NOT_ENOUGH_REPLICAS");
@@ -329,7 +332,7 @@ describe("the log", () => {
     expect(await world.fetch()).toBe(-1);
   });
 
-  test("that takes the deletion late keeps what was committed for the next topic of the name (G3)", async () => {
+  test("keeps the offsets of a recreated topic when a deletion is retried late", async () => {
     const world = await GroupWorld.open();
     const commitFor = (topicId: Uuid, ...offsets: OffsetToCommit[]) =>
       world.commit(0, { offsets: offsets.map((offset) => ({ ...offset, topicId })) });
@@ -343,7 +346,7 @@ describe("the log", () => {
     expect(await world.fetchAll()).toEqual(["topic-0=1"]);
   });
 
-  test("that does not commit in time ends the answer, not the commit", async () => {
+  test("times out the response to a slow commit, which can still succeed", async () => {
     const world = await GroupWorld.open({ writeTimeoutMs: 5_000 });
     world.log.autoCommit = false;
     const commit = world.startCommit(1);
@@ -357,7 +360,7 @@ describe("the log", () => {
     expect(await world.fetch()).toBe(1);
   });
 
-  test("that does not commit for long ends every answer in its time", async () => {
+  test("times out each response separately while the high watermark is stalled", async () => {
     const world = await GroupWorld.open({ writeTimeoutMs: 5_000 });
     const [leader] = await world.stableGroup(1);
     world.log.autoCommit = false;
@@ -377,7 +380,7 @@ describe("the log", () => {
     expect(await world.fetch()).toBe(1);
   });
 
-  test("that does not commit for long lets groups change so often and no more", async () => {
+  test("limits group changes while the high watermark is stalled", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     world.log.autoCommit = false;
@@ -400,7 +403,7 @@ describe("the log", () => {
     ]);
   });
 
-  test("that loses an append is read again: the log says what is true", async () => {
+  test("reloads from the log after an append fails to commit", async () => {
     const world = await GroupWorld.open();
     await world.commit(1);
     world.log.autoCommit = false;
@@ -415,7 +418,7 @@ describe("the log", () => {
     expect(await world.fetch()).toBe(2);
   });
 
-  test("that loses an append because leadership or the disk went is not served from", async () => {
+  test("stops serving if an append fails because leadership or the disk is lost", async () => {
     for (const name of ["NOT_LEADER_OR_FOLLOWER", "KAFKA_STORAGE_ERROR"] as const) {
       const world = await GroupWorld.open();
       world.log.autoCommit = false;
@@ -428,7 +431,7 @@ describe("the log", () => {
     }
   });
 
-  test("an answer never overtakes what it rests on", async () => {
+  test("holds a response until earlier records are committed", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     world.log.autoCommit = false;
@@ -443,7 +446,7 @@ describe("the log", () => {
   });
 });
 
-test("after a failover a group is where its last generation left it (G3)", async () => {
+test("a failover restores a group's last generation, assignments and offsets", async () => {
   const world = await GroupWorld.open();
   const members = await world.stableGroup(2);
   await world.commit(42, members[1]);
@@ -457,7 +460,7 @@ test("after a failover a group is where its last generation left it (G3)", async
   expect(await next.heartbeat(members[0]!)).toBe("UNKNOWN_MEMBER_ID");
 });
 
-test("a group that has grown past group.max.size rebalances after a failover", async () => {
+test("a group larger than group.max.size rebalances after a failover", async () => {
   const world = await GroupWorld.open();
   const members = await world.stableGroup(3);
   const next = await world.failOver({ maxSize: 2 });

@@ -2,7 +2,7 @@ import { fc } from "../../../support/fast-check.ts";
 import { expect, test } from "vitest";
 import { Timeline, TimelineMap } from "../../../../src/server/coordinator/timeline.ts";
 
-test("what is not committed can be read, but not as committed, and can be taken back", () => {
+test("hides uncommitted changes from committed reads, and rolls them back", () => {
   const timeline = new Timeline();
   const map = new TimelineMap<string, number>(timeline);
   map.set("loaded", 1);
@@ -26,7 +26,7 @@ test("what is not committed can be read, but not as committed, and can be taken 
   ]);
 });
 
-test("commit and rollback agree with a map that is copied at every position", () => {
+test("matches a model that copies the map at every position", () => {
   const step = fc.oneof(
     { weight: 6, arbitrary: fc.tuple(fc.constant("set"), fc.nat(4), fc.nat(9)) },
     { weight: 3, arbitrary: fc.tuple(fc.constant("delete"), fc.nat(4), fc.nat(0)) },

@@ -8,7 +8,7 @@ import {
 } from "../coordinator/support/group-world.ts";
 
 describe("joining", () => {
-  test("a dynamic member is given an id first, and joins with it (KIP-394)", async () => {
+  test("gives a dynamic member an id first, which it then joins with (KIP-394)", async () => {
     const world = await GroupWorld.open();
     const first = world.join({ clientId: "billing" });
     await world.clock.settle();
@@ -27,14 +27,14 @@ describe("joining", () => {
     });
   });
 
-  test("versions below 4 join at once", async () => {
+  test("skips MEMBER_ID_REQUIRED below version 4", async () => {
     const world = await GroupWorld.open();
     const join = world.join({ version: 3 });
     await world.clock.advance(3_000);
     expect(joinErrorOf(join)).toBe("NONE");
   });
 
-  test("an id that nobody gave out is unknown, in an unknown group too", async () => {
+  test("rejects an unknown member id, whether or not the group exists", async () => {
     const world = await GroupWorld.open();
     const join = world.join({ memberId: "stranger" });
     await world.clock.settle();
@@ -45,7 +45,7 @@ describe("joining", () => {
     expect(joinErrorOf(again)).toBe("UNKNOWN_MEMBER_ID");
   });
 
-  test("the initial rebalance waits its delay, and once more for each wave of members", async () => {
+  test("extends the initial rebalance delay while new members arrive", async () => {
     const world = await GroupWorld.open();
     const first = await world.startMember();
     await world.clock.advance(2_000);
@@ -59,7 +59,7 @@ describe("joining", () => {
     expect(second.value!.members).toEqual([]);
   });
 
-  test("a member that comes when all have left the initial rebalance is taken", async () => {
+  test("accepts a member after all others left during the initial rebalance", async () => {
     const world = await GroupWorld.open();
     const pending = world.join();
     await world.clock.settle();
@@ -72,7 +72,7 @@ describe("joining", () => {
     expect(next.value).toMatchObject({ errorCode: 0, generationId: 1 });
   });
 
-  test("waves of members cannot delay the first generation beyond the rebalance timeout", async () => {
+  test("extends the initial delay no further than the rebalance timeout", async () => {
     const world = await GroupWorld.open();
     const first = await world.startMember({ rebalanceTimeoutMs: 7_000 });
     for (let i = 0; i < 3; i += 1) {
@@ -83,14 +83,14 @@ describe("joining", () => {
     expect(first.isSettled).toBe(true);
   });
 
-  test("with no delay the first generation comes at once", async () => {
+  test("completes the first join immediately if the delay is 0", async () => {
     const world = await GroupWorld.open({ initialRebalanceDelayMs: 0 });
     const join = await world.startMember();
     await world.clock.settle();
     expect(join.value!.generationId).toBe(1);
   });
 
-  test("exactly one member leads a generation and sees the others (G7)", async () => {
+  test("elects one leader per generation, and sends the member list only to it", async () => {
     const world = await GroupWorld.open();
     const joins = [];
     for (let i = 0; i < 3; i += 1) joins.push(await world.startMember());
@@ -101,7 +101,7 @@ describe("joining", () => {
     expect(joins.map(({ value }) => value!.members.length).sort()).toEqual([0, 0, 3]);
   });
 
-  test("the protocol is voted for among those that all support", async () => {
+  test("selects by vote among the protocols that all members support", async () => {
     const world = await GroupWorld.open();
     const protocols = (...names: string[]) =>
       names.map((name) => ({ name, metadata: Buffer.from(name) }));
@@ -120,7 +120,7 @@ describe("joining", () => {
     ]);
   });
 
-  test("a member without a common protocol is refused, and the group goes on", async () => {
+  test("rejects a member without a common protocol, and leaves the group stable", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     const odd = world.join({ protocols: [{ name: "odd", metadata: Buffer.alloc(0) }] });
@@ -134,7 +134,7 @@ describe("joining", () => {
     expect(await world.heartbeat(leader!)).toBe("NONE");
   });
 
-  test("sessions are held to their bounds", async () => {
+  test("rejects out-of-range session timeouts and an empty group id", async () => {
     const world = await GroupWorld.open();
     const short = world.join({ sessionTimeoutMs: 5_999 });
     const long = world.join({ sessionTimeoutMs: 1_800_001 });
@@ -145,7 +145,7 @@ describe("joining", () => {
     expect(joinErrorOf(noGroup)).toBe("INVALID_GROUP_ID");
   });
 
-  test("a group takes no more members than group.max.size", async () => {
+  test("rejects members beyond group.max.size", async () => {
     const world = await GroupWorld.open({ maxSize: 2 });
     const members = await world.stableGroup(2);
     const third = world.join();
@@ -154,7 +154,7 @@ describe("joining", () => {
     expect(await world.heartbeat(members[1]!)).toBe("NONE");
   });
 
-  test("an id that was given out expires with its session", async () => {
+  test("expires a pending member id after its session timeout", async () => {
     const world = await GroupWorld.open();
     const first = world.join({ sessionTimeoutMs: 6_000 });
     await world.clock.settle();
@@ -164,7 +164,7 @@ describe("joining", () => {
     expect(joinErrorOf(late)).toBe("UNKNOWN_MEMBER_ID");
   });
 
-  test("a second JoinGroup of a waiting member answers the first, so that none waits for ever", async () => {
+  test("fails a member's waiting JoinGroup when the member sends another", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(2);
     const rejoin = world.join({ memberId: leader!.memberId });
@@ -176,8 +176,8 @@ describe("joining", () => {
   });
 });
 
-describe("a generation", () => {
-  test("members get what the leader assigned, once it is committed", async () => {
+describe("rebalancing", () => {
+  test("delivers the leader's assignment once it is committed", async () => {
     const world = await GroupWorld.open();
     const joins = [await world.startMember(), await world.startMember()];
     await world.clock.advance(6_000);
@@ -196,7 +196,7 @@ describe("a generation", () => {
     expect(leading.value!.assignment.toString()).toBe("a");
   });
 
-  test("a member that the leader forgot gets an empty assignment", async () => {
+  test("gives an empty assignment to a member that the leader omitted", async () => {
     const world = await GroupWorld.open();
     const joins = [await world.startMember(), await world.startMember()];
     await world.clock.advance(6_000);
@@ -208,7 +208,7 @@ describe("a generation", () => {
     expect(sync.value!.assignment).toHaveLength(0);
   });
 
-  test("rises with every rebalance (G1)", async () => {
+  test("increments the generation on every rebalance", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     let generationId = leader!.generationId;
@@ -221,7 +221,7 @@ describe("a generation", () => {
     }
   });
 
-  test("a new member makes everybody rejoin, and heartbeats say so", async () => {
+  test("starts when a new member joins, and is signalled through heartbeats", async () => {
     const world = await GroupWorld.open();
     const [old] = await world.stableGroup(1);
     const joining = await world.startMember();
@@ -234,7 +234,7 @@ describe("a generation", () => {
     expect(joining.value!.generationId).toBe(old!.generationId + 1);
   });
 
-  test("whoever does not rejoin within the rebalance timeout is out", async () => {
+  test("removes members that do not rejoin within the rebalance timeout", async () => {
     const world = await GroupWorld.open();
     const members = await world.stableGroup(2, { sessionTimeoutMs: 300_000 });
     const rejoin = world.join({ memberId: members[0]!.memberId, sessionTimeoutMs: 300_000 });
@@ -245,7 +245,7 @@ describe("a generation", () => {
     expect(await world.heartbeat(members[1]!)).toBe("UNKNOWN_MEMBER_ID");
   });
 
-  test("a leader that does not rejoin hands over", async () => {
+  test("replaces a leader that does not rejoin", async () => {
     const world = await GroupWorld.open();
     const members = await world.stableGroup(2, { sessionTimeoutMs: 300_000 });
     const other = { name: "range", metadata: Buffer.from("changed") };
@@ -258,7 +258,7 @@ describe("a generation", () => {
     expect(rejoin.value!.leader).toBe(members[1]!.memberId);
   });
 
-  test("whoever does not sync within the rebalance timeout is out", async () => {
+  test("removes members that do not sync within the rebalance timeout", async () => {
     const world = await GroupWorld.open();
     const joins = [];
     for (let i = 0; i < 2; i += 1) {
@@ -272,7 +272,7 @@ describe("a generation", () => {
     expect(await world.heartbeat(leader!)).toBe("REBALANCE_IN_PROGRESS");
   });
 
-  test("a follower that rejoins unchanged gets its generation again, without a rebalance", async () => {
+  test("is not triggered by a follower that rejoins with unchanged metadata", async () => {
     const world = await GroupWorld.open();
     const members = await world.stableGroup(2);
     const rejoin = world.join({ memberId: members[1]!.memberId });
@@ -288,7 +288,7 @@ describe("a generation", () => {
     expect(await world.heartbeat(members[0]!)).toBe("NONE");
   });
 
-  test("a lost JoinGroup answer is repeated while the generation completes", async () => {
+  test("resends a lost JoinGroup response in CompletingRebalance", async () => {
     const world = await GroupWorld.open();
     const joins = [await world.startMember(), await world.startMember()];
     await world.clock.advance(6_000);
@@ -297,7 +297,7 @@ describe("a generation", () => {
     expect(again.value).toEqual(joins[0]!.value);
   });
 
-  test("a rebalance sends those who wait for an assignment to join again", async () => {
+  test("fails waiting SyncGroup requests with REBALANCE_IN_PROGRESS", async () => {
     const world = await GroupWorld.open();
     const joins = [await world.startMember(), await world.startMember()];
     await world.clock.advance(6_000);
@@ -308,7 +308,7 @@ describe("a generation", () => {
     expect(syncErrorOf(waiting)).toBe("REBALANCE_IN_PROGRESS");
   });
 
-  test("an old generation, a stranger and another protocol are refused in SyncGroup (G2)", async () => {
+  test("rejects a SyncGroup with a stale generation, an unknown member or a different protocol", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     const { memberId, generationId } = leader!;
@@ -333,7 +333,7 @@ describe("a generation", () => {
 });
 
 describe("sessions", () => {
-  test("a member without heartbeats is out after its session timeout", async () => {
+  test("removes a member that sends no heartbeat within its session timeout", async () => {
     const world = await GroupWorld.open();
     const members = await world.stableGroup(2);
     for (let i = 0; i < 4; i += 1) {
@@ -343,7 +343,7 @@ describe("sessions", () => {
     expect(await world.heartbeat(members[1]!)).toBe("UNKNOWN_MEMBER_ID");
   });
 
-  test("after a stall, heartbeats that have arrived are read before sessions are judged", async () => {
+  test("reads pending heartbeats before expiring sessions after a stall", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     world.clock.stall(15_000);
@@ -354,7 +354,7 @@ describe("sessions", () => {
     expect(await world.heartbeat(leader!)).toBe("UNKNOWN_MEMBER_ID");
   });
 
-  test("after a stall, a commit that has arrived and is not in the log yet counts as well", async () => {
+  test("counts a commit that is not yet appended as a heartbeat after a stall", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     world.clock.stall(15_000);
@@ -363,7 +363,7 @@ describe("sessions", () => {
     expect(await world.heartbeat(leader!)).toBe("NONE");
   });
 
-  test("a member that waits at a barrier cannot heartbeat, and is not judged for it", async () => {
+  test("does not expire a member that is waiting in JoinGroup", async () => {
     const world = await GroupWorld.open();
     const members = await world.stableGroup(2, { sessionTimeoutMs: 10_000 });
     const rejoin = world.join({ memberId: members[0]!.memberId });
@@ -377,7 +377,7 @@ describe("sessions", () => {
     expect(joinErrorOf(second)).toBe("NONE");
   });
 
-  test("a session that is alive ends when heartbeats do, after a rebalance too", async () => {
+  test("still expires a silent member after a rebalance", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     const rejoin = world.join({ memberId: leader!.memberId });
@@ -387,7 +387,7 @@ describe("sessions", () => {
     expect(await world.heartbeat(member(rejoin.value!))).toBe("UNKNOWN_MEMBER_ID");
   });
 
-  test("no group without members takes a heartbeat (G11)", async () => {
+  test("rejects heartbeats for a group without members", async () => {
     const world = await GroupWorld.open();
     expect(await world.heartbeat({ memberId: "a", generationId: 0 })).toBe("UNKNOWN_MEMBER_ID");
     const [leader] = await world.stableGroup(1);
@@ -397,7 +397,7 @@ describe("sessions", () => {
     expect(await world.heartbeat(leader!, { groupId: "" })).toBe("INVALID_GROUP_ID");
   });
 
-  test("a heartbeat of another generation is refused (G2)", async () => {
+  test("rejects a heartbeat with the wrong generation", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     const { memberId, generationId } = leader!;
@@ -408,7 +408,7 @@ describe("sessions", () => {
 });
 
 describe("leaving", () => {
-  test("the others rebalance at once", async () => {
+  test("starts a rebalance immediately", async () => {
     const world = await GroupWorld.open();
     const members = await world.stableGroup(2);
     expect(await world.leave(members[0]!)).toEqual(["NONE"]);
@@ -418,7 +418,7 @@ describe("leaving", () => {
     expect(rejoin.value).toMatchObject({ leader: members[1]!.memberId, generationId: 2 });
   });
 
-  test("many leave in one request, each with its own error", async () => {
+  test("handles several members in one request, each with its own result", async () => {
     const world = await GroupWorld.open();
     const members = await world.stableGroup(3);
     expect(
@@ -432,7 +432,7 @@ describe("leaving", () => {
     expect(rejoin.value!.members).toHaveLength(1);
   });
 
-  test("the last one leaves an empty group, whose next generation is higher (G1)", async () => {
+  test("keeps incrementing the generation after the group has been empty", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     await world.leave(leader!);
@@ -440,7 +440,7 @@ describe("leaving", () => {
     expect(next!.generationId).toBeGreaterThan(leader!.generationId + 1);
   });
 
-  test("an id that was given out can be handed back, and disturbs nobody", async () => {
+  test("removes a pending member id without a rebalance", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     const pending = world.join();
@@ -449,7 +449,7 @@ describe("leaving", () => {
     expect(await world.heartbeat(leader!)).toBe("NONE");
   });
 
-  test("a waiting JoinGroup and SyncGroup of the leaver are answered", async () => {
+  test("fails the leaving member's waiting request, and lets the group rebalance", async () => {
     const world = await GroupWorld.open();
     const joins = [await world.startMember(), await world.startMember()];
     await world.clock.advance(6_000);
@@ -468,7 +468,7 @@ describe("leaving", () => {
     ]);
   });
 
-  test("leaving a group that does not exist is refused for each member", async () => {
+  test("returns UNKNOWN_MEMBER_ID for each member of an unknown group", async () => {
     const world = await GroupWorld.open();
     expect(await world.leave({ memberId: "a" }, { memberId: "b" })).toEqual([
       "UNKNOWN_MEMBER_ID",

@@ -22,8 +22,8 @@ async function listed(world: GroupWorld): Promise<string[]> {
   return result.error === null ? result.value.map(({ groupId }) => groupId).sort() : [result.error];
 }
 
-describe("a group that is deleted", () => {
-  test("is gone with its offsets, after a failover too (G3)", async () => {
+describe("DeleteGroups", () => {
+  test("deletes the group and its offsets durably", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     await world.commit(5, leader);
@@ -39,7 +39,7 @@ describe("a group that is deleted", () => {
     await expectGone(await world.failOver());
   });
 
-  test("must have no members, and must be there", async () => {
+  test("rejects a non-empty or unknown group", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     await world.commit(5, leader);
@@ -49,7 +49,7 @@ describe("a group that is deleted", () => {
     expect(await world.heartbeat(leader!)).toBe("NONE");
   });
 
-  test("forgets the ids that it has given out", async () => {
+  test("discards pending member ids", async () => {
     const world = await GroupWorld.open();
     const pending = world.join();
     await world.clock.settle();
@@ -60,7 +60,7 @@ describe("a group that is deleted", () => {
     expect(errorName(joined.value!.errorCode)).toBe("UNKNOWN_MEMBER_ID");
   });
 
-  test("with more offsets than a batch takes goes in several, the group last", async () => {
+  test("splits a group with many offsets over several batches", async () => {
     const world = await GroupWorld.open({ maxBatchBytes: 2_000_000 });
     const offsets = Array.from({ length: 15_000 }, (_, index) => offsetOf("topic", index, 1));
     await world.commit(0, { offsets });
@@ -72,7 +72,7 @@ describe("a group that is deleted", () => {
     expect(await next.fetchAll()).toEqual([]);
   });
 
-  test("goes, and expires, where only small batches are taken, too", async () => {
+  test("respects a small max batch size, as does offset expiration", async () => {
     const world = await GroupWorld.open({ maxBatchBytes: 5_000, offsetsRetentionMs: 1 });
     for (const groupId of ["group", "old"]) {
       for (let from = 0; from < 500; from += 20) {
@@ -88,7 +88,7 @@ describe("a group that is deleted", () => {
     expect(await listed(world)).toEqual([]);
   });
 
-  test("stays as it was when the log refuses", async () => {
+  test("leaves the group unchanged if the log rejects the append", async () => {
     const world = await GroupWorld.open();
     await world.commit(5);
     world.log.appendError = new KafkaError("NOT_ENOUGH_REPLICAS");
@@ -99,8 +99,8 @@ describe("a group that is deleted", () => {
   });
 });
 
-describe("offsets that are deleted", () => {
-  test("are gone, and nothing else is, after a failover too (G3)", async () => {
+describe("OffsetDelete", () => {
+  test("deletes only the requested offsets, durably", async () => {
     const world = await GroupWorld.open();
     await world.commit(0, { offsets: [offsetOf("topic", 0, 1), offsetOf("gone", 1, 2)] });
     expect(await deleteOffsets(world, "gone")).toBe("NONE,NONE");
@@ -109,7 +109,7 @@ describe("offsets that are deleted", () => {
     expect(await next.fetchAll()).toEqual(["topic-0=1"]);
   });
 
-  test("are none that the members read", async () => {
+  test("rejects topics that the group subscribes to", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1, { protocols: subscription("topic") });
     const offsets = [offsetOf("topic", 0, 1), offsetOf("left", 0, 2)];
@@ -120,7 +120,7 @@ describe("offsets that are deleted", () => {
     expect(await world.fetchAll()).toEqual(["topic-0=1"]);
   });
 
-  test("are none at all while it is not known what the members read", async () => {
+  test("rejects all topics while the members' subscriptions are unknown", async () => {
     const world = await GroupWorld.open();
     const consumer = await world.stableGroup(1);
     await world.commit(1, consumer[0]);
@@ -133,7 +133,7 @@ describe("offsets that are deleted", () => {
     expect(await deleteOffsets(world, "topic", groupId)).toBe("NONE,NONE");
   });
 
-  test("are those of a group that is there", async () => {
+  test("rejects an unknown or empty group id", async () => {
     const world = await GroupWorld.open();
     expect(await deleteOffsets(world, "topic", "nobody")).toBe("GROUP_ID_NOT_FOUND");
     expect(await deleteOffsets(world, "topic", "")).toBe("INVALID_GROUP_ID");

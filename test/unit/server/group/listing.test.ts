@@ -24,7 +24,7 @@ async function openWorld(): Promise<GroupWorld> {
   return world;
 }
 
-test("groups are listed with their states, filtered as Kafka filters", async () => {
+test("lists groups with their states, and filters them as Kafka does", async () => {
   const world = await openWorld();
   const all = ["joining PreparingRebalance", "simple Empty", "stable Stable"];
   expect(await list(world)).toEqual(all);
@@ -35,14 +35,14 @@ test("groups are listed with their states, filtered as Kafka filters", async () 
   expect(await list(world, { types: ["nonsense"] })).toEqual([]);
 });
 
-test("a simple group has no protocol type", async () => {
+test("lists a simple group with an empty protocol type", async () => {
   const world = await openWorld();
   const result = await world.coordinator.listGroups({ states: [], types: [] });
   const types = result.error === null && result.value.map((group) => group.protocolType).sort();
   expect(types).toEqual(["", "consumer", "consumer"]);
 });
 
-test("what a failover could take back is not listed yet", async () => {
+test("does not list or describe uncommitted groups", async () => {
   const world = await openWorld();
   world.log.autoCommit = false;
   world.startCommit(1, { groupId: "new" });
@@ -54,7 +54,7 @@ test("what a failover could take back is not listed yet", async () => {
   expect(await list(world, { states: ["empty"] })).toEqual(["new Empty", "simple Empty"]);
 });
 
-test("others have their turn every 5 ms while many are described", async () => {
+test("yields to the event loop every 5 ms while describing many groups", async () => {
   const world = await openWorld();
   world.clock.tickMs = 1;
   const before = world.clock.pollCount;
@@ -67,7 +67,7 @@ test("others have their turn every 5 ms while many are described", async () => {
   expect(result.value).toHaveLength(20);
 });
 
-test("while one partition loads no list is given; one that cannot be read is left out", async () => {
+test("fails while a partition is loading, and omits an unreadable partition", async () => {
   const world = await openWorld();
   const loading = new MemoryLog();
   let open = (): void => undefined;
@@ -89,7 +89,7 @@ test("while one partition loads no list is given; one that cannot be read is lef
   expect(await list(world)).toHaveLength(6);
 });
 
-test("a stable group is described with what its members said and were given", async () => {
+test("describes a stable group with its members' metadata and assignments", async () => {
   const world = await GroupWorld.open();
   const [leader] = await world.stableGroup(2);
   const found = (await describeGroup(world))!;
@@ -109,7 +109,7 @@ test("a stable group is described with what its members said and were given", as
   });
 });
 
-test("a group between two generations is described without protocol and metadata", async () => {
+test("describes a rebalancing group without its protocol and member metadata", async () => {
   const world = await GroupWorld.open();
   await world.stableGroup(1);
   await world.startMember({ groupInstanceId: null });
@@ -118,7 +118,7 @@ test("a group between two generations is described without protocol and metadata
   expect(found.members.map(({ memberMetadata }) => memberMetadata.length)).toEqual([0, 0]);
 });
 
-test("a group of nobody, and one without members", async () => {
+test("describes an unknown group as null and a simple group as Empty", async () => {
   const world = await GroupWorld.open();
   expect(await describeGroup(world, "nobody")).toBe(null);
   await world.commit(1);

@@ -7,7 +7,7 @@ import { subscription } from "../coordinator/support/subscription.ts";
 const HOUR_MS = 3_600_000;
 
 describe("committing", () => {
-  test("a member's commit is read back, and the last one wins (G4)", async () => {
+  test("returns a member's latest commit, even if its offset is lower", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     expect(await world.commit(5, leader)).toEqual(["NONE"]);
@@ -17,7 +17,7 @@ describe("committing", () => {
     expect(await world.fetch()).toBe(3);
   });
 
-  test("old generations and strangers are refused (G2)", async () => {
+  test("rejects stale generations and unknown members", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     const { memberId, generationId } = leader!;
@@ -34,7 +34,7 @@ describe("committing", () => {
     expect(await world.fetch()).toBe(-1);
   });
 
-  test("from outside it is taken only while the group has no members", async () => {
+  test("accepts a commit without a generation only while the group is empty", async () => {
     const world = await GroupWorld.open();
     expect(await world.commit(4)).toEqual(["NONE"]);
     const [leader] = await world.stableGroup(1);
@@ -44,7 +44,7 @@ describe("committing", () => {
     expect(await world.fetch()).toBe(6);
   });
 
-  test("a member's commit is taken while the group prepares to rebalance, not while it completes", async () => {
+  test("accepts a commit in PreparingRebalance but not in CompletingRebalance", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     await world.startMember();
@@ -57,7 +57,7 @@ describe("committing", () => {
     expect(await world.fetch()).toBe(7);
   });
 
-  test("with a generation in a group that nobody knows is refused, by version", async () => {
+  test("rejects a commit with a generation for an unknown group, with a version-specific error", async () => {
     const world = await GroupWorld.open();
     const request = { groupId: "nobody", memberId: "a", generationId: 3 };
     expect(await world.commit(1, { ...request, apiVersion: 8 })).toEqual(["ILLEGAL_GENERATION"]);
@@ -75,7 +75,7 @@ describe("committing", () => {
     expect(await world.commit(9, leader)).toEqual(["UNKNOWN_MEMBER_ID"]);
   });
 
-  test("metadata beyond its limit is refused for its partition alone", async () => {
+  test("rejects oversized metadata only for the affected partition", async () => {
     const world = await GroupWorld.open({ offsetMetadataMaxBytes: 3 });
     expect(
       await world.commit(0, {
@@ -85,7 +85,7 @@ describe("committing", () => {
     expect(await world.fetchAll()).toEqual(["topic-1=2"]);
   });
 
-  test("more than a batch can hold is refused whole, and nothing of it stays", async () => {
+  test("rejects a commit that exceeds the max batch size without storing any of it", async () => {
     const world = await GroupWorld.open({ maxBatchBytes: 1_000 });
     const offsets = Array.from({ length: 50 }, (_, index) => offsetOf("topic", index, index));
     expect(await world.commit(0, { offsets })).toEqual(["UNKNOWN_SERVER_ERROR"]);
@@ -95,7 +95,7 @@ describe("committing", () => {
 });
 
 describe("fetching", () => {
-  test("unknown groups, topics and partitions have offset -1 and no error", async () => {
+  test("returns offset -1 and no error for unknown groups, topics and partitions", async () => {
     const world = await GroupWorld.open();
     expect(await world.fetch("nobody")).toBe(-1);
     expect(await world.fetchAll("nobody")).toEqual([]);
@@ -123,7 +123,7 @@ describe("fetching", () => {
     ]);
   });
 
-  test("an offset that is not committed yet is not shown, as a failover could take it back", async () => {
+  test("hides an offset until its record is committed", async () => {
     const world = await GroupWorld.open();
     await world.commit(1);
     world.log.autoCommit = false;
@@ -140,7 +140,7 @@ describe("fetching", () => {
     expect(await world.fetchAll()).toEqual(["new-0=2", "topic-0=2"]);
   });
 
-  test("require-stable waits for commits that are under way", async () => {
+  test("waits for in-flight commits with requireStable", async () => {
     const world = await GroupWorld.open();
     await world.commit(1);
     world.log.autoCommit = false;
@@ -165,7 +165,7 @@ describe("fetching", () => {
     expect(offset).toBe(2);
   });
 
-  test("G3, R15: a coordinator that was cut off does not tell of what may have been overtaken", async () => {
+  test("returns NOT_COORDINATOR once the leader lease has expired", async () => {
     const world = await GroupWorld.open();
     await world.commit(1);
     world.log.mayAck = false;
@@ -175,7 +175,7 @@ describe("fetching", () => {
     expect(await world.fetch()).toBe(1);
   });
 
-  test("who asks by topic id does not get what a deleted topic of that name had", async () => {
+  test("does not return a deleted topic's offsets when fetching by topic id", async () => {
     const world = await GroupWorld.open();
     const [oldId, newId] = ["AAAAAAAAAAAAAAAAAAAAAQ", "AAAAAAAAAAAAAAAAAAAAAg"] as [
       typeof ZERO_UUID,
@@ -193,8 +193,8 @@ describe("fetching", () => {
   });
 });
 
-describe("expiry (G10)", () => {
-  test("a simple group's offsets go when they are older than the retention, and the group with them", async () => {
+describe("offset expiration", () => {
+  test("expires a simple group's offsets after the retention period, and then the group", async () => {
     const world = await GroupWorld.open({ offsetsRetentionMs: 2 * HOUR_MS });
     await world.commit(1);
     await world.clock.advance(HOUR_MS);
@@ -208,7 +208,7 @@ describe("expiry (G10)", () => {
     ]);
   });
 
-  test("of a group with members nothing that they subscribe to expires", async () => {
+  test("keeps the offsets of subscribed topics while the group has members", async () => {
     const world = await GroupWorld.open({ offsetsRetentionMs: HOUR_MS });
     const [leader] = await world.stableGroup(1, {
       protocols: subscription("topic"),
@@ -225,7 +225,7 @@ describe("expiry (G10)", () => {
     expect(await world.fetchAll()).toEqual(["topic-0=1"]);
   });
 
-  test("without knowing what members subscribe to, nothing expires while there are any", async () => {
+  test("keeps all offsets while the members' subscriptions are unknown", async () => {
     const world = await GroupWorld.open({ offsetsRetentionMs: HOUR_MS });
     const [leader] = await world.stableGroup(1, { sessionTimeoutMs: 1_800_000 });
     await world.commit(1, leader);
@@ -236,7 +236,7 @@ describe("expiry (G10)", () => {
     expect(await world.fetch()).toBe(1);
   });
 
-  test("an emptied group's retention begins when it is empty", async () => {
+  test("starts the retention period when the group becomes empty", async () => {
     const world = await GroupWorld.open({ offsetsRetentionMs: HOUR_MS });
     const [leader] = await world.stableGroup(1, { sessionTimeoutMs: 1_800_000 });
     await world.commit(1, leader);
@@ -253,7 +253,7 @@ describe("expiry (G10)", () => {
     ]);
   });
 
-  test("what is committed from outside to an emptied group has its own retention", async () => {
+  test("starts the retention period at the commit time for a commit to an empty group", async () => {
     const world = await GroupWorld.open({ offsetsRetentionMs: HOUR_MS });
     const [leader] = await world.stableGroup(1);
     await world.commit(1, { ...leader, offsets: [offsetOf("left", 0, 1)] });
@@ -266,7 +266,7 @@ describe("expiry (G10)", () => {
     expect(await world.fetchAll()).toEqual([]);
   });
 
-  test("a retention that the client asked for is kept, through a failover too", async () => {
+  test("honours a client-specified retention, also after a failover", async () => {
     const world = await GroupWorld.open();
     await world.commit(1, { retentionMs: BigInt(HOUR_MS) });
     await world.commit(2, { groupId: "for ever", retentionMs: 2n ** 63n - 1n });
@@ -279,7 +279,7 @@ describe("expiry (G10)", () => {
     expect(await next.fetch("for ever")).toBe(2);
   });
 
-  test("many expired offsets go in slices that fit a batch", async () => {
+  test("deletes many expired offsets in several batches", async () => {
     const world = await GroupWorld.open({
       offsetsRetentionMs: HOUR_MS,
       maxBatchBytes: 300_000,
@@ -298,7 +298,7 @@ describe("expiry (G10)", () => {
 });
 
 describe("deleted topics", () => {
-  test("what groups have committed for them is removed, for good", async () => {
+  test("removes their offsets from all groups durably", async () => {
     const world = await GroupWorld.open();
     await world.commit(0, { offsets: [offsetOf("gone", 0, 1), offsetOf("gone", 3, 1)] });
     await world.commit(0, { groupId: "other", offsets: [offsetOf("gone", 0, 1)] });
@@ -312,7 +312,7 @@ describe("deleted topics", () => {
     expect(await next.fetchAll("other")).toEqual(["topic-0=7"]);
   });
 
-  test("also when they are deleted while the coordinator loads", async () => {
+  test("removes their offsets if the deletion arrives while the coordinator is loading", async () => {
     const world = await GroupWorld.open();
     await world.commit(0, { offsets: [offsetOf("gone", 0, 1)] });
     const next = new GroupWorld({}, world.log);

@@ -12,7 +12,7 @@ interface Vector {
   readonly partition: Readonly<Record<string, number>>;
 }
 
-test("every id goes to the partition that Kafka's own client computes (G8)", () => {
+test("maps every group id to the same partition as Kafka", () => {
   const directory = process.env["HOLDFAST_GOLDEN_DIR"] ?? "test/golden/vectors";
   const lines = gunzipSync(readFileSync(`${directory}/coordinator-hash.jsonl.gz`)).toString();
   const vectors = lines

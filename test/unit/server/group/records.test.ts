@@ -44,8 +44,8 @@ const OFFSET: GroupRecord = {
   },
 };
 
-describe("records of __consumer_offsets", () => {
-  test("keys are written byte for byte as Kafka writes them", () => {
+describe("__consumer_offsets records", () => {
+  test("encodes keys byte for byte as Kafka does", () => {
     for (const { json, prefixedHex } of vectors("internal-records.jsonl.gz", "OffsetCommitKey")) {
       if (!prefixedHex.startsWith("0001")) continue;
       const { group, topic, partition } = json as {
@@ -62,7 +62,7 @@ describe("records of __consumer_offsets", () => {
     }
   });
 
-  test("Kafka's values of the versions that are written come back byte for byte", () => {
+  test("round-trips Kafka's values byte for byte in the versions that we write", () => {
     let count = 0;
     const check = (key: Buffer, prefixedHex: string): void => {
       const value = Buffer.from(prefixedHex, "hex");
@@ -91,7 +91,7 @@ describe("records of __consumer_offsets", () => {
     expect(count).toBeGreaterThanOrEqual(12);
   });
 
-  test("values of every version that Kafka has written are read", () => {
+  test("decodes every offset value version that Kafka has written", () => {
     const { key } = encodeGroupRecord(OFFSET);
     const versions = new Set<number>();
     for (const vector of vectors("internal-records.jsonl.gz", "OffsetCommitValue")) {
@@ -109,7 +109,7 @@ describe("records of __consumer_offsets", () => {
     expect([...versions].sort()).toEqual([0, 1, 2, 3, 4]);
   });
 
-  test("offsets are version 4, those with an expiry of their own version 1, groups version 3", () => {
+  test("writes offsets as version 4, offsets with an expiry as version 1, and groups as version 3", () => {
     expect(encodeGroupRecord(OFFSET).value!.readInt16BE()).toBe(4);
     const expiring: GroupRecord = {
       ...OFFSET,
@@ -135,13 +135,13 @@ describe("records of __consumer_offsets", () => {
     expect(group.value!.readInt16BE()).toBe(3);
   });
 
-  test("tombstones have a null value, and come back as such", () => {
+  test("round-trips tombstones as null values", () => {
     const { key, value } = encodeGroupRecord({ ...OFFSET, value: null });
     expect(value).toBeNull();
     expect(decodeGroupRecord(key, null)).toMatchObject({ kind: "offset", value: null });
   });
 
-  test("keys of other types are none of ours; damaged ones are refused", () => {
+  test("ignores keys of other types and rejects malformed ones", () => {
     expect(decodeGroupRecord(Buffer.from([0, 3, 0, 0]), null)).toBeNull();
     expect(decodeGroupRecord(Buffer.alloc(0), null)).toBeNull();
     expect(() => decodeGroupRecord(Buffer.from([0, 2, 0, 9]), null)).toThrow(KafkaError);
@@ -149,7 +149,7 @@ describe("records of __consumer_offsets", () => {
 });
 
 describe("subscriptions", () => {
-  test("topics are read from every version of Kafka's own bytes", () => {
+  test("parses the topics from every version that Kafka writes", () => {
     const all = vectors("consumer-protocol.jsonl.gz", "ConsumerProtocolSubscription");
     expect(all.length).toBeGreaterThan(10);
     for (const { json, prefixedHex } of all) {
@@ -157,7 +157,7 @@ describe("subscriptions", () => {
     }
   });
 
-  test("other bytes are not taken for topics", () => {
+  test("returns null for malformed metadata", () => {
     for (const bytes of [
       [],
       [0, 0],

@@ -111,7 +111,7 @@ class Driver {
   }
 
   #complete(ticket: number): void {
-    expect(this.#open.delete(ticket), "a request is answered once").toBe(true);
+    expect(this.#open.delete(ticket), "a request must get exactly one response").toBe(true);
   }
 
   /** Checks that every request without a response is held by exactly one member. */
@@ -312,7 +312,7 @@ function checkFailover({ state, follower }: Driver): void {
   }
 }
 
-test("whatever happens, a failover finds what the log says, and nobody is forgotten (G1, G3, G7)", () => {
+test("any command sequence replays to the same durable state and loses no request", () => {
   const reached = { Empty: 0, PreparingRebalance: 0, CompletingRebalance: 0, Stable: 0 };
   let offsets = 0;
   fc.assert(

@@ -39,13 +39,13 @@ async function expectKnownAfterFailover(world: GroupWorld, memberId: string) {
 }
 
 describe("a static member (KIP-345)", () => {
-  test("joins at once, under an id that bears its instance's name", async () => {
+  test("joins without MEMBER_ID_REQUIRED, with its instance id as the member id prefix", async () => {
     const world = await GroupWorld.open();
     const [leader] = await staticGroup(world, 1);
     expect(leader!.memberId).toMatch(/^one-[0-9a-f-]{36}$/);
   });
 
-  test("comes back within its session without a rebalance, with its assignment (G9)", async () => {
+  test("keeps its assignment without a rebalance if it restarts within its session", async () => {
     const world = await GroupWorld.open();
     const members = await staticGroup(world, 2);
     const back = await settled(world, { groupInstanceId: "two" });
@@ -63,7 +63,7 @@ describe("a static member (KIP-345)", () => {
     expect(await world.heartbeat(members[0]!)).toBe("NONE");
   });
 
-  test("fences the one that it replaces, everywhere (G2)", async () => {
+  test("fences its previous member id in every API", async () => {
     const world = await GroupWorld.open();
     const [old] = await staticGroup(world, 1);
     await settled(world, { groupInstanceId: "one" });
@@ -82,7 +82,7 @@ describe("a static member (KIP-345)", () => {
     expect(await world.heartbeat(old!)).toBe("UNKNOWN_MEMBER_ID");
   });
 
-  test("as a leader is told to skip the assignment, from version 9 on", async () => {
+  test("is told to skip the assignment when it restarts as the leader, from version 9", async () => {
     const world = await GroupWorld.open();
     const [, follower] = await staticGroup(world, 2);
     const back = await settled(world, { groupInstanceId: "one", version: 9 });
@@ -91,7 +91,7 @@ describe("a static member (KIP-345)", () => {
     expect(await world.heartbeat(follower!)).toBe("NONE");
   });
 
-  test("as a leader is named its old id below version 9, so that it does not assign", async () => {
+  test("is given its old id as the leader below version 9, so that it does not assign", async () => {
     const world = await GroupWorld.open();
     const [old] = await staticGroup(world, 2);
     const back = await settled(world, { groupInstanceId: "one", version: 8 });
@@ -102,7 +102,7 @@ describe("a static member (KIP-345)", () => {
     });
   });
 
-  test("that changes the protocol of the group makes it rebalance", async () => {
+  test("triggers a rebalance if its restart changes the group's protocol", async () => {
     const world = await GroupWorld.open();
     const both = [...RANGE, { name: "sticky", metadata: Buffer.alloc(0) }];
     const joins = ["one", "two"].map((groupInstanceId) =>
@@ -115,7 +115,7 @@ describe("a static member (KIP-345)", () => {
     expect(await world.heartbeat(leader!)).toBe("REBALANCE_IN_PROGRESS");
   });
 
-  test("that comes back while the leader assigns makes the group rebalance", async () => {
+  test("triggers a rebalance if it restarts in CompletingRebalance", async () => {
     const world = await GroupWorld.open();
     const joins = ["one", "two"].map((groupInstanceId) => world.join({ groupInstanceId }));
     await world.clock.advance(6_000);
@@ -127,7 +127,7 @@ describe("a static member (KIP-345)", () => {
     expect(await world.heartbeat(member(joins[0]!.value!))).toBe("REBALANCE_IN_PROGRESS");
   });
 
-  test("that restarts during a rebalance is known after a failover", async () => {
+  test("is recognized after a failover if it restarted during a rebalance", async () => {
     const world = await GroupWorld.open();
     const [leader] = await staticGroup(world, 2);
     world.join({ groupInstanceId: "one", memberId: leader!.memberId });
@@ -136,7 +136,7 @@ describe("a static member (KIP-345)", () => {
     await expectKnownAfterFailover(world, back.value!.memberId);
   });
 
-  test("that comes back after its session has ended is known after a failover", async () => {
+  test("is recognized after a failover if it rejoined after its session expired", async () => {
     const world = await GroupWorld.open();
     const [leader] = await staticGroup(world, 2);
     const one = { groupInstanceId: "one", memberId: leader!.memberId };
@@ -150,7 +150,7 @@ describe("a static member (KIP-345)", () => {
     await expectKnownAfterFailover(world, back.value!.memberId);
   });
 
-  test("that waits to join and is replaced is fenced", async () => {
+  test("is fenced if it is replaced while waiting in JoinGroup", async () => {
     const world = await GroupWorld.open();
     const first = await settled(world, { groupInstanceId: "one" });
     const second = await settled(world, { groupInstanceId: "one" });
@@ -159,7 +159,7 @@ describe("a static member (KIP-345)", () => {
     expect(second.value!.members).toHaveLength(1);
   });
 
-  test("that does not rejoin in time keeps its place until its session ends", async () => {
+  test("stays in the group until its session expires, even if it misses a rebalance", async () => {
     const world = await GroupWorld.open();
     const joins = ["one", "two"].map((groupInstanceId) =>
       world.join({ groupInstanceId, sessionTimeoutMs: 200_000 }),
@@ -178,7 +178,7 @@ describe("a static member (KIP-345)", () => {
     ]);
   });
 
-  test("is removed by an operator by its instance id alone", async () => {
+  test("can be removed by its instance id alone", async () => {
     const world = await GroupWorld.open();
     const members = await staticGroup(world, 2);
     expect(await world.leave({ memberId: "", groupInstanceId: "two" })).toEqual(["NONE"]);
@@ -186,7 +186,7 @@ describe("a static member (KIP-345)", () => {
     expect(await world.heartbeat(members[0]!)).toBe("REBALANCE_IN_PROGRESS");
   });
 
-  test("is in its place after a failover, and still fences (G3, G9)", async () => {
+  test("keeps its membership after a failover, and still fences its previous id", async () => {
     const world = await GroupWorld.open();
     const members = await staticGroup(world, 2);
     const next = await world.failOver();

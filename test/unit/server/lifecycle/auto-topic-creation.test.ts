@@ -13,21 +13,18 @@ test.each<[ErrorName, ErrorName, boolean]>([
   ["REQUEST_TIMED_OUT", "LEADER_NOT_AVAILABLE", false],
   ["TOPIC_ALREADY_EXISTS", "LEADER_NOT_AVAILABLE", false],
   ["INVALID_TOPIC_EXCEPTION", "INVALID_TOPIC_EXCEPTION", false],
-])(
-  "a topic that could not be made (%s) is answered with %s",
-  async (error, clientError, isLogged) => {
-    const logger = new RecordingLogger();
-    const creation = new AutoTopicCreation({
-      topics: { ensureTopics: () => Promise.resolve(new Map([["x", apiError(error)]])) },
-      clock: new ManualClock(),
-      logger,
-    });
-    expect([...(await creation.create(["x"]))]).toEqual([["x", clientError]]);
-    expect(logger.lines.map(({ facts }) => facts)).toEqual(isLogged ? [{ topic: "x", error }] : []);
-  },
-);
+])("reports the creation error %s to clients as %s", async (error, clientError, isLogged) => {
+  const logger = new RecordingLogger();
+  const creation = new AutoTopicCreation({
+    topics: { ensureTopics: () => Promise.resolve(new Map([["x", apiError(error)]])) },
+    clock: new ManualClock(),
+    logger,
+  });
+  expect([...(await creation.create(["x"]))]).toEqual([["x", clientError]]);
+  expect(logger.lines.map(({ facts }) => facts)).toEqual(isLogged ? [{ topic: "x", error }] : []);
+});
 
-describe("a topic that takes long to make", () => {
+describe("a slow topic creation", () => {
   /**
    * Sets up creations that finish only when the test calls a finisher. `requests` records the
    * controller calls.
@@ -50,7 +47,7 @@ describe("a topic that takes long to make", () => {
     return { clock, asked: requests, finishers, creation };
   }
 
-  test("holds its clients up for a second in all, and is made once", async () => {
+  test("delays clients for at most one second, and is requested only once", async () => {
     const { clock, asked: requests, finishers, creation } = slowCreation();
     const first = creation.create(["x"]);
     await clock.advance(1_000);
@@ -66,7 +63,7 @@ describe("a topic that takes long to make", () => {
     expect(clock.pendingCount).toBe(0);
   });
 
-  test("is one of a thousand at most; others are not begun", async () => {
+  test("counts towards a limit of 1000 creations in flight", async () => {
     const { clock, asked: requests, creation } = slowCreation();
     const names = Array.from({ length: 1_001 }, (_, index) => `t${index}`);
     const first = creation.create(names);

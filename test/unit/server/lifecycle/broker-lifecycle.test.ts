@@ -63,7 +63,7 @@ async function registered() {
   return { clock, metadata, lifecycle, told: reportedOffsets, serve };
 }
 
-test("heartbeats renew no lease while there is no room for what the controllers decide (R15)", async () => {
+test("heartbeats do not renew the leader lease while the local metadata log has failed", async () => {
   const { clock, metadata, lifecycle } = await registered();
   await clock.advance(HEARTBEAT_MS);
   expect(lifecycle.confirmedMs).toBe(HEARTBEAT_MS);
@@ -75,7 +75,7 @@ test("heartbeats renew no lease while there is no room for what the controllers 
   expect(lifecycle.confirmedMs).toBe(5 * HEARTBEAT_MS);
 });
 
-test("a broker that stops need not wait for the next heartbeats of those that know", async () => {
+test("sends a heartbeat immediately when another broker starts a controlled shutdown", async () => {
   const { clock, metadata, told: reportedOffsets, serve } = await registered();
   const before = reportedOffsets.length;
   const left = runOperations(metadata.image, (image) =>

@@ -48,7 +48,7 @@ function targetOf(host: RecordingHost) {
   };
 }
 
-test("K17: what is committed while a node starts is applied there, whoever looks at it meanwhile", async () => {
+test("publishes records that commit during startup, even if committedImage is called meanwhile", async () => {
   const loader = loaderWith("before");
   const host = new RecordingHost();
   const target = targetOf(host);
@@ -67,7 +67,7 @@ test("K17: what is committed while a node starts is applied there, whoever looks
   expect([...loader.image.topicsByName.keys()]).toEqual(["before", "meanwhile", "after"]);
 });
 
-test("a topic that was deleted after a node's own snapshot is known to be gone when it starts", async () => {
+test("reports at startup a topic that was deleted after the last snapshot", async () => {
   const image = withTopics(clusterOf(1), topic("gone"), topic("kept"));
   const { topicId } = image.topicsByName.get("gone")!;
   const loader = new MetadataLoader({ nodeId: 1 });
@@ -85,7 +85,7 @@ test("a topic that was deleted after a node's own snapshot is known to be gone w
   expect(removed).toEqual(new Set([topicId]));
 });
 
-test("what a partition is told rests on an image that can be seen by then, and is not served yet", async () => {
+test("exposes a delta's image as pendingImage, but not as image, while it is being applied", async () => {
   const loader = loaderWith("first");
   const seen: string[][] = [];
   const host = new RecordingHost(() => {

@@ -14,8 +14,8 @@ import { openManager, startNode } from "./sim-node.ts";
 const NOW = { validateOnly: false, timeoutMs: 30_000 };
 const byName = (name: string) => ({ name, topicId: ZERO_UUID });
 
-describe("an answered command", () => {
-  test("E15, R12: survives any power cut, with the id that was told", async () => {
+describe("a controller command", () => {
+  test("survives any power loss once acknowledged, with the same topic id", async () => {
     for (let seed = 0; seed < 40; seed += 1) {
       const world = new SimWorld(seed);
       /** The acknowledged id of each topic by name, or null if its deletion was acknowledged. */
@@ -46,7 +46,7 @@ describe("an answered command", () => {
     }
   });
 
-  test("X4: producer ids never repeat, whatever was lost between", async () => {
+  test("never reuses a producer id across crashes and power losses", async () => {
     const seen = new Set<number>();
     const world = new SimWorld(1);
     let largest = -1;
@@ -73,7 +73,7 @@ describe("an answered command", () => {
     expect(seen.size).toBeGreaterThan(1_500);
   });
 
-  test("X4: no producer gets an id that came with the log of another cluster", async () => {
+  test("never allocates a producer id that occurs in a log from another cluster", async () => {
     const world = new SimWorld(4);
     const { manager, lifecycle } = await startNode(world);
     let known = -1;
@@ -90,7 +90,7 @@ describe("an answered command", () => {
     expect(manager.image.nextProducerId).toBeGreaterThan(123_458);
   });
 
-  test("is answered only when this node serves it", async () => {
+  test("responds only after this broker has applied it", async () => {
     const world = new SimWorld(2);
     const { manager, host } = await startNode(world);
     const create = async () => {
@@ -110,7 +110,7 @@ describe("an answered command", () => {
     expect((await world.run(remove()))[0]?.errorCode).toBe(0);
   });
 
-  test("that takes longer than its timeout is answered REQUEST_TIMED_OUT, and happens all the same", async () => {
+  test("returns REQUEST_TIMED_OUT after its timeout, but still takes effect", async () => {
     const world = new SimWorld(3);
     const { manager } = await startNode(world);
     const [result] = await world.run(createTopics(manager, [topic("x")], { ...NOW, timeoutMs: 0 }));
@@ -121,7 +121,7 @@ describe("an answered command", () => {
     expect(manager.image.topicsByName.has("x")).toBe(true);
   });
 
-  test("sees those before it, though they are not committed yet", async () => {
+  test("sees the uncommitted effects of earlier commands", async () => {
     const world = new SimWorld(4);
     const { manager } = await startNode(world);
     const results = await world.run(
@@ -141,8 +141,8 @@ describe("an answered command", () => {
   });
 });
 
-describe("a topic that is missing", () => {
-  test("is made once for all who ask at the same time, and all find it led", async () => {
+describe("ensureTopics", () => {
+  test("creates a topic once for concurrent callers, and resolves once it has a leader", async () => {
     const world = new SimWorld(5);
     const { manager, host } = await startNode(world);
     const requests = Array.from({ length: 5 }, async () => {
@@ -155,7 +155,7 @@ describe("a topic that is missing", () => {
     expect(host.events.filter((event) => event.startsWith("lead x-0"))).toHaveLength(1);
   });
 
-  test("when it is __consumer_offsets, is made as the coordinator needs it, and it leads there", async () => {
+  test("creates __consumer_offsets with its own config and starts the coordinator on it", async () => {
     const world = new SimWorld(6);
     const { manager, host } = await startNode(world);
     await world.run(manager.ensureInternalTopic("__consumer_offsets"));
@@ -184,8 +184,8 @@ describe("a topic that is missing", () => {
   });
 });
 
-describe("a start", () => {
-  test("R5: after a kill, every partition is led in a new epoch and the broker has a new one (K16)", async () => {
+describe("broker startup", () => {
+  test("bumps the broker epoch and every leader epoch after a kill", async () => {
     const world = new SimWorld(7);
     const first = await startNode(world);
     await world.run(createTopics(first.manager, [topic("x", { numPartitions: 2 })], NOW));
@@ -196,7 +196,7 @@ describe("a start", () => {
     expect(second.host.events.sort()).toEqual(["lead x-0 2", "lead x-1 2"]);
   });
 
-  test("after a clean stop, they are led in the epoch they had", async () => {
+  test("keeps the leader epochs after a clean shutdown", async () => {
     const world = new SimWorld(8);
     const first = await startNode(world);
     await world.run(createTopics(first.manager, [topic("x")], NOW));
@@ -207,14 +207,14 @@ describe("a start", () => {
     expect(second.host.events).toEqual(["lead x-0 0"]);
   });
 
-  test("R6: among others has the min.insync.replicas of the first that said it, whatever its own properties say", async () => {
+  test("keeps the first controller's min.insync.replicas in a multi-node cluster, whatever the static config says later", async () => {
     const world = new SimWorld(14);
     const alone = (value: string | null) => ({
       topicConfigs: new TopicConfigs((key) => (key === "min.insync.replicas" ? value : null)),
     });
     const having = (value: string | null) => ({
       ...alone(value),
-      askLogEnds: () => Promise.reject(new Error("nobody is there")),
+      askLogEnds: () => Promise.reject(new Error("connection refused")),
     });
     for (const settings of [alone("1"), having(null)]) {
       const { manager } = await startNode(world, settings);
@@ -229,7 +229,7 @@ describe("a start", () => {
     expect(second.host.led.get("x-0")).toMatchObject({ minInsyncReplicas: 2 });
   });
 
-  test("deletes what is left of a deleted topic, and nothing that the metadata does not know", async () => {
+  test("deletes leftovers of deleted topics but keeps unknown partitions", async () => {
     const world = new SimWorld(9);
     const { manager } = await startNode(world);
     const [created] = await world.run(createTopics(manager, [topic("gone")], NOW));
@@ -255,7 +255,7 @@ describe("a start", () => {
     expect(deleted).toEqual(["gone-0"]);
   });
 
-  test("R5: with several directories, the place of a partition is in the log before its topic is answered", async () => {
+  test("commits a partition's log directory before acknowledging its topic", async () => {
     const world = new SimWorld(10);
     const directories = [uuid(), uuid()];
     const logDirs = directories;
@@ -268,7 +268,7 @@ describe("a start", () => {
     expect(partitions.map(({ leader }) => leader)).toEqual([1, -1]);
   });
 
-  test("R5: the place of a replica is noted in the end, though the log had no room for it", async () => {
+  test("retries a directory assignment that failed because the metadata disk was full", async () => {
     const world = new SimWorld(13);
     const logDirs = [uuid(), uuid()];
     const disks: ReturnType<typeof fillable>[] = [];
@@ -292,7 +292,7 @@ describe("a start", () => {
     expect(partition?.directories).toEqual([logDirs[1]]);
   });
 
-  test("R9: when the log has failed, all commands are refused, waiting ones too", async () => {
+  test("rejects pending and new commands after the metadata log has failed", async () => {
     const world = new SimWorld(11);
     let breakSyncs: (() => void) | null = null;
     const { manager, lifecycle } = await startNode(world, {
@@ -313,14 +313,14 @@ describe("a start", () => {
     expect(manager.image.topicsByName.size).toBe(0);
   });
 
-  test("a node whose log has healed waits for what is committed again, whoever leads", async () => {
+  test("waits for commits again after the metadata log recovers, even as a follower", async () => {
     const world = new SimWorld(12);
     const listeners: RaftListener[] = [];
     const raft = { start: (listener: RaftListener) => Promise.resolve(listeners.push(listener)) };
     const process = world.startProcess();
     const manager = await world.run(openManager(process, raft as unknown as RaftClient));
     const listener = listeners[0]!;
-    listener.onFailure(new Error("no room"));
+    listener.onFailure(new Error("no space left on device"));
     await expect(manager.whenCommitted(7)).rejects.toMatchObject({
       errorName: "KAFKA_STORAGE_ERROR",
     });

@@ -47,8 +47,8 @@ function delta(image: MetadataImage, records: readonly Buffer[]) {
   return builder.build();
 }
 
-describe("the publisher", () => {
-  test("opens what this node leads, with its settings, and nothing else", async () => {
+describe("BrokerMetadataPublisher", () => {
+  test("opens only this broker's replicas, with their config", async () => {
     const host = new RecordingHost();
     await publisherFor(host).apply(deltaFromEmpty(IMAGE));
     expect(host.events).toEqual([
@@ -66,7 +66,7 @@ describe("the publisher", () => {
     });
   });
 
-  test("E16: removes the old topic before it opens a new one of the same name", async () => {
+  test("removes a deleted topic before opening a new one with the same name", async () => {
     const host = new RecordingHost();
     const publisher = publisherFor(host);
     const image = withTopics(IMAGE, topic("again", on(1)));
@@ -93,7 +93,7 @@ describe("the publisher", () => {
     expect(host.led.get("mine-0")!.topicId).toBe(topicId);
   });
 
-  test("a topic of many partitions is removed over several turns of the event loop", async () => {
+  test("yields to the event loop while removing a topic with many partitions", async () => {
     const [host, clock] = [new RecordingHost(), new ManualClock()];
     // Each removal takes one millisecond.
     clock.nowMs = () => host.events.length;
@@ -106,7 +106,7 @@ describe("the publisher", () => {
     expect(host.events).toHaveLength(100);
   });
 
-  test("partitions that a stop has overtaken are no errors", async () => {
+  test("logs no errors for partitions that fail because the broker is shutting down", async () => {
     const host = new RecordingHost();
     host.becomeLeader = () => Promise.reject(new MailboxClosedError());
     const logger = { ...SILENT_LOGGER, error: vi.fn() };
@@ -119,7 +119,7 @@ describe("the publisher", () => {
     expect(logger.error).not.toHaveBeenCalled();
   });
 
-  test("a log whose disk hangs is removed without anything else waiting for it", async () => {
+  test("does not wait for the removal of a log whose disk hangs", async () => {
     const host = new RecordingHost();
     host.remove = () => new Promise(() => undefined);
     const image = withTopics(IMAGE, topic("other", on(1)));
@@ -130,7 +130,7 @@ describe("the publisher", () => {
     expect(host.events).toEqual(["lead other-0 1"]);
   });
 
-  test("a replica whose disk hangs follows another leader without anything else waiting for it", async () => {
+  test("does not wait for a replica whose disk hangs to become a follower", async () => {
     const host = new RecordingHost();
     const publisher = publisherFor(host);
     await publisher.apply(deltaFromEmpty(IMAGE));
@@ -149,7 +149,7 @@ describe("the publisher", () => {
     expect(host.configs.get("mine")?.config.flushMessages).toBe(1);
   });
 
-  test("a replica that is moved between directories is in its new one before anybody asks where it lies", async () => {
+  test("waits for a replica that is moving to another log directory", async () => {
     const host = new RecordingHost();
     const publisher = publisherFor(host);
     await publisher.apply(deltaFromEmpty(IMAGE));
@@ -167,7 +167,7 @@ describe("the publisher", () => {
     await applied;
   });
 
-  test("a new leader epoch reaches the coordinator, a change without one does not", async () => {
+  test("notifies the coordinator only when the leader epoch changes", async () => {
     const host = new RecordingHost();
     const publisher = publisherFor(host);
     const { topicId } = IMAGE.topicsByName.get("__consumer_offsets")!;
@@ -181,7 +181,7 @@ describe("the publisher", () => {
     expect(host.events.slice(3)).toEqual(["resign 0", "follow __consumer_offsets-0 2"]);
   });
 
-  test("leadership goes and comes back, whatever it was between", async () => {
+  test("follows a partition through any sequence of leadership changes", async () => {
     const { topicId } = IMAGE.topicsByName.get("__consumer_offsets")!;
     let image = IMAGE;
     const host = new RecordingHost();
@@ -215,26 +215,25 @@ describe("the publisher", () => {
 
   test.each([
     ["alone", { replicas: [1], isr: [1] }, false],
-    ["with another in the ISR", { replicas: [1, 2], isr: [1, 2] }, true],
-    ["with another that lags", { replicas: [1, 2], isr: [1] }, false],
-    [
-      "with another that is eligible",
-      { replicas: [1, 2], isr: [1], eligibleLeaderReplicas: [2] },
-      true,
-    ],
-  ])("R15: a leader %s knows whether another could lead", async (_name, fields, isElsewhere) => {
-    const host = new RecordingHost();
-    const { topicId } = IMAGE.topicsByName.get("mine")!;
-    const { image } = delta(IMAGE, [
-      metadataRecord("partitionChange", { partitionId: 0, topicId, ...fields }),
-    ]);
-    await publisherFor(host).apply(deltaFromEmpty(image));
-    expect(host.led.get("mine-0")?.isElectableElsewhere).toBe(isElsewhere);
-  });
+    ["with another ISR member", { replicas: [1, 2], isr: [1, 2] }, true],
+    ["with an out-of-sync follower", { replicas: [1, 2], isr: [1] }, false],
+    ["with an ELR member", { replicas: [1, 2], isr: [1], eligibleLeaderReplicas: [2] }, true],
+  ])(
+    "tells a leader %s whether another replica is electable",
+    async (_name, fields, isElsewhere) => {
+      const host = new RecordingHost();
+      const { topicId } = IMAGE.topicsByName.get("mine")!;
+      const { image } = delta(IMAGE, [
+        metadataRecord("partitionChange", { partitionId: 0, topicId, ...fields }),
+      ]);
+      await publisherFor(host).apply(deltaFromEmpty(image));
+      expect(host.led.get("mine-0")?.isElectableElsewhere).toBe(isElsewhere);
+    },
+  );
 
-  test("what the disk refused is tried again, unless the cluster has decided otherwise since", async () => {
+  test("retries replicas that failed to open, unless their leader has changed since", async () => {
     const host = new RecordingHost();
-    host.openError = new Error("no room");
+    host.openError = new Error("no space left on device");
     const publisher = publisherFor(host);
     await publisher.apply(deltaFromEmpty(IMAGE));
     host.openError = null;
@@ -252,7 +251,7 @@ describe("the publisher", () => {
     ]);
   });
 
-  test("what went offline after it was led is led again, as the cluster has it by then", async () => {
+  test("reopens a leader that went offline, using the latest metadata", async () => {
     const host = new RecordingHost();
     const publisher = publisherFor(host);
     await publisher.apply(deltaFromEmpty(IMAGE));
@@ -288,7 +287,7 @@ describe("the publisher", () => {
     return host;
   }
 
-  test("what is led at the second attempt obeys what was set while it was opened", async () => {
+  test("applies a config change that arrives while a retry is opening the log", async () => {
     const config = { resourceType: 2, resourceName: "mine", name: "min.insync.replicas" };
     const record = metadataRecord("config", { ...config, value: "2" });
     const host = await retriedDuring("mine", record);
@@ -296,7 +295,7 @@ describe("the publisher", () => {
     expect(host.configs.get("mine")?.minInsyncReplicas).toBe(2);
   });
 
-  test("no coordinator begins for a partition that another leads when it is open at last", async () => {
+  test("starts no coordinator if leadership moves while the log is opening", async () => {
     const { topicId } = IMAGE.topicsByName.get("__consumer_offsets")!;
     const change = metadataRecord("partitionChange", { partitionId: 0, topicId, leader: 2 });
     const host = await retriedDuring("__consumer_offsets", change);
@@ -307,16 +306,16 @@ describe("the publisher", () => {
     ]);
   });
 
-  test("a coordinator begins for a partition whose ISR has changed while it was opened", async () => {
+  test("starts the coordinator if only the ISR changes while the log is opening", async () => {
     const { topicId } = IMAGE.topicsByName.get("__consumer_offsets")!;
     const change = metadataRecord("partitionChange", { partitionId: 0, topicId, isr: [1] });
     const { events } = await retriedDuring("__consumer_offsets", change);
     expect(events).toContain("coordinate 0 0");
   });
 
-  test("a coordinator begins, too, when its partition is led at the second attempt of its epoch", async () => {
+  test("starts the coordinator when a partition opens at the second attempt in one epoch", async () => {
     const host = new RecordingHost();
-    host.openError = new Error("no room");
+    host.openError = new Error("no space left on device");
     const publisher = publisherFor(host);
     await publisher.apply(deltaFromEmpty(IMAGE));
     host.openError = null;
@@ -327,7 +326,7 @@ describe("the publisher", () => {
     expect(host.events).toEqual(["lead __consumer_offsets-0 0", "resign 0", "coordinate 0 0"]);
   });
 
-  test("new settings of a topic reach its replicas", async () => {
+  test("passes topic config changes to the replicas", async () => {
     const host = new RecordingHost();
     const record = { resourceType: 2, resourceName: "mine", name: "flush.messages", value: "1" };
     await publisherFor(host).apply(delta(IMAGE, [metadataRecord("config", record)]));
@@ -337,14 +336,14 @@ describe("the publisher", () => {
   test.each([
     ["the topic", { resourceType: 2, resourceName: "mine" }],
     ["all brokers", { resourceType: 4, resourceName: "" }],
-  ])("R15: an unclean election that is allowed for %s is no surprise", async (_name, resource) => {
+  ])("tells the replicas when unclean elections are enabled for %s", async (_name, resource) => {
     const host = new RecordingHost();
     const record = { ...resource, name: "unclean.leader.election.enable", value: "true" };
     await publisherFor(host).apply(delta(IMAGE, [metadataRecord("config", record)]));
     expect(host.configs.get("mine")?.isUncleanElectionEnabled).toBe(true);
   });
 
-  test("one partition that cannot be opened does not stop the others; a bug does", async () => {
+  test("continues past a partition that cannot be opened, but not past an InvariantError", async () => {
     const broken = (error: Error) => {
       const host = new RecordingHost();
       const open = host.becomeLeader.bind(host);
@@ -358,7 +357,7 @@ describe("the publisher", () => {
     await expect(broken(new InvariantError("a bug")).applied).rejects.toThrow(InvariantError);
   });
 
-  test("opens no more than so many at a time", async () => {
+  test("limits the number of partitions opened concurrently", async () => {
     let openCount = 0;
     let maxOpenCount = 0;
     const host = new RecordingHost(async () => {
@@ -374,7 +373,7 @@ describe("the publisher", () => {
   });
 });
 
-test("most of a wide topic is made when clients have been told of it, but no coordinator's partition", async () => {
+test("defers most partitions of a large topic until finish, but none of __consumer_offsets", async () => {
   const wide = on(...Array.from({ length: 100 }, () => 1));
   const image = withTopics(clusterOf(1), topic("wide", wide), topic("__consumer_offsets", wide));
   const host = new RecordingHost();

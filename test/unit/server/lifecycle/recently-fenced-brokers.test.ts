@@ -5,7 +5,7 @@ import type { MetadataDelta } from "../../../../src/server/metadata/image-builde
 import { RecentlyFencedBrokers } from "../../../../src/server/lifecycle/recently-fenced-brokers.ts";
 import { apply, clusterOf } from "../controller/cluster-image.ts";
 
-test("a broker is lately fenced for five seconds, and not when it was fenced before anybody looked", () => {
+test("tracks a broker for five seconds after it is fenced, unless it was fenced before startup", () => {
   let nowMs = 1_000;
   let previous = EMPTY_IMAGE;
   let listener: (image: MetadataImage, delta: MetadataDelta) => void = () => undefined;

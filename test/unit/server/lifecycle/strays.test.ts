@@ -17,16 +17,32 @@ const idOf = (name: string): Uuid => image.topicsByName.get(name)!.topicId;
 const [deletedId, unknownId] = [uuid(), uuid()];
 
 test.each<[string, string, Uuid, string, number?]>([
-  ["a replica of this node", "here", idOf("here"), "kept"],
-  ["one that others have now", "elsewhere", idOf("elsewhere"), "set aside"],
-  ["one that restored metadata do not have yet", "elsewhere", idOf("elsewhere"), "named", 1],
-  ["one of a deleted topic", "gone", deletedId, "deleted"],
-  ["one whose topic was made again on others", "again-elsewhere", deletedId, "deleted"],
-  ["one whose topic was made again here", "again-here", deletedId, "deleted"],
-  ["one in whose place a replica belongs (E16)", "again-here", unknownId, "kept"],
-  ["one of a topic that nobody knows", "strange", unknownId, "named"],
-  ["one of such a topic under a known name", "again-elsewhere", unknownId, "named"],
-])("at a start, %s is treated as such", async (_what, name, topicId, fate, partitionIndex = 0) => {
+  ["a replica of this broker", "here", idOf("here"), "kept"],
+  ["a partition that is assigned to other brokers", "elsewhere", idOf("elsewhere"), "set aside"],
+  [
+    "a partition that restored metadata does not have yet",
+    "elsewhere",
+    idOf("elsewhere"),
+    "named",
+    1,
+  ],
+  ["a partition of a deleted topic", "gone", deletedId, "deleted"],
+  [
+    "a partition of a topic that was recreated on other brokers",
+    "again-elsewhere",
+    deletedId,
+    "deleted",
+  ],
+  ["a partition of a topic that was recreated on this broker", "again-here", deletedId, "deleted"],
+  ["an unknown topic id with the name of a local replica", "again-here", unknownId, "kept"],
+  ["a partition of an unknown topic", "strange", unknownId, "named"],
+  [
+    "an unknown topic id with the name of a remote partition",
+    "again-elsewhere",
+    unknownId,
+    "named",
+  ],
+])("removeStrays handles %s", async (_what, name, topicId, fate, partitionIndex = 0) => {
   let found = "kept";
   const stored = {
     partitionsOnDisk: () => [{ topic: name, partitionIndex, topicId }],

@@ -25,8 +25,8 @@ function delta(image: MetadataImage, ...batches: (readonly Buffer[])[]) {
 const remove = (image: MetadataImage, name: string) =>
   deleteTopics(image, [{ name, topicId: ZERO_UUID }]).records;
 
-describe("an image", () => {
-  test("never changes: what comes later makes another", () => {
+describe("ImageBuilder", () => {
+  test("never modifies the base image", () => {
     const before = withTopics(clusterOf(1), topic("x", { numPartitions: 3 }));
     const copy = structuredClone(before);
     const x = before.topicsByName.get("x")!;
@@ -39,7 +39,7 @@ describe("an image", () => {
     expect(before).toEqual(copy);
   });
 
-  test("shares what was not touched", () => {
+  test("shares unchanged parts with the base image", () => {
     const before = withTopics(clusterOf(1), topic("x"), topic("y"));
     const { topicId } = before.topicsByName.get("x")!;
     const after = apply(before, [
@@ -50,7 +50,7 @@ describe("an image", () => {
     expect(after.configs).toBe(before.configs);
   });
 
-  test("K5: the same records give the same image, in one batch or in many", () => {
+  test("builds the same image from the same records, however they are batched", () => {
     const begin = clusterOf(1);
     const topicId = uuid();
     const records = [
@@ -76,13 +76,13 @@ describe("an image", () => {
     expect(whole.offset).toBe(begin.offset + 4);
   });
 
-  test("K5: a gap in the log is not passed over", () => {
+  test("rejects a gap in the log", () => {
     const builder = new ImageBuilder(EMPTY_IMAGE);
     const batch = { lastOffset: 7, leaderEpoch: 1, timestampMs: 0, records: [] };
     expect(() => builder.replayBatch({ ...batch, baseOffset: 1 })).toThrow(InvariantError);
   });
 
-  test("X4: producer ids that do not rise, and records that are not known, stop the replay", () => {
+  test("rejects non-increasing producer ids and unsupported record types", () => {
     const image = apply(clusterOf(1), [
       metadataRecord("producerIds", { brokerId: 1, brokerEpoch: 2, nextProducerId: 1000 }),
     ]);
@@ -92,7 +92,7 @@ describe("an image", () => {
     expect(replay(metadataRecord("beginTransaction", {}))).toThrow(InvariantError);
   });
 
-  test("a setting taken back leaves nothing", () => {
+  test("removes a resource's config entry when its last key is deleted", () => {
     const setting = { resourceType: 2, resourceName: "x", name: "k" };
     const key = configKey(2, "x");
     const set = apply(clusterOf(1), [metadataRecord("config", { ...setting, value: "v" })]);
@@ -101,7 +101,7 @@ describe("an image", () => {
     expect(unset.configs.has(key)).toBe(false);
   });
 
-  test("R6: clearing the ELR empties it and moves the partition epoch", () => {
+  test("clears the ELR and increments the partition epoch on ClearElrRecord", () => {
     const before = withTopics(clusterOf(1), topic("x"), topic("y"));
     const { topicId } = before.topicsByName.get("x")!;
     const change = { partitionId: 0, topicId, eligibleLeaderReplicas: [2], lastKnownElr: [3] };
@@ -116,8 +116,8 @@ describe("an image", () => {
   });
 });
 
-describe("a delta", () => {
-  test("names what changed, what is gone, and whose settings are others", () => {
+describe("MetadataDelta", () => {
+  test("lists changed, removed and reconfigured topics", () => {
     const before = withTopics(clusterOf(1), topic("kept"), topic("gone"), topic("set"));
     const after = delta(before, remove(before, "gone"), [
       metadataRecord("config", { resourceType: 2, resourceName: "set", name: "k", value: "v" }),
@@ -128,7 +128,7 @@ describe("a delta", () => {
     expect(after.reconfiguredTopics).toEqual(["set"]);
   });
 
-  test("E16: a name that came back with another id is both removed and new", () => {
+  test("lists a topic recreated with a new id as both removed and changed", () => {
     const before = withTopics(clusterOf(1), topic("x"));
     const topicId = uuid();
     const after = delta(before, remove(before, "x"), [
@@ -140,7 +140,7 @@ describe("a delta", () => {
     expect(after.reconfiguredTopics).toEqual([]);
   });
 
-  test("of a topic that came and went names nothing but its id", () => {
+  test("lists only the id of a topic that was created and deleted within it", () => {
     const before = clusterOf(1);
     const topicId = uuid();
     const after = delta(
@@ -152,7 +152,7 @@ describe("a delta", () => {
     expect(after.removedTopicIds).toEqual(new Set([topicId]));
   });
 
-  test("from nothing to an image has all its topics", () => {
+  test("lists all topics as changed when starting from the empty image", () => {
     const image = withTopics(clusterOf(1), topic("x"), topic("y"));
     expect(deltaFromEmpty(image).changedTopics.map(({ name }) => name)).toEqual(["x", "y"]);
   });

@@ -50,7 +50,7 @@ test.each<[string, string, string | null]>([
   expect(problem({ [name]: value })).toBe(reason === null ? null : invalid(name, value, reason));
 });
 
-test("what Kafka says in other words is said in those", () => {
+test("uses Kafka's messages for errors that do not follow the usual pattern", () => {
   expect(problem({ "cleanup.policy": "compact," })).toBe(
     "Configuration 'cleanup.policy' values must not be empty.",
   );
@@ -68,7 +68,7 @@ test("what Kafka says in other words is said in those", () => {
   );
 });
 
-describe("what holds for a topic", () => {
+describe("effective topic config", () => {
   const broker = new Map([
     ["log.retention.hours", "1"],
     ["log.roll.ms", "5000"],
@@ -77,7 +77,7 @@ describe("what holds for a topic", () => {
   ]);
   const ofBroker = new TopicConfigs((key) => broker.get(key) ?? null);
 
-  test("is its own setting over the broker's over Kafka's, in the topic's unit", () => {
+  test("prefers topic overrides, then broker configs, then defaults, and converts units", () => {
     const effective = ofBroker.effective(new Map([["flush.messages", "1"]]));
     expect(effective["flush.messages"]).toBe(1);
     expect(effective["retention.ms"]).toBe(3_600_000);
@@ -85,7 +85,7 @@ describe("what holds for a topic", () => {
     expect(effective["segment.bytes"]).toBe(1024 ** 3);
   });
 
-  test("is told with its source", () => {
+  test("reports the source of each value", () => {
     const entries = ofBroker.entries(new Map([["flush.messages", "1"]]));
     const sourceOf = (name: string) => entries.find((entry) => entry.name === name)?.source;
     expect(sourceOf("flush.messages")).toBe("topic");
@@ -93,7 +93,7 @@ describe("what holds for a topic", () => {
     expect(sourceOf("segment.bytes")).toBe("default");
   });
 
-  test("says to a log that flushing is off where Kafka says Long.MAX_VALUE", () => {
+  test("disables flushing in the log config when the value is Long.MAX_VALUE", () => {
     expect(toLogConfig(configs.effective(new Map()))).toMatchObject({
       flushMessages: Infinity,
       flushMs: Infinity,
@@ -107,14 +107,14 @@ describe("what holds for a topic", () => {
     expect(toLogConfig(flushed).flushMessages).toBe(1);
   });
 
-  test("says to a log what Kafka's defaults are, where nothing else was said", () => {
+  test("yields the default log config when nothing is set", () => {
     expect(toLogConfig(configs.effective(new Map()))).toEqual({
       ...DEFAULT_LOG_CONFIG,
       compressionLevel: null,
     });
   });
 
-  test("says to a log how it is cleaned up", () => {
+  test("passes the cleanup configs to the log config", () => {
     const topic = {
       "cleanup.policy": "delete,compact",
       "retention.ms": "-1",
@@ -149,7 +149,7 @@ describe("what holds for a topic", () => {
     ["lz4", null],
     ["gzip", 6],
     ["zstd", 7],
-  ])("says to a log how %s is packed", (type, compressionLevel) => {
+  ])("passes compression type %s and its level to the log config", (type, compressionLevel) => {
     const topic = [
       ["compression.type", type],
       ["compression.gzip.level", "6"],
@@ -159,7 +159,7 @@ describe("what holds for a topic", () => {
     expect(toLogConfig(effective)).toMatchObject({ compressionType: type, compressionLevel });
   });
 
-  test("a negative retention of the broker is for ever, in any unit", () => {
+  test("treats a negative broker retention as unlimited in any unit", () => {
     const forever = new TopicConfigs((key) => (key === "log.retention.hours" ? "-1" : null));
     expect(forever.effective(new Map())["retention.ms"]).toBe(-1);
   });

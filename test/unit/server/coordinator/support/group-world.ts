@@ -36,7 +36,7 @@ export const OPTIONS: GroupCoordinatorOptions = {
  */
 const OFFLOAD: Offload = {
   decompress: (type, bytes, maxBytes) => Promise.resolve(decompressSync(type, bytes, maxBytes)),
-  compress: () => Promise.reject(new Error("a coordinator packs its batches itself")),
+  compress: () => Promise.reject(new Error("the coordinator must compress its batches itself")),
 };
 
 /** The state of a promise, which a test can inspect without awaiting it. */

@@ -12,7 +12,7 @@ export async function callBytes<Req extends Message, Res extends Message>(
   request: Encodable<Req>,
 ): Promise<Infer<Res>> {
   const response = await call(handler, new FakeContext(apiVersion), request);
-  if (typeof response === "symbol") throw new InvariantError("these handlers always answer");
+  if (typeof response === "symbol") throw new InvariantError("handler must return a response");
   return response;
 }
 
