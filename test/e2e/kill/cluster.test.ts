@@ -69,7 +69,7 @@ describe("one of three processes after the other, under stock producers and a gr
           await rm(nodes.dataDirectoryOf(nodeId), { recursive: true });
           await nodes.start([nodeId]);
           // Two of three have to have one when the next disk is lost.
-          await nodes.node(nodeId).waitForOutput("this node has a vote in the quorum now");
+          await nodes.node(nodeId).waitForOutput("Joined the controller quorum as a voter");
         }),
       );
     });
