@@ -41,7 +41,7 @@ function changed(fields: Partial<PartitionImage>, image = IMAGE): MetadataImage 
   return apply(image, [metadataRecord("partitionChange", { topicId, partitionId: 0, ...fields })]);
 }
 
-interface Over {
+interface Overrides {
   readonly brokerId?: number;
   readonly epochs?: ReadonlyMap<number, number>;
   readonly leaderEpoch?: number;
@@ -51,8 +51,8 @@ interface Over {
   readonly partitionIndex?: number;
 }
 
-/** The leader asks for the ISR, knowing what the image says unless told otherwise. */
-function ask(image: MetadataImage, isr: readonly number[], over: Over = {}) {
+/** Sends AlterPartition as the leader, with the image's current epochs unless overridden. */
+function requestIsr(image: MetadataImage, isr: readonly number[], over: Overrides = {}) {
   const { leader, leaderEpoch, partitionEpoch } = partitionOf(image);
   const { brokerId = leader, epochs, topicId: id = topicId, partitionIndex = 0, ...fields } = over;
   const { records, response } = alterPartition(
@@ -94,8 +94,8 @@ function ask(image: MetadataImage, isr: readonly number[], over: Over = {}) {
 }
 
 describe("AlterPartition", () => {
-  test("takes the leader's ISR and answers with what holds now", () => {
-    const { error, result, partition } = ask(IMAGE, [1, 2]);
+  test("applies the leader's ISR and returns the new partition state", () => {
+    const { error, result, partition } = requestIsr(IMAGE, [1, 2]);
     expect(error).toBe("NONE");
     expect(partition).toMatchObject({ isr: [1, 2], leader: 1, leaderEpoch: 0, partitionEpoch: 1 });
     expect(result).toMatchObject({
@@ -104,19 +104,19 @@ describe("AlterPartition", () => {
     });
   });
 
-  test("KIP-966: an ISR below min.insync.replicas leaves an ELR, a full one has none", () => {
+  test("fills the ELR below min ISR and clears it when min ISR is met", () => {
     const image = changed({ isr: [1, 2] });
-    const shrunk = ask(image, [1]).partition;
+    const shrunk = requestIsr(image, [1]).partition;
     expect(shrunk).toMatchObject({ isr: [1], eligibleLeaderReplicas: [2] });
     const again = changed({ isr: [1], eligibleLeaderReplicas: [2], lastKnownElr: [3] });
-    expect(ask(again, [1, 2]).partition).toMatchObject({
+    expect(requestIsr(again, [1, 2]).partition).toMatchObject({
       ...{ isr: [1, 2], eligibleLeaderReplicas: [], lastKnownElr: [] },
     });
   });
 
-  test("R-13: of another state than the one that holds changes nothing", () => {
+  test("rejects stale or future epochs, a non-leader and unknown partitions", () => {
     const image = changed({ leader: 1, isr: [1, 2] });
-    const stale: readonly (readonly [Over, string])[] = [
+    const stale: readonly (readonly [Overrides, string])[] = [
       [{ leaderEpoch: 0 }, "FENCED_LEADER_EPOCH"],
       [{ leaderEpoch: 2 }, "NOT_CONTROLLER"],
       [{ partitionEpoch: 0 }, "INVALID_UPDATE_VERSION"],
@@ -126,73 +126,78 @@ describe("AlterPartition", () => {
       [{ topicId: uuid() }, "UNKNOWN_TOPIC_ID"],
     ];
     for (const [over, expected] of stale) {
-      expect(ask(image, [1], over)).toMatchObject({ error: expected, records: [] });
+      expect(requestIsr(image, [1], over)).toMatchObject({ error: expected, records: [] });
     }
   });
 
-  test("R-13: a leader that asks for the ISR that holds voids what it has asked for before", () => {
-    const { result, records, partition } = ask(IMAGE, [1, 2, 3]);
+  test("invalidates earlier requests when the leader requests the current ISR", () => {
+    const { result, records, partition } = requestIsr(IMAGE, [1, 2, 3]);
     expect(result).toMatchObject({ errorCode: 0, partitionEpoch: 1, isr: [1, 2, 3] });
     expect(partition).toMatchObject({ leader: 1, leaderEpoch: 0, partitionEpoch: 1 });
-    const late = ask(apply(IMAGE, records), [1, 2], { partitionEpoch: 0 });
+    const late = requestIsr(apply(IMAGE, records), [1, 2], { partitionEpoch: 0 });
     expect(late).toMatchObject({ error: "INVALID_UPDATE_VERSION", records: [] });
   });
 
-  test.each<[string, number[], Over]>([
-    ["with who is no replica", [1, 4], {}],
-    ["with a member twice", [1, 2, 2], {}],
-    ["of nobody", [], {}],
-    ["that is recovering, though the leader was not", [1], { leaderRecoveryState: 1 }],
-    ["in a state that there is not", [1], { leaderRecoveryState: 7 }],
-  ])("an ISR %s is refused", (_why, isr, over) => {
-    expect(ask(IMAGE, isr, over)).toMatchObject({ error: "INVALID_REQUEST", records: [] });
+  test.each<[string, number[], Overrides]>([
+    ["with a broker that is not a replica", [1, 4], {}],
+    ["with a duplicate member", [1, 2, 2], {}],
+    ["that is empty", [], {}],
+    ["marked as recovering when the leader is not", [1], { leaderRecoveryState: 1 }],
+    ["with an unknown recovery state", [1], { leaderRecoveryState: 7 }],
+  ])("rejects an ISR %s", (_why, isr, over) => {
+    expect(requestIsr(IMAGE, isr, over)).toMatchObject({ error: "INVALID_REQUEST", records: [] });
   });
 
-  test("R13: a leader that names all members but itself has one of them lead, and leaves the ISR", () => {
-    const { error, partition } = ask(changed({ leader: 1, isr: [1, 2, 3] }), [2, 3]);
+  test("elects another ISR member when the leader resigns, and removes the old leader from the ISR", () => {
+    const { error, partition } = requestIsr(changed({ leader: 1, isr: [1, 2, 3] }), [2, 3]);
     expect(error).toBe("NEW_LEADER_ELECTED");
     expect(partition).toMatchObject({ leader: 2, leaderEpoch: 2, isr: [2, 3] });
   });
 
-  test("R10: without their epochs it stays a member", () => {
+  test("keeps a resigning leader in the ISR if the request omits the broker epochs", () => {
     const epochs = new Map([2, 3].map((brokerId) => [brokerId, -1]));
-    const { error, records } = ask(changed({ leader: 1, isr: [1, 2, 3] }), [2, 3], { epochs });
+    const { error, records } = requestIsr(changed({ leader: 1, isr: [1, 2, 3] }), [2, 3], {
+      epochs,
+    });
     expect(error).toBe("NEW_LEADER_ELECTED");
     const next = apply(changed({ leader: 1, isr: [1, 2, 3] }), records);
     expect(partitionOf(next)).toMatchObject({ leader: 2, leaderEpoch: 2, isr: [1, 2, 3] });
   });
 
-  test("R10: where it is the last member, one of the ELR leads; where there is none, it stays", () => {
+  test("elects an ELR member when the last ISR member resigns, and rejects the request if there is none", () => {
     const alone = changed({ leader: 1, isr: [1], eligibleLeaderReplicas: [3] });
-    const { error, records } = ask(alone, []);
+    const { error, records } = requestIsr(alone, []);
     expect(error).toBe("NEW_LEADER_ELECTED");
     expect(partitionOf(apply(alone, records))).toMatchObject({
       ...{ leader: 3, isr: [3], eligibleLeaderReplicas: [1] },
     });
     const last = changed({ leader: 1, isr: [1], eligibleLeaderReplicas: [] });
-    expect(ask(last, [])).toMatchObject({ error: "INELIGIBLE_REPLICA", records: [] });
+    expect(requestIsr(last, [])).toMatchObject({ error: "INELIGIBLE_REPLICA", records: [] });
   });
 
-  test("R11: a leader that has lost what others may have leads on in a new epoch, if nobody else can", () => {
+  test("starts a new epoch when the leader reports lost records, re-electing it if no other replica can lead", () => {
     const over = { leaderRecoveryState: 1 };
     const led = changed({ leader: 1, isr: [1, 2, 3] });
-    const next = ask(led, [2, 3], over);
+    const next = requestIsr(led, [2, 3], over);
     expect(next.error).toBe("NEW_LEADER_ELECTED");
     expect(partitionOf(apply(led, next.records))).toMatchObject({
       ...{ leader: 2, leaderEpoch: 2, isr: [2, 3], eligibleLeaderReplicas: [] },
     });
     const alone = changed({ leader: 1, isr: [1], eligibleLeaderReplicas: [] });
-    const again = ask(alone, [], over);
+    const again = requestIsr(alone, [], over);
     expect(again.error).toBe("NEW_LEADER_ELECTED");
     expect(partitionOf(apply(alone, again.records))).toMatchObject({
       ...{ leader: 1, leaderEpoch: 2, isr: [1] },
     });
   });
 
-  test("R-12, KIP-903: a member is the incarnation that is registered, active, and has its directory", () => {
+  test("rejects a member that has a stale broker epoch, is fenced or has lost its directory", () => {
     const image = changed({ isr: [1] });
-    const refused = (from: MetadataImage, over: Over = {}) =>
-      expect(ask(from, [1, 2], over)).toMatchObject({ error: "INELIGIBLE_REPLICA", records: [] });
+    const refused = (from: MetadataImage, over: Overrides = {}) =>
+      expect(requestIsr(from, [1, 2], over)).toMatchObject({
+        error: "INELIGIBLE_REPLICA",
+        records: [],
+      });
     refused(image, { epochs: new Map([[2, epochOf(image, 2) - 1]]) });
     refused(image, { epochs: new Map([[2, -1]]) });
     refused(apply(image, fenceBroker(image, 2, topicConfigs).records));
@@ -200,18 +205,23 @@ describe("AlterPartition", () => {
     refused(
       changed({ directories: [...partitionOf(image).directories].fill(uuid(), 1, 2) }, image),
     );
-    expect(ask(image, [1, 2]).error).toBe("NONE");
+    expect(requestIsr(image, [1, 2]).error).toBe("NONE");
   });
 
-  test("of a process that is not registered any more is refused as a whole", () => {
+  test("rejects the whole request if the sender's broker epoch is stale", () => {
     const request = { brokerId: 1, brokerEpoch: 999, topics: [] };
     expect(() => alterPartition(IMAGE, request, topicConfigs)).toThrow(KafkaError);
   });
 
-  test("after an unclean election one member settles what is committed before others join", () => {
+  test("requires the leader to recover from an unclean election before followers join the ISR", () => {
     const recovering = changed({ leader: 2, isr: [2], leaderRecoveryState: 1 });
-    expect(ask(recovering, [2, 1], { leaderRecoveryState: 1 }).error).toBe("INVALID_REQUEST");
-    expect(ask(recovering, [2]).partition).toMatchObject({ leaderRecoveryState: 0, isr: [2] });
+    expect(requestIsr(recovering, [2, 1], { leaderRecoveryState: 1 }).error).toBe(
+      "INVALID_REQUEST",
+    );
+    expect(requestIsr(recovering, [2]).partition).toMatchObject({
+      leaderRecoveryState: 0,
+      isr: [2],
+    });
   });
 });
 
@@ -231,17 +241,17 @@ function reassign(image: MetadataImage, replicas: readonly number[] | null, allo
   return { error: errorName(errorCode), errorMessage, image: after, partition: partitionOf(after) };
 }
 
-describe("a reassignment", () => {
-  test("R-20: adds first, and removes only when the new ones are in the ISR", () => {
+describe("partition reassignment", () => {
+  test("adds the new replicas first and removes the old ones once the new ones are in the ISR", () => {
     const { partition, image } = reassign(IMAGE, [2, 4]);
     expect(partition).toMatchObject({
       ...{ replicas: [2, 4, 1, 3], addingReplicas: [4], removingReplicas: [1, 3] },
       ...{ leader: 1, isr: [1, 2, 3], leaderEpoch: 0 },
     });
     expect(partition.directories[1]).toBe(image.brokers.get(4)!.logDirs[0]);
-    const half = ask(image, [1, 2]);
+    const half = requestIsr(image, [1, 2]);
     expect(half.partition.replicas).toEqual([2, 4, 1, 3]);
-    const whole = ask(image, [1, 2, 3, 4]);
+    const whole = requestIsr(image, [1, 2, 3, 4]);
     expect(whole.error).toBe("NEW_LEADER_ELECTED");
     expect(whole.partition).toMatchObject({
       ...{ replicas: [2, 4], addingReplicas: [], removingReplicas: [], isr: [2, 4] },
@@ -250,25 +260,25 @@ describe("a reassignment", () => {
     expect(whole.partition.directories).toHaveLength(2);
   });
 
-  test("waits for nobody who stays, unless there will be fewer replicas", () => {
+  test("waits for out-of-sync remaining replicas only if the replication factor decreases", () => {
     const isDown = { isr: [1, 3] };
-    const same = ask(changed(isDown, reassign(IMAGE, [1, 2, 4]).image), [1, 3, 4]);
+    const same = requestIsr(changed(isDown, reassign(IMAGE, [1, 2, 4]).image), [1, 3, 4]);
     expect(same.partition).toMatchObject({
       ...{ replicas: [1, 2, 4], addingReplicas: [], removingReplicas: [], isr: [1, 4] },
       leader: 1,
     });
-    const fewer = ask(changed(isDown, reassign(IMAGE, [2, 4]).image), [1, 3, 4]);
+    const fewer = requestIsr(changed(isDown, reassign(IMAGE, [2, 4]).image), [1, 3, 4]);
     expect(fewer.partition).toMatchObject({ replicas: [2, 4, 1, 3], isr: [1, 3, 4] });
   });
 
-  test("raises the leader epoch when it takes replicas away, though the leader stays", () => {
+  test("bumps the leader epoch when replicas are removed, even if the leader stays", () => {
     const { image } = reassign(IMAGE, [1, 4]);
-    const { partition, error } = ask(image, [1, 4]);
+    const { partition, error } = requestIsr(image, [1, 4]);
     expect(error).toBe("NONE");
     expect(partition).toMatchObject({ replicas: [1, 4], leader: 1, leaderEpoch: 1 });
   });
 
-  test("that only puts replicas in another order is done at once", () => {
+  test("completes immediately if it only reorders the replicas", () => {
     expect(reassign(IMAGE, [3, 1, 2]).partition).toMatchObject({
       ...{ replicas: [3, 1, 2], addingReplicas: [], removingReplicas: [], leader: 1 },
     });
@@ -276,14 +286,14 @@ describe("a reassignment", () => {
     expect(directories).toEqual([3, 1, 2].map((id) => IMAGE.brokers.get(id)!.logDirs[0]));
   });
 
-  test("that is changed on its way still waits for those that have not caught up", () => {
+  test("still waits for the new replicas if it is replaced while in progress", () => {
     const first = reassign(IMAGE, [1, 2, 4]).image;
     expect(reassign(first, [1, 4]).partition).toMatchObject({
       ...{ replicas: [1, 4, 2, 3], addingReplicas: [4], removingReplicas: [2, 3] },
     });
   });
 
-  test("that is cancelled leaves what there was", () => {
+  test("restores the original replicas when cancelled", () => {
     const { image } = reassign(IMAGE, [2, 4]);
     const { partition, error } = reassign(image, null);
     expect(error).toBe("NONE");
@@ -294,7 +304,7 @@ describe("a reassignment", () => {
     expect(reassign(IMAGE, null).error).toBe("NO_REASSIGNMENT_IN_PROGRESS");
   });
 
-  test("is not cancelled where only a new replica has everything", () => {
+  test("cannot be cancelled if only a new replica is in the ISR", () => {
     const image = changed({ isr: [4], leader: 4 }, reassign(IMAGE, [4]).image);
     expect(reassign(image, null)).toMatchObject({
       error: "INVALID_REPLICA_ASSIGNMENT",
@@ -306,31 +316,32 @@ describe("a reassignment", () => {
 
   test.each<[string, Partial<PartitionImage>, string]>([
     [
-      "only a new one has everything",
+      "only a new replica is in the ELR",
       { eligibleLeaderReplicas: [4] },
       "INVALID_REPLICA_ASSIGNMENT",
     ],
-    ["a new one may have the most", { lastKnownElr: [1, 4] }, "INVALID_REPLICA_ASSIGNMENT"],
-    ["no new one has got anywhere", { lastKnownElr: [1, 2] }, "NONE"],
-  ])(
-    "of whose replicas all are down, when %s, is cancelled accordingly",
-    (_when, members, error) => {
-      const down = { leader: NO_LEADER, isr: [], ...members };
-      expect(reassign(changed(down, reassign(IMAGE, [4]).image), null).error).toBe(error);
-    },
-  );
+    [
+      "a new replica is in the last known ELR",
+      { lastKnownElr: [1, 4] },
+      "INVALID_REPLICA_ASSIGNMENT",
+    ],
+    ["no new replica is a leader candidate", { lastKnownElr: [1, 2] }, "NONE"],
+  ])("handles a cancellation with all replicas offline when %s", (_when, members, error) => {
+    const down = { leader: NO_LEADER, isr: [], ...members };
+    expect(reassign(changed(down, reassign(IMAGE, [4]).image), null).error).toBe(error);
+  });
 
   test.each<[number[], string, string]>([
     [[], "INVALID_REPLICA_ASSIGNMENT", "an empty replica list."],
     [[1, 1], "INVALID_REPLICA_ASSIGNMENT", "the broker 1 more than once."],
     [[9], "INVALID_REPLICA_ASSIGNMENT", "broker 9, but no such broker is registered."],
-  ])("to %j is refused in Kafka's words", (replicas, error, message) => {
+  ])("rejects the replica list %j with Kafka's message", (replicas, error, message) => {
     const refused = reassign(IMAGE, replicas);
     expect(refused.error).toBe(error);
     expect(refused.errorMessage).toBe(`The manual partition assignment includes ${message}`);
   });
 
-  test("KIP-860: does not change the replication factor unless that is wanted", () => {
+  test("changes the replication factor only if the request allows it (KIP-860)", () => {
     expect(reassign(IMAGE, [1, 2], false)).toMatchObject({
       error: "INVALID_REPLICATION_FACTOR",
       errorMessage: "The replication factor is changed from 3 to 2",
@@ -338,7 +349,7 @@ describe("a reassignment", () => {
     expect(reassign(IMAGE, [1, 2, 4], false).error).toBe("NONE");
   });
 
-  test("is listed while it is under way, and only then", () => {
+  test("is listed only while in progress", () => {
     const { image } = reassign(IMAGE, [2, 4]);
     const listed = [
       {
@@ -360,7 +371,7 @@ describe("a reassignment", () => {
 });
 
 describe("AssignReplicasToDirs", () => {
-  const assign = (directoryId: ReturnType<typeof uuid>, over: Partial<Over> = {}) => {
+  const assign = (directoryId: ReturnType<typeof uuid>, over: Partial<Overrides> = {}) => {
     const { brokerId = 2, topicId: id = topicId, partitionIndex = 0 } = over;
     const { records, response } = assignReplicasToDirs(
       IMAGE,
@@ -376,19 +387,19 @@ describe("AssignReplicasToDirs", () => {
     return { error: errorName(errorCode), partition: partitionOf(apply(IMAGE, records)), records };
   };
 
-  test("notes where a replica lies, and nothing where it was known", () => {
+  test("writes nothing if the directory is already assigned", () => {
     const [known] = IMAGE.brokers.get(2)!.logDirs;
     expect(assign(known!)).toMatchObject({ error: "NONE", records: [] });
   });
 
-  test("R9: a replica in a directory that is not there leaves the ISR", () => {
+  test("removes a replica from the ISR if its directory is offline", () => {
     const directoryId = uuid();
     const { partition } = assign(directoryId);
     expect(partition).toMatchObject({ isr: [1, 3], lastKnownElr: [2] });
     expect(partition.directories[1]).toBe(directoryId);
   });
 
-  test("of what is not there, or not the broker's, is refused", () => {
+  test("rejects unknown partitions and partitions that the broker does not host", () => {
     expect(assign(uuid(), { topicId: uuid() }).error).toBe("UNKNOWN_TOPIC_ID");
     expect(assign(uuid(), { partitionIndex: 4 }).error).toBe("UNKNOWN_TOPIC_OR_PARTITION");
     expect(assign(uuid(), { brokerId: 4 }).error).toBe("NOT_LEADER_OR_FOLLOWER");

@@ -4,11 +4,11 @@ import { fenceBroker, unfenceBroker } from "../../../../src/server/controller/br
 import { registerBroker } from "../../../../src/server/controller/broker-registration.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../../src/server/metadata/image.ts";
 import { type PlacementSpec, placeReplicas } from "../../../../src/server/controller/placement.ts";
-import { decide, DEFAULTS, registration, uuid } from "./cluster-image.ts";
+import { runOperations, DEFAULTS, registration, uuid } from "./cluster-image.ts";
 
-/** Brokers from 1 on, each with the rack that stands in its place. */
+/** Returns a cluster with one broker per argument, numbered from 1, each in the given rack. */
 function racked(...racks: (string | null)[]): MetadataImage {
-  return decide(
+  return runOperations(
     EMPTY_IMAGE,
     ...racks.flatMap((rack, index) => [
       (image: MetadataImage) =>
@@ -19,8 +19,14 @@ function racked(...racks: (string | null)[]): MetadataImage {
 }
 
 function place(image: MetadataImage, over: Partial<PlacementSpec>) {
-  const terms = { partitionCount: 1, replicationFactor: 1, topicId: uuid(), existing: [], ...over };
-  const result = placeReplicas(image, terms);
+  const params = {
+    partitionCount: 1,
+    replicationFactor: 1,
+    topicId: uuid(),
+    existing: [],
+    ...over,
+  };
+  const result = placeReplicas(image, params);
   return result.kind === "placed" ? result.placements : result.reason;
 }
 
@@ -33,13 +39,13 @@ function placed(image: MetadataImage, over: Partial<PlacementSpec>) {
 const counts = (ids: readonly number[]) =>
   [...new Set(ids)].sort().map((id) => ids.filter((each) => each === id).length);
 const fenced = (image: MetadataImage, ...ids: number[]) =>
-  decide(
+  runOperations(
     image,
     ...ids.map((id) => (each: MetadataImage) => fenceBroker(each, id, DEFAULTS.topicConfigs)),
   );
 
 describe("placement", () => {
-  test("no broker has two replicas of a partition, an active one leads, and each rack gets its share", () => {
+  test("uses distinct brokers, an active leader and as many racks as possible", () => {
     const racks = fc.array(fc.constantFrom("a", "b", "c", null), { minLength: 1, maxLength: 8 });
     fc.assert(
       fc.property(racks, fc.nat(), fc.nat(), fc.uint8Array(), (names, factor, count, bits) => {
@@ -62,7 +68,7 @@ describe("placement", () => {
     );
   });
 
-  test("leaders are even over equal racks, within a topic and over topics of one partition", () => {
+  test("balances leaders within a topic and across single-partition topics", () => {
     const image = racked("a", "a", "b", "b", "c", "c");
     const wide = placed(image, { partitionCount: 18, replicationFactor: 3 });
     expect(counts(wide.map(([leader]) => leader!))).toEqual([3, 3, 3, 3, 3, 3]);
@@ -70,11 +76,11 @@ describe("placement", () => {
       { length: 600 },
       () => placed(image, { replicationFactor: 3 })[0]![0]!,
     );
-    const least = Math.min(...counts(small));
-    expect(least).toBeGreaterThan(60);
+    const min = Math.min(...counts(small));
+    expect(min).toBeGreaterThan(60);
   });
 
-  test("who follows a leader differs, so that its partitions go to many when it fails", () => {
+  test("varies a leader's followers, so that a failover spreads its partitions", () => {
     const wide = placed(racked("a", "a", "a", "b", "b", "b"), {
       partitionCount: 60,
       replicationFactor: 2,
@@ -83,7 +89,7 @@ describe("placement", () => {
     expect(new Set(followers).size).toBeGreaterThan(1);
   });
 
-  test("fenced brokers are taken only where their rack has no other", () => {
+  test("uses a fenced broker only if its rack has no other", () => {
     const image = fenced(racked("a", "a", "b"), 1);
     const wide = placed(image, { partitionCount: 9, replicationFactor: 2 });
     expect(wide.flat()).not.toContain(1);
@@ -91,7 +97,7 @@ describe("placement", () => {
     expect(all.every(([leader]) => leader !== 1)).toBe(true);
   });
 
-  test("partitions that are added go on behind those that there are", () => {
+  test("continues after the existing partitions", () => {
     const image = racked(null, null, null);
     const existing = [[2, 3]];
     const added = placed(image, { partitionCount: 3, replicationFactor: 2, existing });
@@ -102,7 +108,7 @@ describe("placement", () => {
     ]);
   });
 
-  test("a broker that is shutting down gets nothing, and counts for nothing", () => {
+  test("ignores brokers in controlled shutdown", () => {
     const image = racked(null, null);
     const registered = [...image.brokers.values()].map((broker) => ({
       ...broker,
@@ -113,7 +119,7 @@ describe("placement", () => {
     expect(place(leaving, { replicationFactor: 2 })).toMatch(/^The target replication factor of 2/);
   });
 
-  test("without an active broker there is none, in Kafka's words", () => {
+  test("fails with Kafka's message if no broker is active", () => {
     expect(place(fenced(racked(null), 1), {})).toBe(
       "All brokers are currently fenced, or have all their log directories cordoned.",
     );

@@ -2,7 +2,7 @@ import { fc } from "../../../support/fast-check.ts";
 import { expect, test } from "vitest";
 import { Timeline, TimelineMap } from "../../../../src/server/coordinator/timeline.ts";
 
-test("what is not committed can be read, but not as committed, and can be taken back", () => {
+test("hides uncommitted changes from committed reads, and rolls them back", () => {
   const timeline = new Timeline();
   const map = new TimelineMap<string, number>(timeline);
   map.set("loaded", 1);
@@ -26,7 +26,7 @@ test("what is not committed can be read, but not as committed, and can be taken 
   ]);
 });
 
-test("commit and rollback agree with a map that is copied at every position", () => {
+test("matches a model that copies the map at every position", () => {
   const step = fc.oneof(
     { weight: 6, arbitrary: fc.tuple(fc.constant("set"), fc.nat(4), fc.nat(9)) },
     { weight: 3, arbitrary: fc.tuple(fc.constant("delete"), fc.nat(4), fc.nat(0)) },
@@ -37,7 +37,7 @@ test("commit and rollback agree with a map that is copied at every position", ()
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const timeline = new Timeline();
       const map = new TimelineMap<number, number>(timeline);
-      /** The whole map after each position; the first is the committed one. */
+      /** A copy of the map after each position. The first is the committed one. */
       let copies: { position: number; content: Map<number, number> }[] = [
         { position: 0, content: new Map() },
       ];

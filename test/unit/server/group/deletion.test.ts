@@ -4,26 +4,26 @@ import { GroupWorld, offsetOf, watch } from "../coordinator/support/group-world.
 import { subscription } from "../coordinator/support/subscription.ts";
 
 async function deleteGroup(world: GroupWorld, groupId = "group") {
-  const answer = watch(world.coordinator.deleteGroup(groupId));
+  const result = watch(world.coordinator.deleteGroup(groupId));
   await world.clock.settle();
-  return answer.value!.error ?? "NONE";
+  return result.value!.error ?? "NONE";
 }
 
 async function deleteOffsets(world: GroupWorld, topic: string, groupId = "group") {
   const partitions = [0, 1].map((partitionIndex) => ({ topic, partitionIndex }));
-  const answer = watch(world.coordinator.deleteOffsets(groupId, partitions));
+  const result = watch(world.coordinator.deleteOffsets(groupId, partitions));
   await world.clock.settle();
-  const { value } = answer;
+  const { value } = result;
   return value!.error ?? value!.value.map((code) => errorName(code)).join();
 }
 
 async function listed(world: GroupWorld): Promise<string[]> {
-  const answer = await world.coordinator.listGroups({ states: [], types: [] });
-  return answer.error === null ? answer.value.map(({ groupId }) => groupId).sort() : [answer.error];
+  const result = await world.coordinator.listGroups({ states: [], types: [] });
+  return result.error === null ? result.value.map(({ groupId }) => groupId).sort() : [result.error];
 }
 
-describe("a group that is deleted", () => {
-  test("is gone with its offsets, after a failover too (G3)", async () => {
+describe("DeleteGroups", () => {
+  test("deletes the group and its offsets durably", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     await world.commit(5, leader);
@@ -39,7 +39,7 @@ describe("a group that is deleted", () => {
     await expectGone(await world.failOver());
   });
 
-  test("must have no members, and must be there", async () => {
+  test("rejects a non-empty or unknown group", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     await world.commit(5, leader);
@@ -49,18 +49,18 @@ describe("a group that is deleted", () => {
     expect(await world.heartbeat(leader!)).toBe("NONE");
   });
 
-  test("forgets the ids that it has given out", async () => {
+  test("discards pending member ids", async () => {
     const world = await GroupWorld.open();
-    const asked = world.join();
+    const pending = world.join();
     await world.clock.settle();
     expect(await deleteGroup(world)).toBe("NONE");
     expect(await listed(world)).toEqual([]);
-    const joined = world.join({ memberId: asked.value!.memberId });
+    const joined = world.join({ memberId: pending.value!.memberId });
     await world.clock.settle();
     expect(errorName(joined.value!.errorCode)).toBe("UNKNOWN_MEMBER_ID");
   });
 
-  test("with more offsets than a batch takes goes in several, the group last", async () => {
+  test("splits a group with many offsets over several batches", async () => {
     const world = await GroupWorld.open({ maxBatchBytes: 2_000_000 });
     const offsets = Array.from({ length: 15_000 }, (_, index) => offsetOf("topic", index, 1));
     await world.commit(0, { offsets });
@@ -72,7 +72,7 @@ describe("a group that is deleted", () => {
     expect(await next.fetchAll()).toEqual([]);
   });
 
-  test("goes, and expires, where only small batches are taken, too", async () => {
+  test("respects a small max batch size, as does offset expiration", async () => {
     const world = await GroupWorld.open({ maxBatchBytes: 5_000, offsetsRetentionMs: 1 });
     for (const groupId of ["group", "old"]) {
       for (let from = 0; from < 500; from += 20) {
@@ -88,19 +88,19 @@ describe("a group that is deleted", () => {
     expect(await listed(world)).toEqual([]);
   });
 
-  test("stays as it was when the log refuses", async () => {
+  test("leaves the group unchanged if the log rejects the append", async () => {
     const world = await GroupWorld.open();
     await world.commit(5);
-    world.log.refusal = new KafkaError("NOT_ENOUGH_REPLICAS");
+    world.log.appendError = new KafkaError("NOT_ENOUGH_REPLICAS");
     expect(await deleteGroup(world)).toBe("COORDINATOR_NOT_AVAILABLE");
-    world.log.refusal = null;
+    world.log.appendError = null;
     expect(await listed(world)).toEqual(["group"]);
     expect(await world.fetch()).toBe(5);
   });
 });
 
-describe("offsets that are deleted", () => {
-  test("are gone, and nothing else is, after a failover too (G3)", async () => {
+describe("OffsetDelete", () => {
+  test("deletes only the requested offsets, durably", async () => {
     const world = await GroupWorld.open();
     await world.commit(0, { offsets: [offsetOf("topic", 0, 1), offsetOf("gone", 1, 2)] });
     expect(await deleteOffsets(world, "gone")).toBe("NONE,NONE");
@@ -109,18 +109,18 @@ describe("offsets that are deleted", () => {
     expect(await next.fetchAll()).toEqual(["topic-0=1"]);
   });
 
-  test("are none that the members read", async () => {
+  test("rejects topics that the group subscribes to", async () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1, { protocols: subscription("topic") });
     const offsets = [offsetOf("topic", 0, 1), offsetOf("left", 0, 2)];
     await world.commit(0, { ...leader, offsets });
-    const refused = "GROUP_SUBSCRIBED_TO_TOPIC,GROUP_SUBSCRIBED_TO_TOPIC";
-    expect(await deleteOffsets(world, "topic")).toBe(refused);
+    const rejected = "GROUP_SUBSCRIBED_TO_TOPIC,GROUP_SUBSCRIBED_TO_TOPIC";
+    expect(await deleteOffsets(world, "topic")).toBe(rejected);
     expect(await deleteOffsets(world, "left")).toBe("NONE,NONE");
     expect(await world.fetchAll()).toEqual(["topic-0=1"]);
   });
 
-  test("are none at all while it is not known what the members read", async () => {
+  test("rejects all topics while the members' subscriptions are unknown", async () => {
     const world = await GroupWorld.open();
     const consumer = await world.stableGroup(1);
     await world.commit(1, consumer[0]);
@@ -133,7 +133,7 @@ describe("offsets that are deleted", () => {
     expect(await deleteOffsets(world, "topic", groupId)).toBe("NONE,NONE");
   });
 
-  test("are those of a group that is there", async () => {
+  test("rejects an unknown or empty group id", async () => {
     const world = await GroupWorld.open();
     expect(await deleteOffsets(world, "topic", "nobody")).toBe("GROUP_ID_NOT_FOUND");
     expect(await deleteOffsets(world, "topic", "")).toBe("INVALID_GROUP_ID");

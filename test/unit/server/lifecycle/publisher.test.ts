@@ -47,8 +47,8 @@ function delta(image: MetadataImage, records: readonly Buffer[]) {
   return builder.build();
 }
 
-describe("the publisher", () => {
-  test("opens what this node leads, with its settings, and nothing else", async () => {
+describe("BrokerMetadataPublisher", () => {
+  test("opens only this broker's replicas, with their config", async () => {
     const host = new RecordingHost();
     await publisherFor(host).apply(deltaFromEmpty(IMAGE));
     expect(host.events).toEqual([
@@ -66,7 +66,7 @@ describe("the publisher", () => {
     });
   });
 
-  test("E16: removes the old topic before it opens a new one of the same name", async () => {
+  test("removes a deleted topic before opening a new one with the same name", async () => {
     const host = new RecordingHost();
     const publisher = publisherFor(host);
     const image = withTopics(IMAGE, topic("again", on(1)));
@@ -93,9 +93,9 @@ describe("the publisher", () => {
     expect(host.led.get("mine-0")!.topicId).toBe(topicId);
   });
 
-  test("a topic of many partitions is removed over several turns of the event loop", async () => {
+  test("yields to the event loop while removing a topic with many partitions", async () => {
     const [host, clock] = [new RecordingHost(), new ManualClock()];
-    // Each takes a millisecond.
+    // Each removal takes one millisecond.
     clock.nowMs = () => host.events.length;
     const image = withTopics(IMAGE, topic("wide", on(...Array<number>(100).fill(1))));
     const { records } = deleteTopics(image, [{ name: "wide", topicId: ZERO_UUID }]);
@@ -106,7 +106,7 @@ describe("the publisher", () => {
     expect(host.events).toHaveLength(100);
   });
 
-  test("partitions that a stop has overtaken are no errors", async () => {
+  test("logs no errors for partitions that fail because the broker is shutting down", async () => {
     const host = new RecordingHost();
     host.becomeLeader = () => Promise.reject(new MailboxClosedError());
     const logger = { ...SILENT_LOGGER, error: vi.fn() };
@@ -119,7 +119,7 @@ describe("the publisher", () => {
     expect(logger.error).not.toHaveBeenCalled();
   });
 
-  test("a log whose disk hangs is removed without anything else waiting for it", async () => {
+  test("does not wait for the removal of a log whose disk hangs", async () => {
     const host = new RecordingHost();
     host.remove = () => new Promise(() => undefined);
     const image = withTopics(IMAGE, topic("other", on(1)));
@@ -130,31 +130,31 @@ describe("the publisher", () => {
     expect(host.events).toEqual(["lead other-0 1"]);
   });
 
-  test("a replica whose disk hangs follows another leader without anything else waiting for it", async () => {
+  test("does not wait for a replica whose disk hangs to become a follower", async () => {
     const host = new RecordingHost();
     const publisher = publisherFor(host);
     await publisher.apply(deltaFromEmpty(IMAGE));
-    let goOn = (): void => undefined;
-    host.becomeFollower = () => new Promise((resolve) => (goOn = resolve));
+    let resume = (): void => undefined;
+    host.becomeFollower = () => new Promise((resolve) => (resume = resolve));
     const { topicId } = IMAGE.topicsByName.get("mine")!;
     const change = metadataRecord("partitionChange", { partitionId: 0, topicId, leader: 2 });
     const followed = delta(IMAGE, [change]);
     await publisher.apply(followed);
     const record = { resourceType: 2, resourceName: "mine", name: "flush.messages", value: "1" };
     await publisher.apply(delta(followed.image, [metadataRecord("config", record)]));
-    host.settings.clear();
-    goOn();
+    host.configs.clear();
+    resume();
     await new Promise((resolve) => setImmediate(resolve));
-    // What was set meanwhile it had not heard of.
-    expect(host.settings.get("mine")?.config.flushMessages).toBe(1);
+    // The replica missed the config change in the meantime, so it is applied again.
+    expect(host.configs.get("mine")?.config.flushMessages).toBe(1);
   });
 
-  test("a replica that is moved between directories is in its new one before anybody asks where it lies", async () => {
+  test("waits for a replica that is moving to another log directory", async () => {
     const host = new RecordingHost();
     const publisher = publisherFor(host);
     await publisher.apply(deltaFromEmpty(IMAGE));
-    let goOn = (): void => undefined;
-    host.becomeFollower = () => new Promise((resolve) => (goOn = resolve));
+    let resume = (): void => undefined;
+    host.becomeFollower = () => new Promise((resolve) => (resume = resolve));
     const { topicId } = IMAGE.topicsByName.get("both")!;
     const fields = { partitionId: 0, topicId, leader: 2, directories: [uuid(), uuid()] };
     let isApplied = false;
@@ -163,11 +163,11 @@ describe("the publisher", () => {
       .then(() => (isApplied = true));
     await new Promise((resolve) => setImmediate(resolve));
     expect(isApplied).toBe(false);
-    goOn();
+    resume();
     await applied;
   });
 
-  test("a new leader epoch reaches the coordinator, a change without one does not", async () => {
+  test("notifies the coordinator only when the leader epoch changes", async () => {
     const host = new RecordingHost();
     const publisher = publisherFor(host);
     const { topicId } = IMAGE.topicsByName.get("__consumer_offsets")!;
@@ -181,7 +181,7 @@ describe("the publisher", () => {
     expect(host.events.slice(3)).toEqual(["resign 0", "follow __consumer_offsets-0 2"]);
   });
 
-  test("leadership goes and comes back, whatever it was between", async () => {
+  test("follows a partition through any sequence of leadership changes", async () => {
     const { topicId } = IMAGE.topicsByName.get("__consumer_offsets")!;
     let image = IMAGE;
     const host = new RecordingHost();
@@ -199,7 +199,7 @@ describe("the publisher", () => {
     const same = (epoch: number) => [`lead __consumer_offsets-0 ${epoch}`];
     const follows = (leaderId: number) => [`follow __consumer_offsets-0 ${leaderId}`];
     expect(await change({ leader: -1 })).toEqual(["resign 0", ...follows(-1)]);
-    // Nobody leads yet: it stays as it is.
+    // The partition is still leaderless, so nothing happens.
     expect(await change({ isr: [1] })).toEqual([]);
     expect(await change({ leader: 1 })).toEqual(led(2));
     expect(await change({ replicas: [1, 2] })).toEqual(same(2));
@@ -215,29 +215,28 @@ describe("the publisher", () => {
 
   test.each([
     ["alone", { replicas: [1], isr: [1] }, false],
-    ["with another in the ISR", { replicas: [1, 2], isr: [1, 2] }, true],
-    ["with another that lags", { replicas: [1, 2], isr: [1] }, false],
-    [
-      "with another that is eligible",
-      { replicas: [1, 2], isr: [1], eligibleLeaderReplicas: [2] },
-      true,
-    ],
-  ])("R15: a leader %s knows whether another could lead", async (_name, fields, isElsewhere) => {
-    const host = new RecordingHost();
-    const { topicId } = IMAGE.topicsByName.get("mine")!;
-    const { image } = delta(IMAGE, [
-      metadataRecord("partitionChange", { partitionId: 0, topicId, ...fields }),
-    ]);
-    await publisherFor(host).apply(deltaFromEmpty(image));
-    expect(host.led.get("mine-0")?.isElectableElsewhere).toBe(isElsewhere);
-  });
+    ["with another ISR member", { replicas: [1, 2], isr: [1, 2] }, true],
+    ["with an out-of-sync follower", { replicas: [1, 2], isr: [1] }, false],
+    ["with an ELR member", { replicas: [1, 2], isr: [1], eligibleLeaderReplicas: [2] }, true],
+  ])(
+    "tells a leader %s whether another replica is electable",
+    async (_name, fields, isElsewhere) => {
+      const host = new RecordingHost();
+      const { topicId } = IMAGE.topicsByName.get("mine")!;
+      const { image } = delta(IMAGE, [
+        metadataRecord("partitionChange", { partitionId: 0, topicId, ...fields }),
+      ]);
+      await publisherFor(host).apply(deltaFromEmpty(image));
+      expect(host.led.get("mine-0")?.isElectableElsewhere).toBe(isElsewhere);
+    },
+  );
 
-  test("what the disk refused is tried again, unless the cluster has decided otherwise since", async () => {
+  test("retries replicas that failed to open, unless their leader has changed since", async () => {
     const host = new RecordingHost();
-    host.refusal = new Error("no room");
+    host.openError = new Error("no space left on device");
     const publisher = publisherFor(host);
     await publisher.apply(deltaFromEmpty(IMAGE));
-    host.refusal = null;
+    host.openError = null;
     const { topicId } = IMAGE.topicsByName.get("mine")!;
     await publisher.apply(
       delta(IMAGE, [metadataRecord("partitionChange", { partitionId: 0, topicId, leader: 2 })]),
@@ -252,7 +251,7 @@ describe("the publisher", () => {
     ]);
   });
 
-  test("what went offline after it was led is led again, as the cluster has it by then", async () => {
+  test("reopens a leader that went offline, using the latest metadata", async () => {
     const host = new RecordingHost();
     const publisher = publisherFor(host);
     await publisher.apply(deltaFromEmpty(IMAGE));
@@ -268,33 +267,35 @@ describe("the publisher", () => {
     expect(host.events).toHaveLength(1);
   });
 
-  /** Its partition is opened at the second attempt, and meanwhile the cluster decides something. */
+  /**
+   * Retries opening a topic's offline partition, and applies `record` while that is in progress.
+   */
   async function retriedDuring(name: string, record: Buffer): Promise<RecordingHost> {
-    let goOn = (): void => undefined;
+    let resume = (): void => undefined;
     let opening: Promise<void> = Promise.resolve();
     const host = new RecordingHost(() => opening);
     const publisher = publisherFor(host);
     await publisher.apply(deltaFromEmpty(IMAGE));
     host.offline.add(`${IMAGE.topicsByName.get(name)!.topicId}-0`);
     host.events.length = 0;
-    opening = new Promise((resolve) => (goOn = resolve));
+    opening = new Promise((resolve) => (resume = resolve));
     const retried = publisher.retry();
     const applied = publisher.apply(delta(IMAGE, [record]));
     await new Promise((resolve) => setImmediate(resolve));
-    goOn();
+    resume();
     await Promise.all([retried, applied]);
     return host;
   }
 
-  test("what is led at the second attempt obeys what was set while it was opened", async () => {
+  test("applies a config change that arrives while a retry is opening the log", async () => {
     const config = { resourceType: 2, resourceName: "mine", name: "min.insync.replicas" };
     const record = metadataRecord("config", { ...config, value: "2" });
     const host = await retriedDuring("mine", record);
     expect(host.events).toEqual(["configure mine", "lead mine-0 0", "configure mine"]);
-    expect(host.settings.get("mine")?.minInsyncReplicas).toBe(2);
+    expect(host.configs.get("mine")?.minInsyncReplicas).toBe(2);
   });
 
-  test("no coordinator begins for a partition that another leads when it is open at last", async () => {
+  test("starts no coordinator if leadership moves while the log is opening", async () => {
     const { topicId } = IMAGE.topicsByName.get("__consumer_offsets")!;
     const change = metadataRecord("partitionChange", { partitionId: 0, topicId, leader: 2 });
     const host = await retriedDuring("__consumer_offsets", change);
@@ -305,19 +306,19 @@ describe("the publisher", () => {
     ]);
   });
 
-  test("a coordinator begins for a partition whose ISR has changed while it was opened", async () => {
+  test("starts the coordinator if only the ISR changes while the log is opening", async () => {
     const { topicId } = IMAGE.topicsByName.get("__consumer_offsets")!;
     const change = metadataRecord("partitionChange", { partitionId: 0, topicId, isr: [1] });
     const { events } = await retriedDuring("__consumer_offsets", change);
     expect(events).toContain("coordinate 0 0");
   });
 
-  test("a coordinator begins, too, when its partition is led at the second attempt of its epoch", async () => {
+  test("starts the coordinator when a partition opens at the second attempt in one epoch", async () => {
     const host = new RecordingHost();
-    host.refusal = new Error("no room");
+    host.openError = new Error("no space left on device");
     const publisher = publisherFor(host);
     await publisher.apply(deltaFromEmpty(IMAGE));
-    host.refusal = null;
+    host.openError = null;
     const { topicId } = IMAGE.topicsByName.get("__consumer_offsets")!;
     await publisher.apply(
       delta(IMAGE, [metadataRecord("partitionChange", { partitionId: 0, topicId, isr: [1] })]),
@@ -325,7 +326,7 @@ describe("the publisher", () => {
     expect(host.events).toEqual(["lead __consumer_offsets-0 0", "resign 0", "coordinate 0 0"]);
   });
 
-  test("new settings of a topic reach its replicas", async () => {
+  test("passes topic config changes to the replicas", async () => {
     const host = new RecordingHost();
     const record = { resourceType: 2, resourceName: "mine", name: "flush.messages", value: "1" };
     await publisherFor(host).apply(delta(IMAGE, [metadataRecord("config", record)]));
@@ -335,14 +336,14 @@ describe("the publisher", () => {
   test.each([
     ["the topic", { resourceType: 2, resourceName: "mine" }],
     ["all brokers", { resourceType: 4, resourceName: "" }],
-  ])("R15: an unclean election that is allowed for %s is no surprise", async (_name, resource) => {
+  ])("tells the replicas when unclean elections are enabled for %s", async (_name, resource) => {
     const host = new RecordingHost();
     const record = { ...resource, name: "unclean.leader.election.enable", value: "true" };
     await publisherFor(host).apply(delta(IMAGE, [metadataRecord("config", record)]));
-    expect(host.settings.get("mine")?.isUncleanElectionEnabled).toBe(true);
+    expect(host.configs.get("mine")?.isUncleanElectionEnabled).toBe(true);
   });
 
-  test("one partition that cannot be opened does not stop the others; a bug does", async () => {
+  test("continues past a partition that cannot be opened, but not past an InvariantError", async () => {
     const broken = (error: Error) => {
       const host = new RecordingHost();
       const open = host.becomeLeader.bind(host);
@@ -356,23 +357,23 @@ describe("the publisher", () => {
     await expect(broken(new InvariantError("a bug")).applied).rejects.toThrow(InvariantError);
   });
 
-  test("opens no more than so many at a time", async () => {
+  test("limits the number of partitions opened concurrently", async () => {
     let openCount = 0;
-    let greatest = 0;
+    let maxOpenCount = 0;
     const host = new RecordingHost(async () => {
       openCount += 1;
-      greatest = Math.max(greatest, openCount);
+      maxOpenCount = Math.max(maxOpenCount, openCount);
       await new Promise((resolve) => setImmediate(resolve));
       openCount -= 1;
     });
     const image = withTopics(clusterOf(1), topic("wide", { numPartitions: 50 }));
     await publisherFor(host, 4).apply(deltaFromEmpty(image));
     expect(host.led.size).toBe(50);
-    expect(greatest).toBe(4);
+    expect(maxOpenCount).toBe(4);
   });
 });
 
-test("most of a wide topic is made when clients have been told of it, but no coordinator's partition", async () => {
+test("defers most partitions of a large topic until finish, but none of __consumer_offsets", async () => {
   const wide = on(...Array.from({ length: 100 }, () => 1));
   const image = withTopics(clusterOf(1), topic("wide", wide), topic("__consumer_offsets", wide));
   const host = new RecordingHost();
