@@ -185,16 +185,16 @@ export class FrameDecoder {
     if (this.#admitsLarge(head)) return;
     throw new ProtocolError(
       "too-large",
-      `a frame of ${frameBytes} bytes that is no request; at most ${SMALL_FRAME_BYTES} are taken then`,
+      `Frame of ${frameBytes} bytes is not a valid request and exceeds the limit of ${SMALL_FRAME_BYTES} bytes for such frames`,
     );
   }
 
   #checkedSize(size: number): number {
-    if (size < 0) throw new ProtocolError("malformed", `a frame of ${size} bytes`);
+    if (size < 0) throw new ProtocolError("malformed", `Invalid frame size ${size}`);
     if (size > this.#maxFrameBytes) {
       throw new ProtocolError(
         "too-large",
-        `a frame of ${size} bytes; at most ${this.#maxFrameBytes} are taken`,
+        `Frame of ${size} bytes exceeds the limit of ${this.#maxFrameBytes} bytes`,
       );
     }
     return size;

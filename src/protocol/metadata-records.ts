@@ -89,7 +89,7 @@ const FRAME_VERSION = 1;
 
 const kindByKey = new Map<number, MetadataRecordKind>(
   Object.entries(METADATA_RECORDS).map(([kind, { apiKey }]) => [
-    must(apiKey, "a metadata record has a key"),
+    must(apiKey, "a metadata record schema has a record type"),
     kind as MetadataRecordKind,
   ]),
 );
@@ -103,7 +103,7 @@ export function encodeMetadataRecord<K extends MetadataRecordKind>(
   const message: Message = METADATA_RECORDS[kind];
   const writer = new Writer();
   writer.uvarint(FRAME_VERSION);
-  writer.uvarint(must(message.apiKey, "a metadata record has a key"));
+  writer.uvarint(must(message.apiKey, "a metadata record schema has a record type"));
   writer.uvarint(version);
   codecFor(message, version).encodeTo(writer, record);
   return joined(writer.finish());
@@ -122,7 +122,7 @@ export function decodeMetadataRecord(bytes: Buffer): MetadataRecord {
   if (frameVersion !== FRAME_VERSION || kind === undefined) {
     throw new ProtocolError(
       "unsupported-version",
-      `metadata record: frame version ${frameVersion} with key ${apiKey} is not known`,
+      `Unsupported metadata record: frame version ${frameVersion}, record type ${apiKey}`,
     );
   }
   const message: Message = METADATA_RECORDS[kind];

@@ -83,7 +83,7 @@ export class ClientBatches {
     if (result.length > config.maxMessageBytes) {
       throw new KafkaError(
         "MESSAGE_TOO_LARGE",
-        `the batch has ${result.length} bytes as ${to}, more than the maximum of ${config.maxMessageBytes}`,
+        `Record batch is ${result.length} bytes after recompression to ${to}, which exceeds max.message.bytes (${config.maxMessageBytes})`,
       );
     }
     return result;

@@ -53,7 +53,7 @@ export class HostedTopics {
     let topic = this.#byName.get(name);
     assert(
       topic === undefined || topic.topicId === topicId,
-      "a topic of another id was removed first",
+      "an older topic with the same name has been removed",
     );
     if (topic === undefined) {
       topic = { name, topicId, partitions: new Map() };

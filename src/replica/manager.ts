@@ -512,7 +512,10 @@ export class ReplicaManager implements LedPartitions {
         .finally(() => checkTopicNotRecreated(this.#cluster, assignment));
     } catch (error) {
       if (isStorageError(error)) {
-        this.#logger.error({ topic, partitionIndex, err: error }, "partition is offline");
+        this.#logger.error(
+          { topic, partitionIndex, err: error },
+          "Failed to open the log; the partition is offline",
+        );
         this.#topics.set(assignment, offlineFrom(this.#hosted(assignment), assignment));
       }
       throw error;

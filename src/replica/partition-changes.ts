@@ -11,7 +11,7 @@ export class PartitionChanges {
    * `close`.
    */
   async run<T>(topic: string, partitionIndex: number, task: () => Promise<T>): Promise<T> {
-    if (this.#isClosed) throw new MailboxClosedError("the replica manager is closed");
+    if (this.#isClosed) throw new MailboxClosedError("The replica manager is closed");
     const key = `${topic}-${partitionIndex}`;
     let change = this.#changes.get(key);
     if (change === undefined) {

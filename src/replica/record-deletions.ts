@@ -45,7 +45,10 @@ export class RecordDeletions {
     partition.notifyFollowers();
     await advanced;
     const { topic, partitionIndex } = partition;
-    logger.info({ topic, partitionIndex, startOffset }, "records were deleted by a client");
+    logger.info(
+      { topic, partitionIndex, startOffset },
+      "Advanced the log start offset for a DeleteRecords request",
+    );
     const acks = new AckGroup();
     const ack = acks.add(partition, startOffset, "deletion");
     await acks.wait(deadlines, timeoutMs);
@@ -60,13 +63,19 @@ function newLogStartOffset(partition: Partition, offset: number): number {
   const rejection = partition.rejection(-1);
   if (rejection !== null) throw new KafkaError(rejection);
   if (!partition.config.log.cleanupPolicy.deletes) {
-    throw new KafkaError("POLICY_VIOLATION", "the topic's cleanup.policy has no delete");
+    throw new KafkaError(
+      "POLICY_VIOLATION",
+      "Cannot delete records: the topic's cleanup.policy does not include delete",
+    );
   }
   const { highWatermark } = partition;
   // Uncommitted records must not be deleted (invariant `delete-only-committed`).
   if (offset < -1 || offset > highWatermark) {
     const range = `0 to ${highWatermark}`;
-    throw new KafkaError(partition.beyondEndError, `offset ${offset} is not within ${range}`);
+    throw new KafkaError(
+      partition.beyondEndError,
+      `Cannot delete records: offset ${offset} is outside the range ${range}`,
+    );
   }
   return offset === -1 ? highWatermark : offset;
 }

@@ -187,7 +187,10 @@ export class Repairs {
     corrupt.hasResigned = await peers.resign(corrupt.id);
     if (!corrupt.hasResigned) return;
     const fields = { topic, partitionIndex, leaderEpoch: replica.leaderEpoch };
-    logger.warn(fields, "gave up leadership: the log is damaged, and another replica can lead");
+    logger.warn(
+      fields,
+      "Resigned leadership because the log is corrupt and another replica can take over",
+    );
   }
 
   async #repair(
@@ -211,7 +214,7 @@ export class Repairs {
           offsets,
           damageLeft: log.corruptRanges.length,
         };
-        logger.warn(fields, "damaged batches were repaired from another replica (R10)");
+        logger.warn(fields, "Repaired corrupt batches from another replica");
       } catch (error) {
         this.#onRepairFailed(log, error);
         return;
@@ -228,7 +231,7 @@ export class Repairs {
       isCleaningInterrupted(error) || error instanceof KafkaError || error instanceof DiskError;
     if (!isExpected) throw error;
     const { directory } = log;
-    this.#dependencies.logger.warn({ directory, error }, "the log could not be repaired yet");
+    this.#dependencies.logger.warn({ directory, error }, "Failed to repair the log; will retry");
   }
 }
 

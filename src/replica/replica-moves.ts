@@ -81,7 +81,10 @@ export class ReplicaMoves {
       if (topicId === null || replicas.replica(topicId, partitionIndex) === undefined) continue;
       const error = await this.alter(topic, partitionIndex, path);
       if (error === null) continue;
-      logger.warn({ topic, partitionIndex, path, error }, "a move could not be begun anew");
+      logger.warn(
+        { topic, partitionIndex, path, error },
+        "Failed to restart an interrupted log directory move",
+      );
     }
   }
 
@@ -149,7 +152,7 @@ export class ReplicaMoves {
       const reason = expectedError(error);
       const isIntended = this.#isClosed || reason instanceof CopyAbortedError;
       if (!isIntended)
-        logger.error({ topic, partitionIndex, error: reason }, "a move was given up");
+        logger.error({ topic, partitionIndex, error: reason }, "Log directory move failed");
     }
     // Clean up the copy, if any is left; the topic may also have been deleted. On shutdown, keep it
     // so that the move restarts.
@@ -172,7 +175,7 @@ export class ReplicaMoves {
         await delay(clock, RETRY_MS);
       }
     }
-    throw new CopyAbortedError("the log is not to move any more");
+    throw new CopyAbortedError("The log directory move was cancelled");
   }
 
   /**
@@ -191,7 +194,10 @@ export class ReplicaMoves {
       const reason = expectedError(error);
       if (!this.#isClosed) {
         await move.abort();
-        logger.error({ topic, partitionIndex, error: reason }, "a move was given up at its end");
+        logger.error(
+          { topic, partitionIndex, error: reason },
+          "Failed to complete the log directory move; the replica stays in its old directory",
+        );
       }
       const { directoryId } = move.from;
       return await logs.openLog({ topic, partitionIndex, topicId, directoryId }, move.log.config);

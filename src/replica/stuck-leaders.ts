@@ -164,12 +164,12 @@ export class StuckLeaders {
         if (stall !== undefined) stall.resignedMs = clock.nowMs();
         logger.warn(
           { topic, partitionIndex, leaderEpoch },
-          `gave up leadership: ${resignationReason(partition, this.#dependencies.hasMetadataLogFailed())}`,
+          `Resigned leadership because ${resignationReason(partition, this.#dependencies.hasMetadataLogFailed())}`,
         );
       }
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
-      logger.warn({ error: error.errorName }, `could not give up leadership: ${error.message}`);
+      logger.warn({ error: error.errorName }, `Failed to resign leadership: ${error.message}`);
     }
   }
 
@@ -199,8 +199,8 @@ function resignationReason(
   { log, hasLostRecords }: AssignedLeader,
   hasMetadataLogFailed: boolean,
 ): string {
-  if (log === null) return "the log cannot be opened, and another replica can lead";
-  if (hasLostRecords) return "the disk was full, and records that followers may have are gone";
+  if (log === null) return "the log cannot be opened";
+  if (hasLostRecords) return "a full disk lost records that followers may have";
   const isFull = hasMetadataLogFailed || log.failure !== null;
-  return `the disk ${isFull ? "takes nothing" : "stands still"}, and another replica can lead`;
+  return `the disk ${isFull ? "is full" : "has stalled"}`;
 }

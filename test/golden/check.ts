@@ -8,7 +8,10 @@ import { expectedValue, type Vector } from "./vectors.ts";
 
 type AnyCodec = Codec<Message>;
 
-/** Each codec is made twice over: every int64 exact, and as shipped; interpreted, and compiled. */
+/**
+ * The four codec variants under test: exact or production int64 handling, each interpreted and
+ * compiled.
+ */
 const KINDS: readonly { readonly int64: Int64Mode; readonly interpreted: boolean }[] = [
   { int64: "exact", interpreted: true },
   { int64: "exact", interpreted: false },
@@ -29,23 +32,23 @@ function codecOf(message: Message, version: number, kind: (typeof KINDS)[number]
 }
 
 /**
- * Checks the vectors against all four codecs, both ways, byte for byte. Returns how many the shipped
- * ones refused because of the value itself.
+ * Decodes and encodes each vector with all four codec variants, comparing byte for byte. Returns
+ * the number of vectors that the production codecs rejected for an unsafe int64.
  */
 export function checkVectors(message: Message, vectors: readonly Vector[]): number {
-  let refused = 0;
+  let rejected = 0;
   for (const vector of vectors) {
     for (const kind of KINDS) {
       const where = `${message.name} v${vector.version} ${vector.variant} ${JSON.stringify(kind)}`;
       const codec = codecOf(message, vector.version, kind);
-      const isRefused = !checkOne(codec, message, vector, kind.int64, where);
-      if (isRefused && kind.interpreted) refused += 1;
+      const isRejected = !checkOne(codec, message, vector, kind.int64, where);
+      if (isRejected && kind.interpreted) rejected += 1;
     }
   }
-  return refused;
+  return rejected;
 }
 
-/** Returns false when the vector was rightly refused. */
+/** Checks one vector against one codec. Returns false if the codec correctly rejected it. */
 function checkOne(
   codec: AnyCodec,
   message: Message,
@@ -58,12 +61,13 @@ function checkOne(
   if (expected === null) {
     const error = errorOf(() => codec.decode(bytes));
     if (!(error instanceof ProtocolError && error.kind === "unsafe-int64")) {
-      expect.fail(`${where}: an unsafe int64 was not refused: ${String(error)}`);
+      expect.fail(`${where}: an unsafe int64 was not rejected: ${String(error)}`);
     }
     return false;
   }
   const decoded = codec.decode(bytes);
-  // A plain comparison first: building vitest's report for every vector would take minutes.
+  // Try a plain comparison first, because running vitest's matcher on every vector would take
+  // minutes.
   if (!isDeepStrictEqual(decoded, expected)) expect(decoded, where).toStrictEqual(expected);
   const encoded = codec.encode(expected as never);
   if (!encoded.equals(bytes)) expect(encoded.toString("hex"), where).toBe(vector.hex);
@@ -79,7 +83,7 @@ export function errorOf(action: () => unknown): unknown {
   }
 }
 
-/** Vectors in groups, by what `keyOf` says of them. */
+/** Groups vectors by the key that `keyOf` returns. */
 export function grouped<V, K>(vectors: readonly V[], keyOf: (vector: V) => K): Map<K, V[]> {
   const groups = new Map<K, V[]>();
   for (const vector of vectors) {
@@ -91,16 +95,16 @@ export function grouped<V, K>(vectors: readonly V[], keyOf: (vector: V) => K): M
   return groups;
 }
 
-/** Says what a file's vectors came to, and what was left out for which reason. */
+/** Prints how many of a file's vectors were checked, and how many were skipped for which reason. */
 export function report(
   file: string,
-  counts: { readonly checked: number; readonly refused: number },
-  leftOut: ReadonlyMap<string, number>,
+  counts: { readonly checked: number; readonly rejected: number },
+  skipped: ReadonlyMap<string, number>,
 ): void {
   const lines = [
-    `${file}: ${counts.checked} vectors checked; ${counts.refused} of them hold an unsafe int64, ` +
-      "which the shipped codecs refuse",
-    ...[...leftOut].map(([reason, count]) => `  left out: ${reason}: ${count} vectors`),
+    `${file}: ${counts.checked} vectors checked; ${counts.rejected} of them hold an unsafe int64, ` +
+      "which the production codecs reject",
+    ...[...skipped].map(([reason, count]) => `  skipped: ${reason}: ${count} vectors`),
   ];
   process.stdout.write(`${lines.join("\n")}\n`);
 }

@@ -22,16 +22,16 @@ interface DiskVector {
   readonly hex: string;
 }
 
-interface Round {
-  /** What our decoder makes of the bytes, in the words of the vectors. */
+interface RoundTrip {
+  /** Our decoder's output for the vector's bytes, using the vector's field names. */
   readonly decoded: readonly Record<string, number | string>[];
-  /** What our encoder makes of the vector's entries. */
+  /** Our encoder's output for the vector's entries. */
   readonly encoded: Buffer;
 }
 
-type Codec = (bytes: Buffer, vector: DiskVector) => Round;
+type Codec = (bytes: Buffer, vector: DiskVector) => RoundTrip;
 
-/** Our checksum is in blanks that Kafka does not see. */
+/** Strips the checksum that Holdfast encodes as trailing whitespace, which Kafka ignores. */
 const withoutChecksum = (bytes: Buffer): Buffer =>
   Buffer.from(bytes.toString().replace(/[ \t]+\n$/, "\n"));
 
@@ -144,14 +144,14 @@ const CODECS: Readonly<Record<string, Codec>> = {
 
 const vectors = readVectors<DiskVector>("disk");
 
-test("there are vectors of every kind of file, and of no other", () => {
+test("has vectors for exactly the supported file kinds", () => {
   const kinds = new Set(vectors.map(({ kind }) => kind));
   expect([...kinds].toSorted()).toEqual(Object.keys(CODECS).toSorted());
 });
 
-describe("files as Kafka's own classes write them", () => {
+describe("files written by Kafka's own classes", () => {
   test.each(vectors.map((vector, index) => ({ ...vector, index })))(
-    "$kind $file (vector $index) is read, and written byte for byte",
+    "$kind $file (vector $index) round-trips byte for byte",
     (vector) => {
       const { decoded, encoded } = CODECS[vector.kind]!(Buffer.from(vector.hex, "hex"), vector);
       expect(decoded).toEqual(vector.entries);

@@ -33,42 +33,42 @@ const bodies = grouped(
   ({ key, type, version, variant }) => `${key} ${type} ${version} ${variant}`,
 );
 
-test("frames: header, body and size prefix, both ways", () => {
-  const leftOut = new Map<string, number>();
-  const counts = { checked: 0, refused: 0 };
+test("decodes and encodes frames with header, body and size prefix", () => {
+  const skipped = new Map<string, number>();
+  const counts = { checked: 0, rejected: 0 };
   for (const frame of frames) {
     if (apiByKey(frame.key) === undefined) {
       const reason = `${frame.api} (${frame.key}), not in src/protocol/apis.ts (see protocol-*)`;
-      leftOut.set(reason, (leftOut.get(reason) ?? 0) + 1);
+      skipped.set(reason, (skipped.get(reason) ?? 0) + 1);
       continue;
     }
-    const isTaken = frame.type === "request" ? checkRequest(frame) : checkResponse(frame);
+    const isAccepted = frame.type === "request" ? checkRequest(frame) : checkResponse(frame);
     counts.checked += 1;
-    if (!isTaken) counts.refused += 1;
+    if (!isAccepted) counts.rejected += 1;
   }
   expect(counts.checked).toBeGreaterThan(0);
-  report("frames", counts, leftOut);
+  report("frames", counts, skipped);
 });
 
-test("frames in one stream are cut the same wherever the chunks end", () => {
+test("splits a stream into the same frames for any chunk size", () => {
   const stream = Buffer.concat(frames.map(({ hex }) => Buffer.from(hex, "hex")));
   const expected = frames.map(({ hex }) => hex.slice(2 * FRAME_SIZE_BYTES));
   for (const chunkBytes of [1, 3, 7, 64, 4096, stream.length]) {
     const decoder = new FrameDecoder(stream.length);
-    const cut: string[] = [];
+    const decoded: string[] = [];
     for (let start = 0; start < stream.length; start += chunkBytes) {
       for (const frame of decoder.push(stream.subarray(start, start + chunkBytes))) {
-        cut.push(frame.toString("hex"));
+        decoded.push(frame.toString("hex"));
       }
     }
-    expect(cut).toEqual(expected);
+    expect(decoded).toEqual(expected);
     expect(decoder.pendingBytes).toBe(0);
   }
 });
 
 const UNSAFE = { name: "ProtocolError", kind: "unsafe-int64" };
 
-/** Returns false when the frame was rightly refused. */
+/** Checks a request frame in both directions. Returns false if it was correctly rejected. */
 function checkRequest(vector: FrameVector): boolean {
   const api = apiByKey(vector.key)!;
   const frame = withoutSize(vector);
@@ -118,7 +118,9 @@ function withoutSize(vector: FrameVector): Buffer {
   return bytes.subarray(FRAME_SIZE_BYTES);
 }
 
-/** The body that the protocol files tell of; null when it holds an unsafe int64. */
+/**
+ * Returns the frame's expected body from the protocol vectors, or null if it has an unsafe int64.
+ */
 function bodyOf({ key, type, version, bodyVariant }: FrameVector): Record<string, unknown> | null {
   const [vector] = bodies.get(`${key} ${type} ${version} ${bodyVariant}`) ?? [];
   const api = apiByKey(key)!;

@@ -10,7 +10,7 @@ import * as raftControlRecords from "../../src/protocol/messages/internal/raft-c
 import * as transactionLog from "../../src/protocol/messages/internal/transaction-log.ts";
 import type { Message } from "../../src/protocol/codec/schema.ts";
 
-/** Every message of messages/internal that the vectors know. */
+/** Every message in protocol/messages/internal that has golden vectors. */
 export const INTERNAL_MESSAGES: readonly Message[] = [
   consumerGroup,
   consumerProtocol,

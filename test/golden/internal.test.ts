@@ -19,24 +19,27 @@ interface NamedVector extends Vector {
 }
 
 test.each(["headers", "consumer-protocol", "internal-records"])(
-  "%s: all versions, byte for byte, with and without what stands before them",
+  "%s: all versions match byte for byte, with and without their prefix",
   (file) => {
-    const leftOut = new Map<string, number>();
-    const counts = { checked: 0, refused: 0 };
+    const skipped = new Map<string, number>();
+    const counts = { checked: 0, rejected: 0 };
     for (const [name, vectors] of grouped(readVectors<NamedVector>(file), (one) => one.name)) {
       const message = internalMessage(name);
       if (message === undefined) {
-        // Share and streams groups are P2 in docs/protocol.md; nothing else may be missing.
+        // Only share groups and streams groups are out of scope; no other message may be missing.
         expect(name).toMatch(/^(Share|Streams)/);
-        leftOut.set(`${name}, of groups that are P2 in docs/protocol.md`, vectors.length);
+        skipped.set(
+          `${name}, used by share or streams groups, which are out of scope`,
+          vectors.length,
+        );
         continue;
       }
-      counts.refused += checkVectors(message, vectors);
+      counts.rejected += checkVectors(message, vectors);
       counts.checked += vectors.length;
       for (const vector of vectors) checkPrefixed(vector);
     }
     expect(counts.checked).toBeGreaterThan(0);
-    report(file, counts, leftOut);
+    report(file, counts, skipped);
   },
 );
 
@@ -46,7 +49,10 @@ test.runIf(IS_OWN_SET)("every internal message has vectors", () => {
   expect(INTERNAL_MESSAGES.filter(({ name }) => !names.has(name))).toEqual([]);
 });
 
-/** Keys travel with their record type in front, all else with its version. */
+/**
+ * Checks the prefixed form of a vector: keys are prefixed with their record type, all else with its
+ * version.
+ */
 function checkPrefixed(vector: NamedVector): void {
   if (vector.prefixedHex === undefined) return;
   const message = internalMessage(vector.name)!;

@@ -24,19 +24,19 @@ const CHECKS: Readonly<Record<string, (vector: PrimitiveVector) => void>> = {
   uuid: checkUuid,
 };
 
-test.each(Object.keys(CHECKS))("%s: both ways, byte for byte", (type) => {
+test.each(Object.keys(CHECKS))("%s: decodes and encodes byte for byte", (type) => {
   const vectors = byType.get(type as PrimitiveVector["type"]) ?? [];
   expect(vectors.length).toBeGreaterThan(0);
   for (const vector of vectors) CHECKS[type]!(vector);
 });
 
-test("what is not checked here is checked elsewhere, and is counted", () => {
+test("skips only types that are tested elsewhere, and counts them", () => {
   const others = [...byType].filter(([type]) => CHECKS[type] === undefined);
   expect(["crc32c"]).toEqual(expect.arrayContaining(others.map(([type]) => type)));
   const checked = [...byType].filter(([type]) => CHECKS[type] !== undefined);
   report(
     "primitives",
-    { checked: checked.reduce((sum, [, vectors]) => sum + vectors.length, 0), refused: 0 },
+    { checked: checked.reduce((sum, [, vectors]) => sum + vectors.length, 0), rejected: 0 },
     new Map(others.map(([type, own]) => [`${type}, tested with src/base/crc32c.ts`, own.length])),
   );
 });

@@ -14,12 +14,12 @@ const checksums = primitives.filter((p) => p.type === "crc32c");
 const varints = primitives.filter((p) => p.type === "varint");
 const varlongs = primitives.filter((p) => p.type === "varlong");
 
-describe("golden primitives of records", () => {
-  test("each kind is among the vectors", () => {
+describe("golden record primitives", () => {
+  test("include vectors of each kind", () => {
     expect(Math.min(checksums.length, varints.length, varlongs.length)).toBeGreaterThan(0);
   });
 
-  test("CRC-32C is Java's, native and pure, whole and of a range", () => {
+  test("CRC-32C matches Java's in the native and JavaScript versions, and over a range", () => {
     for (const { hex, crc } of checksums) {
       const bytes = Buffer.from(hex, "hex");
       const padded = Buffer.concat([Buffer.from("xyz"), bytes, Buffer.from("tail")]);
@@ -29,7 +29,7 @@ describe("golden primitives of records", () => {
     }
   });
 
-  test("zigzag varints read and write as Java's", () => {
+  test("zigzag varints match Java's", () => {
     for (const { value, zigzag } of varints) {
       const bytes = Buffer.from(zigzag, "hex");
       const target = Buffer.alloc(5);
@@ -39,7 +39,7 @@ describe("golden primitives of records", () => {
     }
   });
 
-  test("zigzag varlongs read and write as Java's, clamped where a number cannot hold them", () => {
+  test("zigzag varlongs match Java's, clamped to safe integers", () => {
     for (const { value: text, zigzag } of varlongs) {
       const bytes = Buffer.from(zigzag, "hex");
       const cursor = new RecordCursor(bytes);

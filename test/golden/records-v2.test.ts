@@ -15,46 +15,46 @@ import { type GoldenBatch, readVectors, type RecordsVector } from "./records-vec
 const MAX_BYTES = 64 * 1024 * 1024;
 const vectors = readVectors("records-v2") as RecordsVector[];
 
-interface Placed {
+interface LocatedBatch {
   readonly name: string;
   readonly bytes: Buffer;
   readonly position: number;
   readonly golden: GoldenBatch;
 }
 
-const batches = vectors.flatMap((vector): Placed[] => {
+const batches = vectors.flatMap((vector): LocatedBatch[] => {
   const bytes = Buffer.from(vector.hex, "hex");
   let position = 0;
   return vector.batches.map((golden, index) => {
-    const placed = { name: `${vector.case} #${index}`, bytes, position, golden };
+    const located = { name: `${vector.case} #${index}`, bytes, position, golden };
     position += golden.sizeInBytes;
-    return placed;
+    return located;
   });
 });
 
 beforeAll(() => loadCodec("zstd"));
 
-/** How int64 fields come back: as numbers, clamped beyond ±(2^53 - 1). */
+/** Converts an int64 as the batch accessors do: to a number, clamped to ±(2^53 - 1). */
 function asNumber(int64: string): number {
   const value = Number(int64);
   if (Number.isSafeInteger(value)) return value;
   return value > 0 ? Number.MAX_SAFE_INTEGER : Number.MIN_SAFE_INTEGER;
 }
 
-function inflatedBody({ bytes, position }: Placed): Buffer {
+function decompressedBody({ bytes, position }: LocatedBatch): Buffer {
   const { type, body } = batchBody(bytes, position);
-  // No batch, whatever its compaction left of it, packs nothing.
+  // Even a batch that compaction has emptied has a valid compressed body.
   return decompressSync(type, body, MAX_BYTES);
 }
 
 describe("golden record batches", () => {
-  test("there are vectors, with every codec among them", () => {
+  test("include vectors for every codec", () => {
     expect(new Set(batches.map(({ golden }) => golden.compression))).toEqual(
       new Set(["none", "gzip", "snappy", "lz4", "zstd"]),
     );
   });
 
-  test.each(vectors)("$case: whole batches are told from a cut tail", (vector) => {
+  test.each(vectors)("$case: separates complete batches from a truncated tail", (vector) => {
     const bytes = Buffer.from(vector.hex, "hex");
     expect(batch.completeBatchesBytes(bytes)).toBe(bytes.length - (vector.truncatedTailBytes ?? 0));
     expect(vector.batches.reduce((sum, { sizeInBytes }) => sum + sizeInBytes, 0)).toBe(
@@ -62,7 +62,7 @@ describe("golden record batches", () => {
     );
   });
 
-  test.each(batches)("$name: every header field is read", ({ bytes, position: p, golden }) => {
+  test.each(batches)("$name: reads every header field", ({ bytes, position: p, golden }) => {
     expect({
       magic: batch.batchMagic(bytes, p),
       baseOffset: batch.batchBaseOffset(bytes, p),
@@ -112,11 +112,11 @@ describe("golden record batches", () => {
     }
   });
 
-  test.each(batches)("$name: every record is read", (placed) => {
-    const { bytes, position, golden } = placed;
-    const body = inflatedBody(placed);
+  test.each(batches)("$name: reads every record", (located) => {
+    const { bytes, position, golden } = located;
+    const body = decompressedBody(located);
     const records = [...iterateBatchRecords(bytes, position, body)];
-    // Where the base offset is beyond 2^53, the deltas are all that a number can say.
+    // With a base offset beyond 2^53, only the deltas can be compared exactly.
     const deltas = [...iterateRecords(body, golden.recordCount)].map((r) => r.offsetDelta);
     expect(deltas).toEqual(
       golden.records.map((r) => Number(BigInt(r.offset) - BigInt(golden.baseOffset))),
@@ -160,14 +160,14 @@ describe("golden record batches", () => {
   );
 
   test.each(batches.filter(({ golden }) => golden.compression !== "none"))(
-    "$name: the bound is kept to the byte, and what we pack comes back",
-    (placed) => {
-      const type = placed.golden.compression as CompressionType;
-      const body = inflatedBody(placed);
-      const packed = batchBody(placed.bytes, placed.position).body;
-      expect(decompressSync(type, packed, body.length).equals(body)).toBe(true);
+    "$name: enforces the exact size limit and round-trips our compression",
+    (located) => {
+      const type = located.golden.compression as CompressionType;
+      const body = decompressedBody(located);
+      const compressed = batchBody(located.bytes, located.position).body;
+      expect(decompressSync(type, compressed, body.length).equals(body)).toBe(true);
       if (body.length > 1) {
-        expect(() => decompressSync(type, packed, body.length - 1)).toThrow(
+        expect(() => decompressSync(type, compressed, body.length - 1)).toThrow(
           expect.objectContaining({ errorName: "CORRUPT_MESSAGE" }) as Error,
         );
       }
@@ -176,7 +176,9 @@ describe("golden record batches", () => {
   );
 });
 
-/** Our record in the form of the vector: long keys and values as length and hash. */
+/**
+ * Converts a record to the vectors' form, in which long keys and values are a length and a hash.
+ */
 function describeLike(
   golden: { readonly keyLength?: number; readonly valueLength?: number },
   record: LogRecord,

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 
-/** How test/golden/vectors/README.md writes them. */
+/** A record in the vector format that test/golden/vectors/README.md describes. */
 export interface GoldenRecord {
   readonly offset: string;
   readonly timestamp: string;
@@ -65,7 +65,7 @@ export type Primitive =
   | { readonly type: "crc32c"; readonly hex: string; readonly crc: number }
   | { readonly type: "uuid" };
 
-/** The lines of a vector file, from HOLDFAST_GOLDEN_DIR or test/golden/vectors. */
+/** Reads the lines of a vector file from HOLDFAST_GOLDEN_DIR or test/golden/vectors. */
 export function readVectors(name: string): readonly unknown[] {
   const folder = process.env["HOLDFAST_GOLDEN_DIR"] ?? "test/golden/vectors";
   const text = gunzipSync(readFileSync(join(folder, `${name}.jsonl.gz`))).toString("utf8");

@@ -12,7 +12,7 @@ import type { DefaultValue } from "../../src/protocol/codec/plan.ts";
 import { INTERNAL_MESSAGES } from "./internal-messages.ts";
 import { readJson } from "./vectors.ts";
 
-/** Kafka's own schema of a message, as schemas.json.gz has it. */
+/** Kafka's own JSON schema of a message, as stored in schemas.json.gz. */
 interface KafkaSchema {
   readonly validVersions: VersionText;
   readonly flexibleVersions: string;
@@ -39,7 +39,7 @@ const messages: readonly Message[] = [
   ...INTERNAL_MESSAGES,
 ];
 
-describe("the schemas say in every version what Kafka's say", () => {
+describe("schemas match Kafka's in every version", () => {
   test.each(messages)("$name", (message) => {
     const theirs = schemas[message.name];
     expect(theirs, "Kafka has such a message").toBeDefined();
@@ -71,7 +71,7 @@ function ourDefault(value: DefaultValue | undefined): string | null {
   return value === undefined ? null : String(value);
 }
 
-/** The fields that the version carries. */
+/** Describes the fields that our schema has in the given version. */
 function ours(fields: Fields, version: number): Shape[] {
   return Object.entries(fields)
     .filter(([, { options }]) => isAmong(options.versions ?? "0+", version))
@@ -112,8 +112,8 @@ function theirsOf(schema: KafkaSchema, fields: readonly KafkaField[], version: n
 }
 
 /**
- * Kafka writes defaults as text mostly, numbers also in hex. A JSON null (in one schema) is none to
- * its code generator, which knows only the text "null".
+ * Normalizes a default from Kafka's schema, where most are strings and numbers may be hex. A JSON
+ * null, used in one schema, means no default: Kafka's generator recognizes only the string "null".
  */
 function theirDefault(value: KafkaField["default"]): string | null {
   if (value === undefined || value === null) return null;

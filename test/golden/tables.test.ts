@@ -42,7 +42,7 @@ const byKey = new Map<number, Api>(
 );
 const known = apiRows.filter((row) => byKey.has(row.key));
 
-test("every API of ours is in Kafka's table", () => {
+test("every Holdfast API is in Kafka's table", () => {
   const ours = [...byKey.keys()];
   expect(known.map((row) => row.key)).toEqual(ours.toSorted((a, b) => a - b));
 });
@@ -58,7 +58,7 @@ test.each(known)("$api ($key) has Kafka's versions and header versions", (row) =
   }
 });
 
-test("what only nodes ask is no API that a client can reach", () => {
+test("controller-only APIs are not reachable by clients", () => {
   const reachable = Object.values(CONTROLLER_APIS).filter(({ key }) => apiByKey(key) !== undefined);
   expect(reachable).toEqual([]);
 });
@@ -69,7 +69,7 @@ test("every API in scope is in Kafka's table", () => {
   expect(unknown).toEqual([]);
 });
 
-test("the error table is Kafka's", () => {
+test("the error table matches Kafka's", () => {
   const rows = readJson("errors.json") as ErrorRow[];
   for (const row of rows) {
     expect(errorCode(row.name)).toBe(row.code);

@@ -13,13 +13,16 @@ import {
 
 const OTHER_DIR = process.env["HOLDFAST_GOLDEN_DIR"];
 
-/** Whether these are the vectors of this repository, which cover every version of every message. */
+/** Whether the repository's own vectors are in use, which cover every version of every message. */
 export const IS_OWN_SET = OTHER_DIR === undefined;
 
-/** Where the vectors are; another set of the same form may be tested with HOLDFAST_GOLDEN_DIR. */
+/** The directory of the vectors. Set HOLDFAST_GOLDEN_DIR to test another set in the same format. */
 export const GOLDEN_DIR = OTHER_DIR ?? fileURLToPath(new URL("vectors", import.meta.url));
 
-/** A message of some version: its bytes and what they mean, as test/golden/vectors/README.md describes. */
+/**
+ * One version of a message as bytes and as JSON. test/golden/vectors/README.md describes the
+ * format.
+ */
 export interface Vector {
   readonly version: number;
   readonly variant: string;
@@ -45,21 +48,24 @@ export function readJson(name: string): unknown {
   return JSON.parse((name.endsWith(".gz") ? gunzipSync(bytes) : bytes).toString("utf8"));
 }
 
-/** All vectors of a `.jsonl.gz` file; an empty file is an error, since it would prove nothing. */
+/**
+ * Reads all vectors from a `.jsonl.gz` file. Throws if it is empty, since the test would prove
+ * nothing.
+ */
 export function readVectors<V = Vector>(name: string): V[] {
   const text = gunzipSync(readFileSync(`${GOLDEN_DIR}/${name}.jsonl.gz`)).toString("utf8");
   const vectors = text
     .split("\n")
     .filter((line) => line !== "")
     .map((line) => JSON.parse(line) as V);
-  if (vectors.length === 0) throw new Error(`${GOLDEN_DIR}/${name}.jsonl.gz holds no vector`);
+  if (vectors.length === 0) throw new Error(`${GOLDEN_DIR}/${name}.jsonl.gz contains no vectors`);
   return vectors;
 }
 
 /**
- * The value that decoding the vector must give, made from its JSON and the schema by a walk of its
- * own, which shares nothing with the codecs. In `shipped` mode null when the vector holds an int64
- * that is computed with and is no safe integer: such a message must be refused.
+ * Builds the value that decoding the vector must yield, from its JSON and the schema, without using
+ * any codec code. In `shipped` mode it returns null if an int64 field is not a safe integer, in
+ * which case decoding must fail.
  */
 export function expectedValue(message: Message, vector: Vector, mode: Int64Mode): object | null {
   const scope = { version: vector.version, mode, isUnsafe: false };
@@ -80,8 +86,8 @@ interface Scope {
 
 function structFrom(fields: Fields, json: JsonStruct, scope: Scope): object {
   const known = new Set(Object.keys(fields));
-  const stranger = Object.keys(json).find((name) => !known.has(name));
-  if (stranger !== undefined) throw new Error(`the schema has no field ${stranger}`);
+  const unknownField = Object.keys(json).find((name) => !known.has(name));
+  if (unknownField !== undefined) throw new Error(`the schema has no field ${unknownField}`);
   return Object.fromEntries(
     Object.entries(fields).map(([name, field]) => {
       const { versions, tag } = field.options;
@@ -145,7 +151,7 @@ function defaultFrom(field: Field, scope: Scope): unknown {
   }
 }
 
-/** The struct at a path like `topics[0].partitions[1]`; the value itself at "". */
+/** Returns the struct at a path such as `topics[0].partitions[1]`, or the value itself for "". */
 function at(value: unknown, path: string): unknown {
   const steps = path.split(/[.[\]]+/).filter((step) => step !== "");
   return steps.reduce<unknown>((owner, step) => (owner as Record<string, unknown>)[step], value);

@@ -164,7 +164,7 @@ function encodeTags(writer: Writer, plan: StructPlan, value: StructValue): void 
   writer.uvarint(present.length + unknown.length);
   let next = 0;
   for (const field of present) {
-    const tag = must(field.tag, "it has a tag");
+    const tag = must(field.tag, "a tagged field has a tag");
     next = writeUnknownTags(writer, unknown, next, tag);
     const sizePosition = writer.beginTag(tag);
     encodeField(writer, field, value[field.name], true);

@@ -79,7 +79,10 @@ export type DefaultValue = null | boolean | number | bigint | string;
  */
 export function planMessage(message: Message, version: number, mode: Int64Mode): StructPlan {
   if (!includesVersion(message.versions, version)) {
-    throw new ProtocolError("unsupported-version", `${message.name} has no version ${version}`);
+    throw new ProtocolError(
+      "unsupported-version",
+      `${message.name} does not support version ${version}`,
+    );
   }
   const isFlexible = message.flexible !== null && includesVersion(message.flexible, version);
   return planStruct(message.fields, { version, isFlexible, mode, path: message.name });
@@ -122,7 +125,9 @@ function planStruct(fields: Fields, scope: Scope): StructPlan {
     else tagged.push(plan);
   }
   assert(tagged.length === 0 || scope.isFlexible, "only flexible versions have tagged fields");
-  tagged.sort((a, b) => must(a.tag, "it has a tag") - must(b.tag, "it has a tag"));
+  tagged.sort(
+    (a, b) => must(a.tag, "a tagged field has a tag") - must(b.tag, "a tagged field has a tag"),
+  );
   return { kind: "struct", fields: all, ordinary, tagged, absent, isFlexible: scope.isFlexible };
 }
 
@@ -146,7 +151,7 @@ function planType(field: Field, scope: Scope): TypePlan {
   const isCompact = scope.isFlexible && field.options.isClassic !== true;
   switch (field.kind) {
     case "array": {
-      const element = planType(must(field.element, "an array has an element"), scope);
+      const element = planType(must(field.element, "an array has an element type"), scope);
       return {
         kind: "array",
         isCompact,
@@ -170,7 +175,10 @@ function planType(field: Field, scope: Scope): TypePlan {
 function planDefault(field: Field, type: TypePlan): DefaultValue | undefined {
   const given = field.options.default as DefaultValue | undefined;
   if (type.kind === "array" || type.kind === "struct" || type.kind === "bytes") {
-    assert(given === undefined || given === null, "such a field defaults to null or to empty");
+    assert(
+      given === undefined || given === null,
+      "an array, struct or bytes field defaults to null or empty",
+    );
     return given;
   }
   if (given === undefined) return ZERO_BY_KIND[type.kind];

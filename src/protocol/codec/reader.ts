@@ -54,7 +54,8 @@ export class Reader {
     this.position = position;
     this.end = buffer.length;
     this.#budgetBytes = decodeBudgetBytes(buffer.length - position);
-    if (position > buffer.length) this.fail("truncated", "the bytes end before it begins");
+    if (position > buffer.length)
+      this.fail("truncated", "start position is beyond the end of the buffer");
   }
 
   fail(kind: ProtocolErrorKind, text: string): never {
@@ -64,14 +65,17 @@ export class Reader {
   /** Throws unless at least `bytes` bytes remain. */
   need(bytes: number): void {
     if (bytes > this.end - this.position) {
-      this.fail("truncated", `${bytes} bytes needed, ${this.end - this.position} left`);
+      this.fail(
+        "truncated",
+        `expected ${bytes} more bytes but only ${this.end - this.position} remain`,
+      );
     }
   }
 
   /** Throws if any bytes remain unread. */
   finish(): void {
     if (this.position !== this.end) {
-      this.fail("malformed", `${this.end - this.position} bytes too many`);
+      this.fail("malformed", `${this.end - this.position} unexpected trailing bytes`);
     }
   }
 
@@ -130,7 +134,7 @@ export class Reader {
       if (byte < 0x80) return value;
     }
     const last = this.#byte();
-    if (last > 0x0f) this.fail("malformed", "a varint of more than 32 bits");
+    if (last > 0x0f) this.fail("malformed", "varint exceeds 32 bits");
     return (value | (last << 28)) >>> 0;
   }
 
@@ -149,7 +153,7 @@ export class Reader {
       if (byte < 0x80) return (value >> 1n) ^ -(value & 1n);
     }
     const last = this.#byte();
-    if (last > 1) this.fail("malformed", "a varint of more than 64 bits");
+    if (last > 1) this.fail("malformed", "varlong exceeds 64 bits");
     value |= BigInt(last) << 63n;
     return (value >> 1n) ^ -(value & 1n);
   }
@@ -202,7 +206,8 @@ export class Reader {
   /** Reads the marker byte before a nullable struct, and returns whether the struct is present. */
   structPresence(): boolean {
     const marker = this.int8();
-    if (marker !== 1 && marker !== -1) this.fail("malformed", `${marker} before a struct`);
+    if (marker !== 1 && marker !== -1)
+      this.fail("malformed", `invalid nullable struct marker ${marker}`);
     return marker === 1;
   }
 
@@ -212,7 +217,8 @@ export class Reader {
    */
   taggedStructPresence(): boolean {
     const marker = this.uvarint();
-    if (marker !== 1 && marker !== 0) this.fail("malformed", `${marker} before a struct`);
+    if (marker !== 1 && marker !== 0)
+      this.fail("malformed", `invalid nullable struct marker ${marker}`);
     return marker === 1;
   }
 
@@ -223,7 +229,7 @@ export class Reader {
   tagCount(): number {
     const count = this.uvarint();
     if (count * 2 > this.end - this.position) {
-      this.fail("truncated", `${count} tagged fields do not fit in the rest`);
+      this.fail("truncated", `${count} tagged fields do not fit in the remaining bytes`);
     }
     return count;
   }
@@ -262,15 +268,15 @@ export class Reader {
   }
 
   failNull(): never {
-    return this.fail("malformed", "null where the version has none");
+    return this.fail("malformed", "field is null but is not nullable in this version");
   }
 
   failBoolean(value: number): never {
-    return this.fail("malformed", `${value} is no boolean`);
+    return this.fail("malformed", `invalid boolean value ${value}`);
   }
 
   failUnsafe(): never {
-    return this.fail("unsafe-int64", "an int64 beyond ±(2^53 - 1)");
+    return this.fail("unsafe-int64", "int64 is outside the supported range ±(2^53 - 1)");
   }
 
   #take(bytes: number): number {
@@ -302,7 +308,7 @@ export class Reader {
       return count;
     }
     if (count * elementWireBytes > this.end - this.position) {
-      this.fail("truncated", `${count} elements do not fit in the rest`);
+      this.fail("truncated", `${count} array elements do not fit in the remaining bytes`);
     }
     this.#charge(count * elementHeapBytes);
     return count;
@@ -310,11 +316,11 @@ export class Reader {
 
   #charge(bytes: number): void {
     this.#budgetBytes -= bytes;
-    if (this.#budgetBytes < 0) this.fail("too-large", "it would take too much memory");
+    if (this.#budgetBytes < 0) this.fail("too-large", "decoding would exceed the memory limit");
   }
 
   #null(length: number): null {
-    if (length !== -1) this.fail("malformed", `${length} is no length`);
+    if (length !== -1) this.fail("malformed", `invalid length ${length}`);
     return null;
   }
 }

@@ -20,15 +20,15 @@ export function notEncodable(path: string, text: string): never {
 
 /** Throws ProtocolError "not-encodable" for a value that is missing or not of the expected type. */
 export function badValue(path: string, value: unknown, expected: string): never {
-  const shown = value === undefined ? "it is missing" : `${describe(value)} is none`;
-  return notEncodable(path, `${expected} expected, ${shown}`);
+  const shown = value === undefined ? "no value" : `${describe(value)}`;
+  return notEncodable(path, `expected ${expected}, got ${shown}`);
 }
 
 /**
  * Throws ProtocolError "not-encodable" for null in a field that is not nullable in this version.
  */
 export function badNull(path: string): never {
-  return notEncodable(path, "null where the version has none");
+  return notEncodable(path, "field is null but is not nullable in this version");
 }
 
 /**
@@ -37,7 +37,7 @@ export function badNull(path: string): never {
  */
 export function checkAbsent(field: FieldPlan, value: unknown): void {
   if (value === undefined || field.isIgnorable || isDefault(field, value)) return;
-  notEncodable(field.path, `the version cannot carry ${describe(value)}`);
+  notEncodable(field.path, `cannot encode non-default value ${describe(value)} in this version`);
 }
 
 /** Whether the value deeply equals the field's default. */

@@ -48,7 +48,10 @@ export function encodeRecordKey<M extends Message>(message: M, value: Encodable<
 export function decodeRecordKey<M extends Message>(message: M, bytes: Buffer): Infer<M> {
   const recordType = prefixOf(bytes);
   if (recordType !== recordTypeOf(message)) {
-    throw new ProtocolError("unsupported-version", `${message.name}: record type ${recordType}`);
+    throw new ProtocolError(
+      "unsupported-version",
+      `${message.name}: unexpected record type ${recordType}`,
+    );
   }
   return codecFor(message, KEY_VERSION).decode(bytes, PREFIX_BYTES);
 }
@@ -61,7 +64,7 @@ const KEY_VERSION = 0;
 
 function recordTypeOf(message: Message): number {
   if (message.apiKey !== null) return message.apiKey;
-  throw new ProtocolError("not-encodable", `${message.name} is no record key`);
+  throw new ProtocolError("not-encodable", `${message.name} is not a record key schema`);
 }
 
 function encodePrefixed<M extends Message>(

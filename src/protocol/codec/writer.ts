@@ -133,7 +133,7 @@ export class Writer {
   /** Writes a 16-byte UUID at `position`, which must already be reserved. */
   uuidAt(position: number, value: Uuid): void {
     if (setUuid(this.buffer, position, value)) return;
-    throw new ProtocolError("not-encodable", `"${value}" is no uuid`);
+    throw new ProtocolError("not-encodable", `Invalid UUID "${value}"`);
   }
 
   /** Writes an unsigned varint of at most 32 bits. */
@@ -230,12 +230,14 @@ export class Writer {
   }
 
   arrayLength(count: number): void {
-    if (count > MAX_INT32) throw new ProtocolError("not-encodable", `${count} elements`);
+    if (count > MAX_INT32)
+      throw new ProtocolError("not-encodable", `Array of ${count} elements is too long to encode`);
     this.int32(count);
   }
 
   compactArrayLength(count: number): void {
-    if (count >= MAX_INT32) throw new ProtocolError("not-encodable", `${count} elements`);
+    if (count >= MAX_INT32)
+      throw new ProtocolError("not-encodable", `Array of ${count} elements is too long to encode`);
     this.uvarint(count + 1);
   }
 
@@ -302,7 +304,10 @@ export class Writer {
   #longString(value: string): void {
     const bytes = Buffer.byteLength(value);
     if (bytes > MAX_INT16) {
-      throw new ProtocolError("not-encodable", `a string of ${bytes} bytes`);
+      throw new ProtocolError(
+        "not-encodable",
+        `String of ${bytes} bytes exceeds the limit of 32767 bytes`,
+      );
     }
     this.int16(bytes);
     this.#utf8(value, bytes);

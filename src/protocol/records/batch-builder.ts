@@ -63,7 +63,7 @@ const CONTROL_FLAG = 0x20;
  * metadata log and tests, not on the produce path.
  */
 export function buildBatch(batch: NewBatch): Buffer {
-  assert(batch.records.length > 0, "a batch has records");
+  assert(batch.records.length > 0, "a batch has at least one record");
   const timestamps = batch.records.map((record) => record.timestamp ?? batch.timestampMs);
   const baseTimestamp = timestamps[0] ?? batch.timestampMs;
   const records = batch.records.map((record, index) => ({
@@ -125,7 +125,7 @@ export function encodeRecords(records: readonly EncodableRecord[]): Buffer {
     position = writeVarint(target, position, sizes[index] ?? 0);
     position = writeRecordBody(target, position, record);
   }
-  assert(position === totalBytes, "records are as long as computed");
+  assert(position === totalBytes, "the encoded size equals the computed size");
   return target;
 }
 

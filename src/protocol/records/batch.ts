@@ -169,7 +169,7 @@ export function batchTimestampType(bytes: Buffer, position = 0): TimestampType {
 export function batchCompression(bytes: Buffer, position = 0): CompressionType {
   const type = COMPRESSION_TYPES[batchAttributes(bytes, position) & COMPRESSION_MASK];
   if (type === undefined) {
-    throw new KafkaError("CORRUPT_MESSAGE", "the batch names an unknown compression type");
+    throw new KafkaError("CORRUPT_MESSAGE", "Record batch has an unknown compression type");
   }
   return type;
 }
@@ -267,25 +267,29 @@ export function validateClientBatch(
   records: Buffer | null,
   limits: { readonly maxMessageBytes: number },
 ): asserts records is Buffer {
-  if (records === null || records.length < LOG_OVERHEAD) reject("there is no record batch");
+  if (records === null || records.length < LOG_OVERHEAD)
+    reject("Produce request contains no record batch for the partition");
   checkFraming(records);
   const sizeBytes = batchSizeBytes(records);
   if (sizeBytes > limits.maxMessageBytes) {
     throw new KafkaError(
       "MESSAGE_TOO_LARGE",
-      `the batch has ${sizeBytes} bytes, more than the maximum of ${limits.maxMessageBytes}`,
+      `Record batch of ${sizeBytes} bytes exceeds max.message.bytes (${limits.maxMessageBytes})`,
     );
   }
   if (computeCrc(records, 0) !== batchCrc(records)) {
-    throw new KafkaError("CORRUPT_MESSAGE", "the checksum of the record batch is wrong");
+    throw new KafkaError("CORRUPT_MESSAGE", "Record batch failed its CRC check");
   }
   checkOffsets(records);
   checkProducer(records);
   if ((batchAttributes(records) & COMPRESSION_MASK) >= COMPRESSION_TYPES.length) {
-    reject("the batch names an unknown compression type");
+    reject("Record batch has an unknown compression type");
   }
   if (batchTimestampType(records) !== "CreateTime") {
-    throw new KafkaError("INVALID_TIMESTAMP", "a client must not set the type LogAppendTime");
+    throw new KafkaError(
+      "INVALID_TIMESTAMP",
+      "Producers must not set the timestamp type to LogAppendTime",
+    );
   }
 }
 
@@ -293,46 +297,49 @@ export function validateClientBatch(
 function checkFraming(records: Buffer): void {
   const sizeBytes = batchSizeBytes(records);
   if (sizeBytes < MAGIC_OFFSET + 1 || sizeBytes > INT32_MAX) {
-    throw new KafkaError("CORRUPT_MESSAGE", "the length of the record batch is impossible");
+    throw new KafkaError("CORRUPT_MESSAGE", "Record batch has an invalid length");
   }
-  if (sizeBytes > records.length) reject("the record batch is incomplete");
+  if (sizeBytes > records.length) reject("Record batch is incomplete");
   const magic = batchMagic(records);
-  if (magic === 0 || magic === 1) reject(`message format ${magic} is not supported, send 2`);
+  if (magic === 0 || magic === 1) reject(`Message format v${magic} is not supported; use v2`);
   if (magic !== MAGIC_V2) {
-    throw new KafkaError("CORRUPT_MESSAGE", `there is no message format ${magic}`);
+    throw new KafkaError("CORRUPT_MESSAGE", `Record batch has an invalid magic byte ${magic}`);
   }
   if (sizeBytes < BATCH_OVERHEAD) {
-    throw new KafkaError("CORRUPT_MESSAGE", "the record batch is shorter than its header");
+    throw new KafkaError("CORRUPT_MESSAGE", "Record batch is shorter than the batch header");
   }
-  if (sizeBytes < records.length) reject("there is more than one record batch");
+  if (sizeBytes < records.length)
+    reject("Produce request must contain exactly one record batch per partition");
 }
 
 function checkOffsets(records: Buffer): void {
   const baseOffset = batchBaseOffset(records);
   const recordCount = batchRecordCount(records);
   const lastOffsetDelta = batchLastOffsetDelta(records);
-  if (baseOffset !== 0) reject(`the base offset must be 0, not ${baseOffset}`);
-  if (recordCount <= 0) reject(`the record count is ${recordCount}`);
+  if (baseOffset !== 0) reject(`Record batch must have base offset 0, but has ${baseOffset}`);
+  if (recordCount <= 0) reject(`Record batch has an invalid record count ${recordCount}`);
   if (lastOffsetDelta !== recordCount - 1) {
-    reject(`the batch says ${recordCount} records, but its last offset is ${lastOffsetDelta}`);
+    reject(`Record count ${recordCount} is inconsistent with last offset delta ${lastOffsetDelta}`);
   }
   // Kafka detects this while parsing the records. Checking here stops a false count from using up
   // offsets.
   const isCompressed = (batchAttributes(records) & COMPRESSION_MASK) !== 0;
   if (!isCompressed && recordCount > (records.length - BATCH_OVERHEAD) / MIN_RECORD_BYTES) {
-    reject(`the batch says ${recordCount} records, more than it has room for`);
+    reject(`Record count ${recordCount} is too large for the size of the batch`);
   }
 }
 
 function checkProducer(records: Buffer): void {
-  if (isControl(records)) reject("clients must not write control records");
+  if (isControl(records)) reject("Clients are not allowed to write control records");
   const producerId = batchProducerId(records);
   if (producerId >= 0) {
-    if (batchBaseSequence(records) < 0) reject("a batch with a producer id needs a sequence");
-    if (batchProducerEpoch(records) < 0) reject("a batch with a producer id needs an epoch");
-    if (producerId >= Number.MAX_SAFE_INTEGER) reject("no such producer id was ever given out");
+    if (batchBaseSequence(records) < 0)
+      reject("Record batch has a producer id but no sequence number");
+    if (batchProducerEpoch(records) < 0)
+      reject("Record batch has a producer id but no producer epoch");
+    if (producerId >= Number.MAX_SAFE_INTEGER) reject("Record batch has an invalid producer id");
   } else if (isTransactional(records)) {
-    reject("a transactional batch needs a producer id");
+    reject("Transactional record batch has no producer id");
   }
 }
 

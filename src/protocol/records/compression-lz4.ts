@@ -51,12 +51,12 @@ export function lz4Decompress(input: Buffer, maxBytes: number): Buffer {
       const block = readBlock(input, position, frame, outputBytes - frameStart);
       if (block === null) break;
       outputBytes += block.outputBytes;
-      if (outputBytes > maxBytes) throw new Error("lz4 data grows beyond the bound");
+      if (outputBytes > maxBytes) throw new Error("decompressed lz4 data exceeds the size limit");
       if (block.outputBytes > 0) blocks.push(block);
       position = block.end + (frame.hasBlockChecksum ? 4 : 0);
     }
     position += 4 + (frame.hasContentChecksum ? 4 : 0);
-    if (position > input.length) throw new Error("the lz4 frame is cut off");
+    if (position > input.length) throw new Error("lz4 frame is truncated");
   }
   return copyBlocks(input, blocks, outputBytes);
 }
@@ -98,12 +98,12 @@ function readFrameHeader(input: Buffer, start: number): FrameHeader {
   }
   const flags = byteAt(input, start + 4);
   const blockCode = (byteAt(input, start + 5) >> 4) & 0x07;
-  if ((flags & VERSION_MASK) !== VERSION) throw new Error("unknown version of the lz4 frame");
-  if ((flags & DICTIONARY_FLAG) !== 0) throw new Error("an lz4 dictionary is not supported");
-  if (blockCode < 4) throw new Error("unknown block size of the lz4 frame");
+  if ((flags & VERSION_MASK) !== VERSION) throw new Error("unsupported lz4 frame version");
+  if ((flags & DICTIONARY_FLAG) !== 0) throw new Error("lz4 dictionaries are not supported");
+  if (blockCode < 4) throw new Error("invalid lz4 block size code");
   const checksumAt = start + 6 + ((flags & CONTENT_SIZE_FLAG) === 0 ? 0 : 8);
   if (byteAt(input, checksumAt) !== ((xxHash32(input, start + 4, checksumAt) >>> 8) & 0xff)) {
-    throw new Error("the checksum of the lz4 frame header is wrong");
+    throw new Error("lz4 frame header checksum mismatch");
   }
   return {
     end: checksumAt + 1,
@@ -126,13 +126,14 @@ function readBlock(
   const start = position + 4;
   const end = start + (word & ~STORED_FLAG);
   const isStored = (word & STORED_FLAG) !== 0;
-  if (end > input.length) throw new Error("an lz4 block goes beyond the end");
+  if (end > input.length) throw new Error("lz4 block extends beyond the input");
   const outputBytes = isStored
     ? end - start
     : measureBlock(input, start, end, frame.isIndependent ? 0 : windowBytes);
-  if (outputBytes > frame.blockMaxBytes) throw new Error("an lz4 block is larger than announced");
+  if (outputBytes > frame.blockMaxBytes)
+    throw new Error("lz4 block exceeds the frame's max block size");
   if (frame.hasBlockChecksum && readUInt32(input, end) !== xxHash32(input, start, end)) {
-    throw new Error("the checksum of an lz4 block is wrong");
+    throw new Error("lz4 block checksum mismatch");
   }
   return { start, end, isStored, outputBytes };
 }
@@ -144,7 +145,7 @@ function measureBlock(input: Buffer, start: number, end: number, windowBytes: nu
   let position = start;
   let length = 0;
   for (;;) {
-    if (position >= end) throw new Error("an lz4 block ends within a sequence");
+    if (position >= end) throw new Error("lz4 block ends inside a sequence");
     const token = byteAt(input, position++);
     let count = token >> 4;
     if (count === 15) {
@@ -154,13 +155,13 @@ function measureBlock(input: Buffer, start: number, end: number, windowBytes: nu
     }
     position += count;
     length += count;
-    if (position > end) throw new Error("lz4 literals go beyond their block");
+    if (position > end) throw new Error("lz4 literals extend beyond the block");
     if (position === end) return length;
-    if (end - position < 2) throw new Error("an lz4 distance goes beyond its block");
+    if (end - position < 2) throw new Error("lz4 match distance is truncated");
     const distance = input.readUInt16LE(position);
     position += 2;
     if (distance === 0 || distance > windowBytes + length) {
-      throw new Error("an lz4 distance goes beyond the output");
+      throw new Error("lz4 match distance is out of range");
     }
     count = (token & 0x0f) + MIN_MATCH_BYTES;
     if ((token & 0x0f) === 15) {
@@ -179,7 +180,7 @@ function measureBlock(input: Buffer, start: number, end: number, windowBytes: nu
 function readMoreLength(input: Buffer, start: number, end: number): number {
   let position = start;
   while (position < end && input[position] === 255) position += 1;
-  if (position >= end) throw new Error("an lz4 length goes beyond its block");
+  if (position >= end) throw new Error("lz4 length is truncated");
   return (position - start) * 255 + byteAt(input, position);
 }
 
@@ -296,7 +297,7 @@ function rotate(value: number, bits: number): number {
 }
 
 function readUInt32(bytes: Buffer, position: number): number {
-  if (bytes.length - position < 4) throw new Error("the lz4 frame is cut off");
+  if (bytes.length - position < 4) throw new Error("lz4 frame is truncated");
   return bytes.readUInt32LE(position);
 }
 

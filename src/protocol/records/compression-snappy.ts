@@ -27,13 +27,13 @@ export function snappyDecompress(input: Buffer, maxBytes: number): Buffer {
     if (startsWithMagic(input, position)) {
       // Concatenated streams each have their own header.
       position += XERIAL_HEADER_BYTES;
-      if (position > input.length) throw new Error("the snappy header is cut off");
+      if (position > input.length) throw new Error("snappy header is truncated");
       continue;
     }
-    if (input.length - position < 4) throw new Error("a snappy chunk is cut off");
+    if (input.length - position < 4) throw new Error("snappy chunk is truncated");
     const sizeBytes = input.readUInt32BE(position);
     position += 4;
-    if (sizeBytes > input.length - position) throw new Error("a snappy chunk is cut off");
+    if (sizeBytes > input.length - position) throw new Error("snappy chunk is truncated");
     const chunk = decompressBlock(input.subarray(position, position + sizeBytes), restBytes);
     chunks.push(chunk);
     restBytes -= chunk.length;
@@ -100,10 +100,11 @@ function startsWithMagic(input: Buffer, position: number): boolean {
 
 function decompressBlock(input: Buffer, maxBytes: number): Buffer {
   const { value: outputBytes, next } = readLength(input);
-  if (outputBytes > maxBytes) throw new Error("snappy data grows beyond the bound");
+  if (outputBytes > maxBytes) throw new Error("decompressed snappy data exceeds the size limit");
   // At best, 3 input bytes produce 64. A larger declared size is false, so reject it before
   // allocating.
-  if (outputBytes > (input.length - next) * 22) throw new Error("a snappy block says too much");
+  if (outputBytes > (input.length - next) * 22)
+    throw new Error("snappy block declares more data than it can hold");
   const output = Buffer.allocUnsafe(outputBytes);
   let position = next;
   let written = 0;
@@ -113,7 +114,7 @@ function decompressBlock(input: Buffer, maxBytes: number): Buffer {
       const literal = readLiteralLength(input, position, tag >> 2);
       position = literal.next;
       if (literal.value > input.length - position || literal.value > outputBytes - written) {
-        throw new Error("snappy literals go beyond their block");
+        throw new Error("snappy literals extend beyond the block");
       }
       copyLiterals(input, position, output, written, literal.value);
       written += literal.value;
@@ -123,12 +124,12 @@ function decompressBlock(input: Buffer, maxBytes: number): Buffer {
     const copy = readCopy(input, position, tag);
     position = copy.next;
     if (copy.distance === 0 || copy.distance > written || copy.length > outputBytes - written) {
-      throw new Error("a snappy copy goes beyond the output");
+      throw new Error("snappy copy is out of range");
     }
     copyMatch(output, written, copy.distance, copy.length);
     written += copy.length;
   }
-  if (written !== outputBytes) throw new Error("a snappy block makes less than it says");
+  if (written !== outputBytes) throw new Error("snappy block is shorter than its declared size");
   return output;
 }
 
@@ -140,7 +141,7 @@ function readLength(input: Buffer): { value: number; next: number } {
     value += (byte & 0x7f) * 2 ** (7 * i);
     if (byte < 0x80) return { value, next: i + 1 };
   }
-  throw new Error("the length of a snappy block is damaged");
+  throw new Error("invalid snappy block length");
 }
 
 function readLiteralLength(
@@ -150,7 +151,7 @@ function readLiteralLength(
 ): { value: number; next: number } {
   if (code < 60) return { value: code + 1, next: position };
   const lengthBytes = code - 59;
-  if (input.length - position < lengthBytes) throw new Error("a snappy element is cut off");
+  if (input.length - position < lengthBytes) throw new Error("snappy element is truncated");
   return { value: input.readUIntLE(position, lengthBytes) + 1, next: position + lengthBytes };
 }
 
@@ -160,7 +161,7 @@ function readCopy(
   tag: number,
 ): { length: number; distance: number; next: number } {
   const distanceBytes = (tag & 3) === 3 ? 4 : tag & 3;
-  if (input.length - position < distanceBytes) throw new Error("a snappy element is cut off");
+  if (input.length - position < distanceBytes) throw new Error("snappy element is truncated");
   if (distanceBytes === 1) {
     const distance = ((tag >> 5) << 8) | (input[position] ?? 0);
     return { length: ((tag >> 2) & 7) + 4, distance, next: position + 1 };

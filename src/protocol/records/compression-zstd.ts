@@ -47,9 +47,10 @@ export function zstdDecompress(input: Buffer, maxBytes: number): Buffer {
   for (const frame of readFrames(input)) {
     const capacity = frame.contentBytes ?? Math.min(frame.boundBytes, restBytes, FRAME_MAX_BYTES);
     if (capacity > restBytes || capacity > FRAME_MAX_BYTES) {
-      throw new Error("zstd data grows beyond the bound");
+      throw new Error("decompressed zstd data exceeds the size limit");
     }
-    if (capacity > frame.boundBytes) throw new Error("a zstd frame says more than it holds");
+    if (capacity > frame.boundBytes)
+      throw new Error("zstd frame declares more data than it can hold");
     const bytes = input.subarray(frame.start, frame.end);
     const chunk = zstd.decompress(bytes, { defaultHeapSize: capacity });
     chunks.push(chunk);
@@ -74,7 +75,7 @@ function* readFrames(input: Buffer): Generator<Frame> {
     const magic = readUInt(input, position, 4);
     if ((magic & ~0x0f) >>> 0 === SKIPPABLE_MAGIC) {
       position += 8 + readUInt(input, position + 4, 4);
-      if (position > input.length) throw new Error("a skippable zstd frame is cut off");
+      if (position > input.length) throw new Error("skippable zstd frame is truncated");
       continue;
     }
     if (magic !== MAGIC) throw new Error("not a zstd frame");
@@ -87,14 +88,14 @@ function* readFrames(input: Buffer): Generator<Frame> {
 function readFrame(input: Buffer, start: number): Frame {
   const descriptor = readUInt(input, start + 4, 1);
   const isSingleSegment = (descriptor & 0x20) !== 0;
-  if ((descriptor & 0x08) !== 0) throw new Error("a reserved bit of the zstd frame is set");
-  if ((descriptor & 0x03) !== 0) throw new Error("a zstd dictionary is not supported");
+  if ((descriptor & 0x08) !== 0) throw new Error("zstd frame header has a reserved bit set");
+  if ((descriptor & 0x03) !== 0) throw new Error("zstd dictionaries are not supported");
   const sizeAt = start + 5 + (isSingleSegment ? 0 : 1);
   const sizeBytes = [isSingleSegment ? 1 : 0, 2, 4, 8][descriptor >> 6] ?? 0;
   const contentBytes = sizeBytes === 0 ? null : readContentSize(input, sizeAt, sizeBytes);
   const blocks = measureBlocks(input, sizeAt + sizeBytes);
   const end = blocks.end + ((descriptor & 0x04) === 0 ? 0 : 4);
-  if (end > input.length) throw new Error("the zstd frame is cut off");
+  if (end > input.length) throw new Error("zstd frame is truncated");
   return { start, end, contentBytes, boundBytes: blocks.boundBytes };
 }
 
@@ -105,7 +106,7 @@ function measureBlocks(input: Buffer, start: number): { end: number; boundBytes:
     const header = readUInt(input, position, 3);
     const blockBytes = header >> 3;
     const type = (header >> 1) & 3;
-    if (type === 3 || blockBytes > BLOCK_MAX_BYTES) throw new Error("a zstd block is damaged");
+    if (type === 3 || blockBytes > BLOCK_MAX_BYTES) throw new Error("invalid zstd block header");
     boundBytes += type === 2 ? BLOCK_MAX_BYTES : blockBytes;
     position += 3 + (type === 1 ? 1 : blockBytes);
     if ((header & 1) !== 0) return { end: position, boundBytes };
@@ -119,6 +120,6 @@ function readContentSize(input: Buffer, position: number, sizeBytes: number): nu
 }
 
 function readUInt(input: Buffer, position: number, sizeBytes: number): number {
-  if (input.length - position < sizeBytes) throw new Error("the zstd frame is cut off");
+  if (input.length - position < sizeBytes) throw new Error("zstd frame is truncated");
   return input.readUIntLE(position, sizeBytes);
 }

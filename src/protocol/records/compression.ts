@@ -57,13 +57,15 @@ export function gzipOptions(level: number | null): { readonly level?: number } {
 /** Wraps a decompression failure in a KafkaError CORRUPT_MESSAGE. */
 export function asCorrupt(type: CompressionType, cause: unknown): KafkaError {
   const reason = cause instanceof Error ? cause.message : String(cause);
-  return new KafkaError("CORRUPT_MESSAGE", `cannot inflate ${type} records: ${reason}`, { cause });
+  return new KafkaError("CORRUPT_MESSAGE", `Failed to decompress ${type} records: ${reason}`, {
+    cause,
+  });
 }
 
 function decompressWithCodec(type: CompressionType, bytes: Buffer, maxBytes: number): Buffer {
   switch (type) {
     case "none":
-      if (bytes.length > maxBytes) throw new Error("the records are larger than the bound");
+      if (bytes.length > maxBytes) throw new Error("records exceed the size limit");
       return bytes;
     case "gzip":
       return gunzipSync(bytes, { maxOutputLength: Math.max(1, maxBytes) });

@@ -56,16 +56,17 @@ const NO_HEADERS: readonly RecordHeader[] = [];
  * -1, offset deltas that do not increase, and trailing bytes when `count` is 0.
  */
 export function* iterateRecords(recordsBytes: Buffer, count: number): Generator<Record> {
-  if (count < 0) throw corrupt(`the record count is ${count}`);
+  if (count < 0) throw corrupt(`Invalid record count ${count}`);
   const cursor = new RecordCursor(recordsBytes);
   let lastOffsetDelta = -1;
   for (let i = 0; i < count; i += 1) {
     const record = readRecord(cursor, recordsBytes.length);
-    if (record.offsetDelta <= lastOffsetDelta) throw corrupt("the offsets of records do not rise");
+    if (record.offsetDelta <= lastOffsetDelta) throw corrupt("Record offsets do not increase");
     lastOffsetDelta = record.offsetDelta;
     yield record;
   }
-  if (cursor.position !== recordsBytes.length) throw corrupt("bytes follow the last record");
+  if (cursor.position !== recordsBytes.length)
+    throw corrupt("Unexpected bytes after the last record");
 }
 
 /**
@@ -83,7 +84,8 @@ export function* iterateBatchRecords(
   const isLogAppendTime = batchTimestampType(bytes, position) === "LogAppendTime";
   const maxTimestamp = batchMaxTimestamp(bytes, position);
   for (const record of iterateRecords(recordsBytes, batchRecordCount(bytes, position))) {
-    if (record.offsetDelta > lastOffsetDelta) throw corrupt("a record lies beyond its batch");
+    if (record.offsetDelta > lastOffsetDelta)
+      throw corrupt("Record offset is beyond the last offset of its batch");
     yield {
       offset: baseOffset + record.offsetDelta,
       timestamp: isLogAppendTime ? maxTimestamp : baseTimestamp + record.timestampDelta,
@@ -131,10 +133,10 @@ export function batchBody(
   bytes: Buffer,
   position: number,
 ): { readonly type: CompressionType; readonly body: Buffer } {
-  if (bytes.length - position < BATCH_OVERHEAD) throw corrupt("the batch is cut off");
+  if (bytes.length - position < BATCH_OVERHEAD) throw corrupt("Record batch is truncated");
   const sizeBytes = batchSizeBytes(bytes, position);
   if (sizeBytes < BATCH_OVERHEAD || sizeBytes > bytes.length - position) {
-    throw corrupt("the batch is cut off");
+    throw corrupt("Record batch is truncated");
   }
   return {
     type: batchCompression(bytes, position),
@@ -146,7 +148,7 @@ function readRecord(cursor: RecordCursor, bodyEnd: number): Record {
   try {
     const sizeBytes = cursor.varint();
     if (sizeBytes < 0 || sizeBytes > cursor.remaining) {
-      throw new Error("a record goes beyond its batch");
+      throw new Error("Record extends beyond the end of its batch");
     }
     cursor.end = cursor.position + sizeBytes;
     cursor.uint8(); // Record attributes are unused.
@@ -157,7 +159,7 @@ function readRecord(cursor: RecordCursor, bodyEnd: number): Record {
       value: readNullable(cursor),
       headers: readHeaders(cursor),
     };
-    if (cursor.remaining !== 0) throw new Error("a record is longer than what it holds");
+    if (cursor.remaining !== 0) throw new Error("Record is longer than its fields");
     cursor.end = bodyEnd;
     return record;
   } catch (error) {
@@ -167,19 +169,20 @@ function readRecord(cursor: RecordCursor, bodyEnd: number): Record {
 
 function readNullable(cursor: RecordCursor): Buffer | null {
   const length = cursor.varint();
-  if (length < -1) throw new Error("a length is negative");
+  if (length < -1) throw new Error("Record field has a negative length");
   return length === -1 ? null : cursor.slice(length);
 }
 
 function readHeaders(cursor: RecordCursor): readonly RecordHeader[] {
   const count = cursor.varint();
   // A header takes at least two bytes.
-  if (count < 0 || count > cursor.remaining / 2) throw new Error("a header count is impossible");
+  if (count < 0 || count > cursor.remaining / 2)
+    throw new Error("Record has an invalid header count");
   if (count === 0) return NO_HEADERS;
   const headers: RecordHeader[] = [];
   for (let i = 0; i < count; i += 1) {
     const key = readNullable(cursor);
-    if (key === null) throw new Error("a header has no key");
+    if (key === null) throw new Error("Record header has a null key");
     headers.push({ key: key.toString("utf8"), value: readNullable(cursor) });
   }
   return headers;

@@ -32,7 +32,10 @@ export class RecordValidationError extends KafkaError {
 
   constructor(name: "INVALID_RECORD" | "INVALID_TIMESTAMP", recordErrors: readonly RecordError[]) {
     const [first] = recordErrors;
-    super(name, `records of the batch are refused; record ${first?.batchIndex}: ${first?.message}`);
+    super(
+      name,
+      `One or more records failed validation; record ${first?.batchIndex}: ${first?.message}`,
+    );
     this.recordErrors = recordErrors;
   }
 }
@@ -64,22 +67,23 @@ export function validateRecords(batch: Buffer, body: Buffer, rules: RecordRules)
   for (let index = 0; index < recordCount; index += 1) {
     const sizeBytes = cursor.next("varint");
     const end = cursor.at + sizeBytes;
-    if (sizeBytes < 0 || end > bodyBytes) rejectRecord(index, "goes beyond its batch");
+    if (sizeBytes < 0 || end > bodyBytes)
+      rejectRecord(index, "extends beyond the end of the batch");
     // Skip the record attributes, which are unused.
     cursor.at += 1;
     const timestamp = baseTimestamp + cursor.next("varlong");
     const offsetDelta = cursor.next("varint");
-    if (offsetDelta !== index) rejectRecord(index, `has the offset delta ${offsetDelta}`);
+    if (offsetDelta !== index) rejectRecord(index, `has an unexpected offset delta ${offsetDelta}`);
     const keyBytes = cursor.skipNullable();
     cursor.skipNullable();
     const headerCount = cursor.next("varint");
     if (headerCount !== 0) skipHeaders(cursor, headerCount, end);
     // The cursor only moves forward, so any false field length shows up as a mismatch here.
-    if (cursor.at !== end) rejectRecord(index, "is not as long as what it holds");
+    if (cursor.at !== end) rejectRecord(index, "has a length that does not match its fields");
     invalid.check(index, keyBytes >= 0, timestamp, rules);
     if (timestamp > maxTimestamp) maxTimestamp = timestamp;
   }
-  if (cursor.at !== body.length) reject("bytes follow the last record of the batch");
+  if (cursor.at !== body.length) reject("Unexpected bytes after the last record of the batch");
   invalid.throwIfAny();
   return maxTimestamp;
 }
@@ -95,7 +99,7 @@ export function isTimestampInWindow(timestamp: number, window: TimestampWindow):
 export function timestampErrorMessage(timestamp: number, window: TimestampWindow): string {
   const from = window.nowMs - window.beforeMaxMs;
   const to = window.nowMs + window.afterMaxMs;
-  return `timestamp ${timestamp} is out of range, it must lie within [${from}, ${to}]`;
+  return `Timestamp ${timestamp} is out of range; it must be within [${from}, ${to}]`;
 }
 
 /** Collects the records of a batch that violate the topic's rules. */
@@ -106,7 +110,7 @@ class InvalidRecords {
   check(index: number, hasKey: boolean, timestamp: number, rules: RecordRules): void {
     const { needsKey, timestamps } = rules;
     if (needsKey && !hasKey) {
-      this.#add(index, "a compacted topic takes no record without a key");
+      this.#add(index, "Compacted topic cannot accept a record without a key");
     } else if (timestamps !== null && !isTimestampInWindow(timestamp, timestamps)) {
       this.#hasTimestampError = true;
       this.#add(index, timestampErrorMessage(timestamp, timestamps));
@@ -155,7 +159,7 @@ class FastCursor {
   /** Skips a length-prefixed field and returns its length, or -1 if it is null. */
   skipNullable(): number {
     const sizeBytes = this.next("varint");
-    if (sizeBytes < -1) reject("a length in a record is negative");
+    if (sizeBytes < -1) reject("Record field has a negative length");
     if (sizeBytes > 0) this.at += sizeBytes;
     return sizeBytes;
   }
@@ -167,23 +171,22 @@ class FastCursor {
       this.at = cursor.position;
       return value;
     } catch (error) {
-      throw new KafkaError("INVALID_RECORD", "a record of the batch is cut off", { cause: error });
+      throw new KafkaError("INVALID_RECORD", "Record is truncated", { cause: error });
     }
   }
 }
 
 function skipHeaders(cursor: FastCursor, count: number, end: number): void {
   // A header takes at least two bytes.
-  if (count < 0 || count > (end - cursor.at) / 2)
-    reject("the header count of a record is impossible");
+  if (count < 0 || count > (end - cursor.at) / 2) reject("Record has an invalid header count");
   for (let i = 0; i < count; i += 1) {
-    if (cursor.skipNullable() < 0) reject("a header of a record has no key");
+    if (cursor.skipNullable() < 0) reject("Record header has a null key");
     cursor.skipNullable();
   }
 }
 
 function rejectRecord(index: number, problem: string): never {
-  reject(`record ${index} of the batch ${problem}`);
+  reject(`Record ${index} ${problem}`);
 }
 
 function reject(message: string): never {

@@ -21,7 +21,7 @@ export class RecordCursor {
   }
 
   uint8(): number {
-    if (this.position >= this.end) throw new Error("a record is cut off");
+    if (this.position >= this.end) throw new Error("Record is truncated");
     return this.bytes[this.position++] ?? 0;
   }
 
@@ -36,7 +36,7 @@ export class RecordCursor {
       value |= (byte & 0x7f) << shift;
       if (byte < 0x80) return (value >>> 1) ^ -(value & 1);
     }
-    throw new Error("a varint has more than five bytes");
+    throw new Error("Varint is longer than 5 bytes");
   }
 
   /** Reads a zigzag int64 of at most ten bytes, clamped to ±(2^53 - 1). */
@@ -56,7 +56,7 @@ export class RecordCursor {
 
   /** Returns the next `length` bytes as a slice, without copying. */
   slice(length: number): Buffer {
-    if (length > this.remaining) throw new Error("a length goes beyond its record");
+    if (length > this.remaining) throw new Error("Field extends beyond the end of its record");
     this.position += length;
     return this.bytes.subarray(this.position - length, this.position);
   }
@@ -71,7 +71,7 @@ export class RecordCursor {
         return clampToSafe(BigInt.asIntN(64, (raw >> 1n) ^ -(raw & 1n)));
       }
     }
-    throw new Error("a varlong has more than ten bytes");
+    throw new Error("Varlong is longer than 10 bytes");
   }
 }
 

@@ -201,7 +201,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
 
   #recordTraffic({ watched, watchedResponses }: Pass): void {
     for (const [index, { traffic }] of watched.entries()) {
-      const response = must(watchedResponses[index], "each has an answer");
+      const response = must(watchedResponses[index], "every watched partition has a response");
       traffic.fetchRequests += 1;
       traffic.bytesOut += response.records.length;
       if (response.errorCode !== 0) traffic.failedFetchRequests += 1;

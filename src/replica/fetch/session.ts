@@ -133,8 +133,8 @@ export function recordResponses(
   responses: PartitionResponses,
 ): void {
   for (const [index, target] of targets.entries()) {
-    const partition = must(partitions.get(keyOf(target)), "the targets are the session's");
-    recordResponse(partition, must(responses[index], "each target has an answer"));
+    const partition = must(partitions.get(keyOf(target)), "every target belongs to the session");
+    recordResponse(partition, must(responses[index], "every target has a response"));
   }
 }
 
@@ -153,7 +153,7 @@ export function byTopic(
     partitions: PartitionResponse[];
   }[] = [];
   for (const [index, target] of targets.entries()) {
-    const response = must(responses[index], "each target has an answer");
+    const response = must(responses[index], "every target has a response");
     if (!isWanted(target, response)) continue;
     const { topic, topicId } = target;
     const last = topics.at(-1);

@@ -66,7 +66,10 @@ export class AckQueue {
     let high = this.#waiters.length;
     while (low < high) {
       const middle = (low + high) >> 1;
-      if (must(this.#waiters[middle], "middle is inside").endOffset <= endOffset) low = middle + 1;
+      if (
+        must(this.#waiters[middle], "the search index is within the array").endOffset <= endOffset
+      )
+        low = middle + 1;
       else high = middle;
     }
     return low;
@@ -275,7 +278,7 @@ export class Deadlines {
   }
 
   #expire(index: number): void {
-    const bucket = must(this.#buckets.get(index), "a bucket lives until its timer runs");
+    const bucket = must(this.#buckets.get(index), "a bucket exists until its timer fires");
     this.#buckets.delete(index);
     for (let link = bucket.next; link.parked !== null; link = bucket.next) {
       link.cancel();

@@ -322,11 +322,11 @@ export class FollowedPartition implements FollowedLog {
   }
 
   #restartAt(offset: number): Promise<"now" | "later" | "never"> {
-    return this.#runTruncation("begins anew", offset, (log) => log.truncateFullyAndStartAt(offset));
+    return this.#runTruncation("Resetting", offset, (log) => log.truncateFullyAndStartAt(offset));
   }
 
   #truncate(offset: number): Promise<"now" | "later" | "never"> {
-    return this.#runTruncation("is cut", offset, (log) =>
+    return this.#runTruncation("Truncating", offset, (log) =>
       offset < log.logStartOffset ? log.truncateFullyAndStartAt(offset) : log.truncateTo(offset),
     );
   }
@@ -352,8 +352,12 @@ export class FollowedPartition implements FollowedLog {
       };
       // Committed records are removed only after an unclean election, or if the leader has deleted
       // them (invariant `no-committed-truncation`).
-      if (offset < highWatermark) logger.warn(fields, `the log ${action} below its high watermark`);
-      else logger.info(fields, `the log ${action} where it parts from its leader's`);
+      if (offset < highWatermark)
+        logger.warn(
+          fields,
+          `${action} the log to an offset below its high watermark to match the leader`,
+        );
+      else logger.info(fields, `${action} the log to match the leader`);
       try {
         await truncate(this.#log);
       } catch (error) {

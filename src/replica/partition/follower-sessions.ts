@@ -123,7 +123,10 @@ class Session implements FollowerSession {
     logStartOffset = this.followerStartOffset,
   ): void {
     if (this.#isOver) return;
-    assert(receivedOffset <= this.#host.logEndOffset, "a follower has what it was sent");
+    assert(
+      receivedOffset <= this.#host.logEndOffset,
+      "a follower's received offset is not beyond the leader's log end",
+    );
     this.receivedOffset = receivedOffset;
     this.followerStartOffset = logStartOffset;
     this.#host.onProgress(this.follower, receivedOffset, safeOffset);

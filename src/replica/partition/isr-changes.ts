@@ -105,7 +105,7 @@ export class IsrChanges {
       const wanted = proposal.members.map(({ brokerId }) => brokerId);
       const hasNew = wanted.some((brokerId) => !isr.includes(brokerId));
       const action = hasNew ? "grows" : wanted.length < isr.length ? "shrinks" : "stays";
-      logger.info({ topic, partitionIndex, isr, wanted }, `the ISR ${action}`);
+      logger.info({ topic, partitionIndex, isr, wanted }, `Proposing to ${action} the ISR`);
       proposals.push({ partition, change: { topicId, partitionIndex, proposal } });
     }
     return proposals;
@@ -130,7 +130,7 @@ export class IsrChanges {
       if (!(error instanceof KafkaError)) throw error;
       this.#dependencies.logger.warn(
         { error: error.errorName },
-        `no ISR changes: ${error.message}`,
+        `AlterPartition request failed: ${error.message}`,
       );
       return null;
     }
@@ -138,7 +138,10 @@ export class IsrChanges {
 
   #retryLater(partition: Partition, error: ErrorName | null): void {
     const { topic, partitionIndex } = partition;
-    this.#dependencies.logger.info({ topic, partitionIndex, error }, "the ISR stays as it was");
+    this.#dependencies.logger.info(
+      { topic, partitionIndex, error },
+      "ISR change was not confirmed; retrying",
+    );
     this.#dependencies.timers.after(RETRY_MS, () => this.enqueue(partition));
   }
 }

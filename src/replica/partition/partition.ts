@@ -455,10 +455,10 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * ReplicaManager.
    */
   updateLeadership(leadership: Leadership): void {
-    assert(this.#isLeader, "a partition that ended does not lead again");
+    assert(this.#isLeader, "a resigned partition gets no leadership update");
     assert(
       leadership.leaderEpoch >= this.#leadership.leaderEpoch,
-      "leader epochs do not go back",
+      "the leader epoch does not decrease",
       () => ({ topic: this.topic, from: this.#leadership, to: leadership }),
     );
     if (leadership.leaderEpoch > this.#leadership.leaderEpoch) {
@@ -524,7 +524,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
       // decrease (invariant `epoch-cache-matches-log`).
       throw new KafkaError(
         "KAFKA_STORAGE_ERROR",
-        `the log was written in leader epoch ${latestLeaderEpoch}, and this is ${this.leaderEpoch}`,
+        `Cannot append: the log contains leader epoch ${latestLeaderEpoch}, which is newer than the partition's leader epoch ${this.leaderEpoch}`,
       );
     }
   }
@@ -555,12 +555,16 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    */
   #setHighWatermark(highWatermark: number, logEndOffset: number): number | null {
     if (highWatermark === this.#highWatermark) return null;
-    assert(highWatermark <= logEndOffset, "the high watermark lies within the log", () => ({
-      topic: this.topic,
-      partitionIndex: this.partitionIndex,
-      highWatermark,
-      logEndOffset,
-    }));
+    assert(
+      highWatermark <= logEndOffset,
+      "the high watermark is not beyond the log end offset",
+      () => ({
+        topic: this.topic,
+        partitionIndex: this.partitionIndex,
+        highWatermark,
+        logEndOffset,
+      }),
+    );
     this.#highWatermark = highWatermark;
     return this.#exposed.exposeUpTo(highWatermark);
   }
@@ -594,12 +598,16 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     this.#hasLostRecords ||=
       this.#leadership.replicas.length > 1 && logEndOffset < this.#writtenBeforeFailure;
     if (this.#hasLostRecords) return;
-    assert(this.#highWatermark <= logEndOffset, "what was committed is still there", () => ({
-      topic: this.topic,
-      partitionIndex: this.partitionIndex,
-      highWatermark: this.#highWatermark,
-      logEndOffset,
-    }));
+    assert(
+      this.#highWatermark <= logEndOffset,
+      "the recovered log contains all committed records",
+      () => ({
+        topic: this.topic,
+        partitionIndex: this.partitionIndex,
+        highWatermark: this.#highWatermark,
+        logEndOffset,
+      }),
+    );
     this.#leaderEpochStartOffset = Math.min(this.#leaderEpochStartOffset, logEndOffset);
     this.#exposed.truncateTo(logEndOffset);
     this.#advance();

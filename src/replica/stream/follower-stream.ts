@@ -107,7 +107,7 @@ export class FollowerStream {
       message = decodeFollowerMessage(bytes);
     } catch (error) {
       if (!(error instanceof ProtobufError)) throw error;
-      return `has sent a damaged message: ${error.message}`;
+      return `sent a malformed message: ${error.message}`;
     }
     this.#wake();
     return (
@@ -133,15 +133,15 @@ export class FollowerStream {
   }
 
   #consumed(bytes: number): string | null {
-    if (bytes < this.#consumedBytes) return "has consumed less than before";
-    if (bytes > this.#sentBytes) return "has consumed what was not sent to it";
+    if (bytes < this.#consumedBytes) return "reported fewer consumed bytes than before";
+    if (bytes > this.#sentBytes) return "reported more consumed bytes than were sent";
     this.#consumedBytes = bytes;
     return null;
   }
 
   #drop(slot: number): string | null {
     const session = this.#slots.get(slot);
-    if (session === undefined) return `has dropped slot ${slot}, which it had not stated`;
+    if (session === undefined) return `dropped unknown slot ${slot}`;
     this.#finish(session);
     this.#slots.delete(slot);
     return null;
@@ -150,12 +150,12 @@ export class FollowerStream {
   #openSession(position: FetchPosition): string | null {
     const { slot, session } = position;
     if (session <= this.#lastSession) {
-      return `has stated session ${session} after session ${this.#lastSession}`;
+      return `opened session ${session} after session ${this.#lastSession}`;
     }
     this.#lastSession = session;
     const before = this.#slots.get(slot);
     if (before !== undefined) this.#finish(before);
-    else if (this.#slots.size === MAX_SLOTS) return `follows more than ${MAX_SLOTS} partitions`;
+    else if (this.#slots.size === MAX_SLOTS) return `requested more than ${MAX_SLOTS} partitions`;
     const outbound = new OutboundSession(position, this.#shareOf(position.directory));
     this.#slots.set(slot, outbound);
     const outcome = this.#follow(outbound, position);
@@ -209,9 +209,9 @@ export class FollowerStream {
   #progress(progress: Progress): string | null {
     const { slot, session } = progress;
     const outbound = this.#slots.get(slot);
-    if (outbound === undefined) return `tells of slot ${slot}, which it has not stated`;
+    if (outbound === undefined) return `reported progress for unknown slot ${slot}`;
     if (outbound.session !== session) {
-      return `tells of session ${session} of slot ${slot} after session ${outbound.session}`;
+      return `reported progress for session ${session} of slot ${slot}, whose current session is ${outbound.session}`;
     }
     // Ignore progress sent before the follower learned that the session had ended.
     return outbound.isEnded ? null : outbound.applyProgress(progress);

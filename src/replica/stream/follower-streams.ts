@@ -49,17 +49,17 @@ export class FollowerStreams {
   }
 
   #admit({ bytes, remote }: RpcOpening): RpcAdmission {
-    if (this.#isClosed) return { kind: "rejected", message: "this node is stopping" };
+    if (this.#isClosed) return { kind: "rejected", message: "The broker is shutting down" };
     const self = this.#options.hello();
     const result = checkHello(bytes, self);
     if (result.kind === "rejected") return this.#reject(remote, result.message);
     const { nodeId, brokerEpoch } = result.hello;
     if (brokerEpoch === null) {
-      return this.#reject(remote, `node ${nodeId} has not registered as a broker`);
+      return this.#reject(remote, `Node ${nodeId} is not registered as a broker`);
     }
     const newest = this.#connections.get(nodeId)?.follower.brokerEpoch ?? -1;
     if (brokerEpoch < newest) {
-      const message = `broker ${nodeId} has registered again: epoch ${brokerEpoch} is over`;
+      const message = `Broker epoch ${brokerEpoch} of broker ${nodeId} is stale; the broker has registered again`;
       return this.#reject(remote, message);
     }
     return {
@@ -73,7 +73,7 @@ export class FollowerStreams {
   #reject(remote: string, message: string): RpcAdmission {
     if (message !== this.#lastRejection) {
       this.#lastRejection = message;
-      this.#dependencies.logger.warn({ remote }, `a stream was refused: ${message}`);
+      this.#dependencies.logger.warn({ remote }, `Rejected a replication stream: ${message}`);
     }
     return { kind: "rejected", message };
   }
@@ -92,7 +92,10 @@ export class FollowerStreams {
         const violation = sender.onMessage(bytes);
         if (violation === null) return;
         const { brokerId } = follower;
-        logger.warn({ brokerId }, `a replication stream is ended: broker ${brokerId} ${violation}`);
+        logger.warn(
+          { brokerId },
+          `Closing the replication stream: broker ${brokerId} ${violation}`,
+        );
         stream.destroy();
         this.#remove(connection);
       },

@@ -237,13 +237,13 @@ export class LeaderStream {
       message = decodeLeaderMessage(bytes);
     } catch (error) {
       if (!(error instanceof ProtobufError)) throw error;
-      link.reject(`a damaged message of the leader: ${error.message}`);
+      link.reject(`The leader sent a malformed message: ${error.message}`);
       return;
     }
     for (const frame of message.frames) {
       const inFlightBytes = this.#receivedBytes - this.#consumedBytes;
       if (inFlightBytes > 0 && inFlightBytes + frame.records.length > CREDIT_BYTES) {
-        link.reject("the leader sends more than it has credit for");
+        link.reject("The leader exceeded its flow control credit");
         return;
       }
       this.#receivedBytes += frame.records.length;

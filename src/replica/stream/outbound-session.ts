@@ -113,7 +113,7 @@ export class OutboundSession {
    *   it last received (rule `strict-min-isr`), leaving acknowledged records unreadable.
    */
   get areWatermarksUrgent(): boolean {
-    const { hasSpareReplica, logStartOffset } = must(this.#session, "it is not over");
+    const { hasSpareReplica, logStartOffset } = must(this.#session, "the session is active");
     return !hasSpareReplica || logStartOffset !== this.#sentLogStartOffset;
   }
 
@@ -139,7 +139,7 @@ export class OutboundSession {
   }
 
   read(maxBytes: number): Promise<LogReadResult> {
-    const session = must(this.#session, "what is over is not read");
+    const session = must(this.#session, "the session is active");
     const offset = this.#sentOffset;
     return session.read({ offset, maxBytes, minOneBatch: true, mayLend: true });
   }
@@ -155,7 +155,7 @@ export class OutboundSession {
    * is encoded.
    */
   takeRecords(): { readonly frame: Frame; readonly release: (() => void) | undefined } {
-    const { records, nextOffset, release } = must(this.#ready, "something has been read");
+    const { records, nextOffset, release } = must(this.#ready, "records are ready to send");
     this.#ready = null;
     this.#sentOffset = nextOffset;
     this.#inFlight.add(nextOffset, records.length);
@@ -179,10 +179,10 @@ export class OutboundSession {
     isHeld = false,
   }: Omit<Progress, "slot" | "session">): string | null {
     const before = this.#progress;
-    if (receivedOffset > this.#sentOffset) return "has received what was not sent to it";
-    if (safeOffset > receivedOffset) return "has made safe what it has not received";
+    if (receivedOffset > this.#sentOffset) return "reported receiving records that were not sent";
+    if (safeOffset > receivedOffset) return "reported a safe offset beyond its received offset";
     if (receivedOffset < before.receivedOffset || safeOffset < before.safeOffset) {
-      return "has gone back within a session";
+      return "reported lower offsets than earlier in the session";
     }
     this.#progress = { receivedOffset, safeOffset };
     this.isHeld = isHeld;
@@ -193,7 +193,7 @@ export class OutboundSession {
   }
 
   range(): { readonly logStartOffset: number; readonly logEndOffset: number } {
-    const { logStartOffset, logEndOffset } = must(this.#session, "it is not over");
+    const { logStartOffset, logEndOffset } = must(this.#session, "the session is active");
     return { logStartOffset, logEndOffset };
   }
 
@@ -205,7 +205,10 @@ export class OutboundSession {
 
   #frame(records: Buffer): Frame {
     const { slot, session } = this;
-    const { leaderEpoch, highWatermark, logStartOffset } = must(this.#session, "it is not over");
+    const { leaderEpoch, highWatermark, logStartOffset } = must(
+      this.#session,
+      "the session is active",
+    );
     this.#sentHighWatermark = highWatermark;
     this.#sentLogStartOffset = logStartOffset;
     return { slot, session, leaderEpoch, highWatermark, logStartOffset, records };

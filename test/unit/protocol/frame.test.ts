@@ -15,7 +15,7 @@ function framed(...bodies: readonly Buffer[]): Buffer {
   );
 }
 
-/** As the network does it: into the decoder's own memory. */
+/** Feeds bytes to the decoder as a socket does, by reading into its `target` buffer. */
 function read(decoder: FrameDecoder, bytes: Buffer): Buffer[] {
   const frames: Buffer[] = [];
   for (let at = 0; at < bytes.length;) {
@@ -27,7 +27,7 @@ function read(decoder: FrameDecoder, bytes: Buffer): Buffer[] {
 }
 
 describe("frames", () => {
-  test("are not touched by what is read after them", () => {
+  test("are not overwritten by later reads", () => {
     const decoder = new FrameDecoder(100);
     const first = read(decoder, framed(Buffer.from("one"), Buffer.alloc(0), Buffer.from("three")));
     const second = read(decoder, framed(Buffer.from("other"), Buffer.from("bytes")));
@@ -35,7 +35,7 @@ describe("frames", () => {
     expect(second.map(String)).toEqual(["other", "bytes"]);
   });
 
-  test("come out the same wherever the stream is cut", () => {
+  test("are the same wherever the stream is split", () => {
     fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 9000, size: "max" }), { maxLength: 5 }),
@@ -46,8 +46,8 @@ describe("frames", () => {
           const pushing = new FrameDecoder(10_000);
           const frames: Buffer[] = [];
           const pushed: Buffer[] = [];
-          for (let start = 0, turn = 0; start < stream.length; turn += 1) {
-            const end = start + steps[turn % steps.length]!;
+          for (let start = 0, step = 0; start < stream.length; step += 1) {
+            const end = start + steps[step % steps.length]!;
             frames.push(...read(decoder, stream.subarray(start, end)));
             pushed.push(...pushing.push(stream.subarray(start, end)));
             start = end;
@@ -61,7 +61,7 @@ describe("frames", () => {
     );
   });
 
-  test("that drip in byte by byte hold little more memory than has come of them", () => {
+  test("that arrive byte by byte use memory in proportion to the bytes received", () => {
     const body = Buffer.alloc(200_000, 1);
     const stream = framed(body);
     const decoder = new FrameDecoder(body.length);
@@ -78,13 +78,13 @@ describe("frames", () => {
     expect(decoder.allocatedBytes).toBe(0);
   });
 
-  test("whose size alone has come cost next to nothing", () => {
+  test("allocate almost nothing when only their size has arrived", () => {
     const decoder = new FrameDecoder(100 * 1024 * 1024);
     decoder.push(Buffer.from("06400000", "hex"));
     expect(decoder.allocatedBytes).toBe(1024);
   });
 
-  test("that are large are read into their own place, and the next one is not", () => {
+  test("that are large are read directly into their own buffer, without the next frame", () => {
     const pool = new BufferPool({ maxFreeBytes: 1024 * 1024 });
     const decoder = new FrameDecoder(1024 * 1024, pool);
     const body = randomBytes(500_000);
@@ -98,7 +98,7 @@ describe("frames", () => {
     expect(pool.freeBytes).toBeGreaterThan(500_000);
   });
 
-  test("that never complete give their place back", () => {
+  test("that never complete return their buffer to the pool", () => {
     const pool = new BufferPool({ maxFreeBytes: 1024 * 1024 });
     const decoder = new FrameDecoder(1024 * 1024, pool);
     decoder.push(framed(Buffer.alloc(500_000)).subarray(0, 60_000));
@@ -112,14 +112,14 @@ describe("frames", () => {
     ["80000000", "malformed"],
     ["00000065", "too-large"],
     ["7fffffff", "too-large"],
-  ])("of size %s are refused as soon as the size is there: %s", (prefix, kind) => {
+  ])("of size %s are rejected as soon as the size arrives: %s", (prefix, kind) => {
     const bytes = Buffer.from(prefix, "hex");
-    for (const cut of [0, 1, 3]) {
+    for (const split of [0, 1, 3]) {
       const decoder = new FrameDecoder(100);
-      decoder.push(bytes.subarray(0, cut));
+      decoder.push(bytes.subarray(0, split));
       let error: unknown;
       try {
-        decoder.push(bytes.subarray(cut));
+        decoder.push(bytes.subarray(split));
       } catch (thrown) {
         error = thrown;
       }
@@ -128,7 +128,7 @@ describe("frames", () => {
     }
   });
 
-  test("of exactly the limit are taken", () => {
+  test("of exactly the max size are accepted", () => {
     expect(new FrameDecoder(100).push(framed(Buffer.alloc(100)))).toHaveLength(1);
   });
 });

@@ -17,7 +17,7 @@ function written(write: (writer: Writer) => void): Buffer {
 }
 
 describe("a request header", () => {
-  test.each([1, 3, 7])("is read as it was written: Metadata at version %i + 5", (version) => {
+  test.each([1, 3, 7])("round-trips for Metadata version %i + 5", (version) => {
     const bytes = written((writer) =>
       encodeRequestHeader(writer, APIS.metadata, version + 5, {
         correlationId: -7,
@@ -33,7 +33,7 @@ describe("a request header", () => {
     });
   });
 
-  test("of an unknown key or version still says what an answer needs", () => {
+  test("still yields the correlation id for an unknown key or version", () => {
     for (const [key, version] of [
       [9999, 0],
       [APIS.apiVersions.key, 100],
@@ -53,7 +53,7 @@ describe("a request header", () => {
     }
   });
 
-  test("that is cut anywhere is a ProtocolError", () => {
+  test("throws ProtocolError when truncated", () => {
     const bytes = written((writer) =>
       encodeRequestHeader(writer, APIS.fetch, 12, { correlationId: 1, clientId: "client" }),
     );
@@ -62,7 +62,7 @@ describe("a request header", () => {
     }
   });
 
-  test("may carry tags, which are skipped", () => {
+  test("may have tagged fields, which are skipped", () => {
     const bytes = Buffer.from(
       "00120003" + "00000001" + "ffff" + "02" + "0001aa" + "0500" + "99",
       "hex",
@@ -73,7 +73,7 @@ describe("a request header", () => {
   });
 });
 
-test("ApiVersions is answered with header 0 in all versions, others by flexibility", () => {
+test("uses response header 0 for all ApiVersions versions, and header 1 for other flexible versions", () => {
   for (const [api, version, length] of [
     [APIS.apiVersions, 0, 4],
     [APIS.apiVersions, 4, 4],
@@ -89,7 +89,7 @@ test("ApiVersions is answered with header 0 in all versions, others by flexibili
   }
 });
 
-test("a response frame begins with its size, and its records go by reference", () => {
+test("prefixes a response frame with its size and keeps its records by reference", () => {
   const records = Buffer.alloc(8192, 1);
   const partition = { errorCode: 0, highWatermark: 5, abortedTransactions: null };
   const chunks = encodeResponseFrame(APIS.fetch, 12, 3, {

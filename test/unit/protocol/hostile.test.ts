@@ -24,11 +24,11 @@ function kindOf(action: () => unknown): ProtocolErrorKind | "none" {
   }
 }
 
-describe.each(KINDS)("hostile bytes, $interpreted interpreted", (options) => {
+describe.each(KINDS)("malicious input (interpreted: $interpreted)", (options) => {
   const offsetFetch = makeCodec(APIS.offsetFetch.request, 7, options);
   const metadata = makeCodec(APIS.metadata.request, 12, options);
 
-  test("an array that claims more elements than bytes are left is refused unread", () => {
+  test("rejects an array length that exceeds the remaining bytes", () => {
     const fetch = makeCodec(APIS.fetch.request, 4, options);
     const bytes = fetch.encode({
       maxWaitMs: 0,
@@ -45,14 +45,14 @@ describe.each(KINDS)("hostile bytes, $interpreted interpreted", (options) => {
     expect(kindOf(() => metadata.decode(compact))).toBe("truncated");
   });
 
-  test("as many tiny elements as the bytes hold are refused before they are made", () => {
+  test("rejects a huge number of tiny elements before allocating them", () => {
     const topics = Array.from({ length: 100_000 }, () => ({ name: "", partitionIndexes: [] }));
     const bytes = offsetFetch.encode({ groupId: "g", topics, groups: [], requireStable: false });
     expect(bytes.length).toBeLessThan(350_000);
     expect(kindOf(() => offsetFetch.decode(bytes))).toBe("too-large");
   });
 
-  test("large honest requests are taken", () => {
+  test("accepts large legitimate requests", () => {
     const topics = Array.from({ length: 100_000 }, (_, index) => ({
       name: `a-topic-name-${index}`,
     }));
@@ -72,7 +72,7 @@ describe.each(KINDS)("hostile bytes, $interpreted interpreted", (options) => {
     expect(fetch.decode(fetch.encode(one)).topics[0]!.partitions).toHaveLength(50_000);
   });
 
-  test("of half a million unknown tags few are kept", () => {
+  test("keeps only a few of half a million unknown tags", () => {
     const bytes = metadata.encode({
       topics: null,
       allowAutoTopicCreation: false,
@@ -85,13 +85,13 @@ describe.each(KINDS)("hostile bytes, $interpreted interpreted", (options) => {
     );
   });
 
-  test("unknown tags in every one of many structs are charged to the budget", () => {
+  test("charges unknown tags in many structs to the allocation budget", () => {
     const bytes = metadata.encode({
       topics: [{ name: "" }],
       allowAutoTopicCreation: false,
       includeTopicAuthorizedOperations: false,
     });
-    // One topic is its id, an empty name and its tag section.
+    // One topic consists of its id, an empty name and its tag section.
     const topic = withTags(bytes.subarray(1, 18), MAX_UNKNOWN_TAGS);
     const writer = new Writer();
     writer.uvarint(10_001);
@@ -103,7 +103,7 @@ describe.each(KINDS)("hostile bytes, $interpreted interpreted", (options) => {
     expect(kindOf(() => metadata.decode(bomb))).toBe("too-large");
   });
 
-  test("more tags than fit in the rest are refused at once", () => {
+  test("rejects a tag count that exceeds the remaining bytes", () => {
     const bytes = metadata.encode({
       topics: null,
       allowAutoTopicCreation: false,
@@ -116,7 +116,7 @@ describe.each(KINDS)("hostile bytes, $interpreted interpreted", (options) => {
   const codecs = everyMessage().map((one) => makeCodec(one.message, one.version, options));
 
   test.each([0x00, 0x01, 0x02, 0x7f, 0x80, 0xff])(
-    "many bytes of %i are a value or refused, for every message",
+    "decodes or rejects a long run of byte %i, for every message",
     (byte) => {
       const bytes = Buffer.alloc(256 * 1024, byte);
       for (const codec of codecs) {
@@ -126,13 +126,13 @@ describe.each(KINDS)("hostile bytes, $interpreted interpreted", (options) => {
   );
 });
 
-test("the budget grows with the bytes, but not beyond its cap", () => {
+test("scales the allocation budget with the input, up to a cap", () => {
   expect(decodeBudgetBytes(0)).toBe(1024 * 1024);
   expect(decodeBudgetBytes(1024 * 1024)).toBe(17 * 1024 * 1024);
   expect(decodeBudgetBytes(1024 ** 3)).toBe(64 * 1024 * 1024);
 });
 
-test("every element of every array costs budget, and all but empty structs cost bytes", () => {
+test("assigns every array element a nonzero heap size and wire size", () => {
   for (const { message, version } of everyMessage()) {
     for (const array of arraysOf(planMessage(message, version, "shipped"))) {
       expect(array.elementHeapBytes).toBeGreaterThanOrEqual(8);
@@ -141,20 +141,20 @@ test("every element of every array costs budget, and all but empty structs cost 
   }
 });
 
-test("no schema nests deeper than a call stack bears", () => {
+test("has no schema nested deeply enough to overflow the stack", () => {
   const depths = everyMessage().map(({ message, version }) =>
     depthOf(planMessage(message, version, "shipped")),
   );
   expect(Math.max(...depths)).toBeLessThan(10);
 });
 
-test("a length below -1 is refused", () => {
+test("rejects a length below -1", () => {
   const reader = () => new Reader(Buffer.from("fffe", "hex"), "test");
   expect(kindOf(() => reader().nullableString())).toBe("malformed");
   expect(kindOf(() => reader().string())).toBe("malformed");
 });
 
-/** The struct's bytes without its (empty) tag section, and a section of empty unknown tags. */
+/** Appends a section of `count` empty unknown tags to a struct that has no tag section yet. */
 function withTags(bytes: Buffer, count: number): Buffer {
   const writer = new Writer();
   writer.raw(bytes);

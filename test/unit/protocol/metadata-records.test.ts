@@ -10,7 +10,7 @@ import {
 const TOPIC_ID = "kkmFPrmCTjyINmcV9XFUGA" as Uuid;
 
 describe("a metadata record", () => {
-  test("has frame version, key and version before it, as on Kafka's disk", () => {
+  test("is prefixed with frame version, type and version, as in Kafka", () => {
     const feature = encodeMetadataRecord("featureLevel", 0, {
       name: "metadata.version",
       featureLevel: 30,
@@ -20,7 +20,7 @@ describe("a metadata record", () => {
     expect(begin.subarray(0, 3).toString("hex")).toBe("011700");
   });
 
-  test("comes back with its kind", () => {
+  test("round-trips with its kind", () => {
     const record = { name: "a-topic", topicId: TOPIC_ID };
     expect(decodeMetadataRecord(encodeMetadataRecord("topic", 0, record))).toEqual({
       kind: "topic",
@@ -44,13 +44,13 @@ describe("a metadata record", () => {
     expect(decoded.record).toMatchObject({ partitionId: 4, replicas: [1], leaderRecoveryState: 0 });
   });
 
-  test("of another frame version or an unknown key is refused", () => {
+  test("is rejected if its frame version or type is unknown", () => {
     for (const hex of ["020c00", "016300", "01", "010c05", ""]) {
       expect(() => decodeMetadataRecord(Buffer.from(hex, "hex"))).toThrow(ProtocolError);
     }
   });
 
-  test("has a key of its own", () => {
+  test("has a unique type number", () => {
     const keys = Object.values(METADATA_RECORDS).map(({ apiKey }) => apiKey);
     expect(new Set(keys).size).toBe(keys.length);
   });

@@ -18,7 +18,7 @@ import type { LogConfig } from "../../../src/storage/segment/log-config.ts";
 import { LOG_CONFIG, ManualClock } from "./support.ts";
 
 const CODECS = ["none", "gzip", "snappy", "lz4", "zstd"] as const;
-const PACKED = CODECS.slice(1);
+const COMPRESSED = CODECS.slice(1);
 const clock = new ManualClock();
 const NOW_MS = clock.wallMs();
 let inline: InlineOffload | null = null;
@@ -29,7 +29,7 @@ beforeAll(async () => {
 });
 
 function offload(): Offload {
-  return must(inline, "opened before");
+  return must(inline, "the offload was opened in beforeAll");
 }
 
 function prepare(batch: Buffer, config: Partial<LogConfig>): Buffer | Promise<Buffer> {
@@ -38,7 +38,7 @@ function prepare(batch: Buffer, config: Partial<LogConfig>): Buffer | Promise<Bu
   return batches.prepare(batch, { ...LOG_CONFIG, ...config });
 }
 
-/** Three records of which the second is the newest. */
+/** Builds a producer batch of three records, of which the second has the max timestamp. */
 function sent(compression: CompressionType, options: Partial<NewBatch> = {}): Buffer {
   const times = [NOW_MS - 5, NOW_MS + 7, NOW_MS - 1];
   return buildBatch({
@@ -57,42 +57,45 @@ function sent(compression: CompressionType, options: Partial<NewBatch> = {}): Bu
   });
 }
 
-/** The batch with a greatest timestamp that its producer made up. */
-function lying(batch: Buffer, maxTimestampMs: number): Buffer {
+/** Overwrites the batch's max timestamp with a false value. */
+function withMaxTimestamp(batch: Buffer, maxTimestampMs: number): Buffer {
   stampMaxTimestamp(batch, 0, maxTimestampMs);
   return batch;
 }
 
-async function refusal(batch: Buffer, config: Partial<LogConfig>): Promise<unknown> {
+async function rejection(batch: Buffer, config: Partial<LogConfig>): Promise<unknown> {
   try {
     await prepare(batch, config);
   } catch (error) {
     return error;
   }
-  throw new Error("nothing was refused");
+  throw new Error("Expected the batch to be rejected");
 }
 
-describe("a batch that stays as it was sent", () => {
-  test.each(CODECS)("is the same bytes, at once: %s", (compression) => {
+describe("ClientBatches without recompression", () => {
+  test.each(CODECS)("returns the same buffer synchronously: %s", (compression) => {
     const batch = sent(compression);
     const before = Buffer.from(batch);
     expect(prepare(batch, {})).toBe(batch);
     expect(batch.equals(before)).toBe(true);
   });
 
-  test.each(PACKED)("is not opened for LogAppendTime: %s", (compression) => {
+  test.each(COMPRESSED)("does not decompress with LogAppendTime: %s", (compression) => {
     const batch = sent(compression);
     expect(prepare(batch, { timestampType: "LogAppendTime", timestampBeforeMaxMs: 1 })).toBe(batch);
   });
 
-  test.each(PACKED)("may not lie too far ahead, which its header says: %s", async (compression) => {
-    const error = await refusal(sent(compression), { timestampAfterMaxMs: 6 });
-    expect(error).toMatchObject({ errorName: "INVALID_TIMESTAMP" });
-  });
+  test.each(COMPRESSED)(
+    "rejects a header timestamp too far in the future: %s",
+    async (compression) => {
+      const error = await rejection(sent(compression), { timestampAfterMaxMs: 6 });
+      expect(error).toMatchObject({ errorName: "INVALID_TIMESTAMP" });
+    },
+  );
 });
 
-describe.each(CODECS)("records that came as %s", (from) => {
-  test.each(CODECS)("are the same records as %s", async (to) => {
+describe.each(CODECS)("ClientBatches with %s input", (from) => {
+  test.each(CODECS)("preserves the records when recompressing to %s", async (to) => {
     const batch = sent(from);
     const before = await readBatchRecords(batch, 0, offload(), 10_000);
     const prepared = await prepare(batch, { compressionType: to === "none" ? "uncompressed" : to });
@@ -100,27 +103,27 @@ describe.each(CODECS)("records that came as %s", (from) => {
     expect(isBatchCrcValid(prepared)).toBe(true);
     expect(batchMaxTimestamp(prepared)).toBe(NOW_MS + 7);
     expect(await readBatchRecords(prepared, 0, offload(), 10_000)).toEqual(before);
-    // What the header says beside the codec stays: producer, sequence, counts, times.
+    // The producer, sequence, count and timestamp fields of the header are unchanged.
     expect(prepared.subarray(23, 61).equals(batch.subarray(23, 61))).toBe(true);
   });
 
-  test("are opened where a setting asks for what only they can tell", async () => {
+  test("validates each record when the topic config requires it", async () => {
     const old = { timestampBeforeMaxMs: 4 };
-    expect(await refusal(sent(from), old)).toMatchObject({
+    expect(await rejection(sent(from), old)).toMatchObject({
       errorName: "INVALID_TIMESTAMP",
       recordErrors: [{ batchIndex: 0 }],
     });
     const compacted = { cleanupPolicy: { compacts: true, deletes: false } };
     expect(await prepare(sent(from), compacted)).toEqual(sent(from));
     const records = [{ key: null, value: null }];
-    expect(await refusal(sent(from, { records }), compacted)).toMatchObject({
+    expect(await rejection(sent(from, { records }), compacted)).toMatchObject({
       errorName: "INVALID_RECORD",
       recordErrors: [{ batchIndex: 0 }],
     });
   });
 
-  test("keep their greatest timestamp true, whatever the header said", async () => {
-    const batch = lying(sent(from), NOW_MS + 1_000);
+  test("corrects a false max timestamp in the header", async () => {
+    const batch = withMaxTimestamp(sent(from), NOW_MS + 1_000);
     const compacted = { cleanupPolicy: { compacts: true, deletes: true } };
     const prepared = await prepare(batch, compacted);
     expect(batchMaxTimestamp(prepared)).toBe(NOW_MS + 7);
@@ -128,34 +131,34 @@ describe.each(CODECS)("records that came as %s", (from) => {
   });
 });
 
-test.each(PACKED)(
-  "a packed batch whose producer left its greatest timestamp out gets the true one: %s",
+test.each(COMPRESSED)(
+  "fills in a missing max timestamp of a compressed batch: %s",
   async (compression) => {
-    const prepared = await prepare(lying(sent(compression), -1), {});
+    const prepared = await prepare(withMaxTimestamp(sent(compression), -1), {});
     expect(batchMaxTimestamp(prepared)).toBe(NOW_MS + 7);
     expect(isBatchCrcValid(prepared)).toBe(true);
   },
 );
 
-describe("a batch that is to be packed otherwise", () => {
-  test("is refused when it is too large then (checked again, as Kafka does)", async () => {
+describe("ClientBatches with recompression", () => {
+  test("rejects a batch that becomes too large, as Kafka does", async () => {
     const batch = sent("gzip");
     const config = { compressionType: "uncompressed", maxMessageBytes: batch.length } as const;
-    expect(await refusal(batch, config)).toMatchObject({ errorName: "MESSAGE_TOO_LARGE" });
+    expect(await rejection(batch, config)).toMatchObject({ errorName: "MESSAGE_TOO_LARGE" });
   });
 
-  test.each(PACKED)(
-    "is refused for ever when it cannot be opened: %s (C22)",
+  test.each(COMPRESSED)(
+    "rejects undecodable data with a non-retriable error: %s",
     async (compression) => {
       const good = sent(compression);
       const bad = buildBatch({ records: [{ key: null, value: Buffer.alloc(50) }], timestampMs: 1 });
-      const damaged = withBody(bad, compression, Buffer.alloc(good.length, 0xee));
-      const error = await refusal(damaged, { compressionType: "uncompressed" });
+      const corrupt = withBody(bad, compression, Buffer.alloc(good.length, 0xee));
+      const error = await rejection(corrupt, { compressionType: "uncompressed" });
       expect(error).toMatchObject({ errorName: "INVALID_RECORD", retriable: false });
     },
   );
 
-  test("is packed as hard as the topic says", async () => {
+  test("uses the topic's compression level", async () => {
     const text = Array.from(
       { length: 2_000 },
       (_, index) => `record ${(index % 37) * (index % 101)}`,
@@ -168,15 +171,15 @@ describe("a batch that is to be packed otherwise", () => {
           return (await prepare(batch, { compressionType, compressionLevel })).length;
         }),
       );
-      expect(sizes[1]).toBeLessThan(must(sizes[0], "there are two"));
+      expect(sizes[1]).toBeLessThan(must(sizes[0], "there are two sizes"));
     }
   });
 
-  test("leaves the event loop before it is opened", async () => {
+  test("yields to the event loop before decompressing", async () => {
     const order: string[] = [];
-    setImmediate(() => order.push("the loop has turned"));
+    setImmediate(() => order.push("event loop tick"));
     await prepare(sent("gzip"), { compressionType: "lz4" });
     order.push("opened");
-    expect(order).toEqual(["the loop has turned", "opened"]);
+    expect(order).toEqual(["event loop tick", "opened"]);
   });
 });

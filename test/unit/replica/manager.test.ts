@@ -17,7 +17,7 @@ import {
 } from "./support.ts";
 
 describe("ReplicaManager", () => {
-  test("finds a partition that it leads by name and by id", async () => {
+  test("finds a leader partition by name and by id", async () => {
     const node = new Node();
     const partition = await node.lead();
     expect(node.replicas.partition("t", 0)).toBe(partition);
@@ -26,7 +26,7 @@ describe("ReplicaManager", () => {
     expect(node.replicas.find(node.replicas.topicByName("t"), 0, false)).toBe(partition);
   });
 
-  test("names what it does not find as the request named it", async () => {
+  test("returns the unknown-topic error that matches a lookup by name or by id", async () => {
     const node = new Node();
     await node.lead();
     const { replicas } = node;
@@ -38,7 +38,7 @@ describe("ReplicaManager", () => {
     );
   });
 
-  test("a partition that is led already takes newer epochs and settings over, and keeps its log", async () => {
+  test("applies a new epoch and config to an existing leader, keeping its log", async () => {
     const node = new Node();
     const partition = await node.lead({ leaderEpoch: 3 });
     const config = { ...LOG_CONFIG, maxMessageBytes: 77 };
@@ -48,7 +48,7 @@ describe("ReplicaManager", () => {
     expect(node.log().config).toBe(config);
   });
 
-  test("new settings of a topic reach all its partitions", async () => {
+  test("applies a topic config change to all its partitions", async () => {
     const node = new Node();
     const first = await node.lead();
     const second = await node.lead({ partitionIndex: 1 });
@@ -60,7 +60,7 @@ describe("ReplicaManager", () => {
     expect([first.maxMessageBytes, second.maxMessageBytes]).toEqual([99, 99]);
   });
 
-  test("a partition that is removed is gone at once, its waiters told and its log deleted", async () => {
+  test("removes a partition synchronously, fails its waiters and deletes its log", async () => {
     const node = new Node();
     const partition = await node.lead();
     const { acked } = partition.appendAsLeader(batch(), { requiredAcks: -1, origin: "client" });
@@ -72,7 +72,7 @@ describe("ReplicaManager", () => {
     expect(node.logs.deleted).toEqual(["t-0"]);
   });
 
-  test("what the cluster has elsewhere is not led here, what it has not is unknown", () => {
+  test("distinguishes partitions led elsewhere from unknown partitions", () => {
     const { replicas } = new Node();
     const topic = { name: "t", topicId: TOPIC_ID, partitions: [{}, {}] };
     replicas.setClusterTopics({
@@ -90,7 +90,7 @@ describe("ReplicaManager", () => {
     expect([...replicas.topics]).toEqual([]);
   });
 
-  test("leadership goes and comes back: waiters are told, and the log is where it was", async () => {
+  test("fails waiters on losing leadership, and reuses the log on regaining it", async () => {
     const node = new Node();
     const first = await node.lead({ leaderEpoch: 3 });
     const { acked } = first.appendAsLeader(batch(), { requiredAcks: -1, origin: "client" });
@@ -106,13 +106,13 @@ describe("ReplicaManager", () => {
     const second = await node.lead({ leaderEpoch: 5 });
     expect(second).not.toBe(first);
     expect(first.rejection(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
-    // The records and their advances are the new leader's.
+    // The new Partition owns the records and receives the log's advances.
     expect(second.logEndOffset).toBe(1);
     node.log().makeSafe();
     expect(second.highWatermark).toBe(1);
   });
 
-  test("what others take over while this node stops is given up in silence", async () => {
+  test("resigns without error when leadership moves during shutdown", async () => {
     const node = new Node();
     const partition = await node.lead();
     await node.replicas.close();
@@ -124,7 +124,7 @@ describe("ReplicaManager", () => {
     expect(partition.isLeader).toBe(false);
   });
 
-  test("a resignation that meets an opening waits for it, and wins", async () => {
+  test("applies a resignation after a concurrent log opening has finished", async () => {
     const node = new Node();
     let open = (): void => undefined;
     node.logs.gate = new Promise((resolve) => (open = resolve));
@@ -141,7 +141,7 @@ describe("ReplicaManager", () => {
     expect(node.replicas.partition("t", 0)).toBeUndefined();
   });
 
-  test("R13: a log without room follows nobody until it has room, as it would seem to keep up", async () => {
+  test("does not follow while the disk is full, so that the replica does not look in sync", async () => {
     const { clock, logs } = new Node();
     const streams = { follow: vi.fn(), unfollow: vi.fn() };
     const dependencies = { clock, logs, logger: SILENT_LOGGER, nodeId: 1 };
@@ -154,11 +154,11 @@ describe("ReplicaManager", () => {
     const following = { ...assignmentOf({ leaderEpoch: 4 }), leaderId: 2, isInSync: false };
     await replicas.becomeFollower(following);
     expect(streams.follow).not.toHaveBeenCalled();
-    logs.log("t", 0).heal();
+    logs.log("t", 0).recover();
     expect(streams.follow).toHaveBeenCalledOnce();
   });
 
-  test("a follower whose log has moved is stated anew: its leader keeps account of each log directory", async () => {
+  test("follows again after a log directory move, so that the leader learns the new directory", async () => {
     const { clock, logs } = new Node();
     const streams = { follow: vi.fn(), unfollow: vi.fn() };
     const dependencies = { clock, logs, logger: SILENT_LOGGER, nodeId: 1 };
@@ -175,7 +175,7 @@ describe("ReplicaManager", () => {
     ]);
   });
 
-  test("R15: who catches up while there is no lease holds back no acks, and is asked into the ISR later", async () => {
+  test("delays an ISR expansion until the lease is renewed, without blocking acks", async () => {
     const { clock, logs } = new Node();
     let holdsLease = false;
     const alterIsr = vi.fn<AlterIsr>(() => Promise.resolve([null]));
@@ -184,10 +184,10 @@ describe("ReplicaManager", () => {
     const dependencies = { clock, logs, logger: SILENT_LOGGER, nodeId: 1 };
     const replicas = new ReplicaManager({ ...dependencies, replication });
     const partition = await replicas.becomeLeader(assignmentOf({ replicas: [1, 2] }));
-    const statement = { fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, leaderEpoch: 3 };
+    const position = { fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, leaderEpoch: 3 };
     const watcher = { onUpdate: vi.fn(), onEnd: vi.fn() };
-    const session = partition.follow({ brokerId: 2, brokerEpoch: 20 }, statement, watcher);
-    if ("kind" in session) throw new Error(`no session: ${session.kind}`);
+    const session = partition.follow({ brokerId: 2, brokerEpoch: 20 }, position, watcher);
+    if ("kind" in session) throw new Error(`Expected a session, got ${session.kind}`);
     session.reportProgress(0, 0);
     await settle();
     const { acked } = partition.appendAsLeader(batch(), { requiredAcks: 1, origin: "client" });
@@ -202,13 +202,13 @@ describe("ReplicaManager", () => {
     expect(alterIsr).toHaveBeenCalledOnce();
   });
 
-  test("a leader that has lost what followers may have serves again in the next leader epoch, not before", async () => {
+  test("resumes a leader that lost replicated records only in the next leader epoch", async () => {
     const node = new Node();
     const replicated = { replicas: [1, 2], isr: [1] };
     const before = await node.lead({ leaderEpoch: 3, ...replicated });
     before.append(batch(), { requiredAcks: 1, origin: "client" });
     node.log().fail("ENOSPC");
-    node.log().heal();
+    node.log().recover();
     expect(await node.lead({ leaderEpoch: 3, partitionEpoch: 9, ...replicated })).toBe(before);
     expect(before.rejection(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
     const after = await node.lead({ leaderEpoch: 4, ...replicated });
@@ -216,7 +216,7 @@ describe("ReplicaManager", () => {
     expect(after.logEndOffset).toBe(0);
   });
 
-  test("R-8: what was committed is still shown by a leader that begins anew with too few in sync", async () => {
+  test("keeps the high watermark when a leader restarts its epoch below min ISR", async () => {
     const node = new Node();
     const replicated = { replicas: [1, 2], isr: [1] };
     const before = await node.lead({ leaderEpoch: 3, ...replicated });
@@ -224,13 +224,13 @@ describe("ReplicaManager", () => {
     node.log().makeSafe();
     before.append(batch(), { requiredAcks: 1, origin: "client" });
     node.log().fail("ENOSPC");
-    node.log().heal();
+    node.log().recover();
     const after = await node.lead({ leaderEpoch: 4, ...replicated, minInsyncReplicas: 2 });
     expect(after).not.toBe(before);
     expect(after.highWatermark).toBe(2);
   });
 
-  test("a leader that becomes a follower acknowledges nothing any more (R-17), and leads again", async () => {
+  test("stops acknowledging on becoming a follower, and can lead again", async () => {
     const node = new Node();
     const { replicas } = node;
     const before = await node.lead({ leaderEpoch: 3, replicas: [1, 2], isr: [1, 2] });
@@ -240,7 +240,7 @@ describe("ReplicaManager", () => {
       leaderId: 2,
       isInSync: true,
     });
-    // From the call on, before its turn.
+    // The resignation is synchronous; it does not wait in the change queue.
     expect(before.isLeader).toBe(false);
     expect(await stateOf(acked)).toBe("NOT_LEADER_OR_FOLLOWER");
     await following;
@@ -252,7 +252,7 @@ describe("ReplicaManager", () => {
     expect(replicas.find(replicas.topicByName("t"), 0, false)).toBe(again);
   });
 
-  test("a removal that meets an opening waits for it, and wins", async () => {
+  test("applies a removal after a concurrent log opening has finished", async () => {
     const node = new Node();
     let open = (): void => undefined;
     node.logs.gate = new Promise((resolve) => (open = resolve));
@@ -267,7 +267,7 @@ describe("ReplicaManager", () => {
     expect(node.logs.deleted).toEqual(["t-0"]);
   });
 
-  test("a topic made again under its name never shows the old one's records (E16)", async () => {
+  test("never exposes a deleted topic's records in a recreated topic", async () => {
     const node = new Node();
     const old = await node.lead();
     const oldSecond = await node.lead({ partitionIndex: 1 });
@@ -280,7 +280,7 @@ describe("ReplicaManager", () => {
     expect(node.replicas.partition("t", 1)).toBeUndefined();
   });
 
-  test("a log that opens late takes no place from the topic that was made again meanwhile (E16)", async () => {
+  test("does not let a slow log opening replace a recreated topic", async () => {
     const node = new Node();
     const { replicas, logs } = node;
     let open = (): void => undefined;
@@ -299,7 +299,7 @@ describe("ReplicaManager", () => {
     expect(await stateOf(late)).toBe("UNKNOWN_TOPIC_ID");
     await removed;
     expect(logs.deleted).toEqual(["t-1"]);
-    // Nor does one that is to be opened only now.
+    // The same holds for an opening that starts only now.
     expect(await stateOf(node.lead({ partitionIndex: 1 }))).toBe("UNKNOWN_TOPIC_ID");
     expect(replicas.partition("t", 0)).toBe(fresh);
     expect(fresh.isLeader).toBe(true);
@@ -307,36 +307,33 @@ describe("ReplicaManager", () => {
 
   test.each([
     new DiskError("EIO", "/data/t-0", "open"),
-    new KafkaError("KAFKA_STORAGE_ERROR", "log directory /data cannot be used"),
-  ])(
-    "a log that cannot be opened (%s) leaves its partition offline, until it can be",
-    async (error) => {
-      const node = new Node();
-      node.logs.openError = error;
-      await expect(node.lead()).rejects.toBe(node.logs.openError);
-      expect(node.replicas.partition("t", 0)).toBeUndefined();
-      expect(node.replicas.find(node.replicas.topicByName("t"), 0, false)).toBe(
-        "KAFKA_STORAGE_ERROR",
-      );
-      node.logs.openError = null;
-      const partition = await node.lead();
-      expect(node.replicas.partition("t", 0)).toBe(partition);
-    },
-  );
+    new KafkaError("KAFKA_STORAGE_ERROR", "Log directory /data is offline"),
+  ])("keeps a partition offline until its log can be opened (%s)", async (error) => {
+    const node = new Node();
+    node.logs.openError = error;
+    await expect(node.lead()).rejects.toBe(node.logs.openError);
+    expect(node.replicas.partition("t", 0)).toBeUndefined();
+    expect(node.replicas.find(node.replicas.topicByName("t"), 0, false)).toBe(
+      "KAFKA_STORAGE_ERROR",
+    );
+    node.logs.openError = null;
+    const partition = await node.lead();
+    expect(node.replicas.partition("t", 0)).toBe(partition);
+  });
 
-  test("a partition whose log moves and can be opened nowhere is offline, until it can be", async () => {
+  test("takes a partition offline if its log cannot be reopened after a move", async () => {
     const node = new Node();
     const partition = await node.lead();
-    const refusal = new KafkaError("KAFKA_STORAGE_ERROR");
-    const moved = node.replicas.replaceLog(partition, () => Promise.reject(refusal));
-    await expect(moved).rejects.toBe(refusal);
+    const rejection = new KafkaError("KAFKA_STORAGE_ERROR");
+    const moved = node.replicas.replaceLog(partition, () => Promise.reject(rejection));
+    await expect(moved).rejects.toBe(rejection);
     expect(partition.isLeader).toBe(false);
     expect(node.replicas.isOffline(TOPIC_ID, 0)).toBe(true);
     expect((await node.lead()).isLeader).toBe(true);
     expect(node.replicas.isOffline(TOPIC_ID, 0)).toBe(false);
   });
 
-  test("gives each partition's high watermark to the checkpoint, after it was closed too", async () => {
+  test("supplies high watermarks for the checkpoint, even after closing", async () => {
     const node = new Node();
     node.logs.checkpoint.set("t-0", 2);
     expect(node.logs.highWatermark("t", 0)).toBe(2);
@@ -349,7 +346,7 @@ describe("ReplicaManager", () => {
     expect(node.logs.highWatermark("t", 0)).toBe(4);
   });
 
-  test("closing ends every partition, waits for what is opening, and lets nothing new in", async () => {
+  test("on close, stops all partitions, waits for openings and rejects new ones", async () => {
     const node = new Node();
     const partition = await node.lead();
     const { acked } = partition.appendAsLeader(batch(), { requiredAcks: -1, origin: "client" });
@@ -369,7 +366,7 @@ describe("ReplicaManager", () => {
   });
 });
 
-describe("a partition that is deferred", () => {
+describe("a deferred partition", () => {
   function setUp(count: number) {
     const node = new Node();
     const wide = { name: "t", topicId: TOPIC_ID, partitions: Array.from({ length: count }) };
@@ -384,7 +381,7 @@ describe("a partition that is deferred", () => {
     return { node, replicas, logs: node.logs.logs };
   }
 
-  test("is made by whoever asks for it first, once", () => {
+  test("is created once, on the first lookup", () => {
     const { replicas, logs } = setUp(4);
     expect([replicas.isServed(TOPIC_ID, 1), replicas.isOffline(TOPIC_ID, 1)]).toEqual([
       true,
@@ -400,34 +397,34 @@ describe("a partition that is deferred", () => {
     expect([...logs.keys()]).toEqual(["t-1", "t-2", "t-3"]);
   });
 
-  test("is made without being asked for, in turns of the event loop", async () => {
+  test("is created in the background, in time slices", async () => {
     const { node, replicas, logs } = setUp(100);
-    const asked = replicas.partition("t", 50);
-    // Each takes a millisecond.
+    const lookedUp = replicas.partition("t", 50);
+    // Creating each partition takes one millisecond.
     node.clock.nowMs = () => logs.size;
-    const turns: (() => void)[] = [];
-    node.clock.afterPoll = (callback) => void turns.push(callback);
-    const made = replicas.createDeferred();
+    const ticks: (() => void)[] = [];
+    node.clock.afterPoll = (callback) => void ticks.push(callback);
+    const created = replicas.createDeferred();
     expect(logs.size).toBe(1);
-    for (let turn = turns.shift(); turn !== undefined; turn = turns.shift()) {
+    for (let tick = ticks.shift(); tick !== undefined; tick = ticks.shift()) {
       const before = logs.size;
-      turn();
+      tick();
       await settle();
       expect(logs.size - before).toBeLessThanOrEqual(5);
     }
-    await made;
+    await created;
     expect(replicas.topicByName("t")?.partitions.size).toBe(100);
-    expect(replicas.partition("t", 50)).toBe(asked);
+    expect(replicas.partition("t", 50)).toBe(lookedUp);
   });
 
-  test("is not made on a node that stops", async () => {
+  test("is not created after the manager has closed", async () => {
     const { replicas, logs } = setUp(2);
     await replicas.close();
     expect(replicas.find(replicas.topicByName("t"), 1, false)).toBe("NOT_LEADER_OR_FOLLOWER");
     expect(logs.size).toBe(0);
   });
 
-  test("is none that is here, or is being opened, or whose name an older topic has", async () => {
+  test("is declined if the partition exists, is being opened, or an older topic has its name", async () => {
     const node = new Node();
     const opened = node.lead();
     expect(node.replicas.maybeLeadDeferred(assignmentOf({}))).toBe(false);

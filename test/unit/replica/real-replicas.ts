@@ -12,10 +12,10 @@ import { assignmentOf, LOG_CONFIG, ManualClock } from "./support.ts";
 
 type HeldOperation = "writev" | "datasync";
 
-/** Lets writes and syncs of segments pass only while they are not held. */
+/** An in-memory disk on which a test can stall segment writes and fsyncs. */
 export class HeldDisk extends MemoryDisk {
   readonly #held = new Map<HeldOperation, { promise: Promise<void>; release: () => void }>();
-  /** Syncs fail from now on. */
+  /** Whether fsyncs fail. */
   isFailing = false;
 
   hold(operation: HeldOperation): void {
@@ -57,7 +57,7 @@ export interface Running {
   close(): Promise<void>;
 }
 
-/** Leads partition 0 of topic "t". */
+/** Starts a ReplicaManager on real logs and makes it the leader of partition t-0. */
 export async function start(disk: Disk, config: Partial<LogConfig> = {}): Promise<Running> {
   const clock = new ManualClock();
   const timers = new TimerQueue(clock);

@@ -14,8 +14,11 @@ import { assignmentOf, batch, LOG_CONFIG, TOPIC_ID } from "./support.ts";
 const CLIENT = { requiredAcks: -1, origin: "client" } as const;
 const OTHER = 2;
 
-/** A node that leads t-0 with three batches, the second of which a reader has found damaged; another replica is asked. */
-async function damaged(answer: (sound: FetchedBatches) => Promise<FetchedBatches | null>) {
+/**
+ * Starts a leader of t-0 with three batches, the second of which is marked corrupt. `respond`
+ * supplies the other replica's response to the repair request.
+ */
+async function startCorrupt(respond: (intact: FetchedBatches) => Promise<FetchedBatches | null>) {
   const world = diskWorld(1);
   const { run } = world;
   const clock = new ProcessClock(world.clock);
@@ -31,14 +34,14 @@ async function damaged(answer: (sound: FetchedBatches) => Promise<FetchedBatches
   const partition = await run(
     replicas.becomeLeader(assignmentOf({ config: LOG_CONFIG, replicas: [1, OTHER] })),
   );
-  const asked = vi.fn();
+  const onFetch = vi.fn();
   const resign = vi.fn(() => Promise.resolve(false));
   const peers = {
     othersOf: (): readonly number[] | null => [OTHER],
     resign,
     fetch: (brokerId: number) => {
-      asked(brokerId);
-      return answer(sound);
+      onFetch(brokerId);
+      return respond(intact);
     },
   } satisfies RepairPeers;
   const repairs = new Repairs({ ...dependencies, replicas, logs, peers });
@@ -48,13 +51,13 @@ async function damaged(answer: (sound: FetchedBatches) => Promise<FetchedBatches
   const log = logs.log("t", 0)!;
   const read = (offset = 2) =>
     run(log.read({ offset, endOffset: 6, maxBytes: 1, minOneBatch: true }));
-  const sound = await read();
-  const place = { position: sound.records.length, endPosition: 2 * sound.records.length };
+  const intact = await read();
+  const range = { position: intact.records.length, endPosition: 2 * intact.records.length };
   log.segments.active.corruptRanges.add({
-    ...place,
+    ...range,
     offset: 2,
     endOffset: 4,
-    reason: "a bit has rotten",
+    reason: "bit rot",
   });
   const errorOf = async (): Promise<string | null> => {
     try {
@@ -64,56 +67,77 @@ async function damaged(answer: (sound: FetchedBatches) => Promise<FetchedBatches
       return (error as KafkaError).errorName;
     }
   };
-  const until = async (isSo: () => boolean): Promise<void> => {
-    for (let i = 0; i < 3_000 && !isSo(); i += 1) await world.steps(1);
-    expect(isSo()).toBe(true);
+  const until = async (condition: () => boolean): Promise<void> => {
+    for (let i = 0; i < 3_000 && !condition(); i += 1) await world.steps(1);
+    expect(condition()).toBe(true);
   };
   const node = { logs, replicas, partition, repairs, peers, log };
-  return { ...world, ...node, resign, asked, errorOf, until, disk };
+  return { ...world, ...node, resign, asked: onFetch, errorOf, until, disk };
 }
 
-/** An answer that comes when the test says so. */
+/** Returns a `fetch` whose response is delayed until the test calls `respond`. */
 function held() {
-  let answer = (): void => undefined;
-  const fetch = (sound: FetchedBatches): Promise<FetchedBatches> =>
+  let respond = (): void => undefined;
+  const fetch = (intact: FetchedBatches): Promise<FetchedBatches> =>
     new Promise((resolve) => {
-      answer = () => resolve(sound);
+      respond = () => resolve(intact);
     });
-  return { fetch, answer: () => answer() };
+  return { fetch, answer: () => respond() };
 }
 
-test("readers are told to ask again until the batch is there, and get it then", async () => {
-  const { fetch, answer } = held();
-  const { errorOf, until, asked, log, resign, partition, run, replicas } = await damaged(fetch);
+test("redirects readers until the batch is repaired, then serves it", async () => {
+  const { fetch, answer: respond } = held();
+  const {
+    errorOf,
+    until,
+    asked: onFetch,
+    log,
+    resign,
+    partition,
+    run,
+    replicas,
+  } = await startCorrupt(fetch);
   expect(await errorOf()).toBe("NOT_LEADER_OR_FOLLOWER");
-  const isDamaged = (): boolean | undefined =>
+  const isCorrupt = (): boolean | undefined =>
     replicas.logEnds([{ topicId: TOPIC_ID, partitionIndex: 0 }])[0]?.isCorrupt;
-  // R11: another one is elected, if there is one.
-  expect(isDamaged()).toBe(true);
-  await until(() => asked.mock.calls.length > 0);
+  // The controller is told of the corruption, so that it prefers another replica (rule
+  // `best-log-election`).
+  expect(isCorrupt()).toBe(true);
+  await until(() => onFetch.mock.calls.length > 0);
   expect(resign).toHaveBeenCalledOnce();
-  answer();
+  respond();
   await until(() => log.corruptRanges.length === 0);
   expect(await errorOf()).toBeNull();
-  expect(isDamaged()).toBe(false);
+  expect(isCorrupt()).toBe(false);
   await run(partition.appendAsLeader(batch(1), { ...CLIENT, requiredAcks: 1 }).acked);
 });
 
-test("when no replica has it, readers are told that it is damaged; it is asked for again", async () => {
-  const answers: (FetchedBatches | null)[] = [null];
-  const { errorOf, until, asked, log } = await damaged((sound) =>
-    Promise.resolve(answers.length > 0 ? answers.pop()! : sound),
+test("reports corruption to readers while no replica has the batch, and keeps retrying", async () => {
+  const responses: (FetchedBatches | null)[] = [null];
+  const {
+    errorOf,
+    until,
+    asked: onFetch,
+    log,
+  } = await startCorrupt((intact) =>
+    Promise.resolve(responses.length > 0 ? responses.pop()! : intact),
   );
-  await until(() => asked.mock.calls.length === 1 && !log.awaitsRepair);
+  await until(() => onFetch.mock.calls.length === 1 && !log.awaitsRepair);
   expect(await errorOf()).toBe("CORRUPT_MESSAGE");
   await until(() => log.corruptRanges.length === 0);
   expect(await errorOf()).toBeNull();
 });
 
-test("damage that retention takes before anybody can be asked is waited for no more (X2)", async () => {
-  const { errorOf, peers, log, run, steps, until, asked } = await damaged(() =>
-    Promise.resolve(null),
-  );
+test("stops waiting for a repair when retention deletes the corrupt range", async () => {
+  const {
+    errorOf,
+    peers,
+    log,
+    run,
+    steps,
+    until,
+    asked: onFetch,
+  } = await startCorrupt(() => Promise.resolve(null));
   peers.othersOf = () => null;
   expect(await errorOf()).toBe("NOT_LEADER_OR_FOLLOWER");
   await steps(20);
@@ -121,35 +145,42 @@ test("damage that retention takes before anybody can be asked is waited for no m
   await run(log.advanceLogStartOffset(4));
   await until(() => !log.awaitsRepair);
   expect(log.corruptRanges).toEqual([]);
-  expect(asked).not.toHaveBeenCalled();
+  expect(onFetch).not.toHaveBeenCalled();
 });
 
-test("a partition that is removed while another replica is asked is gone, and stays so", async () => {
-  const { fetch, answer } = held();
-  const { until, asked, replicas, run, steps, disk, repairs } = await damaged(fetch);
-  await until(() => asked.mock.calls.length > 0);
+test("does not recreate a partition that is removed during a repair", async () => {
+  const { fetch, answer: respond } = held();
+  const { until, asked: onFetch, replicas, run, steps, disk, repairs } = await startCorrupt(fetch);
+  await until(() => onFetch.mock.calls.length > 0);
   await run(replicas.remove("t", 0));
-  answer();
+  respond();
   await steps(200);
   const names = await run(disk.list(DIRECTORY));
   expect(names.filter((name) => name.startsWith("t-0"))).toEqual([]);
   await run(repairs.close());
 });
 
-test("a leader that is deposed while another replica is asked is repaired as a follower", async () => {
-  const { fetch, answer } = held();
-  const { until, asked, replicas, run, log } = await damaged(fetch);
-  await until(() => asked.mock.calls.length > 0);
+test("finishes the repair as a follower if the leader is deposed during it", async () => {
+  const { fetch, answer: respond } = held();
+  const { until, asked: onFetch, replicas, run, log } = await startCorrupt(fetch);
+  await until(() => onFetch.mock.calls.length > 0);
   const assignment = assignmentOf({ config: LOG_CONFIG, replicas: [1, OTHER], leaderEpoch: 4 });
   await run(replicas.becomeFollower({ ...assignment, leaderId: OTHER, isInSync: true }));
-  answer();
+  respond();
   await until(() => log.corruptRanges.length === 0);
   expect(replicas.replica(TOPIC_ID, 0)?.log).toBe(log);
 });
 
-test("a stop waits for what is being repaired, and for nobody's answer", async () => {
-  const { until, asked, run, repairs, logs, replicas } = await damaged(() => Promise.resolve(null));
-  await until(() => asked.mock.calls.length > 0);
+test("closes after the running repair, without waiting for a retry", async () => {
+  const {
+    until,
+    asked: onFetch,
+    run,
+    repairs,
+    logs,
+    replicas,
+  } = await startCorrupt(() => Promise.resolve(null));
+  await until(() => onFetch.mock.calls.length > 0);
   await run(repairs.close());
   await run(replicas.close());
   await run(logs.close(1));

@@ -18,7 +18,7 @@ import { assignmentOf, batch, LOG_CONFIG, TOPIC_ID } from "./support.ts";
 const PATHS = [`${DIRECTORY}/a`, `${DIRECTORY}/b`] as const;
 const CLIENT = { requiredAcks: -1, origin: "client" } as const;
 
-/** A node with two directories. */
+/** Starts a broker with two log directories. */
 async function start(
   world = diskWorld(1),
   copyBytesPerSecond = Number.MAX_VALUE,
@@ -36,20 +36,20 @@ async function start(
   const logs = await run(LogManager.open(dependencies, { logDirs, nodeId: 1, clusterId: null }));
   const replicas = new ReplicaManager({ nodeId: 1, clock, logger: SILENT_LOGGER, logs });
   const assigned: Uuid[] = [];
-  /** Whether it agrees to a place. */
-  const cluster: { answer: (directoryId: Uuid) => Promise<void> } = {
-    answer: () => Promise.resolve(),
+  /** The controller's response to a directory assignment. */
+  const cluster: { respond: (directoryId: Uuid) => Promise<void> } = {
+    respond: () => Promise.resolve(),
   };
   const moves = new ReplicaMoves({
     ...{ replicas, logs, clock, logger: SILENT_LOGGER },
     assignDirectory: async (_partition, directoryId) => {
-      await cluster.answer(directoryId);
+      await cluster.respond(directoryId);
       assigned.push(directoryId);
     },
   });
   const idOf = (path: string): Uuid =>
     logs.directories.find((directory) => directory.path === path)!.directoryId!;
-  /** Runs until the replica lies there, or for so many events. */
+  /** Runs the simulation until the replica is in `path`, for at most 500 steps. */
   const until = async (path: string): Promise<void> => {
     for (let i = 0; i < 500 && logs.log("t", 0)?.directory !== `${path}/t-0`; i += 1) {
       await world.steps(1);
@@ -63,13 +63,13 @@ type Node = Awaited<ReturnType<typeof start>>;
 
 const CONFIG = { ...LOG_CONFIG, fileDeleteDelayMs: 3, retentionMs: Infinity };
 
-/** Where t-0 is, and where it is not. */
-function placesOf({ logs }: Node) {
+/** Returns the log directory that holds t-0, and the other one. */
+function directoriesOf({ logs }: Node) {
   const here = logs.pathOf("t", 0)!;
   return { here, there: PATHS.find((path) => path !== here)! };
 }
 
-/** … that leads t-0. */
+/** Starts a broker that leads t-0. */
 async function lead(
   world = diskWorld(1),
   copyBytesPerSecond?: number,
@@ -78,10 +78,10 @@ async function lead(
   const node = await start(world, copyBytesPerSecond, logDirs);
   const assignment = assignmentOf({ config: CONFIG });
   const partition = await node.run(node.replicas.becomeLeader(assignment));
-  return { ...node, partition, ...placesOf(node) };
+  return { ...node, partition, ...directoriesOf(node) };
 }
 
-/** … that follows it. */
+/** Starts a broker that follows t-0. */
 async function follow() {
   const node = await start();
   const assignment = {
@@ -91,17 +91,17 @@ async function follow() {
   };
   await node.run(node.replicas.becomeFollower(assignment));
   const partition = node.replicas.replica(TOPIC_ID, 0) as FollowedPartition;
-  /** As the leader sends it. */
-  const take = async (records: Buffer): Promise<void> => {
+  /** Appends records as if the leader had sent them. */
+  const append = async (records: Buffer): Promise<void> => {
     stampBatch(records, 0, partition.position.fetchOffset, 3);
-    const marks = { highWatermark: 0, logStartOffset: 0 };
-    void partition.appendFrame({ slot: 0, session: 1, leaderEpoch: 3, ...marks, records });
+    const watermarks = { highWatermark: 0, logStartOffset: 0 };
+    void partition.appendFrame({ slot: 0, session: 1, leaderEpoch: 3, ...watermarks, records });
     await node.steps(5);
   };
-  return { ...node, assignment, partition, take, ...placesOf(node) };
+  return { ...node, assignment, partition, take: append, ...directoriesOf(node) };
 }
 
-test("a replica that moves keeps its records and its high watermark, and takes more", async () => {
+test("keeps the records and high watermark of a moved replica, and accepts more", async () => {
   const { run, partition, moves, there, here, until, logs, assigned, idOf } = await lead();
   await run(partition.appendAsLeader(batch(5), CLIENT).acked);
   expect(await run(moves.alter("t", 0, there))).toBeNull();
@@ -112,29 +112,29 @@ test("a replica that moves keeps its records and its high watermark, and takes m
   expect(partition.log).toBe(logs.log("t", 0));
   await run(partition.appendAsLeader(batch(2), CLIENT).acked);
   expect(partition.highWatermark).toBe(7);
-  // And back again.
+  // Move it back.
   expect(await run(moves.alter("t", 0, here))).toBeNull();
   await until(here);
   expect(logs.pathOf("t", 0)).toBe(here);
   expect(partition.highWatermark).toBe(7);
 });
 
-test("what is appended while it moves is acknowledged and kept, or refused so that it comes again", async () => {
+test("either keeps or rejects with a retriable error each append during a move", async () => {
   const { run, steps, partition, moves, there, logs } = await lead();
   await run(partition.appendAsLeader(batch(5), CLIENT).acked);
   const altering = moves.alter("t", 0, there);
   let ackedEnd = 5;
-  const refusals = new Set<string>();
+  const rejections = new Set<string>();
   for (let i = 0; i < 2000 && logs.pathOf("t", 0) !== there; i += 1) {
     try {
       const { result, acked } = partition.appendAsLeader(batch(1), CLIENT);
       acked.then(
         () => (ackedEnd = Math.max(ackedEnd, result.lastOffset + 1)),
-        (error: unknown) => refusals.add((error as KafkaError).errorName),
+        (error: unknown) => rejections.add((error as KafkaError).errorName),
       );
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
-      refusals.add(error.errorName);
+      rejections.add(error.errorName);
     }
     await steps(1);
   }
@@ -143,14 +143,14 @@ test("what is appended while it moves is acknowledged and kept, or refused so th
   expect(logs.pathOf("t", 0)).toBe(there);
   expect(ackedEnd).toBeGreaterThan(5);
   expect(partition.logEndOffset).toBeGreaterThanOrEqual(ackedEnd);
-  expect([...refusals]).toEqual(["NOT_LEADER_OR_FOLLOWER"]);
+  expect([...rejections]).toEqual(["NOT_LEADER_OR_FOLLOWER"]);
   const read = await run(
     partition.log.read({ offset: 0, endOffset: ackedEnd, maxBytes: 1e6, minOneBatch: true }),
   );
   expect(read.nextOffset).toBe(ackedEnd);
 });
 
-test("who waits for records goes on waiting while the replica moves", async () => {
+test("keeps fetches waiting during a move", async () => {
   const { run, partition, moves, there, until } = await lead();
   const seen: string[] = [];
   partition.watch({
@@ -164,7 +164,7 @@ test("who waits for records goes on waiting while the replica moves", async () =
   expect(seen).toEqual(["exposed"]);
 });
 
-test("a move takes no more bytes a second than it may, and appends wait for none of that", async () => {
+test("throttles the copy without delaying appends", async () => {
   const node = await lead(diskWorld(1), 1_000_000);
   const { clock, run, partition, moves, there, until } = node;
   for (let n = 0; n < 8; n += 1) {
@@ -180,19 +180,19 @@ test("a move takes no more bytes a second than it may, and appends wait for none
   expect(clock.nowMs - startMs).toBeLessThan(10_000);
 });
 
-test("a coordinator is told, since what it was writing may have been refused", async () => {
+test("notifies the coordinator after a move, since its writes may have been rejected", async () => {
   const { run, partition, moves, there, until } = await lead();
-  let healed = 0;
-  partition.setRecoveryListener(() => (healed += 1));
+  let recoveryCount = 0;
+  partition.setRecoveryListener(() => (recoveryCount += 1));
   await run(moves.alter("t", 0, there));
   await until(there);
-  expect(healed).toBe(1);
+  expect(recoveryCount).toBe(1);
 });
 
-test("a replica whose new place the cluster does not learn of stays and serves", async () => {
+test("keeps serving from the old directory if the controller rejects the new one", async () => {
   const { run, partition, moves, cluster, there, here, steps, logs, idOf } = await lead();
   await run(partition.appendAsLeader(batch(3), CLIENT).acked);
-  cluster.answer = (directoryId) =>
+  cluster.respond = (directoryId) =>
     directoryId === idOf(there)
       ? Promise.reject(new KafkaError("NOT_CONTROLLER"))
       : Promise.resolve();
@@ -203,7 +203,7 @@ test("a replica whose new place the cluster does not learn of stays and serves",
   expect(partition.highWatermark).toBe(6);
 });
 
-test("a move that fails costs nothing of what came since the one before, whose end a full disk has kept", async () => {
+test("loses nothing when a move fails after a full disk interrupted the previous move's cleanup", async () => {
   const third = `${DIRECTORY}/c`;
   const node = await lead(diskWorld(1), undefined, [...PATHS, third]);
   const { run, steps, until, partition, moves, cluster, faults, logs, idOf, here, there } = node;
@@ -212,7 +212,7 @@ test("a move that fails costs nothing of what came since the one before, whose e
   await run(moves.alter("t", 0, there));
   await until(there);
   await run(partition.appendAsLeader(batch(5), CLIENT).acked);
-  cluster.answer = (directoryId) =>
+  cluster.respond = (directoryId) =>
     directoryId === idOf(third)
       ? Promise.reject(new KafkaError("NOT_CONTROLLER"))
       : Promise.resolve();
@@ -223,25 +223,25 @@ test("a move that fails costs nothing of what came since the one before, whose e
   expect(partition.highWatermark).toBe(6);
 });
 
-test("a replica serves for as long as no controller answers, and arrives when one does", async () => {
+test("keeps serving while the controller is unreachable, then completes the move", async () => {
   const { run, partition, moves, cluster, there, steps, until, logs } = await lead();
-  const everybody = cluster.answer;
-  let refuse = (): void => undefined;
-  cluster.answer = () =>
+  const accept = cluster.respond;
+  let timeOut = (): void => undefined;
+  cluster.respond = () =>
     new Promise((_resolve, reject) => {
-      refuse = () => reject(new KafkaError("REQUEST_TIMED_OUT"));
+      timeOut = () => reject(new KafkaError("REQUEST_TIMED_OUT"));
     });
   await run(moves.alter("t", 0, there));
   await steps(200);
   await run(partition.appendAsLeader(batch(3), CLIENT).acked);
-  cluster.answer = everybody;
-  refuse();
+  cluster.respond = accept;
+  timeOut();
   await until(there);
   expect(logs.pathOf("t", 0)).toBe(there);
   expect(partition.highWatermark).toBe(3);
 });
 
-test("where it is, or is on its way, it need not go; where nothing is, it cannot", async () => {
+test("ignores a redundant move and rejects an invalid one", async () => {
   const { run, moves, there, here, logs } = await lead();
   expect(await run(moves.alter("t", 0, here))).toBeNull();
   expect(logs.storedLogs(there)).toEqual([]);
@@ -251,7 +251,7 @@ test("where it is, or is on its way, it need not go; where nothing is, it cannot
   expect(await run(moves.alter("t", 0, there))).toBeNull();
 });
 
-test("a partition that is not here yet is made where it was wanted", async () => {
+test("creates a future partition in the requested directory", async () => {
   for (const path of PATHS) {
     const { run, moves, replicas, logs } = await lead();
     expect(await run(moves.alter("t", 1, path))).toBe("UNKNOWN_TOPIC_OR_PARTITION");
@@ -260,7 +260,7 @@ test("a partition that is not here yet is made where it was wanted", async () =>
   }
 });
 
-test("for one that the cluster has, and that is not open here yet, tools are told to ask again", async () => {
+test("returns REPLICA_NOT_AVAILABLE for a known partition that is not open yet", async () => {
   const { run, moves, replicas, there } = await lead();
   const topic = { name: "t", topicId: TOPIC_ID, partitions: [{}, {}] };
   replicas.setClusterTopics({
@@ -270,7 +270,7 @@ test("for one that the cluster has, and that is not open here yet, tools are tol
   expect(await run(moves.alter("t", 1, there))).toBe("REPLICA_NOT_AVAILABLE");
 });
 
-test("a move that turns round leaves the replica where it was", async () => {
+test("leaves the replica usable when a move is reversed", async () => {
   const { run, moves, there, here, logs, steps, partition } = await lead();
   await run(partition.appendAsLeader(batch(3), CLIENT).acked);
   await run(moves.alter("t", 0, there));
@@ -281,7 +281,7 @@ test("a move that turns round leaves the replica where it was", async () => {
   await run(partition.appendAsLeader(batch(3), CLIENT).acked);
 });
 
-test("a move that a stop has cut short is begun anew", async () => {
+test("restarts a move that a shutdown interrupted", async () => {
   const world = diskWorld(7);
   const first = await lead(world);
   const { run, moves, there, partition, logs, replicas } = first;
@@ -298,22 +298,32 @@ test("a move that a stop has cut short is begun anew", async () => {
   expect(second.partition.highWatermark).toBe(3);
 });
 
-test("a follower's replica moves as a leader's does, and goes on to follow", async () => {
-  const { run, moves, there, until, logs, partition, take, assigned, idOf } = await follow();
-  await take(batch(5));
+test("moves a follower replica, which then keeps replicating", async () => {
+  const {
+    run,
+    moves,
+    there,
+    until,
+    logs,
+    partition,
+    take: append,
+    assigned,
+    idOf,
+  } = await follow();
+  await append(batch(5));
   expect(await run(moves.alter("t", 0, there))).toBeNull();
   expect(logs.storedLogs(there)).toMatchObject([{ topic: "t", isFuture: true }]);
   await until(there);
   expect(logs.storedLogs(there)).toMatchObject([{ topic: "t", isFuture: false }]);
   expect(assigned.at(-1)).toBe(idOf(there));
   expect(partition.log).toBe(logs.log("t", 0));
-  await take(batch(2));
+  await append(batch(2));
   expect(partition.receivedOffset).toBe(7);
 });
 
-test("a replica that is elected on its way arrives all the same", async () => {
-  const { run, moves, there, until, replicas, assignment, take, logs } = await follow();
-  await take(batch(5));
+test("completes the move of a replica that becomes leader during it", async () => {
+  const { run, moves, there, until, replicas, assignment, take: append, logs } = await follow();
+  await append(batch(5));
   expect(await run(moves.alter("t", 0, there))).toBeNull();
   const led = await run(replicas.becomeLeader({ ...assignment, leaderEpoch: 4 }));
   await until(there);

@@ -6,10 +6,17 @@ import { StuckLeaders } from "../../../src/replica/stuck-leaders.ts";
 import { assignmentOf, batch, Node, settle, TOPIC_ID } from "./support.ts";
 
 const CLIENT = { requiredAcks: 1, origin: "client" } as const;
-const GIVES_UP_MS = 3_500;
+const RESIGN_AFTER_MS = 3_500;
 
-/** Node 1 leads t-0, and the controller answers so. */
-async function led(outcome: ErrorName = "NEW_LEADER_ELECTED", members = [1, 2, 3], isDeaf = false) {
+/**
+ * Starts broker 1 as the leader of t-0, with a controller that responds to AlterPartition with
+ * `outcome`.
+ */
+async function startLeader(
+  outcome: ErrorName = "NEW_LEADER_ELECTED",
+  members = [1, 2, 3],
+  hasMetadataLogFailed = false,
+) {
   const node = new Node();
   const partition = await node.lead({ replicas: members, isr: members });
   const alterIsr = vi.fn((changes: readonly IsrChange[]) =>
@@ -19,7 +26,13 @@ async function led(outcome: ErrorName = "NEW_LEADER_ELECTED", members = [1, 2, 3
   const { clock, replicas } = node;
   const replication = { alterIsr, brokers };
   const leaders = new StuckLeaders(
-    { clock, replicas, replication, hasMetadataLogFailed: () => isDeaf, logger: SILENT_LOGGER },
+    {
+      clock,
+      replicas,
+      replication,
+      hasMetadataLogFailed: () => hasMetadataLogFailed,
+      logger: SILENT_LOGGER,
+    },
     1,
   );
   const run = async (ms: number): Promise<void> => {
@@ -31,14 +44,14 @@ async function led(outcome: ErrorName = "NEW_LEADER_ELECTED", members = [1, 2, 3
   return { node, partition, log: node.log(), alterIsr, leaders, run };
 }
 
-describe("a leader that cannot write (R13)", () => {
-  test("asks for an ISR without itself when its disk has stood still for three seconds", async () => {
-    const { partition, alterIsr, run } = await led();
-    await run(GIVES_UP_MS);
+describe("StuckLeaders", () => {
+  test("proposes an ISR without itself after its disk has stalled for three seconds", async () => {
+    const { partition, alterIsr, run } = await startLeader();
+    await run(RESIGN_AFTER_MS);
     partition.append(batch(), CLIENT);
     await run(2_900);
     expect(alterIsr).not.toHaveBeenCalled();
-    await run(GIVES_UP_MS - 2_900);
+    await run(RESIGN_AFTER_MS - 2_900);
     const members = [2, 3].map((brokerId) => ({ brokerId, brokerEpoch: 10 * brokerId }));
     const { leaderEpoch, partitionEpoch } = partition.leadership;
     const proposal = { leaderEpoch, partitionEpoch, members };
@@ -47,8 +60,8 @@ describe("a leader that cannot write (R13)", () => {
     ]);
   });
 
-  test("leads on while its disk is slow, and writes", async () => {
-    const { partition, log, alterIsr, run } = await led();
+  test("keeps leading while its disk is slow but making progress", async () => {
+    const { partition, log, alterIsr, run } = await startLeader();
     partition.append(batch(), CLIENT);
     for (let written = 1; written < 10; written += 1) {
       partition.append(batch(), CLIENT);
@@ -59,10 +72,10 @@ describe("a leader that cannot write (R13)", () => {
   });
 
   test.each([
-    ["there is no room", "ENOSPC"],
+    ["the disk is full", "ENOSPC"],
     ["too many files are open", "EMFILE"],
-  ])("asks at once when %s, and not again soon where it is given back", async (_name, code) => {
-    const { log, alterIsr, run } = await led();
+  ])("resigns at once when %s, then backs off if leadership returns", async (_name, code) => {
+    const { log, alterIsr, run } = await startLeader();
     log.fail(code);
     await run(1_000);
     expect(alterIsr).toHaveBeenCalledOnce();
@@ -72,14 +85,14 @@ describe("a leader that cannot write (R13)", () => {
     expect(alterIsr).toHaveBeenCalledTimes(2);
   });
 
-  test("asks at once when a log cannot be opened, and not again soon, however often it is tried", async () => {
-    const { node, alterIsr, run } = await led();
+  test("resigns at once when a log cannot be opened, then backs off across further attempts", async () => {
+    const { node, alterIsr, run } = await startLeader();
     node.logs.openError = new KafkaError("KAFKA_STORAGE_ERROR");
     const lead = (leaderEpoch: number) =>
       node.lead({ partitionIndex: 1, replicas: [1, 2], isr: [1, 2], leaderEpoch });
     await expect(lead(3)).rejects.toThrow(KafkaError);
     const followed = { ...assignmentOf({ partitionIndex: 1, leaderEpoch: 4 }), leaderId: 2 };
-    // It is heard of before the answer comes.
+    // The metadata update arrives before the AlterPartition response.
     alterIsr.mockImplementationOnce(async () => {
       await expect(node.replicas.becomeFollower({ ...followed, isInSync: false })).rejects.toThrow(
         KafkaError,
@@ -102,8 +115,8 @@ describe("a leader that cannot write (R13)", () => {
     expect(alterIsr).toHaveBeenCalledTimes(2);
   });
 
-  test("asks again soon where nobody else could lead yet", async () => {
-    const { log, alterIsr, run, leaders } = await led("INELIGIBLE_REPLICA");
+  test("retries soon if no other replica can lead yet", async () => {
+    const { log, alterIsr, run, leaders } = await startLeader("INELIGIBLE_REPLICA");
     log.fail("ENOSPC");
     await run(2_000);
     const { length } = alterIsr.mock.calls;
@@ -113,41 +126,41 @@ describe("a leader that cannot write (R13)", () => {
     expect(alterIsr).toHaveBeenCalledTimes(length);
   });
 
-  test("asks for each in its turn where there are more than one request takes", async () => {
-    const { node, alterIsr, run } = await led("INELIGIBLE_REPLICA");
+  test("rotates through the partitions when they exceed one request", async () => {
+    const { node, alterIsr, run } = await startLeader("INELIGIBLE_REPLICA");
     node.logs.openError = new KafkaError("KAFKA_STORAGE_ERROR");
     for (let partitionIndex = 1; partitionIndex <= 1_500; partitionIndex += 1) {
       const leading = node.lead({ partitionIndex, replicas: [1, 2], isr: [1, 2], leaderEpoch: 3 });
       await expect(leading).rejects.toThrow(KafkaError);
     }
     await run(2_000);
-    const asked = alterIsr.mock.calls.flatMap(([changes]) => changes);
-    expect(new Set(asked.map(({ partitionIndex }) => partitionIndex)).size).toBe(1_500);
+    const requested = alterIsr.mock.calls.flatMap(([changes]) => changes);
+    expect(new Set(requested.map(({ partitionIndex }) => partitionIndex)).size).toBe(1_500);
   });
 
-  test("asks at once when there is no room for the metadata, whatever there is for its log", async () => {
-    const { alterIsr, run } = await led("NEW_LEADER_ELECTED", [1, 2], true);
+  test("resigns at once when the metadata log has failed, even if its own log is healthy", async () => {
+    const { alterIsr, run } = await startLeader("NEW_LEADER_ELECTED", [1, 2], true);
     await run(20_000);
     expect(alterIsr).toHaveBeenCalledOnce();
   });
 
-  test("asks until a new leader epoch begins when its log has healed without what followers may have", async () => {
-    const { partition, log, alterIsr, run } = await led("NEW_LEADER_ELECTED", [1, 2]);
+  test("keeps asking for a new leader epoch after losing records that followers may have", async () => {
+    const { partition, log, alterIsr, run } = await startLeader("NEW_LEADER_ELECTED", [1, 2]);
     partition.append(batch(), CLIENT);
     log.fail("ENOSPC");
-    log.heal();
+    log.recover();
     await run(2_000);
     expect(alterIsr.mock.calls.length).toBeGreaterThan(2);
     expect(alterIsr.mock.lastCall?.[0]).toMatchObject([{ hasLostRecords: true }]);
   });
 
-  test("asks nobody where it is the only replica, nor when its disk has failed (R9)", async () => {
-    const alone = await led("NEW_LEADER_ELECTED", [1]);
+  test("does not resign as the only replica, or after an I/O error", async () => {
+    const alone = await startLeader("NEW_LEADER_ELECTED", [1]);
     alone.log.fail("ENOSPC");
-    await alone.run(GIVES_UP_MS);
-    const failed = await led();
+    await alone.run(RESIGN_AFTER_MS);
+    const failed = await startLeader();
     failed.log.fail("EIO");
-    await failed.run(GIVES_UP_MS);
+    await failed.run(RESIGN_AFTER_MS);
     expect(alone.alterIsr).not.toHaveBeenCalled();
     expect(failed.alterIsr).not.toHaveBeenCalled();
   });

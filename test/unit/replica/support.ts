@@ -50,7 +50,7 @@ export const PARTITION_CONFIG: PartitionConfig = {
   isUncleanElectionEnabled: false,
 };
 
-/** Time that moves only when a test says so. */
+/** A clock that advances only when the test calls `advance`. */
 export class ManualClock implements Clock {
   #nowMs = 0;
   #timers: { dueMs: number; callback: () => void }[] = [];
@@ -81,7 +81,7 @@ export class ManualClock implements Clock {
     return this.#timers.length;
   }
 
-  /** Runs all that falls due, each at its own time. */
+  /** Advances the clock and runs each due timer at its own time. */
   advance(ms: number): void {
     const endMs = this.#nowMs + ms;
     for (;;) {
@@ -100,7 +100,7 @@ export class ManualClock implements Clock {
   }
 }
 
-/** A log in memory whose bytes become safe only when the test says so. */
+/** An in-memory log whose records become safe only when the test calls `makeSafe`. */
 export class FakeLog implements PartitionLog {
   readonly directory = "/data/t-0";
   logStartOffset = 0;
@@ -109,23 +109,23 @@ export class FakeLog implements PartitionLog {
   failure: DiskError | null = null;
   readonly corruptRanges = [];
   isTruncating = false;
-  /** Nothing from here on is written. */
+  /** Records at or beyond this offset do not count as written. */
   writeLimit = Infinity;
   config: LogConfig | null = null;
-  /** Reads so far. */
+  /** The number of reads so far. */
   readCount = 0;
-  /** The next read fails with this. */
+  /** If set, reads fail with this error. */
   readError: Error | null = null;
-  /** Runs in the middle of every read. */
+  /** Called in the middle of every read. */
   duringRead: () => void = noop;
   readonly batches: Buffer[] = [];
   unstableOffset: number | null = null;
   aborted: AbortedTransaction[] = [];
   producers: ProducerSnapshotEntry[] = [];
-  /** Advancing the log's start waits for this. */
+  /** Advancing the log start offset waits for this promise. */
   startGate: Promise<void> = Promise.resolve();
-  /** So does a cut. */
-  cutGate: Promise<void> = Promise.resolve();
+  /** Truncations wait for this promise. */
+  truncationGate: Promise<void> = Promise.resolve();
   #listener: LogListener | null = null;
 
   get logEndOffset(): number {
@@ -177,14 +177,14 @@ export class FakeLog implements PartitionLog {
   }
 
   async truncateTo(endOffset: number): Promise<void> {
-    await this.cutGate;
+    await this.truncationGate;
     const first = this.batches.findIndex((each) => batchNextOffset(each) > endOffset);
     if (first >= 0) this.batches.splice(first);
     this.safeEndOffset = Math.min(this.safeEndOffset, this.logEndOffset);
   }
 
   async truncateFullyAndStartAt(offset: number): Promise<void> {
-    await this.cutGate;
+    await this.truncationGate;
     this.batches.splice(0);
     this.logStartOffset = offset;
     this.safeEndOffset = offset;
@@ -212,20 +212,20 @@ export class FakeLog implements PartitionLog {
     return { records: Buffer.concat(chunks), nextOffset };
   }
 
-  /** Batches of one record each, whose timestamp is their time. */
+  /** Looks up an offset by timestamp, assuming one record per batch. */
   async findByTimestamp(timestampMs: bigint, endOffset: number): Promise<TimestampedOffset | null> {
     await Promise.resolve();
     const batch = this.batches.find(
       (each) => batchNextOffset(each) <= endOffset && timestampOf(each) >= timestampMs,
     );
-    return batch === undefined ? null : place(batch);
+    return batch === undefined ? null : timestampedOffsetOf(batch);
   }
 
   async findMaxTimestamp(endOffset: number): Promise<TimestampedOffset | null> {
     await Promise.resolve();
     const visible = this.batches.filter((each) => batchNextOffset(each) <= endOffset);
     const [first] = visible.toSorted((a, b) => Number(timestampOf(b) - timestampOf(a)));
-    return first === undefined ? null : place(first);
+    return first === undefined ? null : timestampedOffsetOf(first);
   }
 
   leaderEpochAt(offset: number): number {
@@ -264,15 +264,15 @@ export class FakeLog implements PartitionLog {
     await this.startGate;
   }
 
-  /** There was no room; and there is again, but what was not safe is gone. */
-  heal(): void {
+  /** Simulates recovery from a full disk, which discards the records that were not safe. */
+  recover(): void {
     this.failure = null;
     const lost = this.batches.findIndex((each) => batchNextOffset(each) > this.safeEndOffset);
     if (lost >= 0) this.batches.splice(lost);
     this.#listener?.onRecovered?.();
   }
 
-  /** All that was appended, or all below `endOffset`, is now safe (R4). */
+  /** Marks the records below `endOffset` as safe. The default is all of them. */
   makeSafe(endOffset = this.logEndOffset): void {
     this.safeEndOffset = endOffset;
     this.#listener?.onAdvance();
@@ -284,16 +284,16 @@ export class FakeLog implements PartitionLog {
   }
 }
 
-/** Keeps FakeLogs by name; what was deleted stays deleted. */
+/** A LogStore of FakeLogs, keyed by topic and partition, that records deletions and checkpoints. */
 export class FakeLogStore implements LogStore {
   readonly logs = new Map<string, FakeLog>();
   readonly deleted: string[] = [];
   readonly checkpoint = new Map<string, number>();
-  /** Opening fails with this. */
+  /** If set, opening a log fails with this error. */
   openError: Error | null = null;
-  /** Opening waits for this. */
+  /** Opening a log waits for this promise. */
   gate: Promise<void> = Promise.resolve();
-  /** Noting a log's start waits for this. */
+  /** Writing a checkpoint waits for this promise. */
   checkpointGate: Promise<void> = Promise.resolve();
   readonly checkpointedStarts: number[] = [];
   highWatermark: (topic: string, partitionIndex: number) => number | undefined = noop;
@@ -348,12 +348,12 @@ export class FakeLogStore implements LogStore {
   }
 }
 
-/** A node with a manual clock and fake logs. */
+/** A broker's ReplicaManager with a manual clock and fake logs. */
 export class Node {
   readonly clock = new ManualClock();
   readonly logs = new FakeLogStore();
   readonly replicas: ReplicaManager;
-  /** Of batches that need no opening. */
+  /** Supports only batches that need no decompression. */
   readonly clientBatches = new ClientBatches({ clock: this.clock, offload: NO_OFFLOAD });
 
   constructor(replication = SINGLE_NODE) {
@@ -362,7 +362,7 @@ export class Node {
     this.replicas = new ReplicaManager({ ...dependencies, nodeId: 1 });
   }
 
-  /** Nobody leads elsewhere. */
+  /** Reports no current leader for any partition. */
   leaderOf(): null {
     return null;
   }
@@ -393,7 +393,7 @@ export function assignmentOf(assignment: Partial<LeaderAssignment> = {}): Leader
   };
 }
 
-/** A leader that has a lease and waits for nobody. */
+/** Returns a LeaderContext for broker 1 with a valid lease. */
 export function leaderContext(context: Partial<LeaderContext> = {}): LeaderContext {
   return {
     nodeId: 1,
@@ -406,7 +406,7 @@ export function leaderContext(context: Partial<LeaderContext> = {}): LeaderConte
   };
 }
 
-/** A batch as a client sends it. */
+/** Builds a batch of `count` records as a producer would send it. */
 export function batch(
   count = 1,
   options: Partial<NewBatch> & { valueBytes?: number } = {},
@@ -419,16 +419,16 @@ export function batch(
   });
 }
 
-/** Lets all promises that can settle now do so, also those behind a few turns of the loop. */
+/** Runs ten event loop ticks, so that all promises that can settle do so. */
 export async function settle(): Promise<void> {
-  for (let turn = 0; turn < 10; turn += 1) {
+  for (let tick = 0; tick < 10; tick += 1) {
     await new Promise((resolve) => {
       setImmediate(resolve);
     });
   }
 }
 
-/** What has become of a promise by now. */
+/** Returns "pending", "resolved", or the error name that the promise was rejected with. */
 export async function stateOf(promise: Promise<unknown>): Promise<string> {
   let state = "pending";
   promise.then(
@@ -443,7 +443,7 @@ function timestampOf(bytes: Buffer): bigint {
   return bytes.readBigInt64BE(35);
 }
 
-function place(bytes: Buffer): TimestampedOffset {
+function timestampedOffsetOf(bytes: Buffer): TimestampedOffset {
   return {
     offset: batchLastOffset(bytes) - batchRecordCount(bytes) + 1,
     timestampMs: Number(timestampOf(bytes)),

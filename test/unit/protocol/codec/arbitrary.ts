@@ -7,7 +7,7 @@ import { UNKNOWN_TAGS } from "../../../../src/protocol/codec/reader.ts";
 import { type Message, parseVersions } from "../../../../src/protocol/codec/schema.ts";
 import { INTERNAL_MESSAGES } from "../../../golden/internal-messages.ts";
 
-/** Every message that Holdfast knows, in every version. */
+/** Returns every version of every message that Holdfast has a schema for. */
 export function everyMessage(): { readonly message: Message; readonly version: number }[] {
   const messages: Message[] = [
     ...Object.values(APIS).flatMap(({ key }) => {
@@ -27,7 +27,7 @@ export function everyMessage(): { readonly message: Message; readonly version: n
   });
 }
 
-/** Values that the version can carry, whole: as decoding would give them. */
+/** Generates struct values that are valid for the plan's version, in fully decoded form. */
 export function structArbitrary(plan: StructPlan): Arbitrary<object> {
   const carried = [...plan.ordinary, ...plan.tagged];
   const fields = fc.record(
@@ -41,7 +41,7 @@ export function structArbitrary(plan: StructPlan): Arbitrary<object> {
             : valueArbitrary(field.type),
       ]),
     ),
-    // Objects as decoders make them, so that the comparison may be strict.
+    // Use ordinary prototypes, as the decoders do, so that strict equality applies.
     { noNullPrototype: true },
   );
   if (!plan.isFlexible) return fields;
@@ -67,7 +67,7 @@ const bytesArbitrary = fc
   .oneof(
     fc.uint8Array({ maxLength: 20 }),
     fc.uint8Array({ minLength: 120, maxLength: 140 }),
-    // Above the size at which bytes go by reference.
+    // Larger than REFERENCE_BYTES, so that the writer keeps it by reference.
     fc.nat(255).map((byte) => new Uint8Array(5000).fill(byte)),
   )
   .map((bytes) => Buffer.from(bytes));

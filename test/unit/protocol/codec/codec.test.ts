@@ -41,7 +41,7 @@ function kindOf(action: () => unknown): ProtocolErrorKind | "none" {
   }
 }
 
-/** Encodes what the type checker would refuse. */
+/** Encodes a value that the type checker would reject. */
 function encodeAny(codec: Codec<Message>, value: unknown): Buffer {
   return codec.encode(value as Encodable<Message>);
 }
@@ -61,10 +61,10 @@ const sample = message(
   },
 );
 
-describe.each(KINDS)("a codec, $interpreted interpreted", (options) => {
+describe.each(KINDS)("codec (interpreted: $interpreted)", (options) => {
   const codec = (version: number) => makeCodec(sample, version, options);
 
-  test("fields that the version does not carry decode to their defaults: one shape for all", () => {
+  test("decodes fields that the version lacks to their defaults", () => {
     const bytes = codec(0).encode({ id: 7, name: "a" });
     expect(codec(0).decode(bytes)).toStrictEqual({
       id: 7,
@@ -78,7 +78,7 @@ describe.each(KINDS)("a codec, $interpreted interpreted", (options) => {
     });
   });
 
-  test("a value that the version cannot carry is refused, unless its field is ignorable", () => {
+  test("rejects a value that the version cannot carry, unless the field is ignorable", () => {
     const one = { id: 7, name: "a" };
     expect(kindOf(() => codec(0).encode({ ...one, hint: "dropped" }))).toBe("none");
     expect(kindOf(() => codec(0).encode({ ...one, late: 0, list: [], extra: "" }))).toBe("none");
@@ -88,21 +88,21 @@ describe.each(KINDS)("a codec, $interpreted interpreted", (options) => {
     expect(kindOf(() => codec(0).encode({ ...one, extra: "x" }))).toBe("not-encodable");
   });
 
-  test("null is refused in versions that have none, both ways", () => {
+  test("rejects null in non-nullable versions, when encoding and decoding", () => {
     expect(kindOf(() => codec(0).encode({ id: 1, name: null }))).toBe("not-encodable");
     expect(codec(1).decode(codec(1).encode({ id: 1, name: null, late: 2 })).name).toBeNull();
     const bytes = Buffer.from("00000001ffffffffffffffffffff", "hex");
     expect(kindOf(() => codec(0).decode(bytes))).toBe("malformed");
   });
 
-  test("a required field that is missing is refused with its path", () => {
-    expect(() => encodeAny(codec(0), { name: "a" })).toThrow("Sample.id: int32 expected");
-    expect(() => encodeAny(codec(0), { id: 1 })).toThrow("Sample.name: string expected");
+  test("rejects a missing required field and names its path", () => {
+    expect(() => encodeAny(codec(0), { name: "a" })).toThrow("Sample.id: expected int32");
+    expect(() => encodeAny(codec(0), { id: 1 })).toThrow("Sample.name: expected string");
     expect(() => encodeAny(codec(2), { id: 1, name: "", late: 1 })).toThrow(
-      "Sample.list: an array",
+      "Sample.list: expected an array",
     );
     expect(() => encodeAny(codec(2), { id: 1, name: "", late: 1, list: [{}] })).toThrow(
-      "Sample.list.flag: bool expected",
+      "Sample.list.flag: expected bool",
     );
   });
 
@@ -118,20 +118,20 @@ describe.each(KINDS)("a codec, $interpreted interpreted", (options) => {
     { offset: 2 ** 53 },
     { offset: 5n },
     { list: {} },
-  ])("a value of another type or out of range is refused: %o", (bad) => {
+  ])("rejects a value of the wrong type or out of range: %o", (bad) => {
     const value = { id: 1, name: "", late: 1, ...bad };
     expect(kindOf(() => encodeAny(codec(1), value))).toBe("not-encodable");
   });
 
   test.each([{ list: [1] }, { list: [null] }, { list: 7 }, { extra: 7 }, { place: 7 }])(
-    "the same in flexible versions: %o",
+    "rejects a value of the wrong type in flexible versions: %o",
     (bad) => {
       const value = { id: 1, name: "", late: 1, list: [], ...bad };
       expect(kindOf(() => encodeAny(codec(3), value))).toBe("not-encodable");
     },
   );
 
-  test("an int64 that is computed with is refused beyond 2^53 - 1, and exact below", () => {
+  test("decodes an int64 exactly up to 2^53 - 1 and rejects it beyond", () => {
     for (const [hex, offset] of [
       ["001fffffffffffff", 2 ** 53 - 1],
       ["ffe0000000000001", -(2 ** 53 - 1)],
@@ -149,7 +149,7 @@ describe.each(KINDS)("a codec, $interpreted interpreted", (options) => {
     }
   });
 
-  test("a boolean is 0 or 1, a struct's marker -1 or 1", () => {
+  test("rejects invalid boolean and struct marker bytes", () => {
     const value = { id: 1, name: "", late: 1, list: [{ flag: true }], place: { x: 9 } };
     const bytes = codec(3).encode(value);
     expect(codec(3).decode(bytes)).toMatchObject(value);
@@ -163,14 +163,14 @@ describe.each(KINDS)("a codec, $interpreted interpreted", (options) => {
     expect(kindOf(() => codec(3).decode(withMarker))).toBe("malformed");
   });
 
-  test("a varint of more than 32 bits is refused", () => {
+  test("rejects a varint of more than 32 bits", () => {
     const bytes = Buffer.from("00000001ffffffff7f", "hex");
     expect(kindOf(() => codec(2).decode(bytes))).toBe("malformed");
     const endless = Buffer.from("00000001ffffffffffffffffff", "hex");
     expect(kindOf(() => codec(2).decode(endless))).toBe("malformed");
   });
 
-  test("a tagged field that is longer or shorter than its size is refused", () => {
+  test("rejects a tagged field whose content does not match its size", () => {
     const whole = codec(2).encode({ id: 1, name: "", late: 0, list: [], extra: "ab" });
     expect(whole.toString("hex").endsWith("0103" + "03" + "036162")).toBe(true);
     const resized = (size: number) => {
@@ -184,7 +184,7 @@ describe.each(KINDS)("a codec, $interpreted interpreted", (options) => {
     expect(kindOf(() => codec(2).decode(padded))).toBe("malformed");
   });
 
-  test("unknown tagged fields are kept, and written again in ascending order", () => {
+  test("keeps unknown tagged fields and re-encodes them in ascending order", () => {
     const bytes = codec(2).encode({ id: 1, name: "", late: 0, list: [], extra: "ab" });
     const withUnknown = Buffer.concat([
       bytes.subarray(0, -6),
@@ -197,7 +197,7 @@ describe.each(KINDS)("a codec, $interpreted interpreted", (options) => {
       { tag: 7, bytes: Buffer.from("beef", "hex") },
     ]);
     expect(codec(2).encode(decoded).equals(withUnknown)).toBe(true);
-    // Copied into another struct they go along, and may be left behind by naming the fields.
+    // Spreading a struct copies its unknown tags too.
     expect(
       codec(2)
         .encode({ ...decoded })
@@ -205,7 +205,7 @@ describe.each(KINDS)("a codec, $interpreted interpreted", (options) => {
     ).toBe(true);
   });
 
-  test("decoding starts at the offset, and takes all bytes behind it", () => {
+  test("decodes from the given offset to the end of the buffer", () => {
     const bytes = codec(0).encode({ id: 7, name: "a" });
     const shifted = Buffer.concat([Buffer.of(1, 2, 3), bytes]);
     expect(codec(0).decode(shifted, 3)).toStrictEqual(codec(0).decode(bytes));
@@ -213,7 +213,7 @@ describe.each(KINDS)("a codec, $interpreted interpreted", (options) => {
     expect(kindOf(() => codec(0).decode(Buffer.concat([bytes, bytes])))).toBe("malformed");
   });
 
-  test("byte fields are slices of the frame", () => {
+  test("returns byte fields as slices of the frame", () => {
     const produce = makeCodec(APIS.produce.request, 9, options);
     const records = Buffer.alloc(100, 7);
     const frame = produce.encode({
@@ -227,26 +227,26 @@ describe.each(KINDS)("a codec, $interpreted interpreted", (options) => {
   });
 });
 
-describe("which codec", () => {
+describe("codec selection", () => {
   afterEach(() => vi.unstubAllGlobals());
 
-  test("a version that the message has not is refused, typed", () => {
+  test("rejects an unsupported version with a ProtocolError", () => {
     expect(kindOf(() => codecFor(APIS.fetch.request, 3))).toBe("unsupported-version");
     expect(kindOf(() => codecFor(APIS.fetch.request, 19))).toBe("unsupported-version");
   });
 
-  test("there is one per message and version", () => {
+  test("caches one codec per message version", () => {
     expect(codecFor(APIS.fetch.request, 4)).toBe(codecFor(APIS.fetch.request, 4));
     expect(codecFor(APIS.fetch.request, 5)).not.toBe(codecFor(APIS.fetch.request, 4));
   });
 
-  test("code is generated where it may be: the compiled tests are not the interpreter's", () => {
+  test("generates code when allowed, so the compiled tests do not run the interpreter", () => {
     const plan = planMessage(APIS.fetch.request, 12, "shipped");
     expect(compileDecoder(plan, "Fetch")?.toString()).toContain("r.compactArrayLength");
     expect(compileEncoder(plan, "Fetch")?.toString()).toContain("w.compactArrayLength");
   });
 
-  test("where code generation is not allowed the interpreter takes over", () => {
+  test("falls back to the interpreter when code generation is forbidden", () => {
     vi.stubGlobal(
       "Function",
       // oxlint-disable-next-line typescript/no-extraneous-class -- it is called with new.
@@ -264,7 +264,7 @@ describe("which codec", () => {
   });
 });
 
-test("types are inferred from the schema", () => {
+test("infers types from the schema", () => {
   expectTypeOf<FetchRequest["topics"][number]["partitions"][number]["fetchOffset"]>().toBeNumber();
   expectTypeOf<FetchRequest["clusterId"]>().toEqualTypeOf<string | null>();
   expectTypeOf<

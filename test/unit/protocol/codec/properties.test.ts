@@ -9,7 +9,7 @@ import { everyMessage, structArbitrary } from "./arbitrary.ts";
 
 const RUNS = { numRuns: 8 };
 
-/** More than this many cuts or flips of one message are spread over it evenly. */
+/** Max positions at which one message is truncated or corrupted. They are spread evenly over it. */
 const MAX_POSITIONS = 60;
 
 describe.each(everyMessage())("$message.name v$version", ({ message, version }) => {
@@ -17,7 +17,7 @@ describe.each(everyMessage())("$message.name v$version", ({ message, version }) 
   const interpreted: Codec<Message> = makeCodec(message, version, { interpreted: true });
   const values = structArbitrary(planMessage(message, version, "shipped"));
 
-  test("decoding what was encoded gives the value, with both codecs, which agree", () => {
+  test("round-trips through both codecs, which produce the same bytes", () => {
     fc.assert(
       fc.property(values, (value) => {
         const bytes = compiled.encode(value as never);
@@ -31,13 +31,15 @@ describe.each(everyMessage())("$message.name v$version", ({ message, version }) 
     );
   });
 
-  test("a message that is cut anywhere, or too long, is a ProtocolError", () => {
+  test("throws ProtocolError for a truncated message or trailing bytes", () => {
     fc.assert(
       fc.property(values, (value) => {
         const bytes = compiled.encode(value as never);
         for (const length of positionsIn(bytes.length)) {
           for (const codec of [compiled, interpreted]) {
-            expect(outcome(codec, bytes.subarray(0, length)), `cut at ${length}`).toBe("refused");
+            expect(outcome(codec, bytes.subarray(0, length)), `truncated at ${length}`).toBe(
+              "refused",
+            );
           }
         }
         const longer = Buffer.concat([bytes, Buffer.of(0)]);
@@ -48,14 +50,14 @@ describe.each(everyMessage())("$message.name v$version", ({ message, version }) 
     );
   });
 
-  test("a message with any byte changed is a value or a ProtocolError, the same for both", () => {
+  test("gives the same value or ProtocolError in both codecs when a byte is corrupted", () => {
     fc.assert(
       fc.property(values, fc.integer({ min: 1, max: 255 }), (value, difference) => {
         const bytes = compiled.encode(value as never);
         for (const position of positionsIn(bytes.length)) {
-          const damaged = Buffer.from(bytes);
-          damaged[position]! ^= difference;
-          const [one, other] = [outcome(compiled, damaged), outcome(interpreted, damaged)];
+          const corrupt = Buffer.from(bytes);
+          corrupt[position]! ^= difference;
+          const [one, other] = [outcome(compiled, corrupt), outcome(interpreted, corrupt)];
           if (!isDeepStrictEqual(one, other)) expect(one, `byte ${position}`).toStrictEqual(other);
         }
       }),
@@ -70,7 +72,7 @@ function positionsIn(length: number): number[] {
   return Array.from({ length: count }, (_, index) => Math.floor(index * step));
 }
 
-/** The decoded value, or "refused"; anything else that is thrown fails the test. */
+/** Returns the decoded value, or "rejected" on a ProtocolError. Any other error fails the test. */
 function outcome(codec: Codec<Message>, bytes: Buffer): unknown {
   try {
     return codec.decode(bytes);

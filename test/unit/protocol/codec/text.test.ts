@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { textAt } from "../../../../src/protocol/codec/text.ts";
 import { fc } from "../../../support/fast-check.ts";
 
-test("a text is what its bytes are as UTF-8, whatever was read before", () => {
+test("textAt decodes UTF-8 correctly whatever is in its cache", () => {
   // ASCII, "é" as UTF-8 and as Latin-1, and the low byte of U+FFFD.
   const bytes = fc.array(fc.constantFrom(0x61, 0x62, 0xc3, 0xa9, 0xe9, 0xfd), { maxLength: 3 });
   fc.assert(

@@ -6,8 +6,8 @@ import { ProtocolError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { Reader } from "../../../../src/protocol/codec/reader.ts";
 import { REFERENCE_BYTES, Writer } from "../../../../src/protocol/codec/writer.ts";
 
-describe("a writer", () => {
-  test("gives small content as one buffer of exactly its size", () => {
+describe("Writer", () => {
+  test("returns small content as one exactly sized buffer", () => {
     const writer = new Writer();
     writer.int32(1);
     writer.string("abc");
@@ -15,7 +15,7 @@ describe("a writer", () => {
     expect(chunks.map((chunk) => chunk.toString("hex"))).toEqual(["000000010003616263"]);
   });
 
-  test("gives large byte fields by reference, in order, and copies small ones", () => {
+  test("returns large byte fields by reference and copies small ones, in order", () => {
     const large = Buffer.alloc(REFERENCE_BYTES, 1);
     const small = Buffer.alloc(REFERENCE_BYTES - 1, 2);
     const writer = new Writer();
@@ -30,7 +30,7 @@ describe("a writer", () => {
     expect(chunks.reduce((sum, chunk) => sum + chunk.length, 0)).toBe(8 + 2 * 4096 + 4095 + 1);
   });
 
-  test("is not disturbed by another one, or by one that was never finished", () => {
+  test("is unaffected by concurrent or abandoned writers", () => {
     const abandoned = new Writer();
     abandoned.int32(-1);
     const [one, other] = [new Writer(), new Writer()];
@@ -45,7 +45,7 @@ describe("a writer", () => {
     expect(Buffer.concat(next.finish()).toString("hex")).toBe("00000009");
   });
 
-  test("grows as far as needed", () => {
+  test("grows as needed", () => {
     const writer = new Writer();
     const count = 100_000;
     for (let index = 0; index < count; index += 1) writer.int32(index);
@@ -55,7 +55,7 @@ describe("a writer", () => {
   });
 
   test.each([0, 1, 127, 128, 16_383, 16_384, 100_000])(
-    "writes a tagged field of %i bytes with its size before it, nested or not",
+    "writes the size of a nested tagged field of %i bytes",
     (length) => {
       const content = Buffer.alloc(length, 5);
       const writer = new Writer();
@@ -79,7 +79,7 @@ describe("a writer", () => {
     },
   );
 
-  test("writes what the reader reads", () => {
+  test("round-trips primitives through Reader", () => {
     fc.assert(
       fc.property(
         fc.maxSafeInteger(),
@@ -112,7 +112,7 @@ describe("a writer", () => {
     );
   });
 
-  test("refuses a text that is no uuid, and a string beyond int16", () => {
+  test("rejects an invalid UUID and a string longer than an int16 length allows", () => {
     const writer = new Writer();
     for (const text of ["", "short", `${ZERO_UUID}A`, "!!!!!!!!!!!!!!!!!!!!!!"]) {
       expect(() => writer.uuid(text as Uuid)).toThrow(ProtocolError);

@@ -18,14 +18,14 @@ function sent(overrides: Partial<NewBatch> = {}): Buffer {
   });
 }
 
-/** Changes the batch and makes its checksum right again. */
+/** Modifies a batch and recomputes its CRC. */
 function changed(change: (bytes: Buffer) => void, bytes = sent()): Buffer {
   change(bytes);
   bytes.writeUInt32BE(crc32c(bytes, 21), 17);
   return bytes;
 }
 
-function refusal(records: Buffer | null): string | null {
+function rejection(records: Buffer | null): string | null {
   try {
     batch.validateClientBatch(records, limits);
     return null;
@@ -35,13 +35,13 @@ function refusal(records: Buffer | null): string | null {
   }
 }
 
-describe("a client's batch", () => {
-  test("is taken when it is one whole batch, plain, idempotent or transactional", () => {
+describe("validateClientBatch", () => {
+  test("accepts one complete plain, idempotent or transactional batch", () => {
     const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0 };
-    expect(refusal(sent())).toBeNull();
-    expect(refusal(sent(producer))).toBeNull();
-    expect(refusal(sent({ ...producer, isTransactional: true }))).toBeNull();
-    expect(refusal(sent({ compression: "gzip" }))).toBeNull();
+    expect(rejection(sent())).toBeNull();
+    expect(rejection(sent(producer))).toBeNull();
+    expect(rejection(sent({ ...producer, isTransactional: true }))).toBeNull();
+    expect(rejection(sent({ compression: "gzip" }))).toBeNull();
   });
 
   const FLIPPED_CRC = sent();
@@ -51,7 +51,7 @@ describe("a client's batch", () => {
   test.each<[string, string, Buffer | null]>([
     ["no records", "INVALID_RECORD", null],
     ["an empty byte string", "INVALID_RECORD", Buffer.alloc(0)],
-    ["less than a length", "INVALID_RECORD", sent().subarray(0, 11)],
+    ["an incomplete length field", "INVALID_RECORD", sent().subarray(0, 11)],
     ["an incomplete batch", "INVALID_RECORD", sent().subarray(0, -1)],
     ["two batches", "INVALID_RECORD", Buffer.concat([sent(), sent()])],
     [
@@ -65,7 +65,7 @@ describe("a client's batch", () => {
     ["magic -1", "CORRUPT_MESSAGE", changed((b) => b.writeInt8(-1, 16))],
     ["length -1", "CORRUPT_MESSAGE", changed((b) => b.writeInt32BE(-1, 8))],
     ["length 0", "CORRUPT_MESSAGE", changed((b) => b.writeInt32BE(0, 8))],
-    ["a length short of the header", "CORRUPT_MESSAGE", changed((b) => b.writeInt32BE(48, 8))],
+    ["a length shorter than the header", "CORRUPT_MESSAGE", changed((b) => b.writeInt32BE(48, 8))],
     ["length 2^31 - 1", "CORRUPT_MESSAGE", changed((b) => b.writeInt32BE(0x7fffffff, 8))],
     ["a wrong checksum", "CORRUPT_MESSAGE", FLIPPED_CRC],
     [
@@ -100,19 +100,19 @@ describe("a client's batch", () => {
     ],
     ["codec 5", "INVALID_RECORD", changed((b) => b.writeInt16BE(5, 21))],
     ["LogAppendTime", "INVALID_TIMESTAMP", changed((b) => b.writeInt16BE(8, 21))],
-  ])("is refused for %s: %s", (_name, errorName, records) => {
-    expect(refusal(records)).toBe(errorName);
+  ])("rejects %s with %s", (_name, errorName, records) => {
+    expect(rejection(records)).toBe(errorName);
   });
 
-  test("is refused with a KafkaError whatever the bytes are", () => {
+  test("throws only KafkaError for arbitrary bytes", () => {
     const bytes = fc.uint8Array({ maxLength: 200 }).map((array) => Buffer.from(array));
     const mutated = fc
       .array(fc.tuple(fc.nat(sent().length - 1), fc.nat(255)), { minLength: 1, maxLength: 4 })
       .map((changes) => changed((b) => changes.forEach(([at, value]) => (b[at] = value))));
     fc.assert(
       fc.property(fc.oneof(bytes, mutated), (records) => {
-        if (refusal(records) !== null) return;
-        // What is taken is one batch of as many records as offsets, and its checksum is right.
+        if (rejection(records) !== null) return;
+        // An accepted batch is complete, has one offset per record, and has a valid CRC.
         expect(batch.completeBatchesBytes(records)).toBe(batch.batchSizeBytes(records));
         expect(batch.batchNextOffset(records)).toBe(batch.batchRecordCount(records));
         expect(batch.isBatchCrcValid(records)).toBe(true);
@@ -122,8 +122,8 @@ describe("a client's batch", () => {
   });
 });
 
-describe("a batch in the log", () => {
-  test("keeps its checksum when it is stamped", () => {
+describe("a stored batch", () => {
+  test("keeps a valid CRC when its offset and epoch are set", () => {
     fc.assert(
       fc.property(fc.maxSafeNat(), fc.nat(0x7fffffff), (baseOffset, leaderEpoch) => {
         const bytes = Buffer.concat([Buffer.alloc(5), sent()]);
@@ -136,7 +136,7 @@ describe("a batch in the log", () => {
     );
   });
 
-  test("has a right checksum after it was given LogAppendTime", () => {
+  test("has a valid CRC after LogAppendTime is applied", () => {
     const bytes = Buffer.concat([sent(), sent()]);
     const position = bytes.length / 2;
     batch.stampLogAppendTime(bytes, position, 1_800_000_000_000);
@@ -152,7 +152,7 @@ describe("a batch in the log", () => {
     expect(batch.batchLastSequence(sent())).toBe(-1);
   });
 
-  test("is found damaged when any bit that the checksum covers flips (S2)", () => {
+  test("fails its CRC check when any covered bit flips", () => {
     const whole = sent();
     for (let bit = 8 * 16; bit < 8 * whole.length; bit += 1) {
       const bytes = Buffer.from(whole);
@@ -161,7 +161,7 @@ describe("a batch in the log", () => {
     }
   });
 
-  test("is never parsed from zeros (E18), nor from what is cut off", () => {
+  test("is never parsed from zeros or from truncated bytes", () => {
     expect(batch.completeBatchesBytes(Buffer.alloc(4096))).toBe(0);
     expect(batch.isBatchCrcValid(Buffer.alloc(4096))).toBe(false);
     const two = Buffer.concat([sent(), sent()]);

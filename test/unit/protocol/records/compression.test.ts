@@ -12,12 +12,12 @@ import {
   loadCodec,
 } from "../../../../src/protocol/records/compression.ts";
 
-const PACKED = ["gzip", "snappy", "lz4", "zstd"] as const;
+const COMPRESSED = ["gzip", "snappy", "lz4", "zstd"] as const;
 const MIB = 1024 * 1024;
 
 beforeAll(() => loadCodec("zstd"));
 
-/** Runs of a few bytes between noise: matches short and long, near and far, overlapping and not. */
+/** Generates repetitive data with short, long, near, far and overlapping matches. */
 const repetitive = fc
   .array(fc.tuple(fc.uint8Array({ minLength: 1, maxLength: 40 }), fc.integer({ min: 1, max: 400 })))
   .map((runs) =>
@@ -33,8 +33,8 @@ function outcome(type: CompressionType, bytes: Buffer, maxBytes: number): Buffer
   }
 }
 
-describe.each(PACKED)("%s", (type) => {
-  test("gives back what was packed, within exactly its size", () => {
+describe.each(COMPRESSED)("%s", (type) => {
+  test("round-trips with a limit of exactly the original size", () => {
     fc.assert(
       fc.property(repetitive, (bytes) => {
         expect(decompressSync(type, compressSync(type, bytes), bytes.length).equals(bytes)).toBe(
@@ -49,12 +49,12 @@ describe.each(PACKED)("%s", (type) => {
     }
   });
 
-  test("packs what repeats", () => {
+  test("compresses repetitive data", () => {
     const bytes = Buffer.from("a record like the one before, ".repeat(2000));
     expect(compressSync(type, bytes).length).toBeLessThan(bytes.length / 10);
   });
 
-  test("a bomb ends in CORRUPT_MESSAGE and costs no memory in proportion to it", () => {
+  test("rejects a decompression bomb without allocating for it", () => {
     const bomb = compressSync(type, Buffer.alloc(200 * MIB));
     const before = process.memoryUsage();
     for (let i = 0; i < 5; i += 1) expect(outcome(type, bomb, MIB)).toBe("CORRUPT_MESSAGE");
@@ -63,23 +63,26 @@ describe.each(PACKED)("%s", (type) => {
     expect(after.rss - before.rss).toBeLessThan(100 * MIB);
   });
 
-  test("is damaged when it is cut off anywhere", () => {
-    const packed = compressSync(type, Buffer.from("abcdefgh".repeat(50)));
-    for (let length = 0; length < packed.length; length += 1) {
-      // Nothing at all is no data for the framed formats; it never becomes the data that was packed.
-      const result = outcome(type, packed.subarray(0, length), MIB);
+  test("reports truncated input as corrupt", () => {
+    const compressed = compressSync(type, Buffer.from("abcdefgh".repeat(50)));
+    for (let length = 0; length < compressed.length; length += 1) {
+      // Some prefixes are valid empty streams, but none yields the original data.
+      const result = outcome(type, compressed.subarray(0, length), MIB);
       if (result instanceof Buffer) expect(result.length).toBe(0);
       else expect(result).toBe("CORRUPT_MESSAGE");
     }
   });
 
-  test("ends in bytes within the bound or in CORRUPT_MESSAGE, whatever is flipped", () => {
-    const packed = compressSync(type, Buffer.from("to be, or not to be; ".repeat(40)));
+  test("returns bounded output or CORRUPT_MESSAGE for corrupted input", () => {
+    const compressed = compressSync(type, Buffer.from("to be, or not to be; ".repeat(40)));
     fc.assert(
       fc.property(
-        fc.array(fc.tuple(fc.nat(packed.length - 1), fc.nat(255)), { minLength: 1, maxLength: 5 }),
+        fc.array(fc.tuple(fc.nat(compressed.length - 1), fc.nat(255)), {
+          minLength: 1,
+          maxLength: 5,
+        }),
         (changes) => {
-          const bytes = Buffer.from(packed);
+          const bytes = Buffer.from(compressed);
           changes.forEach(([at, value]) => (bytes[at] = value));
           const result = outcome(type, bytes, 4096);
           if (result instanceof Buffer) expect(result.length).toBeLessThanOrEqual(4096);
@@ -90,7 +93,7 @@ describe.each(PACKED)("%s", (type) => {
     );
   });
 
-  test("ends in bytes or in CORRUPT_MESSAGE for noise", () => {
+  test("returns output or CORRUPT_MESSAGE for random input", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (noise) => {
         const result = outcome(type, Buffer.from(noise), 4096);
@@ -101,25 +104,25 @@ describe.each(PACKED)("%s", (type) => {
   });
 });
 
-describe("what other producers write", () => {
+describe("decompression of other producers' formats", () => {
   const text = Buffer.from("snappy ".repeat(100));
 
-  test("none is bounded as well", () => {
+  test("applies the size limit to uncompressed data too", () => {
     expect(decompressSync("none", text, text.length)).toBe(text);
     expect(outcome("none", text, text.length - 1)).toBe("CORRUPT_MESSAGE");
   });
 
-  test("one raw snappy block, without xerial's framing (sarama, franz-go)", () => {
+  test("reads a raw snappy block without xerial framing (sarama, franz-go)", () => {
     expect(decompressSync("snappy", compressBlock(text), MIB).equals(text)).toBe(true);
   });
 
-  test("several xerial streams in a row", () => {
+  test("reads concatenated xerial streams", () => {
     const twice = Buffer.concat([compressSync("snappy", text), compressSync("snappy", text)]);
     expect(decompressSync("snappy", twice, MIB).equals(Buffer.concat([text, text]))).toBe(true);
     expect(outcome("snappy", twice, 2 * text.length - 1)).toBe("CORRUPT_MESSAGE");
   });
 
-  test("snappy copies with a four-byte distance and literals of each length form", () => {
+  test("reads snappy copies with a four-byte distance and long literals", () => {
     const long = randomBytes(70_000);
     const block = Buffer.concat([
       Buffer.from("f5a204", "hex"), // 70,005
@@ -132,21 +135,21 @@ describe("what other producers write", () => {
     expect(decompressSync("snappy", block, MIB).equals(expected)).toBe(true);
   });
 
-  test("gzip members, lz4 frames and zstd frames in a row are one stream", () => {
+  test("reads concatenated gzip members, lz4 frames and zstd frames", () => {
     expect(
       decompressSync("gzip", Buffer.concat([gzipSync(text), gzipSync(text)]), MIB).length,
     ).toBe(2 * text.length);
     for (const type of ["lz4", "zstd"] as const) {
-      const packed = compressSync(type, text);
-      const twice = Buffer.concat([packed, packed]);
+      const compressed = compressSync(type, text);
+      const twice = Buffer.concat([compressed, compressed]);
       expect(decompressSync(type, twice, MIB).equals(Buffer.concat([text, text]))).toBe(true);
       expect(outcome(type, twice, 2 * text.length - 1)).toBe("CORRUPT_MESSAGE");
     }
   });
 
-  test("an lz4 frame of dependent blocks with every checksum and its size", () => {
+  test("reads an lz4 frame with dependent blocks, checksums and a content size", () => {
     const first = Buffer.from("0123456789abcdef");
-    // 19 bytes from 16 back, which lie in the block before; then five literals.
+    // A 19-byte match at distance 16, which reaches into the previous block, then five literals.
     const second = Buffer.concat([Buffer.from("0f10000050", "hex"), Buffer.from("ghijk")]);
     const content = Buffer.from("0123456789abcdef" + "0123456789abcdef012" + "ghijk");
     const descriptor = Buffer.alloc(10);
@@ -167,20 +170,20 @@ describe("what other producers write", () => {
       hashOf(content),
     ]);
     expect(decompressSync("lz4", frame, MIB).toString()).toBe(content.toString());
-    const damaged = Buffer.from(frame);
-    damaged[frame.indexOf("ghijk")]! ^= 1;
-    expect(outcome("lz4", damaged, MIB)).toBe("CORRUPT_MESSAGE");
+    const corrupt = Buffer.from(frame);
+    corrupt[frame.indexOf("ghijk")]! ^= 1;
+    expect(outcome("lz4", corrupt, MIB)).toBe("CORRUPT_MESSAGE");
   });
 
-  test("xxHash32 is the published one", () => {
+  test("computes the published xxHash32 test vectors", () => {
     const hash = (text: string): number => xxHash32(Buffer.from(text), 0, text.length);
     expect(hash("")).toBe(0x02cc5d05);
     expect(hash("abc")).toBe(0x32d153ff);
     expect(hash("Nobody inspects the spammish repetition")).toBe(0xe2293b2f);
   });
 
-  test("a zstd frame that announces more than its blocks can hold is refused before allocating", () => {
-    // Single segment, eight bytes of size, one empty raw block.
+  test("rejects a zstd frame that declares more than its blocks can hold, before allocating", () => {
+    // A single-segment frame with an eight-byte content size and one empty raw block.
     const frame = Buffer.from("28b52ffde0" + "0000004000000000" + "010000", "hex");
     expect(outcome("zstd", frame, 2 ** 31)).toBe("CORRUPT_MESSAGE");
   });

@@ -33,18 +33,23 @@ const newRecord: fc.Arbitrary<NewRecord> = fc.record({
 });
 
 function read(batch: Buffer, position = 0): ReturnType<typeof readBatchRecords> {
-  return readBatchRecords(batch, position, must(offload, "opened before"), MAX_BYTES);
+  return readBatchRecords(
+    batch,
+    position,
+    must(offload, "the offload was opened in beforeAll"),
+    MAX_BYTES,
+  );
 }
 
 describe("records", () => {
-  test("come back as they were built, with every codec", async () => {
+  test("round-trip with every codec", async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(newRecord, { minLength: 1, maxLength: 20 }),
         fc.constantFrom(...COMPRESSION_TYPES),
         fc.nat(2 ** 40),
         async (records, compression, baseOffset) => {
-          // Deltas of timestamps are what is stored: far apart they are no safe numbers.
+          // Timestamps are stored as deltas, which must be safe integers too.
           const timestamps = records.map((record) => must(record.timestamp, "generated"));
           fc.pre(timestamps.every((t) => Number.isSafeInteger(t - timestamps[0]!)));
           const batch = Buffer.concat([
@@ -60,7 +65,7 @@ describe("records", () => {
     );
   });
 
-  test("take the batch's time where the topic has LogAppendTime", async () => {
+  test("use the batch's timestamp with LogAppendTime", async () => {
     const batch = buildBatch({ records: [{ key: null, value: null }], timestampMs: 5 });
     stampLogAppendTime(batch, 0, 77);
     expect((await read(batch))[0]?.timestamp).toBe(77);
@@ -75,7 +80,7 @@ describe("records", () => {
     expect(record?.value?.buffer).toBe(batch.buffer);
   });
 
-  test("end in CORRUPT_MESSAGE or in records, whatever the bytes are", () => {
+  test("parse or throw CORRUPT_MESSAGE for arbitrary bytes", () => {
     const whole = buildBatch({
       timestampMs: 5,
       records: [
@@ -104,7 +109,7 @@ describe("records", () => {
     );
   });
 
-  test("a count of 2^31 - 1 costs nothing before the records run out", () => {
+  test("are not preallocated for a count of 2^31 - 1", () => {
     const body = batchBody(
       buildBatch({ records: [{ key: null, value: null }], timestampMs: 5 }),
       0,
@@ -116,19 +121,19 @@ describe("records", () => {
 
   test.each<[string, string]>([
     ["a record longer than the body", "14 00 00 00 01 01 00"],
-    ["a record shorter than what it holds", "0a 00 00 00 01 01 00"],
-    ["a record longer than what it holds", "0e 00 00 00 01 01 00 00"],
+    ["a record shorter than its fields", "0a 00 00 00 01 01 00"],
+    ["a record longer than its fields", "0e 00 00 00 01 01 00 00"],
     ["a negative record length", "01 00 00 00 01 01 00"],
     ["a key beyond the record", "0c 00 00 00 08 01 00"],
     ["a key of length -2", "0c 00 00 00 03 01 00"],
     ["more headers than fit", "0c 00 00 00 01 01 08"],
     ["a negative header count", "0c 00 00 00 01 01 01"],
-    ["a header without key", "10 00 00 00 01 01 02 01 01"],
+    ["a header without a key", "10 00 00 00 01 01 02 01 01"],
     ["a varint of six bytes", "80 80 80 80 80 00"],
     ["a varlong of eleven bytes", "20 00 80 80 80 80 80 80 80 80 80 80 00 00 01 01 00"],
-    ["an offset below the one before", "0c 00 00 02 01 01 00 0c 00 00 00 01 01 00"],
+    ["a decreasing offset", "0c 00 00 02 01 01 00 0c 00 00 00 01 01 00"],
     ["bytes after the last record", "0c 00 00 00 01 01 00 00"],
-  ])("%s is damage", (_name, hex) => {
+  ])("reports %s as corrupt", (_name, hex) => {
     const body = Buffer.from(hex.replaceAll(" ", ""), "hex");
     const count = hex.includes("02 01 01 00 0c") ? 2 : 1;
     expect(() => [...iterateRecords(body, count)]).toThrow(

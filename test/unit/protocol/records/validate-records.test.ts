@@ -27,20 +27,20 @@ function at(...timestamps: number[]): Buffer {
   return buildBatch({ records, timestampMs: NOW_MS });
 }
 
-function refusalOf(run: () => unknown): KafkaError {
+function rejectionOf(run: () => unknown): KafkaError {
   try {
     run();
   } catch (error) {
     expect(error).toBeInstanceOf(KafkaError);
     return error as KafkaError;
   }
-  throw new Error("nothing was refused");
+  throw new Error("Expected the batch to be rejected");
 }
 
 function recordErrorsOf(run: () => unknown): { name: string; indexes: number[] } {
-  const refusal = refusalOf(run);
-  if (!(refusal instanceof RecordValidationError)) throw refusal;
-  const { recordErrors, errorName } = refusal;
+  const rejection = rejectionOf(run);
+  if (!(rejection instanceof RecordValidationError)) throw rejection;
+  const { recordErrors, errorName } = rejection;
   return { name: errorName, indexes: recordErrors.map(({ batchIndex }) => batchIndex) };
 }
 
@@ -54,8 +54,8 @@ const newRecord: fc.Arbitrary<NewRecord> = fc.record({
 });
 const records = fc.array(newRecord, { minLength: 1, maxLength: 20 });
 
-describe("records that are right", () => {
-  test("are taken whatever they hold, and the greatest timestamp is found", () => {
+describe("validateRecords with valid records", () => {
+  test("accepts any content and returns the max timestamp", () => {
     fc.assert(
       fc.property(records, (all) => {
         const batch = buildBatch({ records: all, timestampMs: 5 });
@@ -66,24 +66,24 @@ describe("records that are right", () => {
   });
 
   test.each([
-    ["just young enough", NOW_MS - 10, 10, 0],
-    ["just not too far ahead", NOW_MS + 10, 0, 10],
-    ["without a time", -1, 0, 0],
-    ["of any time where there is no bound", 0, Infinity, 0],
-  ])("may be %s", (_name, timestamp, before, after) => {
+    ["at the max age", NOW_MS - 10, 10, 0],
+    ["at the max distance into the future", NOW_MS + 10, 0, 10],
+    ["of -1", -1, 0, 0],
+    ["of any age when there is no limit", 0, Infinity, 0],
+  ])("accepts a timestamp %s", (_name, timestamp, before, after) => {
     expect(validate(at(timestamp), within(before, after))).toBe(timestamp);
   });
 });
 
-describe("records against the rules", () => {
-  test("are named, each by its place, with the window that they miss", () => {
+describe("validateRecords with records that violate the topic's rules", () => {
+  test("lists each record's index and the allowed timestamp window", () => {
     const batch = at(NOW_MS, NOW_MS - 11, NOW_MS, NOW_MS + 21);
     const run = (): number => validate(batch, within(10, 20));
     expect(recordErrorsOf(run)).toEqual({ name: "INVALID_TIMESTAMP", indexes: [1, 3] });
-    expect(refusalOf(run).message).toContain(`[${NOW_MS - 10}, ${NOW_MS + 20}]`);
+    expect(rejectionOf(run).message).toContain(`[${NOW_MS - 10}, ${NOW_MS + 20}]`);
   });
 
-  test("need a key on a compacted topic, an empty one will do", () => {
+  test("requires a key on a compacted topic, and accepts an empty one", () => {
     const keys = [Buffer.from("k"), null, Buffer.alloc(0), null];
     const batch = buildBatch({
       records: keys.map((key) => ({ key, value })),
@@ -93,7 +93,7 @@ describe("records against the rules", () => {
     expect(recordErrorsOf(run)).toEqual({ name: "INVALID_RECORD", indexes: [1, 3] });
   });
 
-  test("are called after a timestamp when one is among the reasons, as Kafka does", () => {
+  test("reports INVALID_TIMESTAMP if any error is a timestamp error, as Kafka does", () => {
     const batch = buildBatch({
       records: [
         { key: null, value },
@@ -108,32 +108,32 @@ describe("records against the rules", () => {
     });
   });
 
-  test("are named up to a hundred: the answer stays in proportion", () => {
+  test("lists at most a hundred records, to bound the response size", () => {
     const batch = at(...Array.from({ length: 500 }, () => 0));
     expect(recordErrorsOf(() => validate(batch, within(10, 10))).indexes).toHaveLength(100);
   });
 });
 
-describe("a body that is not what the header says", () => {
-  test("is refused where the reader of records refuses it, and nowhere else", () => {
+describe("validateRecords with a malformed body", () => {
+  test("rejects exactly what iterateRecords rejects", () => {
     fc.assert(
       fc.property(
         records,
         fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 }),
         fc.integer({ min: -3, max: 3 }),
         fc.nat(5),
-        (all, changes, extraCount, cutBytes) => {
+        (all, changes, extraCount, truncatedBytes) => {
           const batch = buildBatch({ records: all, timestampMs: 5 });
           const body = Buffer.from(batch.subarray(BATCH_OVERHEAD));
           for (const [position, byte] of changes) body[position % body.length] = byte;
-          const cut = body.subarray(0, body.length - cutBytes);
+          const truncated = body.subarray(0, body.length - truncatedBytes);
           const recordCount = all.length + (changes.length === 1 ? extraCount : 0);
           fc.pre(recordCount > 0);
           batch.writeInt32BE(recordCount, 57);
-          expect(isTaken(() => validateRecords(batch, cut, LAX))).toBe(
-            isTaken(() => {
+          expect(isAccepted(() => validateRecords(batch, truncated, LAX))).toBe(
+            isAccepted(() => {
               let next = 0;
-              for (const { offsetDelta } of iterateRecords(cut, recordCount)) {
+              for (const { offsetDelta } of iterateRecords(truncated, recordCount)) {
                 if (offsetDelta !== next++) throw new KafkaError("INVALID_RECORD");
               }
             }),
@@ -145,23 +145,23 @@ describe("a body that is not what the header says", () => {
   });
 
   test.each([
-    ["an offset that is not the next", [14, 0, 0, 2, 1, 1, 0, 0], 1],
-    ["fewer records than it says", [12, 0, 0, 0, 1, 1, 0], 2],
-    ["more bytes than records", [12, 0, 0, 0, 1, 1, 0, 0], 1],
-    ["a record longer than what it holds", [14, 0, 0, 0, 1, 1, 0, 9], 1],
-    ["a key length below null", [12, 0, 0, 0, 3, 1, 0], 1],
+    ["a non-consecutive offset", [14, 0, 0, 2, 1, 1, 0, 0], 1],
+    ["fewer records than the header declares", [12, 0, 0, 0, 1, 1, 0], 2],
+    ["bytes after the last record", [12, 0, 0, 0, 1, 1, 0, 0], 1],
+    ["a record longer than its fields", [14, 0, 0, 0, 1, 1, 0, 9], 1],
+    ["a key length below -1", [12, 0, 0, 0, 3, 1, 0], 1],
     ["a header without a key", [16, 0, 0, 0, 1, 1, 2, 1, 1], 1],
-    ["more headers than there is room for", [12, 0, 0, 0, 1, 1, 8], 1],
-    ["a varint without an end", [0xff, 0xff, 0xff, 0xff, 0xff, 0xff], 1],
-  ])("is refused: %s", (_name, body, recordCount) => {
+    ["more headers than fit", [12, 0, 0, 0, 1, 1, 8], 1],
+    ["an unterminated varint", [0xff, 0xff, 0xff, 0xff, 0xff, 0xff], 1],
+  ])("rejects %s", (_name, body, recordCount) => {
     const batch = at(NOW_MS);
     batch.writeInt32BE(recordCount, 57);
-    const refusal = refusalOf(() => validateRecords(batch, Buffer.from(body), LAX));
-    expect(refusal.errorName).toBe("INVALID_RECORD");
+    const rejection = rejectionOf(() => validateRecords(batch, Buffer.from(body), LAX));
+    expect(rejection.errorName).toBe("INVALID_RECORD");
   });
 });
 
-function isTaken(run: () => void): boolean {
+function isAccepted(run: () => void): boolean {
   try {
     run();
     return true;

@@ -7,12 +7,15 @@ import type { Partition } from "../../../../src/replica/partition/partition.ts";
 import { TimerQueue } from "../../../../src/base/timer-queue.ts";
 import { ManualClock, settle, stateOf, TOPIC_ID } from "../support.ts";
 
-/** A fetch of one partition whose log lends ten bytes at a time, and counts what is out. */
+/**
+ * Creates a fetch of one partition whose log lends out ten-byte buffers and counts those not yet
+ * released.
+ */
 function setUp(options: { minBytes: number; memory?: MemoryBudget; maxBytes?: number }) {
   const memory = options.memory ?? new MemoryBudget(0);
   const clock = new ManualClock();
   const lent = { now: 0, ever: 0 };
-  const asked = { maxBytes: -1 };
+  const requested = { maxBytes: -1 };
   const partition = {
     traffic: noTraffic(),
     isLeader: true,
@@ -27,7 +30,7 @@ function setUp(options: { minBytes: number; memory?: MemoryBudget; maxBytes?: nu
     unwatch: () => undefined,
     log: {
       read: (options?: { readonly maxBytes: number }) => {
-        asked.maxBytes = options?.maxBytes ?? -1;
+        requested.maxBytes = options?.maxBytes ?? -1;
         lent.now += 1;
         lent.ever += 1;
         const release = () => void (lent.now -= 1);
@@ -59,10 +62,10 @@ function setUp(options: { minBytes: number; memory?: MemoryBudget; maxBytes?: nu
       isReadCommitted: false,
     },
   );
-  return { fetch, lent, asked, clock, memory, partition };
+  return { fetch, lent, asked: requested, clock, memory, partition };
 }
 
-test("a fetch keeps what it was lent until its answer has left", async () => {
+test("keeps borrowed buffers until they are released", async () => {
   const { fetch, lent } = setUp({ minBytes: 1 });
   expect(await fetch.run()).not.toBeNull();
   expect(lent.now).toBe(1);
@@ -71,40 +74,40 @@ test("a fetch keeps what it was lent until its answer has left", async () => {
   expect(lent).toEqual({ now: 0, ever: 1 });
 });
 
-test("a fetch that reads anew gives back what it read before", async () => {
+test("releases earlier buffers when it reads again", async () => {
   const { fetch, lent } = setUp({ minBytes: 15 });
-  const answer = fetch.run();
+  const response = fetch.run();
   for (let i = 0; i < 10; i += 1) await Promise.resolve();
   fetch.onExposed(10);
   for (let i = 0; i < 10; i += 1) await Promise.resolve();
   fetch.expire();
-  await answer;
+  await response;
   expect(lent.ever).toBeGreaterThan(1);
   expect(lent.now).toBe(1);
 });
 
-test("a fetch holds nothing while it waits, and answers with what is there at its deadline", async () => {
+test("holds no memory while waiting, and returns the available records at the deadline", async () => {
   const { fetch, lent, clock, memory } = setUp({ minBytes: 15, memory: new MemoryBudget(5_000) });
-  const answer = fetch.run();
+  const response = fetch.run();
   await settle();
   expect(lent).toEqual({ now: 0, ever: 1 });
   expect(memory.usedBytes).toBe(0);
   clock.advance(600);
-  expect((await answer)![0]!.records.length).toBe(10);
+  expect((await response)![0]!.records.length).toBe(10);
 });
 
-test("a fetch whose connection has closed gives back what it read", async () => {
+test("releases its buffers when the connection closes", async () => {
   const { fetch, lent } = setUp({ minBytes: 15 });
-  const answer = fetch.run();
+  const response = fetch.run();
   for (let i = 0; i < 10; i += 1) await Promise.resolve();
   fetch.close();
-  expect(await answer).toBeNull();
+  expect(await response).toBeNull();
   fetch.release();
   expect(lent.now).toBe(0);
 });
 
 describe("memory", () => {
-  test("what a fetch reads counts until its answer is handed over", async () => {
+  test("charges reads to the budget until the response is returned", async () => {
     const memory = new MemoryBudget(5_000);
     const { fetch, partition } = setUp({ minBytes: 1, memory });
     let duringReadBytes = -1;
@@ -119,40 +122,40 @@ describe("memory", () => {
     expect(partition.traffic.bytesOut).toBe(10);
   });
 
-  test("a fetch reads no more than its share of the room", async () => {
+  test("reads no more than its share of the budget", async () => {
     const memory = new MemoryBudget(5_000);
     memory.take(2_600);
-    const { fetch, asked } = setUp({ minBytes: 1, memory });
+    const { fetch, asked: requested } = setUp({ minBytes: 1, memory });
     await fetch.run();
-    expect(asked.maxBytes).toBe(300);
+    expect(requested.maxBytes).toBe(300);
   });
 
-  test("without room a fetch waits, and reads when there is some", async () => {
+  test("waits while the budget is exhausted, then reads", async () => {
     const memory = new MemoryBudget(100);
     memory.take(100);
     const { fetch, lent } = setUp({ minBytes: 1, memory });
-    const answer = fetch.run();
-    expect(await stateOf(answer)).toBe("pending");
+    const response = fetch.run();
+    expect(await stateOf(response)).toBe("pending");
     expect(lent.ever).toBe(0);
     memory.release(50);
-    expect((await answer)![0]!.records.length).toBe(10);
+    expect((await response)![0]!.records.length).toBe(10);
     expect(memory.usedBytes).toBe(50);
   });
 
-  test("without room until its deadline a fetch answers that nothing has come yet", async () => {
+  test("returns no records if the budget stays exhausted until the deadline", async () => {
     const memory = new MemoryBudget(100);
     memory.take(100);
     const { fetch, clock } = setUp({ minBytes: 1, memory });
-    const answer = fetch.run();
+    const response = fetch.run();
     await settle();
     clock.advance(600);
-    const [partition] = (await answer)!;
+    const [partition] = (await response)!;
     expect(partition).toMatchObject({ errorCode: 0, highWatermark: 1 });
     expect(partition!.records.length).toBe(0);
     expect(memory.usedBytes).toBe(100);
   });
 
-  test("a fetch whose connection closes gives back what it had taken", async () => {
+  test("releases its reservation when the connection closes", async () => {
     const memory = new MemoryBudget(5_000);
     const { fetch, partition } = setUp({ minBytes: 1, memory });
     const { read } = partition.log;

@@ -8,7 +8,9 @@ import type { LogReadOptions } from "../../../../src/storage/segment/log-config.
 import { COMPACTED, CompactionWorld } from "../../storage/support/compaction-world.ts";
 import { batch } from "../support.ts";
 
-/** What a producer's batch is when all its records are superseded. */
+/**
+ * Builds the empty batch that compaction leaves when all of a producer's records are superseded.
+ */
 function emptied(baseOffset: number): Buffer {
   return encodeBatch(
     {
@@ -19,7 +21,7 @@ function emptied(baseOffset: number): Buffer {
   );
 }
 
-/** A log with a segment for each of the contents, ten offsets long; counts what is lent. */
+/** Creates a fake log with one ten-offset segment per entry, and counts its unreleased buffers. */
 function logOf(segments: readonly (Buffer | KafkaError)[]) {
   const lent = { now: 0 };
   const read = ({ offset }: LogReadOptions) => {
@@ -38,32 +40,32 @@ function logOf(segments: readonly (Buffer | KafkaError)[]) {
 const FROM_START = { offset: 0, endOffset: 1000, maxBytes: 1000, minOneBatch: true };
 const full = batch();
 
-test("a client's read goes on behind batches without a record, and gives their memory back", async () => {
+test("skips empty batches and releases their buffers", async () => {
   const { lent, log } = logOf([emptied(0), Buffer.concat([emptied(10), emptied(11)]), full, full]);
   expect(await readRecords(log, FROM_START)).toMatchObject({ records: full, nextOffset: 30 });
   expect(lent.now).toBe(1);
 });
 
-test("batches without a record before one with a record stay in the answer", async () => {
+test("keeps empty batches that precede a non-empty one in the same read", async () => {
   const mixed = Buffer.concat([emptied(0), full]);
   const { log } = logOf([mixed, full]);
   expect(await readRecords(log, FROM_START)).toMatchObject({ records: mixed, nextOffset: 10 });
 });
 
-test("with nothing behind them they are the answer, so that the client comes further", async () => {
+test("returns empty batches when nothing follows, so that the consumer advances", async () => {
   const { lent, log } = logOf([emptied(0), emptied(10)]);
   expect(await readRecords(log, FROM_START)).toMatchObject({ nextOffset: 20 });
   expect(lent.now).toBe(1);
 });
 
-test("what is refused behind them is refused to who asks from there", async () => {
+test("defers an error after empty batches until the consumer fetches that offset", async () => {
   const { log } = logOf([emptied(0), new KafkaError("CORRUPT_MESSAGE", "damaged"), full]);
   expect(await readRecords(log, FROM_START)).toMatchObject({ nextOffset: 10 });
   await expect(readRecords(log, { ...FROM_START, offset: 10 })).rejects.toThrow("damaged");
 });
 
-/** How many records each answer has, from the start of the log to its end. */
-async function answers(
+/** Reads the whole log and returns the record count of each response. */
+async function recordCounts(
   world: CompactionWorld,
   log: Log,
   read: (options: LogReadOptions) => ReturnType<Log["read"]>,
@@ -79,10 +81,10 @@ async function answers(
   return counts;
 }
 
-test("a compacted log with hardly anything left takes no answers without records", async () => {
+test("returns no empty responses from an almost fully compacted log", async () => {
   const world = new CompactionWorld(1);
   await world.start();
-  // A batch fills a segment.
+  // Each batch fills a segment.
   const log = await world.open("topic", { ...COMPACTED, segmentBytes: 200 });
   for (let n = 0; n < 20; n += 1) {
     const records = [{ key: Buffer.from("key"), value: Buffer.alloc(100, n) }];
@@ -90,7 +92,7 @@ test("a compacted log with hardly anything left takes no answers without records
     log.append(batch(1, { records, ...producer }), { leaderEpoch: 0, origin: "client" });
   }
   while ((await world.cleanedOffset("topic")) < 19) await world.advance(20);
-  const plain = await answers(world, log, (options) => log.read(options));
+  const plain = await recordCounts(world, log, (options) => log.read(options));
   expect(plain.filter((count) => count === 0).length).toBeGreaterThan(10);
-  expect(await answers(world, log, (options) => readRecords(log, options))).toEqual([1]);
+  expect(await recordCounts(world, log, (options) => readRecords(log, options))).toEqual([1]);
 });

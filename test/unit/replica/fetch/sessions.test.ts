@@ -8,7 +8,7 @@ import { batch, Node, OTHER_TOPIC_ID, settle, TOPIC_ID } from "../support.ts";
 import { call, FakeContext } from "../../server/api/handlers/support.ts";
 import { newFetchSessions } from "../../server/support/fetch-sessions.ts";
 
-// KIP-227. What a real Kafka answers to the same requests is the same.
+// Fetch sessions (KIP-227). Apache Kafka gives the same responses to these requests.
 
 interface Wanted {
   readonly index: number;
@@ -32,7 +32,7 @@ interface Limits {
   readonly maxPartitions?: number;
 }
 
-/** A node that leads some partitions of topic `t`, and a client of it. */
+/** A broker that leads some partitions of topic `t`, with a client that fetches from it. */
 class World {
   readonly node = new Node();
   readonly sessions: FetchSessions;
@@ -92,11 +92,11 @@ class World {
               ],
       },
     );
-    if (typeof response === "symbol") throw new Error("there is no response");
+    if (typeof response === "symbol") throw new Error("The handler returned no response");
     return response;
   }
 
-  /** A session over partitions 0 to `count` − 1, from offset 0. */
+  /** Opens a session for partitions 0 to `count` − 1, at offset 0. */
   async open(count: number, version = 12): Promise<number> {
     const wanted = Array.from({ length: count }, (_, index) => ({ index }));
     return (await this.fetch({ wanted, version })).sessionId;
@@ -113,9 +113,9 @@ function errorOf({ errorCode }: FetchResponse): string {
   return errorName(errorCode);
 }
 
-describe("a session", () => {
+describe("a fetch session", () => {
   test.each([7, 12, 13, 18])(
-    "version %i: only what has changed is asked and told",
+    "version %i: requests and responses list only what changed",
     async (version) => {
       const world = await World.leading(3);
       world.write(0);
@@ -130,13 +130,13 @@ describe("a session", () => {
       const quiet = await world.fetch({ version, id, epoch: 1, wanted: moved });
       expect(quiet).toMatchObject({ errorCode: 0, sessionId: id, responses: [] });
       world.write(2);
-      const news = await world.fetch({ version, id, epoch: 2 });
-      expect(indexesOf(news)).toEqual([2]);
-      expect(news.responses[0]!.partitions[0]!.records!.length).toBe(batch().length);
+      const changed = await world.fetch({ version, id, epoch: 2 });
+      expect(indexesOf(changed)).toEqual([2]);
+      expect(changed.responses[0]!.partitions[0]!.records!.length).toBe(batch().length);
     },
   );
 
-  test("is opened by epoch 0 alone; epoch -1 and versions below 7 get none", async () => {
+  test("is opened only by epoch 0, not by epoch -1 or versions below 7", async () => {
     const world = await World.leading(1);
     const wanted = [{ index: 0 }];
     expect((await world.fetch({ wanted, epoch: -1 })).sessionId).toBe(0);
@@ -146,13 +146,13 @@ describe("a session", () => {
     expect(world.sessions).toMatchObject({ sessionCount: 1, partitionCount: 1 });
   });
 
-  test("has a next epoch: another one is refused, and the session goes on", async () => {
+  test("rejects an unexpected epoch and stays usable", async () => {
     const world = await World.leading(1);
     const id = await world.open(1);
     for (const epoch of [2, 5, 2 ** 31 - 1]) {
-      const refused = await world.fetch({ id, epoch });
-      expect(errorOf(refused)).toBe("INVALID_FETCH_SESSION_EPOCH");
-      expect(refused).toMatchObject({ sessionId: 0, responses: [] });
+      const rejected = await world.fetch({ id, epoch });
+      expect(errorOf(rejected)).toBe("INVALID_FETCH_SESSION_EPOCH");
+      expect(rejected).toMatchObject({ sessionId: 0, responses: [] });
     }
     expect(errorOf(await world.fetch({ id, epoch: 1 }))).toBe("NONE");
     expect(errorOf(await world.fetch({ id, epoch: 1 }))).toBe("INVALID_FETCH_SESSION_EPOCH");
@@ -162,14 +162,14 @@ describe("a session", () => {
     [77, 1],
     [0, 1],
     [77, -2],
-  ])("%i with epoch %i is not there", async (id, epoch) => {
+  ])("reports session %i with epoch %i as not found", async (id, epoch) => {
     const world = await World.leading(1);
-    const refused = await world.fetch({ id, epoch, wanted: [{ index: 0 }] });
-    expect(errorOf(refused)).toBe("FETCH_SESSION_ID_NOT_FOUND");
-    expect(refused).toMatchObject({ sessionId: 0, responses: [] });
+    const rejected = await world.fetch({ id, epoch, wanted: [{ index: 0 }] });
+    expect(errorOf(rejected)).toBe("FETCH_SESSION_ID_NOT_FOUND");
+    expect(rejected).toMatchObject({ sessionId: 0, responses: [] });
   });
 
-  test("ends when a request names it that lists everything", async () => {
+  test("is closed by a full fetch request that names it", async () => {
     const world = await World.leading(1);
     const id = await world.open(1);
     expect((await world.fetch({ id, epoch: -1, wanted: [{ index: 0 }] })).sessionId).toBe(0);
@@ -180,7 +180,7 @@ describe("a session", () => {
     expect(world.sessions.sessionCount).toBe(1);
   });
 
-  test("takes partitions in and lets them go; without any it ends", async () => {
+  test("adds and forgets partitions, and closes when none are left", async () => {
     const world = await World.leading(3);
     const id = await world.open(1);
     const more = await world.fetch({ id, epoch: 1, wanted: [{ index: 1 }, { index: 2 }] });
@@ -193,38 +193,38 @@ describe("a session", () => {
     expect(world.sessions).toMatchObject({ sessionCount: 0, partitionCount: 0 });
   });
 
-  test("keeps to ids or to names", async () => {
+  test("rejects switching between topic ids and names", async () => {
     const world = await World.leading(1);
     const byName = await world.open(1, 12);
     const byId = await world.open(1, 13);
-    const refused = await world.fetch({ id: byName, epoch: 1, version: 13 });
-    expect(errorOf(refused)).toBe("FETCH_SESSION_TOPIC_ID_ERROR");
+    const rejected = await world.fetch({ id: byName, epoch: 1, version: 13 });
+    expect(errorOf(rejected)).toBe("FETCH_SESSION_TOPIC_ID_ERROR");
     expect(errorOf(await world.fetch({ id: byId, epoch: 1, version: 12 }))).toBe(
       "FETCH_SESSION_TOPIC_ID_ERROR",
     );
     expect(errorOf(await world.fetch({ id: byName, epoch: 1, version: 12 }))).toBe("NONE");
   });
 
-  test("tells of an error each time, and of the partition once more when it is over", async () => {
+  test("repeats a partition error, and reports the partition again once it clears", async () => {
     const world = await World.leading(1);
     const { sessionId: id } = await world.fetch({
       version: 13,
       wanted: [{ index: 0 }, { index: 5 }],
     });
     for (const epoch of [1, 2]) {
-      const told = await world.fetch({ version: 13, id, epoch });
-      expect(indexesOf(told)).toEqual([5]);
-      expect(errorName(told.responses[0]!.partitions[0]!.errorCode)).toBe(
+      const response = await world.fetch({ version: 13, id, epoch });
+      expect(indexesOf(response)).toEqual([5]);
+      expect(errorName(response.responses[0]!.partitions[0]!.errorCode)).toBe(
         "UNKNOWN_TOPIC_OR_PARTITION",
       );
     }
     await world.node.lead({ partitionIndex: 5 });
-    const healed = await world.fetch({ version: 13, id, epoch: 3 });
-    expect(healed.responses[0]!.partitions).toMatchObject([{ partitionIndex: 5, errorCode: 0 }]);
+    const recovered = await world.fetch({ version: 13, id, epoch: 3 });
+    expect(recovered.responses[0]!.partitions).toMatchObject([{ partitionIndex: 5, errorCode: 0 }]);
     expect(indexesOf(await world.fetch({ version: 13, id, epoch: 4 }))).toEqual([]);
   });
 
-  test("tells of a topic that it does not know, by id", async () => {
+  test("reports an unknown topic id", async () => {
     const world = await World.leading(1);
     const opened = await world.fetch({
       version: 13,
@@ -233,11 +233,11 @@ describe("a session", () => {
     });
     const { sessionId: id } = opened;
     expect(id).toBeGreaterThan(0);
-    const told = await world.fetch({ version: 13, id, epoch: 1 });
-    expect(errorName(told.responses[0]!.partitions[0]!.errorCode)).toBe("UNKNOWN_TOPIC_ID");
+    const response = await world.fetch({ version: 13, id, epoch: 1 });
+    expect(errorName(response.responses[0]!.partitions[0]!.errorCode)).toBe("UNKNOWN_TOPIC_ID");
   });
 
-  test("tells of a new log start", async () => {
+  test("reports a changed log start offset", async () => {
     const world = await World.leading(1);
     world.write(0);
     world.write(0);
@@ -247,7 +247,7 @@ describe("a session", () => {
     expect(indexesOf(await world.fetch({ id, epoch: 2 }))).toEqual([0]);
   });
 
-  test("gives every partition its turn when answers are small", async () => {
+  test("serves partitions round robin when responses are small", async () => {
     const world = await World.leading(3);
     for (const index of [0, 1, 2]) world.write(index);
     const first = await world.fetch({ wanted: [{ index: 0 }, { index: 1 }, { index: 2 }] });
@@ -263,7 +263,7 @@ describe("a session", () => {
     expect(served).toEqual([0, 1, 2, 0]);
   });
 
-  test("whose next request has come meanwhile answers the first with the epoch's error", async () => {
+  test("fails a waiting request with an epoch error when the next one overtakes it", async () => {
     const world = await World.leading(1);
     const id = await world.open(1);
     const parked = world.fetch({ id, epoch: 1, maxWaitMs: 500 });
@@ -275,17 +275,17 @@ describe("a session", () => {
     expect(late).toMatchObject({ sessionId: id, responses: [] });
   });
 
-  test("is not left behind by a client that has gone", async () => {
+  test("is not created if the client disconnects first", async () => {
     const world = await World.leading(1);
     const context = new FakeContext(12);
     const parked = world.fetch({ wanted: [{ index: 0 }], maxWaitMs: 500 }, context);
     await settle();
     context.close();
-    await expect(parked).rejects.toThrow("there is no response");
+    await expect(parked).rejects.toThrow("The handler returned no response");
     expect(world.sessions.sessionCount).toBe(0);
   });
 
-  test("a partition that is listed twice counts once, as last said", async () => {
+  test("uses the last entry for a partition that is listed twice", async () => {
     const world = await World.leading(1);
     world.write(0);
     const opened = await world.fetch({ wanted: [{ index: 0 }, { index: 0, offset: 1 }] });
@@ -294,15 +294,15 @@ describe("a session", () => {
   });
 });
 
-describe("a full cache", () => {
+describe("a full fetch session cache", () => {
   const EVICTION_MS = 120_000;
 
-  test("of no slots gives no sessions", async () => {
+  test("creates no sessions when it has zero slots", async () => {
     const world = await World.leading(1, { maxSessions: 0 });
     expect(await world.open(1)).toBe(0);
   });
 
-  test("gives a newcomer none while all are young, whatever its size", async () => {
+  test("evicts no recent session, whatever the size of the new one", async () => {
     const world = await World.leading(3, { maxSessions: 2 });
     await world.open(1);
     await world.open(1);
@@ -311,7 +311,7 @@ describe("a full cache", () => {
     expect(world.sessions).toMatchObject({ sessionCount: 2, evictionCount: 0 });
   });
 
-  test("evicts the one that was unused for longest, if it was for two minutes", async () => {
+  test("evicts the least recently used session once it has been idle for two minutes", async () => {
     const world = await World.leading(2, { maxSessions: 2 });
     const first = await world.open(2);
     const second = await world.open(2);
@@ -324,22 +324,22 @@ describe("a full cache", () => {
     expect(world.sessions).toMatchObject({ sessionCount: 2, evictionCount: 1, partitionCount: 3 });
   });
 
-  test("evicts the smallest of those in use for two minutes, for a greater one only", async () => {
+  test("evicts the smallest established session only for a larger one", async () => {
     const world = await World.leading(3, { maxSessions: 2 });
     const small = await world.open(1);
-    const great = await world.open(2);
+    const large = await world.open(2);
     for (let epoch = 1; epoch <= 3; epoch += 1) {
       world.node.clock.advance(EVICTION_MS / 2);
       await world.fetch({ id: small, epoch });
-      await world.fetch({ id: great, epoch });
+      await world.fetch({ id: large, epoch });
     }
     expect(await world.open(1)).toBe(0);
     expect(await world.open(2)).toBeGreaterThan(0);
     expect(errorOf(await world.fetch({ id: small, epoch: 4 }))).toBe("FETCH_SESSION_ID_NOT_FOUND");
-    expect(errorOf(await world.fetch({ id: great, epoch: 4 }))).toBe("NONE");
+    expect(errorOf(await world.fetch({ id: large, epoch: 4 }))).toBe("NONE");
   });
 
-  test("more partitions than there is memory for are served without a session", async () => {
+  test("serves requests without a session beyond the partition limit", async () => {
     const world = await World.leading(1, { maxPartitions: 200 });
     const many = (count: number, from = 0) =>
       Array.from({ length: count }, (_, at) => ({ index: from + at }));
@@ -351,7 +351,7 @@ describe("a full cache", () => {
     expect(world.sessions).toMatchObject({ sessionCount: 0, partitionCount: 0 });
   });
 
-  test("of sessions that nobody uses any more makes room for as many partitions as come", async () => {
+  test("evicts as many idle sessions as the new partitions require", async () => {
     const world = await World.leading(4, { maxPartitions: 6 });
     for (let count = 0; count < 3; count += 1) await world.open(2);
     expect(await world.open(1)).toBe(0);
@@ -359,7 +359,7 @@ describe("a full cache", () => {
     const id = await world.open(3);
     expect(id).toBeGreaterThan(0);
     expect(world.sessions).toMatchObject({ sessionCount: 2, partitionCount: 5, evictionCount: 2 });
-    // As it grows, too; it was not used for long itself.
+    // A growing session evicts others too, even if it was idle itself.
     await world.open(1);
     world.node.clock.advance(EVICTION_MS + 1);
     const grown = await world.fetch({ id, epoch: 1, wanted: [{ index: 3 }] });

@@ -18,13 +18,13 @@ interface Waiting extends AckWaiter {
 
 function waiter(endOffset: number): Waiting {
   const settled: (KafkaError | null)[] = [];
-  return { endOffset, settled, settle: (refusal) => settled.push(refusal) };
+  return { endOffset, settled, settle: (rejection) => settled.push(rejection) };
 }
 
 describe("AckQueue", () => {
-  test("an advance wakes exactly those whose offset it reached, once, in order of offsets", () => {
+  test("settles exactly the waiters whose offset is reached, once, in offset order", () => {
     fc.assert(
-      fc.property(fc.array(fc.nat(20)), fc.array(fc.nat(20)), (endOffsets, marks) => {
+      fc.property(fc.array(fc.nat(20)), fc.array(fc.nat(20)), (endOffsets, offsets) => {
         const queue = new AckQueue();
         const order: number[] = [];
         const waiters = endOffsets.map((endOffset) => ({
@@ -33,19 +33,19 @@ describe("AckQueue", () => {
         }));
         for (const each of waiters) queue.add(each);
         let reached = -1;
-        for (const mark of marks) {
+        for (const offset of offsets) {
           order.length = 0;
-          queue.release(mark);
-          const due = endOffsets.filter((each) => each > reached && each <= mark);
+          queue.release(offset);
+          const due = endOffsets.filter((each) => each > reached && each <= offset);
           expect(order).toEqual(due.toSorted((a, b) => a - b));
-          reached = Math.max(reached, mark);
+          reached = Math.max(reached, offset);
         }
         expect(queue.length).toBe(endOffsets.filter((each) => each > reached).length);
       }),
     );
   });
 
-  test("waiters of the same offset wake in the order of their arrival", () => {
+  test("settles waiters of the same offset in arrival order", () => {
     const queue = new AckQueue();
     const order: string[] = [];
     const named = (name: string, endOffset: number): AckWaiter => ({
@@ -59,7 +59,7 @@ describe("AckQueue", () => {
     expect(order).toEqual(["a", "b", "c"]);
   });
 
-  test("a waiter that was removed is never called", () => {
+  test("never settles a removed waiter", () => {
     const queue = new AckQueue();
     const [gone, stays] = [waiter(1), waiter(1)];
     queue.add(gone);
@@ -70,14 +70,14 @@ describe("AckQueue", () => {
     expect(stays.settled).toEqual([null]);
   });
 
-  test("a refusal reaches all and empties the queue", () => {
+  test("fails all waiters on rejection and empties the queue", () => {
     const queue = new AckQueue();
     const all = [waiter(1), waiter(2)];
     for (const each of all) queue.add(each);
-    const refusal = new KafkaError("NOT_LEADER_OR_FOLLOWER");
-    queue.reject(refusal);
+    const rejection = new KafkaError("NOT_LEADER_OR_FOLLOWER");
+    queue.reject(rejection);
     queue.release(9);
-    for (const each of all) expect(each.settled).toEqual([refusal]);
+    for (const each of all) expect(each.settled).toEqual([rejection]);
   });
 });
 
@@ -95,7 +95,7 @@ describe("AckGroup", () => {
     return new Deadlines({ clock, timers: new TimerQueue(clock) }, { granularityMs: 100 });
   }
 
-  test("is done when its last ack is", async () => {
+  test("resolves when its last ack settles", async () => {
     const group = new AckGroup();
     group.add(source, 1, -1);
     const second = group.add(source, 2, -1);
@@ -107,7 +107,7 @@ describe("AckGroup", () => {
     expect(second.rejection).toBeNull();
   });
 
-  test("refuses with REQUEST_TIMED_OUT those acks alone that have not come in time", async () => {
+  test("fails only the pending acks with REQUEST_TIMED_OUT", async () => {
     const clock = new ManualClock();
     const group = new AckGroup();
     const first = group.add(source, 1, -1);
@@ -131,7 +131,7 @@ describe("Deadlines", () => {
     return { clock, deadlines: new Deadlines({ clock, timers }, { granularityMs: 10 }) };
   }
 
-  test("a request expires never early and at most one granule late", () => {
+  test("expires a request never early and at most one granularity late", () => {
     fc.assert(
       fc.property(fc.nat(1_000), fc.nat(1_000), (startMs, delayMs) => {
         const { clock, deadlines } = setUp();
@@ -145,7 +145,7 @@ describe("Deadlines", () => {
     );
   });
 
-  test("a cancelled one never does", () => {
+  test("never expires a cancelled deadline", () => {
     const { clock, deadlines } = setUp();
     let isExpired = false;
     deadlines.add(50, { expire: () => (isExpired = true) }).cancel();
@@ -153,13 +153,13 @@ describe("Deadlines", () => {
     expect(isExpired).toBe(false);
   });
 
-  test("the others of its moment still do, in order; also where it is cancelled twice, or by one of them", () => {
+  test("expires the rest of a bucket in order, despite repeated or reentrant cancellation", () => {
     fc.assert(
       fc.property(fc.array(fc.nat(9)), fc.array(fc.nat(9)), (before, byFirst) => {
         const { clock, deadlines } = setUp();
         const all = Array.from({ length: 10 }, (_, index) => index);
         const expired: number[] = [];
-        const places = all.map((index) =>
+        const handles = all.map((index) =>
           deadlines.add(50, {
             expire: () => {
               if (expired.push(index) === 1) cancel(byFirst);
@@ -167,7 +167,7 @@ describe("Deadlines", () => {
           }),
         );
         const cancel = (indexes: number[]): void => {
-          for (const index of indexes) places[index]!.cancel();
+          for (const index of indexes) handles[index]!.cancel();
         };
         cancel(before);
         const left = all.filter((index) => !before.includes(index));
@@ -179,7 +179,7 @@ describe("Deadlines", () => {
     );
   });
 
-  test("a thousand of the same moment share a timer", () => {
+  test("shares one timer among a thousand simultaneous deadlines", () => {
     const { clock, deadlines } = setUp();
     let expiredCount = 0;
     for (let i = 0; i < 1_000; i += 1) deadlines.add(500, { expire: () => (expiredCount += 1) });
@@ -189,7 +189,7 @@ describe("Deadlines", () => {
     expect(clock.pendingCount).toBe(0);
   });
 
-  test("nobody is parked for longer than ten minutes, whatever was asked for", () => {
+  test("parks a request for at most ten minutes", () => {
     const { clock, deadlines } = setUp();
     let isExpired = false;
     deadlines.add(2 ** 31 - 1, { expire: () => (isExpired = true) });
@@ -199,7 +199,7 @@ describe("Deadlines", () => {
 });
 
 describe("ExposedBytes", () => {
-  test("an advance takes the batches that it passes, each once, and never less than a byte", () => {
+  test("counts each exposed batch once, and at least one byte per advance", () => {
     const bytes = new ExposedBytes();
     bytes.addBatch(5, 100);
     bytes.addBatch(6, 10);
@@ -210,12 +210,12 @@ describe("ExposedBytes", () => {
     expect(bytes.totalBytes).toBe(1_111);
   });
 
-  test("what gathers while the high watermark stands is noted in a bounded space, and counted whole", () => {
+  test("tracks a stalled high watermark in bounded space without losing bytes", () => {
     const bytes = new ExposedBytes();
     for (let endOffset = 1; endOffset <= 5_000; endOffset += 1) bytes.addBatch(endOffset, 10);
     expect(bytes.unexposedBytes).toBe(50_000);
     expect(bytes.exposeUpTo(999)).toBe(9_990);
-    // All behind are one by now.
+    // The batches beyond the limit have been merged into one entry.
     expect(bytes.exposeUpTo(4_999)).toBe(1);
     bytes.addBatch(5_001, 7);
     expect(bytes.exposeUpTo(5_000)).toBe(40_010);
@@ -223,7 +223,7 @@ describe("ExposedBytes", () => {
   });
 });
 
-test("SizesByOffset without a bound gives each back when it is passed, however many there are", () => {
+test("an unbounded SizesByOffset releases each entry individually", () => {
   const sizes = new SizesByOffset();
   for (let endOffset = 1; endOffset <= 5_000; endOffset += 1) sizes.add(endOffset, 10);
   expect(sizes.takeUpTo(4_999)).toBe(49_990);

@@ -27,15 +27,15 @@ function stamped(baseOffset: number, count: number, leaderEpoch = 5): Buffer {
 }
 
 function frame(records: Buffer, fields: Partial<Frame> = {}): Frame {
-  const marks = { highWatermark: 0, logStartOffset: 0 };
-  return { slot: 1, session: 1, leaderEpoch: 5, ...marks, records, ...fields };
+  const watermarks = { highWatermark: 0, logStartOffset: 0 };
+  return { slot: 1, session: 1, leaderEpoch: 5, ...watermarks, records, ...fields };
 }
 
-function take(partition: FollowedPartition, each: Frame): void {
+function append(partition: FollowedPartition, each: Frame): void {
   expect(partition.appendFrame(each)).toBe("taken");
 }
 
-describe("a partition that is followed", () => {
+describe("FollowedPartition", () => {
   let log: FakeLog;
   let logs: FakeLogStore;
   let logStarts: LogStarts;
@@ -58,7 +58,7 @@ describe("a partition that is followed", () => {
     });
   }
 
-  test("takes in what comes behind its end, and states where it stands", () => {
+  test("appends batches at its log end and reports its position", () => {
     const partition = followed();
     expect(partition.position).toEqual({ fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0 });
     const records = Buffer.concat([stamped(0, 2, 4), stamped(2, 3)]);
@@ -66,32 +66,35 @@ describe("a partition that is followed", () => {
     expect(partition.position).toEqual({ fetchOffset: 5, lastFetchedEpoch: 5, logStartOffset: 0 });
   });
 
-  test("R-14: its high watermark is never above its own end, nor does it fall", () => {
+  test("caps the high watermark at its log end and never lowers it", () => {
     const partition = followed();
-    take(partition, frame(stamped(0, 2), { highWatermark: 9 }));
+    append(partition, frame(stamped(0, 2), { highWatermark: 9 }));
     expect(partition.highWatermark).toBe(2);
-    take(partition, frame(stamped(2, 2), { highWatermark: 1 }));
+    append(partition, frame(stamped(2, 2), { highWatermark: 1 }));
     expect(partition.highWatermark).toBe(2);
   });
 
   test.each([
-    ["damaged on the way", () => flipped(stamped(2, 1))],
-    ["cut short", () => stamped(2, 1).subarray(0, 40)],
-    ["of a newer epoch than its leader's", () => stamped(2, 1, 6)],
-    ["of an older epoch than the log's last", () => stamped(2, 1, 4)],
-    ["below the log's end", () => stamped(1, 1)],
-  ])("takes nothing of a frame that is %s, and asks anew", async (_name, records) => {
-    const partition = followed();
-    take(partition, frame(stamped(0, 2)));
-    const answer = partition.appendFrame(frame(records()));
-    expect(answer).toBeInstanceOf(Promise);
-    await answer;
-    expect(partition.position.fetchOffset).toBe(2);
-  });
+    ["corrupt", () => flipped(stamped(2, 1))],
+    ["truncated", () => stamped(2, 1).subarray(0, 40)],
+    ["from an epoch newer than the leader's", () => stamped(2, 1, 6)],
+    ["from an epoch older than the log's last", () => stamped(2, 1, 4)],
+    ["below the log end offset", () => stamped(1, 1)],
+  ])(
+    "appends nothing from a frame that is %s, and restarts the session",
+    async (_name, records) => {
+      const partition = followed();
+      append(partition, frame(stamped(0, 2)));
+      const result = partition.appendFrame(frame(records()));
+      expect(result).toBeInstanceOf(Promise);
+      await result;
+      expect(partition.position.fetchOffset).toBe(2);
+    },
+  );
 
-  test("R4: safe is what the flush policy says, not what was received", () => {
+  test("derives the safe offset from the flush policy, not from what was received", () => {
     const partition = followed();
-    take(partition, frame(stamped(0, 2)));
+    append(partition, frame(stamped(0, 2)));
     const onProgress = vi.fn();
     partition.setProgressListener(onProgress);
     log.makeSafe(1);
@@ -99,138 +102,142 @@ describe("a partition that is followed", () => {
     expect([partition.receivedOffset, partition.safeOffset]).toEqual([2, 1]);
   });
 
-  test("R-11: cuts where the leader says that they part, and goes on from there", async () => {
+  test("truncates to the point of divergence and continues from there", async () => {
     const partition = followed();
-    take(partition, frame(Buffer.concat([stamped(0, 2, 3), stamped(2, 2, 4)])));
+    append(partition, frame(Buffer.concat([stamped(0, 2, 3), stamped(2, 2, 4)])));
     expect(await partition.reconcile({ kind: "diverging", epoch: 3, endOffset: 2 })).toBe("now");
     expect(partition.position).toEqual({ fetchOffset: 2, lastFetchedEpoch: 3, logStartOffset: 0 });
   });
 
-  test("takes nothing in while it is cut", async () => {
+  test("appends nothing during a truncation", async () => {
     const partition = followed();
-    take(partition, frame(stamped(0, 2)));
+    append(partition, frame(stamped(0, 2)));
     let open = (): void => undefined;
-    log.cutGate = new Promise((resolve) => (open = resolve));
-    const cut = partition.reconcile({ kind: "diverging", epoch: 5, endOffset: 0 });
-    const answer = partition.appendFrame(frame(stamped(2, 1)));
-    expect(answer).toBeInstanceOf(Promise);
+    log.truncationGate = new Promise((resolve) => (open = resolve));
+    const truncation = partition.reconcile({ kind: "diverging", epoch: 5, endOffset: 0 });
+    const result = partition.appendFrame(frame(stamped(2, 1)));
+    expect(result).toBeInstanceOf(Promise);
     open();
-    expect(await cut).toBe("now");
-    await answer;
+    expect(await truncation).toBe("now");
+    await result;
     expect(partition.position.fetchOffset).toBe(0);
   });
 
-  test("begins anew where the leader's log begins", async () => {
+  test("resets its log to the leader's log start offset when out of range", async () => {
     const partition = followed();
-    take(partition, frame(stamped(0, 2)));
-    const answer = { kind: "outOfRange", logStartOffset: 40, logEndOffset: 90 } as const;
-    expect(await partition.reconcile(answer)).toBe("now");
+    append(partition, frame(stamped(0, 2)));
+    const result = { kind: "outOfRange", logStartOffset: 40, logEndOffset: 90 } as const;
+    expect(await partition.reconcile(result)).toBe("now");
     expect(partition.position).toEqual({
       ...{ fetchOffset: 40, lastFetchedEpoch: -1, logStartOffset: 40 },
     });
   });
 
   test.each([
-    ["is new", []],
-    ["ends before that", [stamped(0, 38)]],
-  ])("gets in sync where the leader's log starts within a batch, if it %s", async (_name, has) => {
-    const led = new FakeLog();
-    const leadership = assignmentOf({ leaderEpoch: 5, replicas: [1, 2] });
-    const start = { ...PARTITION_CONFIG, highWatermark: 0 };
-    const leader = new Partition(led, IDENTITY, leadership, start, leaderContext());
-    for (const count of [38, 4]) leader.append(batch(count), { requiredAcks: 1, origin: "client" });
-    led.makeSafe();
-    await led.advanceLogStartOffset(40);
-    const partition = followed();
-    for (const records of has) take(partition, frame(records));
-    const watcher = { onUpdate: vi.fn(), onEnd: vi.fn() };
-    // It hears that it is out of range, takes the batch in, and goes on behind it.
-    for (let statements = 0; statements < 3; statements += 1) {
-      const statement = { ...partition.position, leaderEpoch: 5 };
-      const session = leader.follow({ brokerId: 2, brokerEpoch: 20 }, statement, watcher);
-      if ("kind" in session) {
-        expect(await partition.reconcile(session)).toBe("now");
-        continue;
+    ["is empty", []],
+    ["ends before that batch", [stamped(0, 38)]],
+  ])(
+    "catches up with a leader whose log starts inside a batch, if its own log %s",
+    async (_name, has) => {
+      const led = new FakeLog();
+      const leadership = assignmentOf({ leaderEpoch: 5, replicas: [1, 2] });
+      const start = { ...PARTITION_CONFIG, highWatermark: 0 };
+      const leader = new Partition(led, IDENTITY, leadership, start, leaderContext());
+      for (const count of [38, 4])
+        leader.append(batch(count), { requiredAcks: 1, origin: "client" });
+      led.makeSafe();
+      await led.advanceLogStartOffset(40);
+      const partition = followed();
+      for (const records of has) append(partition, frame(records));
+      const watcher = { onUpdate: vi.fn(), onEnd: vi.fn() };
+      // Three rounds: it is told it is out of range, appends the batch, and continues after it.
+      for (let round = 0; round < 3; round += 1) {
+        const position = { ...partition.position, leaderEpoch: 5 };
+        const session = leader.follow({ brokerId: 2, brokerEpoch: 20 }, position, watcher);
+        if ("kind" in session) {
+          expect(await partition.reconcile(session)).toBe("now");
+          continue;
+        }
+        const from = { offset: position.fetchOffset, maxBytes: 1_000, minOneBatch: true };
+        const { records } = await session.read(from);
+        const { highWatermark, logStartOffset } = session;
+        await partition.appendFrame(frame(records, { highWatermark, logStartOffset }));
       }
-      const from = { offset: statement.fetchOffset, maxBytes: 1_000, minOneBatch: true };
-      const { records } = await session.read(from);
-      const { highWatermark, logStartOffset } = session;
-      await partition.appendFrame(frame(records, { highWatermark, logStartOffset }));
-    }
-    expect(partition.position).toEqual({
-      ...{ fetchOffset: 42, lastFetchedEpoch: 5, logStartOffset: 40 },
-    });
-  });
+      expect(partition.position).toEqual({
+        ...{ fetchOffset: 42, lastFetchedEpoch: 5, logStartOffset: 40 },
+      });
+    },
+  );
 
-  test("what comes behind a gap is safe when a checkpoint covers it", async () => {
-    let note = (): void => undefined;
-    const noted = new Promise<void>((resolve) => (note = resolve));
-    checkpoint = () => noted;
+  test("counts records after an offset gap as safe only once they are checkpointed", async () => {
+    let finishCheckpoint = (): void => undefined;
+    const checkpointed = new Promise<void>((resolve) => (finishCheckpoint = resolve));
+    checkpoint = () => checkpointed;
     const partition = followed();
-    take(partition, frame(Buffer.concat([stamped(0, 2), stamped(10, 2)])));
+    append(partition, frame(Buffer.concat([stamped(0, 2), stamped(10, 2)])));
     log.makeSafe();
     await settle();
     expect([partition.receivedOffset, partition.safeOffset]).toEqual([12, 2]);
-    note();
+    finishCheckpoint();
     await settle();
     expect(partition.safeOffset).toBe(12);
   });
 
-  test("a gap is covered once, however much comes behind it meanwhile", async () => {
-    let note = (): void => undefined;
-    const noted = new Promise<void>((resolve) => (note = resolve));
-    checkpoint = () => noted;
+  test("checkpoints a gap once, however many records follow it", async () => {
+    let finishCheckpoint = (): void => undefined;
+    const checkpointed = new Promise<void>((resolve) => (finishCheckpoint = resolve));
+    checkpoint = () => checkpointed;
     const partition = followed();
-    take(partition, frame(Buffer.concat([stamped(0, 2), stamped(10, 2)])));
+    append(partition, frame(Buffer.concat([stamped(0, 2), stamped(10, 2)])));
     log.makeSafe();
-    take(partition, frame(stamped(12, 2)));
+    append(partition, frame(stamped(12, 2)));
     await settle();
-    note();
+    finishCheckpoint();
     await settle();
     log.makeSafe();
     expect(partition.safeOffset).toBe(14);
   });
 
-  test("who has the log next finds a gap covered by a checkpoint", async () => {
+  test("checkpoints a pending gap on close", async () => {
     let covered = 0;
     checkpoint = () => {
       covered += 1;
       return Promise.resolve();
     };
     const partition = followed();
-    take(partition, frame(Buffer.concat([stamped(0, 2), stamped(10, 2)])));
+    append(partition, frame(Buffer.concat([stamped(0, 2), stamped(10, 2)])));
     await partition.close();
     expect(covered).toBe(1);
     expect(log.safeEndOffset).toBe(12);
   });
 
-  test("what the leader has deleted goes here, too, as far as it is committed (S13)", async () => {
+  test("follows the leader's log start offset up to the high watermark", async () => {
     const partition = followed();
-    take(partition, frame(stamped(0, 2), { highWatermark: 1, logStartOffset: 2 }));
+    append(partition, frame(stamped(0, 2), { highWatermark: 1, logStartOffset: 2 }));
     await settle();
     expect(partition.position.logStartOffset).toBe(1);
   });
 
-  test("the leader hears of a deletion when no crash brings the records back here", async () => {
-    let note = (): void => undefined;
-    logs.checkpointGate = new Promise((resolve) => (note = resolve));
-    take(followed(), frame(stamped(0, 2), { highWatermark: 2, logStartOffset: 1 }));
+  test("reports a new log start offset only once it is checkpointed", async () => {
+    let finishCheckpoint = (): void => undefined;
+    logs.checkpointGate = new Promise((resolve) => (finishCheckpoint = resolve));
+    append(followed(), frame(stamped(0, 2), { highWatermark: 2, logStartOffset: 1 }));
     await settle();
     expect(log.logStartOffset).toBe(1);
-    // Nor does another leader hear of it before.
+    // A new replica object for the same log does not report it early either.
     const partition = followed(2);
     const onProgress = vi.fn();
     partition.setProgressListener(onProgress);
     expect(partition.position.logStartOffset).toBe(0);
-    take(partition, frame(NO_RECORDS, { highWatermark: 2, logStartOffset: 1 }));
+    append(partition, frame(NO_RECORDS, { highWatermark: 2, logStartOffset: 1 }));
     onProgress.mockClear();
-    note();
+    finishCheckpoint();
     await settle();
     expect(onProgress).toHaveBeenCalled();
     expect(partition.position.logStartOffset).toBe(1);
   });
 
-  test("a log that has failed takes nothing, nor does one that was closed", async () => {
+  test("appends nothing once its log has failed or it is closed", async () => {
     const partition = followed();
     log.fail();
     expect(partition.appendFrame(frame(stamped(0, 1)))).toBe("failed");
@@ -245,7 +252,7 @@ describe("a partition that is followed", () => {
     ["UNKNOWN_LEADER_EPOCH", "later"],
     ["NOT_LEADER_OR_FOLLOWER", "later"],
     ["KAFKA_STORAGE_ERROR", "later"],
-  ] as const)("after %s it asks %s", async (error, expected) => {
+  ] as const)("after %s, retries: %s", async (error, expected) => {
     expect(await followed().reconcile({ kind: "refused", error })).toBe(expected);
   });
 });

@@ -38,21 +38,21 @@ function lead(
   return { log, partition };
 }
 
-function follow(partition: Partition, follower = two, statement = {}) {
+function follow(partition: Partition, follower = two, position = {}) {
   const watcher = { onUpdate: vi.fn(), onEnd: vi.fn() } satisfies LedPartitionWatcher;
   const at = { fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, leaderEpoch: 3 };
-  const answer = partition.follow(follower, { ...at, ...statement }, watcher);
-  return { watcher, answer };
+  const result = partition.follow(follower, { ...at, ...position }, watcher);
+  return { watcher, answer: result };
 }
 
-function sessionOf(partition: Partition, follower = two, statement = {}) {
-  const { answer, watcher } = follow(partition, follower, statement);
-  if ("kind" in answer) throw new Error(`no session: ${answer.kind}`);
-  return { session: answer satisfies FollowerSession, watcher };
+function sessionOf(partition: Partition, follower = two, position = {}) {
+  const { answer: result, watcher } = follow(partition, follower, position);
+  if ("kind" in result) throw new Error(`Expected a session, got ${result.kind}`);
+  return { session: result satisfies FollowerSession, watcher };
 }
 
-describe("a leader with followers", () => {
-  test("R-3: acks=all waits for the safe position of every member of the ISR", async () => {
+describe("Partition with followers", () => {
+  test("waits for the safe offset of every ISR member with acks=all", async () => {
     const { log, partition } = lead();
     const { session: second } = sessionOf(partition, two);
     const { session: third } = sessionOf(partition, three);
@@ -60,7 +60,7 @@ describe("a leader with followers", () => {
     log.makeSafe();
     second.reportProgress(3, 3);
     expect(await stateOf(acked)).toBe("pending");
-    // Received, and not safe (R4).
+    // The last record is received but not yet safe.
     third.reportProgress(3, 2);
     expect(await stateOf(acked)).toBe("pending");
     expect(partition.highWatermark).toBe(2);
@@ -69,12 +69,12 @@ describe("a leader with followers", () => {
     expect(partition.highWatermark).toBe(3);
   });
 
-  test("R6: a follower's session knows whether the ISR could do without its leader", () => {
+  test("tells a session whether the ISR has a spare replica", () => {
     expect(sessionOf(lead().partition).session.hasSpareReplica).toBe(true);
     expect(sessionOf(lead({ isr: [1, 2] }).partition).session.hasSpareReplica).toBe(false);
   });
 
-  test("R13: a member is in sync that has all that the leader has written, however long its disk takes for the rest", () => {
+  test("measures lag against the written end offset, however slow the leader's disk is", () => {
     let nowMs = 0;
     const { log, partition } = lead({ isr: [1, 2] }, { nowMs: () => nowMs });
     const written = vi.spyOn(log, "writtenEndOffset", "get").mockReturnValue(0);
@@ -87,7 +87,7 @@ describe("a leader with followers", () => {
     expect(partition.proposeIsr(100, brokers)?.members).toEqual([{ brokerId: 1, brokerEpoch: 10 }]);
   });
 
-  test("KIP-392: knows which members of the ISR could be read from an offset on", () => {
+  test("lists the in-sync followers that can serve an offset (KIP-392)", () => {
     const { log, partition } = lead({ isr: [1, 2] });
     partition.append(batch(5), ONE);
     log.makeSafe();
@@ -98,7 +98,7 @@ describe("a leader with followers", () => {
     third.reportProgress(5, 5);
     expect(partition.followersWith(0)).toEqual([{ brokerId: 2, receivedOffset: 4 }]);
     expect(partition.followersWith(5)).toEqual([]);
-    // It has deleted some by itself.
+    // The follower has deleted some records through its own retention.
     second.reportProgress(4, 4, 2);
     expect(partition.followersWith(1)).toEqual([]);
     expect(partition.followersWith(2)).toHaveLength(1);
@@ -106,7 +106,7 @@ describe("a leader with followers", () => {
     expect(partition.followersWith(2)).toEqual([]);
   });
 
-  test("X2: a repeat that is not committed waits as the first did", async () => {
+  test("makes a retry of an uncommitted batch wait like the original", async () => {
     const { log, partition } = lead({ isr: [1, 2] });
     const { session } = sessionOf(partition);
     const ids = { producerId: 7, producerEpoch: 0, baseSequence: 0 };
@@ -119,7 +119,7 @@ describe("a leader with followers", () => {
     expect(await stateOf(repeat.acked)).toBe("resolved");
   });
 
-  test("R6, R-15: the high watermark stands while the committed ISR is too small", async () => {
+  test("does not advance the high watermark below min ISR", async () => {
     const { log, partition } = lead({ isr: [1] });
     expect(() => partition.append(batch(), ALL)).toThrow(new KafkaError("NOT_ENOUGH_REPLICAS"));
     const { session } = sessionOf(partition);
@@ -137,46 +137,46 @@ describe("a leader with followers", () => {
   test.each([
     ["an older leader epoch", { leaderEpoch: 2 }, "FENCED_LEADER_EPOCH"],
     ["a newer leader epoch", { leaderEpoch: 4 }, "UNKNOWN_LEADER_EPOCH"],
-  ])("a follower with %s is refused", (_name, statement, error) => {
+  ])("rejects a follower with %s", (_name, position, error) => {
     const { partition } = lead();
-    expect(follow(partition, two, statement).answer).toEqual({ kind: "refused", error });
+    expect(follow(partition, two, position).answer).toEqual({ kind: "refused", error });
   });
 
-  test("a follower keeps what it has of an epoch that restored metadata do not know yet", () => {
+  test("lets a follower keep records from an epoch that restored metadata does not know yet", () => {
     const { log, partition } = lead();
     log.append(batch(5), { leaderEpoch: 7, origin: "client" });
     const { session } = sessionOf(partition, two, { fetchOffset: 5, lastFetchedEpoch: 7 });
     expect(session.logEndOffset).toBe(5);
   });
 
-  test("a broker that is no replica is refused", () => {
+  test("rejects a broker that is not a replica", () => {
     const { partition } = lead();
-    const { answer } = follow(partition, { brokerId: 9, brokerEpoch: 1 });
-    expect(answer).toEqual({ kind: "refused", error: "NOT_LEADER_OR_FOLLOWER" });
+    const { answer: result } = follow(partition, { brokerId: 9, brokerEpoch: 1 });
+    expect(result).toEqual({ kind: "refused", error: "NOT_LEADER_OR_FOLLOWER" });
   });
 
-  test("KIP-903: an incarnation before the registered one is refused, and counts for nothing", async () => {
+  test("rejects a follower with a stale broker epoch and ignores its progress (KIP-903)", async () => {
     const brokers = { brokerEpoch: () => 21, isActive: () => true };
     const { log, partition } = lead({ isr: [1, 2] }, { brokers });
     const { acked } = partition.appendAsLeader(batch(), ALL);
     log.makeSafe();
     const { session } = sessionOf(partition, { brokerId: 2, brokerEpoch: 21 });
     session.end();
-    const { answer } = follow(partition, two);
-    expect(answer).toEqual({ kind: "refused", error: "NOT_LEADER_OR_FOLLOWER" });
+    const { answer: result } = follow(partition, two);
+    expect(result).toEqual({ kind: "refused", error: "NOT_LEADER_OR_FOLLOWER" });
     expect(await stateOf(acked)).toBe("pending");
     expect(partition.highWatermark).toBe(0);
   });
 
-  test("a follower whose log is no part of this one is told where they part", () => {
+  test("tells a diverged follower where the logs diverge", () => {
     const { log, partition } = lead();
     partition.append(batch(3), ONE);
     log.makeSafe();
-    const { answer } = follow(partition, two, { fetchOffset: 7, lastFetchedEpoch: 3 });
-    expect(answer).toEqual({ kind: "diverging", epoch: 3, endOffset: 3 });
+    const { answer: result } = follow(partition, two, { fetchOffset: 7, lastFetchedEpoch: 3 });
+    expect(result).toEqual({ kind: "diverging", epoch: 3, endOffset: 3 });
   });
 
-  test("a session reads what is written, and hears of news", async () => {
+  test("lets a session read written records and notifies it of updates", async () => {
     const { log, partition } = lead();
     const { session, watcher } = sessionOf(partition);
     partition.append(batch(3), ONE);
@@ -186,7 +186,7 @@ describe("a leader with followers", () => {
     expect(nextOffset).toBe(3);
   });
 
-  test("a session ends with the leadership, its epoch, and with a newer one of the broker", () => {
+  test("ends a session on resignation, a new leader epoch, or a newer session from the broker", () => {
     const { partition } = lead();
     const first = sessionOf(partition);
     const second = sessionOf(partition);
@@ -201,14 +201,14 @@ describe("a leader with followers", () => {
     third.session.reportProgress(0, 0);
   });
 
-  test("a follower outside the ISR that has caught up is news", () => {
+  test("reports a caught-up follower that is outside the ISR", () => {
     const onIsrNews = vi.fn();
     const { partition } = lead({ isr: [1] }, { onIsrMayExpand: onIsrNews });
     sessionOf(partition).session.reportProgress(0, 0);
     expect(onIsrNews).toHaveBeenCalledWith(partition);
   });
 
-  test("so is one that had caught up before its leader heard that it is out", () => {
+  test("reports a follower that caught up before the leader learned it had left the ISR", () => {
     const onIsrNews = vi.fn();
     const { partition } = lead({}, { onIsrMayExpand: onIsrNews });
     sessionOf(partition).session.reportProgress(0, 0);
@@ -218,33 +218,33 @@ describe("a leader with followers", () => {
   });
 });
 
-describe("a leader whose log was full", () => {
-  test("gives no offsets out again that followers may have had", () => {
+describe("Partition after a full disk, with followers", () => {
+  test("does not reuse offsets that followers may have received", () => {
     const { log, partition } = lead();
     partition.append(batch(3), ONE);
     log.fail();
     log.batches.splice(0);
-    log.heal();
+    log.recover();
     expect(partition.rejection(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
   });
 
-  test("goes on where all that was written is there", () => {
+  test("resumes if no written record was lost", () => {
     const { log, partition } = lead();
     partition.append(batch(3), ONE);
     log.makeSafe();
     log.fail();
-    log.heal();
+    log.recover();
     expect(partition.rejection(-1)).toBeNull();
   });
 });
 
-describe("the lease (R15)", () => {
+describe("the leader lease", () => {
   test.each([
     [true, true, "OFFSET_OUT_OF_RANGE"],
     [false, false, "OFFSET_OUT_OF_RANGE"],
     [false, true, "NOT_LEADER_OR_FOLLOWER"],
   ])(
-    "R-19: held: %s, another could lead: %s; above the log's end it is %s",
+    "lease held: %s, another replica electable: %s; a fetch beyond the log end gets %s",
     (isHeld, isElectableElsewhere, error) => {
       const isr = isElectableElsewhere ? [1, 2] : [1];
       const { partition } = lead({ isr, isElectableElsewhere }, { holdsLease: () => isHeld });
@@ -255,30 +255,33 @@ describe("the lease (R15)", () => {
   test.each([
     ["acks=1", ONE],
     ["acks=all", ALL],
-  ])("without it no ack of %s is given where another could lead", async (_name, options) => {
-    let holdsLease = false;
-    const held: Partition[] = [];
-    const context = {
-      holdsLease: () => holdsLease,
-      onAcksWithheld: (each: Partition) => void held.push(each),
-    };
-    const { log, partition } = lead({ isr: [1, 2], isElectableElsewhere: true }, context);
-    const { session } = sessionOf(partition);
-    const { acked } = partition.appendAsLeader(batch(), options);
-    log.makeSafe();
-    session.reportProgress(1, 1);
-    expect(await stateOf(acked)).toBe("pending");
-    expect(held).toContain(partition);
-    // What is due at once is held back, too.
-    const repeat = partition.whenCommitted(1);
-    expect(await stateOf(repeat)).toBe("pending");
-    holdsLease = true;
-    partition.releaseAcks();
-    expect(await stateOf(acked)).toBe("resolved");
-    expect(await stateOf(repeat)).toBe("resolved");
-  });
+  ])(
+    "withholds %s acks without a lease if another replica is electable",
+    async (_name, options) => {
+      let holdsLease = false;
+      const held: Partition[] = [];
+      const context = {
+        holdsLease: () => holdsLease,
+        onAcksWithheld: (each: Partition) => void held.push(each),
+      };
+      const { log, partition } = lead({ isr: [1, 2], isElectableElsewhere: true }, context);
+      const { session } = sessionOf(partition);
+      const { acked } = partition.appendAsLeader(batch(), options);
+      log.makeSafe();
+      session.reportProgress(1, 1);
+      expect(await stateOf(acked)).toBe("pending");
+      expect(held).toContain(partition);
+      // An ack that is already due is withheld too.
+      const repeat = partition.whenCommitted(1);
+      expect(await stateOf(repeat)).toBe("pending");
+      holdsLease = true;
+      partition.releaseAcks();
+      expect(await stateOf(acked)).toBe("resolved");
+      expect(await stateOf(repeat)).toBe("resolved");
+    },
+  );
 
-  test("where nobody else could lead it goes on without", async () => {
+  test("is not needed if no other replica is electable", async () => {
     const context = { holdsLease: () => false };
     const { log, partition } = lead({ isr: [1], isElectableElsewhere: false }, context, 1);
     const { acked } = partition.appendAsLeader(batch(), ALL);
@@ -286,7 +289,7 @@ describe("the lease (R15)", () => {
     expect(await stateOf(acked)).toBe("resolved");
   });
 
-  test("once an unclean election is allowed, another that lags could lead", async () => {
+  test("is needed once unclean election makes a lagging replica electable", async () => {
     let holdsLease = false;
     const { log, partition } = lead({ isr: [1] }, { holdsLease: () => holdsLease }, 1);
     partition.updateConfig({ ...PARTITION_CONFIG, isUncleanElectionEnabled: true });
@@ -298,7 +301,7 @@ describe("the lease (R15)", () => {
     expect(await stateOf(acked)).toBe("resolved");
   });
 
-  test("an unclean election needs another replica", async () => {
+  test("is not needed with unclean election if there is only one replica", async () => {
     const context = { holdsLease: () => false };
     const { log, partition } = lead({ replicas: [1], isr: [1] }, context, 1);
     partition.updateConfig({ ...PARTITION_CONFIG, isUncleanElectionEnabled: true });
@@ -307,7 +310,7 @@ describe("the lease (R15)", () => {
     expect(await stateOf(acked)).toBe("resolved");
   });
 
-  test("who was asked into the ISR could lead before this one hears that it is in", async () => {
+  test("is needed while a proposed ISR member could be elected", async () => {
     let holdsLease = true;
     const { log, partition } = lead({ isr: [1] }, { holdsLease: () => holdsLease }, 1);
     const { session } = sessionOf(partition);
@@ -323,7 +326,7 @@ describe("the lease (R15)", () => {
     expect(await stateOf(acked)).toBe("resolved");
   });
 
-  test("what was held back and then deposed is refused (R-17)", async () => {
+  test("fails withheld acks when the leader is deposed", async () => {
     const context = { holdsLease: () => false };
     const { log, partition } = lead({ isr: [1], isElectableElsewhere: true }, context, 1);
     const { acked } = partition.appendAsLeader(batch(), ALL);

@@ -6,19 +6,19 @@ import {
   nextHighWatermark,
 } from "../../../../src/replica/partition/high-watermark.ts";
 
-const ALONE = { committedIsrSize: 1, minInsyncReplicas: 1, replicationFactor: 1 };
+const SINGLE_REPLICA = { committedIsrSize: 1, minInsyncReplicas: 1, replicationFactor: 1 };
 
 describe("the high watermark", () => {
-  test("of a lone replica is its safe position (R4)", () => {
-    expect(nextHighWatermark(0, [7], ALONE)).toBe(7);
+  test("equals the safe offset of a single replica", () => {
+    expect(nextHighWatermark(0, [7], SINGLE_REPLICA)).toBe(7);
   });
 
-  test("is the least safe position of all in-sync replicas (R3, R-7)", () => {
+  test("is the min safe offset of all in-sync replicas", () => {
     const sizes = { committedIsrSize: 3, minInsyncReplicas: 2, replicationFactor: 3 };
     expect(nextHighWatermark(0, [9, 4, 6], sizes)).toBe(4);
   });
 
-  test("never falls (R-8)", () => {
+  test("never decreases", () => {
     fc.assert(
       fc.property(
         fc.nat(),
@@ -34,19 +34,19 @@ describe("the high watermark", () => {
     );
   });
 
-  test("stands still while the committed ISR is below the minimum (R6, R-15)", () => {
+  test("does not advance below min ISR", () => {
     const sizes = { committedIsrSize: 1, minInsyncReplicas: 2, replicationFactor: 3 };
     expect(nextHighWatermark(0, [7], sizes)).toBe(0);
     expect(hasEnoughInsyncReplicas(sizes)).toBe(false);
   });
 
-  test("asks a topic of one replica for no more than that one (R6)", () => {
-    expect(nextHighWatermark(0, [7], { ...ALONE, minInsyncReplicas: 2 })).toBe(7);
+  test("caps min.insync.replicas at the replication factor", () => {
+    expect(nextHighWatermark(0, [7], { ...SINGLE_REPLICA, minInsyncReplicas: 2 })).toBe(7);
     expect(effectiveMinInsyncReplicas(2, 1)).toBe(1);
     expect(effectiveMinInsyncReplicas(2, 3)).toBe(2);
   });
 
-  test("stays where it is when no position is known", () => {
-    expect(nextHighWatermark(5, [], ALONE)).toBe(5);
+  test("is unchanged when no offsets are known", () => {
+    expect(nextHighWatermark(5, [], SINGLE_REPLICA)).toBe(5);
   });
 });

@@ -22,16 +22,16 @@ const two = { brokerId: 2, brokerEpoch: 20 };
 
 describe("ISR changes", () => {
   let clock: ManualClock;
-  let asked: (readonly IsrChange[])[];
+  let requests: (readonly IsrChange[])[];
   let alterIsr: AlterIsr;
   let changes: IsrChanges;
 
   beforeEach(() => {
     clock = new ManualClock();
-    asked = [];
+    requests = [];
     changes = new IsrChanges({
       alterIsr: (wanted) => {
-        asked.push(wanted);
+        requests.push(wanted);
         return alterIsr(wanted);
       },
       brokers: { brokerEpoch: (brokerId) => brokerId * 10, isActive: () => true },
@@ -42,7 +42,7 @@ describe("ISR changes", () => {
     });
   });
 
-  /** Led by 1; 2 has caught up, and is not in the ISR. */
+  /** Creates a partition led by broker 1, where broker 2 has caught up but is not in the ISR. */
   function partitionOf(partitionIndex = 0): Partition {
     const partition = new Partition(
       new FakeLog(),
@@ -51,57 +51,57 @@ describe("ISR changes", () => {
       { ...PARTITION_CONFIG, highWatermark: 0 },
       leaderContext({ onIsrMayExpand: (each) => changes.enqueue(each) }),
     );
-    const statement = { fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, leaderEpoch: 3 };
+    const position = { fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, leaderEpoch: 3 };
     const nothing = { onUpdate: () => undefined, onEnd: () => undefined };
-    const session = partition.follow(two, statement, nothing);
+    const session = partition.follow(two, position, nothing);
     if (!("kind" in session)) session.reportProgress(0, 0);
     return partition;
   }
 
-  test("go together, and once each", async () => {
+  test("are batched into one request and sent once", async () => {
     alterIsr = (wanted) => Promise.resolve(wanted.map(() => null));
     partitionOf(0);
     partitionOf(1);
     await settle();
-    expect(asked).toHaveLength(1);
-    expect(asked[0]!.map(({ partitionIndex }) => partitionIndex)).toEqual([0, 1]);
-    expect(asked[0]![0]!.proposal.members.map(({ brokerId }) => brokerId)).toEqual([1, 2]);
+    expect(requests).toHaveLength(1);
+    expect(requests[0]!.map(({ partitionIndex }) => partitionIndex)).toEqual([0, 1]);
+    expect(requests[0]![0]!.proposal.members.map(({ brokerId }) => brokerId)).toEqual([1, 2]);
     clock.advance(10_000);
     await settle();
-    expect(asked).toHaveLength(1);
+    expect(requests).toHaveLength(1);
   });
 
   test.each<ErrorName>(["INVALID_UPDATE_VERSION", "FENCED_LEADER_EPOCH", "INELIGIBLE_REPLICA"])(
-    "refused with %s are asked for again, as the controller that said so may be deposed",
+    "are retried after %s, because that controller may be deposed",
     async (error) => {
       alterIsr = (wanted) => Promise.resolve(wanted.map(() => error));
       partitionOf();
       await settle();
-      expect(asked).toHaveLength(1);
+      expect(requests).toHaveLength(1);
       clock.advance(100);
       await settle();
-      expect(asked).toHaveLength(2);
+      expect(requests).toHaveLength(2);
     },
   );
 
-  test("without an answer are asked for again", async () => {
+  test("are retried after a request without a response", async () => {
     alterIsr = () => Promise.reject(new KafkaError("REQUEST_TIMED_OUT"));
     const partition = partitionOf();
     await settle();
     clock.advance(100);
     await settle();
-    expect(asked).toHaveLength(2);
-    // Until the metadata say what holds.
+    expect(requests).toHaveLength(2);
+    // Retries stop once the metadata shows the outcome.
     partition.updateLeadership(assignmentOf({ replicas: [1, 2], isr: [1, 2], partitionEpoch: 1 }));
     clock.advance(1_000);
     await settle();
-    expect(asked).toHaveLength(2);
+    expect(requests).toHaveLength(2);
   });
 
-  test("end with their owner", async () => {
+  test("are not sent after close", async () => {
     changes.close();
     partitionOf();
     await settle();
-    expect(asked).toEqual([]);
+    expect(requests).toEqual([]);
   });
 });

@@ -16,12 +16,12 @@ const LAG_MAX_MS = 100;
 const two = { brokerId: 2, brokerEpoch: 20 };
 const three = { brokerId: 3, brokerEpoch: 30 };
 
-const EVERYBODY: BrokerIncarnations = {
+const ALL_ACTIVE: BrokerIncarnations = {
   brokerEpoch: (brokerId) => brokerId * 10,
   isActive: () => true,
 };
 
-function marks(fields: Partial<LeaderOffsets> = {}): LeaderOffsets {
+function offsets(fields: Partial<LeaderOffsets> = {}): LeaderOffsets {
   return { highWatermark: 50, writtenEndOffset: 100, leaderEpochStartOffset: 40, ...fields };
 }
 
@@ -29,41 +29,41 @@ function at(offset: number, safeOffset = offset) {
   return { receivedOffset: offset, safeOffset };
 }
 
-/** Both follow, 2 has all, 3 is behind. */
+/** Creates a state with both followers connected: broker 2 is caught up and broker 3 is behind. */
 function state(nowMs = 0): IsrState {
   const isr = new IsrState(1, COMMITTED, nowMs);
-  isr.connect(two, marks(), nowMs);
-  isr.progress(two, at(100), marks(), nowMs);
-  isr.connect(three, marks(), nowMs);
-  isr.progress(three, at(45), marks(), nowMs);
+  isr.connect(two, offsets(), nowMs);
+  isr.progress(two, at(100), offsets(), nowMs);
+  isr.connect(three, offsets(), nowMs);
+  isr.progress(three, at(45), offsets(), nowMs);
   return isr;
 }
 
-const propose = (isr: IsrState, nowMs: number, fields = {}, brokers = EVERYBODY) =>
-  isr.propose(marks(fields), { nowMs, lagMaxMs: LAG_MAX_MS }, brokers);
+const propose = (isr: IsrState, nowMs: number, fields = {}, brokers = ALL_ACTIVE) =>
+  isr.propose(offsets(fields), { nowMs, lagMaxMs: LAG_MAX_MS }, brokers);
 
 const members = (proposal: ReturnType<typeof propose>) =>
   proposal?.members.map(({ brokerId }) => brokerId) ?? null;
 
-describe("who counts for the high watermark (R-7)", () => {
-  test("the safe positions of the ISR, not of others", () => {
+describe("IsrState: offsets that bound the high watermark", () => {
+  test("includes only ISR members", () => {
     expect(state().followerSafeOffsets()).toEqual([100]);
   });
 
-  test("R4: what was received and is not safe does not count", () => {
+  test("ignores records that are received but not safe", () => {
     const isr = state();
-    isr.connect(two, marks(), 0);
-    isr.progress(two, at(100, 70), marks(), 0);
+    isr.connect(two, offsets(), 0);
+    isr.progress(two, at(100, 70), offsets(), 0);
     expect(isr.followerSafeOffsets()).toEqual([70]);
   });
 
-  test("a member of which nothing was heard in this epoch holds it", () => {
+  test("uses -1 for a member that has not reported in this epoch", () => {
     expect(new IsrState(1, COMMITTED, 0).followerSafeOffsets()).toEqual([-1]);
   });
 
-  test("who asks to enter counts from the question on, until it is refused", () => {
+  test("includes a proposed member until the proposal is rejected", () => {
     const isr = state();
-    isr.progress(three, at(60), marks(), 1);
+    isr.progress(three, at(60), offsets(), 1);
     const proposal = propose(isr, 1)!;
     expect(members(proposal)).toEqual([1, 2, 3]);
     expect(isr.followerSafeOffsets()).toEqual([100, 60]);
@@ -71,28 +71,31 @@ describe("who counts for the high watermark (R-7)", () => {
     expect(isr.followerSafeOffsets()).toEqual([100]);
   });
 
-  test.each(["unknown", "told"] as const)("while the outcome is %s it counts on", (outcome) => {
-    const isr = state();
-    isr.progress(three, at(60), marks(), 1);
-    isr.settle(propose(isr, 1)!, outcome);
-    expect(isr.followerSafeOffsets()).toEqual([100, 60]);
-    isr.update({ ...COMMITTED, partitionEpoch: 11 }, 2);
-    expect(isr.followerSafeOffsets()).toEqual([100]);
-  });
+  test.each(["unknown", "told"] as const)(
+    "keeps a proposed member while the outcome is %s",
+    (outcome) => {
+      const isr = state();
+      isr.progress(three, at(60), offsets(), 1);
+      isr.settle(propose(isr, 1)!, outcome);
+      expect(isr.followerSafeOffsets()).toEqual([100, 60]);
+      isr.update({ ...COMMITTED, partitionEpoch: 11 }, 2);
+      expect(isr.followerSafeOffsets()).toEqual([100]);
+    },
+  );
 
-  test("after an unknown outcome a refusal of a later question clears nothing", () => {
+  test("keeps a member with an unknown outcome when a later proposal is rejected", () => {
     const isr = state();
-    isr.progress(three, at(60), marks(), 1);
+    isr.progress(three, at(60), offsets(), 1);
     isr.settle(propose(isr, 1)!, "unknown");
     isr.settle(propose(isr, 2)!, "refused");
     expect(isr.followerSafeOffsets()).toEqual([100, 60]);
   });
 
-  test("R-13: who was asked in without an answer, and is gone, counts until the ISR that holds is confirmed", () => {
+  test("keeps a disconnected member with an unknown outcome until the partition epoch advances", () => {
     const isr = state();
-    isr.progress(three, at(60), marks(), 1);
+    isr.progress(three, at(60), offsets(), 1);
     isr.settle(propose(isr, 1)!, "unknown");
-    isr.disconnect(three, marks(), 2);
+    isr.disconnect(three, offsets(), 2);
     expect(members(propose(isr, 2))).toEqual([1, 2]);
     expect(isr.followerSafeOffsets()).toEqual([100, 60]);
     isr.update({ ...COMMITTED, partitionEpoch: 11 }, 3);
@@ -100,7 +103,7 @@ describe("who counts for the high watermark (R-7)", () => {
     expect(propose(isr, 4)).toBeNull();
   });
 
-  test("who leaves counts until the controller has decided it", () => {
+  test("keeps a member proposed for removal until the controller commits it", () => {
     const isr = state();
     const proposal = propose(isr, 1_000, { writtenEndOffset: 101 })!;
     expect(members(proposal)).toEqual([1]);
@@ -109,60 +112,70 @@ describe("who counts for the high watermark (R-7)", () => {
     expect(isr.followerSafeOffsets()).toEqual([]);
   });
 
-  test("R-10: positions of an older leader epoch count for nothing", () => {
+  test("ignores progress from an older leader epoch", () => {
     const isr = state();
     isr.update({ ...COMMITTED, leaderEpoch: 5, partitionEpoch: 11 }, 1);
     expect(isr.followerSafeOffsets()).toEqual([-1]);
-    isr.progress(two, at(100), marks(), 2);
+    isr.progress(two, at(100), offsets(), 2);
     expect(isr.followerSafeOffsets()).toEqual([-1]);
   });
 
-  test("a new incarnation voids what the old one had", () => {
+  test("discards progress when the follower's broker epoch changes", () => {
     const isr = state();
-    isr.connect({ ...two, brokerEpoch: 21 }, marks(), 1);
+    isr.connect({ ...two, brokerEpoch: 21 }, offsets(), 1);
     expect(isr.followerSafeOffsets()).toEqual([-1]);
-    isr.progress(two, at(100), marks(), 2);
+    isr.progress(two, at(100), offsets(), 2);
     expect(isr.followerSafeOffsets()).toEqual([-1]);
   });
 });
 
-describe("who enters the ISR (R-12)", () => {
+describe("IsrState: ISR expansion", () => {
   test.each([
-    ["with all that is committed", {}, 50, [1, 2, 3]],
-    ["not below the high watermark", {}, 49, null],
-    ["not before the start of the leader epoch", { leaderEpochStartOffset: 80 }, 79, null],
-    ["at the start of the leader epoch", { leaderEpochStartOffset: 80 }, 80, [1, 2, 3]],
+    ["adds a follower at the high watermark", {}, 50, [1, 2, 3]],
+    ["does not add a follower below the high watermark", {}, 49, null],
+    [
+      "does not add a follower below the start of the leader epoch",
+      { leaderEpochStartOffset: 80 },
+      79,
+      null,
+    ],
+    [
+      "adds a follower at the start of the leader epoch",
+      { leaderEpochStartOffset: 80 },
+      80,
+      [1, 2, 3],
+    ],
   ])("%s", (_name, fields, safeOffset, expected) => {
     const isr = state();
-    isr.progress(three, at(safeOffset), marks(fields), 1);
+    isr.progress(three, at(safeOffset), offsets(fields), 1);
     expect(members(propose(isr, 1, fields))).toEqual(expected);
   });
 
-  test("not what is received only", () => {
+  test("does not count records that are only received", () => {
     const isr = state();
-    isr.progress(three, at(100, 49), marks(), 1);
+    isr.progress(three, at(100, 49), offsets(), 1);
     expect(propose(isr, 1)).toBeNull();
   });
 
   test.each([
-    ["another incarnation than is registered", { ...EVERYBODY, brokerEpoch: () => 31 }],
-    ["fenced", { ...EVERYBODY, isActive: () => false }],
-  ])("nobody who is %s (KIP-903)", (_name, brokers) => {
+    ["registered under another broker epoch", { ...ALL_ACTIVE, brokerEpoch: () => 31 }],
+    ["fenced", { ...ALL_ACTIVE, isActive: () => false }],
+  ])("does not add a follower that is %s (KIP-903)", (_name, brokers) => {
     const isr = state();
-    isr.progress(three, at(100), marks(), 1);
+    isr.progress(three, at(100), offsets(), 1);
     expect(propose(isr, 1, {}, brokers)).toBeNull();
   });
 
-  test("nobody whose session is over", () => {
+  test("does not add a disconnected follower", () => {
     const isr = state();
-    isr.progress(three, at(100), marks(), 1);
-    isr.disconnect(three, marks(), 1);
+    isr.progress(three, at(100), offsets(), 1);
+    isr.disconnect(three, offsets(), 1);
     expect(propose(isr, 1)).toBeNull();
   });
 
-  test("named with its incarnation, on the committed epochs (R-13)", () => {
+  test("proposes broker epochs together with the committed leader and partition epochs", () => {
     const isr = state();
-    isr.progress(three, at(100), marks(), 1);
+    isr.progress(three, at(100), offsets(), 1);
     expect(propose(isr, 1)).toEqual({
       ...{ leaderEpoch: 4, partitionEpoch: 10 },
       members: [
@@ -173,20 +186,20 @@ describe("who enters the ISR (R-12)", () => {
     });
   });
 
-  test("one question at a time", () => {
+  test("has only one proposal in flight", () => {
     const isr = state();
-    isr.progress(three, at(100), marks(), 1);
+    isr.progress(three, at(100), offsets(), 1);
     expect(propose(isr, 1)).not.toBeNull();
     expect(propose(isr, 2)).toBeNull();
   });
 });
 
-describe("who leaves the ISR", () => {
-  test("nobody who has all, however long nothing was written", () => {
+describe("IsrState: ISR shrinking", () => {
+  test("keeps a caught-up follower however long the partition is idle", () => {
     expect(propose(state(), 10_000)).toBeNull();
   });
 
-  test("who falls behind leaves after the lag, counted from the append that it lacks", () => {
+  test("removes a follower once the max lag has passed since the append it lacks", () => {
     const isr = state();
     isr.willAppend(100, 5_000);
     const fields = { writtenEndOffset: 101 };
@@ -194,42 +207,42 @@ describe("who leaves the ISR", () => {
     expect(members(propose(isr, 5_001 + LAG_MAX_MS, fields))).toEqual([1]);
   });
 
-  test("who keeps up with what was there a moment ago stays, though it never has all", () => {
+  test("keeps a follower that trails a busy leader by less than the max lag", () => {
     const isr = state();
     let writtenEndOffset = 100;
     for (let nowMs = 10; nowMs < 2_000; nowMs += 10) {
       isr.willAppend(writtenEndOffset, nowMs);
       writtenEndOffset += 5;
-      isr.progress(two, at(writtenEndOffset - 5), marks({ writtenEndOffset }), nowMs + 5);
+      isr.progress(two, at(writtenEndOffset - 5), offsets({ writtenEndOffset }), nowMs + 5);
       expect(propose(isr, nowMs + 6, { writtenEndOffset })).toBeNull();
     }
   });
 
-  test("who receives all and makes nothing safe leaves after the lag: it would hold the high watermark for ever", () => {
+  test("removes a follower that receives everything but never makes it safe", () => {
     const isr = state();
     isr.willAppend(100, 1_000);
     const fields = { writtenEndOffset: 101 };
-    isr.progress(two, at(101, 100), marks(fields), 1_001);
+    isr.progress(two, at(101, 100), offsets(fields), 1_001);
     expect(propose(isr, 1_000 + LAG_MAX_MS, fields)).toBeNull();
     expect(members(propose(isr, 1_001 + LAG_MAX_MS, fields))).toEqual([1]);
   });
 
-  test("whose stream is over leaves after the lag, though nothing is written", () => {
+  test("removes a disconnected follower after the max lag, even without appends", () => {
     const isr = state();
-    isr.disconnect(two, marks(), 1_000);
+    isr.disconnect(two, offsets(), 1_000);
     expect(propose(isr, 1_000 + LAG_MAX_MS)).toBeNull();
     expect(members(propose(isr, 1_001 + LAG_MAX_MS))).toEqual([1]);
   });
 
-  test("who comes back in the same incarnation has not been away longer than it was", () => {
+  test("keeps the caught-up time of a follower that reconnects with the same broker epoch", () => {
     const isr = state();
-    isr.disconnect(two, marks(), 1_000);
-    isr.connect(two, marks(), 1_050);
+    isr.disconnect(two, offsets(), 1_000);
+    isr.connect(two, offsets(), 1_050);
     expect(propose(isr, 1_060)).toBeNull();
     expect(members(propose(isr, 1_001 + LAG_MAX_MS))).toEqual([1]);
   });
 
-  test("who was never heard of in this epoch leaves after the lag", () => {
+  test("removes a follower that never connects in this epoch after the max lag", () => {
     const isr = new IsrState(1, COMMITTED, 1_000);
     expect(propose(isr, 1_000 + LAG_MAX_MS)).toBeNull();
     expect(members(propose(isr, 1_001 + LAG_MAX_MS))).toEqual([1]);

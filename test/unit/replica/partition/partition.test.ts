@@ -49,11 +49,11 @@ function watcher(): PartitionWatcher & { events: (number | "end")[] } {
   };
 }
 
-describe("a partition's acks", () => {
+describe("Partition acks", () => {
   test.each([
     ["acks=1", CLIENT_ONE],
     ["acks=all", CLIENT_ALL],
-  ])("%s waits until the bytes are safe, not merely appended (R1, R4)", async (_name, options) => {
+  ])("%s waits until the records are safe, not just appended", async (_name, options) => {
     const { log, partition } = lead();
     const { result, acked } = partition.appendAsLeader(batch(3), options);
     expect(result).toMatchObject({ kind: "appended", baseOffset: 0, lastOffset: 2 });
@@ -64,7 +64,7 @@ describe("a partition's acks", () => {
     expect(await stateOf(acked)).toBe("resolved");
   });
 
-  test("a repeat that is not yet safe waits as the first did (X2)", async () => {
+  test("makes a retry of a batch that is not yet safe wait like the original", async () => {
     const { log, partition } = lead();
     const options = { producerId: 9, producerEpoch: 0, baseSequence: 0 };
     const first = partition.appendAsLeader(batch(2, options), CLIENT_ALL);
@@ -77,7 +77,7 @@ describe("a partition's acks", () => {
     expect(await stateOf(repeat.acked)).toBe("resolved");
   });
 
-  test("a repeat of what is committed is acknowledged at once", async () => {
+  test("acknowledges a retry of a committed batch at once", async () => {
     const { log, partition } = lead();
     const options = { producerId: 9, producerEpoch: 0, baseSequence: 0 };
     partition.appendAsLeader(batch(2, options), CLIENT_ALL);
@@ -86,7 +86,7 @@ describe("a partition's acks", () => {
     expect(await stateOf(repeat.acked)).toBe("resolved");
   });
 
-  test("a deposed leader never acknowledges a produce (R-17)", async () => {
+  test("never acknowledges a produce after being deposed", async () => {
     const { log, partition } = lead();
     const all = partition.appendAsLeader(batch(), CLIENT_ALL).acked;
     const one = partition.appendAsLeader(batch(), CLIENT_ONE).acked;
@@ -102,7 +102,7 @@ describe("a partition's acks", () => {
     expect(await stateOf(partition.whenCommitted(1))).toBe("NOT_LEADER_OR_FOLLOWER");
   });
 
-  test("a failed sync refuses what waits and all that comes (R9, S8)", async () => {
+  test("fails waiting and later requests after a failed fsync", async () => {
     const { log, partition } = lead();
     const { acked } = partition.appendAsLeader(batch(), CLIENT_ALL);
     log.fail();
@@ -114,7 +114,7 @@ describe("a partition's acks", () => {
     );
   });
 
-  test("whenCommitted resolves when the high watermark is there", async () => {
+  test("resolves whenCommitted when the high watermark reaches the offset", async () => {
     const { log, partition } = lead();
     partition.append(batch(4), CLIENT_ONE);
     const committed = partition.whenCommitted(4);
@@ -127,7 +127,7 @@ describe("a partition's acks", () => {
 describe("min.insync.replicas", () => {
   const UNDER_MIN = { isr: [1], replicas: [1, 2], minInsyncReplicas: 2 };
 
-  test("above the ISR's size refuses acks=all before the append (R6)", () => {
+  test("rejects acks=all before appending when the ISR is too small", () => {
     const { log, partition } = lead(UNDER_MIN);
     expect(() => partition.append(batch(), CLIENT_ALL)).toThrow(
       expect.objectContaining({ errorName: "NOT_ENOUGH_REPLICAS" }),
@@ -135,7 +135,7 @@ describe("min.insync.replicas", () => {
     expect(log.logEndOffset).toBe(0);
   });
 
-  test("above the ISR's size lets acks=1 pass, but holds the high watermark (R6, R-15)", async () => {
+  test("accepts acks=1 when the ISR is too small, but does not advance the high watermark", async () => {
     const { log, partition } = lead(UNDER_MIN);
     const { acked } = partition.appendAsLeader(batch(), CLIENT_ONE);
     log.makeSafe();
@@ -143,7 +143,7 @@ describe("min.insync.replicas", () => {
     expect(partition.highWatermark).toBe(0);
   });
 
-  test("lowered, lets the high watermark go on without another append", () => {
+  test("advances the high watermark as soon as it is lowered", () => {
     const { log, partition } = lead(UNDER_MIN);
     partition.append(batch(), CLIENT_ONE);
     log.makeSafe();
@@ -151,7 +151,7 @@ describe("min.insync.replicas", () => {
     expect(partition.highWatermark).toBe(1);
   });
 
-  test("of 2 is met by the one replica of a topic that has one (R6)", async () => {
+  test("of 2 is satisfied by a topic with a single replica", async () => {
     const { log, partition } = lead({ minInsyncReplicas: 2 });
     const { acked } = partition.appendAsLeader(batch(), CLIENT_ALL);
     log.makeSafe();
@@ -159,8 +159,8 @@ describe("min.insync.replicas", () => {
   });
 });
 
-describe("a partition's high watermark", () => {
-  test("starts at what the log knows to be safe, and never passes it (S12)", () => {
+describe("Partition high watermark", () => {
+  test("starts at the log's safe end offset and never passes it", () => {
     const log = new FakeLog();
     log.append(batch(5), { leaderEpoch: 0, origin: "client" });
     log.makeSafe(5);
@@ -171,7 +171,7 @@ describe("a partition's high watermark", () => {
     expect(partition.logEndOffset).toBe(7);
   });
 
-  test("starts at its checkpoint where the ISR may not move it, but never beyond the log", () => {
+  test("starts at the checkpoint below min ISR, clamped to the log", () => {
     const log = new FakeLog();
     log.append(batch(5), { leaderEpoch: 0, origin: "client" });
     log.makeSafe();
@@ -182,7 +182,7 @@ describe("a partition's high watermark", () => {
     expect(lead({ ...underMin, highWatermark: 3 }).partition.highWatermark).toBe(4);
   });
 
-  test("is not known before it covers what lay there when the epoch began", () => {
+  test("is not known until it reaches the start of the leader epoch", () => {
     const log = new FakeLog();
     log.append(batch(5), { leaderEpoch: 0, origin: "client" });
     const { partition } = lead({ log });
@@ -191,7 +191,7 @@ describe("a partition's high watermark", () => {
     expect(partition.isHighWatermarkKnown).toBe(true);
   });
 
-  test("tells its watchers how much an advance exposes, in one call each", () => {
+  test("notifies each watcher once per advance, with the bytes exposed", () => {
     const { log, partition } = lead();
     const [first, second] = [watcher(), watcher()];
     partition.watch(first);
@@ -209,7 +209,7 @@ describe("a partition's high watermark", () => {
     expect(partition.exposedBytes).toBe(bytes + batch(1).length);
   });
 
-  test("tells its watchers of the end, once, and takes no more", () => {
+  test("notifies watchers once on resignation and accepts no new ones", () => {
     const { partition } = lead();
     const each = watcher();
     expect(partition.watch(each)).toBe(true);
@@ -220,8 +220,8 @@ describe("a partition's high watermark", () => {
   });
 });
 
-describe("leader epochs", () => {
-  test("an older one is fenced, a newer one unknown, none is not checked (KIP-320)", () => {
+describe("Partition leader epochs", () => {
+  test("fences an older epoch, reports a newer one as unknown, and skips the check for -1 (KIP-320)", () => {
     const { partition } = lead();
     expect(partition.rejection(2)).toBe("FENCED_LEADER_EPOCH");
     expect(partition.rejection(3)).toBeNull();
@@ -229,7 +229,7 @@ describe("leader epochs", () => {
     expect(partition.rejection(-1)).toBeNull();
   });
 
-  test("a newer one is stamped on the next batch, and what waited keeps waiting", async () => {
+  test("stamps a new epoch on the next batch and keeps pending acks waiting", async () => {
     const { log, partition } = lead();
     const { acked } = partition.appendAsLeader(batch(), CLIENT_ALL);
     partition.updateLeadership(assignmentOf({ leaderEpoch: 5 }));
@@ -240,7 +240,7 @@ describe("leader epochs", () => {
     expect(await stateOf(acked)).toBe("resolved");
   });
 
-  test("do not go back (R-9)", () => {
+  test("asserts that the epoch does not decrease", () => {
     const { partition } = lead();
     expect(() => partition.updateLeadership(assignmentOf({ leaderEpoch: 2 }))).toThrow(
       InvariantError,
@@ -248,14 +248,14 @@ describe("leader epochs", () => {
   });
 });
 
-describe("batches that have to be made ready first", () => {
-  /** A batch that is ready when the test says so. */
+describe("Partition.appendPrepared", () => {
+  /** Returns a `prepare` callback whose batch becomes ready when the test calls `ready`. */
   function later(): { prepare: () => Promise<Buffer>; ready: (bytes: Buffer) => void } {
     const { promise, resolve } = deferred<Buffer>();
     return { prepare: () => promise, ready: resolve };
   }
 
-  test("are appended in the order in which they came, whichever is ready first", async () => {
+  test("appends in arrival order, whichever batch is ready first", async () => {
     const { log, partition } = lead();
     const [first, second] = [later(), later()];
     const results = [
@@ -272,24 +272,24 @@ describe("batches that have to be made ready first", () => {
     expect(appended.map(({ baseOffset }) => baseOffset)).toEqual([0, 1, 3, 6]);
   });
 
-  test("that are ready are appended before the call returns, when none is waiting", () => {
+  test("appends synchronously when no earlier batch is waiting", () => {
     const { log, partition } = lead();
     expect(partition.appendPrepared(() => batch(2), CLIENT_ONE)).toMatchObject({ baseOffset: 0 });
     expect(log.batches).toHaveLength(1);
   });
 
-  test("do not hold up those behind them when they are refused", async () => {
+  test("continues with later batches after one is rejected", async () => {
     const { partition } = lead();
-    const refused = partition.appendPrepared(
+    const rejected = partition.appendPrepared(
       () => Promise.reject(new KafkaError("INVALID_RECORD")),
       CLIENT_ONE,
     );
-    const behind = partition.appendPrepared(() => batch(1), CLIENT_ONE);
-    await expect(refused).rejects.toMatchObject({ errorName: "INVALID_RECORD" });
-    expect(await behind).toMatchObject({ baseOffset: 0 });
+    const next = partition.appendPrepared(() => batch(1), CLIENT_ONE);
+    await expect(rejected).rejects.toMatchObject({ errorName: "INVALID_RECORD" });
+    expect(await next).toMatchObject({ baseOffset: 0 });
   });
 
-  test("come again and are the same batch, though the first is not ready yet (X2)", async () => {
+  test("detects a retry while the original is still being prepared", async () => {
     const { log, partition } = lead();
     const options = { producerId: 9, producerEpoch: 0, baseSequence: 0 };
     const first = later();
@@ -308,7 +308,7 @@ describe("batches that have to be made ready first", () => {
   test.each([
     ["NOT_LEADER_OR_FOLLOWER", (world: ReturnType<typeof lead>) => world.partition.resign()],
     ["KAFKA_STORAGE_ERROR", (world: ReturnType<typeof lead>) => world.log.fail()],
-  ])("are not appended any more after the end: %s (R-17)", async (errorName, end) => {
+  ])("appends no queued batch after %s", async (errorName, end) => {
     const world = lead();
     const first = later();
     const results = [
@@ -321,7 +321,7 @@ describe("batches that have to be made ready first", () => {
     expect(world.log.batches).toEqual([]);
   });
 
-  test("are not even begun where they could not be appended", () => {
+  test("does not prepare a batch that cannot be appended", () => {
     const { partition } = lead({ replicas: [1, 2], minInsyncReplicas: 2 });
     const prepare = vi.fn(() => batch(1));
     expect(() => partition.appendPrepared(prepare, CLIENT_ALL)).toThrow(
@@ -330,7 +330,7 @@ describe("batches that have to be made ready first", () => {
     expect(prepare).not.toHaveBeenCalled();
   });
 
-  test("are made ready by the settings that hold when they come", () => {
+  test("prepares a batch with the current config", () => {
     const { partition } = lead();
     const prepare = vi.fn(() => batch(1));
     const log = { ...LOG_CONFIG, compressionType: "gzip" } as const;
@@ -340,8 +340,8 @@ describe("batches that have to be made ready first", () => {
   });
 });
 
-describe("after its disk was full, a partition", () => {
-  test("serves again in the same epoch; what was refused never comes, and offsets go on", async () => {
+describe("Partition after a full disk", () => {
+  test("resumes in the same epoch and reuses the offsets of rejected batches", async () => {
     const { log, partition } = lead();
     const written = partition.appendAsLeader(batch(2), CLIENT_ALL);
     log.makeSafe();
@@ -352,10 +352,10 @@ describe("after its disk was full, a partition", () => {
     expect(() => partition.append(batch(), CLIENT_ONE)).toThrow(
       expect.objectContaining({ errorName: "KAFKA_STORAGE_ERROR" }),
     );
-    const healed = vi.fn();
-    partition.setRecoveryListener(healed);
-    log.heal();
-    expect(healed).toHaveBeenCalledOnce();
+    const onRecovered = vi.fn();
+    partition.setRecoveryListener(onRecovered);
+    log.recover();
+    expect(onRecovered).toHaveBeenCalledOnce();
     expect(partition.rejection(3)).toBeNull();
     expect(partition).toMatchObject({ highWatermark: 2, logEndOffset: 2, leaderEpoch: 3 });
     const next = partition.appendAsLeader(batch(1), CLIENT_ALL);
@@ -365,11 +365,11 @@ describe("after its disk was full, a partition", () => {
     expect(partition.highWatermark).toBe(3);
   });
 
-  test("tells readers how much is new, without what was lost", () => {
+  test("does not count lost batches in the bytes reported to watchers", () => {
     const { log, partition } = lead();
     partition.append(batch(5), CLIENT_ONE);
     log.fail();
-    log.heal();
+    log.recover();
     const reader = watcher();
     partition.watch(reader);
     const next = batch(1);
@@ -378,34 +378,34 @@ describe("after its disk was full, a partition", () => {
     expect(reader.events).toEqual([next.length]);
   });
 
-  test("that came to lead meanwhile goes on with what was written", () => {
+  test("resumes from the written records if it became leader while the disk was full", () => {
     const log = new FakeLog();
     for (let i = 0; i < 2; i += 1) log.append(batch(2), { leaderEpoch: 0, origin: "client" });
     log.writeLimit = 2;
     log.makeSafe(2);
     log.fail();
-    // It had followed to its end, out of sync, and nobody else was left.
+    // The replica had followed up to its log end while out of sync, and no other replica was left.
     const underMin = { isr: [1], replicas: [1, 2], minInsyncReplicas: 2 };
     const { partition } = lead({ log, ...underMin, highWatermark: 4 });
-    log.heal();
+    log.recover();
     expect(partition).toMatchObject({ highWatermark: 2, logEndOffset: 2 });
     expect(partition.rejection(-1)).toBeNull();
   });
 
-  test("that was resigned meanwhile stays so", () => {
+  test("stays resigned if it resigned while the disk was full", () => {
     const { log, partition } = lead();
     log.fail();
     partition.resign();
-    const healed = vi.fn();
-    partition.setRecoveryListener(healed);
-    log.heal();
-    expect(healed).not.toHaveBeenCalled();
+    const onRecovered = vi.fn();
+    partition.setRecoveryListener(onRecovered);
+    log.recover();
+    expect(onRecovered).not.toHaveBeenCalled();
     expect(partition.rejection(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
   });
 });
 
 describe("the last stable offset", () => {
-  test("is the high watermark, or where the oldest transaction begins that is not settled (X7)", () => {
+  test("is the high watermark, or the start of the oldest open transaction", () => {
     const { log, partition } = lead();
     partition.append(batch(5), CLIENT_ONE);
     log.makeSafe();
@@ -416,12 +416,14 @@ describe("the last stable offset", () => {
   });
 });
 
-test("a log written in a later leader epoch refuses appends, and is read (S10)", () => {
+test("rejects appends but serves reads if the log has a newer leader epoch", () => {
   const log = new FakeLog();
   log.append(batch(2), { leaderEpoch: 7, origin: "client" });
   log.makeSafe();
   const { partition } = lead({ log });
-  expect(() => partition.append(batch(), CLIENT_ONE)).toThrow(/leader epoch 7, and this is 3/);
+  expect(() => partition.append(batch(), CLIENT_ONE)).toThrow(
+    /contains leader epoch 7, .* leader epoch 3/,
+  );
   expect(partition.rejection(-1)).toBeNull();
 });
 

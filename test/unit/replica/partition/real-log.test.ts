@@ -8,7 +8,8 @@ import { call, FakeContext, NO_OFFLOAD } from "../../server/api/handlers/support
 import { HeldDisk, type Running, start } from "../real-replicas.ts";
 import { assignmentOf, batch, stateOf, TOPIC_ID } from "../support.ts";
 
-// Replicas and handlers over the storage that production uses, on a disk that the test can hold up.
+// Tests of replicas and API handlers on the production storage layer, with a disk that the test can
+// stall.
 
 async function send(
   { replicas, clientBatches }: Running,
@@ -24,7 +25,7 @@ async function send(
       topicData: [{ name: "t", topicId: TOPIC_ID, partitionData: [{ index: 0, records }] }],
     },
   );
-  if (typeof response === "symbol") throw new Error("there is no response");
+  if (typeof response === "symbol") throw new Error("The handler returned no response");
   const [partition] = response.responses[0]!.partitionResponses;
   return `${errorName(partition!.errorCode)} ${partition!.baseOffset}`;
 }
@@ -51,7 +52,7 @@ async function fetch({ replicas }: Running, offset: number): Promise<Buffer | st
     ],
     forgottenTopicsData: [],
   });
-  if (typeof response === "symbol") throw new Error("there is no response");
+  if (typeof response === "symbol") throw new Error("The handler returned no response");
   const [partition] = response.responses[0]!.partitions;
   return partition!.errorCode === 0
     ? (partition!.records ?? "null")
@@ -65,13 +66,13 @@ async function list({ replicas }: Running, timestamp: bigint): Promise<object> {
     isolationLevel: 0,
     topics: [{ name: "t", partitions: [{ partitionIndex: 0, timestamp }] }],
   });
-  if (typeof response === "symbol") throw new Error("there is no response");
+  if (typeof response === "symbol") throw new Error("The handler returned no response");
   return response.topics[0]!.partitions[0]!;
 }
 
-describe("over real logs", () => {
+describe("replicas on real logs", () => {
   test.each([-1, 1])(
-    "acks=%i without a flush policy waits for the write, and not for a sync (R1)",
+    "acks=%i without a flush policy waits for the write but not for an fsync",
     async (acks) => {
       const disk = new HeldDisk();
       const running = await start(disk);
@@ -86,7 +87,7 @@ describe("over real logs", () => {
     },
   );
 
-  test.each([-1, 1])("acks=%i with flush 1 waits for the sync (R4, S5)", async (acks) => {
+  test.each([-1, 1])("acks=%i with flush.messages=1 waits for the fsync", async (acks) => {
     const disk = new HeldDisk();
     const running = await start(disk, { flushMessages: 1 });
     disk.hold("datasync");
@@ -100,7 +101,7 @@ describe("over real logs", () => {
     await running.close();
   });
 
-  test("what was acknowledged is there after a restart, and a repeat finds its old offset (X2)", async () => {
+  test("keeps acknowledged records across a restart, and returns the original offset for a retry", async () => {
     const disk = new HeldDisk();
     const options = { producerId: 9, producerEpoch: 0, baseSequence: 0, timestampMs: 5_000 };
     const before = await start(disk);
@@ -121,7 +122,7 @@ describe("over real logs", () => {
     await after.close();
   });
 
-  test("a failed sync is never acknowledged, and the partition refuses everybody after it (R9, S8)", async () => {
+  test("never acknowledges after a failed fsync, and rejects all later requests", async () => {
     const disk = new HeldDisk();
     const running = await start(disk, { flushMessages: 1 });
     disk.isFailing = true;
@@ -132,7 +133,7 @@ describe("over real logs", () => {
     await running.close();
   });
 
-  test("a deleted topic leaves nothing to the next of its name (E16)", async () => {
+  test("starts a recreated topic with an empty log", async () => {
     const disk = new HeldDisk();
     const running = await start(disk);
     await send(running, batch(3));

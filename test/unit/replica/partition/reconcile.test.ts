@@ -4,7 +4,7 @@ import {
   truncationOffset,
 } from "../../../../src/replica/partition/reconcile.ts";
 
-/** Epochs and where each ends; the log begins at `start`, where an epoch that is older than all ended. */
+/** Creates a log view from epochs and their end offsets. Any older epoch ends at `start`. */
 function logOf(start: number, ...epochs: readonly (readonly [epoch: number, end: number])[]) {
   const endOffsetForEpoch = (epoch: number) => {
     if (epochs.length === 0) return { leaderEpoch: -1, endOffset: -1 };
@@ -24,17 +24,29 @@ const position = (fetchOffset: number, lastFetchedEpoch: number) => ({
   logStartOffset: 0,
 });
 
-describe("a follower's position, held against the leader's log", () => {
+describe("validateFetchPosition", () => {
   const leader = logOf(10, [1, 30], [4, 50]);
 
   test.each([
-    ["fits at the end", position(50, 4), null],
-    ["fits in the middle of an epoch", position(40, 4), null],
-    ["fits at the end of an epoch", position(30, 1), null],
-    ["fits as an empty log at the leader's start", position(10, -1), null],
-    ["has more of an epoch than the leader", position(35, 1), { epoch: 1, endOffset: 30 }],
-    ["has an epoch that the leader has not", position(40, 3), { epoch: 1, endOffset: 30 }],
-    ["is longer in the leader's last epoch", position(55, 4), { epoch: 4, endOffset: 50 }],
+    ["accepts a position at the log end", position(50, 4), null],
+    ["accepts a position inside an epoch", position(40, 4), null],
+    ["accepts a position at the end of an epoch", position(30, 1), null],
+    ["accepts an empty log at the leader's log start", position(10, -1), null],
+    [
+      "detects a follower that has more of an epoch than the leader",
+      position(35, 1),
+      { epoch: 1, endOffset: 30 },
+    ],
+    [
+      "detects an epoch that the leader does not have",
+      position(40, 3),
+      { epoch: 1, endOffset: 30 },
+    ],
+    [
+      "detects a follower that is ahead in the leader's last epoch",
+      position(55, 4),
+      { epoch: 4, endOffset: 50 },
+    ],
   ])("%s", (_name, at, diverging) => {
     const expected = diverging === null ? null : { kind: "diverging", ...diverging };
     expect(validateFetchPosition(leader, at)).toEqual(expected);
@@ -42,9 +54,9 @@ describe("a follower's position, held against the leader's log", () => {
 
   test.each([
     ["an empty log before the leader's start", position(5, -1)],
-    ["an empty log behind the leader's end", position(60, -1)],
-    ["a log of nothing that is left here", position(20, 0)],
-    ["one that may have parted before the leader's start", position(10, 0)],
+    ["an empty log beyond the leader's end", position(60, -1)],
+    ["a log whose last epoch the leader has deleted", position(20, 0)],
+    ["a log that may have diverged before the leader's start", position(10, 0)],
     ["a log that ends before the leader's start", position(9, 1)],
   ])("%s is out of range", (_name, at) => {
     const expected = { kind: "outOfRange", logStartOffset: 10, logEndOffset: 50 };
@@ -52,28 +64,43 @@ describe("a follower's position, held against the leader's log", () => {
   });
 });
 
-describe("where a follower cuts", () => {
+describe("truncationOffset", () => {
   test.each([
-    ["at the leader's end of the epoch", logOf(0, [1, 35]), { epoch: 1, endOffset: 30 }, 30],
     [
-      "at its own end of an older epoch",
+      "truncates to the leader's end of the epoch",
+      logOf(0, [1, 35]),
+      { epoch: 1, endOffset: 30 },
+      30,
+    ],
+    [
+      "truncates to the follower's own end of an older epoch",
       logOf(0, [1, 20], [3, 40]),
       { epoch: 1, endOffset: 30 },
       20,
     ],
-    ["at its start, when all is newer", logOf(15, [3, 40]), { epoch: 1, endOffset: 30 }, 15],
-    ["at an offset before its start", logOf(15, [3, 40]), { epoch: 1, endOffset: 12 }, 12],
-  ])("%s", (_name, log, answer, expected) => {
-    expect(truncationOffset(log, { kind: "diverging", ...answer })).toBe(expected);
+    [
+      "truncates to the log start when all epochs are newer",
+      logOf(15, [3, 40]),
+      { epoch: 1, endOffset: 30 },
+      15,
+    ],
+    [
+      "truncates to an offset before the log start",
+      logOf(15, [3, 40]),
+      { epoch: 1, endOffset: 12 },
+      12,
+    ],
+  ])("%s", (_name, log, result, expected) => {
+    expect(truncationOffset(log, { kind: "diverging", ...result })).toBe(expected);
   });
 
-  test("asking and cutting comes to an end with the logs' common part, for all small histories", () => {
+  test("converges on the common prefix for all small histories", () => {
     let pairCount = 0;
-    // Every pair of logs of up to four epochs of up to two offsets each that can have come to be.
+    // Try every reachable pair of logs with up to four epochs of up to two offsets each.
     for (const leaderEpochs of histories()) {
       for (const followerEpochs of histories()) {
         const [leader, follower] = [written(leaderEpochs), written(followerEpochs)];
-        if (!canBothBe(leader, follower)) continue;
+        if (!canCoexist(leader, follower)) continue;
         pairCount += 1;
         const common = leader.findIndex((epoch, offset) => epoch !== follower[offset]);
         const commonEnd = common === -1 ? leader.length : common;
@@ -81,16 +108,16 @@ describe("where a follower cuts", () => {
         for (let rounds = 0; ; rounds += 1) {
           expect(rounds).toBeLessThan(10);
           const own = follower.slice(0, end);
-          const answer = validateFetchPosition(view(leader), position(end, own.at(-1) ?? -1));
-          if (answer === null) break;
-          if (answer.kind !== "diverging") {
-            // Out of range: it begins anew.
+          const result = validateFetchPosition(view(leader), position(end, own.at(-1) ?? -1));
+          if (result === null) break;
+          if (result.kind !== "diverging") {
+            // Out of range: the follower discards its log.
             end = 0;
             continue;
           }
-          const cut = truncationOffset(view(own), answer);
-          expect(cut).toBeLessThan(end);
-          end = cut;
+          const truncatedEnd = truncationOffset(view(own), result);
+          expect(truncatedEnd).toBeLessThan(end);
+          end = truncatedEnd;
         }
         expect(end).toBe(Math.min(commonEnd, follower.length));
       }
@@ -99,15 +126,18 @@ describe("where a follower cuts", () => {
   });
 });
 
-/** Which epochs write how many offsets, 0 to 2 each. */
+/** Yields every assignment of 0 to 2 offsets to each of four epochs. */
 function* histories(): Generator<readonly number[]> {
   for (let code = 0; code < 81; code += 1) {
     yield [0, 1, 2, 3].map((epoch) => Math.floor(code / 3 ** epoch) % 3);
   }
 }
 
-/** An epoch has one leader: whoever has records of it has that leader's log before them. */
-function canBothBe(one: readonly number[], other: readonly number[]): boolean {
+/**
+ * Whether two logs can coexist. An epoch has one leader, so logs that share an epoch are identical
+ * before it.
+ */
+function canCoexist(one: readonly number[], other: readonly number[]): boolean {
   return one.every((epoch, offset) => {
     if (one.indexOf(epoch) !== offset || !other.includes(epoch)) return true;
     const isSamePrefix = one.slice(0, offset).every((each, at) => each === other[at]);

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { type Random, randomBelow, SeededRandom } from "../../../../src/base/random.ts";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { CREDIT_BYTES } from "../../../../src/replica/stream/replication-messages.ts";
-import { TestFollowed, TestLed, TestLeds, topicOf } from "./support.ts";
+import { TestFollowerLog, TestLeaderPartition, TestLeaderPartitions, topicOf } from "./support.ts";
 import { StreamWorld, type TestFollower, type TestLeader } from "./world.ts";
 
 const LEADERS = [1, 2];
@@ -10,15 +10,18 @@ const FOLLOWERS = [3, 4];
 const PARTITION_COUNT = 5;
 const STEP_COUNT = 150;
 
-/** Brokers to which all that can happen does; `heal` and nothing more, and all are to be equal. */
+/**
+ * Injects random faults into a set of leaders and followers. After `heal`, all replicas must
+ * converge.
+ */
 class Chaos {
   readonly world: StreamWorld;
   readonly #random: Random;
   readonly #leaders = new Map<number, TestLeader>();
   readonly #followers = new Map<number, TestFollower>();
-  readonly #leds: { leaderId: number; led: TestLed }[] = [];
-  /** By follower and partition. */
-  readonly #logs = new Map<string, TestFollowed>();
+  readonly #leds: { leaderId: number; led: TestLeaderPartition }[] = [];
+  /** The follower logs, keyed by follower id and partition. */
+  readonly #logs = new Map<string, TestFollowerLog>();
   readonly problems: string[] = [];
   readonly wires: TestLeader["wire"][] = [];
   #brokerEpoch = 100;
@@ -29,10 +32,10 @@ class Chaos {
   }
 
   async start(): Promise<void> {
-    for (const id of LEADERS) await this.#startLeader(id, new TestLeds());
+    for (const id of LEADERS) await this.#startLeader(id, new TestLeaderPartitions());
     for (const id of FOLLOWERS) this.#startFollower(id);
     for (let partition = 0; partition < PARTITION_COUNT; partition += 1) {
-      this.#lead(partition, this.#pick(LEADERS), new TestLed(0));
+      this.#lead(partition, this.#pick(LEADERS), new TestLeaderPartition(0));
       for (const id of FOLLOWERS) this.#newLog(id, partition, 0);
     }
   }
@@ -75,7 +78,7 @@ class Chaos {
         this.#log(follower, partition).options.writeMs = this.#pick([0, 0.1, 20, Infinity]);
         break;
       case 9:
-        this.#log(follower, partition).options.settleMs = this.#pick([0, 1, 300]);
+        this.#log(follower, partition).options.reconcileMs = this.#pick([0, 1, 300]);
         break;
       case 10:
         led.beforeRead = this.#pick([hanging, failing, quick, quick]);
@@ -100,7 +103,7 @@ class Chaos {
     await this.world.nodes.runFor(this.#pick([0.1, 1, 10, 100]));
   }
 
-  /** Nobody is hindered any more. */
+  /** Removes all faults and runs until the replicas have had time to converge. */
   async heal(): Promise<void> {
     this.world.nodes.net.links.mendAll();
     for (const [partition, { led }] of this.#leds.entries()) {
@@ -108,12 +111,12 @@ class Chaos {
       for (const follower of FOLLOWERS) {
         const log = this.#log(follower, partition);
         log.options.writeMs = 0.1;
-        log.options.settleMs = 1;
+        log.options.reconcileMs = 1;
         log.writeAll();
         this.#follow(follower, partition);
       }
     }
-    // Reads that hang are over with the streams on which they were begun.
+    // Break all connections, because a hung read ends only with its stream.
     for (const leader of LEADERS) {
       for (const follower of FOLLOWERS) {
         this.world.nodes.net.breakConnections(`node-${leader}`, `node-${follower}`);
@@ -138,16 +141,16 @@ class Chaos {
       }
     }
     expect(this.problems).toEqual([]);
-    for (const { problems, maxUnderWayBytes } of this.wires) {
+    for (const { problems, maxInFlightBytes } of this.wires) {
       expect(problems).toEqual([]);
-      expect(maxUnderWayBytes).toBeLessThanOrEqual(CREDIT_BYTES);
+      expect(maxInFlightBytes).toBeLessThanOrEqual(CREDIT_BYTES);
     }
     for (const { warnings } of [...this.#leaders.values(), ...this.#followers.values()]) {
-      expect(warnings.filter((text) => !text.includes("is over"))).toEqual([]);
+      expect(warnings.filter((text) => !text.includes("is stale"))).toEqual([]);
     }
   }
 
-  async #startLeader(id: number, leds: TestLeds): Promise<void> {
+  async #startLeader(id: number, leds: TestLeaderPartitions): Promise<void> {
     const leader = await this.world.leader(id, leds);
     this.#leaders.set(id, leader);
     this.wires.push(leader.wire);
@@ -165,11 +168,11 @@ class Chaos {
   async #restartLeader(id: number): Promise<void> {
     this.#leaders.get(id)!.kill();
     await this.world.nodes.runFor(randomBelow(this.#random, 500));
-    await this.#startLeader(id, new TestLeds());
+    await this.#startLeader(id, new TestLeaderPartitions());
     for (const [partition, { leaderId, led }] of this.#leds.entries()) {
       if (leaderId !== id) continue;
-      // Written is all that it has told of.
-      const again = new TestLed(led.leaderEpoch, led.log);
+      // The restarted leader keeps its log: it only ever sent records that were written.
+      const again = new TestLeaderPartition(led.leaderEpoch, led.log);
       again.highWatermark = led.highWatermark;
       this.#lead(partition, id, again);
     }
@@ -191,16 +194,16 @@ class Chaos {
     }
   }
 
-  #newLog(follower: number, partition: number, leaderEpoch: number): TestFollowed {
+  #newLog(follower: number, partition: number, leaderEpoch: number): TestFollowerLog {
     const { clock } = this.#followers.get(follower)!;
     const directory = `/data-${partition % 2}`;
-    const log = new TestFollowed(clock, topicOf(partition), leaderEpoch, { directory });
+    const log = new TestFollowerLog(clock, topicOf(partition), leaderEpoch, { directory });
     this.#logs.set(`${follower}:${partition}`, log);
     this.#follow(follower, partition);
     return log;
   }
 
-  #log(follower: number, partition: number): TestFollowed {
+  #log(follower: number, partition: number): TestFollowerLog {
     return this.#logs.get(`${follower}:${partition}`)!;
   }
 
@@ -215,29 +218,34 @@ class Chaos {
     this.#followers.get(follower)!.streams.unfollow(this.#log(follower, partition));
   }
 
-  #lead(partition: number, leaderId: number, led: TestLed): void {
+  #lead(partition: number, leaderId: number, led: TestLeaderPartition): void {
     this.#leds[partition] = { leaderId, led };
     led.onProgress = ({ brokerId }, received) => {
       const followed = this.#log(brokerId, partition);
-      // Of a leader that it follows no more it may have cut something since.
+      // The follower may have truncated its log since it left this leader.
       if (followed.leaderEpoch !== led.leaderEpoch) return;
       const has = (offset: number, bytes: Buffer): boolean =>
         followed.log.batches.some((own) => own.baseOffset === offset && own.bytes.equals(bytes));
       const isTrue = led.log.batches.every(
         ({ baseOffset, endOffset, bytes }) => endOffset > received || has(baseOffset, bytes),
       );
-      if (!isTrue) this.problems.push(`broker ${brokerId} has told more than it has`);
+      if (!isTrue) this.problems.push(`Broker ${brokerId} reported records that it does not have`);
     };
-    this.#leaders.get(leaderId)!.leds.byTopic.set(topicOf(partition), led);
+    this.#leaders.get(leaderId)!.partitions.byTopic.set(topicOf(partition), led);
   }
 
-  /** Another one, with what was committed and perhaps some more; followers hear of it when they do. */
+  /**
+   * Elects a leader that has all committed records and possibly more. Each follower learns of it
+   * after a random delay.
+   */
   #elect(partition: number): void {
     const { leaderId, led } = this.#leds[partition]!;
     const nextId = this.#pick(LEADERS);
-    this.#leaders.get(leaderId)!.leds.byTopic.set(topicOf(partition), "NOT_LEADER_OR_FOLLOWER");
+    this.#leaders
+      .get(leaderId)!
+      .partitions.byTopic.set(topicOf(partition), "NOT_LEADER_OR_FOLLOWER");
     led.endSessions("NOT_LEADER_OR_FOLLOWER");
-    const next = new TestLed(led.leaderEpoch + 1, led.log);
+    const next = new TestLeaderPartition(led.leaderEpoch + 1, led.log);
     next.highWatermark = led.highWatermark;
     const ends = led.log.batches.map(({ endOffset }) => endOffset);
     next.log.truncateTo(
@@ -273,10 +281,10 @@ const quick = (): Promise<void> => Promise.resolve();
 const hanging = (): Promise<void> => new Promise(() => undefined);
 const failing = (): Promise<void> => Promise.reject(new KafkaError("KAFKA_STORAGE_ERROR"));
 
-describe("records between brokers that have no luck", () => {
+describe("replication under random faults", () => {
   const seeds = Array.from({ length: Number(process.env["SEEDS"] ?? 40) }, (_, index) => index + 1);
 
-  test.each(seeds)("are all there in the end (seed %i)", async (seed) => {
+  test.each(seeds)("converges on all replicas (seed %i)", async (seed) => {
     const chaos = new Chaos(seed);
     await chaos.start();
     for (let count = 0; count < STEP_COUNT; count += 1) await chaos.step();

@@ -8,31 +8,33 @@ import { REPLICATION_SERVICE } from "../../../../src/replica/stream/replication-
 import { CREDIT_BYTES } from "../../../../src/replica/stream/replication-messages.ts";
 import { GrpcRpc } from "../../../../src/rpc/grpc-rpc.ts";
 import { proxies } from "../../rpc/proxies.ts";
-import { TestFollowed, TestLed, TestLeds, topicOf } from "./support.ts";
+import { TestFollowerLog, TestLeaderPartition, TestLeaderPartitions, topicOf } from "./support.ts";
 import { helloOf, Wire } from "./world.ts";
 import { turnUntil } from "../../../support/until.ts";
 
 const TOPIC_COUNT = 4;
 const BATCH_BYTES = 100_000;
-/** 50 MB in all. */
+/** Batches per topic, for 50 MB in total. */
 const BATCH_COUNT = 125;
 
-/** The rest is proven in virtual time; here is what only the real network can show. */
-describe("records between brokers over gRPC", () => {
+/**
+ * The other stream tests run in virtual time. This one covers what only a real network can show.
+ */
+describe("replication over gRPC", () => {
   const clock = new SystemClock();
   const rpc = new GrpcRpc({ clock }, { tls: null });
   const closers: (() => unknown)[] = [];
-  const ways = proxies();
+  const proxySet = proxies();
 
   afterEach(async () => {
     for (const close of closers.splice(0).reverse()) await close();
-    await ways.close();
+    await proxySet.close();
   });
 
-  test("fifty megabytes come whole and in order, also when the connection breaks in between", async () => {
-    const leds = new TestLeds();
+  test("delivers 50 MB intact and in order across a broken connection", async () => {
+    const leds = new TestLeaderPartitions();
     const wire = new Wire();
-    const all = Array.from({ length: TOPIC_COUNT }, () => new TestLed());
+    const all = Array.from({ length: TOPIC_COUNT }, () => new TestLeaderPartition());
     for (const [topic, led] of all.entries()) leds.byTopic.set(topicOf(topic), led);
     const leader = new FollowerStreams(
       { clock, logger: SILENT_LOGGER },
@@ -42,12 +44,12 @@ describe("records between brokers over gRPC", () => {
       { host: "127.0.0.1", port: 0 },
       new Map([[REPLICATION_SERVICE, wire.tap(leader.service)]]),
     );
-    const way = await ways.breakable(port.port);
+    const proxy = await proxySet.breakable(port.port);
     const follower = new LeaderStreams(
       { rpc, clock, random: new SeededRandom(1), logger: SILENT_LOGGER },
       {
         hello: () => helloOf(2, 7),
-        addressOf: () => ({ host: "127.0.0.1", port: way.port }),
+        addressOf: () => ({ host: "127.0.0.1", port: proxy.port }),
       },
     );
     closers.push(
@@ -55,27 +57,27 @@ describe("records between brokers over gRPC", () => {
       () => leader.close(),
       () => follower.close(),
     );
-    const followed = all.map((_, topic) => new TestFollowed(clock, topicOf(topic)));
+    const followed = all.map((_, topic) => new TestFollowerLog(clock, topicOf(topic)));
     for (const log of followed) follower.follow(1, log);
-    // Half of it is there before, half of it is written while the first half is under way.
+    // Half of the data exists at the start, and the rest is appended while that half is in flight.
     for (let index = 0; index < BATCH_COUNT; index += 1) {
       for (const led of all) led.append({ sizeBytes: BATCH_BYTES, fill: index });
       if (index > BATCH_COUNT / 2) await eventLoopTick();
     }
     await turnUntil(() => followed.some(({ log }) => log.logEndOffset > BATCH_COUNT / 3));
-    way.break();
+    proxy.break();
     await turnUntil(() => all.every(({ progress }) => progress.get(2)?.safe === BATCH_COUNT));
     for (const led of all) led.setHighWatermark(BATCH_COUNT);
     await turnUntil(() => followed.every(({ highWatermark }) => highWatermark === BATCH_COUNT));
     for (const [topic, { log, problems }] of followed.entries()) {
       const expected = all[topic]!.log.batches;
-      // Compared as bytes: an equality of values takes seconds for so many.
+      // Compare with Buffer.equals: a deep equality check would take seconds.
       const isEqual = log.batches.every(({ bytes }, index) => bytes.equals(expected[index]!.bytes));
       expect([log.batches.length, isEqual]).toEqual([BATCH_COUNT, true]);
       expect(problems).toEqual([]);
     }
     expect(wire.recordBytes).toBeGreaterThanOrEqual(TOPIC_COUNT * BATCH_COUNT * BATCH_BYTES);
-    expect(wire.maxUnderWayBytes).toBeLessThanOrEqual(CREDIT_BYTES);
+    expect(wire.maxInFlightBytes).toBeLessThanOrEqual(CREDIT_BYTES);
     expect(wire.openedCount).toBeGreaterThanOrEqual(2);
     expect(wire.problems).toEqual([]);
   });

@@ -16,7 +16,7 @@ import {
   type Progress,
   type FetchPosition,
 } from "../../../../src/replica/stream/replication-messages.ts";
-import { testBatch, TestFollowed, TestLed, topicOf } from "./support.ts";
+import { testBatch, TestFollowerLog, TestLeaderPartition, topicOf } from "./support.ts";
 import { helloOf, PORT, StreamWorld, type TestFollower, type TestLeader } from "./world.ts";
 
 const NOTHING: FollowerMessage = {
@@ -26,14 +26,14 @@ const NOTHING: FollowerMessage = {
   consumedBytes: 0,
 };
 
-function statement(
+function fetchPosition(
   slot: number,
   session: number,
-  special: Partial<FetchPosition> = {},
+  overrides: Partial<FetchPosition> = {},
 ): FetchPosition {
   return {
     ...{ slot, session, topicId: topicOf(slot), partitionIndex: 0, leaderEpoch: 0 },
-    ...{ fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, directory: 0, ...special },
+    ...{ fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, directory: 0, ...overrides },
   };
 }
 
@@ -46,213 +46,215 @@ function progress(
   return { slot, session, receivedOffset, safeOffset };
 }
 
-/** A follower that says what the test wants. */
+/** A scripted follower that sends whatever the test tells it to. */
 interface RawFollower {
   readonly stream: RpcStream;
-  readonly got: LeaderMessage[];
+  readonly received: LeaderMessage[];
   readonly ends: string[];
-  say(message: Partial<FollowerMessage>): void;
+  send(message: Partial<FollowerMessage>): void;
 }
 
-describe("a leader, whatever its follower says", () => {
+describe("a leader with a scripted follower", () => {
   let world: StreamWorld;
   let leader: TestLeader;
-  let led: TestLed;
+  let led: TestLeaderPartition;
 
   beforeEach(async () => {
     world = new StreamWorld();
     leader = await world.leader(1);
-    led = new TestLed();
+    led = new TestLeaderPartition();
     for (let index = 0; index < 10; index += 1) led.append();
-    leader.leds.byTopic.set(topicOf(0), led);
-    leader.leds.byTopic.set(topicOf(1), new TestLed());
+    leader.partitions.byTopic.set(topicOf(0), led);
+    leader.partitions.byTopic.set(topicOf(1), new TestLeaderPartition());
   });
 
   function connect(hello: Partial<Hello> = {}): RawFollower {
     const { rpc } = world.nodes.process("node-2");
-    const got: LeaderMessage[] = [];
+    const received: LeaderMessage[] = [];
     const ends: string[] = [];
     const stream = rpc.open(
       { host: "node-1", port: PORT },
       REPLICATION_SERVICE,
       encodeHello({ ...helloOf(2, 7), ...hello }),
       {
-        onMessage: (bytes) => void got.push(decodeLeaderMessage(bytes)),
+        onMessage: (bytes) => void received.push(decodeLeaderMessage(bytes)),
         onEnd: ({ kind, message }) => void ends.push(`${kind}: ${message}`),
       },
     );
-    const say = (message: Partial<FollowerMessage>): void =>
+    const send = (message: Partial<FollowerMessage>): void =>
       stream.send(encodeFollowerMessage({ ...NOTHING, ...message }));
-    return { stream, got, ends, say };
+    return { stream, received, ends, send };
   }
 
   const VIOLATIONS: readonly [string, ...Partial<FollowerMessage>[]][] = [
-    ["tells of slot 5, which it has not stated", { progress: [progress(5, 1, 0)] }],
-    ["has dropped slot 5, which it had not stated", { droppedSlots: [5] }],
+    ["reported progress for unknown slot 5", { progress: [progress(5, 1, 0)] }],
+    ["dropped unknown slot 5", { droppedSlots: [5] }],
+    ["dropped unknown slot 0", { fetchPositions: [fetchPosition(0, 1)] }, { droppedSlots: [0, 0] }],
     [
-      "has dropped slot 0, which it had not stated",
-      { fetchPositions: [statement(0, 1)] },
-      { droppedSlots: [0, 0] },
-    ],
-    [
-      "has received what was not sent to it",
-      { fetchPositions: [statement(0, 1)] },
+      "reported receiving records that were not sent",
+      { fetchPositions: [fetchPosition(0, 1)] },
       { progress: [progress(0, 1, 11)] },
     ],
     [
-      "has made safe what it has not received",
-      { fetchPositions: [statement(0, 1)] },
+      "reported a safe offset beyond its received offset",
+      { fetchPositions: [fetchPosition(0, 1)] },
       { progress: [progress(0, 1, 4, 5)] },
     ],
     [
-      "has gone back within a session",
-      { fetchPositions: [statement(0, 1)] },
+      "reported lower offsets than earlier in the session",
+      { fetchPositions: [fetchPosition(0, 1)] },
       { progress: [progress(0, 1, 5)] },
       { progress: [progress(0, 1, 4)] },
     ],
     [
-      "has stated session 1 after session 1",
-      { fetchPositions: [statement(0, 1)] },
-      { fetchPositions: [statement(1, 1)] },
+      "opened session 1 after session 1",
+      { fetchPositions: [fetchPosition(0, 1)] },
+      { fetchPositions: [fetchPosition(1, 1)] },
     ],
     [
-      "tells of session 1 of slot 0 after session 2",
-      { fetchPositions: [statement(0, 1)] },
-      { fetchPositions: [statement(0, 2)] },
+      "reported progress for session 1 of slot 0, whose current session is 2",
+      { fetchPositions: [fetchPosition(0, 1)] },
+      { fetchPositions: [fetchPosition(0, 2)] },
       { progress: [progress(0, 1, 0)] },
     ],
-    ["has consumed what was not sent to it", { consumedBytes: 1 }],
+    ["reported more consumed bytes than were sent", { consumedBytes: 1 }],
     [
-      "has consumed less than before",
-      { fetchPositions: [statement(0, 1)] },
+      "reported fewer consumed bytes than before",
+      { fetchPositions: [fetchPosition(0, 1)] },
       { consumedBytes: 500 },
       { consumedBytes: 499 },
     ],
   ];
 
-  test.each(VIOLATIONS)("%s: its stream ends, by name, and its sessions", async (what, ...said) => {
-    const follower = connect();
-    for (const message of said) {
-      follower.say(message);
+  test.each(VIOLATIONS)(
+    "closes the stream and ends the sessions of a follower that %s",
+    async (problem, ...messages) => {
+      const follower = connect();
+      for (const message of messages) {
+        follower.send(message);
+        await world.nodes.runFor(20);
+      }
+      expect(leader.warnings).toEqual([`Closing the replication stream: broker 2 ${problem}`]);
+      expect(follower.ends).toHaveLength(1);
+      expect(led.sessions.size).toBe(0);
+      const again = connect();
+      again.send({ fetchPositions: [fetchPosition(0, 1)] });
       await world.nodes.runFor(20);
-    }
-    expect(leader.warnings).toEqual([`a replication stream is ended: broker 2 ${what}`]);
-    expect(follower.ends).toHaveLength(1);
-    expect(led.sessions.size).toBe(0);
-    const again = connect();
-    again.say({ fetchPositions: [statement(0, 1)] });
-    await world.nodes.runFor(20);
-    expect(again.got.flatMap(({ frames }) => frames)).toHaveLength(1);
-  });
+      expect(again.received.flatMap(({ frames }) => frames)).toHaveLength(1);
+    },
+  );
 
-  test("bytes that are no message end the stream", async () => {
+  test("closes the stream on a malformed message", async () => {
     const follower = connect();
-    follower.say({ fetchPositions: [statement(0, 1)] });
+    follower.send({ fetchPositions: [fetchPosition(0, 1)] });
     follower.stream.send(Buffer.from("ffffffff", "hex"));
     await world.nodes.runFor(20);
-    expect(leader.warnings.join()).toContain("broker 2 has sent a damaged message");
+    expect(leader.warnings.join()).toContain("broker 2 sent a malformed message");
     expect([follower.ends.length, led.sessions.size]).toEqual([1, 0]);
   });
 
   test.each([
-    ["node 2 has not registered as a broker", { brokerEpoch: null }],
+    ["Node 2 is not registered as a broker", { brokerEpoch: null }],
     ["another-cluster", { clusterId: "another-cluster" }],
     ["two nodes have node.id=1", { nodeId: 1 }],
-  ] as const)("it is turned away: %s", async (what, special) => {
-    const follower = connect(special);
-    follower.say({ fetchPositions: [statement(0, 1)] });
+  ] as const)("rejects a stream: %s", async (problem, overrides) => {
+    const follower = connect(overrides);
+    follower.send({ fetchPositions: [fetchPosition(0, 1)] });
     await world.nodes.runFor(20);
     expect(follower.ends.join()).toContain("rejected");
-    expect(follower.ends.join()).toContain(what);
-    expect(leader.warnings.join()).toContain(what);
-    expect(led.statements).toEqual([]);
+    expect(follower.ends.join()).toContain(problem);
+    expect(leader.warnings.join()).toContain(problem);
+    expect(led.fetchPositions).toEqual([]);
   });
 
-  test("progress of a session that has ended here meanwhile is no offence", async () => {
+  test("tolerates progress for a session that it has just ended", async () => {
     const follower = connect();
-    follower.say({ fetchPositions: [statement(0, 1)] });
+    follower.send({ fetchPositions: [fetchPosition(0, 1)] });
     await world.nodes.runFor(20);
     led.endSessions("NOT_LEADER_OR_FOLLOWER");
-    follower.say({ progress: [progress(0, 1, 10)] });
+    follower.send({ progress: [progress(0, 1, 10)] });
     await world.nodes.runFor(20);
     expect(leader.warnings).toEqual([]);
-    expect(follower.got.flatMap(({ sessionEnds }) => sessionEnds)).toEqual([
+    expect(follower.received.flatMap(({ sessionEnds }) => sessionEnds)).toEqual([
       { slot: 0, session: 1, kind: "refused", error: "NOT_LEADER_OR_FOLLOWER" },
     ]);
-    follower.say({ droppedSlots: [0] });
+    follower.send({ droppedSlots: [0] });
     await world.nodes.runFor(20);
     expect(leader.warnings).toEqual([]);
   });
 
-  test("positions count from a session that fits, told with its statement or later", async () => {
+  test("counts progress only from a session whose fetch position matches", async () => {
     const follower = connect();
     const past = { fetchOffset: 20, lastFetchedEpoch: 0 };
-    follower.say({ fetchPositions: [statement(0, 1, past)], progress: [progress(0, 1, 20)] });
+    follower.send({ fetchPositions: [fetchPosition(0, 1, past)], progress: [progress(0, 1, 20)] });
     await world.nodes.runFor(20);
     expect(led.progress.size).toBe(0);
     const fitting = { fetchOffset: 10, lastFetchedEpoch: 0 };
-    follower.say({ fetchPositions: [statement(0, 2, fitting)], progress: [progress(0, 2, 9, 8)] });
+    follower.send({
+      fetchPositions: [fetchPosition(0, 2, fitting)],
+      progress: [progress(0, 2, 9, 8)],
+    });
     await world.nodes.runFor(20);
     expect(led.progress.get(2)).toEqual({ received: 9, safe: 8 });
   });
 
-  test("who never gives anything back gets no more than the credit, of all together", async () => {
-    const leds = [led, leader.leds.byTopic.get(topicOf(1)) as TestLed];
+  test("sends no more than the credit to a follower that never returns any", async () => {
+    const leds = [led, leader.partitions.byTopic.get(topicOf(1)) as TestLeaderPartition];
     for (const each of leds) for (let i = 0; i < 100; i += 1) each.append({ sizeBytes: 200_000 });
     const follower = connect();
-    follower.say({ fetchPositions: [statement(0, 1), statement(1, 2)] });
+    follower.send({ fetchPositions: [fetchPosition(0, 1), fetchPosition(1, 2)] });
     await world.nodes.runFor(5_000);
     const bytes = leader.wire.recordBytes;
     expect(bytes).toBeLessThanOrEqual(CREDIT_BYTES);
-    // Stated anew, it is no other follower.
-    follower.say({ fetchPositions: [statement(0, 3), statement(1, 4)] });
+    // Opening new sessions does not reset the credit.
+    follower.send({ fetchPositions: [fetchPosition(0, 3), fetchPosition(1, 4)] });
     await world.nodes.runFor(5_000);
     expect(leader.wire.recordBytes).toBeLessThanOrEqual(CREDIT_BYTES);
-    follower.say({ droppedSlots: [0, 1], consumedBytes: bytes });
+    follower.send({ droppedSlots: [0, 1], consumedBytes: bytes });
     await world.nodes.runFor(5_000);
     for (const each of leds) expect([each.sessions.size, each.unreleasedCount]).toEqual([0, 0]);
   });
 
-  test("what is read for a follower counts against its credit, also before it can be sent", async () => {
+  test("counts records that are read but not yet sent against the credit", async () => {
     const all = Array.from({ length: 100 }, (_, topic) => {
-      const each = new TestLed();
+      const each = new TestLeaderPartition();
       for (let index = 0; index < 4; index += 1) each.append({ sizeBytes: 100_000 });
-      leader.leds.byTopic.set(topicOf(topic), each);
+      leader.partitions.byTopic.set(topicOf(topic), each);
       return each;
     });
     const follower = connect();
-    follower.say({ fetchPositions: all.map((_, topic) => statement(topic, topic + 1)) });
+    follower.send({ fetchPositions: all.map((_, topic) => fetchPosition(topic, topic + 1)) });
     await world.nodes.runFor(5_000);
     expect(leader.wire.recordBytes).toBeGreaterThan(0.9 * CREDIT_BYTES);
     const bytes = all.reduce((sum, { readBytes }) => sum + readBytes, 0);
     expect(bytes).toBeLessThanOrEqual(CREDIT_BYTES);
   });
 
-  test("two streams of one broker: the older one is over, with what it has told", async () => {
+  test("replaces a broker's older stream and discards its progress", async () => {
     const older = connect();
-    older.say({ fetchPositions: [statement(0, 1)] });
+    older.send({ fetchPositions: [fetchPosition(0, 1)] });
     await world.nodes.runFor(20);
     expect(led.sessions.size).toBe(1);
     const newer = connect();
     await world.nodes.runFor(20);
     expect([led.sessions.size, led.progress.size]).toEqual([0, 0]);
-    newer.say({ fetchPositions: [statement(0, 1)] });
+    newer.send({ fetchPositions: [fetchPosition(0, 1)] });
     await world.nodes.runFor(20);
     expect(older.ends).toHaveLength(1);
     expect(newer.ends).toEqual([]);
     expect(led.sessions.size).toBe(1);
-    expect(newer.got.flatMap(({ frames }) => frames)).toHaveLength(1);
+    expect(newer.received.flatMap(({ frames }) => frames)).toHaveLength(1);
   });
 });
 
-/** A leader that says what the test wants. */
+/** A scripted leader that sends whatever the test tells it to. */
 interface RawLeader {
   streams: RpcStream[];
-  readonly got: FollowerMessage[];
-  say(message: Partial<LeaderMessage>): void;
+  readonly received: FollowerMessage[];
+  send(message: Partial<LeaderMessage>): void;
 }
 
-describe("a follower, whatever its leader says", () => {
+describe("a follower with a scripted leader", () => {
   let world: StreamWorld;
   let follower: TestFollower;
   let leader: RawLeader;
@@ -261,10 +263,10 @@ describe("a follower, whatever its leader says", () => {
     world = new StreamWorld();
     world.addresses.set(1, { host: "node-1", port: PORT });
     const { rpc } = world.nodes.process("node-1");
-    const got: FollowerMessage[] = [];
+    const received: FollowerMessage[] = [];
     leader = {
-      ...{ streams: [], got },
-      say: (message) =>
+      ...{ streams: [], received },
+      send: (message) =>
         leader.streams
           .at(-1)!
           .send(encodeLeaderMessage({ frames: [], sessionEnds: [], ...message })),
@@ -278,7 +280,7 @@ describe("a follower, whatever its leader says", () => {
           onStream: (stream: RpcStream) => {
             leader.streams.push(stream);
             return {
-              onMessage: (bytes: Buffer) => void got.push(decodeFollowerMessage(bytes)),
+              onMessage: (bytes: Buffer) => void received.push(decodeFollowerMessage(bytes)),
               onEnd: () => undefined,
             };
           },
@@ -289,245 +291,255 @@ describe("a follower, whatever its leader says", () => {
     follower = world.follower(2);
   });
 
-  function frame(session: number, offset: number, special: Partial<Frame> = {}): Frame {
+  function frame(session: number, offset: number, overrides: Partial<Frame> = {}): Frame {
     return {
       ...{ slot: 0, session, leaderEpoch: 0, highWatermark: 0, logStartOffset: 0 },
       records: testBatch(offset, 0).bytes,
-      ...special,
+      ...overrides,
     };
   }
 
-  async function followed(): Promise<TestFollowed> {
-    const log = new TestFollowed(follower.clock, topicOf(0));
+  async function followed(): Promise<TestFollowerLog> {
+    const log = new TestFollowerLog(follower.clock, topicOf(0));
     follower.streams.follow(1, log);
     await world.nodes.runFor(20);
     return log;
   }
 
-  function lastStatement(): FetchPosition {
-    return leader.got.flatMap(({ fetchPositions }) => fetchPositions).at(-1)!;
+  function lastFetchPosition(): FetchPosition {
+    return leader.received.flatMap(({ fetchPositions }) => fetchPositions).at(-1)!;
   }
 
-  test("its position and its progress come together, first of all", async () => {
+  test("sends its fetch position and initial progress in its first message", async () => {
     const log = await followed();
-    const statements = [statement(0, 1)];
-    const told = [progress(0, 1, 0)];
-    expect(leader.got).toEqual([{ ...NOTHING, fetchPositions: statements, progress: told }]);
+    const fetchPositions = [fetchPosition(0, 1)];
+    const reports = [progress(0, 1, 0)];
+    expect(leader.received).toEqual([{ ...NOTHING, fetchPositions, progress: reports }]);
     expect(log.problems).toEqual([]);
   });
 
-  test("what was written and made safe is told, and given back", async () => {
+  test("reports written and safe offsets, and returns the credit", async () => {
     const log = await followed();
-    leader.got.length = 0;
-    leader.say({ frames: [frame(1, 0), frame(1, 1)] });
+    leader.received.length = 0;
+    leader.send({ frames: [frame(1, 0), frame(1, 1)] });
     await world.nodes.runFor(20);
-    expect(leader.got).toEqual([{ ...NOTHING, progress: [progress(0, 1, 2)], consumedBytes: 200 }]);
+    expect(leader.received).toEqual([
+      { ...NOTHING, progress: [progress(0, 1, 2)], consumedBytes: 200 },
+    ]);
     expect(log.log.logEndOffset).toBe(2);
   });
 
-  /** The log takes the frames, and comes so far with them; returns what the leader is told for it. */
-  async function toldOf(
-    log: TestFollowed,
+  /**
+   * Sends the frames, sets the log's offsets, and returns the messages that the follower sends as a
+   * result.
+   */
+  async function messagesAfter(
+    log: TestFollowerLog,
     frames: Frame[],
     offsets: { readonly receivedOffset: number; readonly safeOffset: number },
   ): Promise<FollowerMessage[]> {
-    leader.got.length = 0;
+    leader.received.length = 0;
     log.options.writeMs = Infinity;
-    leader.say({ frames });
+    leader.send({ frames });
     await world.nodes.runFor(20);
     Object.assign(log, offsets);
-    log.tell();
+    log.notify();
     await world.nodes.runFor(20);
-    return leader.got;
+    return leader.received;
   }
 
-  test("a little that is written is told of in one message with its sync", async () => {
+  test("reports a small write together with its fsync", async () => {
     const log = await followed();
-    expect(await toldOf(log, [frame(1, 0)], { receivedOffset: 1, safeOffset: 0 })).toEqual([]);
-    expect(await toldOf(log, [frame(1, 1)], { receivedOffset: 2, safeOffset: 1 })).toEqual([
+    expect(await messagesAfter(log, [frame(1, 0)], { receivedOffset: 1, safeOffset: 0 })).toEqual(
+      [],
+    );
+    expect(await messagesAfter(log, [frame(1, 1)], { receivedOffset: 2, safeOffset: 1 })).toEqual([
       { ...NOTHING, progress: [progress(0, 1, 2, 1)], consumedBytes: 200 },
     ]);
   });
 
-  test("much that is written is given back before its sync; a safe offset that steps back (R4) is not told", async () => {
+  test("returns credit for a large write before its fsync, and never reports a lower safe offset", async () => {
     const log = await followed();
-    await toldOf(log, [frame(1, 0)], { receivedOffset: 1, safeOffset: 1 });
+    await messagesAfter(log, [frame(1, 0)], { receivedOffset: 1, safeOffset: 1 });
     const records = testBatch(1, 0, { sizeBytes: CREDIT_BYTES / 4 }).bytes;
     const offsets = { receivedOffset: 2, safeOffset: 0 };
-    expect(await toldOf(log, [frame(1, 1, { records })], offsets)).toEqual([
+    expect(await messagesAfter(log, [frame(1, 1, { records })], offsets)).toEqual([
       { ...NOTHING, progress: [progress(0, 1, 2, 1)], consumedBytes: 100 + records.length },
     ]);
   });
 
-  test("a frame of an older session is dropped after a statement, and its bytes are given back", async () => {
+  test("drops frames of an older session and returns their credit", async () => {
     const log = await followed();
-    leader.say({ frames: [frame(1, 0)] });
+    leader.send({ frames: [frame(1, 0)] });
     await world.nodes.runFor(20);
     follower.streams.follow(1, log);
-    // On their way while the log was stated anew: one that would fit, and one that would not.
-    leader.say({ frames: [frame(1, 1), frame(1, 0)] });
+    // Two frames are in flight as the session restarts: one matches the log and one does not.
+    leader.send({ frames: [frame(1, 1), frame(1, 0)] });
     await world.nodes.runFor(20);
-    expect(lastStatement()).toMatchObject({ slot: 0, session: 2, fetchOffset: 1 });
-    expect([log.log.logEndOffset, log.misfitCount]).toEqual([1, 0]);
-    leader.say({ frames: [frame(1, 1)] });
+    expect(lastFetchPosition()).toMatchObject({ slot: 0, session: 2, fetchOffset: 1 });
+    expect([log.log.logEndOffset, log.mismatchCount]).toEqual([1, 0]);
+    leader.send({ frames: [frame(1, 1)] });
     await world.nodes.runFor(20);
     expect(log.log.logEndOffset).toBe(1);
-    leader.say({ frames: [frame(2, 1)] });
+    leader.send({ frames: [frame(2, 1)] });
     await world.nodes.runFor(20);
     expect(log.log.logEndOffset).toBe(2);
-    expect(leader.got.at(-1)!.consumedBytes).toBe(500);
+    expect(leader.received.at(-1)!.consumedBytes).toBe(500);
   });
 
-  test("an answer of an older session is not heeded, nor one of a slot that is not there", async () => {
+  test("ignores a session end for an older session or an unknown slot", async () => {
     const log = await followed();
     follower.streams.follow(1, log);
     await world.nodes.runFor(20);
-    const refused = { kind: "refused", error: "UNKNOWN_TOPIC_ID" } as const;
-    leader.say({
+    const rejected = { kind: "refused", error: "UNKNOWN_TOPIC_ID" } as const;
+    leader.send({
       sessionEnds: [
-        { slot: 0, session: 1, ...refused },
-        { slot: 9, session: 2, ...refused },
+        { slot: 0, session: 1, ...rejected },
+        { slot: 9, session: 2, ...rejected },
       ],
       frames: [frame(2, 0, { slot: 9 })],
     });
     await world.nodes.runFor(20);
-    expect(log.answers).toEqual([]);
-    expect(leader.got.at(-1)!.consumedBytes).toBe(100);
-    leader.say({ sessionEnds: [{ slot: 0, session: 2, ...refused }] });
+    expect(log.sessionEnds).toEqual([]);
+    expect(leader.received.at(-1)!.consumedBytes).toBe(100);
+    leader.send({ sessionEnds: [{ slot: 0, session: 2, ...rejected }] });
     await world.nodes.runFor(20);
-    expect(log.answers).toHaveLength(1);
+    expect(log.sessionEnds).toHaveLength(1);
   });
 
-  test("while a log settles, nothing that comes is taken in, and it is stated when it has", async () => {
+  test("appends nothing during a truncation, and sends its fetch position afterwards", async () => {
     const log = await followed();
-    log.options.settleMs = 500;
-    leader.say({ frames: [frame(1, 0)] });
-    leader.say({
+    log.options.reconcileMs = 500;
+    leader.send({ frames: [frame(1, 0)] });
+    leader.send({
       sessionEnds: [{ slot: 0, session: 1, kind: "diverging", epoch: -1, endOffset: -1 }],
     });
-    leader.say({ frames: [frame(1, 1)] });
+    leader.send({ frames: [frame(1, 1)] });
     await world.nodes.runFor(100);
-    // Neither by a new stream, nor by its owner.
+    // Neither a new stream nor a call to `follow` sends the position early.
     leader.streams[0]!.destroy();
     follower.streams.follow(1, log);
     await world.nodes.runFor(300);
-    expect(leader.got.flatMap(({ fetchPositions }) => fetchPositions)).toHaveLength(1);
+    expect(leader.received.flatMap(({ fetchPositions }) => fetchPositions)).toHaveLength(1);
     await world.nodes.runFor(300);
-    expect(lastStatement()).toMatchObject({ session: 2, fetchOffset: 0 });
+    expect(lastFetchPosition()).toMatchObject({ session: 2, fetchOffset: 0 });
     expect([leader.streams.length, log.problems]).toEqual([2, []]);
   });
 
-  test("a partition that is followed no more is dropped, and whatever comes for it", async () => {
+  test("drops the slot of an unfollowed partition and discards its frames", async () => {
     const log = await followed();
     follower.streams.unfollow(log);
     follower.streams.unfollow(log);
-    leader.say({ frames: [frame(1, 0)] });
+    leader.send({ frames: [frame(1, 0)] });
     await world.nodes.runFor(20);
-    expect(leader.got.slice(1)).toEqual([
+    expect(leader.received.slice(1)).toEqual([
       { ...NOTHING, droppedSlots: [0] },
       { ...NOTHING, consumedBytes: 100 },
     ]);
     const again = await followed();
-    const { slot, session } = lastStatement();
+    const { slot, session } = lastFetchPosition();
     expect(session).toBe(2);
-    leader.say({ frames: [frame(session, 0, { slot })] });
+    leader.send({ frames: [frame(session, 0, { slot })] });
     await world.nodes.runFor(20);
     expect([log.log.logEndOffset, again.log.logEndOffset]).toEqual([0, 1]);
   });
 
-  test("what was taken in, and not written before the session was over, is given back", async () => {
+  test("returns the credit for unwritten frames when a session ends", async () => {
     const log = await followed();
     log.options.writeMs = Infinity;
-    leader.say({ frames: [frame(1, 0), frame(1, 1)] });
+    leader.send({ frames: [frame(1, 0), frame(1, 1)] });
     await world.nodes.runFor(20);
-    expect(leader.got.at(-1)!.consumedBytes).toBe(0);
+    expect(leader.received.at(-1)!.consumedBytes).toBe(0);
     follower.streams.unfollow(log);
     await world.nodes.runFor(20);
-    expect(leader.got.at(-1)).toEqual({ ...NOTHING, droppedSlots: [0], consumedBytes: 200 });
+    expect(leader.received.at(-1)).toEqual({ ...NOTHING, droppedSlots: [0], consumedBytes: 200 });
   });
 
-  test("on a new stream credit begins anew, and nothing of the older one is told", async () => {
+  test("resets the credit on a new stream", async () => {
     const log = await followed();
     log.options.writeMs = 50;
-    leader.say({ frames: [frame(1, 0)] });
+    leader.send({ frames: [frame(1, 0)] });
     await world.nodes.runFor(20);
     leader.streams[0]!.destroy();
-    leader.got.length = 0;
+    leader.received.length = 0;
     await world.nodes.runFor(500);
-    expect(leader.got.map(({ consumedBytes }) => consumedBytes).every((bytes) => bytes === 0)).toBe(
-      true,
-    );
-    expect(lastStatement()).toMatchObject({ session: 2, fetchOffset: 1 });
-    leader.say({ frames: [frame(2, 1)] });
+    expect(
+      leader.received.map(({ consumedBytes }) => consumedBytes).every((bytes) => bytes === 0),
+    ).toBe(true);
+    expect(lastFetchPosition()).toMatchObject({ session: 2, fetchOffset: 1 });
+    leader.send({ frames: [frame(2, 1)] });
     await world.nodes.runFor(100);
-    expect(leader.got.at(-1)).toMatchObject({ consumedBytes: 100, progress: [progress(0, 2, 2)] });
+    expect(leader.received.at(-1)).toMatchObject({
+      consumedBytes: 100,
+      progress: [progress(0, 2, 2)],
+    });
   });
 
-  test("bytes that are no message end the stream, and there is another one", async () => {
+  test("reconnects after a malformed message", async () => {
     const log = await followed();
     leader.streams[0]!.send(Buffer.from("ffffffff", "hex"));
     await world.nodes.runFor(3_000);
-    expect(follower.warnings.join()).toContain("a damaged message of the leader");
+    expect(follower.warnings.join()).toContain("The leader sent a malformed message");
     expect(leader.streams).toHaveLength(2);
-    leader.say({ frames: [frame(lastStatement().session, 0)] });
+    leader.send({ frames: [frame(lastFetchPosition().session, 0)] });
     await world.nodes.runFor(20);
     expect(log.log.logEndOffset).toBe(1);
   });
 
-  test("thousands of partitions are stated in parts, of a thousand each", async () => {
+  test("sends at most a thousand fetch positions per message", async () => {
     for (let topic = 0; topic < 200; topic += 1) {
       for (let index = 0; index < 15; index += 1) {
-        const log = new TestFollowed(follower.clock, topicOf(topic));
+        const log = new TestFollowerLog(follower.clock, topicOf(topic));
         follower.streams.follow(1, Object.assign(log, { partitionIndex: index }));
       }
     }
     await world.nodes.runFor(100);
-    const counts = leader.got.map(({ fetchPositions }) => fetchPositions.length);
+    const counts = leader.received.map(({ fetchPositions }) => fetchPositions.length);
     expect(counts.reduce((sum, count) => sum + count, 0)).toBe(3_000);
     expect(Math.max(...counts)).toBeLessThanOrEqual(1_000);
-    const told = leader.got.flatMap((message) => message.progress);
-    expect(new Set(told.map(({ slot }) => slot)).size).toBe(3_000);
+    const reports = leader.received.flatMap((message) => message.progress);
+    expect(new Set(reports.map(({ slot }) => slot)).size).toBe(3_000);
   });
 
-  test("one that has moved is told of behind a thousand that have not", async () => {
+  test("reports a partition's progress behind a thousand unchanged ones", async () => {
     const logs = Array.from({ length: 150 }, (_, topic) =>
       Array.from({ length: 10 }, (__, partitionIndex) => {
-        const log = new TestFollowed(follower.clock, topicOf(topic));
+        const log = new TestFollowerLog(follower.clock, topicOf(topic));
         return Object.assign(log, { partitionIndex });
       }),
     ).flat();
     for (const log of logs) follower.streams.follow(1, log);
     await world.nodes.runFor(100);
-    leader.got.length = 0;
+    leader.received.length = 0;
     for (const log of logs) log.writeAll();
     const last = logs.at(-1)!;
     last.log.batches = [testBatch(0, 0)];
     last.writeAll();
-    // Each part has a turn of its own.
-    for (let turn = 0; turn < 3; turn += 1) await world.nodes.runFor(10);
-    expect(leader.got.flatMap((message) => message.progress)).toMatchObject([
+    // Each message takes its own event loop tick.
+    for (let tick = 0; tick < 3; tick += 1) await world.nodes.runFor(10);
+    expect(leader.received.flatMap((message) => message.progress)).toMatchObject([
       { receivedOffset: 1, safeOffset: 1 },
     ]);
   });
 
-  test("a leader that sends beyond its credit is left, and not taken in for ever", async () => {
+  test("disconnects from a leader that exceeds its credit", async () => {
     const log = await followed();
     log.options.writeMs = Infinity;
     const records = (offset: number) => testBatch(offset, 0, { sizeBytes: CREDIT_BYTES / 4 }).bytes;
     for (let offset = 0; offset < 4; offset += 1) {
-      leader.say({ frames: [frame(1, offset, { records: records(offset) })] });
+      leader.send({ frames: [frame(1, offset, { records: records(offset) })] });
     }
     await world.nodes.runFor(50);
     expect([log.log.logEndOffset, follower.warnings]).toEqual([4, []]);
-    leader.say({ frames: [frame(1, 4)] });
+    leader.send({ frames: [frame(1, 4)] });
     await world.nodes.runFor(50);
     expect(log.log.logEndOffset).toBe(4);
-    expect(follower.warnings.join()).toContain("more than it has credit for");
+    expect(follower.warnings.join()).toContain("exceeded its flow control credit");
     await world.nodes.runFor(2_000);
-    // On the next stream the credit is whole again: for a batch that is larger than all of it, too.
-    const { session } = lastStatement();
+    // The next stream starts with full credit, and a single batch may exceed it.
+    const { session } = lastFetchPosition();
     const large = testBatch(4, 0, { sizeBytes: 2 * CREDIT_BYTES }).bytes;
-    leader.say({ frames: [frame(session, 4, { records: large })] });
+    leader.send({ frames: [frame(session, 4, { records: large })] });
     await world.nodes.runFor(50);
     expect([log.log.logEndOffset, leader.streams.length]).toEqual([5, 2]);
   });

@@ -2,12 +2,17 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { eventLoopTick } from "../../../../src/base/clock.ts";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { CREDIT_BYTES } from "../../../../src/replica/stream/replication-messages.ts";
-import { TestFollowed, type TestFollowedOptions, TestLed, topicOf } from "./support.ts";
+import {
+  TestFollowerLog,
+  type TestFollowerLogOptions,
+  TestLeaderPartition,
+  topicOf,
+} from "./support.ts";
 import { StreamWorld, type TestFollower, type TestLeader } from "./world.ts";
 
 const MIB = 1024 * 1024;
 
-describe("records between brokers", () => {
+describe("replication streams", () => {
   let world: StreamWorld;
   let leader: TestLeader;
   let follower: TestFollower;
@@ -18,22 +23,22 @@ describe("records between brokers", () => {
     follower = world.follower(2);
   });
 
-  function lead(topic: number, led = new TestLed(), at = leader): TestLed {
-    at.leds.byTopic.set(topicOf(topic), led);
+  function lead(topic: number, led = new TestLeaderPartition(), at = leader): TestLeaderPartition {
+    at.partitions.byTopic.set(topicOf(topic), led);
     return led;
   }
 
   function follow(
     topic: number,
-    options: Partial<TestFollowedOptions> = {},
+    options: Partial<TestFollowerLogOptions> = {},
     by = follower,
-  ): TestFollowed {
-    const followed = new TestFollowed(by.clock, topicOf(topic), 0, options);
+  ): TestFollowerLog {
+    const followed = new TestFollowerLog(by.clock, topicOf(topic), 0, options);
     by.streams.follow(1, followed);
     return followed;
   }
 
-  function expectEqual(led: TestLed, followed: TestFollowed): void {
+  function expectEqual(led: TestLeaderPartition, followed: TestFollowerLog): void {
     expect(followed.log.logEndOffset).toBe(led.log.logEndOffset);
     expect(followed.log.batches.length).toBe(led.log.batches.length);
     for (const [index, { bytes }] of followed.log.batches.entries()) {
@@ -42,10 +47,13 @@ describe("records between brokers", () => {
     expect(followed.problems).toEqual([]);
   }
 
-  /** The follower's disk writes what it has, round after round: all of it comes, and never more than the credit at once. */
+  /**
+   * Lets the follower's disk write for several rounds, then checks that everything arrived and the
+   * credit was never exceeded.
+   */
   async function expectWritten(
-    leds: readonly TestLed[],
-    all: readonly TestFollowed[],
+    leds: readonly TestLeaderPartition[],
+    all: readonly TestFollowerLog[],
     rounds: number,
   ): Promise<void> {
     for (let round = 0; round < rounds; round += 1) {
@@ -53,10 +61,10 @@ describe("records between brokers", () => {
       await world.nodes.runFor(20);
     }
     for (const [index, led] of leds.entries()) expectEqual(led, all[index]!);
-    expect(leader.wire.maxUnderWayBytes).toBeLessThanOrEqual(CREDIT_BYTES);
+    expect(leader.wire.maxInFlightBytes).toBeLessThanOrEqual(CREDIT_BYTES);
   }
 
-  test("what is there comes, and what is written afterwards, in order, with both marks", async () => {
+  test("replicates existing and new records in order, with the high watermark", async () => {
     const led = lead(0);
     for (let index = 0; index < 5; index += 1) led.append({ count: 3, fill: index });
     const followed = follow(0);
@@ -75,7 +83,7 @@ describe("records between brokers", () => {
     expect([leader.warnings, follower.warnings, leader.wire.problems]).toEqual([[], [], []]);
   });
 
-  test("many partitions are stated in one message, and come in few", async () => {
+  test("batches many partitions into few messages", async () => {
     const leds = Array.from({ length: 100 }, (_, topic) => lead(topic));
     for (const led of leds) led.append();
     const all = leds.map((_, topic) => follow(topic));
@@ -85,7 +93,7 @@ describe("records between brokers", () => {
     expect(leader.wire.openedCount).toBe(1);
   });
 
-  test("a high watermark that moves without records goes alone, and so does a log's start", async () => {
+  test("sends a changed high watermark or log start offset without records", async () => {
     const led = lead(0);
     led.append({ count: 10 });
     led.append({ count: 10 });
@@ -104,12 +112,12 @@ describe("records between brokers", () => {
     expect(leader.wire.recordBytes).toBe(0);
   });
 
-  describe("a high watermark that may linger", () => {
-    let led: TestLed;
+  describe("a lingering high watermark update", () => {
+    let led: TestLeaderPartition;
 
     beforeEach(async () => {
       world = new StreamWorld();
-      leader = await world.leader(1, undefined, { marksLingerMs: 200 });
+      leader = await world.leader(1, undefined, { watermarkLingerMs: 200 });
       led = lead(0);
       led.append({ count: 10 });
       led.append({ count: 10 });
@@ -120,26 +128,26 @@ describe("records between brokers", () => {
       await world.nodes.runFor(100);
     });
 
-    test("goes with the next records, and not again", async () => {
+    test("is sent once, with the next records", async () => {
       led.append();
       await world.nodes.runFor(500);
       expect(leader.wire.frames).toMatchObject([{ highWatermark: 10 }]);
       expect(leader.wire.recordBytes).toBeGreaterThan(0);
     });
 
-    test("goes alone when its time is over, however often it has moved since", async () => {
+    test("is sent alone after the linger time, however often it has changed", async () => {
       led.setHighWatermark(20);
       await world.nodes.runFor(110);
       expect(leader.wire.frames).toMatchObject([{ highWatermark: 20 }]);
     });
 
-    test("does not hold back a log's start", async () => {
+    test("does not delay a log start offset update", async () => {
       led.removeBefore(10);
       await world.nodes.runFor(10);
       expect(leader.wire.frames).toMatchObject([{ highWatermark: 10, logStartOffset: 10 }]);
     });
 
-    test("R6: goes at once where the next leader could not move it", async () => {
+    test("is sent at once if the ISR has no spare replica", async () => {
       led.hasSpareReplica = false;
       led.setHighWatermark(20);
       await world.nodes.runFor(10);
@@ -147,7 +155,7 @@ describe("records between brokers", () => {
     });
   });
 
-  test("an idle partition says nothing at all", async () => {
+  test("sends nothing for an idle partition", async () => {
     const led = lead(0);
     led.append();
     follow(0);
@@ -159,7 +167,7 @@ describe("records between brokers", () => {
     expect(world.nodes.net.openedCount).toBe(1);
   });
 
-  test("no more than the credit is under way, and it flows again when it has been written", async () => {
+  test("stops at the credit limit and resumes when the follower has written", async () => {
     const leds = [lead(0), lead(1), lead(2)];
     for (const led of leds) for (let i = 0; i < 80; i += 1) led.append({ sizeBytes: 200_000 });
     const all = leds.map((_, topic) => follow(topic, { writeMs: Infinity }));
@@ -170,7 +178,7 @@ describe("records between brokers", () => {
     expect(leader.wire.problems).toEqual([]);
   });
 
-  test("however many partitions wait for a stuck disk of the follower, the next one goes on", async () => {
+  test("serves a new partition however many wait on a stalled follower disk", async () => {
     const stuck = Array.from({ length: 40 }, (_, topic) => lead(topic));
     for (const led of stuck) for (let i = 0; i < 20; i += 1) led.append({ sizeBytes: 20_000 });
     const waiting = stuck.map((_, topic) => follow(topic, { writeMs: Infinity }));
@@ -188,10 +196,10 @@ describe("records between brokers", () => {
 
   test.each([
     { what: "a few busy partitions", count: 4, batchCount: 100, sizeBytes: 50_000 },
-    { what: "two hundred quiet ones", count: 200, batchCount: 1, sizeBytes: 50_000 },
-    { what: "some with large batches", count: 20, batchCount: 5, sizeBytes: 1_000_000 },
+    { what: "two hundred quiet partitions", count: 200, batchCount: 1, sizeBytes: 50_000 },
+    { what: "partitions with large batches", count: 20, batchCount: 5, sizeBytes: 1_000_000 },
   ])(
-    "$what behind a stuck disk of the follower hold up nothing that catches up on another",
+    "$what on a stalled follower disk do not block catch-up on another disk",
     async ({ count, batchCount, sizeBytes }) => {
       const stuck = Array.from({ length: count }, (_, topic) => lead(topic));
       for (const led of stuck) {
@@ -211,14 +219,14 @@ describe("records between brokers", () => {
     },
   );
 
-  test("a batch for which a stuck disk of the follower leaves no credit holds up nobody who is in sync", async () => {
+  test("does not block in-sync partitions behind a batch that lacks credit", async () => {
     const stuck = [lead(0), lead(1), lead(2)];
     const [large, small] = [lead(3), lead(4)];
     for (const led of stuck) led.append({ sizeBytes: 3_000_000 });
     const waiting = stuck.map((_, topic) =>
       follow(topic, { writeMs: Infinity, directory: "/stuck" }),
     );
-    const sound = [follow(3, { directory: "/sound" }), follow(4, { directory: "/sound" })];
+    const healthy = [follow(3, { directory: "/sound" }), follow(4, { directory: "/sound" })];
     await world.nodes.runFor(1_000);
     large.append({ sizeBytes: 3_000_000 });
     for (let i = 0; i < 100; i += 1) {
@@ -226,11 +234,11 @@ describe("records between brokers", () => {
       await world.nodes.runFor(5);
     }
     await world.nodes.runFor(100);
-    expectEqual(small, sound[1]!);
-    await expectWritten([...stuck, large], [...waiting, sound[0]!], 20);
+    expectEqual(small, healthy[1]!);
+    await expectWritten([...stuck, large], [...waiting, healthy[0]!], 20);
   });
 
-  test("a batch beyond all credit comes too, alone", async () => {
+  test("sends a batch larger than the whole credit on its own", async () => {
     const [large, small] = [lead(0), lead(1)];
     large.append({ sizeBytes: CREDIT_BYTES + 2 * MIB });
     large.append();
@@ -239,14 +247,14 @@ describe("records between brokers", () => {
     await world.nodes.runFor(3_000);
     expectEqual(large, all[0]!);
     expectEqual(small, all[1]!);
-    expect(leader.wire.maxUnderWayBytes).toBe(CREDIT_BYTES + 2 * MIB);
+    expect(leader.wire.maxInFlightBytes).toBe(CREDIT_BYTES + 2 * MIB);
   });
 
-  test("a read that hangs holds up nobody but its own partition", async () => {
+  test("blocks only its own partition when a read hangs", async () => {
     const [hanging, quick] = [lead(0), lead(1)];
-    let goOn: () => void = () => undefined;
+    let resume: () => void = () => undefined;
     hanging.append();
-    hanging.beforeRead = () => new Promise((resolve) => (goOn = resolve));
+    hanging.beforeRead = () => new Promise((resolve) => (resume = resolve));
     const all = [follow(0), follow(1)];
     for (let index = 0; index < 200; index += 1) {
       quick.append({ sizeBytes: 100_000 });
@@ -256,13 +264,13 @@ describe("records between brokers", () => {
     expectEqual(quick, all[1]!);
     expect(all[0]!.log.batches).toEqual([]);
     hanging.beforeRead = () => Promise.resolve();
-    goOn();
+    resume();
     await eventLoopTick();
     await world.nodes.runFor(50);
     expectEqual(hanging, all[0]!);
   });
 
-  test("reads that hang hold no credit when others lead those partitions", async () => {
+  test("frees the credit of hung reads when their partitions move to another leader", async () => {
     const hanging = Array.from({ length: 40 }, (_, index) => lead(1 + index));
     for (const [index, led] of hanging.entries()) {
       led.append();
@@ -271,7 +279,7 @@ describe("records between brokers", () => {
     }
     await world.nodes.runFor(100);
     for (const led of hanging) led.endSessions("NOT_LEADER_OR_FOLLOWER");
-    for (const index of hanging.keys()) leader.leds.byTopic.delete(topicOf(1 + index));
+    for (const index of hanging.keys()) leader.partitions.byTopic.delete(topicOf(1 + index));
     const led = lead(0);
     led.append();
     const followed = follow(0);
@@ -279,47 +287,47 @@ describe("records between brokers", () => {
     expectEqual(led, followed);
   });
 
-  test("what is written while a read comes back with nothing is read afterwards", async () => {
+  test("reads records that are written while an empty read is completing", async () => {
     const led = lead(0);
     led.writtenEndOffset = 0;
-    let goOn: () => void = () => undefined;
-    led.afterRead = () => new Promise((resolve) => (goOn = resolve));
+    let resume: () => void = () => undefined;
+    led.afterRead = () => new Promise((resolve) => (resume = resolve));
     const followed = follow(0);
     await world.nodes.runFor(20);
     led.append();
     await world.nodes.runFor(20);
     expect(led.readCount).toBe(1);
     led.writtenEndOffset = 1;
-    led.tell();
+    led.notify();
     await world.nodes.runFor(20);
     led.afterRead = () => Promise.resolve();
-    goOn();
+    resume();
     await eventLoopTick();
     await world.nodes.runFor(20);
     expectEqual(led, followed);
   });
 
-  test("a session that ends while something is read, or waits to be sent, leaves nothing behind", async () => {
+  test("releases all buffers when a session ends during a read or before a send", async () => {
     const [led, busy] = [lead(0), lead(1)];
     led.append({ sizeBytes: CREDIT_BYTES });
-    let goOn: () => void = () => undefined;
-    led.beforeRead = () => new Promise((resolve) => (goOn = resolve));
-    for (const isHeldUp of [false, true]) {
+    let resume: () => void = () => undefined;
+    led.beforeRead = () => new Promise((resolve) => (resume = resolve));
+    for (const isBlocked of [false, true]) {
       const followed = follow(0);
       const other = follow(1);
       await world.nodes.runFor(20);
-      world.nodes.net.links.delay("node-1", "node-2", isHeldUp ? 200 : 0);
+      world.nodes.net.links.delay("node-1", "node-2", isBlocked ? 200 : 0);
       for (let index = 0; index < 15; index += 1) busy.append({ sizeBytes: 100_000 });
       await world.nodes.runFor(5);
-      if (isHeldUp) {
-        goOn();
+      if (isBlocked) {
+        resume();
         await eventLoopTick();
         await world.nodes.runFor(5);
         expect(led.unreleasedCount).toBe(1);
       }
       follower.streams.unfollow(followed);
       await world.nodes.runFor(20);
-      if (!isHeldUp) goOn();
+      if (!isBlocked) resume();
       await eventLoopTick();
       await world.nodes.runFor(1_000);
       busy.append();
@@ -330,8 +338,8 @@ describe("records between brokers", () => {
     }
   });
 
-  test("after a session that went well, the next refusal is tried again soon", async () => {
-    const led = new TestLed();
+  test("resets the retry backoff after a successful session", async () => {
+    const led = new TestLeaderPartition();
     const followed = follow(0);
     await world.nodes.runFor(10_000);
     lead(0, led);
@@ -343,7 +351,7 @@ describe("records between brokers", () => {
     expectEqual(led, followed);
   });
 
-  test("what has been read is sent before there is another read, whatever comes in between", async () => {
+  test("sends what it has read before reading again", async () => {
     const [hanging, led] = [lead(0), lead(1)];
     hanging.append();
     hanging.beforeRead = () => new Promise(() => undefined);
@@ -351,8 +359,8 @@ describe("records between brokers", () => {
     const followed = follow(1);
     await world.nodes.runFor(20);
     led.beforeRead = () => {
-      // Before the turn in which it is sent.
-      world.nodes.clock.afterPoll(() => led.tell());
+      // Notify before the tick in which the records are sent.
+      world.nodes.clock.afterPoll(() => led.notify());
       return Promise.resolve();
     };
     for (let index = 0; index < 10; index += 1) {
@@ -360,11 +368,11 @@ describe("records between brokers", () => {
       await world.nodes.runFor(5);
     }
     expectEqual(led, followed);
-    expect([led.readCount, followed.misfitCount, led.unreleasedCount]).toEqual([10, 0, 0]);
+    expect([led.readCount, followed.mismatchCount, led.unreleasedCount]).toEqual([10, 0, 0]);
   });
 
   test.each([1, 4, 12])(
-    "%i partitions whose writes hang at the follower leave credit for another one",
+    "leaves credit for another partition while %i partitions hang on follower writes",
     async (hangingCount) => {
       for (let topic = 1; topic <= hangingCount; topic += 1) {
         const led = lead(topic);
@@ -380,7 +388,7 @@ describe("records between brokers", () => {
     },
   );
 
-  test("while the network is slow, what is new waits where it still comes together", async () => {
+  test("coalesces updates while the network is slow", async () => {
     const [led, other] = [lead(0), lead(1)];
     const [followed] = [follow(0), follow(1)];
     await world.nodes.runFor(50);
@@ -388,7 +396,7 @@ describe("records between brokers", () => {
     for (let index = 0; index < 40; index += 1) led.append({ sizeBytes: 100_000 });
     await world.nodes.runFor(10);
     leader.wire.messages.length = 0;
-    // Nobody needs to know of all the places where it has been meanwhile.
+    // The follower does not need every intermediate high watermark.
     for (let offset = 1; offset <= 40; offset += 1) {
       other.setHighWatermark(offset);
       await world.nodes.runFor(1);
@@ -399,7 +407,7 @@ describe("records between brokers", () => {
     expect(leader.wire.maxQueuedBytes).toBeLessThan(1.3 * MIB);
   });
 
-  test("all that happens in one turn goes in one frame", async () => {
+  test("sends all updates from one tick in one frame", async () => {
     const led = lead(0);
     const followed = follow(0);
     await world.nodes.runFor(50);
@@ -413,7 +421,7 @@ describe("records between brokers", () => {
     expect(leader.wire.frames).toHaveLength(1);
   });
 
-  test("messages have up to 256 KiB, unless a batch is larger", async () => {
+  test("limits messages to 256 KiB, unless a batch is larger", async () => {
     const leds = Array.from({ length: 8 }, (_, topic) => lead(topic));
     for (const led of leds) for (let i = 0; i < 40; i += 1) led.append({ sizeBytes: 50_000 });
     const all = leds.map((_, topic) => follow(topic));
@@ -422,7 +430,7 @@ describe("records between brokers", () => {
     expect(Math.max(...leader.wire.messageBytes)).toBeLessThan(260 * 1024);
   });
 
-  test("a connection that breaks is made anew, and goes on where the log stands", async () => {
+  test("reconnects after a broken connection and resumes at the log end", async () => {
     const led = lead(0);
     const followed = follow(0);
     for (let round = 0; round < 20; round += 1) {
@@ -439,10 +447,10 @@ describe("records between brokers", () => {
     expect(led.sessions.size).toBe(1);
   });
 
-  test("a link that is cut and mended loses nothing", async () => {
+  test("loses nothing across a network partition", async () => {
     const led = lead(0);
     const followed = follow(0);
-    for (const cutMs of [500, 10_000]) {
+    for (const partitionMs of [500, 10_000]) {
       for (const [from, to] of [
         ["node-1", "node-2"],
         ["node-2", "node-1"],
@@ -452,7 +460,7 @@ describe("records between brokers", () => {
           if (index === 50) world.nodes.net.links.cut(from, to);
           await world.nodes.runFor(1);
         }
-        await world.nodes.runFor(cutMs);
+        await world.nodes.runFor(partitionMs);
         world.nodes.net.links.mendAll();
         await world.nodes.runFor(3_000);
         expectEqual(led, followed);
@@ -460,37 +468,37 @@ describe("records between brokers", () => {
     }
   });
 
-  test("logs that part are cut where the leader says, and followed from there", async () => {
-    const before = new TestLed(0);
+  test("truncates a diverged log and resumes from there", async () => {
+    const before = new TestLeaderPartition(0);
     for (let index = 0; index < 5; index += 1) before.append({ fill: 1 });
-    const led = lead(0, new TestLed(1, before.log));
+    const led = lead(0, new TestLeaderPartition(1, before.log));
     for (let index = 0; index < 5; index += 1) led.append({ fill: 2 });
-    const followed = new TestFollowed(follower.clock, topicOf(0), 1);
+    const followed = new TestFollowerLog(follower.clock, topicOf(0), 1);
     followed.log.batches = [...before.log.batches];
-    // Of epoch 0, and nobody else has them.
-    const alone = new TestLed(0, before.log);
+    // Records from epoch 0 that only the follower has.
+    const alone = new TestLeaderPartition(0, before.log);
     for (let index = 0; index < 3; index += 1) alone.append({ fill: 3 });
     followed.log.batches = [...alone.log.batches];
     followed.writeAll();
     follower.streams.follow(1, followed);
     await world.nodes.runFor(100);
-    expect(followed.answers).toMatchObject([{ kind: "diverging", epoch: 0, endOffset: 5 }]);
+    expect(followed.sessionEnds).toMatchObject([{ kind: "diverging", epoch: 0, endOffset: 5 }]);
     expectEqual(led, followed);
   });
 
-  test("what was removed at the leader is not asked for for ever", async () => {
+  test("skips ahead when the leader has deleted the fetch offset", async () => {
     const led = lead(0);
     for (let index = 0; index < 10; index += 1) led.append();
     led.removeBefore(7);
     const followed = follow(0);
     await world.nodes.runFor(100);
-    expect(followed.answers).toMatchObject([
+    expect(followed.sessionEnds).toMatchObject([
       { kind: "outOfRange", logStartOffset: 7, logEndOffset: 10 },
     ]);
     expectEqual(led, followed);
   });
 
-  test("what is removed while it is about to be read ends the session, too", async () => {
+  test("ends the session when records are deleted just before they are read", async () => {
     const led = lead(0);
     for (let index = 0; index < 10; index += 1) led.append();
     led.beforeRead = () => {
@@ -500,49 +508,51 @@ describe("records between brokers", () => {
     };
     const followed = follow(0);
     await world.nodes.runFor(100);
-    expect(followed.answers).toMatchObject([
+    expect(followed.sessionEnds).toMatchObject([
       { kind: "outOfRange", logStartOffset: 5, logEndOffset: 10 },
     ]);
     expectEqual(led, followed);
     expect(leader.wire.problems).toEqual([]);
   });
 
-  test("a read that fails is told by its name, and tried again after a while", async () => {
+  test("reports a read error by name and retries after a backoff", async () => {
     const led = lead(0);
     led.append();
     led.beforeRead = () => Promise.reject(new KafkaError("CORRUPT_MESSAGE"));
     const followed = follow(0);
     await world.nodes.runFor(1_000);
-    expect(followed.answers[0]).toMatchObject({ kind: "refused", error: "CORRUPT_MESSAGE" });
-    expect(followed.answers.length).toBeLessThan(7);
+    expect(followed.sessionEnds[0]).toMatchObject({ kind: "refused", error: "CORRUPT_MESSAGE" });
+    expect(followed.sessionEnds.length).toBeLessThan(7);
     led.beforeRead = () => Promise.resolve();
     await world.nodes.runFor(1_500);
     expectEqual(led, followed);
   });
 
-  test("a partition that is not there is asked for again, less and less, until it is", async () => {
+  test("retries an unknown partition with backoff until it exists", async () => {
     const followed = follow(0);
     await world.nodes.runFor(60_000);
-    expect(followed.answers[0]).toMatchObject({ kind: "refused", error: "UNKNOWN_TOPIC_ID" });
-    expect(followed.answers.length).toBeGreaterThan(50);
-    expect(followed.answers.length).toBeLessThan(66);
+    expect(followed.sessionEnds[0]).toMatchObject({ kind: "refused", error: "UNKNOWN_TOPIC_ID" });
+    expect(followed.sessionEnds.length).toBeGreaterThan(50);
+    expect(followed.sessionEnds.length).toBeLessThan(66);
     const led = lead(0);
     led.append();
     await world.nodes.runFor(1_100);
     expectEqual(led, followed);
   });
 
-  test("a leader that leads no more says so, and its follower may know better", async () => {
+  test("reports lost leadership, after which the follower may stop retrying", async () => {
     const led = lead(0);
     led.append();
     const followed = follow(0);
     await world.nodes.runFor(50);
-    followed.verdictOfRefusal = "never";
+    followed.retryAfterRejection = "never";
     led.endSessions("NOT_LEADER_OR_FOLLOWER");
-    leader.leds.byTopic.set(topicOf(0), "NOT_LEADER_OR_FOLLOWER");
+    leader.partitions.byTopic.set(topicOf(0), "NOT_LEADER_OR_FOLLOWER");
     await world.nodes.runFor(10_000);
-    expect(followed.answers).toMatchObject([{ kind: "refused", error: "NOT_LEADER_OR_FOLLOWER" }]);
-    expect(led.statements).toHaveLength(1);
+    expect(followed.sessionEnds).toMatchObject([
+      { kind: "refused", error: "NOT_LEADER_OR_FOLLOWER" },
+    ]);
+    expect(led.fetchPositions).toHaveLength(1);
     lead(0, led);
     follower.streams.follow(1, followed);
     led.append();
@@ -550,12 +560,12 @@ describe("records between brokers", () => {
     expectEqual(led, followed);
   });
 
-  test("a stream that several partitions have left is not closed when one of them is back", async () => {
+  test("keeps an idle stream open once a partition returns to it", async () => {
     const leds = [lead(0), lead(1)];
     const all = [follow(0), follow(1)];
-    for (const followed of all) followed.verdictOfRefusal = "never";
+    for (const followed of all) followed.retryAfterRejection = "never";
     await world.nodes.runFor(50);
-    // Both are over on the stream before anybody gives them up: it is idle twice.
+    // Both sessions end before either is unfollowed, so the stream becomes idle twice.
     for (const led of leds) led.endSessions("FENCED_LEADER_EPOCH");
     await world.nodes.runFor(50);
     for (const followed of all) follower.streams.unfollow(followed);
@@ -566,7 +576,7 @@ describe("records between brokers", () => {
     expectEqual(leds[0]!, again);
   });
 
-  test("a log that has failed gets nothing more, gives its credit back, and may come again", async () => {
+  test("stops sending to a failed log, returns its credit, and resumes later", async () => {
     const [led, other] = [lead(0), lead(1)];
     for (let index = 0; index < 100; index += 1) {
       led.append({ sizeBytes: 100_000 });
@@ -582,7 +592,7 @@ describe("records between brokers", () => {
     expect([led.sessions.size, failing.hasListener]).toEqual([0, false]);
     follower.streams.follow(1, failing);
     await world.nodes.runFor(1_000);
-    // "failed" is what takeIn has said this time.
+    // This time the stream stopped because appendFrame returned "failed".
     expect([led.sessions.size, failing.hasListener]).toEqual([0, false]);
     failing.isFailed = false;
     failing.options.writeMs = 1;
@@ -592,30 +602,30 @@ describe("records between brokers", () => {
     expectEqual(led, failing);
   });
 
-  test("a frame that does not fit is not asked for at full speed", async () => {
+  test("backs off when frames repeatedly do not match the log", async () => {
     const led = lead(0);
     led.append();
     const followed = follow(0);
     await world.nodes.runFor(50);
     followed.appendFrame = ({ records }) => {
       if (records.length === 0) return "taken";
-      followed.misfitCount += 1;
+      followed.mismatchCount += 1;
       return Promise.resolve();
     };
     led.append();
     await world.nodes.runFor(10_000);
-    expect(followed.misfitCount).toBeGreaterThan(5);
-    expect(followed.misfitCount).toBeLessThan(20);
+    expect(followed.mismatchCount).toBeGreaterThan(5);
+    expect(followed.mismatchCount).toBeLessThan(20);
     expect(followed.problems).toEqual([]);
   });
 
-  test("a partition moves to another leader, and only that one's records count", async () => {
+  test("accepts records only from the new leader after a leader change", async () => {
     const other = await world.leader(3);
     const led = lead(0);
     led.append({ fill: 1 });
     const followed = follow(0);
     await world.nodes.runFor(50);
-    const next = lead(0, new TestLed(1, led.log), other);
+    const next = lead(0, new TestLeaderPartition(1, led.log), other);
     next.append({ fill: 2 });
     led.append({ fill: 3 });
     followed.leaderEpoch = 1;
@@ -623,7 +633,7 @@ describe("records between brokers", () => {
     await world.nodes.runFor(100);
     expectEqual(next, followed);
     expect(led.sessions.size).toBe(0);
-    // Where nothing is followed any more, no stream is kept.
+    // A stream without partitions is closed.
     await world.nodes.runFor(2_000);
     const before = world.nodes.net.openedCount;
     leader.kill();
@@ -631,7 +641,7 @@ describe("records between brokers", () => {
     expect(world.nodes.net.openedCount).toBe(before);
   });
 
-  test("another log of the same partition takes the place of the one before", async () => {
+  test("replaces the log of a partition that is followed again", async () => {
     const led = lead(0);
     led.append();
     const first = follow(0);
@@ -648,7 +658,7 @@ describe("records between brokers", () => {
     expect(leader.wire.openedCount).toBe(1);
   });
 
-  test("a leader that starts anew gets everything stated anew", async () => {
+  test("sends all fetch positions again after the leader restarts", async () => {
     const leds = [lead(0), lead(1)];
     for (const led of leds) led.append();
     const all = [follow(0), follow(1)];
@@ -656,13 +666,15 @@ describe("records between brokers", () => {
     leader.kill();
     await world.nodes.runFor(3_000);
     const restarted = await world.leader(1);
-    const ledsAgain = leds.map((led, topic) => lead(topic, new TestLed(0, led.log), restarted));
+    const ledsAgain = leds.map((led, topic) =>
+      lead(topic, new TestLeaderPartition(0, led.log), restarted),
+    );
     for (const led of ledsAgain) led.append();
     await world.nodes.runFor(2_000);
     for (const [index, led] of ledsAgain.entries()) expectEqual(led, all[index]!);
   });
 
-  test("a leader is looked for where it is said to be, each time", async () => {
+  test("looks up the leader's address for each connection attempt", async () => {
     const led = lead(0);
     led.append();
     const there = world.addresses.get(1)!;
@@ -676,7 +688,7 @@ describe("records between brokers", () => {
     world.addresses.set(1, there);
     await world.nodes.runFor(2_000);
     expectEqual(led, followed);
-    // Told of, there is no need to wait for an attempt.
+    // `retry` applies an address change without waiting for the next attempt.
     world.addresses.delete(1);
     follower.streams.retry();
     await world.nodes.runFor(10);
@@ -688,7 +700,7 @@ describe("records between brokers", () => {
     expectEqual(led, followed);
   });
 
-  test("nobody is asked before this node has registered as a broker", async () => {
+  test("does not connect until this broker has registered", async () => {
     let epoch: number | null = null;
     const early = world.follower(5, () => epoch);
     const led = lead(0);
@@ -703,7 +715,7 @@ describe("records between brokers", () => {
     expect(led.sessions.get(5)!.follower).toEqual({ brokerId: 5, brokerEpoch: 8 });
   });
 
-  test("a new incarnation ends what the older one had begun, and its positions", async () => {
+  test("discards the sessions and progress of a follower's previous broker epoch", async () => {
     const led = lead(0);
     led.append();
     follow(0);
@@ -714,17 +726,17 @@ describe("records between brokers", () => {
     const followed = follow(0, { writeMs: Infinity }, again);
     await world.nodes.runFor(10);
     expect(led.sessions.get(2)!.follower.brokerEpoch).toBe(200);
-    // Written is nothing yet, by this one.
+    // The restarted follower has written nothing yet.
     expect(led.progress.get(2)).toEqual({ received: 0, safe: 0 });
     expectEqual(led, followed);
     const late = world.follower(2, () => 102);
     follow(0, {}, late);
     await world.nodes.runFor(500);
     expect(led.sessions.get(2)!.follower.brokerEpoch).toBe(200);
-    expect(leader.warnings.join()).toContain("epoch 102 is over");
+    expect(leader.warnings.join()).toContain("Broker epoch 102 of broker 2 is stale");
   });
 
-  test("a stream that is lost voids the positions that were told on it", async () => {
+  test("discards a follower's progress when its stream is lost", async () => {
     const led = lead(0);
     led.append();
     follow(0);
@@ -735,7 +747,7 @@ describe("records between brokers", () => {
     expect([led.progress.size, led.sessions.size]).toEqual([0, 0]);
   });
 
-  test("after close neither side is told anything", async () => {
+  test("calls neither side after close", async () => {
     const led = lead(0);
     led.append();
     const followed = follow(0);

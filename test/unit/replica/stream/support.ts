@@ -16,7 +16,7 @@ import type {
 } from "../../../../src/replica/stream/replication-ports.ts";
 import type { LogReadOptions, LogReadResult } from "../../../../src/storage/segment/log-config.ts";
 
-/** What takes the place of a record batch: the streams look into none. */
+/** A stand-in for a record batch. The streams never parse records, so any format works. */
 export interface TestBatch {
   readonly baseOffset: number;
   readonly endOffset: number;
@@ -57,7 +57,7 @@ export function topicOf(number: number): Uuid {
   return uuidFromBytes(Buffer.alloc(16, number + 1));
 }
 
-/** A log in memory, on either side. */
+/** An in-memory log, used for both leaders and followers. */
 export class TestLog {
   batches: TestBatch[] = [];
   logStartOffset = 0;
@@ -70,7 +70,7 @@ export class TestLog {
     return this.batches.at(-1)?.epoch ?? -1;
   }
 
-  /** The greatest epoch not above, and where it ends. */
+  /** Returns the largest epoch not above `epoch`, and its end offset. */
   endOfEpoch(epoch: number): { readonly epoch: number; readonly endOffset: number } {
     const index = this.batches.findLastIndex((batch) => batch.epoch <= epoch);
     const batch = this.batches[index];
@@ -93,27 +93,27 @@ interface TestSession extends FollowerSession {
   readonly watcher: LedPartitionWatcher;
 }
 
-/** A partition that is led, with nothing in it but what the streams ask for. */
-export class TestLed implements LedPartition {
+/** A fake leader partition that implements only what the streams need. */
+export class TestLeaderPartition implements LedPartition {
   readonly log = new TestLog();
   highWatermark = 0;
   hasSpareReplica = true;
-  /** Sessions that go on, by broker. */
+  /** The active sessions, by broker id. */
   readonly sessions = new Map<number, TestSession>();
-  /** What they have told; null: nothing, or nothing that counts any more. */
+  /** The progress reported in each active session, by broker id. */
   readonly progress = new Map<number, { received: number; safe: number }>();
-  readonly statements: ReplicaPosition[] = [];
-  /** Before a read. */
+  readonly fetchPositions: ReplicaPosition[] = [];
+  /** Awaited at the start of each read. */
   beforeRead: () => Promise<void> = () => Promise.resolve();
-  /** When it is known what it gives. */
+  /** Awaited after a read has determined its result. */
   afterRead: () => Promise<void> = () => Promise.resolve();
-  /** What lies above is appended, and no more. */
+  /** Records beyond this offset are appended but not yet readable. */
   writtenEndOffset = Infinity;
   readCount = 0;
   readBytes = 0;
   unreleasedCount = 0;
   leaderEpoch: number;
-  /** Told of what counts. */
+  /** Called with each progress report from an active session. */
   onProgress: (follower: Follower, received: number) => void = () => undefined;
 
   constructor(leaderEpoch = 0, log?: TestLog) {
@@ -126,24 +126,24 @@ export class TestLed implements LedPartition {
 
   append(options: { count?: number; sizeBytes?: number; fill?: number } = {}): void {
     this.log.batches.push(testBatch(this.log.logEndOffset, this.leaderEpoch, options));
-    this.tell();
+    this.notify();
   }
 
   setHighWatermark(offset: number): void {
     this.highWatermark = offset;
-    this.tell();
+    this.notify();
   }
 
   removeBefore(offset: number): void {
     this.log.removeBefore(offset);
-    this.tell();
+    this.notify();
   }
 
-  tell(): void {
+  notify(): void {
     for (const { watcher } of this.sessions.values()) watcher.onUpdate();
   }
 
-  /** Led here no more, or in another epoch. */
+  /** Ends all sessions, as on a resignation or a new leader epoch. */
   endSessions(error: ErrorName): void {
     const sessions = [...this.sessions.values()];
     this.sessions.clear();
@@ -153,11 +153,11 @@ export class TestLed implements LedPartition {
 
   follow(
     follower: Follower,
-    statement: ReplicaPosition & { readonly leaderEpoch: number },
+    position: ReplicaPosition & { readonly leaderEpoch: number },
     watcher: LedPartitionWatcher,
   ): FollowerSession | SessionEndReason {
-    this.statements.push(statement);
-    const { leaderEpoch, fetchOffset, lastFetchedEpoch } = statement;
+    this.fetchPositions.push(position);
+    const { leaderEpoch, fetchOffset, lastFetchedEpoch } = position;
     if (leaderEpoch < this.leaderEpoch) return { kind: "refused", error: "FENCED_LEADER_EPOCH" };
     if (leaderEpoch > this.leaderEpoch) return { kind: "refused", error: "UNKNOWN_LEADER_EPOCH" };
     const { logStartOffset, logEndOffset } = this.log;
@@ -237,7 +237,7 @@ export class TestLed implements LedPartition {
       records: Buffer.concat(found.map(({ bytes }) => bytes)),
       nextOffset: found.at(-1)?.endOffset ?? offset,
       release: () => {
-        if (isReleased) throw new Error("released twice");
+        if (isReleased) throw new Error("Buffer was released twice");
         isReleased = true;
         this.unreleasedCount -= 1;
       },
@@ -245,9 +245,9 @@ export class TestLed implements LedPartition {
   }
 }
 
-/** What one node leads, by topic; partition 0 of each. */
-export class TestLeds implements LedPartitions {
-  readonly byTopic = new Map<Uuid, TestLed | ErrorName>();
+/** The fake leader partitions of one broker, one per topic, all with index 0. */
+export class TestLeaderPartitions implements LedPartitions {
+  readonly byTopic = new Map<Uuid, TestLeaderPartition | ErrorName>();
 
   ledPartition(topicId: Uuid, partitionIndex: number): LedPartition | ErrorName {
     if (partitionIndex !== 0) return "UNKNOWN_TOPIC_OR_PARTITION";
@@ -255,15 +255,15 @@ export class TestLeds implements LedPartitions {
   }
 }
 
-export interface TestFollowedOptions {
-  /** How long a write takes; Infinity: for ever. */
+export interface TestFollowerLogOptions {
+  /** Duration of a write. Infinity stalls it forever. */
   writeMs: number;
-  settleMs: number;
+  reconcileMs: number;
   directory: string;
 }
 
-/** A partition that is followed: takes in, writes after a while, settles after a while. */
-export class TestFollowed implements FollowedLog {
+/** A fake follower replica whose writes and truncations take a configurable time. */
+export class TestFollowerLog implements FollowedLog {
   readonly topicId: Uuid;
   readonly partitionIndex = 0;
   readonly log = new TestLog();
@@ -271,31 +271,31 @@ export class TestFollowed implements FollowedLog {
   highWatermark = -1;
   receivedOffset = 0;
   safeOffset = 0;
-  /** A disk that has failed. */
+  /** Whether the log's disk has failed. */
   isFailed = false;
-  /** What this fake does with a refusal. */
-  verdictOfRefusal: "now" | "later" | "never" = "later";
-  readonly options: TestFollowedOptions;
-  readonly answers: SessionEndReason[] = [];
-  takenCount = 0;
-  misfitCount = 0;
-  /** Invariant: nothing is taken in meanwhile. */
-  isSettling = false;
+  /** The result that `reconcile` returns when the leader rejects the session. */
+  retryAfterRejection: "now" | "later" | "never" = "later";
+  readonly options: TestFollowerLogOptions;
+  readonly sessionEnds: SessionEndReason[] = [];
+  appendedCount = 0;
+  mismatchCount = 0;
+  /** Whether a truncation is running, during which no frame may arrive. */
+  isReconciling = false;
   readonly problems: string[] = [];
   readonly #clock: Clock;
   #listener: (() => void) | null = null;
-  #cutCount = 0;
+  #truncationCount = 0;
 
   constructor(
     clock: Clock,
     topicId: Uuid,
     leaderEpoch = 0,
-    options: Partial<TestFollowedOptions> = {},
+    options: Partial<TestFollowerLogOptions> = {},
   ) {
     this.#clock = clock;
     this.topicId = topicId;
     this.leaderEpoch = leaderEpoch;
-    this.options = { writeMs: 0.2, settleMs: 1, directory: "/data", ...options };
+    this.options = { writeMs: 0.2, reconcileMs: 1, directory: "/data", ...options };
   }
 
   get directory(): string {
@@ -307,13 +307,13 @@ export class TestFollowed implements FollowedLog {
   }
 
   get position(): ReplicaPosition {
-    if (this.isSettling) this.problems.push("was stated while it settled");
+    if (this.isReconciling) this.problems.push("Position was read during a truncation");
     const { logEndOffset, lastEpoch, logStartOffset } = this.log;
     return { fetchOffset: logEndOffset, lastFetchedEpoch: lastEpoch, logStartOffset };
   }
 
   appendFrame(frame: Frame): "taken" | "failed" | Promise<void> {
-    if (this.isSettling) this.problems.push("got a frame while it settled");
+    if (this.isReconciling) this.problems.push("Frame arrived during a truncation");
     if (this.isFailed) return "failed";
     const batches = testBatches(frame.records);
     const fits = batches.every(
@@ -321,10 +321,10 @@ export class TestFollowed implements FollowedLog {
         baseOffset === (index === 0 ? this.log.logEndOffset : batches[index - 1]!.endOffset),
     );
     if (frame.leaderEpoch !== this.leaderEpoch || !fits) {
-      this.misfitCount += 1;
-      return this.#settling();
+      this.mismatchCount += 1;
+      return this.#reconciling();
     }
-    this.takenCount += 1;
+    this.appendedCount += 1;
     this.log.batches.push(...batches);
     this.highWatermark = Math.max(
       this.highWatermark,
@@ -334,20 +334,20 @@ export class TestFollowed implements FollowedLog {
     return "taken";
   }
 
-  async reconcile(answer: SessionEndReason): Promise<"now" | "later" | "never"> {
-    this.answers.push(answer);
-    await this.#settling();
-    switch (answer.kind) {
+  async reconcile(reason: SessionEndReason): Promise<"now" | "later" | "never"> {
+    this.sessionEnds.push(reason);
+    await this.#reconciling();
+    switch (reason.kind) {
       case "refused":
-        return this.verdictOfRefusal;
+        return this.retryAfterRejection;
       case "diverging":
-        this.#cut(Math.min(answer.endOffset, this.log.endOfEpoch(answer.epoch).endOffset));
+        this.#truncate(Math.min(reason.endOffset, this.log.endOfEpoch(reason.epoch).endOffset));
         return "now";
       case "outOfRange":
-        this.#cut(-1);
-        this.log.logStartOffset = answer.logStartOffset;
-        this.receivedOffset = answer.logStartOffset;
-        this.safeOffset = answer.logStartOffset;
+        this.#truncate(-1);
+        this.log.logStartOffset = reason.logStartOffset;
+        this.receivedOffset = reason.logStartOffset;
+        this.safeOffset = reason.logStartOffset;
         return "now";
     }
   }
@@ -356,12 +356,12 @@ export class TestFollowed implements FollowedLog {
     this.#listener = listener;
   }
 
-  /** Something of it may have moved. */
-  tell(): void {
+  /** Calls the progress listener. */
+  notify(): void {
     this.#listener?.();
   }
 
-  /** As after a write that took long. */
+  /** Completes all pending writes at once. */
   writeAll(): void {
     this.receivedOffset = this.log.logEndOffset;
     this.safeOffset = this.log.logEndOffset;
@@ -370,25 +370,25 @@ export class TestFollowed implements FollowedLog {
 
   #write(): void {
     const { logEndOffset } = this.log;
-    const cutCount = this.#cutCount;
+    const truncationCount = this.#truncationCount;
     this.#clock.after(this.options.writeMs, () => {
-      if (cutCount !== this.#cutCount) return;
+      if (truncationCount !== this.#truncationCount) return;
       this.receivedOffset = logEndOffset;
       this.safeOffset = logEndOffset;
       this.#listener?.();
     });
   }
 
-  #cut(endOffset: number): void {
-    this.#cutCount += 1;
+  #truncate(endOffset: number): void {
+    this.#truncationCount += 1;
     this.log.truncateTo(endOffset);
     this.receivedOffset = this.log.logEndOffset;
     this.safeOffset = this.log.logEndOffset;
   }
 
-  async #settling(): Promise<void> {
-    this.isSettling = true;
-    await new Promise<void>((resolve) => this.#clock.after(this.options.settleMs, resolve));
-    this.isSettling = false;
+  async #reconciling(): Promise<void> {
+    this.isReconciling = true;
+    await new Promise<void>((resolve) => this.#clock.after(this.options.reconcileMs, resolve));
+    this.isReconciling = false;
   }
 }

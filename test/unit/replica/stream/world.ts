@@ -15,7 +15,7 @@ import type { Frame, LeaderMessage } from "../../../../src/replica/stream/replic
 import type { ProcessClock } from "../../../../src/sim/runtime/clock.ts";
 import type { SimRpcHost } from "../../../../src/sim/runtime/rpc.ts";
 import { SimNodes } from "../../../model/sim/sim-nodes.ts";
-import { TestLeds } from "./support.ts";
+import { TestLeaderPartitions } from "./support.ts";
 
 export const PORT = 9093;
 export const CLUSTER = "4L6g3nShT-eMCtK--X86sw";
@@ -26,12 +26,12 @@ export function helloOf(nodeId: number, brokerEpoch: number | null): Hello {
   return { clusterId: CLUSTER, nodeId, directoryId, brokerEpoch, address };
 }
 
-/** What goes over the streams of a leader, read by somebody in between. */
+/** Records and checks the traffic on a leader's replication streams. */
 export class Wire {
   openedCount = 0;
   readonly messages: LeaderMessage[] = [];
   readonly messageBytes: number[] = [];
-  maxUnderWayBytes = 0;
+  maxInFlightBytes = 0;
   maxQueuedBytes = 0;
   readonly problems: string[] = [];
 
@@ -59,7 +59,7 @@ export class Wire {
   ) {
     this.openedCount += 1;
     let [sentBytes, consumedBytes] = [0, 0];
-    const over = new Set<number>();
+    const ended = new Set<number>();
     const listener = onStream({
       remote: stream.remote,
       get queuedBytes() {
@@ -70,14 +70,14 @@ export class Wire {
         this.messages.push(message);
         this.messageBytes.push(bytes.length);
         for (const { session, records } of message.frames) {
-          if (over.has(session)) this.problems.push(`a frame of session ${session}, which is over`);
+          if (ended.has(session)) this.problems.push(`Frame sent for ended session ${session}`);
           sentBytes += records.length;
         }
         for (const { session } of message.sessionEnds) {
-          if (over.has(session)) this.problems.push(`session ${session} is answered twice`);
-          over.add(session);
+          if (ended.has(session)) this.problems.push(`Session ${session} was ended twice`);
+          ended.add(session);
         }
-        this.maxUnderWayBytes = Math.max(this.maxUnderWayBytes, sentBytes - consumedBytes);
+        this.maxInFlightBytes = Math.max(this.maxInFlightBytes, sentBytes - consumedBytes);
         stream.send(bytes);
         this.maxQueuedBytes = Math.max(this.maxQueuedBytes, stream.queuedBytes);
       },
@@ -86,7 +86,8 @@ export class Wire {
     });
     return {
       onMessage: (bytes: Buffer) => {
-        // Before what it gives back is sent again; what is none of them is the listener's affair.
+        // Record the returned credit before the leader can spend it. Malformed messages are left to
+        // the listener.
         consumedBytes = consumedOf(bytes) ?? consumedBytes;
         listener.onMessage(bytes);
       },
@@ -106,11 +107,11 @@ function consumedOf(bytes: Buffer): number | null {
 
 export interface TestLeader {
   readonly rpc: SimRpcHost;
-  readonly leds: TestLeds;
+  readonly partitions: TestLeaderPartitions;
   readonly streams: FollowerStreams;
   readonly wire: Wire;
   readonly warnings: string[];
-  /** The process dies. */
+  /** Kills the broker's process. */
   kill(): void;
 }
 
@@ -122,10 +123,13 @@ export interface TestFollower {
   kill(): void;
 }
 
-/** Brokers that lead and brokers that follow, in virtual time; a machine is called `node-` and its id. */
+/**
+ * Leader and follower brokers on a simulated network, in virtual time. Each host is named
+ * `node-<id>`.
+ */
 export class StreamWorld {
   readonly nodes: SimNodes;
-  /** Where leaders are; a test may say otherwise. */
+  /** The leaders' addresses as followers see them. Tests may override them. */
   readonly addresses = new Map<number, RpcAddress>();
 
   constructor(seed = 1) {
@@ -134,8 +138,11 @@ export class StreamWorld {
 
   async leader(
     id: number,
-    leds = new TestLeds(),
-    { pace, marksLingerMs }: { pace?: ThrottleOptions; marksLingerMs?: number } = {},
+    partitions = new TestLeaderPartitions(),
+    {
+      throttle,
+      watermarkLingerMs,
+    }: { throttle?: ThrottleOptions; watermarkLingerMs?: number } = {},
   ): Promise<TestLeader> {
     const { rpc, clock } = this.nodes.process(`node-${id}`);
     const { logger, warnings } = listeningLogger();
@@ -143,9 +150,9 @@ export class StreamWorld {
       { clock, logger },
       {
         hello: () => helloOf(id, id),
-        partitions: leds,
-        watermarkLingerMs: marksLingerMs,
-        ...throttleOf(clock, pace),
+        partitions,
+        watermarkLingerMs,
+        ...throttleOf(clock, throttle),
       },
     );
     const wire = new Wire();
@@ -156,13 +163,13 @@ export class StreamWorld {
       clock.kill();
       rpc.kill();
     };
-    return { rpc, leds, streams, wire, warnings, kill };
+    return { rpc, partitions, streams, wire, warnings, kill };
   }
 
   follower(
     id: number,
     brokerEpoch: () => number | null = () => 100 + id,
-    pace?: ThrottleOptions,
+    throttle?: ThrottleOptions,
   ): TestFollower {
     const { rpc, clock } = this.nodes.process(`node-${id}`);
     const { logger, warnings } = listeningLogger();
@@ -172,7 +179,7 @@ export class StreamWorld {
       {
         hello: () => helloOf(id, brokerEpoch()),
         addressOf: (leaderId) => this.addresses.get(leaderId) ?? null,
-        ...throttleOf(clock, pace),
+        ...throttleOf(clock, throttle),
       },
     );
     const kill = (): void => {
@@ -189,10 +196,10 @@ function listen(rpc: Rpc, id: number, service: RpcService): Promise<Listener> {
 
 function listeningLogger() {
   const warnings: string[] = [];
-  const warn = (_facts: object, text: string): void => void warnings.push(text);
+  const warn = (_fields: object, text: string): void => void warnings.push(text);
   return { logger: { ...SILENT_LOGGER, warn }, warnings };
 }
 
-function throttleOf(clock: ProcessClock, pace?: ThrottleOptions): { throttle?: Throttle } {
-  return pace === undefined ? {} : { throttle: new Throttle(clock, pace) };
+function throttleOf(clock: ProcessClock, throttle?: ThrottleOptions): { throttle?: Throttle } {
+  return throttle === undefined ? {} : { throttle: new Throttle(clock, throttle) };
 }

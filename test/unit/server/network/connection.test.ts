@@ -539,7 +539,7 @@ describe("a peer that is not known yet", () => {
     expect(connection.isEnded).toBe(false);
     connection.send(Buffer.alloc(2_000, "k"));
     expect(connection.isEnded).toBe(true);
-    expect(logger.lines[0]!.message).toContain("a frame of 50000 bytes that is no request");
+    expect(logger.lines[0]!.message).toContain("Frame of 50000 bytes is not a valid request");
   });
 
   test("and sends garbage is not served while he waits for his end, nor read twice", () => {

@@ -159,7 +159,9 @@ describe("Produce", () => {
       "UNKNOWN_TOPIC_OR_PARTITION",
       "INVALID_RECORD",
     ]);
-    expect(partitions[3]!.message).toBe("there is no record batch");
+    expect(partitions[3]!.message).toBe(
+      "Produce request contains no record batch for the partition",
+    );
     const [old] = await partitionsOf(send(node, [["t", 0, null]], { version: 7 }));
     expect(old).toMatchObject({ error: "INVALID_RECORD", message: null });
   });
@@ -424,7 +426,7 @@ describe("records against the topic's rules", () => {
     if (typeof response === "symbol") throw new Error("there is no response");
     const [partition] = must(response.responses[0], "one topic").partitionResponses;
     expect(errorName(must(partition, "one partition").errorCode)).toBe("INVALID_RECORD");
-    const message = "a compacted topic takes no record without a key";
+    const message = "Compacted topic cannot accept a record without a key";
     expect(partition).toMatchObject(
       version < 8
         ? { recordErrors: [], errorMessage: null }

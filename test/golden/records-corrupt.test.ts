@@ -14,31 +14,33 @@ const limits = { maxMessageBytes: 1024 * 1024 };
 
 beforeAll(() => loadCodec("zstd"));
 
-interface Verdict {
-  readonly isDamaged: boolean;
-  /** Batches whose checksum was right. */
+interface ReadResult {
+  readonly isCorrupt: boolean;
+  /** The number of batches with a valid CRC. */
   readonly batchesRead: number;
 }
 
-/** What a reader of a log says: an incomplete batch at the end is no damage. */
-function readAll(bytes: Buffer): Verdict {
+/**
+ * Reads batches as a log reader does. An incomplete batch at the end does not count as corruption.
+ */
+function readAll(bytes: Buffer): ReadResult {
   let position = 0;
   let batchesRead = 0;
   while (bytes.length - position >= batch.LOG_OVERHEAD) {
     const sizeBytes = batch.batchSizeBytes(bytes, position);
     if (sizeBytes > INT32_MAX || sizeBytes < batch.BATCH_OVERHEAD) {
-      return { isDamaged: true, batchesRead };
+      return { isCorrupt: true, batchesRead };
     }
     if (sizeBytes > bytes.length - position) break;
-    if (!batch.isBatchCrcValid(bytes, position)) return { isDamaged: true, batchesRead };
+    if (!batch.isBatchCrcValid(bytes, position)) return { isCorrupt: true, batchesRead };
     batchesRead += 1;
-    if (areRecordsDamaged(bytes, position)) return { isDamaged: true, batchesRead };
+    if (areRecordsCorrupt(bytes, position)) return { isCorrupt: true, batchesRead };
     position += sizeBytes;
   }
-  return { isDamaged: false, batchesRead };
+  return { isCorrupt: false, batchesRead };
 }
 
-function areRecordsDamaged(bytes: Buffer, position: number): boolean {
+function areRecordsCorrupt(bytes: Buffer, position: number): boolean {
   try {
     const { type, body } = batchBody(bytes, position);
     const records = decompressSync(type, body, limits.maxMessageBytes);
@@ -50,13 +52,15 @@ function areRecordsDamaged(bytes: Buffer, position: number): boolean {
   }
 }
 
-/** Why we see damage where Java's reader sees none, told from the bytes; null: no reason. */
+/**
+ * Returns why our reader rejects a batch that Java's accepts, or null if there is no known reason.
+ */
 function reasonToBeStricter(bytes: Buffer): string | null {
   const { type, body } = batchBody(bytes, 0);
   const count = batch.batchRecordCount(bytes);
   const cursor = new RecordCursor(decompressSync(type, body, limits.maxMessageBytes));
   if (count === 0 && cursor.remaining > 0) {
-    return "Java reads no record and does not look at what follows";
+    return "Java reads no records and ignores trailing bytes";
   }
   let lastOffsetDelta = -1;
   for (let i = 0; i < count; i += 1) {
@@ -64,60 +68,61 @@ function reasonToBeStricter(bytes: Buffer): string | null {
     cursor.uint8();
     cursor.varlong();
     const offsetDelta = cursor.varint();
-    if (offsetDelta <= lastOffsetDelta) return "Java takes offsets that do not rise";
+    if (offsetDelta <= lastOffsetDelta) return "Java accepts offsets that do not increase";
     lastOffsetDelta = offsetDelta;
     for (let field = 0; field < 2; field += 1) {
       const length = cursor.varint();
-      if (length < -1) return "Java takes every negative length for null";
+      if (length < -1) return "Java treats any negative length as null";
       cursor.position += Math.max(0, length);
     }
     cursor.position = next;
   }
   if (lastOffsetDelta > batch.batchLastOffsetDelta(bytes)) {
-    return "Java takes records beyond the batch's last offset";
+    return "Java accepts records beyond the batch's last offset";
   }
   return null;
 }
 
-describe("golden damaged batches", () => {
-  test("both damaged and sound ones are among the vectors", () => {
+describe("golden corrupt batches", () => {
+  test("include both corrupt and valid vectors", () => {
     expect(new Set(invalid.map(({ javaError }) => javaError === null))).toEqual(
       new Set([true, false]),
     );
   });
 
-  test.each(invalid)("$case: where Java sees damage we see damage ($about)", (vector) => {
+  test.each(invalid)("$case: detects corruption wherever Java does ($about)", (vector) => {
     const bytes = Buffer.from(vector.hex, "hex");
-    const verdict = readAll(bytes);
-    expect(verdict.batchesRead).toBe(vector.batchesRead);
-    if (vector.javaError !== null || !verdict.isDamaged) {
-      expect(verdict.isDamaged).toBe(vector.javaError !== null);
+    const result = readAll(bytes);
+    expect(result.batchesRead).toBe(vector.batchesRead);
+    if (vector.javaError !== null || !result.isCorrupt) {
+      expect(result.isCorrupt).toBe(vector.javaError !== null);
     } else {
       expect(reasonToBeStricter(bytes)).not.toBeNull();
     }
   });
 
-  test.each(invalid)("$case: a produce of it is refused unless Java reads one batch", (vector) => {
+  test.each(invalid)("$case: is rejected on produce unless Java reads one batch", (vector) => {
     const bytes = Buffer.from(vector.hex, "hex");
-    // The producer's base offset is 0; the vectors come from a log. The checksum does not cover it.
+    // The vectors come from a log, but a producer sends base offset 0. The CRC does not cover that
+    // field.
     if (bytes.length >= 8) bytes.writeBigInt64BE(0n, 0);
-    const refusal = refusalOf(bytes);
+    const rejection = rejectionOf(bytes);
     if (vector.batchesRead === 0) {
-      expect(["CORRUPT_MESSAGE", "INVALID_RECORD"]).toContain(refusal);
+      expect(["CORRUPT_MESSAGE", "INVALID_RECORD"]).toContain(rejection);
     } else if (vector.javaError === null && batch.batchRecordCount(bytes) > 0) {
-      expect(refusal).toBeNull();
+      expect(rejection).toBeNull();
     }
   });
 
-  test.each(legacy)("$case: message formats 0 and 1 are refused, as Kafka 4 does", (vector) => {
+  test.each(legacy)("$case: rejects message formats 0 and 1, as Kafka 4 does", (vector) => {
     const bytes = Buffer.from(vector.hex, "hex");
     expect(vector.batches.every(({ magic }) => magic < 2)).toBe(true);
-    expect(refusalOf(bytes)).toBe("INVALID_RECORD");
+    expect(rejectionOf(bytes)).toBe("INVALID_RECORD");
     expect(batch.isBatchCrcValid(bytes)).toBe(false);
   });
 
   test.each(whole.filter(({ batches }) => batches.length > 0))(
-    "$case: a produce of it is taken exactly if it is one batch as a client may send it",
+    "$case: is accepted on produce only if it is a single valid client batch",
     (vector) => {
       const bytes = Buffer.from(vector.hex, "hex");
       const first = vector.batches[0]!;
@@ -131,14 +136,15 @@ describe("golden damaged batches", () => {
         (BigInt(first.producerId) < 0n ||
           (first.baseSequence >= 0 && Number.isSafeInteger(Number(first.producerId)))) &&
         (!first.isTransactional || BigInt(first.producerId) >= 0n);
-      const refusal = refusalOf(bytes);
-      if (!mayBeSent) expect(refusal).toBe("INVALID_RECORD");
-      else expect(refusal).toBe(first.timestampType === "CreateTime" ? null : "INVALID_TIMESTAMP");
+      const rejection = rejectionOf(bytes);
+      if (!mayBeSent) expect(rejection).toBe("INVALID_RECORD");
+      else
+        expect(rejection).toBe(first.timestampType === "CreateTime" ? null : "INVALID_TIMESTAMP");
     },
   );
 });
 
-function refusalOf(bytes: Buffer): string | null {
+function rejectionOf(bytes: Buffer): string | null {
   try {
     batch.validateClientBatch(bytes, limits);
     return null;
