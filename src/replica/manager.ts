@@ -413,11 +413,11 @@ export class ReplicaManager implements LedPartitions {
   }
 
   /** Applies a changed topic config to all local replicas of the topic. */
-  updateConfig(topic: string, config: AssignedConfig): void {
+  updateConfig(topic: string, assigned: AssignedConfig): void {
     const partitions = this.#topics.byName(topic)?.partitions.values() ?? [];
     for (const partition of partitions) {
-      if (partition instanceof FollowedPartition) partition.updateConfig(config.config);
-      leaderOf(partition)?.updateConfig(configOf(config));
+      if (partition instanceof FollowedPartition) partition.updateConfig(assigned.config);
+      leaderOf(partition)?.updateConfig(configOf(assigned));
     }
   }
 

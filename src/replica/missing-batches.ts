@@ -58,7 +58,7 @@ export function encodeMissingBatchesRequest({
   });
 }
 
-/** Throws ProtobufError. */
+/** Decodes a MissingBatches request. Throws ProtobufError. */
 export function decodeMissingBatchesRequest(bytes: Buffer): MissingBatchesRequest {
   const request = wire.MissingBatchesRequest.decode(bytes);
   const { partitionIndex, offset, endOffset } = request;

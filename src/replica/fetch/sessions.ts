@@ -37,7 +37,6 @@ const MAX_SESSION_ID = 2 ** 31 - 2;
  * Modelled on Kafka's FetchContext.
  */
 export interface FetchContext {
-  readonly kind: "turn";
   readonly targets: readonly FetchTarget[];
   /** Updates the session and builds the response. `responses` must be in the order of `targets`. */
   finish(responses: PartitionResponses): FetchContextResponse;
@@ -119,7 +118,6 @@ export class FetchSessions {
     const partitions = newPartitions(request);
     const targets = Array.from(partitions.values(), ({ target }) => target);
     return {
-      kind: "turn",
       targets,
       finish: (responses) => {
         recordResponses(partitions, targets, responses);
@@ -230,7 +228,6 @@ export class FetchSessions {
 function sessionlessContext(request: FetchRequest): FetchContext {
   const targets = targetsOf(request);
   return {
-    kind: "turn",
     targets,
     finish: (responses) => ({
       errorCode: "NONE",
@@ -244,7 +241,6 @@ function incrementalContext(session: FetchSession): FetchContext {
   const { id, epoch } = session;
   const targets = session.targets();
   return {
-    kind: "turn",
     targets,
     finish: (responses) =>
       // The epoch differs only if the client sent another request in this session while this one

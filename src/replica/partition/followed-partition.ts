@@ -128,7 +128,7 @@ export class FollowedPartition implements FollowedLog {
     return Math.min(this.#log.safeEndOffset, this.#gapOffset ?? Infinity);
   }
 
-  appendFrame(frame: Frame): "taken" | "failed" | Promise<void> {
+  appendFrame(frame: Frame): "appended" | "failed" | Promise<void> {
     const log = this.#log;
     if (log.failure !== null || this.#isClosed) return "failed";
     const batches = parseReplicatedBatches(frame.records, frame);
@@ -142,7 +142,7 @@ export class FollowedPartition implements FollowedLog {
     this.#highWatermark = Math.max(this.#highWatermark, highWatermark);
     this.reads.advance();
     this.#followLogStart(frame.logStartOffset);
-    return "taken";
+    return "appended";
   }
 
   async reconcile(reason: SessionEndReason): Promise<"now" | "later" | "never"> {
@@ -156,7 +156,7 @@ export class FollowedPartition implements FollowedLog {
       }
       case "outOfRange":
         return await this.#restartAt(reason.logStartOffset);
-      case "refused":
+      case "rejected":
         // The leader may not have learned of its election yet, or its disk may be full, so retry
         // unless our epoch is stale.
         return reason.error === "FENCED_LEADER_EPOCH" ? "never" : "later";

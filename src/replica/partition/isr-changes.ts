@@ -102,10 +102,10 @@ export class IsrChanges {
       const proposal = partition.proposeIsr(lagMaxMs(), brokers);
       if (proposal === null) continue;
       const { topic, topicId, partitionIndex, isr } = partition;
-      const wanted = proposal.members.map(({ brokerId }) => brokerId);
-      const hasNew = wanted.some((brokerId) => !isr.includes(brokerId));
-      const action = hasNew ? "grows" : wanted.length < isr.length ? "shrinks" : "stays";
-      logger.info({ topic, partitionIndex, isr, wanted }, `Proposing to ${action} the ISR`);
+      const proposedIsr = proposal.members.map(({ brokerId }) => brokerId);
+      const hasNew = proposedIsr.some((brokerId) => !isr.includes(brokerId));
+      const action = hasNew ? "expand" : proposedIsr.length < isr.length ? "shrink" : "keep";
+      logger.info({ topic, partitionIndex, isr, proposedIsr }, `Proposing to ${action} the ISR`);
       proposals.push({ partition, change: { topicId, partitionIndex, proposal } });
     }
     return proposals;
@@ -119,7 +119,7 @@ export class IsrChanges {
       const error = outcomes === null ? "NETWORK_EXCEPTION" : (outcomes[index] ?? null);
       const outcome = outcomes === null ? "unknown" : classifyError(error);
       partition.settleIsr(change.proposal, outcome);
-      if (outcome !== "told") this.#retryLater(partition, error);
+      if (outcome !== "accepted") this.#retryLater(partition, error);
     }
   }
 
@@ -151,7 +151,7 @@ export class IsrChanges {
  * state counts as "unknown": that state may never be committed if the controller is deposed. The
  * change is therefore retried until the metadata settles it.
  */
-function classifyError(error: ErrorName | null): "refused" | "unknown" | "told" {
-  if (error === null) return "told";
-  return DEFINITE_REJECTIONS.has(error) ? "refused" : "unknown";
+function classifyError(error: ErrorName | null): "rejected" | "unknown" | "accepted" {
+  if (error === null) return "accepted";
+  return DEFINITE_REJECTIONS.has(error) ? "rejected" : "unknown";
 }

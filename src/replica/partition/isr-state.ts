@@ -264,9 +264,9 @@ export class IsrState {
    * - `accepted`: the metadata is about to show the new ISR, and its members stay pending until
    *   then.
    */
-  settle(proposal: IsrProposal, outcome: "refused" | "unknown" | "told"): void {
+  settle(proposal: IsrProposal, outcome: "rejected" | "unknown" | "accepted"): void {
     if (proposal.partitionEpoch !== this.#committed.partitionEpoch) return;
-    if (proposal.leaderEpoch !== this.#committed.leaderEpoch || outcome === "told") return;
+    if (proposal.leaderEpoch !== this.#committed.leaderEpoch || outcome === "accepted") return;
     this.#isProposing = false;
     if (outcome === "unknown") this.#hasUnknownOutcome = true;
     // Keep the pending members if an earlier proposal may still be committed.

@@ -46,7 +46,7 @@ export function encodeLogEndsRequest(partitions: readonly TopicIdPartition[]): B
   return wire.LogEndsRequest.encode({ partitions: partitions.map(partitionToWire) });
 }
 
-/** Throws ProtobufError. */
+/** Decodes a LogEnds request. Throws ProtobufError. */
 export function decodeLogEndsRequest(bytes: Buffer): readonly TopicIdPartition[] {
   return wire.LogEndsRequest.decode(bytes).partitions.map(partitionFromWire);
 }

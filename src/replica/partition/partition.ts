@@ -375,7 +375,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     const error =
       this.rejection(position.leaderEpoch) ??
       (this.#isr.mayFollow(follower, this.#context.brokers) ? null : "NOT_LEADER_OR_FOLLOWER");
-    if (error !== null) return { kind: "refused", error };
+    if (error !== null) return { kind: "rejected", error };
     const { logStartOffset, logEndOffset } = this;
     const earliestEpoch = this.log.leaderEpochAt(logStartOffset);
     const view = { logStartOffset, logEndOffset, earliestEpoch };
@@ -420,7 +420,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * Records the outcome of an ISR proposal, which may let the high watermark advance. See
    * `IsrState.settle`.
    */
-  settleIsr(proposal: IsrProposal, outcome: "refused" | "unknown" | "told"): void {
+  settleIsr(proposal: IsrProposal, outcome: "rejected" | "unknown" | "accepted"): void {
     this.#isr.settle(proposal, outcome);
     this.#advance();
   }

@@ -177,10 +177,10 @@ export class FollowerStream {
   #follow(outbound: OutboundSession, position: FetchPosition): FollowerSession | SessionEndReason {
     const { topicId, partitionIndex } = position;
     const partition = this.#dependencies.partitions.ledPartition(topicId, partitionIndex);
-    if (typeof partition === "string") return { kind: "refused", error: partition };
+    if (typeof partition === "string") return { kind: "rejected", error: partition };
     return partition.follow(this.#follower, position, {
       onUpdate: () => this.#onUpdate(outbound),
-      onEnd: (error: ErrorName) => this.#endSession(outbound, { kind: "refused", error }),
+      onEnd: (error: ErrorName) => this.#endSession(outbound, { kind: "rejected", error }),
     });
   }
 
@@ -345,7 +345,7 @@ export class FollowerStream {
   }
 
   #isThrottled(outbound: OutboundSession): boolean {
-    if (!outbound.isCatchingUp || outbound.isHeld) return outbound.isCatchingUp;
+    if (!outbound.isCatchingUp || outbound.isThrottled) return outbound.isCatchingUp;
     const { clock, throttle } = this.#dependencies;
     const waitMs = throttle?.waitMs(outbound) ?? 0;
     if (waitMs === 0) return false;
@@ -465,5 +465,5 @@ function creditNeededFor({ deferredBatchBytes }: OutboundSession): number {
 
 function endReasonOf(outbound: OutboundSession, { errorName }: KafkaError): SessionEndReason {
   if (errorName === "OFFSET_OUT_OF_RANGE") return { kind: "outOfRange", ...outbound.range() };
-  return { kind: "refused", error: errorName };
+  return { kind: "rejected", error: errorName };
 }

@@ -50,7 +50,7 @@ interface Followed {
    * - `reconciling`: the log is being truncated or is backing off; no fetch position is sent until
    *   that is over.
    */
-  state: "unstated" | "stated" | "settling";
+  state: "pending" | "active" | "reconciling";
   session: number;
   reported: Required<Omit<Progress, "slot" | "session">>;
   /**
@@ -129,15 +129,15 @@ export class LeaderStream {
     const known = this.#byLog.get(log);
     if (known !== undefined) {
       // A log that is being truncated sends its fetch position afterwards anyway.
-      if (known.state === "stated" || known.retry !== null) this.#restartSession(known);
+      if (known.state === "active" || known.retry !== null) this.#restartSession(known);
       return;
     }
     const followed: Followed = {
       slot: this.#nextSlot,
       log,
-      state: "unstated",
+      state: "pending",
       session: 0,
-      reported: { receivedOffset: 0, safeOffset: 0, logStartOffset: 0, isHeld: false },
+      reported: { receivedOffset: 0, safeOffset: 0, logStartOffset: 0, isThrottled: false },
       inFlight: new SizesByOffset(),
       mismatchCount: 0,
       backoffMs: 0,
@@ -227,7 +227,7 @@ export class LeaderStream {
     for (const followed of this.#bySlot.values()) {
       followed.inFlight.clear();
       followed.session = 0;
-      if (followed.state === "stated") this.#restartSession(followed);
+      if (followed.state === "active") this.#restartSession(followed);
     }
   }
 
@@ -262,7 +262,7 @@ export class LeaderStream {
       this.#consume(sizeBytes);
       return;
     }
-    if (outcome === "taken") {
+    if (outcome === "appended") {
       this.#onAppended(followed, frame);
       return;
     }
@@ -288,7 +288,7 @@ export class LeaderStream {
    * before an `unfollow`.
    */
   async #restartSessionAfter(followed: Followed, reconciling: Promise<unknown>): Promise<void> {
-    followed.state = "settling";
+    followed.state = "reconciling";
     await reconciling;
     if (this.#isFollowed(followed)) this.#restartSession(followed);
   }
@@ -331,7 +331,7 @@ export class LeaderStream {
    */
   async #reconcile<T>(followed: Followed, promise: Promise<T>): Promise<T> {
     this.#resetSession(followed);
-    followed.state = "settling";
+    followed.state = "reconciling";
     const { reconciling } = this.#options;
     reconciling.set(followed.log, promise);
     const result = await promise;
@@ -345,7 +345,7 @@ export class LeaderStream {
    */
   #current({ slot, session }: { readonly slot: number; readonly session: number }) {
     const followed = this.#bySlot.get(slot);
-    return followed?.state === "stated" && followed.session === session ? followed : undefined;
+    return followed?.state === "active" && followed.session === session ? followed : undefined;
   }
 
   #isFollowed(followed: Followed): boolean {
@@ -360,7 +360,7 @@ export class LeaderStream {
 
   #restartSession(followed: Followed): void {
     this.#resetSession(followed);
-    followed.state = "unstated";
+    followed.state = "pending";
     this.#pending.add(followed);
     this.#wake();
   }
@@ -401,7 +401,12 @@ export class LeaderStream {
       // Report initial progress too, so that records already in the log count at once.
       this.#progressed.add(followed);
       const { logStartOffset } = followed.log.position;
-      followed.reported = { receivedOffset: -1, safeOffset: -1, logStartOffset, isHeld: false };
+      followed.reported = {
+        receivedOffset: -1,
+        safeOffset: -1,
+        logStartOffset,
+        isThrottled: false,
+      };
     }
     for (const followed of takeFrom(this.#progressed)) progress.push(...this.#progressOf(followed));
     const entryCount = droppedSlots.length + fetchPositions.length + progress.length;
@@ -427,7 +432,7 @@ export class LeaderStream {
       const isUnchanged =
         log.safeOffset <= reported.safeOffset &&
         log.position.logStartOffset === reported.logStartOffset &&
-        this.#pausedLogs.has(log) === reported.isHeld;
+        this.#pausedLogs.has(log) === reported.isThrottled;
       if (!isUnchanged) return false;
     }
     return true;
@@ -438,7 +443,7 @@ export class LeaderStream {
     const { topicId, partitionIndex, leaderEpoch } = log;
     this.#lastSession += 1;
     followed.session = this.#lastSession;
-    followed.state = "stated";
+    followed.state = "active";
     const { session } = followed;
     const directory = this.#directoryNumberOf(log.directory);
     return { slot, session, topicId, partitionIndex, leaderEpoch, directory, ...log.position };
@@ -454,19 +459,19 @@ export class LeaderStream {
    * offset can move backwards (rule `flush-on-followers`), but the reported value never does.
    */
   #progressOf(followed: Followed): Progress[] {
-    if (followed.state !== "stated") return [];
+    if (followed.state !== "active") return [];
     const { slot, session, log, reported } = followed;
     const receivedOffset = Math.max(reported.receivedOffset, log.receivedOffset);
     const safeOffset = Math.max(reported.safeOffset, Math.min(log.safeOffset, receivedOffset));
     this.#consumedBytes += followed.inFlight.takeUpTo(receivedOffset);
     const { logStartOffset } = log.position;
-    const isHeld = this.#pausedLogs.has(log);
+    const isThrottled = this.#pausedLogs.has(log);
     const isNewStart = logStartOffset !== reported.logStartOffset;
     const hasMoved = receivedOffset > reported.receivedOffset || safeOffset > reported.safeOffset;
-    followed.reported = { receivedOffset, safeOffset, logStartOffset, isHeld };
-    if (!hasMoved && !isNewStart && isHeld === reported.isHeld) return [];
+    followed.reported = { receivedOffset, safeOffset, logStartOffset, isThrottled };
+    if (!hasMoved && !isNewStart && isThrottled === reported.isThrottled) return [];
     const start = isNewStart ? { logStartOffset } : {};
-    const hold = isHeld ? { isHeld } : {};
+    const hold = isThrottled ? { isThrottled } : {};
     return [{ slot, session, receivedOffset, safeOffset, ...start, ...hold }];
   }
 }

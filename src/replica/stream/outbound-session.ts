@@ -25,7 +25,7 @@ export class OutboundSession {
   readonly partitionIndex: number;
   readonly share: DirectoryShare;
   /** Whether the follower has asked to pause this partition. Honored only while `isCatchingUp`. */
-  isHeld = false;
+  isThrottled = false;
   /**
    * Size of a batch that was read but dropped for lack of credit, or 0. It shrinks again as smaller
    * batches are sent.
@@ -176,7 +176,7 @@ export class OutboundSession {
     receivedOffset,
     safeOffset,
     logStartOffset,
-    isHeld = false,
+    isThrottled = false,
   }: Omit<Progress, "slot" | "session">): string | null {
     const before = this.#progress;
     if (receivedOffset > this.#sentOffset) return "reported receiving records that were not sent";
@@ -185,7 +185,7 @@ export class OutboundSession {
       return "reported lower offsets than earlier in the session";
     }
     this.#progress = { receivedOffset, safeOffset };
-    this.isHeld = isHeld;
+    this.isThrottled = isThrottled;
     this.#inFlight.takeUpTo(receivedOffset);
     this.#updateShare();
     this.#session?.reportProgress(receivedOffset, safeOffset, logStartOffset);

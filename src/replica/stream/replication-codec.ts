@@ -69,7 +69,7 @@ function progressToWire(progress: Progress): wire.Progress {
     receivedOffset: progress.receivedOffset,
     safeOffset: progress.safeOffset,
     logStartOffset: progress.logStartOffset ?? null,
-    isThrottled: progress.isHeld === true,
+    isThrottled: progress.isThrottled === true,
   };
 }
 
@@ -81,7 +81,7 @@ function progressFromWire(progress: wire.Progress): Progress {
     receivedOffset: progress.receivedOffset,
     safeOffset: progress.safeOffset,
     ...(logStartOffset === null ? {} : { logStartOffset }),
-    ...(progress.isThrottled ? { isHeld: true } : {}),
+    ...(progress.isThrottled ? { isThrottled: true } : {}),
   };
 }
 
@@ -94,7 +94,7 @@ function sessionEndToWire(end: SessionEnd): wire.SessionEnd {
     }
     case "outOfRange":
       return { slot, session, outOfRange: end };
-    case "refused":
+    case "rejected":
       return { slot, session, error: end.error };
   }
 }
@@ -106,6 +106,6 @@ function sessionEndFromWire(end: wire.SessionEnd): SessionEnd {
     return { slot, session, kind: "diverging", epoch: epoch ?? -1, endOffset: endOffset ?? -1 };
   }
   if (outOfRange) return { slot, session, kind: "outOfRange", ...outOfRange };
-  if (error) return { slot, session, kind: "refused", error: errorNamed(error) };
+  if (error) return { slot, session, kind: "rejected", error: errorNamed(error) };
   throw new ProtobufError("a session end has no reason");
 }

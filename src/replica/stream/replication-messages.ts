@@ -63,7 +63,7 @@ export interface Progress {
    * Set by a throttled follower to pause the partition while it still lacks committed records. A
    * later report without the flag resumes it.
    */
-  readonly isHeld?: boolean;
+  readonly isThrottled?: boolean;
 }
 
 /**
@@ -110,7 +110,7 @@ export type SessionEndReason =
    * The leader cannot serve the partition. `error` is a Kafka error such as NOT_LEADER_OR_FOLLOWER,
    * FENCED_LEADER_EPOCH or KAFKA_STORAGE_ERROR.
    */
-  | { readonly kind: "refused"; readonly error: ErrorName };
+  | { readonly kind: "rejected"; readonly error: ErrorName };
 
 /** The leader's notice that a session has ended, and why. */
 export type SessionEnd = SessionEndReason & {

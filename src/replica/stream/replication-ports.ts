@@ -95,7 +95,7 @@ export interface FollowedLog {
    *   stream sends a new fetch position when the promise resolves.
    * - "failed": the log has failed. Replication stops until ReplicaManager calls `follow` again.
    */
-  appendFrame(frame: Frame): "taken" | "failed" | Promise<void>;
+  appendFrame(frame: Frame): "appended" | "failed" | Promise<void>;
   /**
    * Handles a session that the leader has ended, by truncating or resetting the log if needed.
    * Resolves with when to send a new fetch position: "now", "later" (after a backoff), or "never"

@@ -104,7 +104,7 @@ describe("frames", () => {
     decoder.push(framed(Buffer.alloc(500_000)).subarray(0, 60_000));
     decoder.close();
     expect(pool.freeBytes).toBeGreaterThan(500_000);
-    expect(decoder.push(framed(Buffer.from("anew"))).map(String)).toEqual(["anew"]);
+    expect(decoder.push(framed(Buffer.from("next"))).map(String)).toEqual(["next"]);
   });
 
   test.each([

@@ -179,7 +179,7 @@ describe("ClientBatches with recompression", () => {
     const order: string[] = [];
     setImmediate(() => order.push("event loop tick"));
     await prepare(sent("gzip"), { compressionType: "lz4" });
-    order.push("opened");
-    expect(order).toEqual(["event loop tick", "opened"]);
+    order.push("decompressed");
+    expect(order).toEqual(["event loop tick", "decompressed"]);
   });
 });

@@ -72,31 +72,23 @@ async function startCorrupt(respond: (intact: FetchedBatches) => Promise<Fetched
     expect(condition()).toBe(true);
   };
   const node = { logs, replicas, partition, repairs, peers, log };
-  return { ...world, ...node, resign, asked: onFetch, errorOf, until, disk };
+  return { ...world, ...node, resign, onFetch, errorOf, until, disk };
 }
 
 /** Returns a `fetch` whose response is delayed until the test calls `respond`. */
-function held() {
+function delayedResponse() {
   let respond = (): void => undefined;
   const fetch = (intact: FetchedBatches): Promise<FetchedBatches> =>
     new Promise((resolve) => {
       respond = () => resolve(intact);
     });
-  return { fetch, answer: () => respond() };
+  return { fetch, respond: () => respond() };
 }
 
 test("redirects readers until the batch is repaired, then serves it", async () => {
-  const { fetch, answer: respond } = held();
-  const {
-    errorOf,
-    until,
-    asked: onFetch,
-    log,
-    resign,
-    partition,
-    run,
-    replicas,
-  } = await startCorrupt(fetch);
+  const { fetch, respond } = delayedResponse();
+  const { errorOf, until, onFetch, log, resign, partition, run, replicas } =
+    await startCorrupt(fetch);
   expect(await errorOf()).toBe("NOT_LEADER_OR_FOLLOWER");
   const isCorrupt = (): boolean | undefined =>
     replicas.logEnds([{ topicId: TOPIC_ID, partitionIndex: 0 }])[0]?.isCorrupt;
@@ -114,12 +106,7 @@ test("redirects readers until the batch is repaired, then serves it", async () =
 
 test("reports corruption to readers while no replica has the batch, and keeps retrying", async () => {
   const responses: (FetchedBatches | null)[] = [null];
-  const {
-    errorOf,
-    until,
-    asked: onFetch,
-    log,
-  } = await startCorrupt((intact) =>
+  const { errorOf, until, onFetch, log } = await startCorrupt((intact) =>
     Promise.resolve(responses.length > 0 ? responses.pop()! : intact),
   );
   await until(() => onFetch.mock.calls.length === 1 && !log.awaitsRepair);
@@ -129,15 +116,9 @@ test("reports corruption to readers while no replica has the batch, and keeps re
 });
 
 test("stops waiting for a repair when retention deletes the corrupt range", async () => {
-  const {
-    errorOf,
-    peers,
-    log,
-    run,
-    steps,
-    until,
-    asked: onFetch,
-  } = await startCorrupt(() => Promise.resolve(null));
+  const { errorOf, peers, log, run, steps, until, onFetch } = await startCorrupt(() =>
+    Promise.resolve(null),
+  );
   peers.othersOf = () => null;
   expect(await errorOf()).toBe("NOT_LEADER_OR_FOLLOWER");
   await steps(20);
@@ -149,8 +130,8 @@ test("stops waiting for a repair when retention deletes the corrupt range", asyn
 });
 
 test("does not recreate a partition that is removed during a repair", async () => {
-  const { fetch, answer: respond } = held();
-  const { until, asked: onFetch, replicas, run, steps, disk, repairs } = await startCorrupt(fetch);
+  const { fetch, respond } = delayedResponse();
+  const { until, onFetch, replicas, run, steps, disk, repairs } = await startCorrupt(fetch);
   await until(() => onFetch.mock.calls.length > 0);
   await run(replicas.remove("t", 0));
   respond();
@@ -161,8 +142,8 @@ test("does not recreate a partition that is removed during a repair", async () =
 });
 
 test("finishes the repair as a follower if the leader is deposed during it", async () => {
-  const { fetch, answer: respond } = held();
-  const { until, asked: onFetch, replicas, run, log } = await startCorrupt(fetch);
+  const { fetch, respond } = delayedResponse();
+  const { until, onFetch, replicas, run, log } = await startCorrupt(fetch);
   await until(() => onFetch.mock.calls.length > 0);
   const assignment = assignmentOf({ config: LOG_CONFIG, replicas: [1, OTHER], leaderEpoch: 4 });
   await run(replicas.becomeFollower({ ...assignment, leaderId: OTHER, isInSync: true }));
@@ -172,14 +153,9 @@ test("finishes the repair as a follower if the leader is deposed during it", asy
 });
 
 test("closes after the running repair, without waiting for a retry", async () => {
-  const {
-    until,
-    asked: onFetch,
-    run,
-    repairs,
-    logs,
-    replicas,
-  } = await startCorrupt(() => Promise.resolve(null));
+  const { until, onFetch, run, repairs, logs, replicas } = await startCorrupt(() =>
+    Promise.resolve(null),
+  );
   await until(() => onFetch.mock.calls.length > 0);
   await run(repairs.close());
   await run(replicas.close());

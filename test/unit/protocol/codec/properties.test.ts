@@ -38,13 +38,13 @@ describe.each(everyMessage())("$message.name v$version", ({ message, version }) 
         for (const length of positionsIn(bytes.length)) {
           for (const codec of [compiled, interpreted]) {
             expect(outcome(codec, bytes.subarray(0, length)), `truncated at ${length}`).toBe(
-              "refused",
+              "rejected",
             );
           }
         }
         const longer = Buffer.concat([bytes, Buffer.of(0)]);
-        expect(outcome(compiled, longer)).toBe("refused");
-        expect(outcome(interpreted, longer)).toBe("refused");
+        expect(outcome(compiled, longer)).toBe("rejected");
+        expect(outcome(interpreted, longer)).toBe("rejected");
       }),
       { ...RUNS, numRuns: 2 },
     );
@@ -77,7 +77,7 @@ function outcome(codec: Codec<Message>, bytes: Buffer): unknown {
   try {
     return codec.decode(bytes);
   } catch (error) {
-    if (error instanceof ProtocolError) return "refused";
+    if (error instanceof ProtocolError) return "rejected";
     throw error;
   }
 }

@@ -25,7 +25,7 @@ function setUp(options: { minBytes: number; memory?: MemoryBudget; maxBytes?: nu
     lastStableOffset: 1,
     logStartOffset: 0,
     logEndOffset: 1,
-    refusal: () => null,
+    rejection: () => null,
     watch: () => true,
     unwatch: () => undefined,
     log: {
@@ -62,7 +62,7 @@ function setUp(options: { minBytes: number; memory?: MemoryBudget; maxBytes?: nu
       isReadCommitted: false,
     },
   );
-  return { fetch, lent, asked: requested, clock, memory, partition };
+  return { fetch, lent, requested, clock, memory, partition };
 }
 
 test("keeps borrowed buffers until they are released", async () => {
@@ -125,7 +125,7 @@ describe("memory", () => {
   test("reads no more than its share of the budget", async () => {
     const memory = new MemoryBudget(5_000);
     memory.take(2_600);
-    const { fetch, asked: requested } = setUp({ minBytes: 1, memory });
+    const { fetch, requested } = setUp({ minBytes: 1, memory });
     await fetch.run();
     expect(requested.maxBytes).toBe(300);
   });

@@ -59,9 +59,9 @@ test("returns empty batches when nothing follows, so that the consumer advances"
 });
 
 test("defers an error after empty batches until the consumer fetches that offset", async () => {
-  const { log } = logOf([emptied(0), new KafkaError("CORRUPT_MESSAGE", "damaged"), full]);
+  const { log } = logOf([emptied(0), new KafkaError("CORRUPT_MESSAGE", "corrupt"), full]);
   expect(await readRecords(log, FROM_START)).toMatchObject({ nextOffset: 10 });
-  await expect(readRecords(log, { ...FROM_START, offset: 10 })).rejects.toThrow("damaged");
+  await expect(readRecords(log, { ...FROM_START, offset: 10 })).rejects.toThrow("corrupt");
 });
 
 /** Reads the whole log and returns the record count of each response. */

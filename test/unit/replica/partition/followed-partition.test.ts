@@ -32,7 +32,7 @@ function frame(records: Buffer, fields: Partial<Frame> = {}): Frame {
 }
 
 function append(partition: FollowedPartition, each: Frame): void {
-  expect(partition.appendFrame(each)).toBe("taken");
+  expect(partition.appendFrame(each)).toBe("appended");
 }
 
 describe("FollowedPartition", () => {
@@ -62,7 +62,7 @@ describe("FollowedPartition", () => {
     const partition = followed();
     expect(partition.position).toEqual({ fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0 });
     const records = Buffer.concat([stamped(0, 2, 4), stamped(2, 3)]);
-    expect(partition.appendFrame(frame(records))).toBe("taken");
+    expect(partition.appendFrame(frame(records))).toBe("appended");
     expect(partition.position).toEqual({ fetchOffset: 5, lastFetchedEpoch: 5, logStartOffset: 0 });
   });
 
@@ -244,7 +244,7 @@ describe("FollowedPartition", () => {
     log.failure = null;
     await partition.close();
     expect(partition.appendFrame(frame(stamped(0, 1)))).toBe("failed");
-    expect(await partition.reconcile({ kind: "refused", error: "NOT_CONTROLLER" })).toBe("never");
+    expect(await partition.reconcile({ kind: "rejected", error: "NOT_CONTROLLER" })).toBe("never");
   });
 
   test.each([
@@ -253,7 +253,7 @@ describe("FollowedPartition", () => {
     ["NOT_LEADER_OR_FOLLOWER", "later"],
     ["KAFKA_STORAGE_ERROR", "later"],
   ] as const)("after %s, retries: %s", async (error, expected) => {
-    expect(await followed().reconcile({ kind: "refused", error })).toBe(expected);
+    expect(await followed().reconcile({ kind: "rejected", error })).toBe(expected);
   });
 });
 

@@ -42,11 +42,11 @@ function follow(partition: Partition, follower = two, position = {}) {
   const watcher = { onUpdate: vi.fn(), onEnd: vi.fn() } satisfies LedPartitionWatcher;
   const at = { fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, leaderEpoch: 3 };
   const result = partition.follow(follower, { ...at, ...position }, watcher);
-  return { watcher, answer: result };
+  return { watcher, result };
 }
 
 function sessionOf(partition: Partition, follower = two, position = {}) {
-  const { answer: result, watcher } = follow(partition, follower, position);
+  const { result, watcher } = follow(partition, follower, position);
   if ("kind" in result) throw new Error(`Expected a session, got ${result.kind}`);
   return { session: result satisfies FollowerSession, watcher };
 }
@@ -139,7 +139,7 @@ describe("Partition with followers", () => {
     ["a newer leader epoch", { leaderEpoch: 4 }, "UNKNOWN_LEADER_EPOCH"],
   ])("rejects a follower with %s", (_name, position, error) => {
     const { partition } = lead();
-    expect(follow(partition, two, position).answer).toEqual({ kind: "refused", error });
+    expect(follow(partition, two, position).result).toEqual({ kind: "rejected", error });
   });
 
   test("lets a follower keep records from an epoch that restored metadata does not know yet", () => {
@@ -151,8 +151,8 @@ describe("Partition with followers", () => {
 
   test("rejects a broker that is not a replica", () => {
     const { partition } = lead();
-    const { answer: result } = follow(partition, { brokerId: 9, brokerEpoch: 1 });
-    expect(result).toEqual({ kind: "refused", error: "NOT_LEADER_OR_FOLLOWER" });
+    const { result } = follow(partition, { brokerId: 9, brokerEpoch: 1 });
+    expect(result).toEqual({ kind: "rejected", error: "NOT_LEADER_OR_FOLLOWER" });
   });
 
   test("rejects a follower with a stale broker epoch and ignores its progress (KIP-903)", async () => {
@@ -162,8 +162,8 @@ describe("Partition with followers", () => {
     log.makeSafe();
     const { session } = sessionOf(partition, { brokerId: 2, brokerEpoch: 21 });
     session.end();
-    const { answer: result } = follow(partition, two);
-    expect(result).toEqual({ kind: "refused", error: "NOT_LEADER_OR_FOLLOWER" });
+    const { result } = follow(partition, two);
+    expect(result).toEqual({ kind: "rejected", error: "NOT_LEADER_OR_FOLLOWER" });
     expect(await stateOf(acked)).toBe("pending");
     expect(partition.highWatermark).toBe(0);
   });
@@ -172,7 +172,7 @@ describe("Partition with followers", () => {
     const { log, partition } = lead();
     partition.append(batch(3), ONE);
     log.makeSafe();
-    const { answer: result } = follow(partition, two, { fetchOffset: 7, lastFetchedEpoch: 3 });
+    const { result } = follow(partition, two, { fetchOffset: 7, lastFetchedEpoch: 3 });
     expect(result).toEqual({ kind: "diverging", epoch: 3, endOffset: 3 });
   });
 
@@ -322,7 +322,7 @@ describe("the leader lease", () => {
     const { acked } = partition.appendAsLeader(batch(), ONE);
     log.makeSafe();
     expect(await stateOf(acked)).toBe("pending");
-    partition.settleIsr(proposal, "refused");
+    partition.settleIsr(proposal, "rejected");
     expect(await stateOf(acked)).toBe("resolved");
   });
 

@@ -67,11 +67,11 @@ describe("IsrState: offsets that bound the high watermark", () => {
     const proposal = propose(isr, 1)!;
     expect(members(proposal)).toEqual([1, 2, 3]);
     expect(isr.followerSafeOffsets()).toEqual([100, 60]);
-    isr.settle(proposal, "refused");
+    isr.settle(proposal, "rejected");
     expect(isr.followerSafeOffsets()).toEqual([100]);
   });
 
-  test.each(["unknown", "told"] as const)(
+  test.each(["unknown", "accepted"] as const)(
     "keeps a proposed member while the outcome is %s",
     (outcome) => {
       const isr = state();
@@ -87,7 +87,7 @@ describe("IsrState: offsets that bound the high watermark", () => {
     const isr = state();
     isr.progress(three, at(60), offsets(), 1);
     isr.settle(propose(isr, 1)!, "unknown");
-    isr.settle(propose(isr, 2)!, "refused");
+    isr.settle(propose(isr, 2)!, "rejected");
     expect(isr.followerSafeOffsets()).toEqual([100, 60]);
   });
 

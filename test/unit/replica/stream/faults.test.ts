@@ -19,7 +19,7 @@ class Chaos {
   readonly #random: Random;
   readonly #leaders = new Map<number, TestLeader>();
   readonly #followers = new Map<number, TestFollower>();
-  readonly #leds: { leaderId: number; led: TestLeaderPartition }[] = [];
+  readonly #leaderPartitions: { leaderId: number; led: TestLeaderPartition }[] = [];
   /** The follower logs, keyed by follower id and partition. */
   readonly #logs = new Map<string, TestFollowerLog>();
   readonly problems: string[] = [];
@@ -42,7 +42,7 @@ class Chaos {
 
   async step(): Promise<void> {
     const partition = randomBelow(this.#random, PARTITION_COUNT);
-    const { led } = this.#leds[partition]!;
+    const { led } = this.#leaderPartitions[partition]!;
     const follower = this.#pick(FOLLOWERS);
     const machines: [string, string] = [`node-${this.#pick(LEADERS)}`, `node-${follower}`];
     if (this.#chance(2)) machines.reverse();
@@ -106,7 +106,7 @@ class Chaos {
   /** Removes all faults and runs until the replicas have had time to converge. */
   async heal(): Promise<void> {
     this.world.nodes.net.links.mendAll();
-    for (const [partition, { led }] of this.#leds.entries()) {
+    for (const [partition, { led }] of this.#leaderPartitions.entries()) {
       led.beforeRead = quick;
       for (const follower of FOLLOWERS) {
         const log = this.#log(follower, partition);
@@ -123,12 +123,12 @@ class Chaos {
       }
     }
     await this.world.nodes.runFor(20_000);
-    for (const partition of this.#leds.keys()) this.#commit(partition);
+    for (const partition of this.#leaderPartitions.keys()) this.#commit(partition);
     await this.world.nodes.runFor(1_000);
   }
 
   check(): void {
-    for (const [partition, { led }] of this.#leds.entries()) {
+    for (const [partition, { led }] of this.#leaderPartitions.entries()) {
       const { logStartOffset, logEndOffset, batches } = led.log;
       expect(led.highWatermark).toBe(logEndOffset);
       for (const follower of FOLLOWERS) {
@@ -150,8 +150,8 @@ class Chaos {
     }
   }
 
-  async #startLeader(id: number, leds: TestLeaderPartitions): Promise<void> {
-    const leader = await this.world.leader(id, leds);
+  async #startLeader(id: number, leaderPartitions: TestLeaderPartitions): Promise<void> {
+    const leader = await this.world.leader(id, leaderPartitions);
     this.#leaders.set(id, leader);
     this.wires.push(leader.wire);
   }
@@ -169,7 +169,7 @@ class Chaos {
     this.#leaders.get(id)!.kill();
     await this.world.nodes.runFor(randomBelow(this.#random, 500));
     await this.#startLeader(id, new TestLeaderPartitions());
-    for (const [partition, { leaderId, led }] of this.#leds.entries()) {
+    for (const [partition, { leaderId, led }] of this.#leaderPartitions.entries()) {
       if (leaderId !== id) continue;
       // The restarted leader keeps its log: it only ever sent records that were written.
       const again = new TestLeaderPartition(led.leaderEpoch, led.log);
@@ -180,7 +180,7 @@ class Chaos {
 
   #restartFollower(id: number): void {
     this.#followers.get(id)!.kill();
-    const before = this.#leds.map((_, partition) => this.#log(id, partition));
+    const before = this.#leaderPartitions.map((_, partition) => this.#log(id, partition));
     this.#startFollower(id);
     for (const [
       partition,
@@ -209,7 +209,7 @@ class Chaos {
 
   #follow(follower: number, partition: number): void {
     const log = this.#log(follower, partition);
-    const { leaderId, led } = this.#leds[partition]!;
+    const { leaderId, led } = this.#leaderPartitions[partition]!;
     log.leaderEpoch = led.leaderEpoch;
     this.#followers.get(follower)!.streams.follow(leaderId, log);
   }
@@ -219,7 +219,7 @@ class Chaos {
   }
 
   #lead(partition: number, leaderId: number, led: TestLeaderPartition): void {
-    this.#leds[partition] = { leaderId, led };
+    this.#leaderPartitions[partition] = { leaderId, led };
     led.onProgress = ({ brokerId }, received) => {
       const followed = this.#log(brokerId, partition);
       // The follower may have truncated its log since it left this leader.
@@ -239,7 +239,7 @@ class Chaos {
    * after a random delay.
    */
   #elect(partition: number): void {
-    const { leaderId, led } = this.#leds[partition]!;
+    const { leaderId, led } = this.#leaderPartitions[partition]!;
     const nextId = this.#pick(LEADERS);
     this.#leaders
       .get(leaderId)!
@@ -262,7 +262,7 @@ class Chaos {
   }
 
   #commit(partition: number): void {
-    const { led } = this.#leds[partition]!;
+    const { led } = this.#leaderPartitions[partition]!;
     const safe = FOLLOWERS.map((id) => led.progress.get(id)?.safe ?? -1);
     const committed = Math.min(led.log.logEndOffset, ...safe);
     if (committed > led.highWatermark) led.setHighWatermark(committed);

@@ -32,13 +32,13 @@ describe("replication over gRPC", () => {
   });
 
   test("delivers 50 MB intact and in order across a broken connection", async () => {
-    const leds = new TestLeaderPartitions();
+    const leaderPartitions = new TestLeaderPartitions();
     const wire = new Wire();
     const all = Array.from({ length: TOPIC_COUNT }, () => new TestLeaderPartition());
-    for (const [topic, led] of all.entries()) leds.byTopic.set(topicOf(topic), led);
+    for (const [topic, led] of all.entries()) leaderPartitions.byTopic.set(topicOf(topic), led);
     const leader = new FollowerStreams(
       { clock, logger: SILENT_LOGGER },
-      { hello: () => helloOf(1, 1), partitions: leds },
+      { hello: () => helloOf(1, 1), partitions: leaderPartitions },
     );
     const port = await rpc.listen(
       { host: "127.0.0.1", port: 0 },

@@ -176,7 +176,7 @@ describe("a leader with a scripted follower", () => {
     await world.nodes.runFor(20);
     expect(leader.warnings).toEqual([]);
     expect(follower.received.flatMap(({ sessionEnds }) => sessionEnds)).toEqual([
-      { slot: 0, session: 1, kind: "refused", error: "NOT_LEADER_OR_FOLLOWER" },
+      { slot: 0, session: 1, kind: "rejected", error: "NOT_LEADER_OR_FOLLOWER" },
     ]);
     follower.send({ droppedSlots: [0] });
     await world.nodes.runFor(20);
@@ -199,8 +199,12 @@ describe("a leader with a scripted follower", () => {
   });
 
   test("sends no more than the credit to a follower that never returns any", async () => {
-    const leds = [led, leader.partitions.byTopic.get(topicOf(1)) as TestLeaderPartition];
-    for (const each of leds) for (let i = 0; i < 100; i += 1) each.append({ sizeBytes: 200_000 });
+    const leaderPartitions = [
+      led,
+      leader.partitions.byTopic.get(topicOf(1)) as TestLeaderPartition,
+    ];
+    for (const each of leaderPartitions)
+      for (let i = 0; i < 100; i += 1) each.append({ sizeBytes: 200_000 });
     const follower = connect();
     follower.send({ fetchPositions: [fetchPosition(0, 1), fetchPosition(1, 2)] });
     await world.nodes.runFor(5_000);
@@ -212,7 +216,8 @@ describe("a leader with a scripted follower", () => {
     expect(leader.wire.recordBytes).toBeLessThanOrEqual(CREDIT_BYTES);
     follower.send({ droppedSlots: [0, 1], consumedBytes: bytes });
     await world.nodes.runFor(5_000);
-    for (const each of leds) expect([each.sessions.size, each.unreleasedCount]).toEqual([0, 0]);
+    for (const each of leaderPartitions)
+      expect([each.sessions.size, each.unreleasedCount]).toEqual([0, 0]);
   });
 
   test("counts records that are read but not yet sent against the credit", async () => {
@@ -391,7 +396,7 @@ describe("a follower with a scripted leader", () => {
     const log = await followed();
     follower.streams.follow(1, log);
     await world.nodes.runFor(20);
-    const rejected = { kind: "refused", error: "UNKNOWN_TOPIC_ID" } as const;
+    const rejected = { kind: "rejected", error: "UNKNOWN_TOPIC_ID" } as const;
     leader.send({
       sessionEnds: [
         { slot: 0, session: 1, ...rejected },

@@ -63,7 +63,7 @@ const followerMessage: fc.Arbitrary<FollowerMessage> = fc.record({
       {
         ...{ slot: small, session: large, receivedOffset: large, safeOffset: large },
         logStartOffset: large,
-        isHeld: fc.constant(true),
+        isThrottled: fc.constant(true),
       },
       { requiredKeys: ["slot", "session", "receivedOffset", "safeOffset"] },
     ),
@@ -91,7 +91,7 @@ const sessionEnd: fc.Arbitrary<SessionEnd> = fc.oneof(
   }),
   fc.record({
     ...sessionKey,
-    kind: fc.constant("refused" as const),
+    kind: fc.constant("rejected" as const),
     error: fc.constantFrom(...errorNames()),
   }),
 );
@@ -182,7 +182,14 @@ describe("the replication codec", () => {
         { ...position, fetchOffset: 6, lastFetchedEpoch: 7, logStartOffset: 8, directory: 9 },
       ],
       progress: [
-        { slot: 1, session: 2, receivedOffset: 3, safeOffset: 4, logStartOffset: 0, isHeld: true },
+        {
+          slot: 1,
+          session: 2,
+          receivedOffset: 3,
+          safeOffset: 4,
+          logStartOffset: 0,
+          isThrottled: true,
+        },
       ],
       consumedBytes: 10,
     };
@@ -200,7 +207,7 @@ describe("the replication codec", () => {
       sessionEnds: [
         { slot: 1, session: 2, kind: "diverging", epoch: 3, endOffset: 4 },
         { slot: 1, session: 2, kind: "outOfRange", logStartOffset: 3, logEndOffset: 4 },
-        { slot: 1, session: 2, kind: "refused", error: "FENCED_LEADER_EPOCH" },
+        { slot: 1, session: 2, kind: "rejected", error: "FENCED_LEADER_EPOCH" },
       ],
     };
     const pinned = expectWireFormat(
@@ -243,7 +250,7 @@ describe("the replication codec", () => {
       sessionEnds: [{ slot: 1, session: 2, error: "ERROR_OF_TOMORROW" }],
     });
     expect(decodeLeaderMessage(sent).sessionEnds).toEqual([
-      { slot: 1, session: 2, kind: "refused", error: "UNKNOWN_SERVER_ERROR" },
+      { slot: 1, session: 2, kind: "rejected", error: "UNKNOWN_SERVER_ERROR" },
     ]);
   });
 

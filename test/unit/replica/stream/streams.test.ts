@@ -52,7 +52,7 @@ describe("replication streams", () => {
    * credit was never exceeded.
    */
   async function expectWritten(
-    leds: readonly TestLeaderPartition[],
+    leaderPartitions: readonly TestLeaderPartition[],
     all: readonly TestFollowerLog[],
     rounds: number,
   ): Promise<void> {
@@ -60,7 +60,7 @@ describe("replication streams", () => {
       for (const followed of all) followed.writeAll();
       await world.nodes.runFor(20);
     }
-    for (const [index, led] of leds.entries()) expectEqual(led, all[index]!);
+    for (const [index, led] of leaderPartitions.entries()) expectEqual(led, all[index]!);
     expect(leader.wire.maxInFlightBytes).toBeLessThanOrEqual(CREDIT_BYTES);
   }
 
@@ -84,11 +84,11 @@ describe("replication streams", () => {
   });
 
   test("batches many partitions into few messages", async () => {
-    const leds = Array.from({ length: 100 }, (_, topic) => lead(topic));
-    for (const led of leds) led.append();
-    const all = leds.map((_, topic) => follow(topic));
+    const leaderPartitions = Array.from({ length: 100 }, (_, topic) => lead(topic));
+    for (const led of leaderPartitions) led.append();
+    const all = leaderPartitions.map((_, topic) => follow(topic));
     await world.nodes.runFor(50);
-    for (const [index, led] of leds.entries()) expectEqual(led, all[index]!);
+    for (const [index, led] of leaderPartitions.entries()) expectEqual(led, all[index]!);
     expect(leader.wire.messages.length).toBeLessThan(15);
     expect(leader.wire.openedCount).toBe(1);
   });
@@ -168,13 +168,14 @@ describe("replication streams", () => {
   });
 
   test("stops at the credit limit and resumes when the follower has written", async () => {
-    const leds = [lead(0), lead(1), lead(2)];
-    for (const led of leds) for (let i = 0; i < 80; i += 1) led.append({ sizeBytes: 200_000 });
-    const all = leds.map((_, topic) => follow(topic, { writeMs: Infinity }));
+    const leaderPartitions = [lead(0), lead(1), lead(2)];
+    for (const led of leaderPartitions)
+      for (let i = 0; i < 80; i += 1) led.append({ sizeBytes: 200_000 });
+    const all = leaderPartitions.map((_, topic) => follow(topic, { writeMs: Infinity }));
     await world.nodes.runFor(2_000);
     expect(leader.wire.recordBytes).toBeGreaterThan(CREDIT_BYTES / 2);
     expect(leader.wire.recordBytes).toBeLessThanOrEqual(CREDIT_BYTES);
-    await expectWritten(leds, all, 100);
+    await expectWritten(leaderPartitions, all, 100);
     expect(leader.wire.problems).toEqual([]);
   });
 
@@ -209,7 +210,7 @@ describe("replication streams", () => {
         follow(topic, { writeMs: Infinity, directory: "/stuck" }),
       );
       const led = lead(count);
-      const followed = follow(count, { directory: "/sound" });
+      const followed = follow(count, { directory: "/healthy" });
       await world.nodes.runFor(1_000);
       for (let i = 0; i < 200; i += 1) led.append({ sizeBytes: 50_000 });
       led.setHighWatermark(led.log.logEndOffset);
@@ -226,7 +227,7 @@ describe("replication streams", () => {
     const waiting = stuck.map((_, topic) =>
       follow(topic, { writeMs: Infinity, directory: "/stuck" }),
     );
-    const healthy = [follow(3, { directory: "/sound" }), follow(4, { directory: "/sound" })];
+    const healthy = [follow(3, { directory: "/healthy" }), follow(4, { directory: "/healthy" })];
     await world.nodes.runFor(1_000);
     large.append({ sizeBytes: 3_000_000 });
     for (let i = 0; i < 100; i += 1) {
@@ -422,11 +423,12 @@ describe("replication streams", () => {
   });
 
   test("limits messages to 256 KiB, unless a batch is larger", async () => {
-    const leds = Array.from({ length: 8 }, (_, topic) => lead(topic));
-    for (const led of leds) for (let i = 0; i < 40; i += 1) led.append({ sizeBytes: 50_000 });
-    const all = leds.map((_, topic) => follow(topic));
+    const leaderPartitions = Array.from({ length: 8 }, (_, topic) => lead(topic));
+    for (const led of leaderPartitions)
+      for (let i = 0; i < 40; i += 1) led.append({ sizeBytes: 50_000 });
+    const all = leaderPartitions.map((_, topic) => follow(topic));
     await world.nodes.runFor(500);
-    for (const [index, led] of leds.entries()) expectEqual(led, all[index]!);
+    for (const [index, led] of leaderPartitions.entries()) expectEqual(led, all[index]!);
     expect(Math.max(...leader.wire.messageBytes)).toBeLessThan(260 * 1024);
   });
 
@@ -521,7 +523,7 @@ describe("replication streams", () => {
     led.beforeRead = () => Promise.reject(new KafkaError("CORRUPT_MESSAGE"));
     const followed = follow(0);
     await world.nodes.runFor(1_000);
-    expect(followed.sessionEnds[0]).toMatchObject({ kind: "refused", error: "CORRUPT_MESSAGE" });
+    expect(followed.sessionEnds[0]).toMatchObject({ kind: "rejected", error: "CORRUPT_MESSAGE" });
     expect(followed.sessionEnds.length).toBeLessThan(7);
     led.beforeRead = () => Promise.resolve();
     await world.nodes.runFor(1_500);
@@ -531,7 +533,7 @@ describe("replication streams", () => {
   test("retries an unknown partition with backoff until it exists", async () => {
     const followed = follow(0);
     await world.nodes.runFor(60_000);
-    expect(followed.sessionEnds[0]).toMatchObject({ kind: "refused", error: "UNKNOWN_TOPIC_ID" });
+    expect(followed.sessionEnds[0]).toMatchObject({ kind: "rejected", error: "UNKNOWN_TOPIC_ID" });
     expect(followed.sessionEnds.length).toBeGreaterThan(50);
     expect(followed.sessionEnds.length).toBeLessThan(66);
     const led = lead(0);
@@ -550,7 +552,7 @@ describe("replication streams", () => {
     leader.partitions.byTopic.set(topicOf(0), "NOT_LEADER_OR_FOLLOWER");
     await world.nodes.runFor(10_000);
     expect(followed.sessionEnds).toMatchObject([
-      { kind: "refused", error: "NOT_LEADER_OR_FOLLOWER" },
+      { kind: "rejected", error: "NOT_LEADER_OR_FOLLOWER" },
     ]);
     expect(led.fetchPositions).toHaveLength(1);
     lead(0, led);
@@ -561,19 +563,19 @@ describe("replication streams", () => {
   });
 
   test("keeps an idle stream open once a partition returns to it", async () => {
-    const leds = [lead(0), lead(1)];
+    const leaderPartitions = [lead(0), lead(1)];
     const all = [follow(0), follow(1)];
     for (const followed of all) followed.retryAfterRejection = "never";
     await world.nodes.runFor(50);
     // Both sessions end before either is unfollowed, so the stream becomes idle twice.
-    for (const led of leds) led.endSessions("FENCED_LEADER_EPOCH");
+    for (const led of leaderPartitions) led.endSessions("FENCED_LEADER_EPOCH");
     await world.nodes.runFor(50);
     for (const followed of all) follower.streams.unfollow(followed);
     const again = follow(0);
     await world.nodes.runFor(2_000);
-    leds[0]!.append();
+    leaderPartitions[0]!.append();
     await world.nodes.runFor(50);
-    expectEqual(leds[0]!, again);
+    expectEqual(leaderPartitions[0]!, again);
   });
 
   test("stops sending to a failed log, returns its credit, and resumes later", async () => {
@@ -608,7 +610,7 @@ describe("replication streams", () => {
     const followed = follow(0);
     await world.nodes.runFor(50);
     followed.appendFrame = ({ records }) => {
-      if (records.length === 0) return "taken";
+      if (records.length === 0) return "appended";
       followed.mismatchCount += 1;
       return Promise.resolve();
     };
@@ -659,19 +661,19 @@ describe("replication streams", () => {
   });
 
   test("sends all fetch positions again after the leader restarts", async () => {
-    const leds = [lead(0), lead(1)];
-    for (const led of leds) led.append();
+    const leaderPartitions = [lead(0), lead(1)];
+    for (const led of leaderPartitions) led.append();
     const all = [follow(0), follow(1)];
     await world.nodes.runFor(50);
     leader.kill();
     await world.nodes.runFor(3_000);
     const restarted = await world.leader(1);
-    const ledsAgain = leds.map((led, topic) =>
+    const restartedPartitions = leaderPartitions.map((led, topic) =>
       lead(topic, new TestLeaderPartition(0, led.log), restarted),
     );
-    for (const led of ledsAgain) led.append();
+    for (const led of restartedPartitions) led.append();
     await world.nodes.runFor(2_000);
-    for (const [index, led] of ledsAgain.entries()) expectEqual(led, all[index]!);
+    for (const [index, led] of restartedPartitions.entries()) expectEqual(led, all[index]!);
   });
 
   test("looks up the leader's address for each connection attempt", async () => {

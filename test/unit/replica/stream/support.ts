@@ -158,8 +158,8 @@ export class TestLeaderPartition implements LedPartition {
   ): FollowerSession | SessionEndReason {
     this.fetchPositions.push(position);
     const { leaderEpoch, fetchOffset, lastFetchedEpoch } = position;
-    if (leaderEpoch < this.leaderEpoch) return { kind: "refused", error: "FENCED_LEADER_EPOCH" };
-    if (leaderEpoch > this.leaderEpoch) return { kind: "refused", error: "UNKNOWN_LEADER_EPOCH" };
+    if (leaderEpoch < this.leaderEpoch) return { kind: "rejected", error: "FENCED_LEADER_EPOCH" };
+    if (leaderEpoch > this.leaderEpoch) return { kind: "rejected", error: "UNKNOWN_LEADER_EPOCH" };
     const { logStartOffset, logEndOffset } = this.log;
     if (lastFetchedEpoch !== -1 && fetchOffset > logStartOffset) {
       const end = this.log.endOfEpoch(lastFetchedEpoch);
@@ -312,7 +312,7 @@ export class TestFollowerLog implements FollowedLog {
     return { fetchOffset: logEndOffset, lastFetchedEpoch: lastEpoch, logStartOffset };
   }
 
-  appendFrame(frame: Frame): "taken" | "failed" | Promise<void> {
+  appendFrame(frame: Frame): "appended" | "failed" | Promise<void> {
     if (this.isReconciling) this.problems.push("Frame arrived during a truncation");
     if (this.isFailed) return "failed";
     const batches = testBatches(frame.records);
@@ -331,14 +331,14 @@ export class TestFollowerLog implements FollowedLog {
       Math.min(frame.highWatermark, this.log.logEndOffset),
     );
     if (batches.length > 0 && this.options.writeMs !== Infinity) this.#write();
-    return "taken";
+    return "appended";
   }
 
   async reconcile(reason: SessionEndReason): Promise<"now" | "later" | "never"> {
     this.sessionEnds.push(reason);
     await this.#reconciling();
     switch (reason.kind) {
-      case "refused":
+      case "rejected":
         return this.retryAfterRejection;
       case "diverging":
         this.#truncate(Math.min(reason.endOffset, this.log.endOfEpoch(reason.epoch).endOffset));

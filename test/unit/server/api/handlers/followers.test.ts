@@ -48,7 +48,7 @@ class Following {
       return bytes;
     });
     const marks = { slot: 0, session: 1, leaderEpoch: EPOCH, highWatermark, logStartOffset: 0 };
-    expect(log.appendFrame({ ...marks, records: Buffer.concat(records) })).toBe("taken");
+    expect(log.appendFrame({ ...marks, records: Buffer.concat(records) })).toBe("appended");
   }
 
   async fetch(offset: number, options: Partial<Asked> = {}) {
