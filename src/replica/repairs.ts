@@ -212,7 +212,7 @@ export class Repairs {
           partitionIndex,
           brokerId,
           offsets,
-          damageLeft: log.corruptRanges.length,
+          corruptRangesLeft: log.corruptRanges.length,
         };
         logger.warn(fields, "Repaired corrupt batches from another replica");
       } catch (error) {

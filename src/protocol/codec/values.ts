@@ -20,7 +20,7 @@ export function notEncodable(path: string, text: string): never {
 
 /** Throws ProtocolError "not-encodable" for a value that is missing or not of the expected type. */
 export function badValue(path: string, value: unknown, expected: string): never {
-  const shown = value === undefined ? "no value" : `${describe(value)}`;
+  const shown = value === undefined ? "no value" : describe(value);
   return notEncodable(path, `expected ${expected}, got ${shown}`);
 }
 
