@@ -73,9 +73,7 @@ export class LogReads {
           segment,
           { offset, limitOffset, maxBytes, minOneBatch },
           {
-            clock: this.#clock,
             pool: this.#tail.readPool,
-            readAhead: this.#tail.readAhead,
             endOffset: () => segments[index + 1]?.baseOffset ?? this.#log.logEndOffset,
             leaderEpochAt: (baseOffset) => this.#log.leaderEpochAt(baseOffset),
           },

@@ -59,8 +59,8 @@ export class BatchReader {
   readonly #pool: BufferPool;
   readonly #range: BatchRange;
   /** The pooled buffer that backs `#bytes`. */
-  #memory: Buffer | null;
-  #bytes: Buffer;
+  #memory: Buffer | null = null;
+  #bytes: Buffer = NO_BYTES;
   /** File position of `#bytes`. `#at` is the index of the current batch within it. */
   #start: number;
   #at = 0;
@@ -72,16 +72,10 @@ export class BatchReader {
   /** Whether an index entry has confirmed the offsets of the current batch. */
   #isExpected = false;
 
-  /**
-   * `first` is an optional pooled buffer already read from the start of the range. The reader takes
-   * ownership of it.
-   */
-  constructor(file: DiskFile, pool: BufferPool, range: BatchRange, first: Buffer | null = null) {
+  constructor(file: DiskFile, pool: BufferPool, range: BatchRange) {
     this.#file = file;
     this.#pool = pool;
     this.#range = range;
-    this.#memory = first;
-    this.#bytes = first ?? NO_BYTES;
     this.#start = range.position;
     this.#minOffset = range.offset;
   }

@@ -1,10 +1,7 @@
 import type { BufferPool } from "../../base/buffer-pool.ts";
-import type { Clock } from "../../base/clock.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
-import { BATCH_OVERHEAD } from "../../protocol/records/batch.ts";
 import { BatchReader, type BatchRange, UnexpectedBatchError } from "./batch-reader.ts";
 import type { LogReadResult } from "./log-config.ts";
-import type { ReadAhead, Stretch } from "./read-ahead.ts";
 import type { Segment, SegmentView } from "./segment.ts";
 
 /**
@@ -32,9 +29,7 @@ export interface SegmentReadOptions {
 
 /** The resources and log-level state that a segment read needs. */
 export interface SegmentReadContext {
-  readonly clock: Clock;
   readonly pool: BufferPool;
-  readonly readAhead: ReadAhead;
   /** Returns the next segment's base offset, or the current log end offset. */
   readonly endOffset: () => number;
   /**
@@ -109,8 +104,6 @@ async function locateAndRead(
 ): Promise<LogReadResult | null> {
   const { offset } = options;
   const hint = segment.hints.get(offset);
-  const ahead = hint === undefined ? null : context.readAhead.take(segment, hint);
-  const first = ahead === null ? null : await ahead;
   return await segment.use(async (view) => {
     const validRange = validRangeAround(segment, offset, context);
     const { range, entryOffset, slackBytes } =
@@ -118,35 +111,18 @@ async function locateAndRead(
         ? locate(segment, view, offset, validRange)
         : { range: { ...validRange, position: hint, offset }, entryOffset: null, slackBytes: 0 };
     const maxBytes = Math.min(Math.max(options.maxBytes, 0), MAX_READ_BYTES);
-    const reader = new BatchReader(view.file, context.pool, range, first);
+    const reader = new BatchReader(view.file, context.pool, range);
     try {
       await reader.fill(maxBytes + slackBytes);
       if (entryOffset !== null) reader.expect(entryOffset);
       if (!(await reader.findOffset(offset, maxBytes))) return null;
       const result = await takeBatches(reader, { ...options, maxBytes });
-      if (result.records.length === 0) return result;
-      segment.hints.put(result.nextOffset, reader.position);
-      if (hint === undefined) return result;
-      const { position } = reader;
-      const sizeBytes = Math.min(maxBytes + BATCH_OVERHEAD, range.endPosition - position);
-      return thenReadAhead(result, { segment, position, sizeBytes }, context);
+      if (result.records.length > 0) segment.hints.put(result.nextOffset, reader.position);
+      return result;
     } finally {
       reader.release();
     }
   });
-}
-
-/** Starts reading the next range once the caller has released this result. */
-function thenReadAhead(
-  result: LogReadResult,
-  next: Stretch,
-  { readAhead, clock }: SegmentReadContext,
-): LogReadResult {
-  const release = (): void => {
-    result.release?.();
-    readAhead.start(next, clock);
-  };
-  return { ...result, release };
 }
 
 async function takeBatches(

@@ -2,7 +2,6 @@ import { assert } from "../../base/assert.ts";
 import { BufferPool } from "../../base/buffer-pool.ts";
 import { batchBaseOffset } from "../../protocol/records/batch.ts";
 import type { LogReadResult } from "./log-config.ts";
-import { ReadAhead } from "./read-ahead.ts";
 import type { SegmentReadOptions } from "./reader.ts";
 
 /**
@@ -53,7 +52,6 @@ interface Slab {
 export class TailCache {
   /** Buffers for reads that miss the cache or are copied out of it. */
   readonly readPool = new BufferPool({ maxFreeBytes: MAX_FREE_READ_BYTES });
-  readonly readAhead = new ReadAhead(this.readPool);
   readonly #capacityBytes: number;
   /** Total size of all slabs: in use, free, or evicted but still being read. */
   #heldBytes = 0;
@@ -235,10 +233,6 @@ export class LogTail {
 
   get readPool(): BufferPool {
     return this.#cache.readPool;
-  }
-
-  get readAhead(): ReadAhead {
-    return this.#cache.readAhead;
   }
 
   /** Drops all cached batches, for example after a truncation or when the log is closed. */
