@@ -176,8 +176,6 @@ export class LogState {
   async storeForCleanShutdown(): Promise<void> {
     const { active } = this.segments;
     if (!active.isCreated) return;
-    // Kafka believes the mark of a clean stop, and would append behind the zeros.
-    if (await active.trim()) await active.datasync();
     if (active.sizeBytes > 0) await active.storeIndexes(true, true);
     // The snapshot is not fsynced. If a power loss corrupts it, the next start just replays more
     // batches.

@@ -29,9 +29,6 @@ export interface LogWriterDependencies {
  */
 const MAX_SYNCS = 2;
 
-/** A sync of more than that takes so long that zeros would cost what they save. */
-const MAX_RUN_OVER_ZEROS = 128 * 1024;
-
 /**
  * A batch of at least this size is written without waiting for the rest of the event loop tick,
  * unless flush.messages is set. At this size, the delay costs more than the extra system call.
@@ -63,8 +60,6 @@ interface FlushWaiter {
 export class LogWriter {
   readonly #dependencies: LogWriterDependencies;
   readonly #policy: FlushPolicy;
-  /** Up to where a segment has zeros ahead of its batches; 0: none are written. */
-  #preallocatedBytes: number;
   /** The segments that are not inactive yet, oldest first. The last one is active. */
   readonly #segments: Segment[];
   #queue: Run[] = [];
@@ -114,7 +109,6 @@ export class LogWriter {
     if (options.isDirectoryDirty && options.segment.isCreated)
       this.#unsyncedEntries.add(options.segment);
     this.#policy = new FlushPolicy(options.config, options.endOffset);
-    this.#preallocatedBytes = preallocatedBytes(options.config);
     this.#policy.markUnflushedFrom(options.flushedEndOffset, dependencies.clock.nowMs());
   }
 
@@ -146,7 +140,6 @@ export class LogWriter {
   }
 
   updateConfig(config: LogConfig): void {
-    this.#preallocatedBytes = preallocatedBytes(config);
     // Most calls come from leader or ISR changes that leave the flush policy unchanged, and need no
     // fsync.
     if (!this.#policy.maybeUpdate(config)) return;
@@ -293,10 +286,6 @@ export class LogWriter {
         await run.segment.write(run.buffers, run.byteCount);
         if (this.#hasEnded()) break;
         this.#afterWrite(run);
-        if (this.#preallocatedBytes > 0 && run.byteCount <= MAX_RUN_OVER_ZEROS) {
-          await run.segment.preallocate(this.#preallocatedBytes);
-          if (this.#hasEnded()) break;
-        }
       }
     } catch (error) {
       this.#handleError(error);
@@ -310,8 +299,6 @@ export class LogWriter {
     // Directory entries become durable in any order. Sync the earlier ones first, so that a power
     // loss cannot keep this segment while losing its predecessor or `partition.metadata`.
     if (this.#isDirectoryDirty || this.#unsyncedEntries.size > 0) await this.#syncNewEntries();
-    // What ends in zeros is not followed: the death of the process would leave a log with a hole (R1).
-    for (const before of this.#segments) if (before !== segment) await before.trim();
     if (this.#hasEnded()) return;
     await segment.create();
     this.#isDirectoryDirty = true;
@@ -489,11 +476,6 @@ export class LogWriter {
     this.stop();
     throw error;
   }
-}
-
-/** Only where a count asks for syncs: to others zeros bring nothing but writes. */
-function preallocatedBytes({ preallocate, flushMessages, segmentBytes }: LogConfig): number {
-  return preallocate && flushMessages !== Infinity ? segmentBytes : 0;
 }
 
 function storageError(cause: DiskError): KafkaError {

@@ -28,8 +28,6 @@ export interface LogConfig {
   readonly flushMessages: number;
   /** flush.ms: fsync this long after the oldest unsynced write. Infinity disables it. */
   readonly flushMs: number;
-  /** Whether to write zeros ahead of the log end to make fsyncs cheaper. */
-  readonly preallocate: boolean;
   readonly maxMessageBytes: number;
   readonly timestampType: "CreateTime" | "LogAppendTime";
   readonly timestampBeforeMaxMs: number;
@@ -64,7 +62,6 @@ export const DEFAULT_LOG_CONFIG: LogConfig = {
   segmentIndexBytes: 10_485_760,
   flushMessages: Infinity,
   flushMs: Infinity,
-  preallocate: false,
   maxMessageBytes: 1_048_588,
   timestampType: "CreateTime",
   timestampBeforeMaxMs: Infinity,

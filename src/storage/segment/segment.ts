@@ -6,7 +6,6 @@ import { batchSizeBytes } from "../../protocol/records/batch.ts";
 import { allSynced } from "../format/all-synced.ts";
 import { writeSynced } from "../format/atomic-file.ts";
 import { offsetFileName, type SegmentSuffix } from "../format/file-names.ts";
-import { Preallocation } from "./preallocation.ts";
 import { ReadHints } from "./read-hints.ts";
 import type { RecoveryReport } from "./recovery-report.ts";
 import { CorruptRanges } from "./corruption.ts";
@@ -102,7 +101,6 @@ export class Segment implements Unloadable {
   #sizeBytes = 0;
   #writtenBytes = 0;
   #flushedBytes = 0;
-  readonly #preallocation = new Preallocation();
   #closingSnapshot: { readonly path: string; readonly bytes: Buffer } | null = null;
 
   #loading: Promise<SegmentView> | null = null;
@@ -277,22 +275,6 @@ export class Segment implements Unloadable {
     );
   }
 
-  /**
-   * After a write and before the next: has zeros behind the batches, up to the limit, for those that
-   * come. Throws DiskError, but not for want of room.
-   */
-  async preallocate(limitBytes: number): Promise<void> {
-    if (this.#state !== "active") return;
-    const file = must(this.#file, "the segment's file is open while it is written");
-    await this.#preallocation.extend(file, this.#writtenBytes, limitBytes);
-  }
-
-  /** When nothing more is written: the file ends where its batches do. False: it did. Throws DiskError. */
-  async trim(): Promise<boolean> {
-    if (this.#file === null) return false;
-    return await this.#preallocation.trim(this.#file, this.#writtenBytes);
-  }
-
   /** Fsyncs everything written before the call. Throws DiskError. */
   async datasync(): Promise<void> {
     const { writtenBytes } = this;
@@ -327,9 +309,7 @@ export class Segment implements Unloadable {
    */
   async finish(): Promise<void> {
     assert(this.isFinishable, "a segment must be rolled and fully written before it is finished");
-    // An inactive segment is as long as its file, so that must not become longer again.
-    const trimmed = this.trim().then(() => this.datasync());
-    const parts = [trimmed, this.storeIndexes(true, true), this.#writeSnapshot()];
+    const parts = [this.datasync(), this.storeIndexes(true, true), this.#writeSnapshot()];
     this.#finishing = Promise.allSettled(parts);
     await allSynced(parts);
     this.#state = "inactive";

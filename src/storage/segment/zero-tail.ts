@@ -6,8 +6,8 @@ const CHUNK_BYTES = 1024 * 1024;
 
 /**
  * Returns the position at which the file's trailing zeros start (at least `from`), or the file size
- * if there are none. Such zeros come from preallocation, or from a file system that kept the file
- * length but lost the data in a power loss. Throws DiskError.
+ * if there are none. Such zeros come from Kafka's log.preallocate, or from a file system that
+ * kept the file length but lost the data in a power loss. Throws DiskError.
  */
 export async function findZeroTail(
   { file, clock }: { readonly file: DiskFile; readonly clock: Clock },

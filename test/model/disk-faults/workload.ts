@@ -22,8 +22,6 @@ const CONFIG: LogConfig = {
   retentionMs: Infinity,
   minCleanableDirtyRatio: 0,
 };
-/** With zeros behind the batches. */
-const PREALLOCATED: LogConfig = { ...CONFIG, preallocate: true };
 const COMPACTED: LogConfig = { ...CONFIG, cleanupPolicy: { compacts: true, deletes: false } };
 
 const WALL_MS = 1_800_000_000_000;
@@ -72,8 +70,8 @@ export class Workload {
     this.machine = machine;
     this.#afterStep = afterStep;
     const kinds = [
-      ["t", PREALLOCATED],
-      ["x", PREALLOCATED],
+      ["t", CONFIG],
+      ["x", CONFIG],
       ["c", COMPACTED],
       ["d", CONFIG],
     ] as const;

@@ -13,8 +13,6 @@ import { abortMarker, commitMarker } from "../support/markers.ts";
 
 /** A few batches per segment, with index entries for nearly all of them. */
 const CONFIG: Partial<LogConfig> = { segmentBytes: 600, indexIntervalBytes: 100 };
-/** The same with zeros behind the batches. */
-const PREALLOCATED: Partial<LogConfig> = { ...CONFIG, preallocate: true, flushMessages: 3 };
 
 type Step =
   | {
@@ -129,14 +127,9 @@ class Model {
 
 class Run {
   readonly model = new Model();
-  readonly #config: Partial<LogConfig>;
   #world = logWorld();
   #log: Log | null = null;
   #recoveryPoint = 0;
-
-  constructor(config: Partial<LogConfig>) {
-    this.#config = config;
-  }
 
   get log(): Log {
     if (this.#log === null) throw new Error("the log is not open");
@@ -144,7 +137,7 @@ class Run {
   }
 
   async open(isClean: boolean): Promise<void> {
-    this.#log = await this.#world.open(this.#config, {
+    this.#log = await this.#world.open(CONFIG, {
       isClean,
       recoveryPoint: this.#recoveryPoint,
       logStartOffset: this.model.startOffset,
@@ -287,24 +280,17 @@ function asEntry(completed: {
   return expect.objectContaining({ producerId, firstOffset, lastOffset }) as unknown;
 }
 
-test.each([
-  ["truncate, append, roll, delete and restart", CONFIG],
-  ["the same with zeros ahead of the log's end", PREALLOCATED],
-])(
-  "%s: the log matches a plain list of batches",
-  async (_name, config) => {
-    await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 40 }), async (steps) => {
-        const run = new Run(config);
-        await run.open(true);
-        for (const one of steps) {
-          await run.step(one);
-          await run.check();
-        }
-        await run.log.close();
-      }),
-      { numRuns: 150 },
-    );
-  },
-  120_000,
-);
+test("the log matches a plain list of batches across truncations, rolls, deletions and restarts", async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 40 }), async (steps) => {
+      const run = new Run();
+      await run.open(true);
+      for (const one of steps) {
+        await run.step(one);
+        await run.check();
+      }
+      await run.log.close();
+    }),
+    { numRuns: 150 },
+  );
+}, 120_000);

@@ -128,6 +128,63 @@ describe("a torn tail", () => {
   });
 });
 
+describe("zeros at the end of a segment", () => {
+  /** Returns a killed process's disk with three batches followed by 64 KiB of zeros. */
+  async function withZeroTail(change: (batches: Buffer) => void = () => undefined) {
+    const disk = await killed(3);
+    const batches = disk.content(file(0, ".log"));
+    change(batches);
+    disk.put(file(0, ".log"), Buffer.concat([batches, Buffer.alloc(64 * 1024)]));
+    return { disk, batches };
+  }
+
+  test.each([0, 3])(
+    "are truncated without a warning (recovery point %i)",
+    async (recoveryPoint) => {
+      const { disk, batches } = await withZeroTail();
+      const { log, logged, disk: after } = await recovered(disk, {}, { recoveryPoint });
+      expect(Buffer.concat(await readAll(log))).toEqual(batches);
+      expect(after.content(file(0, ".log"))).toEqual(batches);
+      expect(logged).toEqual([]);
+      expect(log.append(batchOf(1), CLIENT).baseOffset).toBe(3);
+    },
+  );
+
+  test("are reported as a torn write if part of a batch precedes them", async () => {
+    const { disk } = await withZeroTail((batches) => batches.fill(0, 2 * SIZE + 30));
+    const { log, logged } = await recovered(disk);
+    expect(log.logEndOffset).toBe(2);
+    expect(logged.map(({ message }) => message)).toEqual([
+      "Recovery truncated a torn write at the end of the log",
+    ]);
+  });
+
+  test("are corruption where they replace a durable batch", async () => {
+    const { disk } = await withZeroTail((batches) => batches.fill(0, 2 * SIZE));
+    const { log, logged } = await recovered(disk, {}, { recoveryPoint: 3 });
+    expect(logged).toMatchObject([{ level: "error", fields: { corruptRangeCount: 1 } }]);
+    const lost = { offset: 2, endOffset: 3, maxBytes: 1_000, minOneBatch: true };
+    await expect(log.read(lost)).rejects.toMatchObject({ errorName: "CORRUPT_MESSAGE" });
+    expect((await log.read({ ...lost, offset: 0, endOffset: 2 })).nextOffset).toBe(2);
+    expect(log.append(batchOf(1), CLIENT).baseOffset).toBe(3);
+  });
+
+  test("do not hide a valid batch between them and earlier corruption", async () => {
+    const { disk, batches } = await withZeroTail((bytes) => {
+      bytes[SIZE + 70]! ^= 1;
+    });
+    const { log } = await recovered(disk, {}, { recoveryPoint: 2 });
+    expect(log.logEndOffset).toBe(3);
+    expect(await readAll(log, 2)).toEqual([batches.subarray(2 * SIZE)]);
+  });
+
+  test("do not vouch for a last batch with a corrupt base offset", async () => {
+    const { disk } = await withZeroTail((batches) => batches.writeUInt8(1, 2 * SIZE + 6));
+    const { log } = await recovered(disk, {}, { recoveryPoint: 2 });
+    expect(log.logEndOffset).toBe(2);
+  });
+});
+
 describe("a transient bit flip during a read", () => {
   test.each([
     ["in a base offset", 6],
