@@ -4,7 +4,7 @@ import { TimeSlice } from "../base/time-slice.ts";
 import { DiskError } from "../base/disk.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import { BATCH_OVERHEAD } from "../protocol/records/batch.ts";
-import type { LogReadOptions, LogReadResult } from "../storage/segment/log-config.ts";
+import type { LogReadOptions, LogReadResult } from "../storage/log/log.ts";
 import { readCommittedBatches } from "./log/committed-batches.ts";
 import type { SnapshotHeader } from "./log/control-records.ts";
 import type { SnapshotId } from "./core/messages.ts";

@@ -1,7 +1,7 @@
 import { uuidToBytes } from "../base/ids.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import { absentIfNone, uuidField } from "../rpc/protobuf.ts";
-import type { LogReadResult } from "../storage/segment/log-config.ts";
+import type { LogReadResult } from "../storage/log/log.ts";
 import type { FetchedBatches, MissingRange } from "../storage/cleaner/segment-repair.ts";
 import type { TopicIdPartition } from "./partition/log-ends.ts";
 import type { PartitionLog } from "./partition/partition-log.ts";

@@ -1,6 +1,6 @@
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { BATCH_OVERHEAD, batchRecordCount } from "../../protocol/records/batch.ts";
-import type { LogReadOptions, LogReadResult } from "../../storage/segment/log-config.ts";
+import type { LogReadOptions, LogReadResult } from "../../storage/log/log.ts";
 import type { PartitionLog } from "../partition/partition-log.ts";
 
 type ReadableLog = Pick<PartitionLog, "read">;

@@ -2,7 +2,7 @@ import type { Clock, Timer } from "../../base/clock.ts";
 import type { RpcStream } from "../../base/rpc.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";
-import type { LogReadResult } from "../../storage/segment/log-config.ts";
+import type { LogReadResult } from "../../storage/log/log.ts";
 import { decodeFollowerMessage, encodeLeaderMessage } from "./replication-codec.ts";
 import {
   CREDIT_BYTES,

@@ -1,6 +1,6 @@
 import { must } from "../../base/assert.ts";
 import type { Uuid } from "../../base/ids.ts";
-import type { LogReadResult } from "../../storage/segment/log-config.ts";
+import type { LogReadResult } from "../../storage/log/log.ts";
 import type { Frame, Progress, FetchPosition } from "./replication-messages.ts";
 import type { FollowerSession } from "./replication-ports.ts";
 import { SizesByOffset } from "./sizes-by-offset.ts";

@@ -1,6 +1,6 @@
 import type { Uuid } from "../../base/ids.ts";
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
-import type { LogReadOptions, LogReadResult } from "../../storage/segment/log-config.ts";
+import type { LogReadOptions, LogReadResult } from "../../storage/log/log.ts";
 import type { SessionEndReason, Frame, ReplicaPosition } from "./replication-messages.ts";
 
 /** A follower broker, identified by its id and the epoch of its registration. */

@@ -31,7 +31,7 @@ import {
   encodeFetchedBatches,
   MISSING_BATCHES_SERVICE,
 } from "../../replica/missing-batches.ts";
-import type { LogReadResult } from "../../storage/segment/log-config.ts";
+import type { LogReadResult } from "../../storage/log/log.ts";
 import type { FetchedBatches } from "../../storage/cleaner/segment-repair.ts";
 import type { ActiveBroker } from "../metadata/image-queries.ts";
 import { REPLICATION_SERVICE } from "../../replica/stream/replication-codec.ts";

@@ -2,7 +2,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { DiskFile } from "../../base/disk.ts";
 import { BATCH_OVERHEAD, batchSizeBytes, isBatchCrcValid } from "../../protocol/records/batch.ts";
-import type { LogOptions } from "../segment/log-config.ts";
+import type { LogOptions } from "./types.ts";
 import type { LogFiles } from "../format/log-files.ts";
 import type { CorruptRange } from "../segment/corruption.ts";
 import type { SegmentIndexes } from "../segment/indexes.ts";

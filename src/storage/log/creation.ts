@@ -4,7 +4,7 @@ import { writeSynced } from "../format/atomic-file.ts";
 import { DirectorySync } from "../format/directory-sync.ts";
 import { PARTITION_METADATA } from "../format/file-names.ts";
 import { LeaderEpochs } from "../format/leader-epochs.ts";
-import type { LogDependencies, LogOptions } from "../segment/log-config.ts";
+import type { LogDependencies, LogOptions } from "./types.ts";
 import { encodePartitionMetadata } from "../format/partition-metadata.ts";
 import { ProducerState } from "../format/producer-state.ts";
 import type { RecoveredLog } from "./recovery.ts";

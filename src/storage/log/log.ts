@@ -17,15 +17,15 @@ import type { DirectorySync } from "../format/directory-sync.ts";
 import type {
   LogAppendOptions,
   LogAppendResult,
-  LogConfig,
   LogDependencies,
   LogListener,
   LogOptions,
   LogReadOptions,
-  LogReadResult,
   SegmentSummary,
-  TimestampedOffset,
-} from "../segment/log-config.ts";
+} from "./types.ts";
+import type { LogConfig } from "../segment/log-config.ts";
+import type { LogReadResult } from "../segment/batch-reader.ts";
+import type { TimestampedOffset } from "../segment/timestamp-search.ts";
 import { LogChanges } from "./changes.ts";
 import { emptyLog, parentSyncOf, segmentDependenciesOf } from "./creation.ts";
 import { LogReads } from "./reads.ts";
@@ -42,14 +42,14 @@ export type {
   AppendOrigin,
   LogAppendOptions,
   LogAppendResult,
-  LogConfig,
   LogDependencies,
   LogListener,
   LogOptions,
   LogReadOptions,
-  LogReadResult,
-  TimestampedOffset,
-} from "../segment/log-config.ts";
+} from "./types.ts";
+export type { LogConfig } from "../segment/log-config.ts";
+export type { LogReadResult } from "../segment/batch-reader.ts";
+export type { TimestampedOffset } from "../segment/timestamp-search.ts";
 
 /**
  * The log of one partition, stored in Kafka's segment format. It has one writer and any number of

@@ -2,20 +2,17 @@ import type { Clock } from "../../base/clock.ts";
 import { DiskError } from "../../base/disk.ts";
 import type { Offload } from "../../base/offload.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
-import type {
-  LogReadOptions,
-  LogReadResult,
-  SegmentSummary,
-  TimestampedOffset,
-} from "../segment/log-config.ts";
-import type { LogSegments } from "./segments.ts";
-import { readSegment } from "../segment/reader.ts";
-import type { LogTail } from "../segment/tail-cache.ts";
+import type { LogReadOptions, SegmentSummary } from "./types.ts";
+import type { LogReadResult } from "../segment/batch-reader.ts";
 import {
   findFirstAtOrAfter,
   findMaxTimestamp,
   type SearchRange,
+  type TimestampedOffset,
 } from "../segment/timestamp-search.ts";
+import type { LogSegments } from "./segments.ts";
+import { readSegment } from "../segment/reader.ts";
+import type { LogTail } from "../segment/tail-cache.ts";
 import type { AbortedTransaction } from "../format/txn-index.ts";
 
 const NO_BYTES = Buffer.alloc(0);

@@ -17,7 +17,7 @@ import {
 } from "./corruption.ts";
 import { offsetFileName, parentDirectory } from "../format/file-names.ts";
 import { LeaderEpochs } from "../format/leader-epochs.ts";
-import type { LogOptions } from "../segment/log-config.ts";
+import type { LogOptions } from "./types.ts";
 import { restartAtLogStartOffset } from "./truncation.ts";
 import {
   listLogFiles,

@@ -4,7 +4,7 @@ import type { Clock } from "../../base/clock.ts";
 import { batchBaseOffset, batchLastOffset, batchSizeBytes } from "../../protocol/records/batch.ts";
 import { EPOCH_CHECKPOINT, offsetFileName } from "../format/file-names.ts";
 import { removeFile, removeSegmentFiles } from "../format/log-files.ts";
-import type { LogOptions } from "../segment/log-config.ts";
+import type { LogOptions } from "./types.ts";
 import type { OffsetPosition } from "../format/offset-index.ts";
 import { scanSkippingCorruption } from "../segment/resync.ts";
 import type { Segment, SegmentDependencies } from "../segment/segment.ts";

@@ -12,7 +12,7 @@ import {
 import type { DirectorySync } from "../format/directory-sync.ts";
 import { partitionDirectoryName } from "../format/file-names.ts";
 import type { Log } from "../log/log.ts";
-import type { TruncationLimits } from "../segment/log-config.ts";
+import type { TruncationLimits } from "../log/types.ts";
 import { readUnlessMissing } from "../format/log-files.ts";
 
 /** File names of Kafka's offset checkpoints. */

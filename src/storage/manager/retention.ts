@@ -3,7 +3,8 @@ import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { BatchTimeSlice } from "../segment/batch-scanner.ts";
 import type { Log } from "../log/log.ts";
 import type { LogDirectory, StoredPartition } from "./log-directory.ts";
-import type { LogConfig, SegmentSummary } from "../segment/log-config.ts";
+import type { LogConfig } from "../segment/log-config.ts";
+import type { SegmentSummary } from "../log/types.ts";
 
 /** The offsets and times that retention needs in addition to a log's segments and config. */
 export interface RetentionContext {

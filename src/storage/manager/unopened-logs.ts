@@ -1,6 +1,6 @@
-import { DEFAULT_LOG_CONFIG, type LogDependencies } from "../segment/log-config.ts";
+import { DEFAULT_LOG_CONFIG } from "../segment/log-config.ts";
+import { Log, type LogDependencies } from "../log/log.ts";
 import type { LogDirectory } from "./log-directory.ts";
-import { Log } from "../log/log.ts";
 
 /**
  * Recovers and cleanly closes a log that the broker has not opened because its topic is unknown, so

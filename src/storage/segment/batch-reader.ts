@@ -12,9 +12,22 @@ import {
   isBatchCrcValid,
   MAGIC_V2,
 } from "../../protocol/records/batch.ts";
-import type { LogReadResult } from "./log-config.ts";
 
 const NO_BYTES = Buffer.alloc(0);
+
+/** The batches returned by `Log.read`. */
+export interface LogReadResult {
+  /** Complete record batches. The first one contains the requested offset. */
+  readonly records: Buffer;
+  /** The offset after the last batch, or the requested offset if no batch was returned. */
+  readonly nextOffset: number;
+  /**
+   * Returns the memory of `records` for reuse. Call it at most once, when nothing uses them any
+   * more. It is required if the read set `mayLend`. Otherwise the memory may be left to the garbage
+   * collector.
+   */
+  readonly release?: () => void;
+}
 
 /**
  * A byte range of a segment file that has no known corruption and should contain only complete

@@ -1,7 +1,11 @@
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
-import { BatchReader, type BatchRange, UnexpectedBatchError } from "./batch-reader.ts";
-import type { LogReadResult } from "./log-config.ts";
+import {
+  type BatchRange,
+  BatchReader,
+  type LogReadResult,
+  UnexpectedBatchError,
+} from "./batch-reader.ts";
 import type { Segment, SegmentView } from "./segment.ts";
 
 /**

@@ -1,7 +1,7 @@
 import { assert } from "../../base/assert.ts";
 import { BufferPool } from "../../base/buffer-pool.ts";
 import { batchBaseOffset } from "../../protocol/records/batch.ts";
-import type { LogReadResult } from "./log-config.ts";
+import type { LogReadResult } from "./batch-reader.ts";
 import type { SegmentReadOptions } from "./reader.ts";
 
 /**

@@ -11,12 +11,18 @@ import {
 } from "../../protocol/records/batch.ts";
 import { decompressBatch, iterateBatchRecords } from "../../protocol/records/record.ts";
 import { type BatchVisitor, scanBatches, BatchTimeSlice } from "./batch-scanner.ts";
-import type { TimestampedOffset } from "./log-config.ts";
 import type { Segment, SegmentView } from "./segment.ts";
 import type { TimestampOffset } from "../format/time-index.ts";
 
 /** Max decompressed size of a batch during a timestamp lookup. */
 const MAX_DECOMPRESSED_BYTES = 64 * 1024 * 1024;
+
+/** The record found by a timestamp lookup. */
+export interface TimestampedOffset {
+  readonly offset: number;
+  readonly timestampMs: number;
+  readonly leaderEpoch: number;
+}
 
 export interface SearchDependencies {
   readonly clock: Clock;

@@ -3,8 +3,7 @@ import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { batchRecordCount } from "../../../../src/protocol/records/batch.ts";
 import { encodeBatch } from "../../../../src/protocol/records/batch-builder.ts";
 import { readRecords } from "../../../../src/replica/fetch/read-records.ts";
-import type { Log } from "../../../../src/storage/log/log.ts";
-import type { LogReadOptions } from "../../../../src/storage/segment/log-config.ts";
+import type { Log, LogReadOptions } from "../../../../src/storage/log/log.ts";
 import { COMPACTED, CompactionWorld } from "../../storage/support/compaction-world.ts";
 import { batch } from "../support.ts";
 

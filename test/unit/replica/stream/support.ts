@@ -14,7 +14,7 @@ import type {
   LedPartitions,
   LedPartitionWatcher,
 } from "../../../../src/replica/stream/replication-ports.ts";
-import type { LogReadOptions, LogReadResult } from "../../../../src/storage/segment/log-config.ts";
+import type { LogReadOptions, LogReadResult } from "../../../../src/storage/log/log.ts";
 
 /** A stand-in for a record batch. The streams never parse records, so any format works. */
 export interface TestBatch {

@@ -3,7 +3,8 @@ import { must } from "../../../../src/base/assert.ts";
 import { stampMaxTimestamp } from "../../../../src/protocol/records/batch.ts";
 import { ClientBatches } from "../../../../src/replica/client-batches.ts";
 import { InlineOffload } from "../../../../src/server/process/offload.ts";
-import type { LogConfig, SegmentSummary } from "../../../../src/storage/segment/log-config.ts";
+import type { LogConfig } from "../../../../src/storage/segment/log-config.ts";
+import type { SegmentSummary } from "../../../../src/storage/log/types.ts";
 import {
   Retention,
   findDeletableSegments,
