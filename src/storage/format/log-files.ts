@@ -1,17 +1,20 @@
-import type { Disk } from "../../base/disk.ts";
-import { isNotFound } from "../../base/disk.ts";
-import { readSmallFile, TEMPORARY_SUFFIX } from "./atomic-file.ts";
+import { type Disk, isNotFound } from "../../base/disk.ts";
+import type { Uuid } from "../../base/ids.ts";
+import { readSmallFile, TEMPORARY_SUFFIX, writeSynced } from "./atomic-file.ts";
 import { CorruptFileError, decodeEpochCheckpoint, hasChecksum } from "./checkpoint.ts";
 import {
   EPOCH_CHECKPOINT,
   offsetFileName,
   offsetOfFileName,
+  PARTITION_METADATA,
   SEGMENT_SUFFIXES,
   type SegmentSuffix,
 } from "./file-names.ts";
 import { LeaderEpochs } from "./leader-epochs.ts";
 import { decodeProducerSnapshot } from "./producer-snapshot.ts";
 import { ProducerState } from "./producer-state.ts";
+import type { DirectorySync } from "./directory-sync.ts";
+import { encodePartitionMetadata } from "./partition-metadata.ts";
 
 /** The files in a partition directory, classified by name. */
 export interface LogFiles {
@@ -69,6 +72,30 @@ function classify(names: readonly string[]): LogFiles {
 
 function offsetsOf(names: readonly string[], suffix: SegmentSuffix): number[] {
   return names.flatMap((name) => offsetOfFileName(name, suffix) ?? []);
+}
+
+/** The topic that owns a partition directory, and the shared fsync of its parent directory. */
+interface PartitionOwner {
+  readonly topicId: Uuid | undefined;
+  readonly parentSync: DirectorySync;
+}
+
+/**
+ * Durably creates a partition directory with its `partition.metadata`, or completes one that a
+ * crash left unfinished. This must precede the first segment, because a directory without a topic
+ * id cannot be matched to its partition. Throws DiskError.
+ */
+export async function createPartitionDirectory(
+  disk: Disk,
+  directory: string,
+  { topicId, parentSync }: PartitionOwner,
+): Promise<void> {
+  await disk.mkdir(directory);
+  if (topicId !== undefined) {
+    const content = encodePartitionMetadata(topicId);
+    await writeSynced(disk, `${directory}/${PARTITION_METADATA}`, content);
+  }
+  await Promise.all([disk.syncDir(directory), parentSync.sync()]);
 }
 
 /** Deletes a file if it exists. Throws DiskError. */

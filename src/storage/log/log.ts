@@ -7,13 +7,13 @@ import {
   batchBaseOffset,
   batchLastOffset,
   batchLeaderEpoch,
+  batchMaxTimestamp,
   batchProducerId,
   batchSizeBytes,
   stampBatch,
   stampLogAppendTime,
 } from "../../protocol/records/batch.ts";
-import { checkClientBatch } from "./client-batch.ts";
-import type { DirectorySync } from "../format/directory-sync.ts";
+import { DirectorySync } from "../format/directory-sync.ts";
 import type {
   LogAppendOptions,
   LogAppendResult,
@@ -27,16 +27,17 @@ import type { LogConfig } from "../segment/log-config.ts";
 import type { LogReadResult } from "../segment/batch-reader.ts";
 import type { TimestampedOffset } from "../segment/timestamp-search.ts";
 import { LogChanges } from "./changes.ts";
-import { emptyLog, parentSyncOf, segmentDependenciesOf } from "./creation.ts";
 import { LogReads } from "./reads.ts";
 import type { LogSegments } from "./segments.ts";
 import { LogState, type LogStateDependencies } from "./state.ts";
 import type { ProducerSnapshotEntry } from "../format/producer-snapshot.ts";
-import { type RecoveredLog, recoverLog } from "./recovery.ts";
+import { emptyLog, type RecoveredLog, recoverLog } from "./recovery.ts";
 import type { Segment, SegmentDependencies } from "../segment/segment.ts";
 import type { CorruptRange } from "../segment/corruption.ts";
 import { type LogTail, TailCache } from "../segment/tail-cache.ts";
 import type { AbortedTransaction } from "../format/txn-index.ts";
+import { parentDirectory } from "../format/file-names.ts";
+import { SegmentCache } from "../segment/cache.ts";
 
 export type {
   AppendOrigin,
@@ -50,6 +51,9 @@ export type {
 export type { LogConfig } from "../segment/log-config.ts";
 export type { LogReadResult } from "../segment/batch-reader.ts";
 export type { TimestampedOffset } from "../segment/timestamp-search.ts";
+
+/** Max number of open inactive segments for a log that has no shared SegmentCache. */
+const OWN_CACHE_COUNT = 16;
 
 /**
  * The log of one partition, stored in Kafka's segment format. It has one writer and any number of
@@ -98,7 +102,8 @@ export class Log {
     this.#dependencies = dependencies;
     this.#segmentDependencies = segmentDependencies;
     this.#parentSync =
-      dependencies.parentSync ?? parentSyncOf(dependencies.disk, options.directory);
+      dependencies.parentSync ??
+      new DirectorySync(dependencies.disk, parentDirectory(options.directory));
     this.#options = options;
     this.directory = options.directory;
     this.#config = options.config;
@@ -643,5 +648,37 @@ export class Log {
       throw new KafkaError("KAFKA_STORAGE_ERROR", this.failure.message, { cause: this.failure });
     }
     if (this.#isClosed) throw new KafkaError("NOT_LEADER_OR_FOLLOWER", "the log is closed");
+  }
+}
+
+/** Derives the dependencies of a log's segments from those of the log. */
+function segmentDependenciesOf(
+  { disk, clock, logger, segmentCache, recoveryReport: report }: LogDependencies,
+  { onCorruption }: LogOptions,
+): SegmentDependencies {
+  const cache = segmentCache ?? new SegmentCache(OWN_CACHE_COUNT);
+  return { disk, clock, logger, cache, report, onCorruption };
+}
+
+/**
+ * Validates a client's batch against the topic's segment size and timestamp limits. Throws
+ * KafkaError RECORD_LIST_TOO_LARGE or INVALID_TIMESTAMP.
+ */
+function checkClientBatch(batch: Buffer, config: LogConfig, nowMs: number): void {
+  const { segmentBytes, timestampType, timestampBeforeMaxMs, timestampAfterMaxMs } = config;
+  if (batch.length > segmentBytes) {
+    throw new KafkaError(
+      "RECORD_LIST_TOO_LARGE",
+      `batch of ${batch.length} bytes exceeds segment.bytes (${segmentBytes})`,
+    );
+  }
+  const timestampMs = batchMaxTimestamp(batch);
+  if (timestampType === "LogAppendTime" || timestampMs < 0) return;
+  if (nowMs - timestampMs > timestampBeforeMaxMs || timestampMs - nowMs > timestampAfterMaxMs) {
+    throw new KafkaError(
+      "INVALID_TIMESTAMP",
+      `timestamp ${timestampMs} is not within ${timestampBeforeMaxMs} ms before and ` +
+        `${timestampAfterMaxMs} ms after the broker's time ${nowMs}`,
+    );
   }
 }

@@ -30,8 +30,7 @@ import {
   type StoredEpochs,
   type StoredProducers,
 } from "../format/log-files.ts";
-import { emptyLog } from "./creation.ts";
-import type { ProducerState } from "../format/producer-state.ts";
+import { ProducerState } from "../format/producer-state.ts";
 import { scanSegments } from "./recovery-scan.ts";
 import { scanSkippingCorruption } from "../segment/resync.ts";
 import { Segment, type SegmentDependencies, type SegmentOptions } from "../segment/segment.ts";
@@ -72,6 +71,23 @@ export async function recoverLog(
   await restartAtLogStartOffset(dependencies, options, found);
   // The report has already counted this log.
   return await recoverLog({ ...dependencies, report: undefined }, { ...options, isClean: false });
+}
+
+/**
+ * Returns the initial state of a log without segments. Its directory is created by the first write,
+ * so empty partitions cost no I/O, and a power loss before then loses nothing.
+ */
+export function emptyLog(options: LogOptions): RecoveredLog {
+  // Offsets below the recovery point were already assigned and must not be reused, even if their
+  // records are gone.
+  const startOffset = Math.max(options.logStartOffset ?? 0, options.recoveryPoint ?? 0);
+  return {
+    segments: [],
+    epochs: new LeaderEpochs(),
+    producers: new ProducerState(),
+    logEndOffset: startOffset,
+    flushedEndOffset: startOffset,
+  };
 }
 
 async function findLog(

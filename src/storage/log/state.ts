@@ -15,7 +15,7 @@ import type { DirectorySync } from "../format/directory-sync.ts";
 import { EPOCH_CHECKPOINT, offsetFileName } from "../format/file-names.ts";
 import type { LeaderEpochs } from "../format/leader-epochs.ts";
 import type { LogConfig } from "../segment/log-config.ts";
-import { createPartitionDirectory } from "./creation.ts";
+import { createPartitionDirectory } from "../format/log-files.ts";
 import { LogSegments } from "./segments.ts";
 import { LogWriter } from "./writer.ts";
 import { encodeProducerSnapshot } from "../format/producer-snapshot.ts";

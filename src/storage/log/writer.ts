@@ -3,10 +3,9 @@ import type { Clock, Timer } from "../../base/clock.ts";
 import { DiskError, isResourceExhausted } from "../../base/disk.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
-import { allSynced } from "../format/all-synced.ts";
 import { FlushPolicy } from "./flush-policy.ts";
 import type { LogConfig } from "../segment/log-config.ts";
-import type { Segment } from "../segment/segment.ts";
+import { allSynced, type Segment } from "../segment/segment.ts";
 
 export interface LogWriterDependencies {
   readonly clock: Clock;

@@ -5,7 +5,6 @@ import type { Logger } from "../../base/logger.ts";
 import { type Random, randomUuid } from "../../base/random.ts";
 import { replaceFile } from "../format/atomic-file.ts";
 import { CorruptFileError } from "../format/checkpoint.ts";
-import { type CleanShutdown, putCleanShutdown, takeCleanShutdown } from "./clean-shutdown.ts";
 import { DirectoryCheckpoints } from "./directory-checkpoints.ts";
 import { asDirectoryError, DirectoryError } from "../format/directory-error.ts";
 import { removeDirectory, sizeOf, syncParents } from "./directory-files.ts";
@@ -20,7 +19,7 @@ import {
 } from "../format/file-names.ts";
 import type { Limiter } from "../../base/limiter.ts";
 import type { Log } from "../log/log.ts";
-import { listUnlessMissing, readUnlessMissing } from "../format/log-files.ts";
+import { listUnlessMissing, readUnlessMissing, removeFile } from "../format/log-files.ts";
 import {
   decodeMetaProperties,
   encodeMetaProperties,
@@ -28,12 +27,23 @@ import {
   type MetaProperties,
 } from "../format/meta-properties.ts";
 import { decodePartitionMetadata } from "../format/partition-metadata.ts";
+import type { PartitionId, StoredLog } from "./options.ts";
 
 /** Max number of partitions listed in one log message. */
 const MAX_LOGGED_PARTITIONS = 20;
 
 /** Topic name of the metadata log, which the Raft driver opens rather than the LogManager. */
 const METADATA_LOG = "__cluster_metadata";
+
+/** Name of the marker file that a clean shutdown writes and the next startup deletes. */
+const CLEAN_SHUTDOWN = ".kafka_cleanshutdown";
+
+/**
+ * The content of the clean shutdown marker. `brokerEpoch` is null if the broker was not registered.
+ */
+export interface CleanShutdown {
+  readonly brokerEpoch: number | null;
+}
 
 export interface LogDirectoryDependencies {
   readonly disk: Disk;
@@ -229,6 +239,23 @@ export class LogDirectory {
     );
   }
 
+  /** Describes the open logs, for DescribeLogDirs. */
+  storedLogs(): StoredLog[] {
+    return [...this.logs].flatMap(([key, { sizeBytes }]) => {
+      const partition = this.partitions.get(key);
+      if (partition === undefined) return [];
+      const { topic, partitionIndex } = partition;
+      return [{ topic, partitionIndex, sizeBytes, offsetLag: 0, isFuture: false }];
+    });
+  }
+
+  /** Returns the partitions that have a readable topic id, whether open or not. */
+  partitionIds(): PartitionId[] {
+    return [...this.partitions.values()].flatMap(({ topic, partitionIndex, topicId }) =>
+      topicId === null ? [] : [{ topic, partitionIndex, topicId }],
+    );
+  }
+
   /** Registers an open log in this directory. */
   addLog(key: string, log: Log): void {
     // The directory may have gone offline while the log was being opened.
@@ -321,4 +348,29 @@ async function ensureNoPartitions(disk: Disk, path: string): Promise<void> {
     `log directory ${path} contains partitions (${found}) but no ${META_PROPERTIES}: restore that file, or ` +
       "set log.dirs to a different directory",
   );
+}
+
+/**
+ * Reads and deletes the clean shutdown marker. Returns null if there is none. The caller must fsync
+ * the directory before any append, or a power loss could bring the marker back and hide an unclean
+ * shutdown (rule `restart-fencing`).
+ */
+async function takeCleanShutdown(disk: Disk, directory: string): Promise<CleanShutdown | null> {
+  const path = `${directory}/${CLEAN_SHUTDOWN}`;
+  const bytes = await readUnlessMissing(disk, path);
+  if (bytes === null) return null;
+  await removeFile(disk, path);
+  // As in Kafka, an unparsable marker counts as a clean shutdown without a broker epoch.
+  const match = /^\{"version":0,"brokerEpoch":(\d{1,15})\}$/.exec(bytes.toString("utf8").trim());
+  return { brokerEpoch: match === null ? null : Number(match[1]) };
+}
+
+/** Writes the clean shutdown marker. It is durable after the next fsync of the directory. */
+async function putCleanShutdown(
+  disk: Disk,
+  directory: string,
+  { brokerEpoch }: CleanShutdown,
+): Promise<void> {
+  const content = JSON.stringify({ version: 0, brokerEpoch: brokerEpoch ?? -1 });
+  await replaceFile(disk, `${directory}/${CLEAN_SHUTDOWN}`, Buffer.from(content, "utf8"));
 }

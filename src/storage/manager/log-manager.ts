@@ -5,7 +5,6 @@ import { TickBudget } from "../../base/time-slice.ts";
 import { BackgroundTasks } from "./background-tasks.ts";
 import { createCleaner } from "./directory-cleaning.ts";
 import { DirectoryHealth, type DirectoryLog, storageError } from "./directory-health.ts";
-import { directoryStates } from "./directory-states.ts";
 import {
   type OpenedDirectories,
   openDirectories,
@@ -13,7 +12,7 @@ import {
 } from "./directory-opening.ts";
 import { partitionDirectoryName } from "../format/file-names.ts";
 import { Limiter } from "../../base/limiter.ts";
-import { Log, type LogConfig } from "../log/log.ts";
+import { Log, type LogConfig, type LogDependencies } from "../log/log.ts";
 import type { LogCleaner } from "../cleaner/log-cleaner.ts";
 import type { LogDirectory, StoredPartition } from "./log-directory.ts";
 import { type LogMove, LogMoves } from "./log-moves.ts";
@@ -28,13 +27,13 @@ import type {
   LogManagerDependencies,
   LogManagerOptions,
   PartitionId,
+  StoredLog,
 } from "./options.ts";
 import { LogPlacement } from "./log-placement.ts";
-import { partitionsOf, type StoredLog, storedLogsOf } from "./stored-logs.ts";
 import { TailCache } from "../segment/tail-cache.ts";
-import { recoverUnopened } from "./unopened-logs.ts";
 import { KeyedMutex } from "../../base/keyed-mutex.ts";
 import { UnusableDirectories } from "./unusable-directories.ts";
+import { DEFAULT_LOG_CONFIG } from "../segment/log-config.ts";
 
 export { DirectoryError, type DirectoryErrorCode } from "../format/directory-error.ts";
 export type {
@@ -116,15 +115,12 @@ export class LogManager {
     this.#segmentCache = new SegmentCache(Math.min(MAX_OPEN_SEGMENTS, share));
     this.#directories = [...usable];
     this.clusterId = clusterId;
+    const owner = { nodeId: options.nodeId, clusterId };
     this.#unusable = new UnusableDirectories(
       {
         ...dependencies,
         background: this.#background,
-        open: (path) =>
-          openSkippedDirectory({ ...dependencies, limiter }, path, {
-            nodeId: options.nodeId,
-            clusterId,
-          }),
+        open: (path) => openSkippedDirectory({ ...dependencies, limiter }, path, owner),
         onOpened: (directory) => this.#onOpenedLate(directory),
       },
       unusable,
@@ -178,7 +174,13 @@ export class LogManager {
   }
 
   get directories(): readonly LogDirectoryState[] {
-    return directoryStates(this.#directories, this.#unusable.paths);
+    const usable = this.#directories.map(({ path, directoryId, failure }) => ({
+      path,
+      directoryId,
+      isOnline: failure === null,
+    }));
+    const { paths } = this.#unusable;
+    return [...usable, ...paths.map((path) => ({ path, directoryId: null, isOnline: false }))];
   }
 
   /**
@@ -186,7 +188,7 @@ export class LogManager {
    */
   storedLogs(path: string): readonly StoredLog[] {
     const directories = this.#directories.filter((each) => each.path === path);
-    return directories.flatMap((each) => [...storedLogsOf(each), ...this.#moves.storedIn(each)]);
+    return directories.flatMap((each) => [...each.storedLogs(), ...this.#moves.storedIn(each)]);
   }
 
   /** Returns the path of the log directory that holds the partition. */
@@ -319,7 +321,7 @@ export class LogManager {
 
   /** Returns all partitions on disk that have a readable topic id, whether open or not. */
   partitionsOnDisk(): readonly PartitionId[] {
-    return this.#directories.flatMap(partitionsOf);
+    return this.#directories.flatMap((directory) => directory.partitionIds());
   }
 
   /** Returns the partition's log if it is open. */
@@ -578,4 +580,28 @@ export class LogManager {
     );
     return this.#partitionLocks.run(key, task);
   }
+}
+
+/**
+ * Recovers and cleanly closes a log that the broker has not opened because its topic is unknown, so
+ * that it does not prevent the next clean shutdown. Throws DiskError.
+ */
+async function recoverUnopened(
+  dependencies: LogDependencies,
+  directory: LogDirectory,
+  key: string,
+): Promise<void> {
+  const stored = directory.partitions.get(key);
+  if (stored === undefined || directory.logs.has(key)) return;
+  const log = await Log.open(
+    { ...dependencies, parentSync: directory.sync },
+    {
+      directory: `${directory.path}/${key}`,
+      config: DEFAULT_LOG_CONFIG,
+      ...directory.checkpoints.forOpening(stored),
+    },
+  );
+  await log.close();
+  if (log.failure !== null) throw log.failure;
+  directory.closedCleanly.set(key, true);
 }

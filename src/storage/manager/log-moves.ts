@@ -10,12 +10,11 @@ import type { DirectoryHealth } from "./directory-health.ts";
 import { suffixedDirectoryName, partitionDirectoryName } from "../format/file-names.ts";
 import { CopyAbortedError, LogCopy } from "./log-copy.ts";
 import type { CopyThrottle } from "./copy-throttle.ts";
-import { createPartitionDirectory } from "../log/creation.ts";
+import { createPartitionDirectory } from "../format/log-files.ts";
 import type { LogDirectory } from "./log-directory.ts";
 import type { Log, LogConfig } from "../log/log.ts";
-import type { PartitionId } from "./options.ts";
+import type { PartitionId, StoredLog } from "./options.ts";
 import type { LogRemoval } from "./log-removal.ts";
-import type { StoredLog } from "./stored-logs.ts";
 
 /**
  * Once at most this much is left to copy, appends are blocked to copy the rest, which takes a few

@@ -76,3 +76,14 @@ export interface LogDirectoryState {
   /** Whether the directory's partitions are served. A full directory counts as online. */
   readonly isOnline: boolean;
 }
+
+/** The size and status of a log in a log directory, as reported by DescribeLogDirs. */
+export interface StoredLog {
+  readonly topic: string;
+  readonly partitionIndex: number;
+  readonly sizeBytes: number;
+  /** For a future log, the number of offsets by which it trails the current log. Otherwise 0. */
+  readonly offsetLag: number;
+  /** Whether this is a copy in progress that will replace the current log once it is complete. */
+  readonly isFuture: boolean;
+}

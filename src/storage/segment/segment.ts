@@ -1,12 +1,10 @@
 import { assert, must } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
-import { type Disk, DiskError, type DiskFile } from "../../base/disk.ts";
+import { type Disk, DiskError, type DiskFile, isResourceExhausted } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
 import { batchSizeBytes } from "../../protocol/records/batch.ts";
-import { allSynced } from "../format/all-synced.ts";
 import { writeSynced } from "../format/atomic-file.ts";
 import { offsetFileName, type SegmentSuffix } from "../format/file-names.ts";
-import { ReadHints } from "./read-hints.ts";
 import type { RecoveryReport } from "./recovery-report.ts";
 import { CorruptRanges } from "./corruption.ts";
 import type { SegmentCache, Unloadable } from "./cache.ts";
@@ -15,6 +13,7 @@ import { type IndexPaths, loadOrScanIndexes, scanIndexes, SegmentIndexes } from 
 import { type AbortedTransaction, TxnIndex } from "../format/txn-index.ts";
 
 const MAX_RELATIVE_OFFSET = 0x7fffffff;
+const MAX_READ_HINTS = 16;
 /**
  * Index entries are written in chunks of this size. Entries lost in a crash are rebuilt from the
  * log.
@@ -547,4 +546,49 @@ export class Segment implements Unloadable {
   #activeIndexes(): SegmentIndexes {
     return must(this.#indexes, "the segment's indexes must be loaded");
   }
+}
+
+/**
+ * Remembers the file positions at which recent reads of a segment ended. A consumer's next fetch
+ * continues there, so it needs no index lookup and no scan. The positions stay valid because a
+ * segment only grows.
+ */
+class ReadHints {
+  /** Maps an offset to its file position, least recently added first. */
+  readonly #positions = new Map<number, number>();
+
+  /** Records that the first batch that contains or follows `offset` starts at `position`. */
+  put(offset: number, position: number): void {
+    this.#positions.delete(offset);
+    this.#positions.set(offset, position);
+    if (this.#positions.size <= MAX_READ_HINTS) return;
+    for (const oldest of this.#positions.keys()) {
+      this.#positions.delete(oldest);
+      break;
+    }
+  }
+
+  get(offset: number): number | undefined {
+    return this.#positions.get(offset);
+  }
+
+  clear(): void {
+    this.#positions.clear();
+  }
+}
+
+/**
+ * Waits for all parts of a flush. A fatal error is thrown at once. A resource shortage (disk full,
+ * too many open files) is thrown only after every other part has finished, because it is
+ * recoverable and would otherwise hide a failed fsync, which means that written data is lost (rule
+ * `fsync-failure-is-final`).
+ */
+export async function allSynced(parts: readonly Promise<unknown>[]): Promise<void> {
+  const shortages: DiskError[] = [];
+  const noteShortage = (error: unknown): void => {
+    if (!(error instanceof DiskError && isResourceExhausted(error))) throw error;
+    shortages.push(error);
+  };
+  await Promise.all(parts.map((part) => part.catch(noteShortage)));
+  if (shortages[0] !== undefined) throw shortages[0];
 }

@@ -7,7 +7,7 @@ import type {
   DescribeLogDirsResponse,
 } from "../../../protocol/messages/35-describe-log-dirs.ts";
 import type { LogManager } from "../../../storage/manager/log-manager.ts";
-import type { StoredLog } from "../../../storage/manager/stored-logs.ts";
+import type { StoredLog } from "../../../storage/manager/options.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
 // DescribeLogDirs, versions 1-5 (KIP-113): lists the replicas in each of this broker's log

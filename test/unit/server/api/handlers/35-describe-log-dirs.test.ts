@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { DiskError } from "../../../../../src/base/disk.ts";
 import type { DescribeLogDirsRequest } from "../../../../../src/protocol/messages/35-describe-log-dirs.ts";
 import { describeLogDirsHandler } from "../../../../../src/server/api/handlers/35-describe-log-dirs.ts";
-import type { StoredLog } from "../../../../../src/storage/manager/stored-logs.ts";
+import type { StoredLog } from "../../../../../src/storage/manager/options.ts";
 import { uuid } from "../../controller/cluster-image.ts";
 import { call, FakeContext } from "./support.ts";
 
