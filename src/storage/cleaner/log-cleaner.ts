@@ -142,7 +142,7 @@ export class LogCleaner {
       return false;
     }
     try {
-      await found.log.rewrites.run(() => this.#clean(found));
+      await found.log.rewriter.runRewrite(() => this.#clean(found));
       return true;
     } catch (error) {
       if (isCorruptMessage(error)) await locateCorruption(found);
@@ -263,7 +263,7 @@ export class LogCleaner {
       rest = rest.filter((segment) => !group.includes(segment));
     }
     // Exclude concurrent truncation: the checkpoint must never be above the log end offset.
-    await log.withSegmentsLocked(() => {
+    await log.rewriter.withSegmentsLocked(() => {
       checkAborted();
       return this.#logs.checkpointCleaned(log, mappedOffset);
     });
@@ -312,7 +312,7 @@ export class LogCleaner {
   async #replace(log: Log, old: readonly Segment[]): Promise<void> {
     const { disk } = this.#dependencies;
     const baseOffsets = old.map(({ baseOffset }) => baseOffset);
-    const isReplaced = await log.replaceSegments(old, () =>
+    const isReplaced = await log.rewriter.replaceSegments(old, () =>
       swapSegments(disk, log.directory, baseOffsets),
     );
     if (!isReplaced) throw new CleaningAbortedError("a segment was removed during cleaning");

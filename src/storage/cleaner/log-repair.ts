@@ -31,7 +31,7 @@ export function repairLog(
   log: Log,
   fetch: FetchMissing,
 ): Promise<readonly MissingRange[]> {
-  return log.rewrites.run(async () => {
+  return log.rewriter.runRewrite(async () => {
     const repaired: MissingRange[] = [];
     try {
       for (const { baseOffset } of log.segments.list) {
@@ -96,7 +96,7 @@ class SegmentRepair {
    */
   async #replaceFrom({ baseOffset: firstOffset }: Segment): Promise<readonly MissingRange[]> {
     const log = this.#log;
-    await log.lowerCleanerCheckpoint(firstOffset);
+    await log.rewriter.lowerCleanerCheckpoint(firstOffset);
     const { list } = log.segments;
     const repaired: MissingRange[] = [];
     for (const segment of list.toReversed()) {
@@ -133,7 +133,7 @@ class SegmentRepair {
       epochAt: (offset) => log.leaderEpochAt(offset),
     });
     if (found === null) return [];
-    const isReplaced = await log.replaceRepairedSegment(segment, found.remaining, () =>
+    const isReplaced = await log.rewriter.replaceRepairedSegment(segment, found.remaining, () =>
       swapSegments(disk, directory, [segment.baseOffset]),
     );
     return isReplaced ? found.repaired.map(({ range }) => range) : [];

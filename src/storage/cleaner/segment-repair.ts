@@ -83,7 +83,7 @@ const CHUNK_BYTES = 1024 * 1024;
 /**
  * Writes a repaired copy of an inactive segment to `.cleaned` files and fsyncs it. Gaps that the
  * replica can fill get the fetched batches, and everything else is copied as is, including other
- * corruption. Returns null if no gap could be filled. The caller must hold `Log.rewrites`, and
+ * corruption. Returns null if no gap could be filled. The caller must be in `runRewrite`, and
  * swaps the copy in. Throws DiskError, or any error from `fetch`.
  */
 export async function repairSegment(

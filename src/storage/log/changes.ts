@@ -32,7 +32,19 @@ export interface ChangeableLog {
   replaceState(state: LogState): void;
   /** Invalidates the cached batches below `offset`, which have been rewritten. */
   invalidateCacheBelow(offset: number): void;
+  /** Called after a corrupt segment has been replaced with its repaired version. */
+  onRepaired(): void;
 }
+
+/** The part of LogChanges with which compaction and repair replace a log's segments. */
+export type SegmentRewriter = Pick<
+  LogChanges,
+  | "runRewrite"
+  | "replaceSegments"
+  | "replaceRepairedSegment"
+  | "lowerCleanerCheckpoint"
+  | "withSegmentsLocked"
+>;
 
 export interface LogChangesDependencies extends SegmentDependencies {
   readonly timers: TimerQueue;
@@ -46,14 +58,15 @@ interface ReopeningOptions extends TruncationLimits {
 
 /**
  * Serializes the operations that change a log's set of segments: deletion, replacement, truncation,
- * and recovery from a full disk. See the Log methods of the same names for their contracts. A disk
- * error during a change fails the log, and the next recovery finds it consistent.
+ * and recovery from a full disk. Undocumented methods implement the Log methods of the same names.
+ * A disk error during a change fails the log, and the next recovery finds it consistent.
  */
 export class LogChanges {
   readonly #dependencies: LogChangesDependencies;
   readonly #log: ChangeableLog;
   readonly #deleted: DeletedFiles;
   readonly #mailbox = new Mailbox();
+  readonly #rewrites = new Mailbox();
   #isTruncating = false;
 
   constructor(dependencies: LogChangesDependencies, log: ChangeableLog) {
@@ -93,6 +106,19 @@ export class LogChanges {
     });
   }
 
+  /**
+   * Runs a compaction or repair job after all earlier ones. They must not overlap, because they use
+   * the same temporary file names.
+   */
+  runRewrite<T>(job: () => Promise<T>): Promise<T> {
+    return this.#rewrites.run(job);
+  }
+
+  /**
+   * Replaces consecutive inactive segments with their compacted version. `swapFiles` runs while no
+   * read uses the old segments. It renames the files and returns the paths to delete later. Returns
+   * false if one of the segments is no longer in the log. Throws KafkaError KAFKA_STORAGE_ERROR.
+   */
   replaceSegments(
     old: readonly Segment[],
     swapFiles: () => Promise<readonly string[]>,
@@ -100,12 +126,17 @@ export class LogChanges {
     return this.#run((state) => this.#replace(state, old, [], swapFiles));
   }
 
-  replaceRepairedSegment(
+  /**
+   * Replaces a segment with its repaired version, like `replaceSegments`. `remaining` lists the
+   * ranges that are still corrupt. If recovery had to skip corrupt batches, the producer state is
+   * rebuilt, and appends are rejected meanwhile.
+   */
+  async replaceRepairedSegment(
     old: Segment,
     remaining: readonly CorruptRange[],
     swapFiles: () => Promise<readonly string[]>,
   ): Promise<boolean> {
-    return this.#run(async (state) => {
+    const isReplaced = await this.#run(async (state) => {
       const isProducerStateComplete =
         !state.hasSkippedCorruption || old.corruptRanges.all.length === 0;
       if (isProducerStateComplete) return await this.#replace(state, [old], remaining, swapFiles);
@@ -120,6 +151,16 @@ export class LogChanges {
       });
       return true;
     });
+    if (isReplaced) this.#log.onRepaired();
+    return isReplaced;
+  }
+
+  /**
+   * Durably lowers the cleaner checkpoint to `offset`, before repair replaces the segments from
+   * there on with another replica's. Throws DiskError.
+   */
+  async lowerCleanerCheckpoint(offset: number): Promise<void> {
+    await this.#log.options.lowerCleanerCheckpoint?.(offset);
   }
 
   truncateTo(endOffset: number): Promise<void> {
@@ -157,7 +198,10 @@ export class LogChanges {
     return this.#run((state) => this.#truncateFully(state, offset));
   }
 
-  /** Runs `task` while no segment change is in progress. */
+  /**
+   * Runs `task` while no truncation, segment deletion or segment replacement can run. Throws the
+   * task's error, or KafkaError KAFKA_STORAGE_ERROR.
+   */
   withSegmentsLocked<T>(task: () => Promise<T>): Promise<T> {
     return this.#run(task);
   }

@@ -1,7 +1,6 @@
 import { assert } from "../../base/assert.ts";
 import { DiskError } from "../../base/disk.ts";
 import type { Offload } from "../../base/offload.ts";
-import { Mailbox } from "../../base/mailbox.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import {
   batchBaseOffset,
@@ -26,7 +25,7 @@ import type {
 import type { LogConfig } from "../segment/log-config.ts";
 import type { LogReadResult } from "../segment/batch-reader.ts";
 import type { TimestampedOffset } from "../segment/timestamp-search.ts";
-import { LogChanges } from "./changes.ts";
+import { LogChanges, type SegmentRewriter } from "./changes.ts";
 import { LogReads } from "./reads.ts";
 import type { LogSegments } from "./segments.ts";
 import { LogState, type LogStateDependencies } from "./state.ts";
@@ -69,11 +68,6 @@ const OWN_CACHE_COUNT = 16;
  */
 export class Log {
   readonly directory: string;
-  /**
-   * Serializes the jobs that rewrite segments (compaction and repair), because they use the same
-   * temporary file names.
-   */
-  readonly rewrites = new Mailbox();
   /**
    * Whether corrupt ranges are being fetched from another replica. While true, reading them fails
    * with a retriable error.
@@ -147,6 +141,11 @@ export class Log {
   /** The log's segments, for reads and maintenance. Modify them only through the methods of Log. */
   get segments(): LogSegments {
     return this.#state.segments;
+  }
+
+  /** The operations with which compaction and repair replace segments. */
+  get rewriter(): SegmentRewriter {
+    return this.#changes();
   }
 
   get config(): LogConfig {
@@ -485,49 +484,6 @@ export class Log {
   }
 
   /**
-   * Replaces consecutive inactive segments with their compacted version. `swapFiles` runs while no
-   * read uses the old segments. It renames the files and returns the paths to delete later. Returns
-   * false if one of the segments is no longer in the log. Throws KafkaError KAFKA_STORAGE_ERROR.
-   */
-  replaceSegments(
-    old: readonly Segment[],
-    swapFiles: () => Promise<readonly string[]>,
-  ): Promise<boolean> {
-    return this.#changes().replaceSegments(old, swapFiles);
-  }
-
-  /**
-   * Replaces a segment with its repaired version, like `replaceSegments`. `remaining` lists the
-   * ranges that are still corrupt. If recovery had to skip corrupt batches, the producer state is
-   * rebuilt, and appends are rejected meanwhile.
-   */
-  async replaceRepairedSegment(
-    old: Segment,
-    remaining: readonly CorruptRange[],
-    swapFiles: () => Promise<readonly string[]>,
-  ): Promise<boolean> {
-    const isReplaced = await this.#changes().replaceRepairedSegment(old, remaining, swapFiles);
-    if (isReplaced) this.#listener?.onRecovered?.();
-    return isReplaced;
-  }
-
-  /**
-   * Durably lowers the cleaner checkpoint to `offset`, before repair replaces the segments from
-   * there on with another replica's. Throws DiskError.
-   */
-  async lowerCleanerCheckpoint(offset: number): Promise<void> {
-    await this.#options.lowerCleanerCheckpoint?.(offset);
-  }
-
-  /**
-   * Runs `task` while no truncation, segment deletion or segment replacement can run. Throws the
-   * task's error, or KafkaError KAFKA_STORAGE_ERROR.
-   */
-  withSegmentsLocked<T>(task: () => Promise<T>): Promise<T> {
-    return this.#changes().withSegmentsLocked(task);
-  }
-
-  /**
    * Durably removes all batches that contain offsets at or above `endOffset`. Afterwards the log
    * ends after the last remaining batch, and the producer state and leader epoch cache match that
    * point. The caller must not append until this resolves. Throws KafkaError KAFKA_STORAGE_ERROR.
@@ -571,6 +527,7 @@ export class Log {
         this.#tail.clear();
         this.#state = state;
       },
+      onRepaired: () => this.#listener?.onRecovered?.(),
       invalidateCacheBelow: (offset) => {
         this.#tail.invalidateBelow(offset);
       },

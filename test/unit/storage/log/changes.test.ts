@@ -479,7 +479,7 @@ describe("replaceSegments", () => {
     const until = new Promise<void>((resolve) => {
       release = resolve;
     });
-    const replacing = log.replaceSegments(log.segments.list.slice(0, 2), async () => {
+    const replacing = log.rewriter.replaceSegments(log.segments.list.slice(0, 2), async () => {
       await until;
       disk.put(file(0, ".log"), kept);
       for (const suffix of [".index", ".timeindex"]) await disk.remove(file(0, suffix));
@@ -504,7 +504,7 @@ describe("replaceSegments", () => {
     const never = (): Promise<never> => Promise.reject(new Error("must not be called"));
     for (const bases of [[0, 3], [3, 9], [9], [6, 9]]) {
       const old = bases.map((base) => segments.get(base)!);
-      expect(await log.replaceSegments(old, never), String(bases)).toBe(false);
+      expect(await log.rewriter.replaceSegments(old, never), String(bases)).toBe(false);
     }
   });
 
@@ -513,7 +513,7 @@ describe("replaceSegments", () => {
     const old = log.segments.list.slice(0, 2);
     void log.truncateTo(9);
     const never = (): Promise<never> => Promise.reject(new Error("must not be called"));
-    expect(await log.replaceSegments(old, never)).toBe(false);
+    expect(await log.rewriter.replaceSegments(old, never)).toBe(false);
     expect(log.segmentBaseOffsets.slice(0, 2)).toEqual([0, 3]);
   });
 });
