@@ -15,7 +15,7 @@ import { KafkaError } from "../../../src/protocol/errors/kafka-error.ts";
 import { MemoryDisk } from "../../../src/sim/runtime/memory-disk.ts";
 import { FaultyDisk } from "../../../src/storage/disk/faulty-disk.ts";
 import { logWorld } from "../storage/support/log-world.ts";
-import { settle } from "../storage/support/manual-clock.ts";
+import { settle } from "../../support/manual-clock.ts";
 import { breakable, fillable, LOG_DIRECTORY, SimWorld } from "./sim-world.ts";
 
 const DIRECTORY = `${LOG_DIRECTORY}/__cluster_metadata-0`;
@@ -337,11 +337,11 @@ describe("the quorum of one", () => {
       { operations: ["writev"], path: "*.log", fault: { kind: "error", code: "ENOSPC" } },
     ]);
     // The note is due, and its sync takes a while.
-    await clock.advance(1_000);
+    await clock.jump(1_000);
     await expect(driver.append(1, values("refused")).committed).rejects.toThrow(KafkaError);
     const healing = driver.log.recover();
     await settle();
-    for (let seconds = 0; seconds < 3; seconds += 1) await clock.advance(1_000);
+    for (let seconds = 0; seconds < 3; seconds += 1) await clock.jump(1_000);
     await healing;
     expect(refusals).toEqual(["ENOSPC"]);
     await driver.append(2, values("after")).committed;

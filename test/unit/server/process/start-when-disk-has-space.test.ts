@@ -28,7 +28,7 @@ const NO_ROOM = new DiskError("ENOSPC", "/a/x", "writev");
 test("a start without room says what it waits for, and goes on within a second of room", async () => {
   const { clock, logged, state, begin } = world();
   const starting = begin(new KafkaError("KAFKA_STORAGE_ERROR", "refused", { cause: NO_ROOM }));
-  for (let seconds = 0; seconds < 15; seconds += 1) await clock.advance(1_000);
+  for (let seconds = 0; seconds < 15; seconds += 1) await clock.jump(1_000);
   // It does not try while the disk says itself that there is no room.
   expect(state.attemptCount).toBe(1);
   expect(logged.map(({ message }) => message)).toEqual([
@@ -36,7 +36,7 @@ test("a start without room says what it waits for, and goes on within a second o
     expect.stringContaining("log directory /a"),
   ]);
   state.usableBytes = 1e9;
-  await clock.advance(1_000);
+  await clock.jump(1_000);
   expect(await starting).toBe("started");
 });
 
@@ -53,10 +53,10 @@ test.each([
 test("a start that waits ends when nobody wants it any more", async () => {
   const { clock, begin, state } = world();
   const starting = begin(NO_ROOM);
-  await clock.advance(1_000);
+  await clock.jump(1_000);
   state.isWanted = false;
   state.usableBytes = 1e9;
-  await clock.advance(1_000);
+  await clock.jump(1_000);
   expect(await starting).toBeNull();
   expect(state.attemptCount).toBe(1);
 });

@@ -8,7 +8,7 @@ import {
   planCleaning,
 } from "../../../../src/storage/cleaner/cleaning-plan.ts";
 import { OffsetMap } from "../../../../src/storage/cleaner/offset-map.ts";
-import { ManualClock } from "../support/manual-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 
 /** Builds segments of 100 offsets and 1000 bytes each. The last one is active. */
 function segments(count: number): CleanableSegment[] {
@@ -156,20 +156,20 @@ describe("OffsetMap", () => {
 
 describe("CleanerThrottle", () => {
   test("stays within its byte rate", async () => {
-    const clock = new ManualClock();
+    const clock = new ManualClock({ startMs: 1_000 });
     const throttle = new CleanerThrottle(clock, { maxBytesPerSecond: 1000 });
     const state = { isOver: false };
     const spent = throttle.spend(500).then(() => {
       state.isOver = true;
     });
-    await clock.advance(499);
+    await clock.jump(499);
     expect(state.isOver).toBe(false);
-    await clock.advance(2);
+    await clock.jump(2);
     await spent;
   });
 
   test("ends a pending wait on stop and aborts further work", async () => {
-    const clock = new ManualClock();
+    const clock = new ManualClock({ startMs: 1_000 });
     const throttle = new CleanerThrottle(clock, { maxBytesPerSecond: 1 });
     const spent = throttle.spend(1_000_000);
     throttle.stop();

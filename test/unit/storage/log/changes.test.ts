@@ -5,7 +5,7 @@ import { batchBaseOffset, batchLeaderEpoch } from "../../../../src/protocol/reco
 import { FaultyDisk } from "../../../../src/storage/disk/faulty-disk.ts";
 import { Log, type LogConfig } from "../../../../src/storage/log/log.ts";
 import { batchOf, CLIENT, CONFIG, DIRECTORY, logWorld, readAll } from "../support/log-world.ts";
-import { settle } from "../support/manual-clock.ts";
+import { settle } from "../../../support/manual-clock.ts";
 import type { ScriptedDisk } from "../support/scripted-disk.ts";
 
 const SIZE = batchOf(1).length;
@@ -284,9 +284,9 @@ describe("removeSegmentsBelow", () => {
     await log.removeSegmentsBelow(3, "test");
     expect(disk.exists(file(0, ".log.deleted"))).toBe(true);
     const early = disk.clone();
-    await clock.advance(999);
+    await clock.jump(999);
     expect(disk.exists(file(0, ".log.deleted"))).toBe(true);
-    await clock.advance(1);
+    await clock.jump(1);
     expect(disk.names(DIRECTORY).filter((name) => name.endsWith(".deleted"))).toEqual([]);
     await logWorld(early).open(SMALL, { recoveryPoint: 10 });
     expect(early.names(DIRECTORY).filter((name) => name.endsWith(".deleted"))).toEqual([]);

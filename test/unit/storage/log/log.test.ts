@@ -23,7 +23,7 @@ import {
   readAll,
   split,
 } from "../support/log-world.ts";
-import { settle } from "../support/manual-clock.ts";
+import { settle } from "../../../support/manual-clock.ts";
 
 const offload = await InlineOffload.open();
 const T0 = 1_800_000_000_000;
@@ -375,13 +375,13 @@ describe("flush", () => {
     const log = await open({ flushMs: 100 });
     log.append(batchOf(1), CLIENT);
     await settle();
-    await clock.advance(60);
+    await clock.jump(60);
     log.append(batchOf(1), CLIENT);
     await settle();
     expect(log.safeEndOffset).toBe(2);
-    await clock.advance(39);
+    await clock.jump(39);
     expect(disk.count("datasync", ".log")).toBe(0);
-    await clock.advance(1);
+    await clock.jump(1);
     expect(disk.count("datasync", ".log")).toBe(1);
     expect(log.flushedEndOffset).toBe(2);
   });
@@ -392,9 +392,9 @@ describe("flush", () => {
     disk.hold("datasync", ".log");
     log.append(batchOf(1), CLIENT);
     await settle();
-    await clock.advance(200);
+    await clock.jump(200);
     expect(log.safeEndOffset).toBe(1);
-    await clock.advance(1);
+    await clock.jump(1);
     expect(log.safeEndOffset).toBe(0);
   });
 
@@ -402,7 +402,7 @@ describe("flush", () => {
     const { open, clock, disk } = logWorld();
     const log = await open();
     log.append(batchOf(1), CLIENT);
-    await clock.advance(1e9);
+    await clock.jump(1e9);
     expect(log.safeEndOffset).toBe(1);
     expect(disk.count("datasync")).toBe(0);
     await log.flush();

@@ -8,7 +8,7 @@ import {
 import type { Log, LogConfig } from "../../../../src/storage/log/log.ts";
 import { ProducerState } from "../../../../src/storage/format/producer-state.ts";
 import { batchOf, logWorld, readAll } from "../support/log-world.ts";
-import { settle } from "../support/manual-clock.ts";
+import { settle } from "../../../support/manual-clock.ts";
 import { abortMarker, commitMarker } from "../support/markers.ts";
 
 /** A few batches per segment, with index entries for nearly all of them. */

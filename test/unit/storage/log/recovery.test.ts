@@ -11,7 +11,7 @@ import {
   logWorld,
   readAll,
 } from "../support/log-world.ts";
-import { settle } from "../support/manual-clock.ts";
+import { settle } from "../../../support/manual-clock.ts";
 import type { ScriptedDisk } from "../support/scripted-disk.ts";
 
 const SIZE = batchOf(1).length;
@@ -567,7 +567,7 @@ test("recovery yields to the event loop after every 5 ms of work", async () => {
       after: clock.after.bind(clock),
       // Each clock read advances the time by 3 ms.
       nowMs: () => {
-        void clock.advance(3);
+        void clock.jump(3);
         return clock.nowMs();
       },
       afterPoll: (callback: () => void) => {

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { decodeTxnIndex } from "../../../../src/storage/format/txn-index.ts";
 import type { Log } from "../../../../src/storage/log/log.ts";
 import { batchOf, CLIENT, DIRECTORY, logWorld } from "../support/log-world.ts";
-import { settle } from "../support/manual-clock.ts";
+import { settle } from "../../../support/manual-clock.ts";
 import { abortMarker, commitMarker } from "../support/markers.ts";
 
 const COORDINATOR = { leaderEpoch: 0, origin: "coordinator" } as const;

@@ -8,7 +8,7 @@ import type { NewFaultRule } from "../../../../src/storage/disk/fault-rules.ts";
 import { FaultyDisk } from "../../../../src/storage/disk/faulty-disk.ts";
 import { DirectoryError, LogManager } from "../../../../src/storage/manager/log-manager.ts";
 import { batchOf, CLIENT, CONFIG, logWorld } from "../support/log-world.ts";
-import { settle } from "../support/manual-clock.ts";
+import { settle } from "../../../support/manual-clock.ts";
 
 const TOPIC_ID = "AAAAAAAAAAAAAAAAAAAAAQ" as Uuid;
 const OTHER_ID = "AAAAAAAAAAAAAAAAAAAAAg" as Uuid;
@@ -68,11 +68,11 @@ describe("a full log directory", () => {
     await expect(a.flush()).rejects.toMatchObject({ errorName: "KAFKA_STORAGE_ERROR" });
     b.append(batchOf(1), CLIENT);
     await b.flush();
-    await clock.advance(10_000);
+    await clock.jump(10_000);
     expect(a.failure?.code).toBe("ENOSPC");
     expect(manager.directories.map(({ isOnline }) => isOnline)).toEqual([true, true]);
     disk.setRules([]);
-    for (let seconds = 0; seconds < 2; seconds += 1) await clock.advance(1_000);
+    for (let seconds = 0; seconds < 2; seconds += 1) await clock.jump(1_000);
     expect(a.failure).toBeNull();
     expect(a.logEndOffset).toBe(2);
     a.append(batchOf(1), CLIENT);
@@ -95,10 +95,10 @@ describe("a full log directory", () => {
     disk.setRules([{ operations: ["open", "create"], path: "/a/**", times: Infinity, fault }]);
     for (let i = 0; i < 4; i += 1) log.append(batchOf(2), CLIENT);
     await expect(log.flush()).rejects.toThrow("EMFILE");
-    await clock.advance(3_000);
+    await clock.jump(3_000);
     expect(log.failure?.code).toBe("EMFILE");
     disk.setRules([]);
-    for (let seconds = 0; seconds < 2; seconds += 1) await clock.advance(1_000);
+    for (let seconds = 0; seconds < 2; seconds += 1) await clock.jump(1_000);
     expect(log.failure).toBeNull();
     const { logEndOffset } = log;
     log.append(batchOf(1), CLIENT);
@@ -114,11 +114,11 @@ describe("a full log directory", () => {
     log.append(batchOf(2), CLIENT);
     await log.flush();
     disk.setRules([{ ...full("/a"), path: "checkpoint.tmp" }]);
-    await clock.advance(5_000);
+    await clock.jump(5_000);
     expect(logged.some(({ message }) => message.startsWith("Log directory is full"))).toBe(true);
     expect(log.failure).toBeNull();
     disk.setRules([]);
-    await clock.advance(1_000);
+    await clock.jump(1_000);
     expect(String(memory.files().get("/a/recovery-point-offset-checkpoint"))).toMatch(
       /topic 0 2\s/,
     );
@@ -148,13 +148,13 @@ describe("a full log directory", () => {
     manager.setRecoveryListener(() => (recoveryCount += 1));
     disk.setRules([full("/a")]);
     await expect(manager.openLog(partition(0), CONFIG)).rejects.toThrow("ENOSPC");
-    await clock.advance(3_000);
+    await clock.jump(3_000);
     expect(recoveryCount).toBe(0);
     disk.setRules([]);
-    await clock.advance(1_000);
+    await clock.jump(1_000);
     expect(recoveryCount).toBe(1);
     expect((await manager.openLog(partition(0), CONFIG)).logEndOffset).toBe(1);
-    await clock.advance(5_000);
+    await clock.jump(5_000);
     expect(recoveryCount).toBe(1);
     await manager.close(null);
   });
@@ -170,7 +170,7 @@ describe("a full log directory", () => {
     process.off("unhandledRejection", rejections);
     expect(rejections).not.toHaveBeenCalled();
     disk.setRules([]);
-    await clock.advance(2_000);
+    await clock.jump(2_000);
     await manager.close(5);
     expect((await open(["/a"])).previousBrokerEpoch).toBeNull();
   });
@@ -181,13 +181,13 @@ describe("a full log directory", () => {
     const log = await manager.openLog(partition(0), FLUSHED);
     for (let i = 0; i < 9; i += 1) log.append(batchOf(1), CLIENT);
     await log.flush();
-    await clock.advance(5_000);
+    await clock.jump(5_000);
     disk.setRules([full("/a")]);
     await manager.deleteLog("topic", 0);
     expect(manager.partitionsOnDisk()).toEqual([]);
     await expect(manager.openLog(partition(0, OTHER_ID), FLUSHED)).rejects.toThrow("ENOSPC");
     disk.setRules([]);
-    await clock.advance(1_000);
+    await clock.jump(1_000);
     const next = await manager.openLog(partition(0, OTHER_ID), FLUSHED);
     expect(next.logEndOffset).toBe(0);
     expect(String(memory.files().get("/a/recovery-point-offset-checkpoint"))).not.toContain(
@@ -207,7 +207,7 @@ describe("a full log directory", () => {
     await manager.deleteLog("topic", 0);
     await expect(manager.openLog(partition(0, OTHER_ID), FLUSHED)).rejects.toThrow("ENOSPC");
     disk.setRules([]);
-    await clock.advance(1_000);
+    await clock.jump(1_000);
     const next = await manager.openLog(partition(0, OTHER_ID), FLUSHED);
     expect(next.logEndOffset).toBe(0);
     next.append(batchOf(1), CLIENT);
@@ -225,7 +225,7 @@ describe("a full log directory", () => {
     disk.setRules([{ operations: ["datasync"], path: "/a/**", fault: NO_SPACE }]);
     log.append(batchOf(1), CLIENT);
     await expect(log.flush()).rejects.toThrow("ENOSPC");
-    await clock.advance(20_000);
+    await clock.jump(20_000);
     expect(log.failure?.code).toBe("ENOSPC");
     expect(manager.directories.map(({ isOnline }) => isOnline)).toEqual([false, true]);
     await manager.close(null);
@@ -339,10 +339,10 @@ describe("a log directory that cannot be opened at startup", () => {
     const { clock, disk, memory, manager, recoveryCount } = await fullAtStart();
     await expect(manager.openLog(partition(1), FLUSHED)).rejects.toThrow("may be in /b");
     manager.finishStart();
-    await clock.advance(10_000);
+    await clock.jump(10_000);
     expect(manager.directories.map(({ isOnline }) => isOnline)).toEqual([true, false]);
     disk.setRules([]);
-    for (let seconds = 0; seconds < 2; seconds += 1) await clock.advance(1_000);
+    for (let seconds = 0; seconds < 2; seconds += 1) await clock.jump(1_000);
     expect(recoveryCount()).toBe(1);
     expect(manager.directories.map(({ isOnline }) => isOnline)).toEqual([true, true]);
     const log = await manager.openLog(partition(1), FLUSHED);
@@ -370,7 +370,7 @@ describe("a log directory that cannot be opened at startup", () => {
     manager.finishStart();
     await expect(opening()).rejects.toThrow("may be in /b");
     disk.setRules([]);
-    for (let seconds = 0; seconds < 2; seconds += 1) await clock.advance(1_000);
+    for (let seconds = 0; seconds < 2; seconds += 1) await clock.jump(1_000);
     await expect(opening()).rejects.toThrow("restart");
     expect(memory.directories().filter((path) => path.includes("topic-7"))).toEqual([]);
     await manager.close(9);
@@ -381,7 +381,7 @@ describe("a log directory that cannot be opened at startup", () => {
     let count = 0;
     disk.setRules([{ operations: ["lock"], path: "/b", times: Infinity, fault: EIO }]);
     disk.setFaultListener(() => (count += 1));
-    for (let seconds = 0; seconds < 5; seconds += 1) await clock.advance(1_000);
+    for (let seconds = 0; seconds < 5; seconds += 1) await clock.jump(1_000);
     expect([count, recoveryCount()]).toEqual([1, 0]);
     expect(manager.directories.map(({ isOnline }) => isOnline)).toEqual([true, false]);
     await manager.close(9);

@@ -15,7 +15,7 @@ import {
 import { NodeDisk } from "../../../../src/storage/disk/node-disk.ts";
 import { encodePartitionMetadata } from "../../../../src/storage/format/partition-metadata.ts";
 import { batchOf, checkpointText, CLIENT, CONFIG, logWorld } from "../support/log-world.ts";
-import { settle } from "../support/manual-clock.ts";
+import { settle } from "../../../support/manual-clock.ts";
 import { commitMarker } from "../support/markers.ts";
 import { ScriptedDisk } from "../support/scripted-disk.ts";
 
@@ -326,7 +326,7 @@ describe("partitions", () => {
     const log = await manager.openLog(partition(0), CONFIG);
     for (let i = 0; i < 9; i += 1) log.append(batchOf(1), CLIENT);
     await log.flush();
-    await clock.advance(100);
+    await clock.jump(100);
     expect(checkpointText(disk.content("/data/recovery-point-offset-checkpoint"))).toBe(
       "0\n1\ntopic 0 9\n",
     );
@@ -531,7 +531,7 @@ describe("checkpoints", () => {
     for (const one of [log, other]) one.append(batchOf(3), CLIENT);
     await settle();
     await log.flush();
-    await clock.advance(5_000);
+    await clock.jump(5_000);
     expect(checkpointText(disk.content("/data/replication-offset-checkpoint"))).toBe(
       "0\n2\ntopic 0 2\ntopic 1 3\n",
     );
@@ -539,10 +539,10 @@ describe("checkpoints", () => {
       "0\n2\ntopic 0 3\ntopic 1 0\n",
     );
     expect(disk.exists("/data/log-start-offset-checkpoint")).toBe(false);
-    await clock.advance(55_000);
+    await clock.jump(55_000);
     expect(disk.exists("/data/log-start-offset-checkpoint")).toBe(true);
     const writes = disk.count("rename");
-    await clock.advance(60_000);
+    await clock.jump(60_000);
     expect(disk.count("rename")).toBe(writes);
     await manager.close(null);
   });
@@ -554,13 +554,13 @@ describe("checkpoints", () => {
     for (let i = 0; i < 5; i += 1) log.append(batchOf(2), CLIENT);
     await log.flush();
     manager.setHighWatermarkSource(() => 10);
-    await clock.advance(5_000);
+    await clock.jump(5_000);
     const path = "/data/replication-offset-checkpoint";
     expect(checkpointText(disk.content(path))).toBe("0\n1\ntopic 0 10\n");
     const release = disk.hold("truncate", ".log");
     const truncating = log.truncateTo(4);
     await settle();
-    await clock.advance(5_000);
+    await clock.jump(5_000);
     // Otherwise, records appended there before the next checkpoint would count as committed after a
     // crash.
     expect(checkpointText(disk.content(path))).toBe("0\n1\ntopic 0 4\n");
@@ -580,7 +580,7 @@ describe("checkpoints", () => {
       log.append(commitMarker(producer), { leaderEpoch: 0, origin: "coordinator" });
     }
     expect(log.firstUnstableOffset(0)).toBe(0);
-    await clock.advance(5_000);
+    await clock.jump(5_000);
     // Only the last transaction is still tracked, because its marker is not below the high
     // watermark.
     expect(log.firstUnstableOffset(0)).toBe(4);
@@ -593,7 +593,7 @@ describe("checkpoints", () => {
     const log = await manager.openLog(partition(0), { ...CONFIG, flushMessages: 1 });
     for (let i = 0; i < 10; i += 1) log.append(batchOf(1), CLIENT);
     await log.flush();
-    await clock.advance(5_000);
+    await clock.jump(5_000);
     const killed = disk.clone();
     const path = "/data/topic-0/00000000000000000000.log";
     const content = killed.content(path);
@@ -698,7 +698,7 @@ describe("a disk failure", () => {
     const manager = await start();
     await manager.openLog(partition(0), CONFIG);
     disk.fail("writev", "checkpoint.tmp", "EIO");
-    await clock.advance(60_000);
+    await clock.jump(60_000);
     expect(manager.directories[0]!.isOnline).toBe(false);
     expect(manager.log("topic", 0)!.failure?.code).toBe("EIO");
     await expect(manager.openLog(partition(1), CONFIG)).rejects.toMatchObject({
@@ -739,9 +739,9 @@ test("expires idempotent producers after producer.id.expiration.ms", async () =>
     return () => log.append(batch, CLIENT);
   };
   send(0)();
-  await clock.advance(600_000);
+  await clock.jump(600_000);
   expect(send(9)).toThrow(expect.objectContaining({ errorName: "OUT_OF_ORDER_SEQUENCE_NUMBER" }));
-  await clock.advance(600_000);
+  await clock.jump(600_000);
   send(9)();
   await manager.close(null);
 });

@@ -11,7 +11,7 @@ import {
   type RetentionContext,
 } from "../../../../src/storage/manager/retention.ts";
 import { batchOf, CLIENT, logWorld, readAll } from "../support/log-world.ts";
-import { settle } from "../support/manual-clock.ts";
+import { settle } from "../../../support/manual-clock.ts";
 
 const NOW_MS = 1_800_000_000_000;
 const KEEP = {
@@ -142,7 +142,7 @@ describe("Retention.apply", () => {
     let highWatermark = 8;
     const retention = new Retention(world.clock);
     const applyAfter = async (afterMs: number): Promise<number> => {
-      await world.clock.advance(afterMs);
+      await world.clock.jump(afterMs);
       await retention.apply([{ log, highWatermark }]);
       return log.logStartOffset;
     };
@@ -198,7 +198,7 @@ describe("Retention.apply", () => {
     const log = await open({ retentionMs: HOUR_MS });
     const clientBatches = new ClientBatches({ clock, offload: await InlineOffload.open() });
     log.append(batchOf(1, 20, { timestampMs: clock.wallMs() }), CLIENT);
-    await clock.advance(1.5 * HOUR_MS);
+    await clock.jump(1.5 * HOUR_MS);
     const fresh = batchOf(2, 20, { timestampMs: clock.wallMs(), compression: "snappy" });
     stampMaxTimestamp(fresh, 0, -1);
     log.append(await clientBatches.prepare(fresh, log.config), CLIENT);
@@ -206,7 +206,7 @@ describe("Retention.apply", () => {
     const retention = new Retention(clock);
     for (let applyAfter = 0; applyAfter < 2; applyAfter += 1) {
       await retention.apply([{ log, highWatermark: 3 }]);
-      await clock.advance(1);
+      await clock.jump(1);
     }
     expect(log.logStartOffset).toBe(0);
   });
@@ -215,7 +215,7 @@ describe("Retention.apply", () => {
     const { log, open, clock } = await filled();
     await (isClean ? log.close() : log.abandon());
     const again = await open({ retentionMs: HOUR_MS * 2.5, segmentMs: 60_000 }, { isClean });
-    await clock.advance(3 * HOUR_MS);
+    await clock.jump(3 * HOUR_MS);
     const state = { isOver: false };
     void new Retention(clock).apply([{ log: again, highWatermark: 8 }]).then(() => {
       state.isOver = true;
@@ -231,7 +231,7 @@ describe("Retention.apply", () => {
     const one = await filled();
     const two = await filled();
     await one.log.close();
-    await two.clock.advance(3 * HOUR_MS);
+    await two.clock.jump(3 * HOUR_MS);
     const logs = [one.log, two.log].map((log) => ({ log, highWatermark: 8 }));
     await new Retention(two.clock).apply(logs);
     await settle();

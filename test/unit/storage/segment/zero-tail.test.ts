@@ -1,14 +1,18 @@
 import { expect, test } from "vitest";
 import { findZeroTail } from "../../../../src/storage/segment/zero-tail.ts";
 import { MemoryDisk } from "../../../../src/sim/runtime/memory-disk.ts";
-import { ManualClock } from "../support/manual-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 
 const MIB = 1024 * 1024;
 
 async function zeroTail(content: Buffer, from: number): Promise<number> {
   const file = await new MemoryDisk().open("/x", { create: true });
   await file.writev([content], 0);
-  return await findZeroTail({ file, clock: new ManualClock() }, from, content.length);
+  return await findZeroTail(
+    { file, clock: new ManualClock({ startMs: 1_000 }) },
+    from,
+    content.length,
+  );
 }
 
 test.each([

@@ -5,7 +5,7 @@ import { batchSizeBytes } from "../../../../src/protocol/records/batch.ts";
 import { buildBatch, type NewBatch } from "../../../../src/protocol/records/batch-builder.ts";
 import { Log, type LogAppendOptions, type LogOptions } from "../../../../src/storage/log/log.ts";
 import { DEFAULT_LOG_CONFIG, type LogConfig } from "../../../../src/storage/segment/log-config.ts";
-import { ManualClock } from "./manual-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { ScriptedDisk } from "./scripted-disk.ts";
 
 export const CONFIG: LogConfig = {
@@ -30,7 +30,7 @@ export interface LoggedLine {
  * them.
  */
 export function logWorld(disk = new ScriptedDisk()) {
-  const clock = new ManualClock();
+  const clock = new ManualClock({ startMs: 1_000 });
   const logged: LoggedLine[] = [];
   const record =
     (level: string) =>
