@@ -235,7 +235,7 @@ export class ConfigAdmin {
     }
     const current = configOf(this.#dependencies.metadata.image, resourceType, resourceName);
     const next = applyConfigChange(current, change, brokerListDefault);
-    if (next.kind === "refused") return { kind: "answered", error: next.error };
+    if (next.kind === "rejected") return { kind: "answered", error: next.error };
     const isCluster = resourceName === "";
     const problem = validateBrokerConfigChange(
       this.#dependencies.settings(),

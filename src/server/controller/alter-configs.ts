@@ -61,7 +61,7 @@ export function alterConfigs(
     const next = applyConfigChange(current, resource.change, (key) =>
       listDefault(resource, key, rules),
     );
-    if (next.kind === "refused") return next.error;
+    if (next.kind === "rejected") return next.error;
     const error = validateResource(image, resource, next.configs, rules);
     if (error === null) records.push(...recordsFor(image, resource, next.configs));
     return error;

@@ -160,7 +160,7 @@ export class BestLogElections {
         throw error;
       }
       const mayLoseData = best.kind !== "elect" || best.mayLoseData;
-      const fields = { topic: topic.name, partitionIndex, ...best, answers: [...logEnds] };
+      const fields = { topic: topic.name, partitionIndex, ...best, logEnds: [...logEnds] };
       const message =
         "Elected the replica with the most complete log because the ISR and ELR are empty";
       if (mayLoseData) logger.warn(fields, `${message}; acknowledged records may have been lost`);

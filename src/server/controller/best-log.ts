@@ -27,7 +27,7 @@ export type BestLog =
   /** Some candidates have not responded, and the deadline has not passed. */
   | { readonly kind: "wait" }
   /** No candidate that responded can lead. */
-  | { readonly kind: "nobody" }
+  | { readonly kind: "noCandidate" }
   /**
    * Elect this broker. `mayLoseData` is true if a candidate did not respond or has a corrupt log.
    */
@@ -52,7 +52,7 @@ export function chooseBestLog(
   // If every copy is corrupt, still elect one: its intact records can be served, and the other
   // replicas may have the rest.
   const [first, ...others] = intact.length > 0 ? intact : responded;
-  if (first === undefined) return { kind: "nobody" };
+  if (first === undefined) return { kind: "noCandidate" };
   const best = others.reduce((known, other) => (isGreater(other, known) ? other : known), first);
   const mayLoseData = intact.length < lastKnown.length;
   return { kind: "elect", brokerId: best.brokerId, mayLoseData };
@@ -133,7 +133,8 @@ export function electBestLog(
   if (!isAwaiting(partition)) return errorResult("ELECTION_NOT_NEEDED");
   const best = chooseBestLeader(image, partition, command.logEnds, isDeadlinePassed);
   const rules = partitionRules(image, topicConfigs)(topic);
-  const isUnclean = best.kind === "nobody" && isDeadlinePassed && rules.isUncleanElectionEnabled;
+  const isUnclean =
+    best.kind === "noCandidate" && isDeadlinePassed && rules.isUncleanElectionEnabled;
   if (best.kind !== "elect" && !isUnclean) return errorResult("ELIGIBLE_LEADERS_NOT_AVAILABLE");
   const record = electionRecord(
     image,

@@ -140,7 +140,7 @@ const allocateProducerIdsRequest = request(
   "AllocateProducerIds",
   10_067,
   { versions: "0", flexible: "0+" },
-  { brokerId: int32(), brokerEpoch: int64(), greatestKnownId: int64() },
+  { brokerId: int32(), brokerEpoch: int64(), maxKnownId: int64() },
 );
 
 const allocateProducerIdsApi = {

@@ -23,17 +23,17 @@ export const CLIENT_METRICS_CONFIGS: Readonly<Record<string, ClientMetricsSpec>>
   "interval.ms": {
     type: intType({}),
     defaultText: "300000",
-    doc: "The interval at which clients push metrics. Has no effect: client metrics are not collected yet.",
+    doc: "The interval at which clients push metrics. No effect: client metrics are not collected yet.",
   },
   match: {
     type: listType(),
     defaultText: "",
-    doc: "Patterns that select the clients that push metrics. Has no effect: client metrics are not collected yet.",
+    doc: "Patterns that select the clients that push metrics. No effect: client metrics are not collected yet.",
   },
   metrics: {
     type: listType(),
     defaultText: "",
-    doc: "Name prefixes of the metrics that clients push. Has no effect: client metrics are not collected yet.",
+    doc: "Name prefixes of the metrics that clients push. No effect: client metrics are not collected yet.",
   },
 };
 

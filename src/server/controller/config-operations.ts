@@ -27,7 +27,7 @@ export function operationOf(id: number): ConfigOperation["operation"] | null {
 /** The config that results from a change, or the error that rejects the change. */
 export type ConfigChangeResult =
   | { readonly kind: "changed"; readonly configs: ConfigImage }
-  | { readonly kind: "refused"; readonly error: ApiError };
+  | { readonly kind: "rejected"; readonly error: ApiError };
 
 /** Applies a change to a resource's config. Does not validate the resulting values. */
 export function applyConfigChange(
@@ -44,7 +44,7 @@ export function applyConfigChange(
       const defaultText = listDefault(name);
       if (defaultText === null) {
         const message = `Can't ${operation} to key ${name} because its type is not LIST.`;
-        return { kind: "refused", error: apiError("INVALID_CONFIG", message) };
+        return { kind: "rejected", error: apiError("INVALID_CONFIG", message) };
       }
       const items = partsOf(next.get(name) ?? defaultText);
       next.set(name, combined(items, operation, value.split(",")).join(","));

@@ -154,7 +154,7 @@ function bounded(protocol: string, rest: string, min: number): GroupConfigSpec {
     defaultText: null,
     min: `group.${protocol}.min.${rest}`,
     max: `group.${protocol}.max.${rest}`,
-    doc: `Has no effect: the ${protocol} group protocol is not implemented yet.`,
+    doc: `No effect: the ${protocol} group protocol is not implemented yet.`,
   };
 }
 
@@ -164,6 +164,6 @@ function own(what: string, type: ConfigType<unknown>, defaultText: string): Grou
     defaultText,
     min: null,
     max: null,
-    doc: `Has no effect: ${what} are not implemented yet.`,
+    doc: `No effect: ${what} are not implemented yet.`,
   };
 }

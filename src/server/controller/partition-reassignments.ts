@@ -98,12 +98,12 @@ export function listPartitionReassignments(
   image: MetadataImage,
   topics: ListPartitionReassignmentsRequest["topics"],
 ): ListPartitionReassignmentsResponse["topics"] {
-  const asked = topics?.flatMap(({ name, partitionIndexes }) => {
+  const requested = topics?.flatMap(({ name, partitionIndexes }) => {
     const topic = image.topicsByName.get(name);
     const partitions = partitionIndexes.flatMap((index) => topic?.partitions[index] ?? []);
     return [{ name, partitions }];
   }) ?? [...image.topicsByName.values()];
-  return asked
+  return requested
     .map(({ name, partitions }) => ({
       name,
       partitions: partitions.filter(isReassigned).map((partition) => ({

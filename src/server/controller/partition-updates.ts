@@ -19,7 +19,7 @@ export function updatePartitions(
   image: MetadataImage,
   topicConfigs: TopicConfigs,
   targetOf: TargetOf,
-  candidates: BrokerOverrides = {},
+  overrides: BrokerOverrides = {},
 ): Buffer[] {
   const rulesOf = partitionRules(image, topicConfigs);
   const records: Buffer[] = [];
@@ -27,7 +27,7 @@ export function updatePartitions(
     for (const partition of topic.partitions) {
       const target = targetOf(topic, partition);
       if (target === null) continue;
-      const change = changePartition(image, partition, rulesOf(topic), target, candidates);
+      const change = changePartition(image, partition, rulesOf(topic), target, overrides);
       if (change !== null) records.push(partitionChangeRecord(topic, partition, change));
     }
   }

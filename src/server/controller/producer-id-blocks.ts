@@ -15,7 +15,7 @@ export interface AllocateProducerIdsCommand {
   readonly brokerId: number;
   readonly brokerEpoch: number;
   /** The max producer id found in the broker's logs, or -1 if there is none. */
-  readonly greatestKnownId: number;
+  readonly maxKnownId: number;
 }
 
 /**
@@ -26,12 +26,12 @@ export interface AllocateProducerIdsCommand {
  */
 export function allocateProducerIds(
   image: MetadataImage,
-  { brokerId, brokerEpoch, greatestKnownId }: AllocateProducerIdsCommand,
+  { brokerId, brokerEpoch, maxKnownId }: AllocateProducerIdsCommand,
 ): ControllerResult<ProducerIdBlock> {
   if (image.brokers.get(brokerId)?.brokerEpoch !== brokerEpoch) {
     throw new KafkaError("STALE_BROKER_EPOCH");
   }
-  const firstProducerId = Math.max(image.nextProducerId, greatestKnownId + 1);
+  const firstProducerId = Math.max(image.nextProducerId, maxKnownId + 1);
   const nextProducerId = firstProducerId + PRODUCER_ID_BLOCK_SIZE;
   if (nextProducerId > Number.MAX_SAFE_INTEGER) {
     throw new KafkaError("UNKNOWN_SERVER_ERROR", "All producer ids have been allocated.");

@@ -225,7 +225,7 @@ export class Shard<State, Command, Rec> {
       if (!(error instanceof KafkaError)) throw error;
       // The partition is unreadable. It stays unavailable until it is repaired or another broker
       // leads it.
-      this.#logger.error({ err: error }, "Failed to load the coordinator partition");
+      this.#logger.error({ error }, "Failed to load the coordinator partition");
       this.close();
     }
   }
@@ -319,7 +319,7 @@ export class Shard<State, Command, Rec> {
   #toKafkaError(error: unknown): KafkaError {
     if (error instanceof KafkaError) return error;
     if (!(error instanceof ProtocolError)) throw error;
-    this.#logger.warn({ err: error }, "Failed to encode a coordinator record");
+    this.#logger.warn({ error }, "Failed to encode a coordinator record");
     return new KafkaError("UNKNOWN_SERVER_ERROR", error.message, { cause: error });
   }
 
@@ -452,7 +452,7 @@ export class Shard<State, Command, Rec> {
    */
   #onAppendLost(error: unknown): void {
     if (!(error instanceof KafkaError)) throw error;
-    this.#logger.warn({ err: error }, "Coordinator records were appended but failed to commit");
+    this.#logger.warn({ error }, "Coordinator records were appended but failed to commit");
     this.#failAll(error);
     if (error.errorName === "NOT_LEADER_OR_FOLLOWER" || error.errorName === "KAFKA_STORAGE_ERROR") {
       this.close();

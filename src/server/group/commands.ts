@@ -138,7 +138,7 @@ export type InternalCommand =
     }
   | { readonly kind: "expirePendingSync"; readonly groupId: string; readonly generationId: number }
   | {
-      readonly kind: "syncRefused";
+      readonly kind: "assignmentRejected";
       readonly groupId: string;
       readonly generationId: number;
       readonly error: ErrorName;

@@ -122,7 +122,7 @@ function handleInternalCommand(
     case "expirePendingSync":
       expirePendingSync(context, group, command.generationId);
       break;
-    case "syncRefused":
+    case "assignmentRejected":
       failSync(context, group, command.generationId, command.error);
       break;
     default:

@@ -121,7 +121,7 @@ function assign(context: GroupCommandContext, group: GroupDraft, { request }: Sy
   }
   writeGroup(context, group, groupMetadataOf(group));
   context.onRejected = (error: KafkaError) => ({
-    kind: "syncRefused",
+    kind: "assignmentRejected",
     groupId,
     generationId,
     error: coordinatorErrorName(error.errorName),

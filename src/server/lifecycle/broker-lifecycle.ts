@@ -110,7 +110,7 @@ export class BrokerLifecycle {
   }
 
   /**
-   * Send time of the last heartbeat that the controller answered with "not fenced". The leader
+   * Send time of the last heartbeat that the controller acknowledged as "not fenced". The leader
    * lease runs from this time (rule `leader-lease`). It does not advance while the local metadata
    * log has failed.
    */
@@ -131,7 +131,7 @@ export class BrokerLifecycle {
     this.#brokerEpoch = brokerEpoch;
     this.#offlineDirectories = registration.broker.offlineDirectories ?? this.#offlineDirectories;
     await metadata.whenCommitted(brokerEpoch);
-    logger.info({ brokerId: nodeId, brokerEpoch }, "registered");
+    logger.info({ brokerId: nodeId, brokerEpoch }, "Registered with the controller");
     await metadata.publish({
       ...registration,
       assignDirectories: (replicas) =>
@@ -153,10 +153,10 @@ export class BrokerLifecycle {
 
   /**
    * Obtains a committed block of producer ids from the controller, all greater than
-   * `greatestKnownId`. Throws KafkaError.
+   * `maxKnownId`. Throws KafkaError.
    */
-  async allocateProducerIds(greatestKnownId = -1): Promise<ProducerIdBlock> {
-    const request = { ...this.#incarnation(), greatestKnownId };
+  async allocateProducerIds(maxKnownId = -1): Promise<ProducerIdBlock> {
+    const request = { ...this.#incarnation(), maxKnownId };
     const { metadata } = this.#dependencies;
     const response = await metadata.submit(ALLOCATE_PRODUCER_IDS, request, REQUEST_TIMEOUT_MS);
     throwIfError(response);

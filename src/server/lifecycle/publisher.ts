@@ -282,7 +282,7 @@ export class BrokerMetadataPublisher<P> implements MetadataPublisher {
   ): Promise<void> {
     const { partitionIndex, leaderEpoch } = partition;
     const wasOffline = this.#replicas.isOffline(topic.topicId, partitionIndex);
-    await this.#guard(topic.name, partitionIndex, "led", async () => {
+    await this.#guard(topic.name, partitionIndex, "become the leader of", async () => {
       const leadership = this.#leadership(topic, partition, topicConfig);
       const { configs } = this.#image;
       const led = await this.#replicas.becomeLeader(leadership);
@@ -313,7 +313,7 @@ export class BrokerMetadataPublisher<P> implements MetadataPublisher {
     if (old !== undefined && this.#isLeader(old)) this.#resignCoordinator(topic, partition);
     const isOpen = this.#replicas.replica(topic.topicId, partitionIndex) !== undefined;
     const { configs } = this.#image;
-    const followed = this.#guard(topic.name, partitionIndex, "followed", async () => {
+    const followed = this.#guard(topic.name, partitionIndex, "become a follower of", async () => {
       const replica = this.#replica(topic, partition, topicConfig);
       const isInSync = partition.isr.includes(this.#nodeId);
       await this.#replicas.becomeFollower({ leaderId: leader, isInSync, ...replica });
@@ -333,7 +333,7 @@ export class BrokerMetadataPublisher<P> implements MetadataPublisher {
    */
   #remove(topic: TopicImage, partition: PartitionImage): Promise<void> {
     this.#resignCoordinator(topic, partition);
-    void this.#guard(topic.name, partition.partitionIndex, "removed", () =>
+    void this.#guard(topic.name, partition.partitionIndex, "remove", () =>
       this.#replicas.remove(topic.name, partition.partitionIndex),
     );
     return Promise.resolve();
@@ -397,7 +397,7 @@ export class BrokerMetadataPublisher<P> implements MetadataPublisher {
       if (error instanceof MailboxClosedError) return;
       // The partition returns errors to its own clients. One bad disk must not stop the other
       // partitions.
-      this.#logger.error({ topic, partitionIndex, err: error }, `Partition could not be ${action}`);
+      this.#logger.error({ topic, partitionIndex, error }, `Failed to ${action} a partition`);
     }
   }
 

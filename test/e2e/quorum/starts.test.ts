@@ -96,7 +96,7 @@ describe("nodes that find each other", () => {
       await createTopics(nodes.bootstrap, ["goes-on"]);
       const { voters: found } = await quorumBy(nodes.portOf(1));
       expect(found.map(({ replicaId }) => replicaId)).toEqual([1, 2, 3]);
-      expect(process.output).not.toContain("registered");
+      expect(process.output).not.toMatch(/register(ed)? with the controller/i);
       await second.close();
     });
   });

@@ -31,7 +31,7 @@ describe("chooseBestLog", () => {
     expect(chooseBestLog([1, 2], logEnds, true)).toEqual({
       ...{ kind: "elect", brokerId: 1, mayLoseData: true },
     });
-    expect(chooseBestLog([1, 2], new Map(), true)).toEqual({ kind: "nobody" });
+    expect(chooseBestLog([1, 2], new Map(), true)).toEqual({ kind: "noCandidate" });
   });
 
   test.each<[string, ReportedLogEnd, ReportedLogEnd, number]>([

@@ -31,7 +31,7 @@ describe("controller model", () => {
     for (const event of [
       ...["accepted", "clean shutdown", "unclean registration", "fence dead", "expire", "reassign"],
       ...["balance", "leaderless", "best log", "configure", "failed directory", "unregister"],
-      ...["cut", "clean", "unclean", "last known", "elect unclean", "elect preferred"],
+      ...["partial write", "clean", "unclean", "last known", "elect unclean", "elect preferred"],
     ]) {
       expect(counts.get(event) ?? 0, event).toBeGreaterThan(5);
     }

@@ -502,7 +502,7 @@ export class ClusterModel {
     const isPartial = SPLIT.has(operation) && written.length > 1 && this.#below(8) === 0;
     if (isPartial) {
       written.length = 1 + this.#below(written.length - 1);
-      this.#count("cut");
+      this.#count("partial write");
     }
     if (written.length === 0) return response;
     this.#count(operation);

@@ -36,11 +36,11 @@ describe("joining", () => {
 
   test("rejects an unknown member id, whether or not the group exists", async () => {
     const world = await GroupWorld.open();
-    const join = world.join({ memberId: "stranger" });
+    const join = world.join({ memberId: "unknown-member" });
     await world.clock.settle();
     expect(joinErrorOf(join)).toBe("UNKNOWN_MEMBER_ID");
     await world.stableGroup(1);
-    const again = world.join({ memberId: "stranger" });
+    const again = world.join({ memberId: "unknown-member" });
     await world.clock.settle();
     expect(joinErrorOf(again)).toBe("UNKNOWN_MEMBER_ID");
   });
@@ -314,7 +314,7 @@ describe("rebalancing", () => {
     const { memberId, generationId } = leader!;
     const syncs = [
       world.sync({ memberId, generationId: generationId - 1 }),
-      world.sync({ memberId: "stranger", generationId }),
+      world.sync({ memberId: "unknown-member", generationId }),
       world.sync(leader!, {}, { protocolName: "sticky" }),
       world.sync(leader!, {}, { protocolType: "connect" }),
       world.sync(leader!, {}, { groupId: "elsewhere" }),
@@ -422,9 +422,9 @@ describe("leaving", () => {
     const world = await GroupWorld.open();
     const members = await world.stableGroup(3);
     expect(
-      await world.leave(members[0]!, { memberId: "stranger" }, members[1]!, {
+      await world.leave(members[0]!, { memberId: "unknown-member" }, members[1]!, {
         memberId: "",
-        groupInstanceId: "nobody",
+        groupInstanceId: "unknown",
       }),
     ).toEqual(["NONE", "UNKNOWN_MEMBER_ID", "NONE", "UNKNOWN_MEMBER_ID"]);
     const rejoin = world.join({ memberId: members[2]!.memberId });

@@ -44,7 +44,7 @@ describe("DeleteGroups", () => {
     const [leader] = await world.stableGroup(1);
     await world.commit(5, leader);
     expect(await deleteGroup(world)).toBe("NON_EMPTY_GROUP");
-    expect(await deleteGroup(world, "nobody")).toBe("GROUP_ID_NOT_FOUND");
+    expect(await deleteGroup(world, "unknown")).toBe("GROUP_ID_NOT_FOUND");
     expect(await world.fetch()).toBe(5);
     expect(await world.heartbeat(leader!)).toBe("NONE");
   });
@@ -135,7 +135,7 @@ describe("OffsetDelete", () => {
 
   test("rejects an unknown or empty group id", async () => {
     const world = await GroupWorld.open();
-    expect(await deleteOffsets(world, "topic", "nobody")).toBe("GROUP_ID_NOT_FOUND");
+    expect(await deleteOffsets(world, "topic", "unknown")).toBe("GROUP_ID_NOT_FOUND");
     expect(await deleteOffsets(world, "topic", "")).toBe("INVALID_GROUP_ID");
   });
 });

@@ -120,7 +120,7 @@ test("describes a rebalancing group without its protocol and member metadata", a
 
 test("describes an unknown group as null and a simple group as Empty", async () => {
   const world = await GroupWorld.open();
-  expect(await describeGroup(world, "nobody")).toBe(null);
+  expect(await describeGroup(world, "unknown")).toBe(null);
   await world.commit(1);
   expect(await describeGroup(world)).toEqual({
     groupState: "Empty",

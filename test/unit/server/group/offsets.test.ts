@@ -24,7 +24,7 @@ describe("committing", () => {
     expect(await world.commit(1, { memberId, generationId: generationId - 1 })).toEqual([
       "ILLEGAL_GENERATION",
     ]);
-    expect(await world.commit(1, { memberId: "stranger", generationId })).toEqual([
+    expect(await world.commit(1, { memberId: "unknown-member", generationId })).toEqual([
       "UNKNOWN_MEMBER_ID",
     ]);
     expect(await world.commit(1, { memberId, generationId: -1 })).toEqual(["ILLEGAL_GENERATION"]);
@@ -59,7 +59,7 @@ describe("committing", () => {
 
   test("rejects a commit with a generation for an unknown group, with a version-specific error", async () => {
     const world = await GroupWorld.open();
-    const request = { groupId: "nobody", memberId: "a", generationId: 3 };
+    const request = { groupId: "unknown", memberId: "a", generationId: 3 };
     expect(await world.commit(1, { ...request, apiVersion: 8 })).toEqual(["ILLEGAL_GENERATION"]);
     expect(await world.commit(1, { ...request, apiVersion: 9 })).toEqual(["GROUP_ID_NOT_FOUND"]);
   });
@@ -97,8 +97,8 @@ describe("committing", () => {
 describe("fetching", () => {
   test("returns offset -1 and no error for unknown groups, topics and partitions", async () => {
     const world = await GroupWorld.open();
-    expect(await world.fetch("nobody")).toBe(-1);
-    expect(await world.fetchAll("nobody")).toEqual([]);
+    expect(await world.fetch("unknown")).toBe(-1);
+    expect(await world.fetchAll("unknown")).toEqual([]);
     await world.commit(1);
     const result = await world.coordinator.fetchOffsets(
       {

@@ -40,11 +40,11 @@ const steps = fc.array(
       "expireOffsets",
     ),
     group: fc.nat(GROUPS.length - 1),
-    who: fc.nat(9),
-    what: fc.nat(9),
+    memberChoice: fc.nat(9),
+    variant: fc.nat(9),
     elapsedMs: fc.constantFrom(0, 10, 5_000, 3_600_000),
     /** Whether the log may reject the command's records, which must restore the previous state. */
-    isRefused: fc.boolean(),
+    isRejected: fc.boolean(),
     version: fc.constantFrom(0, 3, 4, 9),
   }),
   { minLength: 20, maxLength: 150, size: "max" },
@@ -80,7 +80,7 @@ class Driver {
     const command = this.#commandOf(step);
     if (command === null) return;
     const before = this.timeline.position;
-    const isRejected = step.isRefused && step.what > 6;
+    const isRejected = step.isRejected && step.variant > 6;
     const snapshot = isRejected ? describe(this.state) : "";
     this.timeline.advance(before + 1);
     this.#ticket += 1;
@@ -130,9 +130,9 @@ class Driver {
     const groupId = GROUPS[step.group]!;
     const group = this.state.groups.get(groupId);
     const ids = [...(group?.members.keys() ?? []), ...(group?.pendingMembers ?? [])];
-    const memberId = ids[step.who % Math.max(1, ids.length)] ?? "stranger";
+    const memberId = ids[step.memberChoice % Math.max(1, ids.length)] ?? "unknown-member";
     const groupInstanceId = group?.members.get(memberId)?.groupInstanceId ?? null;
-    const generationId = (group?.generationId ?? 1) - (step.what === 0 ? 1 : 0);
+    const generationId = (group?.generationId ?? 1) - (step.variant === 0 ? 1 : 0);
     const member = { groupId, memberId, groupInstanceId, generationId };
     switch (step.kind) {
       case "join":
@@ -144,13 +144,15 @@ class Driver {
           request: {
             ...member,
             memberId: isNew ? "" : memberId,
-            groupInstanceId: isNew ? INSTANCES[step.who % INSTANCES.length]! : groupInstanceId,
+            groupInstanceId: isNew
+              ? INSTANCES[step.memberChoice % INSTANCES.length]!
+              : groupInstanceId,
             sessionTimeoutMs: 10_000,
             rebalanceTimeoutMs: 60_000,
             protocolType: "consumer",
             protocols: [
-              { name: "range", metadata: Buffer.from([0, 0, 0, 0, 0, 0, step.what % 2]) },
-              ...(step.what > 4 ? [{ name: "sticky", metadata: Buffer.alloc(0) }] : []),
+              { name: "range", metadata: Buffer.from([0, 0, 0, 0, 0, 0, step.variant % 2]) },
+              ...(step.variant > 4 ? [{ name: "sticky", metadata: Buffer.alloc(0) }] : []),
             ],
             reason: null,
           },
@@ -187,13 +189,13 @@ class Driver {
           ...(step.kind === "commitOutside"
             ? { memberId: "", generationId: -1, groupInstanceId: null }
             : {}),
-          retentionMs: step.what === 9 ? 3_600_000n : null,
+          retentionMs: step.variant === 9 ? 3_600_000n : null,
           offsets: [
             {
-              topic: `topic-${step.who % 3}`,
+              topic: `topic-${step.memberChoice % 3}`,
               topicId: ZERO_UUID,
-              partitionIndex: step.what % 2,
-              offset: step.what,
+              partitionIndex: step.variant % 2,
+              offset: step.variant,
               leaderEpoch: -1,
               metadata: "",
             },
@@ -201,21 +203,24 @@ class Driver {
         };
       case "fireTimer": {
         const keys = [...this.#timers.keys()];
-        const key = keys[step.who % Math.max(1, keys.length)];
+        const key = keys[step.memberChoice % Math.max(1, keys.length)];
         const command = key === undefined ? null : this.#timers.get(key)!;
-        if (key !== undefined && !step.isRefused) this.#timers.delete(key);
+        if (key !== undefined && !step.isRejected) this.#timers.delete(key);
         return command;
       }
       case "deleteTopics":
         return {
           kind: "deleteTopics",
-          topics: new Map([[`topic-${step.who % 3}`, TOPIC_ID]]),
+          topics: new Map([[`topic-${step.memberChoice % 3}`, TOPIC_ID]]),
           round: null,
         };
       case "deleteGroup":
         return { kind: "deleteGroup", groupId };
       case "deleteOffsets": {
-        const partition = { topic: `topic-${step.who % 3}`, partitionIndex: step.what % 2 };
+        const partition = {
+          topic: `topic-${step.memberChoice % 3}`,
+          partitionIndex: step.variant % 2,
+        };
         return { kind: "deleteOffsets", groupId, partitions: [partition] };
       }
       case "expireOffsets":
@@ -227,7 +232,7 @@ class Driver {
 }
 
 function leaderOf(group: ClassicGroup | undefined) {
-  const memberId = group?.leaderId ?? "nobody";
+  const memberId = group?.leaderId ?? "unknown";
   return { memberId, groupInstanceId: group?.members.get(memberId)?.groupInstanceId ?? null };
 }
 

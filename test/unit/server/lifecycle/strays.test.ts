@@ -23,7 +23,7 @@ test.each<[string, string, Uuid, string, number?]>([
     "a partition that restored metadata does not have yet",
     "elsewhere",
     idOf("elsewhere"),
-    "named",
+    "logged",
     1,
   ],
   ["a partition of a deleted topic", "gone", deletedId, "deleted"],
@@ -35,12 +35,12 @@ test.each<[string, string, Uuid, string, number?]>([
   ],
   ["a partition of a topic that was recreated on this broker", "again-here", deletedId, "deleted"],
   ["an unknown topic id with the name of a local replica", "again-here", unknownId, "kept"],
-  ["a partition of an unknown topic", "strange", unknownId, "named"],
+  ["a partition of an unknown topic", "unknown", unknownId, "logged"],
   [
     "an unknown topic id with the name of a remote partition",
     "again-elsewhere",
     unknownId,
-    "named",
+    "logged",
   ],
 ])("removeStrays handles %s", async (_what, name, topicId, fate, partitionIndex = 0) => {
   let found = "kept";
@@ -55,7 +55,7 @@ test.each<[string, string, Uuid, string, number?]>([
       return Promise.resolve();
     },
   };
-  const logger: Logger = { ...SILENT_LOGGER, warn: () => (found = "named") };
+  const logger: Logger = { ...SILENT_LOGGER, warn: () => (found = "logged") };
   const state = { image, removedTopicIds: new Set([deletedId]) };
   await removeStrays(stored, state, { nodeId: 1, logger });
   expect(found).toBe(fate);
