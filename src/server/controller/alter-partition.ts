@@ -11,8 +11,12 @@ import {
   type TopicImage,
 } from "../metadata/image.ts";
 import { RECOVERING } from "./leader-election.ts";
-import { changePartition, partitionChangeRecord } from "./partition-change.ts";
-import { partitionRules, type RulesOf } from "./partition-rules.ts";
+import {
+  changePartition,
+  partitionChangeRecord,
+  partitionRules,
+  type RulesOf,
+} from "./partition-change.ts";
 import { mergeChange } from "../metadata/record-replay.ts";
 import { isReplicaDirectoryOnline } from "../metadata/replica-directories.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";

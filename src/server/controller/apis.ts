@@ -2,7 +2,20 @@ import { codecFor } from "../../protocol/codec/codec.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { Infer, Message } from "../../protocol/codec/schema.ts";
 import type { ActiveController, AppendedResult } from "./active-controller.ts";
-import type { ControllerCommand, ControllerContext } from "./commands.ts";
+import {
+  ALTER_CONFIGS,
+  type ControllerCommand,
+  type ControllerContext,
+  CREATE_PARTITIONS,
+  CREATE_TOPICS,
+  DELETE_TOPICS,
+  ELECT_LEADERS,
+  INCREMENTAL_ALTER_CONFIGS,
+  UPDATE_FEATURES,
+} from "./commands.ts";
+import { BROKER_COMMANDS } from "./broker-commands.ts";
+import { PARTITION_COMMANDS } from "./partition-commands.ts";
+import { QUORUM_COMMANDS } from "./quorum-commands.ts";
 
 /**
  * A request forwarded to the active controller: a Kafka request body with its API key and version.
@@ -32,14 +45,10 @@ export class ControllerApis {
   readonly #context: ControllerContext;
   readonly #commands: ReadonlyMap<number, ControllerCommand>;
 
-  constructor(
-    controller: ActiveController,
-    context: ControllerContext,
-    commands: readonly ControllerCommand[],
-  ) {
+  constructor(controller: ActiveController, context: ControllerContext) {
     this.#controller = controller;
     this.#context = context;
-    this.#commands = new Map(commands.map((command) => [command.api.key, command]));
+    this.#commands = new Map(CONTROLLER_COMMANDS.map((command) => [command.api.key, command]));
   }
 
   /**
@@ -76,3 +85,17 @@ export class ControllerApis {
     return { lastOffset, body: codecFor(api.response, apiVersion).encode(response) };
   }
 }
+
+/** All the request types that the active controller handles. */
+const CONTROLLER_COMMANDS: readonly ControllerCommand[] = [
+  CREATE_TOPICS,
+  CREATE_PARTITIONS,
+  DELETE_TOPICS,
+  ELECT_LEADERS,
+  UPDATE_FEATURES,
+  ALTER_CONFIGS,
+  INCREMENTAL_ALTER_CONFIGS,
+  ...PARTITION_COMMANDS,
+  ...BROKER_COMMANDS,
+  ...QUORUM_COMMANDS,
+];

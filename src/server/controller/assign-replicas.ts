@@ -5,8 +5,7 @@ import type { Infer } from "../../protocol/codec/schema.ts";
 import { checkBrokerEpoch, isInIsrOrElr } from "./broker-fencing.ts";
 import type { ControllerResult } from "./controller.ts";
 import type { MetadataImage } from "../metadata/image.ts";
-import { changePartition, partitionChangeRecord } from "./partition-change.ts";
-import { partitionRules } from "./partition-rules.ts";
+import { changePartition, partitionChangeRecord, partitionRules } from "./partition-change.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
 export type AssignReplicasCommand = Infer<typeof CONTROLLER_APIS.assignReplicasToDirs.request>;

@@ -6,8 +6,7 @@ import {
   type PartitionImage,
   type TopicImage,
 } from "../metadata/image.ts";
-import { canLeadIn } from "./partition-change.ts";
-import { partitionRules } from "./partition-rules.ts";
+import { canLeadIn, partitionRules } from "./partition-change.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 import type { Uuid } from "../../base/ids.ts";
 

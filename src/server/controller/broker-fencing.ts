@@ -3,8 +3,7 @@ import type { Uuid } from "../../base/ids.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { encodeMetadataRecord, type METADATA_RECORDS } from "../../protocol/metadata-records.ts";
 import type { Encodable } from "../../protocol/codec/schema.ts";
-import { type ControllerResult, metadataRecord } from "./controller.ts";
-import { chainOperations } from "./decision-chain.ts";
+import { chainOperations, type ControllerResult, metadataRecord } from "./controller.ts";
 import {
   type BrokerImage,
   type MetadataImage,
@@ -12,8 +11,7 @@ import {
   type PartitionImage,
 } from "../metadata/image.ts";
 import { RECOVERING } from "./leader-election.ts";
-import { canLeadIn, type PartitionTarget } from "./partition-change.ts";
-import { updatePartitions } from "./partition-updates.ts";
+import { canLeadIn, type PartitionTarget, updatePartitions } from "./partition-change.ts";
 import { FENCE, UNFENCE } from "../metadata/record-replay.ts";
 import { replicaDirectory } from "../metadata/replica-directories.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";

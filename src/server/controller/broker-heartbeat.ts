@@ -10,8 +10,7 @@ import {
   unfenceBroker,
 } from "./broker-fencing.ts";
 import type { BrokerSessions } from "./broker-sessions.ts";
-import type { ControllerResult } from "./controller.ts";
-import { chainOperations } from "./decision-chain.ts";
+import { chainOperations, type ControllerResult } from "./controller.ts";
 import { type BrokerImage, LOST_DIRECTORY, type MetadataImage } from "../metadata/image.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 

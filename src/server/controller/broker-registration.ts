@@ -3,13 +3,13 @@ import type { Uuid } from "../../base/ids.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { isInIsrOrElr, registeredBroker, removeFromIsrs } from "./broker-fencing.ts";
 import {
+  chainOperations,
   type ControllerResult,
   MAX_RECORDS_PER_REQUEST,
   METADATA_VERSION,
   metadataRecord,
   SUPPORTED_FEATURES,
 } from "./controller.ts";
-import { chainOperations } from "./decision-chain.ts";
 import {
   type BrokerImage,
   type ControllerImage,
@@ -20,8 +20,7 @@ import {
   UNASSIGNED_DIRECTORY,
 } from "../metadata/image.ts";
 import { endPointFields, featureFields } from "./image-records.ts";
-import { canLeadIn } from "./partition-change.ts";
-import { updatePartitions } from "./partition-updates.ts";
+import { canLeadIn, updatePartitions } from "./partition-change.ts";
 import { isReplicaDirectoryOnline } from "../metadata/replica-directories.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 

@@ -1,12 +1,14 @@
 import {
+  decodeMetadataRecord,
   encodeMetadataRecord,
   type METADATA_RECORDS,
   type MetadataRecordKind,
 } from "../../protocol/metadata-records.ts";
-import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
-import { errorMessage } from "../../protocol/errors/kafka-error.ts";
+import { errorMessage, type ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { VoterChange } from "../../raft/core/voters.ts";
 import type { Encodable } from "../../protocol/codec/schema.ts";
+import type { MetadataImage } from "../metadata/image.ts";
+import { ImageBuilder } from "../metadata/image-builder.ts";
 
 /**
  * The result of a controller operation: the records to append to the metadata log, and the response
@@ -77,4 +79,26 @@ export function metadataRecord<K extends MetadataRecordKind>(
 
 export function apiError(name: ErrorName, message = errorMessage(name)): ApiError {
   return { name, message };
+}
+
+/**
+ * Runs several operations in sequence and concatenates their records. Each sees an image that
+ * includes the records of the earlier ones.
+ */
+export function chainOperations(
+  image: MetadataImage,
+  ...operations: ((image: MetadataImage) => readonly Buffer[])[]
+): Buffer[] {
+  const records: Buffer[] = [];
+  let current = image;
+  for (const [index, decide] of operations.entries()) {
+    const decided = decide(current);
+    records.push(...decided);
+    const isLast = index === operations.length - 1;
+    if (decided.length === 0 || isLast) continue;
+    const builder = new ImageBuilder(current);
+    for (const record of decided) builder.replay(decodeMetadataRecord(record));
+    current = builder.build().image;
+  }
+  return records;
 }

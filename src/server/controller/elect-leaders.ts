@@ -11,8 +11,13 @@ import {
   type TopicImage,
 } from "../metadata/image.ts";
 import type { Election } from "./leader-election.ts";
-import { changePartition, partitionChangeRecord } from "./partition-change.ts";
-import { type PartitionRules, partitionRules, type RulesOf } from "./partition-rules.ts";
+import {
+  changePartition,
+  partitionChangeRecord,
+  type PartitionRules,
+  partitionRules,
+  type RulesOf,
+} from "./partition-change.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
 export type TopicPartitions = NonNullable<ElectLeadersRequest["topicPartitions"]>[number];

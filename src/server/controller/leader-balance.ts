@@ -1,8 +1,7 @@
 import type { ControllerResult } from "./controller.ts";
 import { electionRecord } from "./elect-leaders.ts";
 import { type MetadataImage, NO_LEADER } from "../metadata/image.ts";
-import { changePartition, partitionChangeRecord } from "./partition-change.ts";
-import { partitionRules } from "./partition-rules.ts";
+import { changePartition, partitionChangeRecord, partitionRules } from "./partition-change.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
 /** Max elections in one run of a periodic task, as in Kafka's ReplicationControlManager. */

@@ -4,12 +4,13 @@ import {
   type MetadataImage,
   type PartitionImage,
   type TopicImage,
+  topicOverrides,
   UNASSIGNED_DIRECTORY,
 } from "../metadata/image.ts";
-import { type CanLead, electLeader, type Election, type CandidateSets } from "./leader-election.ts";
-import type { PartitionRules } from "./partition-rules.ts";
+import { type CandidateSets, type CanLead, type Election, electLeader } from "./leader-election.ts";
 import { directoriesFor } from "./placement.ts";
 import { isReplicaDirectoryOnline, mayHaveReplica } from "../metadata/replica-directories.ts";
+import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
 /**
  * The desired changes to a partition. Omitted fields keep their value unless the election or ELR
@@ -273,4 +274,72 @@ function union(ids: readonly number[], others: readonly number[]): number[] {
 
 function without(ids: readonly number[], others: readonly number[]): number[] {
   return ids.filter((id) => !others.includes(id));
+}
+
+/** The topic configs and feature flags that govern leader elections for a topic's partitions. */
+export interface PartitionRules {
+  readonly minInsyncReplicas: number;
+  /**
+   * Whether a replica that may lack committed records can be elected as a last resort
+   * (unclean.leader.election.enable).
+   */
+  readonly isUncleanElectionEnabled: boolean;
+  /**
+   * Whether eligible leader replicas are tracked: replicas that left the ISR but have all committed
+   * records (KIP-966).
+   */
+  readonly isElrEnabled: boolean;
+}
+
+export type RulesOf = (topic: TopicImage) => PartitionRules;
+
+const ELR_FEATURE = "eligible.leader.replicas.version";
+
+/**
+ * Returns a memoized lookup of each topic's election rules in `image`. `topicConfigs` supplies the
+ * controller's defaults.
+ */
+export function partitionRules(image: MetadataImage, topicConfigs: TopicConfigs): RulesOf {
+  const resolver = topicConfigs.forImage(image);
+  const isElrEnabled = (image.features.get(ELR_FEATURE) ?? 0) > 0;
+  const known = new Map<Uuid, PartitionRules>();
+  return ({ name, topicId }) => {
+    let rules = known.get(topicId);
+    if (rules === undefined) {
+      const config = resolver.effective(topicOverrides(image, name));
+      rules = {
+        minInsyncReplicas: config["min.insync.replicas"],
+        isUncleanElectionEnabled: config["unclean.leader.election.enable"],
+        isElrEnabled,
+      };
+      known.set(topicId, rules);
+    }
+    return rules;
+  };
+}
+
+/** Returns the desired changes to a partition, or null to leave it unchanged. */
+export type TargetOf = (topic: TopicImage, partition: PartitionImage) => PartitionTarget | null;
+
+/**
+ * Calls `targetOf` for every partition in the cluster and returns the resulting
+ * PartitionChangeRecords.
+ */
+export function updatePartitions(
+  image: MetadataImage,
+  topicConfigs: TopicConfigs,
+  targetOf: TargetOf,
+  overrides: BrokerOverrides = {},
+): Buffer[] {
+  const rulesOf = partitionRules(image, topicConfigs);
+  const records: Buffer[] = [];
+  for (const topic of image.topicsById.values()) {
+    for (const partition of topic.partitions) {
+      const target = targetOf(topic, partition);
+      if (target === null) continue;
+      const change = changePartition(image, partition, rulesOf(topic), target, overrides);
+      if (change !== null) records.push(partitionChangeRecord(topic, partition, change));
+    }
+  }
+  return records;
 }

@@ -18,9 +18,10 @@ import { validateReplicas } from "./new-partitions.ts";
 import {
   changePartition,
   partitionChangeRecord,
+  type PartitionRules,
+  partitionRules,
   type PartitionTarget,
 } from "./partition-change.ts";
-import { type PartitionRules, partitionRules } from "./partition-rules.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
 export type ReassignmentCommand = Pick<

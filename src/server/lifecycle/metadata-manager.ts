@@ -16,21 +16,20 @@ import { BrokerSessions } from "../controller/broker-sessions.ts";
 import type { ConfigValidationContext } from "../controller/alter-configs.ts";
 import { type ApiError, apiError } from "../controller/controller.ts";
 import {
-  type ControllerResponse,
   ControllerApis,
   type ControllerRequest,
+  type ControllerResponse,
 } from "../controller/apis.ts";
 import { type ControllerChannel, ControllerClient } from "./controller-client.ts";
-import { CONTROLLER_COMMANDS } from "../controller/command-list.ts";
 import { type ControllerCommand, CREATE_TOPICS } from "../controller/commands.ts";
-import type { CreateTopicsDefaults } from "../controller/create-topics.ts";
+import type { CreatableTopic, CreateTopicsDefaults } from "../controller/create-topics.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import { imageRecords } from "../controller/image-records.ts";
 import type { MetadataDelta } from "../metadata/image-builder.ts";
 import { MetadataLoader } from "./metadata-loader.ts";
-import { type InternalTopicOptions, newTopic } from "./new-topic.ts";
 import type { MetadataPublisher } from "./publisher.ts";
 import { removeStrays, type StoredPartitions } from "./strays.ts";
+import { GROUP_METADATA_TOPIC } from "../metadata/topic-names.ts";
 
 export interface MetadataManagerDependencies {
   /** The Raft client, not yet started. The manager starts and closes it. */
@@ -121,7 +120,7 @@ export class MetadataManager {
       wallMs: () => dependencies.clock.wallMs(),
       quorum: () => dependencies.raft.quorum,
     };
-    const apis = new ControllerApis(controller, context, CONTROLLER_COMMANDS);
+    const apis = new ControllerApis(controller, context);
     this.#apis = apis;
     this.#client = new ControllerClient({
       ...dependencies,
@@ -401,4 +400,32 @@ export class MetadataManager {
 
 function toApiError(error: KafkaError): ApiError {
   return { name: error.errorName, message: error.message };
+}
+
+/** The broker's offsets.topic.* configs, used to create __consumer_offsets. */
+export interface InternalTopicOptions {
+  readonly offsetsPartitions: number;
+  readonly offsetsReplicationFactor: number;
+  readonly offsetsSegmentBytes: number;
+}
+
+/**
+ * Builds the CreateTopics entry for an auto-created topic: the offsets.topic.* configs for
+ * __consumer_offsets, and the broker's defaults for any other.
+ */
+function newTopic(name: string, options: InternalTopicOptions): CreatableTopic {
+  if (name !== GROUP_METADATA_TOPIC) {
+    return { name, numPartitions: -1, replicationFactor: -1, assignments: [], configs: [] };
+  }
+  return {
+    name,
+    numPartitions: options.offsetsPartitions,
+    replicationFactor: options.offsetsReplicationFactor,
+    assignments: [],
+    configs: [
+      { name: "cleanup.policy", value: "compact" },
+      { name: "compression.type", value: "producer" },
+      { name: "segment.bytes", value: String(options.offsetsSegmentBytes) },
+    ],
+  };
 }

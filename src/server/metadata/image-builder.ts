@@ -2,7 +2,6 @@ import { assert, must } from "../../base/assert.ts";
 import type { Uuid } from "../../base/ids.ts";
 import type { CommittedBatch } from "../../raft/log/committed-batches.ts";
 import { decodeMetadataRecord, type MetadataRecord } from "../../protocol/metadata-records.ts";
-import { CopyOnWrite } from "./copy-on-write.ts";
 import {
   type BrokerImage,
   type ConfigImage,
@@ -11,8 +10,8 @@ import {
   EMPTY_IMAGE,
   type MetadataImage,
   type PartitionImage,
-  type TopicImage,
   TOPIC_RESOURCE,
+  type TopicImage,
 } from "./image.ts";
 import {
   brokerOf,
@@ -356,5 +355,44 @@ export class ImageBuilder {
     const frozen = { ...topic, partitions };
     this.#topicsById.set(topicId, frozen);
     this.#topicsByName.set(topic.name, frozen);
+  }
+}
+
+/**
+ * A copy-on-write wrapper around a map: the original is never modified, and is copied on the first
+ * write.
+ */
+class CopyOnWrite<K, V> {
+  #map: ReadonlyMap<K, V>;
+  #copy: Map<K, V> | null = null;
+
+  constructor(map: ReadonlyMap<K, V>) {
+    this.#map = map;
+  }
+
+  get current(): ReadonlyMap<K, V> {
+    return this.#map;
+  }
+
+  /** Returns the current map for use in an immutable image. The next write makes a new copy. */
+  freeze(): ReadonlyMap<K, V> {
+    this.#copy = null;
+    return this.#map;
+  }
+
+  set(key: K, value: V): void {
+    this.#writable().set(key, value);
+  }
+
+  delete(key: K): void {
+    if (this.#map.has(key)) this.#writable().delete(key);
+  }
+
+  #writable(): Map<K, V> {
+    if (this.#copy === null) {
+      this.#copy = new Map(this.#map);
+      this.#map = this.#copy;
+    }
+    return this.#copy;
   }
 }

@@ -123,11 +123,7 @@ export function currentLeader(
  * Creates topic lookup functions (id, name, partition count) that read the current image on every
  * call.
  */
-export function topicLookup(image: () => MetadataImage): {
-  topicId: (name: string) => Uuid | undefined;
-  topicName: (topicId: Uuid) => string | undefined;
-  partitionCount: (name: string) => number | undefined;
-} {
+export function topicLookup(image: () => MetadataImage): TopicLookup {
   return {
     topicId: (name) => image().topicsByName.get(name)?.topicId,
     topicName: (topicId) => image().topicsById.get(topicId)?.name,
@@ -151,4 +147,12 @@ export function activeBrokers({ brokers }: MetadataImage): ActiveBroker[] {
     const { host, port } = endPoint;
     return [{ brokerId, brokerEpoch, address: { host, port } }];
   });
+}
+
+/** The topic lookups that the group request handlers need from the metadata image. */
+export interface TopicLookup {
+  topicId(name: string): Uuid | undefined;
+  topicName(topicId: Uuid): string | undefined;
+  /** Returns the topic's partition count, or undefined if the topic does not exist. */
+  partitionCount(name: string): number | undefined;
 }

@@ -7,7 +7,7 @@ import type {
 } from "../../../protocol/messages/08-offset-commit.ts";
 import type { OffsetToCommit } from "../../group/commands.ts";
 import type { GroupCoordinator } from "../../group/coordinator.ts";
-import type { TopicLookup } from "../../group/topic-lookup.ts";
+import type { TopicLookup } from "../../metadata/image-queries.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
 type RequestTopic = OffsetCommitRequest["topics"][number];

@@ -7,7 +7,7 @@ import type {
 } from "../../../protocol/messages/09-offset-fetch.ts";
 import type { TopicOffsets, TopicQuery } from "../../group/commands.ts";
 import type { GroupCoordinator } from "../../group/coordinator.ts";
-import type { TopicLookup } from "../../group/topic-lookup.ts";
+import type { TopicLookup } from "../../metadata/image-queries.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
 type RequestGroup = OffsetFetchRequest["groups"][number];

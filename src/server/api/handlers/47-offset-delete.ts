@@ -1,7 +1,7 @@
 import { APIS } from "../../../protocol/apis.ts";
 import { errorCode } from "../../../protocol/errors/kafka-error.ts";
 import type { GroupCoordinator } from "../../group/coordinator.ts";
-import type { TopicLookup } from "../../group/topic-lookup.ts";
+import type { TopicLookup } from "../../metadata/image-queries.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
 /**

@@ -1,10 +1,7 @@
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
-import {
-  coordinatorPartition,
-  javaStringHash,
-} from "../../../../src/server/group/partition-for-group.ts";
+import { coordinatorPartition, javaStringHash } from "../../../../src/server/group/coordinator.ts";
 
 interface Vector {
   readonly id: string;

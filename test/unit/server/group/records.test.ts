@@ -8,7 +8,7 @@ import {
   encodeGroupRecord,
   type GroupRecord,
 } from "../../../../src/server/group/records.ts";
-import { subscribedTopicsOf } from "../../../../src/server/group/subscription.ts";
+import { subscribedTopicsOf } from "../../../../src/server/group/rebalance.ts";
 
 interface Vector {
   readonly name: string;

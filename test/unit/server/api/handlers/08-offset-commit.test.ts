@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { type Uuid, ZERO_UUID } from "../../../../../src/base/ids.ts";
 import { errorName } from "../../../../../src/protocol/errors/kafka-error.ts";
 import type { OffsetCommitRequest } from "../../../../../src/protocol/messages/08-offset-commit.ts";
-import type { TopicLookup } from "../../../../../src/server/group/topic-lookup.ts";
+import type { TopicLookup } from "../../../../../src/server/metadata/image-queries.ts";
 import { offsetCommitHandler } from "../../../../../src/server/api/handlers/08-offset-commit.ts";
 import { GroupWorld } from "../../coordinator/support/group-world.ts";
 import { callBytes, versionsOf } from "../../coordinator/support/handler-calls.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { type Uuid, ZERO_UUID } from "../../../../../src/base/ids.ts";
 import { errorCode } from "../../../../../src/protocol/errors/kafka-error.ts";
 import type { OffsetFetchRequest } from "../../../../../src/protocol/messages/09-offset-fetch.ts";
-import type { TopicLookup } from "../../../../../src/server/group/topic-lookup.ts";
+import type { TopicLookup } from "../../../../../src/server/metadata/image-queries.ts";
 import { offsetFetchHandler } from "../../../../../src/server/api/handlers/09-offset-fetch.ts";
 import { GroupWorld } from "../../coordinator/support/group-world.ts";
 import { callBytes, versionsOf } from "../../coordinator/support/handler-calls.ts";

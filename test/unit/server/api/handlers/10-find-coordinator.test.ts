@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { errorName, KafkaError } from "../../../../../src/protocol/errors/kafka-error.ts";
-import { coordinatorPartition } from "../../../../../src/server/group/partition-for-group.ts";
+import { coordinatorPartition } from "../../../../../src/server/group/coordinator.ts";
 import {
   findCoordinatorHandler,
   type FindCoordinatorDeps,
