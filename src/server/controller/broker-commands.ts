@@ -13,6 +13,7 @@ import { command, type ControllerCommand, withErrorResponse } from "./commands.t
 import type { ApiError } from "./controller.ts";
 import { LOST_DIRECTORY } from "../metadata/image.ts";
 import { allocateProducerIds } from "./producer-id-blocks.ts";
+import { featureRanges } from "../metadata/record-replay.ts";
 
 type RegistrationRequest = Infer<typeof CONTROLLER_APIS.brokerRegistration.request>;
 
@@ -54,11 +55,7 @@ export function registrationOf(registration: RegistrationRequest): RegisterBroke
     incarnationId,
     rack,
     endPoints: listeners,
-    features: features.map(({ name, minSupportedVersion, maxSupportedVersion }) => ({
-      name,
-      minVersion: minSupportedVersion,
-      maxVersion: maxSupportedVersion,
-    })),
+    features: featureRanges(features),
     logDirs: logDirs.filter((id) => id !== LOST_DIRECTORY),
     hasOfflineDirectories: logDirs.includes(LOST_DIRECTORY),
     previousBrokerEpoch:
@@ -114,11 +111,7 @@ export const UNREGISTER_BROKER = command(APIS.unregisterBroker, {
 export const CONTROLLER_REGISTRATION = command(CONTROLLER_APIS.controllerRegistration, {
   decide: ({ controllerId, incarnationId, listeners, features }) => {
     const endPoints = listeners;
-    const ranges = features.map(({ name, minSupportedVersion, maxSupportedVersion }) => ({
-      name,
-      minVersion: minSupportedVersion,
-      maxVersion: maxSupportedVersion,
-    }));
+    const ranges = featureRanges(features);
     const registration = { controllerId, incarnationId, endPoints, features: ranges };
     return (image) => {
       const { records } = registerController(image, registration);

@@ -35,8 +35,6 @@ import { findOffsets } from "./offsets.ts";
 import { CoordinatorRuntime } from "../coordinator/runtime.ts";
 import type { ShardOptions } from "../coordinator/shard.ts";
 
-export const GROUP_METADATA_TOPIC = "__consumer_offsets";
-
 export interface GroupCoordinatorDependencies {
   readonly clock: Clock;
   readonly random: Random;

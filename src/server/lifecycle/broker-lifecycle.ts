@@ -18,6 +18,7 @@ import { type EndPointImage, LOST_DIRECTORY, type MetadataImage } from "../metad
 import { lostReplicas } from "../metadata/image-queries.ts";
 import type { MetadataManager, PublicationTarget } from "./metadata-manager.ts";
 import type { Uuid } from "../../base/ids.ts";
+import { featureFields } from "../controller/image-records.ts";
 
 export interface BrokerLifecycleDependencies {
   readonly metadata: MetadataManager;
@@ -230,11 +231,7 @@ export class BrokerLifecycle {
       clusterId,
       incarnationId: randomUuid(random),
       listeners: endPoints.map((endPoint) => ({ ...endPoint })),
-      features: SUPPORTED_FEATURES.map(({ name, minVersion, maxVersion }) => ({
-        name,
-        minSupportedVersion: minVersion,
-        maxSupportedVersion: maxVersion,
-      })),
+      features: featureFields(SUPPORTED_FEATURES),
       rack,
       isMigratingZkBroker: false,
       logDirs: [...logDirs, ...(hasOfflineDirectories === true ? [LOST_DIRECTORY] : [])],

@@ -62,7 +62,7 @@ export function brokerOf(record: RecordOf<"registerBroker">): BrokerImage {
     brokerEpoch: record.brokerEpoch,
     incarnationId: record.incarnationId,
     endPoints: record.endPoints,
-    features: rangesOf(record.features),
+    features: featureRanges(record.features),
     rack: record.rack,
     logDirs: record.logDirs,
     isFenced: record.fenced,
@@ -72,7 +72,7 @@ export function brokerOf(record: RecordOf<"registerBroker">): BrokerImage {
 
 export function controllerOf(record: RecordOf<"registerController">): ControllerImage {
   const { controllerId, incarnationId, endPoints } = record;
-  return { controllerId, incarnationId, endPoints, features: rangesOf(record.features) };
+  return { controllerId, incarnationId, endPoints, features: featureRanges(record.features) };
 }
 
 /**
@@ -91,7 +91,8 @@ export function changedRegistration(
   };
 }
 
-function rangesOf(features: RecordOf<"registerBroker">["features"]): FeatureRange[] {
+/** Converts the features of a registration request or record to feature ranges. */
+export function featureRanges(features: RecordOf<"registerBroker">["features"]): FeatureRange[] {
   return features.map(({ name, minSupportedVersion, maxSupportedVersion }) => ({
     name,
     minVersion: minSupportedVersion,

@@ -6,7 +6,8 @@ import {
   KafkaError,
 } from "../../../protocol/errors/kafka-error.ts";
 import type { FindCoordinatorResponse } from "../../../protocol/messages/10-find-coordinator.ts";
-import { GROUP_METADATA_TOPIC, type GroupCoordinator } from "../../group/coordinator.ts";
+import type { GroupCoordinator } from "../../group/coordinator.ts";
+import { GROUP_METADATA_TOPIC } from "../../metadata/topic-names.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
 type Coordinator = FindCoordinatorResponse["coordinators"][number];
