@@ -13,7 +13,7 @@ import {
 } from "../../../../src/server/controller/controller.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import { PEER_ENDPOINT } from "../../../../src/server/metadata/image-queries.ts";
-import { ManualClock, settle } from "../../replica/support.ts";
+import { ManualClock, settle } from "../../../support/manual-clock.ts";
 import { apply, clusterOf, DEFAULTS, topic, withTopics } from "./cluster-image.ts";
 
 const WAIT_MS = 1_000;
@@ -111,7 +111,7 @@ describe("BestLogElections", () => {
     bestLogs.poll();
     await settle();
     expect(requests.map(([brokerId]) => brokerId).sort()).toEqual([2, 3, 3]);
-    clock.advance(WAIT_MS);
+    clock.advanceSync(WAIT_MS);
     bestLogs.poll();
     expect(partition()).toMatchObject({ leader: 2, isr: [2], leaderRecoveryState: 1 });
   });
@@ -146,7 +146,7 @@ describe("BestLogElections", () => {
     const bestLogs = elections();
     bestLogs.poll();
     await settle();
-    clock.advance(WAIT_MS);
+    clock.advanceSync(WAIT_MS);
     bestLogs.poll();
     expect(partition().leader).toBe(2);
     strand(topicId);

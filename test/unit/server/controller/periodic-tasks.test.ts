@@ -5,7 +5,7 @@ import { BrokerSessions } from "../../../../src/server/controller/broker-session
 import type { ControllerResult } from "../../../../src/server/controller/controller.ts";
 import { PeriodicTasks } from "../../../../src/server/controller/periodic-tasks.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
-import { ManualClock } from "../../replica/support.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { apply, clusterOf, DEFAULTS, topic, withTopics } from "./cluster-image.ts";
 
 const INTERVAL_MS = 500;
@@ -69,15 +69,15 @@ describe("PeriodicTasks", () => {
     tasks.brokerGone(incarnation(1));
     expect(partition()).toMatchObject({ leader: 2, isr: [2, 3], lastKnownElr: [1] });
     heartbeatFrom(2, NODE_ID);
-    clock.advance(INTERVAL_MS);
+    clock.advanceSync(INTERVAL_MS);
     expect(partition().lastKnownElr).toEqual([1]);
     heartbeatFrom(3);
-    clock.advance(INTERVAL_MS);
+    clock.advanceSync(INTERVAL_MS);
     expect(partition()).toMatchObject({ leader: 2, isr: [2, 3], lastKnownElr: [] });
   });
 
   test("keeps every replica as a candidate when all sessions expire together", () => {
-    clock.advance(SESSION_MS + INTERVAL_MS);
+    clock.advanceSync(SESSION_MS + INTERVAL_MS);
     const { leader, isr, eligibleLeaderReplicas, lastKnownElr } = partition();
     expect([leader, isr]).toEqual([-1, []]);
     expect([...eligibleLeaderReplicas, ...lastKnownElr].sort()).toEqual([1, 2, 3]);

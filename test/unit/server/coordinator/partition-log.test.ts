@@ -87,11 +87,11 @@ test("a coordinator that loads during a pending write sees that commit", async (
   expect(await fetched()).toBe(-1);
   disk.hold("writev");
   world.startCommit(5);
-  await world.clock.settle();
+  await world.clock.runUntilIdle();
   expect(log.endOffset).toBe(1);
   world.coordinator.onResignation(0);
   world.coordinator.onLeadership(0, 4, log);
-  await world.clock.settle();
+  await world.clock.runUntilIdle();
   disk.release("writev");
   expect(await fetched()).toBe(5);
   await world.coordinator.close();

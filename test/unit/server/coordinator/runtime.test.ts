@@ -27,7 +27,7 @@ describe("loading", () => {
     expect(syncErrorOf(sync)).toBe("REBALANCE_IN_PROGRESS");
     expect(await world.heartbeat({ memberId: "a", generationId: 1 })).toBe("NONE");
     open();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(await world.fetch()).toBe(5);
   });
 
@@ -41,7 +41,7 @@ describe("loading", () => {
     expect(world.clock.pollCount).toBe(1);
     expect(world.clock.nowMs()).toBeLessThan(10);
     world.clock.tickMs = 0;
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(await world.fetch("group-19")).toBe(19);
   });
 
@@ -50,16 +50,16 @@ describe("loading", () => {
     await before.commit(1);
     before.log.autoCommit = false;
     before.startCommit(2);
-    await before.clock.settle();
+    await before.clock.runUntilIdle();
     const world = new GroupWorld({}, before.log);
     world.coordinator.onLeadership(0, 1, before.log);
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     await expect(world.fetch()).rejects.toThrow("COORDINATOR_LOAD_IN_PROGRESS");
     const later = world.startCommit(3, { groupId: "other" });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(later.isSettled).toBe(false);
     before.log.commit();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(await world.fetch()).toBe(2);
     expect(later.value).toEqual({ error: null, value: [0] });
   });
@@ -162,9 +162,9 @@ describe("leadership", () => {
     await world.clock.advance(1_000);
     world.log.autoCommit = false;
     const commit = world.startCommit(1, { groupId: "simple" });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     world.coordinator.onResignation(0);
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(joins.map(joinErrorOf)).toEqual(["NOT_COORDINATOR", "NOT_COORDINATOR"]);
     expect(commit.value).toEqual({ error: "NOT_COORDINATOR" });
     expect(await world.commit(2)).toEqual(["NOT_COORDINATOR"]);
@@ -177,7 +177,7 @@ describe("leadership", () => {
     const world = await GroupWorld.open();
     const commit = world.startCommit(1);
     world.coordinator.onResignation(0);
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(commit.value).toEqual({ error: "NOT_COORDINATOR" });
     expect(world.log.batches).toHaveLength(0);
   });
@@ -188,14 +188,14 @@ describe("leadership", () => {
     expect(await world.leave(follower!)).toEqual(["NONE"]);
     world.log.autoCommit = false;
     const commit = world.startCommit(1, { groupId: "simple" });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     world.coordinator.onLeadership(0, 1, world.log);
     world.log.commit();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(commit.value).toEqual({ error: null, value: [0] });
     expect(await world.heartbeat(follower!)).toBe("UNKNOWN_MEMBER_ID");
     const join = world.join(leader);
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(join.value!.members).toHaveLength(1);
   });
 
@@ -207,18 +207,18 @@ describe("leadership", () => {
     log.commit();
     world.coordinator.onLeadership(0, 5, log);
     expect(await world.fetch().catch(String)).toContain("COORDINATOR_LOAD_IN_PROGRESS");
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     world.coordinator.onLeadership(0, 4, new MemoryLog());
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(await world.fetch()).toBe(1);
   });
 
   test("fails waiting requests on close and ignores later leadership", async () => {
     const world = await GroupWorld.open();
     const join = await world.startMember();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     await world.coordinator.close();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(joinErrorOf(join)).toBe("NOT_COORDINATOR");
     await world.coordinator.close();
     world.coordinator.onLeadership(0, 9, world.log);
@@ -232,7 +232,7 @@ describe("writing to the log", () => {
     const commits = Array.from({ length: 50 }, (_, index) =>
       world.startCommit(index, { groupId: `group-${index}` }),
     );
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(commits.every(({ value }) => value?.error === null)).toBe(true);
     expect(world.log.batches).toHaveLength(1);
     expect(world.log.recordCount).toBe(50);
@@ -256,7 +256,7 @@ describe("writing to the log", () => {
     const commits = Array.from({ length: 10 }, (_, index) =>
       world.startCommit(index, { groupId: `group-${index}` }),
     );
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(commits.every(({ value }) => value?.error === null)).toBe(true);
     expect(world.log.batches.length).toBeGreaterThan(2);
     expect(world.log.batches.every((batch) => batch.length <= 400)).toBe(true);
@@ -267,7 +267,7 @@ describe("writing to the log", () => {
     await world.commit(1);
     world.log.appendError = new KafkaError("NOT_ENOUGH_REPLICAS");
     const commits = [world.startCommit(2), world.startCommit(3, { groupId: "new" })];
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     for (const { value } of commits) expect(value).toEqual({ error: "COORDINATOR_NOT_AVAILABLE" });
     world.log.appendError = null;
     expect(await world.fetch()).toBe(1);
@@ -299,10 +299,10 @@ describe("writing to the log", () => {
     await world.clock.advance(6_000);
     const [leader, follower] = joins.map(({ value }) => member(value!));
     const waiting = world.sync(follower!);
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     world.log.appendError = new KafkaError("NOT_ENOUGH_REPLICAS");
     const leading = world.sync(leader!, {});
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(syncErrorOf(leading)).toBe("COORDINATOR_NOT_AVAILABLE");
     expect(syncErrorOf(waiting)).toBe("COORDINATOR_NOT_AVAILABLE");
     world.log.appendError = null;
@@ -339,7 +339,7 @@ describe("writing to the log", () => {
     await commitFor(TOPIC_ID, offsetOf("topic", 0, 5), offsetOf("topic", 1, 5));
     world.log.appendError = new KafkaError("NOT_ENOUGH_REPLICAS");
     world.coordinator.onTopicsDeleted([{ name: "topic", topicId: TOPIC_ID }]);
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     world.log.appendError = null;
     expect(await commitFor(OTHER_TOPIC_ID, offsetOf("topic", 0, 1))).toEqual(["NONE"]);
     await world.clock.advance(1_000);
@@ -356,7 +356,7 @@ describe("writing to the log", () => {
     expect(commit.value).toEqual({ error: "COORDINATOR_NOT_AVAILABLE" });
     expect(await world.fetch()).toBe(-1);
     world.log.commit();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(await world.fetch()).toBe(1);
   });
 
@@ -375,7 +375,7 @@ describe("writing to the log", () => {
     }
     const heartbeat = world.startHeartbeat(leader!);
     world.log.commit();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(errorName(heartbeat.value!.errorCode)).toBe("NONE");
     expect(await world.fetch()).toBe(1);
   });
@@ -388,15 +388,15 @@ describe("writing to the log", () => {
     await world.clock.advance(5_001);
     const joins = Array.from({ length: 1_001 }, () => world.join());
     const heartbeat = world.startHeartbeat(leader!);
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     const rejected = joins.filter(({ isSettled }) => isSettled).map(joinErrorOf);
     expect(new Set(rejected)).toEqual(new Set(["COORDINATOR_NOT_AVAILABLE"]));
     expect(joins[0]!.isSettled || heartbeat.isSettled).toBe(false);
     world.log.commit();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(errorName(heartbeat.value!.errorCode)).toBe("NONE");
     const later = world.join();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect([joins[0]!, later].map(joinErrorOf)).toEqual([
       "MEMBER_ID_REQUIRED",
       "MEMBER_ID_REQUIRED",
@@ -408,13 +408,13 @@ describe("writing to the log", () => {
     await world.commit(1);
     world.log.autoCommit = false;
     const commit = world.startCommit(2);
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     world.log.lose(new KafkaError("UNKNOWN_SERVER_ERROR"));
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(commit.value).toEqual({ error: "UNKNOWN_SERVER_ERROR" });
     await expect(world.fetch()).rejects.toThrow("COORDINATOR_LOAD_IN_PROGRESS");
     world.log.commit();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(await world.fetch()).toBe(2);
   });
 
@@ -423,9 +423,9 @@ describe("writing to the log", () => {
       const world = await GroupWorld.open();
       world.log.autoCommit = false;
       const commit = world.startCommit(2);
-      await world.clock.settle();
+      await world.clock.runUntilIdle();
       world.log.lose(new KafkaError(name));
-      await world.clock.settle();
+      await world.clock.runUntilIdle();
       expect(commit.value).toEqual({ error: "NOT_COORDINATOR" });
       expect(await world.commit(3)).toEqual(["NOT_COORDINATOR"]);
     }
@@ -436,12 +436,12 @@ describe("writing to the log", () => {
     const [leader] = await world.stableGroup(1);
     world.log.autoCommit = false;
     const commit = world.startCommit(1, leader);
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     const heartbeat = world.startHeartbeat(leader!);
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(heartbeat.isSettled || commit.isSettled).toBe(false);
     world.log.commit();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(heartbeat.isSettled && commit.isSettled).toBe(true);
   });
 });
@@ -454,7 +454,7 @@ test("a failover restores a group's last generation, assignments and offsets", a
   expect(await next.heartbeat(members[0]!)).toBe("NONE");
   expect(await next.fetch()).toBe(42);
   const sync = next.sync(members[1]!);
-  await next.clock.settle();
+  await next.clock.runUntilIdle();
   expect(sync.value!.assignment.toString()).toBe("for 1");
   await next.clock.advance(10_001);
   expect(await next.heartbeat(members[0]!)).toBe("UNKNOWN_MEMBER_ID");
@@ -466,7 +466,7 @@ test("a group larger than group.max.size rebalances after a failover", async () 
   const next = await world.failOver({ maxSize: 2 });
   expect(await next.heartbeat(members[0]!)).toBe("REBALANCE_IN_PROGRESS");
   const joins = members.map(({ memberId }) => next.join({ memberId }));
-  await next.clock.settle();
+  await next.clock.runUntilIdle();
   expect(joinErrorOf(joins[2]!)).toBe("GROUP_MAX_SIZE_REACHED");
   expect(joins.slice(0, 2).map(joinErrorOf)).toEqual(["NONE", "NONE"]);
 });

@@ -11,7 +11,7 @@ describe("joining", () => {
   test("gives a dynamic member an id first, which it then joins with (KIP-394)", async () => {
     const world = await GroupWorld.open();
     const first = world.join({ clientId: "billing" });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(joinErrorOf(first)).toBe("MEMBER_ID_REQUIRED");
     expect(first.value!.memberId).toMatch(/^billing-[0-9a-f]{8}-[0-9a-f]{4}-4/);
     const second = world.join({ memberId: first.value!.memberId });
@@ -37,11 +37,11 @@ describe("joining", () => {
   test("rejects an unknown member id, whether or not the group exists", async () => {
     const world = await GroupWorld.open();
     const join = world.join({ memberId: "unknown-member" });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(joinErrorOf(join)).toBe("UNKNOWN_MEMBER_ID");
     await world.stableGroup(1);
     const again = world.join({ memberId: "unknown-member" });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(joinErrorOf(again)).toBe("UNKNOWN_MEMBER_ID");
   });
 
@@ -62,10 +62,10 @@ describe("joining", () => {
   test("accepts a member after all others left during the initial rebalance", async () => {
     const world = await GroupWorld.open();
     const pending = world.join();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     const { memberId } = pending.value!;
     world.join({ memberId });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(await world.leave({ memberId })).toEqual(["NONE"]);
     const next = await world.startMember();
     await world.clock.advance(6_000);
@@ -86,7 +86,7 @@ describe("joining", () => {
   test("completes the first join immediately if the delay is 0", async () => {
     const world = await GroupWorld.open({ initialRebalanceDelayMs: 0 });
     const join = await world.startMember();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(join.value!.generationId).toBe(1);
   });
 
@@ -127,7 +127,7 @@ describe("joining", () => {
     const connect = world.join({ protocolType: "connect" });
     const none = world.join({ groupId: "new", protocols: [] });
     const untyped = world.join({ groupId: "new", protocolType: "" });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     for (const join of [odd, connect, none, untyped]) {
       expect(joinErrorOf(join)).toBe("INCONSISTENT_GROUP_PROTOCOL");
     }
@@ -139,7 +139,7 @@ describe("joining", () => {
     const short = world.join({ sessionTimeoutMs: 5_999 });
     const long = world.join({ sessionTimeoutMs: 1_800_001 });
     const noGroup = world.join({ groupId: "" });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(joinErrorOf(short)).toBe("INVALID_SESSION_TIMEOUT");
     expect(joinErrorOf(long)).toBe("INVALID_SESSION_TIMEOUT");
     expect(joinErrorOf(noGroup)).toBe("INVALID_GROUP_ID");
@@ -149,7 +149,7 @@ describe("joining", () => {
     const world = await GroupWorld.open({ maxSize: 2 });
     const members = await world.stableGroup(2);
     const third = world.join();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(joinErrorOf(third)).toBe("GROUP_MAX_SIZE_REACHED");
     expect(await world.heartbeat(members[1]!)).toBe("NONE");
   });
@@ -157,10 +157,10 @@ describe("joining", () => {
   test("expires a pending member id after its session timeout", async () => {
     const world = await GroupWorld.open();
     const first = world.join({ sessionTimeoutMs: 6_000 });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     await world.clock.advance(6_001);
     const late = world.join({ memberId: first.value!.memberId });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(joinErrorOf(late)).toBe("UNKNOWN_MEMBER_ID");
   });
 
@@ -168,9 +168,9 @@ describe("joining", () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(2);
     const rejoin = world.join({ memberId: leader!.memberId });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     const again = world.join({ memberId: leader!.memberId });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(joinErrorOf(rejoin)).toBe("REBALANCE_IN_PROGRESS");
     expect(again.isSettled).toBe(false);
   });
@@ -183,14 +183,14 @@ describe("rebalancing", () => {
     await world.clock.advance(6_000);
     const [leader, follower] = joins.map(({ value }) => member(value!));
     const waiting = world.sync(follower!);
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(waiting.isSettled).toBe(false);
     world.log.autoCommit = false;
     const leading = world.sync(leader!, { [leader!.memberId]: "a", [follower!.memberId]: "b" });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(waiting.isSettled || leading.isSettled).toBe(false);
     world.log.commit();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(waiting.value!.assignment.toString()).toBe("b");
     expect(leading.value).toMatchObject({ protocolType: "consumer", protocolName: "range" });
     expect(leading.value!.assignment.toString()).toBe("a");
@@ -203,7 +203,7 @@ describe("rebalancing", () => {
     const [leader, follower] = joins.map(({ value }) => member(value!));
     world.sync(leader!, { [leader!.memberId]: "all" });
     const sync = world.sync(follower!);
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(sync.value!.errorCode).toBe(0);
     expect(sync.value!.assignment).toHaveLength(0);
   });
@@ -214,7 +214,7 @@ describe("rebalancing", () => {
     let generationId = leader!.generationId;
     for (let i = 0; i < 4; i += 1) {
       const rejoin = world.join({ memberId: leader!.memberId });
-      await world.clock.settle();
+      await world.clock.runUntilIdle();
       expect(rejoin.value!.generationId).toBe(generationId + 1);
       generationId = rejoin.value!.generationId;
       await world.assign([member(rejoin.value!)]);
@@ -225,11 +225,11 @@ describe("rebalancing", () => {
     const world = await GroupWorld.open();
     const [old] = await world.stableGroup(1);
     const joining = await world.startMember();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(await world.heartbeat(old!)).toBe("REBALANCE_IN_PROGRESS");
     expect(joining.isSettled).toBe(false);
     const rejoin = world.join({ memberId: old!.memberId });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(rejoin.value!.generationId).toBe(old!.generationId + 1);
     expect(joining.value!.generationId).toBe(old!.generationId + 1);
   });
@@ -276,14 +276,14 @@ describe("rebalancing", () => {
     const world = await GroupWorld.open();
     const members = await world.stableGroup(2);
     const rejoin = world.join({ memberId: members[1]!.memberId });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(rejoin.value).toMatchObject({
       generationId: members[1]!.generationId,
       members: [],
       leader: members[0]!.memberId,
     });
     const sync = world.sync(members[1]!);
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(sync.value!.assignment.toString()).toBe("for 1");
     expect(await world.heartbeat(members[0]!)).toBe("NONE");
   });
@@ -293,7 +293,7 @@ describe("rebalancing", () => {
     const joins = [await world.startMember(), await world.startMember()];
     await world.clock.advance(6_000);
     const again = world.join({ memberId: joins[0]!.value!.memberId });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(again.value).toEqual(joins[0]!.value);
   });
 
@@ -303,7 +303,7 @@ describe("rebalancing", () => {
     await world.clock.advance(6_000);
     const follower = member(joins[1]!.value!);
     const waiting = world.sync(follower);
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     await world.leave({ memberId: joins[0]!.value!.memberId });
     expect(syncErrorOf(waiting)).toBe("REBALANCE_IN_PROGRESS");
   });
@@ -320,7 +320,7 @@ describe("rebalancing", () => {
       world.sync(leader!, {}, { groupId: "elsewhere" }),
       world.sync(leader!, {}, { groupId: "" }),
     ];
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(syncs.map(syncErrorOf)).toEqual([
       "ILLEGAL_GENERATION",
       "UNKNOWN_MEMBER_ID",
@@ -348,7 +348,7 @@ describe("sessions", () => {
     const [leader] = await world.stableGroup(1);
     world.clock.stall(15_000);
     expect(await world.heartbeat(leader!)).toBe("NONE");
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(await world.heartbeat(leader!)).toBe("NONE");
     await world.clock.advance(10_001);
     expect(await world.heartbeat(leader!)).toBe("UNKNOWN_MEMBER_ID");
@@ -372,7 +372,7 @@ describe("sessions", () => {
       expect(await world.heartbeat(members[1]!)).toBe("REBALANCE_IN_PROGRESS");
     }
     const second = world.join({ memberId: members[1]!.memberId });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(joinErrorOf(rejoin)).toBe("NONE");
     expect(joinErrorOf(second)).toBe("NONE");
   });
@@ -381,7 +381,7 @@ describe("sessions", () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     const rejoin = world.join({ memberId: leader!.memberId });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     await world.assign([member(rejoin.value!)]);
     await world.clock.advance(10_001);
     expect(await world.heartbeat(member(rejoin.value!))).toBe("UNKNOWN_MEMBER_ID");
@@ -414,7 +414,7 @@ describe("leaving", () => {
     expect(await world.leave(members[0]!)).toEqual(["NONE"]);
     expect(await world.heartbeat(members[1]!)).toBe("REBALANCE_IN_PROGRESS");
     const rejoin = world.join({ memberId: members[1]!.memberId });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(rejoin.value).toMatchObject({ leader: members[1]!.memberId, generationId: 2 });
   });
 
@@ -428,7 +428,7 @@ describe("leaving", () => {
       }),
     ).toEqual(["NONE", "UNKNOWN_MEMBER_ID", "NONE", "UNKNOWN_MEMBER_ID"]);
     const rejoin = world.join({ memberId: members[2]!.memberId });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(rejoin.value!.members).toHaveLength(1);
   });
 
@@ -444,7 +444,7 @@ describe("leaving", () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     const pending = world.join();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(await world.leave({ memberId: pending.value!.memberId })).toEqual(["NONE"]);
     expect(await world.heartbeat(leader!)).toBe("NONE");
   });
@@ -455,13 +455,13 @@ describe("leaving", () => {
     await world.clock.advance(6_000);
     const follower = member(joins[1]!.value!);
     const sync = world.sync(follower);
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     await world.leave(follower);
     expect(syncErrorOf(sync)).toBe("UNKNOWN_MEMBER_ID");
     const rejoin = await world.startMember();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     const other = world.join({ memberId: joins[0]!.value!.memberId });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect([rejoin, other].map((join) => errorName(join.value!.errorCode))).toEqual([
       "NONE",
       "NONE",

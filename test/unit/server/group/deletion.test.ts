@@ -5,14 +5,14 @@ import { subscription } from "../coordinator/support/subscription.ts";
 
 async function deleteGroup(world: GroupWorld, groupId = "group") {
   const result = watch(world.coordinator.deleteGroup(groupId));
-  await world.clock.settle();
+  await world.clock.runUntilIdle();
   return result.value!.error ?? "NONE";
 }
 
 async function deleteOffsets(world: GroupWorld, topic: string, groupId = "group") {
   const partitions = [0, 1].map((partitionIndex) => ({ topic, partitionIndex }));
   const result = watch(world.coordinator.deleteOffsets(groupId, partitions));
-  await world.clock.settle();
+  await world.clock.runUntilIdle();
   const { value } = result;
   return value!.error ?? value!.value.map((code) => errorName(code)).join();
 }
@@ -52,11 +52,11 @@ describe("DeleteGroups", () => {
   test("discards pending member ids", async () => {
     const world = await GroupWorld.open();
     const pending = world.join();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(await deleteGroup(world)).toBe("NONE");
     expect(await listed(world)).toEqual([]);
     const joined = world.join({ memberId: pending.value!.memberId });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(errorName(joined.value!.errorCode)).toBe("UNKNOWN_MEMBER_ID");
   });
 

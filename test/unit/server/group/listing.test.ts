@@ -46,11 +46,11 @@ test("does not list or describe uncommitted groups", async () => {
   const world = await openWorld();
   world.log.autoCommit = false;
   world.startCommit(1, { groupId: "new" });
-  await world.clock.settle();
+  await world.clock.runUntilIdle();
   expect(await list(world, { states: ["empty"] })).toEqual(["simple Empty"]);
   expect(await describeGroup(world, "new")).toBe(null);
   world.log.commit();
-  await world.clock.settle();
+  await world.clock.runUntilIdle();
   expect(await list(world, { states: ["empty"] })).toEqual(["new Empty", "simple Empty"]);
 });
 
@@ -63,7 +63,7 @@ test("yields to the event loop every 5 ms while describing many groups", async (
   expect(world.clock.pollCount - before).toBe(1);
   expect(result.isSettled).toBe(false);
   world.clock.tickMs = 0;
-  await world.clock.settle();
+  await world.clock.runUntilIdle();
   expect(result.value).toHaveLength(20);
 });
 
@@ -79,13 +79,13 @@ test("fails while a partition is loading, and omits an unreadable partition", as
   world.coordinator.onLeadership(1, 0, loading);
   expect(await list(world)).toBe("COORDINATOR_LOAD_IN_PROGRESS");
   open();
-  await world.clock.settle();
+  await world.clock.runUntilIdle();
   expect(await list(world)).toHaveLength(6);
   const unreadable = new MemoryLog();
   unreadable.batches.push(...loading.batches);
   unreadable.readError = new KafkaError("KAFKA_STORAGE_ERROR");
   world.coordinator.onLeadership(2, 0, unreadable);
-  await world.clock.settle();
+  await world.clock.runUntilIdle();
   expect(await list(world)).toHaveLength(6);
 });
 

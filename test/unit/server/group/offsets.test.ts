@@ -48,10 +48,10 @@ describe("committing", () => {
     const world = await GroupWorld.open();
     const [leader] = await world.stableGroup(1);
     await world.startMember();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(await world.commit(7, leader)).toEqual(["NONE"]);
     const rejoin = world.join({ memberId: leader!.memberId });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(await world.commit(8, member(rejoin.value!))).toEqual(["REBALANCE_IN_PROGRESS"]);
     expect(await world.commit(8, leader)).toEqual(["ILLEGAL_GENERATION"]);
     expect(await world.fetch()).toBe(7);
@@ -130,12 +130,12 @@ describe("fetching", () => {
     const commit = world.startCommit(2, {
       offsets: [offsetOf("topic", 0, 2), offsetOf("new", 0, 2)],
     });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(commit.isSettled).toBe(false);
     expect(await world.fetchAll()).toEqual(["topic-0=1"]);
     expect(await world.fetch()).toBe(1);
     world.log.commit();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(commit.isSettled).toBe(true);
     expect(await world.fetchAll()).toEqual(["new-0=2", "topic-0=2"]);
   });
@@ -145,7 +145,7 @@ describe("fetching", () => {
     await world.commit(1);
     world.log.autoCommit = false;
     world.startCommit(2);
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     let offset: number | undefined;
     void world.coordinator
       .fetchOffsets(
@@ -158,10 +158,10 @@ describe("fetching", () => {
       .then((result) => {
         offset = result.error === null ? result.value[0]!.partitions[0]!.offset : -2;
       });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(offset).toBeUndefined();
     world.log.commit();
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(offset).toBe(2);
   });
 
@@ -304,7 +304,7 @@ describe("deleted topics", () => {
     await world.commit(0, { groupId: "other", offsets: [offsetOf("gone", 0, 1)] });
     await world.commit(7, { groupId: "other" });
     world.coordinator.onTopicsDeleted([{ name: "gone", topicId: TOPIC_ID }]);
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(await world.fetchAll()).toEqual([]);
     expect(await world.fetchAll("other")).toEqual(["topic-0=7"]);
     const next = await world.failOver();
@@ -318,7 +318,7 @@ describe("deleted topics", () => {
     const next = new GroupWorld({}, world.log);
     next.coordinator.onLeadership(0, 1, world.log);
     next.coordinator.onTopicsDeleted([{ name: "gone", topicId: TOPIC_ID }]);
-    await next.clock.settle();
+    await next.clock.runUntilIdle();
     expect(await next.fetchAll()).toEqual([]);
   });
 });

@@ -21,7 +21,7 @@ async function staticGroup(world: GroupWorld, count: number): Promise<Member[]> 
 
 async function settled(world: GroupWorld, options: JoinOptions) {
   const join = world.join(options);
-  await world.clock.settle();
+  await world.clock.runUntilIdle();
   return join;
 }
 
@@ -34,7 +34,7 @@ async function expectKnownAfterFailover(world: GroupWorld, memberId: string) {
   const again = await settled(next, { groupInstanceId: "two", memberId });
   expect(joinErrorOf(again)).toBe("NONE");
   const sync = next.sync(member(again.value!), {}, { groupInstanceId: "two" });
-  await next.clock.settle();
+  await next.clock.runUntilIdle();
   expect(sync.value!.assignment.toString()).toBe("for 1");
 }
 
@@ -58,7 +58,7 @@ describe("a static member (KIP-345)", () => {
     });
     expect(back.value!.memberId).not.toBe(members[1]!.memberId);
     const sync = world.sync(member(back.value!), {}, { groupInstanceId: "two" });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(sync.value!.assignment.toString()).toBe("for 1");
     expect(await world.heartbeat(members[0]!)).toBe("NONE");
   });
@@ -69,7 +69,7 @@ describe("a static member (KIP-345)", () => {
     await settled(world, { groupInstanceId: "one" });
     const rejoin = await settled(world, { groupInstanceId: "one", memberId: old!.memberId });
     const sync = world.sync(old!, {}, { groupInstanceId: "one" });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     expect(joinErrorOf(rejoin)).toBe("FENCED_INSTANCE_ID");
     expect(syncErrorOf(sync)).toBe("FENCED_INSTANCE_ID");
     expect(await world.heartbeat(old!, { groupInstanceId: "one" })).toBe("FENCED_INSTANCE_ID");
@@ -120,7 +120,7 @@ describe("a static member (KIP-345)", () => {
     const joins = ["one", "two"].map((groupInstanceId) => world.join({ groupInstanceId }));
     await world.clock.advance(6_000);
     const waiting = world.sync(member(joins[1]!.value!), {}, { groupInstanceId: "two" });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     const back = await settled(world, { groupInstanceId: "two" });
     expect(syncErrorOf(waiting)).toBe("FENCED_INSTANCE_ID");
     expect(back.isSettled).toBe(false);

@@ -3,7 +3,7 @@ import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import type { ErrorName } from "../../../../src/protocol/errors/kafka-error.ts";
 import { AutoTopicCreation } from "../../../../src/server/lifecycle/auto-topic-creation.ts";
 import { type ApiError, apiError } from "../../../../src/server/controller/controller.ts";
-import { drained, ManualClock } from "../../base/manual-clock.ts";
+import { drained, ManualClock } from "../../../support/manual-clock.ts";
 import { RecordingLogger } from "../support/recording-logger.ts";
 
 test.each<[ErrorName, ErrorName, boolean]>([

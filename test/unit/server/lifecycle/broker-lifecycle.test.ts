@@ -6,7 +6,7 @@ import { BrokerLifecycle } from "../../../../src/server/lifecycle/broker-lifecyc
 import { startControlledShutdown } from "../../../../src/server/controller/broker-fencing.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import type { MetadataManager } from "../../../../src/server/lifecycle/metadata-manager.ts";
-import { drained, ManualClock } from "../../base/manual-clock.ts";
+import { drained, ManualClock } from "../../../support/manual-clock.ts";
 import { clusterOf, runOperations, DEFAULTS } from "../controller/cluster-image.ts";
 
 const HEARTBEAT_MS = 2_000;

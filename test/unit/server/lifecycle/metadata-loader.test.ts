@@ -7,7 +7,7 @@ import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import { MetadataLoader } from "../../../../src/server/lifecycle/metadata-loader.ts";
 import { imageRecords } from "../../../../src/server/controller/image-records.ts";
 import { BrokerMetadataPublisher } from "../../../../src/server/lifecycle/publisher.ts";
-import { ManualClock } from "../../storage/support/manual-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { clusterOf, DEFAULTS, topic, uuid, withTopics } from "../controller/cluster-image.ts";
 import { RecordingHost } from "./sim-node.ts";
 

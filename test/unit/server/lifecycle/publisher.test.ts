@@ -9,7 +9,7 @@ import { deleteTopics } from "../../../../src/server/controller/delete-topics.ts
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import { ImageBuilder, deltaFromEmpty } from "../../../../src/server/metadata/image-builder.ts";
 import { BrokerMetadataPublisher } from "../../../../src/server/lifecycle/publisher.ts";
-import { ManualClock } from "../../storage/support/manual-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { clusterOf, DEFAULTS, topic, uuid, withTopics } from "../controller/cluster-image.ts";
 import { RecordingHost } from "./sim-node.ts";
 

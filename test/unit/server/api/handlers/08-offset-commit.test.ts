@@ -42,7 +42,7 @@ async function openHandler() {
   const handler = offsetCommitHandler({ coordinator: world.coordinator, topics: TOPICS });
   const call = async (version: number, body: OffsetCommitRequest) => {
     const response = callBytes(handler, version, body);
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     return (await response).topics.map(({ partitions }) =>
       partitions.map(({ errorCode }) => errorName(errorCode)),
     );

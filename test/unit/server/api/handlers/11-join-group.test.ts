@@ -19,7 +19,7 @@ async function openHandlers() {
   const heartbeat = heartbeatHandler({ coordinator });
   const leave = leaveGroupHandler({ coordinator });
   const settle = async <T>(response: Promise<T>): Promise<T> => {
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     return response;
   };
   const joinAs = (version: number, groupId: string, memberId: string) =>
@@ -130,7 +130,7 @@ test("a client without an id of its own can join", async () => {
     },
     new FakeContext(9, null),
   );
-  await world.clock.settle();
+  await world.clock.runUntilIdle();
   expect(await response).toMatchObject({
     memberId: expect.stringMatching(/^-[0-9a-f]{8}-/) as string,
   });

@@ -39,5 +39,5 @@ test("a broker without groups has an empty list, one that loads says so", async 
     errorCode: errorCode("COORDINATOR_LOAD_IN_PROGRESS"),
     groups: [],
   });
-  await world.clock.settle();
+  await world.clock.runUntilIdle();
 });

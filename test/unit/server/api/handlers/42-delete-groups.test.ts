@@ -13,7 +13,7 @@ test("every version deletes what has no members, each group with its own error",
     await world.commit(1);
     const groupsNames = ["group", "busy", "nobody", "group"];
     const answer = callBytes(handler, version, { groupsNames });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     const { results } = await answer;
     expect(results.map((result) => [result.groupId, result.errorCode])).toEqual([
       ["group", 0],

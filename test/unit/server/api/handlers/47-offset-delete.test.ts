@@ -22,7 +22,7 @@ async function openHandler() {
     const partitions = [1, 0, 7, -1].map((partitionIndex) => ({ partitionIndex }));
     const topics = names.map((name) => ({ name, partitions }));
     const answer = callBytes(handler, 0, { groupId, topics });
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     const response = await answer;
     return {
       error: errorName(response.errorCode),

@@ -15,7 +15,7 @@ import {
   type GroupCoordinatorOptions,
 } from "../../../../../src/server/group/coordinator.ts";
 import { MemoryLog } from "./memory-log.ts";
-import { TestClock } from "./test-clock.ts";
+import { ManualClock } from "../../../../support/manual-clock.ts";
 
 export const OPTIONS: GroupCoordinatorOptions = {
   minSessionTimeoutMs: 6_000,
@@ -80,7 +80,7 @@ export interface Member {
 
 /** A test fixture: one group coordinator on one in-memory partition, with a manual clock. */
 export class GroupWorld {
-  readonly clock = new TestClock();
+  readonly clock = new ManualClock({ polls: "manual" });
   readonly log: MemoryLog;
   readonly coordinator: GroupCoordinator;
   partitionCount: number | null = 1;
@@ -107,7 +107,7 @@ export class GroupWorld {
   ): Promise<GroupWorld> {
     const world = new GroupWorld(options, log, seed);
     world.coordinator.onLeadership(0, world.log.leaderEpoch, world.log);
-    await world.clock.settle();
+    await world.clock.runUntilIdle();
     return world;
   }
 
@@ -116,7 +116,7 @@ export class GroupWorld {
    */
   async failOver(options: Partial<GroupCoordinatorOptions> = {}): Promise<GroupWorld> {
     this.coordinator.onResignation(0);
-    await this.clock.settle();
+    await this.clock.runUntilIdle();
     this.log.truncateToHighWatermark();
     this.log.leaderEpoch += 1;
     return GroupWorld.open(options, this.log, 2);
@@ -183,7 +183,7 @@ export class GroupWorld {
 
   async heartbeat(member: Member, options: HeartbeatOptions = {}): Promise<ErrorName> {
     const response = this.startHeartbeat(member, options);
-    await this.clock.settle();
+    await this.clock.runUntilIdle();
     return errorName(response.value!.errorCode);
   }
 
@@ -194,7 +194,7 @@ export class GroupWorld {
         members.map((member) => ({ groupInstanceId: null, reason: null, ...member })),
       ),
     );
-    await this.clock.settle();
+    await this.clock.runUntilIdle();
     const { value } = result;
     if (value!.error !== null) return [value!.error];
     return value!.value.map((result) => errorName(result.errorCode));
@@ -218,7 +218,7 @@ export class GroupWorld {
 
   async commit(offset: number, request: Partial<CommitRequest> = {}): Promise<ErrorName[]> {
     const result = this.startCommit(offset, request);
-    await this.clock.settle();
+    await this.clock.runUntilIdle();
     const { value } = result;
     if (value!.error !== null) return [value!.error];
     return value!.value.map((code) => errorName(code));
@@ -235,7 +235,7 @@ export class GroupWorld {
         requireStable,
       ),
     );
-    await this.clock.settle();
+    await this.clock.runUntilIdle();
     const { value } = result;
     if (value!.error !== null) throw new Error(value!.error);
     return value!.value[0]!.partitions[0]!.offset;
@@ -244,7 +244,7 @@ export class GroupWorld {
   /** Returns all the group's committed offsets, formatted as "topic-0=5". */
   async fetchAll(groupId = "group"): Promise<string[]> {
     const result = watch(this.coordinator.fetchOffsets({ groupId, topics: null }, false));
-    await this.clock.settle();
+    await this.clock.runUntilIdle();
     const { value } = result;
     if (value!.error !== null) throw new Error(value!.error);
     return value!.value
@@ -257,7 +257,7 @@ export class GroupWorld {
   /** Obtains a member id and joins with it. The result settles when the join phase completes. */
   async startMember(options: JoinOptions = {}): Promise<Watched<JoinGroupResponse>> {
     const first = this.join(options);
-    await this.clock.settle();
+    await this.clock.runUntilIdle();
     return this.join({ ...options, memberId: first.value!.memberId });
   }
 
@@ -283,7 +283,7 @@ export class GroupWorld {
     );
     for (const follower of members.slice(1)) this.sync(follower, {}, { groupId });
     this.sync(leader!, assignments, { groupId });
-    await this.clock.settle();
+    await this.clock.runUntilIdle();
     return [...members];
   }
 }
