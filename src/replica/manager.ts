@@ -9,9 +9,19 @@ import type { PartitionId } from "../storage/manager/options.ts";
 import { type AckGroup, Deadlines } from "./partition/delayed.ts";
 import { DelayedFetch, type FetchOptions, type FetchTarget } from "./fetch/delayed-fetch.ts";
 import { FollowedPartition } from "./partition/followed-partition.ts";
-import type { ClusterTopics, HostedPartition, HostedTopic, Replica } from "./hosted-topic.ts";
-import { remoteTopic, offlineFrom, OfflinePartition, leaderOf } from "./hosted-topic.ts";
-import { checkTopicNotRecreated, replicaOf, trafficOf } from "./hosted-topic.ts";
+import {
+  checkTopicNotRecreated,
+  type ClusterTopics,
+  type HostedPartition,
+  type HostedTopic,
+  leaderOf,
+  offlineFrom,
+  OfflinePartition,
+  remoteTopic,
+  type Replica,
+  replicaOf,
+  trafficOf,
+} from "./hosted-topic.ts";
 import {
   type AssignedConfig,
   configOf,
@@ -21,9 +31,8 @@ import {
 } from "./partition/assignments.ts";
 import { HostedTopics } from "./hosted-topics.ts";
 import { IsrChanges } from "./partition/isr-changes.ts";
-import type { LeaderContext } from "./partition/leader-context.ts";
+import { type LeaderContext, Partition } from "./partition/partition.ts";
 import { LogStarts } from "./partition/log-starts.ts";
-import { Partition } from "./partition/partition.ts";
 import { PartitionChanges } from "./partition-changes.ts";
 import type { PartitionLog } from "./partition/partition-log.ts";
 import { type TopicIdPartition, type LogEnd, logEndOf } from "./partition/log-ends.ts";

@@ -15,7 +15,7 @@ import {
   type PartitionConfig,
 } from "./assignments.ts";
 import { type AckKind, type AckSource, type AckWaiter, whenAcked } from "./delayed.ts";
-import { endOfEpoch } from "./end-of-epoch.ts";
+import { endOfEpoch, validateFetchPosition } from "./reconcile.ts";
 import { ExposedBytes } from "./exposed-bytes.ts";
 import { FollowerSessions, type SessionHost } from "./follower-sessions.ts";
 import {
@@ -26,7 +26,6 @@ import {
 } from "./isr-state.ts";
 import { type AppendOptions, ackOffsetOf, PartitionAcks } from "./acks.ts";
 import type { PartitionLog } from "./partition-log.ts";
-import { validateFetchPosition } from "./reconcile.ts";
 import { errorWithoutLease } from "./rejection.ts";
 import type {
   PartitionWatcher,
@@ -34,7 +33,6 @@ import type {
   ReadablePartition,
 } from "./readable-partition.ts";
 import type { SessionEndReason, ReplicaPosition } from "../stream/replication-messages.ts";
-import type { LeaderContext } from "./leader-context.ts";
 import type {
   Follower,
   FollowerSession,
@@ -43,6 +41,26 @@ import type {
 } from "../stream/replication-ports.ts";
 import { noTraffic, type Traffic } from "./traffic.ts";
 import { hasEnoughInsyncReplicas, type IsrSizes, nextHighWatermark } from "./high-watermark.ts";
+
+/** The broker services and callbacks that a leader partition uses. */
+export interface LeaderContext {
+  readonly nodeId: number;
+  readonly nowMs: () => number;
+  /** The broker registrations, from metadata at least as recent as the partition's own state. */
+  readonly brokers: BrokerIncarnations;
+  /**
+   * Whether the controller has recently confirmed this broker's heartbeat. Checked before every ack
+   * (rule `leader-lease`).
+   */
+  readonly holdsLease: () => boolean;
+  /**
+   * Called when acks are withheld for lack of a lease. The owner must call `releaseAcks` once the
+   * lease is renewed.
+   */
+  readonly onAcksWithheld: (partition: Partition) => void;
+  /** Called when the partition's ISR may need to expand. */
+  readonly onIsrMayExpand: (partition: Partition) => void;
+}
 
 /**
  * A partition for which this broker is the leader. It appends batches, tracks followers, advances

@@ -21,8 +21,7 @@ import type {
 } from "../../../src/replica/partition/assignments.ts";
 import type { LogStore } from "../../../src/replica/partition/log-store.ts";
 import { ReplicaManager } from "../../../src/replica/manager.ts";
-import type { LeaderContext } from "../../../src/replica/partition/leader-context.ts";
-import type { Partition } from "../../../src/replica/partition/partition.ts";
+import type { LeaderContext, Partition } from "../../../src/replica/partition/partition.ts";
 import type { PartitionLog } from "../../../src/replica/partition/partition-log.ts";
 import { SINGLE_NODE } from "../../../src/replica/replication.ts";
 import type {

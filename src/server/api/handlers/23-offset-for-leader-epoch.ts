@@ -1,7 +1,7 @@
 import { APIS } from "../../../protocol/apis.ts";
 import { errorCode, type ErrorName } from "../../../protocol/errors/kafka-error.ts";
 import type { OffsetForLeaderEpochResponse } from "../../../protocol/messages/23-offset-for-leader-epoch.ts";
-import { endOfEpoch, UNKNOWN_END } from "../../../replica/partition/end-of-epoch.ts";
+import { endOfEpoch, UNKNOWN_END } from "../../../replica/partition/reconcile.ts";
 import type { ReplicaManager } from "../../../replica/manager.ts";
 import type { Partition } from "../../../replica/partition/partition.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";

@@ -1,8 +1,7 @@
 import { describe, expect, test, vi } from "vitest";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import type { Leadership } from "../../../../src/replica/partition/assignments.ts";
-import type { LeaderContext } from "../../../../src/replica/partition/leader-context.ts";
-import { Partition } from "../../../../src/replica/partition/partition.ts";
+import { type LeaderContext, Partition } from "../../../../src/replica/partition/partition.ts";
 import type {
   FollowerSession,
   LedPartitionWatcher,
