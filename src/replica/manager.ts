@@ -4,7 +4,7 @@ import type { Logger } from "../base/logger.ts";
 import { MemoryBudget } from "../base/memory-budget.ts";
 import { TimeSlice } from "../base/time-slice.ts";
 import { TimerQueue } from "../base/timer-queue.ts";
-import type { ErrorName } from "../protocol/errors/kafka-error.ts";
+import { type ErrorName, KafkaError } from "../protocol/errors/kafka-error.ts";
 import type { PartitionId } from "../storage/manager/options.ts";
 import { type AckGroup, Deadlines } from "./partition/delayed.ts";
 import { DelayedFetch, type FetchOptions, type FetchTarget } from "./fetch/delayed-fetch.ts";
@@ -14,6 +14,7 @@ import {
   type ClusterTopics,
   type HostedPartition,
   type HostedTopic,
+  HostedTopics,
   leaderOf,
   offlineFrom,
   OfflinePartition,
@@ -29,20 +30,18 @@ import {
   type LeaderAssignment,
   type ReplicaAssignment,
 } from "./partition/assignments.ts";
-import { HostedTopics } from "./hosted-topics.ts";
-import { IsrChanges } from "./partition/isr-changes.ts";
+import { type AlterIsr, IsrChanges } from "./partition/isr-changes.ts";
 import { type LeaderContext, Partition } from "./partition/partition.ts";
 import { LogStarts } from "./partition/log-starts.ts";
 import { PartitionChanges } from "./partition-changes.ts";
-import type { PartitionLog } from "./partition/partition-log.ts";
+import type { LogStore, PartitionLog } from "./partition/partition-log.ts";
 import { type TopicIdPartition, type LogEnd, logEndOf } from "./partition/log-ends.ts";
-import type { LogStore } from "./partition/log-store.ts";
 import { RecordDeletions } from "./record-deletions.ts";
 import type { ReadablePartition, ReadScope } from "./partition/readable-partition.ts";
 import { isStorageError } from "./partition/rejection.ts";
-import { SINGLE_NODE, type Replication } from "./replication.ts";
-import type { LedPartitions } from "./stream/replication-ports.ts";
+import type { LeaderStreams, LedPartitions } from "./stream/replication-ports.ts";
 import { addTraffic, noTraffic, type Traffic } from "./partition/traffic.ts";
+import type { BrokerIncarnations } from "./partition/isr-state.ts";
 
 /**
  * Timer granularity for produce deadlines. Produce timeouts are typically 30 s or more, whereas a
@@ -51,6 +50,32 @@ import { addTraffic, noTraffic, type Traffic } from "./partition/traffic.ts";
 const PRODUCE_GRANULARITY_MS = 100;
 const FETCH_GRANULARITY_MS = 10;
 const NO_LEADER = -1;
+
+/**
+ * The cluster-facing services that replicas use: replication streams, ISR changes, broker
+ * registrations and the leader lease.
+ */
+export interface Replication {
+  readonly streams: Pick<LeaderStreams, "follow" | "unfollow">;
+  readonly alterIsr: AlterIsr;
+  readonly brokers: BrokerIncarnations;
+  /**
+   * Whether this broker's leader lease is valid. Checked before every ack if another replica could
+   * be elected (rule `leader-lease`).
+   */
+  readonly holdsLease: () => boolean;
+  /** Returns the current value of replica.lag.time.max.ms. */
+  readonly lagMaxMs: () => number;
+}
+
+/** The Replication of a single-node cluster, which has no followers and needs no lease. */
+export const SINGLE_NODE: Replication = {
+  streams: { follow: () => undefined, unfollow: () => undefined },
+  alterIsr: () => Promise.reject(new KafkaError("NOT_CONTROLLER")),
+  brokers: { brokerEpoch: () => null, isActive: () => false },
+  holdsLease: () => true,
+  lagMaxMs: () => Infinity,
+};
 
 /**
  * Owns all replicas on this broker, like Kafka's ReplicaManager. Request handlers look up

@@ -6,10 +6,9 @@ import type { Leadership } from "./partition/assignments.ts";
 import { FollowedPartition } from "./partition/followed-partition.ts";
 import { type HostedPartition, OfflinePartition } from "./hosted-topic.ts";
 import type { IsrChange } from "./partition/isr-changes.ts";
-import type { ReplicaManager } from "./manager.ts";
+import type { ReplicaManager, Replication } from "./manager.ts";
 import { Partition } from "./partition/partition.ts";
 import type { PartitionLog } from "./partition/partition-log.ts";
-import type { Replication } from "./replication.ts";
 
 /** The broker services that StuckLeaders uses. */
 export interface StuckLeadersDependencies {

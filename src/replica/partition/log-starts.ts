@@ -1,5 +1,4 @@
-import type { LogStore } from "./log-store.ts";
-import type { PartitionLog } from "./partition-log.ts";
+import type { LogStore, PartitionLog } from "./partition-log.ts";
 
 /**
  * Advances log start offsets and tracks how much of each advance is checkpointed. Only the

@@ -1,4 +1,5 @@
-import type { Log } from "../../storage/log/log.ts";
+import type { Log, LogConfig } from "../../storage/log/log.ts";
+import type { PartitionId } from "../../storage/manager/options.ts";
 
 /** The subset of Log that a replica uses. */
 export type PartitionLog = Pick<
@@ -30,3 +31,26 @@ export type PartitionLog = Pick<
   | "updateConfig"
   | "writtenEndOffset"
 >;
+
+/** The subset of LogManager that replicas use. */
+export interface LogStore {
+  openLog(id: PartitionId, config: LogConfig): Promise<PartitionLog>;
+  /**
+   * Returns a function that creates the log synchronously, or null if the log already exists or
+   * creating it needs disk I/O.
+   */
+  syncLogFactory(id: PartitionId): ((config: LogConfig) => PartitionLog) | null;
+  deleteLog(topic: string, partitionIndex: number): Promise<void>;
+  /** Durably checkpoints the log start offset. */
+  checkpointLogStart(log: PartitionLog): Promise<void>;
+  /** Durably checkpoints the log's recovery point. */
+  checkpointRecoveryPoint(log: PartitionLog): Promise<void>;
+  /** Returns the high watermark that replication-offset-checkpoint held at startup. */
+  checkpointedHighWatermark(topic: string, partitionIndex: number): number | undefined;
+  /**
+   * Sets the callback that supplies the high watermarks to write to replication-offset-checkpoint.
+   */
+  setHighWatermarkSource(
+    source: (topic: string, partitionIndex: number) => number | undefined,
+  ): void;
+}

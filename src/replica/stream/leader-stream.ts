@@ -3,7 +3,7 @@ import { addressText, type RpcAddress } from "../../base/rpc.ts";
 import type { Hello } from "../../rpc/hello.ts";
 import { PeerLink, type PeerLinkDependencies } from "../../rpc/peer-link.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";
-import { PausedLogs } from "./held-logs.ts";
+import { PausedLogs, type Throttle } from "./throttle.ts";
 import {
   decodeLeaderMessage,
   encodeFollowerMessage,
@@ -20,7 +20,6 @@ import {
 } from "./replication-messages.ts";
 import type { FollowedLog } from "./replication-ports.ts";
 import { SizesByOffset } from "./sizes-by-offset.ts";
-import type { Throttle } from "./throttle.ts";
 
 /** Identifies the leader of a LeaderStream and supplies the state shared with other streams. */
 export interface LeaderStreamOptions {

@@ -3,8 +3,7 @@ import { DiskError } from "../../../src/base/disk.ts";
 import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { KafkaError } from "../../../src/protocol/errors/kafka-error.ts";
 import type { AlterIsr } from "../../../src/replica/partition/isr-changes.ts";
-import { ReplicaManager } from "../../../src/replica/manager.ts";
-import { SINGLE_NODE } from "../../../src/replica/replication.ts";
+import { ReplicaManager, SINGLE_NODE } from "../../../src/replica/manager.ts";
 import {
   assignmentOf,
   batch,

@@ -19,11 +19,9 @@ import type {
   LeaderAssignment,
   PartitionConfig,
 } from "../../../src/replica/partition/assignments.ts";
-import type { LogStore } from "../../../src/replica/partition/log-store.ts";
-import { ReplicaManager } from "../../../src/replica/manager.ts";
+import type { LogStore, PartitionLog } from "../../../src/replica/partition/partition-log.ts";
+import { ReplicaManager, SINGLE_NODE } from "../../../src/replica/manager.ts";
 import type { LeaderContext, Partition } from "../../../src/replica/partition/partition.ts";
-import type { PartitionLog } from "../../../src/replica/partition/partition-log.ts";
-import { SINGLE_NODE } from "../../../src/replica/replication.ts";
 import type {
   LogAppendOptions,
   LogAppendResult,

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { textAt } from "../../../../src/protocol/codec/text.ts";
+import { textAt } from "../../../../src/protocol/codec/reader.ts";
 import { fc } from "../../../support/fast-check.ts";
 
 test("textAt decodes UTF-8 correctly whatever is in its cache", () => {

@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from "vitest";
 import { must } from "../../../../../src/base/assert.ts";
 import { errorName } from "../../../../../src/protocol/errors/kafka-error.ts";
-import { SINGLE_NODE } from "../../../../../src/replica/replication.ts";
+import { SINGLE_NODE } from "../../../../../src/replica/manager.ts";
 import { deleteRecordsHandler } from "../../../../../src/server/api/handlers/21-delete-records.ts";
 import { batch, LOG_CONFIG, Node, settle, stateOf } from "../../../replica/support.ts";
 import { call, FakeContext } from "./support.ts";
