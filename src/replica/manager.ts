@@ -1,6 +1,8 @@
 import type { Clock } from "../base/clock.ts";
 import type { Uuid } from "../base/ids.ts";
+import { KeyedMutex } from "../base/keyed-mutex.ts";
 import type { Logger } from "../base/logger.ts";
+import { MailboxClosedError } from "../base/mailbox.ts";
 import { MemoryBudget } from "../base/memory-budget.ts";
 import { TimeSlice } from "../base/time-slice.ts";
 import { TimerQueue } from "../base/timer-queue.ts";
@@ -33,7 +35,6 @@ import {
 import { type AlterIsr, IsrChanges } from "./partition/isr-changes.ts";
 import { type LeaderContext, Partition } from "./partition/partition.ts";
 import { LogStarts } from "./partition/log-starts.ts";
-import { PartitionChanges } from "./partition-changes.ts";
 import type { LogStore, PartitionLog } from "./partition/partition-log.ts";
 import { type TopicIdPartition, type LogEnd, logEndOf } from "./partition/log-ends.ts";
 import { RecordDeletions } from "./record-deletions.ts";
@@ -93,7 +94,7 @@ export class ReplicaManager implements LedPartitions {
   readonly #fetchDeadlines: Deadlines;
   readonly #topics = new HostedTopics();
   #cluster: ClusterTopics = { topicsByName: new Map(), topicsById: new Map() };
-  readonly #changes = new PartitionChanges();
+  readonly #changes = new KeyedMutex();
   readonly #logStarts: LogStarts;
   readonly #replication: Replication;
   readonly #isrChanges: IsrChanges;
@@ -338,7 +339,7 @@ export class ReplicaManager implements LedPartitions {
    * rejects with the log's error.
    */
   becomeLeader(assignment: LeaderAssignment): Promise<Partition> {
-    return this.#changes.run(assignment.topic, assignment.partitionIndex, async () => {
+    return this.#change(assignment.topic, assignment.partitionIndex, async () => {
       await this.#removeOlderTopic(assignment);
       const hosted = this.#hosted(assignment);
       if (hosted instanceof Partition && hosted.isLeader) {
@@ -366,7 +367,7 @@ export class ReplicaManager implements LedPartitions {
    */
   maybeLeadDeferred(assignment: LeaderAssignment): boolean {
     const { topic, topicId, partitionIndex, config } = assignment;
-    if (this.#isClosed || this.#changes.has(topic, partitionIndex)) return false;
+    if (this.#isClosed || this.#changes.has(`${topic}-${partitionIndex}`)) return false;
     const isNameFree = (this.#topics.byName(topic)?.topicId ?? topicId) === topicId;
     if (!isNameFree || this.#hosted(assignment) !== undefined) return false;
     const create = this.#logs.syncLogFactory(assignment);
@@ -392,7 +393,7 @@ export class ReplicaManager implements LedPartitions {
     this.partition(topic, partitionIndex)?.resign();
     // During shutdown, leadership moves to other brokers and there is no need to follow them.
     if (this.#isClosed) return Promise.resolve();
-    return this.#changes.run(topic, partitionIndex, async () => {
+    return this.#change(topic, partitionIndex, async () => {
       await this.#removeOlderTopic(assignment);
       const hosted = replicaOf(this.#hosted(assignment));
       if (hosted instanceof FollowedPartition) {
@@ -413,7 +414,7 @@ export class ReplicaManager implements LedPartitions {
    */
   remove(topic: string, partitionIndex: number): Promise<void> {
     this.#removeReplica(topic, partitionIndex);
-    return this.#changes.run(topic, partitionIndex, async () => {
+    return this.#change(topic, partitionIndex, async () => {
       // Remove it again: an earlier queued change may have opened it since the call.
       this.#removeReplica(topic, partitionIndex);
       await this.#logs.deleteLog(topic, partitionIndex);
@@ -429,7 +430,7 @@ export class ReplicaManager implements LedPartitions {
     { topic, topicId, partitionIndex }: PartitionId,
     open: (replica: Replica) => Promise<PartitionLog>,
   ): Promise<void> {
-    return this.#changes.run(topic, partitionIndex, async () => {
+    return this.#change(topic, partitionIndex, async () => {
       const replica = this.replica(topicId, partitionIndex);
       if (replica === undefined) return;
       try {
@@ -463,7 +464,6 @@ export class ReplicaManager implements LedPartitions {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#topics.dropDeferred();
-    const changed = this.#changes.close();
     this.#isrChanges.close();
     const ends: Promise<void>[] = [];
     for (const topic of this.topics) {
@@ -473,8 +473,14 @@ export class ReplicaManager implements LedPartitions {
       }
     }
     await Promise.all(ends);
-    await changed;
+    await this.#changes.settled();
     this.#timers.close();
+  }
+
+  /** Runs `task` after earlier changes to the partition. Rejects once the manager is closed. */
+  #change<T>(topic: string, partitionIndex: number, task: () => Promise<T>): Promise<T> {
+    if (this.#isClosed) return Promise.reject(new MailboxClosedError("Replica manager is closed"));
+    return this.#changes.run(`${topic}-${partitionIndex}`, task);
   }
 
   /** Removes an older topic that has the same name but a different id. */
