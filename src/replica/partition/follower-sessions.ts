@@ -2,6 +2,7 @@ import { assert } from "../../base/assert.ts";
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { LogReadOptions, LogReadResult } from "../../storage/log/log.ts";
 import { hasSpareReplica, type IsrSizes } from "./high-watermark.ts";
+import type { PartitionLog } from "./partition-log.ts";
 import type { ReadableFollower } from "./readable-partition.ts";
 import type { ReplicaPosition } from "../stream/replication-messages.ts";
 import type {
@@ -12,30 +13,45 @@ import type {
 
 /** The leader partition, as seen by its followers' replication sessions. */
 export interface SessionHost {
+  readonly log: Pick<PartitionLog, "read">;
   readonly leaderEpoch: number;
   readonly highWatermark: number;
   readonly logStartOffset: number;
   readonly logEndOffset: number;
   readonly isrSizes: IsrSizes;
-  readForFollower(options: Omit<LogReadOptions, "endOffset">): Promise<LogReadResult>;
-  onProgress(follower: Follower, receivedOffset: number, safeOffset: number): void;
-  onSessionEnd(follower: Follower): void;
+}
+
+/** Receives the events of one follower's session. */
+export interface SessionListener {
+  readonly onProgress: (receivedOffset: number, safeOffset: number) => void;
+  readonly onEnd: () => void;
 }
 
 /** The replication sessions of one leader partition, at most one per follower broker. */
 export class FollowerSessions {
+  readonly #host: SessionHost;
   readonly #sessions = new Map<number, Session>();
+
+  constructor(host: SessionHost) {
+    this.#host = host;
+  }
 
   /** Starts a session, ending the broker's previous session if it has one. */
   begin(
-    host: SessionHost,
     follower: Follower,
     position: ReplicaPosition,
     watcher: LedPartitionWatcher,
+    listener: SessionListener,
   ): FollowerSession {
     const older = this.#sessions.get(follower.brokerId);
     if (older !== undefined) this.#end(older, "NOT_LEADER_OR_FOLLOWER");
-    const session = new Session(host, follower, position, watcher, () => this.#forget(session));
+    const session = new Session(this.#host, follower, position, watcher, {
+      onProgress: listener.onProgress,
+      onEnd: () => {
+        this.#forget(session);
+        listener.onEnd();
+      },
+    });
     this.#sessions.set(follower.brokerId, session);
     return session;
   }
@@ -79,22 +95,22 @@ class Session implements FollowerSession {
   receivedOffset = -1;
   followerStartOffset: number;
   readonly #host: SessionHost;
-  readonly #onEnd: () => void;
-  #isOver = false;
+  readonly #listener: SessionListener;
+  #isEnded = false;
 
   constructor(
     host: SessionHost,
     follower: Follower,
     { logStartOffset }: ReplicaPosition,
     watcher: LedPartitionWatcher,
-    onEnd: () => void,
+    listener: SessionListener,
   ) {
     this.#host = host;
     this.follower = follower;
     this.followerStartOffset = logStartOffset;
     this.watcher = watcher;
     this.leaderEpoch = host.leaderEpoch;
-    this.#onEnd = onEnd;
+    this.#listener = listener;
   }
 
   get highWatermark(): number {
@@ -114,7 +130,7 @@ class Session implements FollowerSession {
   }
 
   read(options: Omit<LogReadOptions, "endOffset">): Promise<LogReadResult> {
-    return this.#host.readForFollower(options);
+    return this.#host.log.read({ endOffset: this.logEndOffset, ...options });
   }
 
   reportProgress(
@@ -122,20 +138,19 @@ class Session implements FollowerSession {
     safeOffset: number,
     logStartOffset = this.followerStartOffset,
   ): void {
-    if (this.#isOver) return;
+    if (this.#isEnded) return;
     assert(
       receivedOffset <= this.#host.logEndOffset,
       "a follower's received offset is not beyond the leader's log end",
     );
     this.receivedOffset = receivedOffset;
     this.followerStartOffset = logStartOffset;
-    this.#host.onProgress(this.follower, receivedOffset, safeOffset);
+    this.#listener.onProgress(receivedOffset, safeOffset);
   }
 
   end(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
-    this.#onEnd();
-    this.#host.onSessionEnd(this.follower);
+    if (this.#isEnded) return;
+    this.#isEnded = true;
+    this.#listener.onEnd();
   }
 }

@@ -68,6 +68,7 @@ export class IsrState {
    * commit. They count toward the high watermark (invariant `high-watermark-covers-pending-isr`).
    */
   readonly #pending = new Set<number>();
+  /** Whether an ISR proposal is in flight or waiting to appear in the metadata. */
   #isProposing = false;
   /** Whether an earlier proposal had an unknown outcome and may still be committed. */
   #hasUnknownOutcome = false;
@@ -81,15 +82,6 @@ export class IsrState {
     this.#nodeId = nodeId;
     this.#committed = committed;
     this.#epochStartMs = nowMs;
-  }
-
-  get committed(): CommittedReplicas {
-    return this.#committed;
-  }
-
-  /** Whether an ISR proposal is in flight or waiting to appear in the metadata. */
-  get isProposing(): boolean {
-    return this.#isProposing;
   }
 
   /**

@@ -2,12 +2,7 @@ import { assert } from "../../base/assert.ts";
 import type { Uuid } from "../../base/ids.ts";
 import { Mailbox } from "../../base/mailbox.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
-import type {
-  LogAppendResult,
-  LogConfig,
-  LogReadOptions,
-  LogReadResult,
-} from "../../storage/log/log.ts";
+import type { LogAppendResult, LogConfig } from "../../storage/log/log.ts";
 import {
   isrSizesOf,
   type Leadership,
@@ -76,7 +71,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   readonly #context: LeaderContext;
   #log: PartitionLog;
   readonly #isr: IsrState;
-  readonly #sessions = new FollowerSessions();
+  readonly #sessions = new FollowerSessions(this);
   #writtenBeforeFailure = 0;
   #hasLostRecords = false;
   /** Client traffic since this replica became leader. */
@@ -400,7 +395,10 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     const ends = { endOfEpoch: (epoch: number) => endOfEpoch(this, epoch) };
     const reason = validateFetchPosition({ ...view, ...ends }, position);
     if (reason !== null) return reason;
-    const session = this.#sessions.begin(this, follower, position, watcher);
+    const session = this.#sessions.begin(follower, position, watcher, {
+      onProgress: (received, safe) => this.#onFollowerProgress(follower, received, safe),
+      onEnd: () => this.#isr.disconnect(follower, this.#offsets(), this.#context.nowMs()),
+    });
     this.#isr.connect(follower, this.#offsets(), this.#context.nowMs());
     return session;
   }
@@ -409,21 +407,6 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   followersWith(offset: number): readonly ReadableFollower[] {
     const { isr } = this.#leadership;
     return this.#sessions.followersWith(offset).filter(({ brokerId }) => isr.includes(brokerId));
-  }
-
-  readForFollower(options: Omit<LogReadOptions, "endOffset">): Promise<LogReadResult> {
-    return this.log.read({ endOffset: this.logEndOffset, ...options });
-  }
-
-  onProgress(follower: Follower, receivedOffset: number, safeOffset: number): void {
-    const progress = { receivedOffset, safeOffset };
-    this.#isr.progress(follower, progress, this.#offsets(), this.#context.nowMs());
-    this.#advance();
-    if (!this.#leadership.isr.includes(follower.brokerId)) this.#context.onIsrMayExpand(this);
-  }
-
-  onSessionEnd(follower: Follower): void {
-    this.#isr.disconnect(follower, this.#offsets(), this.#context.nowMs());
   }
 
   /**
@@ -509,6 +492,13 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     if (!this.#isLeader) return;
     this.#isLeader = false;
     this.#end(new KafkaError("NOT_LEADER_OR_FOLLOWER"));
+  }
+
+  #onFollowerProgress(follower: Follower, receivedOffset: number, safeOffset: number): void {
+    const progress = { receivedOffset, safeOffset };
+    this.#isr.progress(follower, progress, this.#offsets(), this.#context.nowMs());
+    this.#advance();
+    if (!this.#leadership.isr.includes(follower.brokerId)) this.#context.onIsrMayExpand(this);
   }
 
   #listen(): void {
