@@ -15,7 +15,8 @@ import { readBatchRecords } from "../../../src/protocol/records/record.ts";
 import { ClientBatches } from "../../../src/replica/client-batches.ts";
 import { InlineOffload } from "../../../src/server/process/offload.ts";
 import type { LogConfig } from "../../../src/storage/segment/log-config.ts";
-import { LOG_CONFIG, ManualClock } from "./support.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import { LOG_CONFIG } from "./support.ts";
 
 const CODECS = ["none", "gzip", "snappy", "lz4", "zstd"] as const;
 const COMPRESSED = CODECS.slice(1);

@@ -4,13 +4,13 @@ import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { KafkaError } from "../../../src/protocol/errors/kafka-error.ts";
 import type { AlterIsr } from "../../../src/replica/partition/isr-changes.ts";
 import { ReplicaManager, SINGLE_NODE } from "../../../src/replica/manager.ts";
+import { settle } from "../../support/manual-clock.ts";
 import {
   assignmentOf,
   batch,
   LOG_CONFIG,
   Node,
   OTHER_TOPIC_ID,
-  settle,
   stateOf,
   TOPIC_ID,
 } from "./support.ts";

@@ -8,7 +8,8 @@ import { MemoryDisk } from "../../../src/sim/runtime/memory-disk.ts";
 import type { LogConfig } from "../../../src/storage/log/log.ts";
 import { LogManager } from "../../../src/storage/manager/log-manager.ts";
 import { NO_OFFLOAD } from "../server/api/handlers/support.ts";
-import { assignmentOf, LOG_CONFIG, ManualClock } from "./support.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import { assignmentOf, LOG_CONFIG } from "./support.ts";
 
 type HeldOperation = "writev" | "datasync";
 

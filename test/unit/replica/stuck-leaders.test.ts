@@ -3,7 +3,8 @@ import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { type ErrorName, KafkaError } from "../../../src/protocol/errors/kafka-error.ts";
 import type { IsrChange } from "../../../src/replica/partition/isr-changes.ts";
 import { StuckLeaders } from "../../../src/replica/stuck-leaders.ts";
-import { assignmentOf, batch, Node, settle, TOPIC_ID } from "./support.ts";
+import { settle } from "../../support/manual-clock.ts";
+import { assignmentOf, batch, Node, TOPIC_ID } from "./support.ts";
 
 const CLIENT = { requiredAcks: 1, origin: "client" } as const;
 const RESIGN_AFTER_MS = 3_500;
@@ -37,7 +38,7 @@ async function startLeader(
   );
   const run = async (ms: number): Promise<void> => {
     for (let at = 0; at < ms; at += 100) {
-      clock.advance(100);
+      clock.advanceSync(100);
       await settle();
     }
   };

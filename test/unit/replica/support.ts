@@ -1,4 +1,3 @@
-import type { Clock, Timer } from "../../../src/base/clock.ts";
 import { DiskError } from "../../../src/base/disk.ts";
 import type { Uuid } from "../../../src/base/ids.ts";
 import { SILENT_LOGGER } from "../../../src/base/logger.ts";
@@ -35,6 +34,7 @@ import type { ProducerSnapshotEntry } from "../../../src/storage/format/producer
 import type { AbortedTransaction } from "../../../src/storage/format/txn-index.ts";
 import { DEFAULT_LOG_CONFIG } from "../../../src/storage/segment/log-config.ts";
 import { NO_OFFLOAD } from "../server/api/handlers/support.ts";
+import { ManualClock, settle } from "../../support/manual-clock.ts";
 
 export const TOPIC_ID = "AAAAAAAAAAAAAAAAAAAAAQ" as Uuid;
 export const OTHER_TOPIC_ID = "AAAAAAAAAAAAAAAAAAAAAg" as Uuid;
@@ -46,56 +46,6 @@ export const PARTITION_CONFIG: PartitionConfig = {
   minInsyncReplicas: 1,
   isUncleanElectionEnabled: false,
 };
-
-/** A clock that advances only when the test calls `advance`. */
-export class ManualClock implements Clock {
-  #nowMs = 0;
-  #timers: { dueMs: number; callback: () => void }[] = [];
-
-  nowMs(): number {
-    return this.#nowMs;
-  }
-
-  wallMs(): number {
-    return 1_800_000_000_000 + this.#nowMs;
-  }
-
-  after(delayMs: number, callback: () => void): Timer {
-    const timer = { dueMs: this.#nowMs + Math.max(0, delayMs), callback };
-    this.#timers.push(timer);
-    return {
-      cancel: () => {
-        this.#timers = this.#timers.filter((other) => other !== timer);
-      },
-    };
-  }
-
-  afterPoll(callback: () => void): void {
-    setImmediate(callback);
-  }
-
-  get pendingCount(): number {
-    return this.#timers.length;
-  }
-
-  /** Advances the clock and runs each due timer at its own time. */
-  advance(ms: number): void {
-    const endMs = this.#nowMs + ms;
-    for (;;) {
-      const next = this.#timers
-        .filter(({ dueMs }) => dueMs <= endMs)
-        .reduce<{ dueMs: number; callback: () => void } | undefined>(
-          (first, timer) => (first === undefined || timer.dueMs < first.dueMs ? timer : first),
-          undefined,
-        );
-      if (next === undefined) break;
-      this.#timers = this.#timers.filter((timer) => timer !== next);
-      this.#nowMs = Math.max(this.#nowMs, next.dueMs);
-      next.callback();
-    }
-    this.#nowMs = endMs;
-  }
-}
 
 /** An in-memory log whose records become safe only when the test calls `makeSafe`. */
 export class FakeLog implements PartitionLog {
@@ -414,15 +364,6 @@ export function batch(
     timestampMs: 1_000,
     ...options,
   });
-}
-
-/** Runs ten event loop ticks, so that all promises that can settle do so. */
-export async function settle(): Promise<void> {
-  for (let tick = 0; tick < 10; tick += 1) {
-    await new Promise((resolve) => {
-      setImmediate(resolve);
-    });
-  }
 }
 
 /** Returns "pending", "resolved", or the error name that the promise was rejected with. */

@@ -5,7 +5,8 @@ import { DelayedFetch, type FetchTarget } from "../../../../src/replica/fetch/de
 import { noTraffic } from "../../../../src/replica/partition/traffic.ts";
 import type { Partition } from "../../../../src/replica/partition/partition.ts";
 import { TimerQueue } from "../../../../src/base/timer-queue.ts";
-import { ManualClock, settle, stateOf, TOPIC_ID } from "../support.ts";
+import { ManualClock, settle } from "../../../support/manual-clock.ts";
+import { stateOf, TOPIC_ID } from "../support.ts";
 
 /**
  * Creates a fetch of one partition whose log lends out ten-byte buffers and counts those not yet
@@ -92,7 +93,7 @@ test("holds no memory while waiting, and returns the available records at the de
   await settle();
   expect(lent).toEqual({ now: 0, ever: 1 });
   expect(memory.usedBytes).toBe(0);
-  clock.advance(600);
+  clock.advanceSync(600);
   expect((await response)![0]!.records.length).toBe(10);
 });
 
@@ -148,7 +149,7 @@ describe("memory", () => {
     const { fetch, clock } = setUp({ minBytes: 1, memory });
     const response = fetch.run();
     await settle();
-    clock.advance(600);
+    clock.advanceSync(600);
     const [partition] = (await response)!;
     expect(partition).toMatchObject({ errorCode: 0, highWatermark: 1 });
     expect(partition!.records.length).toBe(0);

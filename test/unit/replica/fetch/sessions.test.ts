@@ -4,7 +4,8 @@ import { errorName } from "../../../../src/protocol/errors/kafka-error.ts";
 import type { FetchResponse } from "../../../../src/protocol/messages/01-fetch.ts";
 import type { FetchSessions } from "../../../../src/replica/fetch/sessions.ts";
 import { fetchHandler } from "../../../../src/server/api/handlers/01-fetch.ts";
-import { batch, Node, OTHER_TOPIC_ID, settle, TOPIC_ID } from "../support.ts";
+import { settle } from "../../../support/manual-clock.ts";
+import { batch, Node, OTHER_TOPIC_ID, TOPIC_ID } from "../support.ts";
 import { call, FakeContext } from "../../server/api/handlers/support.ts";
 import { newFetchSessions } from "../../server/support/fetch-sessions.ts";
 
@@ -269,7 +270,7 @@ describe("a fetch session", () => {
     const parked = world.fetch({ id, epoch: 1, maxWaitMs: 500 });
     await settle();
     expect(errorOf(await world.fetch({ id, epoch: 2 }))).toBe("NONE");
-    world.node.clock.advance(1_000);
+    world.node.clock.advanceSync(1_000);
     const late = await parked;
     expect(errorOf(late)).toBe("INVALID_FETCH_SESSION_EPOCH");
     expect(late).toMatchObject({ sessionId: id, responses: [] });
@@ -306,7 +307,7 @@ describe("a full fetch session cache", () => {
     const world = await World.leading(3, { maxSessions: 2 });
     await world.open(1);
     await world.open(1);
-    world.node.clock.advance(EVICTION_MS);
+    world.node.clock.advanceSync(EVICTION_MS);
     expect(await world.open(3)).toBe(0);
     expect(world.sessions).toMatchObject({ sessionCount: 2, evictionCount: 0 });
   });
@@ -315,9 +316,9 @@ describe("a full fetch session cache", () => {
     const world = await World.leading(2, { maxSessions: 2 });
     const first = await world.open(2);
     const second = await world.open(2);
-    world.node.clock.advance(1_000);
+    world.node.clock.advanceSync(1_000);
     await world.fetch({ id: first, epoch: 1 });
-    world.node.clock.advance(EVICTION_MS - 500);
+    world.node.clock.advanceSync(EVICTION_MS - 500);
     expect(await world.open(1)).toBeGreaterThan(0);
     expect(errorOf(await world.fetch({ id: second, epoch: 1 }))).toBe("FETCH_SESSION_ID_NOT_FOUND");
     expect(errorOf(await world.fetch({ id: first, epoch: 2 }))).toBe("NONE");
@@ -329,7 +330,7 @@ describe("a full fetch session cache", () => {
     const small = await world.open(1);
     const large = await world.open(2);
     for (let epoch = 1; epoch <= 3; epoch += 1) {
-      world.node.clock.advance(EVICTION_MS / 2);
+      world.node.clock.advanceSync(EVICTION_MS / 2);
       await world.fetch({ id: small, epoch });
       await world.fetch({ id: large, epoch });
     }
@@ -355,13 +356,13 @@ describe("a full fetch session cache", () => {
     const world = await World.leading(4, { maxPartitions: 6 });
     for (let count = 0; count < 3; count += 1) await world.open(2);
     expect(await world.open(1)).toBe(0);
-    world.node.clock.advance(EVICTION_MS + 1);
+    world.node.clock.advanceSync(EVICTION_MS + 1);
     const id = await world.open(3);
     expect(id).toBeGreaterThan(0);
     expect(world.sessions).toMatchObject({ sessionCount: 2, partitionCount: 5, evictionCount: 2 });
     // A growing session evicts others too, even if it was idle itself.
     await world.open(1);
-    world.node.clock.advance(EVICTION_MS + 1);
+    world.node.clock.advanceSync(EVICTION_MS + 1);
     const grown = await world.fetch({ id, epoch: 1, wanted: [{ index: 3 }] });
     expect(errorOf(grown)).toBe("NONE");
     expect(world.sessions).toMatchObject({ sessionCount: 2, partitionCount: 5, evictionCount: 3 });

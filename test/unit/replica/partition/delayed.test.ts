@@ -10,7 +10,8 @@ import {
 } from "../../../../src/replica/partition/delayed.ts";
 import { ExposedBytes } from "../../../../src/replica/partition/exposed-bytes.ts";
 import { SizesByOffset } from "../../../../src/replica/stream/sizes-by-offset.ts";
-import { ManualClock, stateOf } from "../support.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { stateOf } from "../support.ts";
 
 interface Waiting extends AckWaiter {
   readonly settled: (KafkaError | null)[];
@@ -114,9 +115,9 @@ describe("AckGroup", () => {
     const second = group.add(source, 2, -1);
     const done = group.wait(timing(clock), 1_000);
     queue.release(1);
-    clock.advance(999);
+    clock.advanceSync(999);
     expect(await stateOf(done)).toBe("pending");
-    clock.advance(101);
+    clock.advanceSync(101);
     expect(await stateOf(done)).toBe("resolved");
     expect(first.rejection).toBeNull();
     expect(second.rejection?.errorName).toBe("REQUEST_TIMED_OUT");
@@ -135,10 +136,10 @@ describe("Deadlines", () => {
     fc.assert(
       fc.property(fc.nat(1_000), fc.nat(1_000), (startMs, delayMs) => {
         const { clock, deadlines } = setUp();
-        clock.advance(startMs);
+        clock.advanceSync(startMs);
         let expiredMs = -1;
         deadlines.add(delayMs, { expire: () => (expiredMs = clock.nowMs()) });
-        clock.advance(5_000);
+        clock.advanceSync(5_000);
         expect(expiredMs).toBeGreaterThanOrEqual(startMs + delayMs);
         expect(expiredMs).toBeLessThan(startMs + delayMs + 10);
       }),
@@ -149,7 +150,7 @@ describe("Deadlines", () => {
     const { clock, deadlines } = setUp();
     let isExpired = false;
     deadlines.add(50, { expire: () => (isExpired = true) }).cancel();
-    clock.advance(1_000);
+    clock.advanceSync(1_000);
     expect(isExpired).toBe(false);
   });
 
@@ -172,7 +173,7 @@ describe("Deadlines", () => {
         cancel(before);
         const left = all.filter((index) => !before.includes(index));
         expect(deadlines.parkedCount).toBe(left.length);
-        clock.advance(60);
+        clock.advanceSync(60);
         expect(expired).toEqual(left.filter((index, at) => at === 0 || !byFirst.includes(index)));
         expect(deadlines.parkedCount).toBe(0);
       }),
@@ -184,7 +185,7 @@ describe("Deadlines", () => {
     let expiredCount = 0;
     for (let i = 0; i < 1_000; i += 1) deadlines.add(500, { expire: () => (expiredCount += 1) });
     expect(clock.pendingCount).toBe(1);
-    clock.advance(510);
+    clock.advanceSync(510);
     expect(expiredCount).toBe(1_000);
     expect(clock.pendingCount).toBe(0);
   });
@@ -193,7 +194,7 @@ describe("Deadlines", () => {
     const { clock, deadlines } = setUp();
     let isExpired = false;
     deadlines.add(2 ** 31 - 1, { expire: () => (isExpired = true) });
-    clock.advance(600_010);
+    clock.advanceSync(600_010);
     expect(isExpired).toBe(true);
   });
 });

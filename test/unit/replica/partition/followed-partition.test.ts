@@ -5,6 +5,7 @@ import { FollowedPartition } from "../../../../src/replica/partition/followed-pa
 import { LogStarts } from "../../../../src/replica/partition/log-starts.ts";
 import { Partition } from "../../../../src/replica/partition/partition.ts";
 import type { Frame } from "../../../../src/replica/stream/replication-messages.ts";
+import { settle } from "../../../support/manual-clock.ts";
 import {
   assignmentOf,
   batch,
@@ -12,7 +13,6 @@ import {
   FakeLogStore,
   leaderContext,
   PARTITION_CONFIG,
-  settle,
   TOPIC_ID,
 } from "../support.ts";
 

@@ -8,15 +8,8 @@ import {
   IsrChanges,
 } from "../../../../src/replica/partition/isr-changes.ts";
 import { Partition } from "../../../../src/replica/partition/partition.ts";
-import {
-  assignmentOf,
-  FakeLog,
-  leaderContext,
-  PARTITION_CONFIG,
-  ManualClock,
-  settle,
-  TOPIC_ID,
-} from "../support.ts";
+import { ManualClock, settle } from "../../../support/manual-clock.ts";
+import { assignmentOf, FakeLog, leaderContext, PARTITION_CONFIG, TOPIC_ID } from "../support.ts";
 
 const two = { brokerId: 2, brokerEpoch: 20 };
 
@@ -66,7 +59,7 @@ describe("ISR changes", () => {
     expect(requests).toHaveLength(1);
     expect(requests[0]!.map(({ partitionIndex }) => partitionIndex)).toEqual([0, 1]);
     expect(requests[0]![0]!.proposal.members.map(({ brokerId }) => brokerId)).toEqual([1, 2]);
-    clock.advance(10_000);
+    clock.advanceSync(10_000);
     await settle();
     expect(requests).toHaveLength(1);
   });
@@ -78,7 +71,7 @@ describe("ISR changes", () => {
       partitionOf();
       await settle();
       expect(requests).toHaveLength(1);
-      clock.advance(100);
+      clock.advanceSync(100);
       await settle();
       expect(requests).toHaveLength(2);
     },
@@ -88,12 +81,12 @@ describe("ISR changes", () => {
     alterIsr = () => Promise.reject(new KafkaError("REQUEST_TIMED_OUT"));
     const partition = partitionOf();
     await settle();
-    clock.advance(100);
+    clock.advanceSync(100);
     await settle();
     expect(requests).toHaveLength(2);
     // Retries stop once the metadata shows the outcome.
     partition.updateLeadership(assignmentOf({ replicas: [1, 2], isr: [1, 2], partitionEpoch: 1 }));
-    clock.advance(1_000);
+    clock.advanceSync(1_000);
     await settle();
     expect(requests).toHaveLength(2);
   });

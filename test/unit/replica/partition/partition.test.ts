@@ -4,6 +4,7 @@ import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { batchLeaderEpoch } from "../../../../src/protocol/records/batch.ts";
 import { Partition } from "../../../../src/replica/partition/partition.ts";
 import type { PartitionWatcher } from "../../../../src/replica/partition/readable-partition.ts";
+import { settle } from "../../../support/manual-clock.ts";
 import {
   assignmentOf,
   batch,
@@ -11,7 +12,6 @@ import {
   leaderContext,
   LOG_CONFIG,
   PARTITION_CONFIG,
-  settle,
   stateOf,
   TOPIC_ID,
 } from "../support.ts";

@@ -14,13 +14,13 @@ import { compressSync, loadCodec } from "../../../../../src/protocol/records/com
 import { ClientBatches } from "../../../../../src/replica/client-batches.ts";
 import { CLOSE_CONNECTION, NO_RESPONSE } from "../../../../../src/server/api/api-handler.ts";
 import { produceHandler } from "../../../../../src/server/api/handlers/00-produce.ts";
+import { settle } from "../../../../support/manual-clock.ts";
 import {
   assignmentOf,
   batch,
   LOG_CONFIG,
   Node,
   OTHER_TOPIC_ID,
-  settle,
   stateOf,
   TOPIC_ID,
 } from "../../../replica/support.ts";
@@ -194,9 +194,9 @@ describe("Produce", () => {
       { timeoutMs: 1_500 },
     );
     node.log("t", 1).makeSafe();
-    node.clock.advance(1_499);
+    node.clock.advanceSync(1_499);
     expect(await stateOf(sent)).toBe("pending");
-    node.clock.advance(101);
+    node.clock.advanceSync(101);
     const partitions = await partitionsOf(sent);
     expect(partitions).toMatchObject([
       { error: "REQUEST_TIMED_OUT", baseOffset: -1 },
@@ -298,7 +298,7 @@ describe("Produce", () => {
     const node = await lead();
     node.log().writeLimit = 0;
     const sent = send(node, [["t", 0, batch()]], { acks: 1, timeoutMs: 100 });
-    node.clock.advance(10_000);
+    node.clock.advanceSync(10_000);
     expect(await stateOf(sent)).toBe("pending");
     node.log().writeLimit = Infinity;
     node.log().makeSafe(0);
@@ -323,7 +323,7 @@ describe("Produce with acks=0", () => {
   test("is not cut short by its timeout, which would be an error to a client that asked for none", async () => {
     const node = await lead();
     const sent = send(node, [["t", 0, batch()]], { acks: 0, timeoutMs: 100 });
-    node.clock.advance(10_000);
+    node.clock.advanceSync(10_000);
     expect(await stateOf(sent)).toBe("pending");
     node.log().makeSafe();
     expect(await sent).toBe(NO_RESPONSE);
@@ -392,11 +392,11 @@ describe("batches that must be opened", () => {
     const { node, goOn } = await leadPacking();
     const sent = send(node, [["t", 0, batch(3)]], { timeoutMs: 10 });
     await settle();
-    node.clock.advance(1_000);
+    node.clock.advanceSync(1_000);
     expect(await stateOf(sent)).toBe("pending");
     goOn();
     await settle();
-    node.clock.advance(1_000);
+    node.clock.advanceSync(1_000);
     expect(await refusalOf(sent)).toBe("REQUEST_TIMED_OUT");
   });
 

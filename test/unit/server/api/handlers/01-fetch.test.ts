@@ -5,14 +5,8 @@ import type { FetchResponse } from "../../../../../src/protocol/messages/01-fetc
 import { NO_RESPONSE } from "../../../../../src/server/api/api-handler.ts";
 import { fetchHandler } from "../../../../../src/server/api/handlers/01-fetch.ts";
 import type { ReplicaSelector } from "../../../../../src/server/api/read-replicas.ts";
-import {
-  batch,
-  Node,
-  OTHER_TOPIC_ID,
-  settle,
-  stateOf,
-  TOPIC_ID,
-} from "../../../replica/support.ts";
+import { settle } from "../../../../support/manual-clock.ts";
+import { batch, Node, OTHER_TOPIC_ID, stateOf, TOPIC_ID } from "../../../replica/support.ts";
 import { newFetchSessions } from "../../support/fetch-sessions.ts";
 import { call, FakeContext } from "./support.ts";
 
@@ -283,9 +277,9 @@ describe("a fetch that waits", () => {
     const node = await lead();
     write(node, 1);
     const fetched = fetch(node, [{ offset: 1 }], { maxWaitMs: 500 });
-    node.clock.advance(499);
+    node.clock.advanceSync(499);
     expect(await stateOf(fetched)).toBe("pending");
-    node.clock.advance(11);
+    node.clock.advanceSync(11);
     const [partition] = await partitionsOf(fetched);
     expect(partition).toMatchObject({ errorCode: 0, highWatermark: 1 });
     expect(partition!.records).toHaveLength(0);
@@ -312,7 +306,7 @@ describe("a fetch that waits", () => {
     const fetched = fetch(node, [{}], { minBytes: 10 * ONE });
     await settle();
     write(node, 2);
-    node.clock.advance(510);
+    node.clock.advanceSync(510);
     expect(await sizesOf(fetched)).toEqual([2 * ONE]);
   });
 
@@ -394,7 +388,7 @@ describe("a fetch that waits", () => {
     await fetched;
     write(node, 1);
     expect(node.log().readCount).toBe(1);
-    node.clock.advance(1_000);
+    node.clock.advanceSync(1_000);
     expect(node.clock.pendingCount).toBe(0);
   });
 });

@@ -3,7 +3,8 @@ import { must } from "../../../../../src/base/assert.ts";
 import { errorName } from "../../../../../src/protocol/errors/kafka-error.ts";
 import { SINGLE_NODE } from "../../../../../src/replica/manager.ts";
 import { deleteRecordsHandler } from "../../../../../src/server/api/handlers/21-delete-records.ts";
-import { batch, LOG_CONFIG, Node, settle, stateOf } from "../../../replica/support.ts";
+import { settle } from "../../../../support/manual-clock.ts";
+import { batch, LOG_CONFIG, Node, stateOf } from "../../../replica/support.ts";
 import { call, FakeContext } from "./support.ts";
 
 type Answer = [error: string, lowWatermark: number];
@@ -117,7 +118,7 @@ describe("DeleteRecords", () => {
       const { node } = await leadTwo();
       const answer = remove(node, [5]);
       await settle();
-      node.clock.advance(30_100);
+      node.clock.advanceSync(30_100);
       expect(await answer).toEqual([["REQUEST_TIMED_OUT", 0]]);
       expect(node.log().logStartOffset).toBe(5);
     });

@@ -6,15 +6,8 @@ import { ReplicaManager, SINGLE_NODE } from "../../../../../src/replica/manager.
 import type { FollowedLog } from "../../../../../src/replica/stream/replication-ports.ts";
 import { fetchHandler } from "../../../../../src/server/api/handlers/01-fetch.ts";
 import { listOffsetsHandler } from "../../../../../src/server/api/handlers/02-list-offsets.ts";
-import {
-  assignmentOf,
-  batch,
-  FakeLogStore,
-  ManualClock,
-  settle,
-  stateOf,
-  TOPIC_ID,
-} from "../../../replica/support.ts";
+import { ManualClock, settle } from "../../../../support/manual-clock.ts";
+import { assignmentOf, batch, FakeLogStore, stateOf, TOPIC_ID } from "../../../replica/support.ts";
 import { newFetchSessions } from "../../support/fetch-sessions.ts";
 import { call, FakeContext, NO_OFFLOAD } from "./support.ts";
 
