@@ -190,7 +190,7 @@ export class FrameDecoder {
   }
 
   #checkedSize(size: number): number {
-    if (size < 0) throw new ProtocolError("malformed", `Invalid frame size ${size}`);
+    if (size < 0) throw new ProtocolError("malformed", `Invalid frame size: ${size} bytes`);
     if (size > this.#maxFrameBytes) {
       throw new ProtocolError(
         "too-large",
