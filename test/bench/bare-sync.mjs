@@ -1,11 +1,13 @@
-// The floor of the part "synced" of run.sh: a record's worth appended to a file and synced, at a fixed rate, with no network and
-// no broker. Timed from when each was due, so that a slow sync counts for all that wait behind it, as it does for a producer.
-//   node test/bench/bare-sync.mjs FILE RATE SECONDS
+// Usage: node test/bench/bare-sync.mjs FILE RATE SECONDS
+//
+// The baseline for the "synced" benchmark in run.sh: appends and fsyncs record-sized writes at a
+// fixed rate, without network or broker. Latency is measured from each write's scheduled time, so a
+// slow fsync also counts against the writes queued behind it, as it would for a producer.
 import { Buffer } from "node:buffer";
 import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from "node:fs";
 import { performance } from "node:perf_hooks";
 
-/** A batch of one record of 100 bytes. */
+/** The size of a batch with one 100-byte record. */
 const BATCH = Buffer.alloc(170, "x");
 
 const [path, rate, seconds] = [process.argv[2], Number(process.argv[3]), Number(process.argv[4])];
@@ -16,7 +18,7 @@ const dueMs = (index) => startMs + (1000 * index) / rate;
 const latencies = [];
 while (latencies.length < rate * seconds) {
   Atomics.wait(never, 0, 0, Math.max(0, dueMs(latencies.length) - performance.now()));
-  // One sync for all that are due: group commit.
+  // Group commit: one fsync covers all writes that are due.
   const dueCount = Math.floor(((performance.now() - startMs) * rate) / 1000) + 1;
   for (let index = latencies.length; index < dueCount; index += 1) writeSync(file, BATCH);
   fdatasyncSync(file);

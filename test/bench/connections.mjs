@@ -1,5 +1,7 @@
-// Holds connections open, idle or busy (one ApiVersions request a second on each), until its input closes.
-//   node test/bench/connections.mjs HOST:PORT COUNT idle|busy      prints "ready" when all are open
+// Usage: node test/bench/connections.mjs HOST:PORT COUNT idle|busy
+//
+// Opens COUNT connections, prints "ready", and holds them until stdin closes. A busy connection
+// sends one ApiVersions request per second.
 import { Buffer } from "node:buffer";
 import { once } from "node:events";
 import { connect } from "node:net";
@@ -10,7 +12,7 @@ const [host, port] = bootstrap.split(":");
 const AT_ONCE = 50;
 const PERIOD_MS = 1000;
 
-/** ApiVersions, version 0: size, api key, api version, correlation id, no client id. */
+/** An ApiVersions v0 request: size, API key, API version, correlation id, null client id. */
 const REQUEST = Buffer.from("0000000a" + "0012" + "0000" + "00000001" + "ffff", "hex");
 
 const sockets = [];

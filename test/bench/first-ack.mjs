@@ -1,6 +1,7 @@
-// How soon a cluster that is about to start is of use: prints "ready", and then the time (ms since the epoch) of the first
-// ack of a record that all three replicas can have.
-//   node test/bench/first-ack.mjs BOOTSTRAP
+// Usage: node test/bench/first-ack.mjs BOOTSTRAP
+//
+// Measures how soon a starting cluster is usable. Prints "ready", and then the time (ms since the
+// epoch) of the first acks=all acknowledgement on a topic with three replicas.
 import { setTimeout } from "node:timers/promises";
 import kafkajs from "kafkajs";
 

@@ -1,5 +1,7 @@
-// Prints the part "hostile" of run.sh: latency beside attackers, ÷ that alone, and ÷ that beside the same attack aimed elsewhere.
-//   node test/bench/hostile-table.mjs FILE.jsonl
+// Usage: node test/bench/hostile-table.mjs FILE.jsonl
+//
+// Prints the "hostile" benchmark of run.sh as a table. Compares latency under attack with latency
+// without an attack, and with the same attack aimed at another process.
 import { median, readRows } from "./measurements.mjs";
 
 const FIGURES = [

@@ -1,7 +1,7 @@
-// What the tables have in common: the measurements that run.sh has noted, and their medians.
+// Helpers shared by the scripts that turn the measurements of run.sh into tables.
 import { readFileSync } from "node:fs";
 
-/** One object a measurement, of a file of JSON lines. */
+/** Reads a JSON Lines file with one measurement per line. */
 export function readRows(path) {
   return readFileSync(path, "utf8")
     .split("\n")
@@ -9,7 +9,7 @@ export function readRows(path) {
     .map((line) => JSON.parse(line));
 }
 
-/** The lower one of the two in the middle of an even number. */
+/** Returns the median. For an even count, returns the lower of the two middle values. */
 export function median(values) {
   return values.toSorted((a, b) => a - b)[Math.floor((values.length - 1) / 2)];
 }

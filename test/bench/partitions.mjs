@@ -1,5 +1,7 @@
-// Makes or deletes so many partitions, in topics of at most a thousand; ends when all have leaders.
-//   node test/bench/partitions.mjs create|delete COUNT BOOTSTRAP
+// Usage: node test/bench/partitions.mjs create|delete COUNT BOOTSTRAP
+//
+// Creates or deletes COUNT partitions, in topics of at most 1,000. After creating, waits until all
+// have leaders.
 import { setTimeout } from "node:timers/promises";
 import kafkajs from "kafkajs";
 
@@ -24,7 +26,10 @@ for (const each of topics) {
 while (operation === "create" && (await ledCount()) < Number(count)) await setTimeout(200);
 await admin.disconnect();
 
-/** By asking for all topics: Kafka answers CreateTopics before its broker knows them, and kafkajs gives up on an unknown one. */
+/**
+ * Counts the partitions that have a leader. Lists the topics first, because Kafka responds to
+ * CreateTopics before its broker knows them and kafkajs throws on an unknown topic.
+ */
 async function ledCount() {
   const names = await admin.listTopics();
   const known = topics.map(({ topic }) => topic).filter((topic) => names.includes(topic));

@@ -1,4 +1,4 @@
-// How long the last start in a broker's log took to recover its logs: one JSON object.
+// Reads a broker's log file and prints the duration of its log recovery as a JSON object.
 import { readFileSync } from "node:fs";
 
 const lines = readFileSync(process.argv[2], "utf8").split("\n");

@@ -1,6 +1,8 @@
-// Producers that each send one record, wait for its ack, and send the next: what group commit is for.
-//   node test/bench/sync-producers.mjs HOST:PORT TOPIC PRODUCERS SECONDS [BYTES] [ACKS]   (needs `npm run build`)
-// All go to partition 0 of TOPIC, from one process over connections of their own. Prints one JSON line.
+// Usage: node test/bench/sync-producers.mjs HOST:PORT TOPIC PRODUCERS SECONDS [BYTES] [ACKS]
+//
+// Measures group commit with synchronous producers, each of which waits for an ack before it sends
+// the next record. Each has its own connection and writes to partition 0. Prints one JSON line.
+// Needs `npm run build`.
 import { Buffer } from "node:buffer";
 import { connect } from "node:net";
 import { performance } from "node:perf_hooks";

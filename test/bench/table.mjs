@@ -1,5 +1,7 @@
-// Prints the measurements of run.sh as the table of docs/benchmarks.md: medians, and Holdfast ÷ Kafka.
-//   node test/bench/table.mjs FILE.jsonl
+// Usage: node test/bench/table.mjs FILE.jsonl
+//
+// Prints the measurements of run.sh as the table in docs/reference/benchmarks.md: medians, and the
+// ratio Holdfast ÷ Kafka.
 import { median, readRows } from "./measurements.mjs";
 
 const PARAMETERS = [

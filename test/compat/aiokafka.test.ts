@@ -29,7 +29,8 @@ describe("aiokafka", () => {
       more: "",
       fewer: "INVALID_PARTITIONS",
       afterPartitions: { made: 5, placed: 2 },
-      // With its source: 1 is the topic's own, 4 the node's file, 5 the default.
+      // Each value comes with its config source: 1 is the topic, 4 the broker's file, 5 the
+      // default.
       configs: { "retention.ms": ["60000", 1], "segment.bytes": ["1073741824", 5] },
       altered: [""],
       configsAfter: { "retention.ms": ["604800000", 5], "segment.bytes": ["1048576", 1] },

@@ -14,7 +14,7 @@ const KEYS = 4_000;
 const SETTINGS = {
   "log.cleaner.backoff.ms": 100,
   "log.initial.task.delay.ms": 100,
-  // Recovery points go to their file every so often, and nothing above them is compacted.
+  // Only records below the checkpointed recovery point are compacted, so checkpoint often.
   "replica.high.watermark.checkpoint.interval.ms": 500,
 };
 
@@ -81,7 +81,7 @@ test(
         }
         expect(report.readings.at(-1)!.records).toBeLessThan(UPDATES / 4);
         expect(bytes).toBeLessThan(report.bytes / 3);
-        // It was compacted while the load ran, not only after it.
+        // Compaction must have run during the load, not only after it.
         const rounds = broker.output.match(/Compacted log/g)?.length ?? 0;
         expect(rounds).toBeGreaterThan(1);
         const checkpoint = await readFile(join(dataDirectory, "cleaner-offset-checkpoint"), "utf8");

@@ -86,7 +86,7 @@ describe("confluent-kafka (librdkafka)", () => {
   });
 
   test("lists offsets by every time, deletes records and elects leaders", async () => {
-    // Offset and time of partitions 0 and 1; -1 is none.
+    // [offset, timestamp] for partitions 0 and 1; -1 means none.
     const [none, empty] = [
       [-1, -1],
       [0, -1],
@@ -116,7 +116,7 @@ describe("confluent-kafka (librdkafka)", () => {
     expect(await run("groups")).toEqual({
       altered: { "0": "", "1": "" },
       committed: { "0": [3, null], "1": [0, null] },
-      // librdkafka's number for none.
+      // -1001 is librdkafka's OFFSET_INVALID.
       committedOfTwo: { "0": [3, null], "7": [-1001, null] },
       alteredWrongly: { "7": "UNKNOWN_TOPIC_OR_PART" },
       alteredInUse: { "0": "UNKNOWN_MEMBER_ID" },

@@ -10,7 +10,7 @@ beforeAll(() => {
   process.env["KAFKAJS_NO_PARTITIONER_WARNING"] = "1";
 });
 
-/** Enough batches over several segments that each index has its entries; ~1 KiB a record. */
+/** Produces enough batches of 1 KB records to fill several segments and their indexes. */
 async function fill(broker: BrokerProcess, topic: string): Promise<void> {
   const kafka = new kafkajs.Kafka({
     brokers: [broker.bootstrap],
@@ -95,7 +95,7 @@ describe("kafka-dump-log of the real Kafka", () => {
       expect(
         report.records.filter((line) => /"type":"[A-Z_]+_RECORD"/.test(line)).length,
       ).toBeGreaterThan(5);
-      // The tool prints what it cannot decode as a payload that is no record.
+      // The tool prints a record that it cannot decode without a type.
       const unknown = report.records.filter(
         (line) =>
           !/"type":"[A-Z_]+_RECORD"|(LeaderChange|KRaftVersion|KRaftVoters):? \{/.test(line),
@@ -115,7 +115,8 @@ describe("kafka-dump-log of the real Kafka", () => {
         const path = join(directory, name);
         const sound = await readFile(path);
         const flipped = Buffer.from(sound);
-        // In the log a byte of a value, in the index the low byte of an entry's position.
+        // Flip a byte of a record value in the log, and the low byte of an entry's position in the
+        // index.
         const at = name.endsWith(".log") ? 200_000 : 8 * 30 + 7;
         flipped[at] = flipped[at]! ^ 4;
         await writeFile(path, flipped);
@@ -131,7 +132,7 @@ async function offsetsPartitionInUse(dataDirectory: string): Promise<string> {
   for (const name of await readdir(dataDirectory)) {
     if (!name.startsWith("__consumer_offsets-")) continue;
     const directory = join(dataDirectory, name);
-    // A segment's file is made with its first record.
+    // A segment file is created only with its first record.
     if ((await readdir(directory)).some((file) => file.endsWith(".log"))) return directory;
   }
   throw new Error("no partition of __consumer_offsets holds a record");

@@ -6,7 +6,7 @@ import { sharedBroker } from "../support/shared-broker.ts";
 import { expectPackedRecords, type ReadRecord } from "./packed-records.ts";
 import { expectSharing, type SharingFacts } from "./sharing.ts";
 
-/** Built from franz-go/ by install.sh. */
+/** The test program, built from franz-go/ by install.sh. */
 const PROGRAM = join(PEERS_FOLDER, "compat-franz-go");
 const TOO_OLD = expect.stringContaining("broker is too old") as unknown;
 
@@ -66,7 +66,7 @@ describe("franz-go and its admin client", () => {
   });
 
   test("alters the settings of topics, of a broker and of all brokers", async () => {
-    // The value, and where it and those that it hides come from.
+    // Each entry is the effective value, followed by its synonyms with their sources.
     const byDefault = {
       "cleanup.policy": "delete from DEFAULT_CONFIG delete",
       "retention.ms": "604800000 from ",
@@ -126,7 +126,7 @@ describe("franz-go and its admin client", () => {
       local: [at(0), at(0)],
       remote: [none, none],
       latestTime: [at(2, 50), none],
-      // Where nothing is as late, kadm gives the end.
+      // If no record is that recent, kadm returns the end offset.
       after5: [at(1, 10), at(0)],
       epoch0: { epoch: 0, end: 5, error: "" },
       epoch7: { epoch: -1, end: -1, error: "" },

@@ -18,15 +18,16 @@ const KAFKA = {
   "offsets.topic.num.partitions": 1,
   "transaction.state.log.num.partitions": 1,
   "log.cleaner.backoff.ms": 100,
-  // By default Kafka notes only once a minute where DeleteRecords has cut; a kill before brings all back.
+  // By default Kafka checkpoints the log start offset once a minute, and a kill before that undoes
+  // DeleteRecords.
   "log.flush.start.offset.checkpoint.interval.ms": 100,
   "log.initial.task.delay.ms": 0,
 };
 
-/** Ours cleans as eagerly. */
+/** Makes Holdfast's cleaner run as often as Kafka's does in this test. */
 const BUSY_CLEANER = { "log.cleaner.backoff.ms": 100, "log.initial.task.delay.ms": 0 };
 
-/** A record as read_topics.py shows it. */
+/** A record as printed by read_topics.py. */
 type Shown = readonly [
   offset: number,
   timestampType: number,
@@ -56,7 +57,7 @@ async function topicIdsOf(bootstrap: string): Promise<Record<string, string>> {
   return JSON.parse(text) as Record<string, string>;
 }
 
-/** All that Kafka's own consumer shows of a topic. */
+/** Reads a topic with kafka-console-consumer and returns its output lines. */
 async function readByJava(bootstrap: string, topic: string, isolation: string, count: number) {
   const shows = ["timestamp", "offset", "key", "headers", "epoch"];
   const text = await kafkaTool("org.apache.kafka.tools.consumer.ConsoleConsumer", [
@@ -72,7 +73,7 @@ async function isShortened(logDirectory: string): Promise<boolean> {
   return /^shortened 0 1503$/m.test(await readFile(path, "utf8").catch(() => ""));
 }
 
-/** What fill.py must have made, or the comparison would compare nothing. */
+/** Asserts that fill.py produced the expected data, so that the comparison is not vacuous. */
 function expectFilled(readings: Readings, hasOpenTransaction: boolean): void {
   const at = (
     topic: string,
@@ -87,11 +88,14 @@ function expectFilled(readings: Readings, hasOpenTransaction: boolean): void {
   const all = at("transactions");
   const committed = at("transactions", "read_committed");
   expect(committed.records.length).toBeLessThan(all.records.length - 700);
-  // At read_committed the end is the last stable offset.
+  // With read_committed, reading ends at the last stable offset.
   expect(committed.position < all.position).toBe(hasOpenTransaction);
 }
 
-/** The same in all, topic by topic: the first record that differs says more than a list of thousands. */
+/**
+ * Asserts that two readings are equal. Reports only the first differing record of a topic, to keep
+ * failures readable.
+ */
 function expectSame(found: Readings, written: Readings): void {
   for (const [topic, levels] of Object.entries(written)) {
     for (const isolation of ["read_uncommitted", "read_committed"] as const) {
@@ -178,7 +182,10 @@ describe("a topic's directory, written by Kafka,", () => {
   }
 });
 
-/** What a broker of ours can fill by itself, and the transactions, which only its logs can as yet. */
+/**
+ * The topics that can be filled through a Holdfast broker. It does not serve transactions yet, so
+ * that log is written directly.
+ */
 const OURS = ["codecs", "compacted", "shortened", "stamped"] as const;
 
 describe("a topic's directory, written here,", () => {
@@ -253,7 +260,7 @@ function expectTransactions(
   expect(offsets(read_committed)).toEqual(ascending(committed));
 }
 
-/** Kafka's own consumer sees the offsets and timestamps that librdkafka saw. */
+/** Asserts that the Java consumer sees the same offsets and timestamps as librdkafka. */
 async function expectReadByJava(bootstrap: string, readings: Readings): Promise<void> {
   for (const [topic, isolation] of [
     ["codecs", "read_uncommitted"],
@@ -268,7 +275,10 @@ async function expectReadByJava(bootstrap: string, readings: Readings): Promise<
   }
 }
 
-/** kafka-dump-log finds no fault in what Holdfast has opened, gone on with and closed. */
+/**
+ * Asserts that kafka-dump-log reports no problem in the logs that Holdfast opened, appended to and
+ * closed.
+ */
 async function expectSound(dataDirectory: string): Promise<void> {
   for (const topic of TOPICS) {
     const isCompacted = topic === "compacted";

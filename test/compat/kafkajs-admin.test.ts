@@ -52,7 +52,7 @@ describe("kafkajs' admin client", () => {
     offlineReplicas: [],
   });
 
-  /** The topic's partition 0 gets "value 0", "value 1", ... with the timestamps. */
+  /** Produces "value 0", "value 1", … with the given timestamps to partition 0. */
   const produce = async (topic: string, timestamps: readonly number[]) => {
     const producer = kafkaClient(broker.bootstrap).producer();
     await producer.connect();
@@ -138,7 +138,7 @@ describe("kafkajs' admin client", () => {
     expect(await at(start)).toEqual(["0", "0"]);
     expect(await at(start + 11)).toEqual(["2", "0"]);
     expect(await at(start + 40)).toEqual(["4", "0"]);
-    // Nothing is as late: kafkajs gives the end.
+    // If no record is that recent, kafkajs returns the end offset.
     expect(await at(start + 41)).toEqual(["5", "0"]);
 
     await admin.deleteTopicRecords({ topic: "timed", partitions: [seek(0, 3)] });
@@ -167,12 +167,14 @@ describe("kafkajs' admin client", () => {
     const topic = "placed";
     const stamps = [1, 2, 3].map((ms) => Date.now() - ms);
     await produce(topic, stamps);
-    // It also makes kafkajs look for the leader of the topic, which the deletion does not.
+    // This also makes kafkajs look up the topic's leader, which deleteTopicRecords does not do
+    // itself.
     expect((await offsets(topic))[0]).toMatchObject({ low: "0", high: "3" });
     await admin.deleteTopicRecords({ topic, partitions: [seek(0, 1)] });
     expect(await committed("settled", topic)).toEqual(["-1", "-1", "-1", "-1"]);
 
-    // kafkajs takes five seconds for each, as it waits for a consumer of its own with nothing to read.
+    // Run these concurrently: each takes five seconds, because kafkajs waits on an idle internal
+    // consumer.
     await Promise.all([
       admin.setOffsets({ groupId: "settled", topic, partitions: [seek(0, 2), seek(3, 0)] }),
       admin.resetOffsets({ groupId: "early", topic, earliest: true }),
@@ -189,7 +191,7 @@ describe("kafkajs' admin client", () => {
         ],
       },
     ]);
-    // It commits the special offsets as they are, and looks them up when it is asked to.
+    // kafkajs commits the special offsets -2 and -1 literally, and resolves them only on request.
     expect(await committed("early", topic)).toEqual(["-2", "-2", "-2", "-2"]);
     expect(await committed("late", topic)).toEqual(["-1", "-1", "-1", "-1"]);
     await Promise.all(
@@ -209,7 +211,7 @@ describe("kafkajs' admin client", () => {
     await joined(consumer, "placed");
     const listed = async () => {
       const { groups } = await admin.listGroups();
-      // Of readTopic.
+      // Ignore the groups that readTopic creates.
       return groups.filter(({ groupId }) => !groupId.startsWith("reader-"));
     };
     expect((await listed()).sort((a, b) => a.groupId.localeCompare(b.groupId))).toEqual([
@@ -354,7 +356,7 @@ function byPartition<T extends { readonly partition: number }>(entries: readonly
   return [...entries].sort((a, b) => a.partition - b.partition);
 }
 
-/** Resolves when the consumer has a share of the topic. */
+/** Subscribes the consumer and resolves when it has joined its group. */
 async function joined(consumer: Consumer, topic: string): Promise<void> {
   await consumer.connect();
   await consumer.subscribe({ topic });

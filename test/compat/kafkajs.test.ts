@@ -14,7 +14,7 @@ const CODECS: readonly (readonly [CompressionType, kafkajs.CompressionTypes])[] 
   ["zstd", kafkajs.CompressionTypes.ZSTD],
 ];
 
-/** kafkajs brings gzip alone; it takes the others as functions of the records' bytes. */
+/** Registers one of Holdfast's codecs with kafkajs, which includes only gzip. */
 function registerCodec(type: CompressionType, id: kafkajs.CompressionTypes): void {
   const codec = () => ({
     compress: async ({ buffer }: { buffer: Buffer }) => {

@@ -32,7 +32,7 @@ describe.skipIf(!isInstalled)("kcat", () => {
   const kcat = (args: readonly string[], input?: string) =>
     outputOf("kcat", ["-b", broker.bootstrap, ...args], input);
 
-  /** All of the topic that is there now, each record in the format. */
+  /** Consumes the topic to its current end and returns each record in the given kcat format. */
   const consume = async (topic: string, format: string, ...args: readonly string[]) =>
     lines(await kcat(["-C", "-t", topic, "-e", "-q", "-f", `${format}\\n`, ...args]));
 
@@ -196,7 +196,7 @@ describe.skipIf(!isInstalled)("kcat", () => {
     expect(groups).toMatchObject([{ groupId: "sharers", state: "Empty", members: [] }]);
   });
 
-  /** Six records ten milliseconds apart; returns the time of the first. */
+  /** Creates a topic with six records, 10 ms apart, and returns the first timestamp. */
   async function fillTimed(topic: string): Promise<number> {
     const start = Date.now() - 60_000;
     await create(topic, 1);
@@ -211,12 +211,12 @@ describe.skipIf(!isInstalled)("kcat", () => {
   }
 });
 
-/** Those that have ended: a program that runs may be in the middle of the next one. */
+/** Returns the complete lines of `text`. A running program may be in the middle of the last one. */
 function lines(text: string): string[] {
   return text.split("\n").slice(0, -1);
 }
 
-/** What kcat said last that its group gave it; "" while it has nothing. */
+/** Returns the latest assignment that kcat logged, or "" if it has none. */
 function latestShare(stderr: string): string {
   const last = lines(stderr).findLast((line) => line.includes(" rebalanced "));
   return /: assigned: (.*)$/.exec(last ?? "")?.[1] ?? "";

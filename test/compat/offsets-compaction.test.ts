@@ -16,7 +16,7 @@ const SETTINGS = {
   "log.cleaner.min.cleanable.ratio": 0.01,
 };
 const TOPIC = "topic";
-/** Each of ten groups commits as often. */
+/** Number of commits by each of the ten groups. */
 const COMMITS = 150;
 
 type Committed = Record<string, readonly (readonly [offset: number, metadata: string])[]>;
@@ -59,7 +59,8 @@ test("the offsets topic is compacted, and its coordinator loads from it what was
     expect(await third.stop()).toBe(0);
     const dump = await dumpLog(join(dataDirectory, "__consumer_offsets-0"), { isCompacted: true });
     expect(dump.complaints).toEqual([]);
-    // Ten groups times three partitions, and what lies in the segment that was written to last.
+    // What remains is one record for each of ten groups and three partitions, plus the active
+    // segment.
     expect(dump.records.length).toBeLessThan((COMMITS * 30) / 2);
     expect(dump.records.length).toBeGreaterThanOrEqual(30);
   });

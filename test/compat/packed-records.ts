@@ -4,16 +4,19 @@ const CODECS = ["none", "gzip", "snappy", "lz4", "zstd"] as const;
 const PER_CODEC = 100;
 
 export interface ReadRecord {
-  /** Partition and offset. */
+  /** The record's partition and offset. */
   readonly place: readonly [number, number];
   readonly key: string;
   readonly value: string | null;
   readonly headers: readonly (readonly [string, string])[];
-  /** How long after the first its timestamp is. */
+  /** The record's timestamp relative to the first record's. */
   readonly afterMs: number;
 }
 
-/** A hundred records in each compression went, by turns, to two partitions: all of them came back as sent. */
+/**
+ * Asserts that the 100 records per codec, sent alternately to two partitions, were all read back
+ * unchanged.
+ */
 export function expectPackedRecords(
   sent: readonly (readonly [number, number])[],
   read: readonly ReadRecord[],

@@ -1,13 +1,18 @@
 import { expect } from "vitest";
 
-/** What a member of a group has, what was given to it and taken from it, and what it has read. */
+/**
+ * A group member's current partitions, its assign and revoke events, and the records it has read.
+ */
 export interface MemberFacts {
   readonly own: readonly number[];
   readonly events: readonly string[];
   readonly read: readonly string[];
 }
 
-/** One member alone, then with a second, then the second alone. */
+/**
+ * Member reports from three phases: the first member alone, both members, and the second member
+ * alone.
+ */
 export interface SharingFacts {
   readonly alone: MemberFacts;
   readonly firstOfTwo: MemberFacts;
@@ -16,9 +21,9 @@ export interface SharingFacts {
 }
 
 /**
- * Four partitions got "a" while the first member was alone, "b" while the two shared them and "c" after
- * the first had left: each record was read once, by who had its partition. A cooperative member gives
- * up nothing but what another gets.
+ * Asserts that each record was read exactly once, by the owner of its partition. Four partitions
+ * receive "a" while the first member is alone, "b" while two share them, and "c" after the first
+ * has left. A cooperative member must revoke only the partitions that move.
  */
 export function expectSharing(facts: SharingFacts, rebalance: "cooperative" | "eager"): void {
   const all = [0, 1, 2, 3];

@@ -6,25 +6,33 @@ import { endProcessesIn, ownProcess } from "./child-processes.ts";
 
 export interface BrokerOptions {
   readonly dataDirectory: string;
-  /** A properties file; what follows from the other options goes over it. */
+  /** Path of a properties file. The other options override it. */
   readonly file?: string;
-  /** 0 for a free one; the port of an earlier process for a restart. */
+  /**
+   * Client port. Omit it or pass 0 for a free port; pass the previous process's port to restart a
+   * broker.
+   */
   readonly port?: number;
   readonly overrides?: Readonly<Record<string, string | number>>;
 }
 
 export type BrokerProcess = NodeProcess;
 
-/** `bin/broker` as its users run it, with what suits a test of one node; it ends with its folder, at the latest. */
+/**
+ * Starts `bin/broker` as a single-node cluster with test defaults. The process is killed, at the
+ * latest, when its temporary folder is removed.
+ */
 export const BrokerProcess = {
-  /** Resolves when the broker says that it listens; rejects with all it printed when it exits instead. */
+  /**
+   * Starts a broker and resolves when it is listening. Rejects with its output if it exits first.
+   */
   async start(options: BrokerOptions): Promise<BrokerProcess> {
     const broker = BrokerProcess.spawn(options);
     await broker.listening();
     return broker;
   },
 
-  /** A process that may wait for others before it listens. */
+  /** Spawns a broker without waiting for it to listen. */
   spawn({ dataDirectory, file, port, overrides }: BrokerOptions): BrokerProcess {
     const broker = new NodeProcess({
       ...(file === undefined ? {} : { file }),
@@ -42,20 +50,24 @@ export const BrokerProcess = {
   },
 };
 
+/** Config overrides for every broker that a test starts. */
 export const TEST_SETTINGS = {
   "group.initial.rebalance.delay.ms": 0,
-  // Several run beside each other.
+  // Disable the HTTP endpoint: its default port would clash between brokers that run in parallel.
   "holdfast.admin.address": "",
 };
 
-/** A fresh temporary folder, removed with all that is in it, and works in it, when `use` is done. */
+/**
+ * Runs `use` with a new temporary folder, then kills the processes registered for the folder and
+ * deletes it.
+ */
 export async function withTemporaryFolder<T>(use: (folder: string) => Promise<T>): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), "holdfast-"));
   try {
     return await use(folder);
   } finally {
     await endProcessesIn(folder);
-    // Nodes whose bin/cluster was killed write until they have noticed.
+    // Retry, because the nodes of a killed bin/cluster keep writing until they notice.
     await rm(folder, { recursive: true, force: true, maxRetries: 10 });
   }
 }

@@ -1,8 +1,9 @@
 import { execFileSync } from "node:child_process";
 
 /**
- * The suites below start `bin/broker` as users do, so they test the build of these very sources. CI has built
- * them once, and runs suites beside each other: nobody may build under another's brokers.
+ * Vitest global setup that builds `bin/broker` from the current sources. CI builds once and sets
+ * HOLDFAST_BUILT=1, because it runs suites in parallel and a rebuild would replace files that
+ * running brokers use.
  */
 export function setup(): void {
   if (process.env["HOLDFAST_BUILT"] === "1") return;

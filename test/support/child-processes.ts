@@ -1,21 +1,24 @@
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 
-/** Processes that run, and the folder that each works in. */
+/** The running child processes, each with the folder that it was registered for. */
 const running = new Map<ChildProcess, string>();
 
-// Also when a test is given up in the middle: whoever starts a process leaves none behind.
+// Leave no child process behind, even if a test is aborted.
 process.on("exit", () => {
   for (const child of running.keys()) child.kill("SIGKILL");
 });
 
-/** The process ends with the folder, at the latest. */
+/** Registers a child process to be killed when `folder` is cleaned up or the test process exits. */
 export function ownProcess(child: ChildProcess, folder: string): void {
   running.set(child, folder);
   child.once("exit", () => running.delete(child));
 }
 
-/** Kills what still works in the folder, or below it; resolves when it is gone. */
+/**
+ * Kills the processes registered for `folder` or its subfolders, and resolves when they have
+ * exited.
+ */
 export async function endProcessesIn(folder: string): Promise<void> {
   const left = [...running].filter(([, own]) => own === folder || own.startsWith(`${folder}/`));
   await Promise.all(

@@ -2,8 +2,8 @@ import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 
 /**
- * Whether the cleaner, Kafka's or ours, has cleaned partition 0 of the topic as far as it can: to the segment that was written
- * to last. To be asked when nobody writes any more.
+ * Whether the log cleaner (Kafka's or Holdfast's) has compacted partition 0 of `topic` up to the
+ * active segment. Call it only after producers have stopped.
  */
 export async function isCleaned(logDirectory: string, topic: string): Promise<boolean> {
   const path = join(logDirectory, "cleaner-offset-checkpoint");

@@ -5,6 +5,7 @@ import type { Kafka } from "kafkajs";
 import { ownProcess } from "./child-processes.ts";
 import { kafkaClient, readTopic } from "./kafkajs-log.ts";
 
+/** The exit code (or signal name) and combined output of a finished process. */
 export interface Ended {
   readonly code: number | string;
   readonly text: string;
@@ -24,11 +25,11 @@ export async function ended(child: ChildProcess): Promise<Ended> {
   return { code: code ?? signal ?? "", text: text.trimEnd() };
 }
 
-/** What a second terminal says, and gets. */
+/** Runs a `bin/cluster` command as if from a second terminal. */
 export const say = (folder: string, ...words: string[]): Promise<Ended> =>
   ended(bin(folder, words));
 
-/** Resolves when all nodes are up. */
+/** Starts `bin/cluster` on free ports and resolves when all nodes are up. */
 export async function start(folder: string, ...args: string[]) {
   const child = bin(folder, ["--base-port", "0", ...args]);
   const lines = createInterface({ input: child.stdout! });
@@ -39,7 +40,10 @@ export async function start(folder: string, ...args: string[]) {
   throw new Error("the cluster has ended before it was up");
 }
 
-/** Each is there once, also where an ack is lost or late, and the producer asks again. */
+/**
+ * Produces the values with acks=all. The producer is idempotent, so a retry after a lost or late
+ * response adds no duplicate.
+ */
 export async function write(kafka: Kafka, topic: string, values: readonly string[]): Promise<void> {
   const producer = kafka.producer({ idempotent: true });
   await producer.connect();

@@ -1,7 +1,10 @@
 import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
-/** Installs the clients that only the compat suite drives: aiokafka and, built, franz-go. Idempotent. */
+/**
+ * Vitest global setup that installs the clients used only by the compat suite: aiokafka and
+ * franz-go. Idempotent.
+ */
 export function setup(): void {
   const script = fileURLToPath(new URL("../compat/install.sh", import.meta.url));
   execFileSync("bash", [script], { stdio: ["ignore", "ignore", "inherit"] });

@@ -3,22 +3,23 @@ import { join } from "node:path";
 import { runKafkaTool } from "./java.ts";
 import type { ProgramResult } from "./programs.ts";
 
+/** A summary of the output of Kafka's kafka-dump-log tool. */
 export interface DumpReport {
   readonly files: number;
   readonly batches: number;
   readonly indexEntries: number;
   readonly abortedTransactions: number;
   readonly producers: number;
-  /** The lines that show one record each. */
+  /** The output lines that describe a record. */
   readonly records: readonly string[];
-  /** All that was printed about the files, one after the other. */
+  /** All lines of the tool's stdout. */
   readonly lines: readonly string[];
-  /** Each line that is not about sound data; the tool may exit 0 all the same. */
+  /** Output lines that report a problem. The tool can report problems and still exit with 0. */
   readonly complaints: readonly string[];
 }
 
 export interface DumpOptions {
-  /** The log is compacted: offsets may be missing between its batches, and in them. */
+  /** Whether the log is compacted, in which case gaps between offsets are not problems. */
   readonly isCompacted?: boolean;
   readonly decodesMetadata?: boolean;
 }
@@ -32,7 +33,9 @@ const ABORTED =
 const PRODUCER =
   /^producerId: \d+ producerEpoch: \d+ coordinatorEpoch: -?\d+ currentTxnFirstOffset: Optional\S+ lastTimestamp: -?\d+ .*$/;
 
-/** All that the tool prints about files without a fault; whatever else it prints is a complaint. */
+/**
+ * Patterns of all lines that the tool prints for valid files. Any other line counts as a problem.
+ */
 const GOOD = [
   BATCH,
   OFFSET_ENTRY,
@@ -45,16 +48,19 @@ const GOOD = [
   PRODUCER,
 ];
 
-/** Of a batch that compaction has emptied (it is kept for its producer's sake), also in Kafka's own logs. */
+/**
+ * The warning for a batch that compaction has emptied but kept for its producer state. Kafka's own
+ * logs trigger it too.
+ */
 const EMPTIED =
   /^Found timestamp mismatch in :.*\n( {2}Index timestamp: \d+, log timestamp: -1\n)+/gm;
 
 const SUFFIXES = /\.(log|index|timeindex|txnindex|snapshot|checkpoint)$/;
 
 /**
- * Has the real Kafka's kafka-dump-log read every file of partitions' directories: segments down to
- * each record, indexes entry by entry against their segments and once more by their sanity check,
- * aborted transactions, producer snapshots, and snapshots of the metadata.
+ * Runs Apache Kafka's kafka-dump-log on every file in the given partition directories: segments
+ * (record by record), indexes (against their segments, and with the sanity check), transaction
+ * indexes, producer snapshots and metadata snapshots.
  */
 export async function dumpLog(
   directories: string | readonly string[],
@@ -88,7 +94,7 @@ export async function dumpLog(
   };
 }
 
-/** The indexes that do not pass the check that Kafka makes when it opens them. */
+/** Returns the indexes that fail the sanity check that Kafka runs when it opens them. */
 async function insane(indexes: readonly string[]): Promise<string[]> {
   const result = await run(["--index-sanity-check"], indexes);
   const passed = new Set(result.stdout.split("\n"));
@@ -106,12 +112,16 @@ function run(options: readonly string[], files: readonly string[]): Promise<Prog
   ]);
 }
 
-/** What the tool says on its other output: mismatches of indexes, offsets that do not follow. */
+/**
+ * Returns the problems that the tool reported on stderr, such as index mismatches and offset gaps,
+ * and a non-zero exit code.
+ */
 function failures({ exitCode, stderr }: ProgramResult, isCompacted: boolean): string[] {
   const complaints = (isCompacted ? stderr.replace(EMPTIED, "") : stderr)
     .split("\n")
     .filter((line) => line !== "" && !line.startsWith("Non-consecutive offsets in "))
-    // It takes the offset before a segment for -1 and finds that the first one does not follow.
+    // The tool starts each segment from offset -1, so it always reports a gap before the first
+    // batch.
     .filter((line) => !/^ {2}-1 is followed by \d+$/.test(line))
     .filter((line) => !(isCompacted && /^ {2}\d+ is followed by \d+$/.test(line)));
   return exitCode === 0 ? complaints : [...complaints, `exit code ${exitCode}`];

@@ -6,26 +6,27 @@ import { PEERS_FOLDER } from "./python.ts";
 
 const LIBRARIES = join(PEERS_FOLDER, "kafka", `libs-${process.env["KV"] ?? "4.3.1"}`);
 
-/** Kafka's clients and tools: a class path. */
+/** Class path of Kafka's Java clients and tools. */
 export const KAFKA_LIBRARIES = join(LIBRARIES, "*");
 
-/** Their classes as the JVM lays them out in memory, which halves what the start of a tool costs. */
+/** A JVM class data sharing (CDS) archive of Kafka's classes. It halves a tool's startup time. */
 const CLASS_ARCHIVE = `${LIBRARIES}.jsa`;
 const QUIET = "-Xlog:disable";
 
-/** Why Kafka's tools cannot be run here; null: they can. */
+/** Returns the reason that Kafka's tools cannot run on this machine, or null if they can. */
 export function whyNoKafkaTools(): string | null {
   if (!existsSync(LIBRARIES)) return "Kafka is not installed (test/bench/kafka/setup.sh)";
   return spawnSync("java", ["-version"]).status === 0 ? null : "there is no Java";
 }
 
-/** Makes the archive of classes where there is none yet. A JVM that cannot use it does without. */
+/** Creates the CDS archive if it does not exist. A JVM that cannot use the archive ignores it. */
 export async function archiveKafkaClasses(): Promise<void> {
   if (existsSync(CLASS_ARCHIVE)) return;
   const folder = mkdtempSync(`${LIBRARIES}-`);
   const [archive, settings] = [join(folder, "jsa"), join(folder, "settings")];
   writeFileSync(settings, "default.api.timeout.ms=1000\nrequest.timeout.ms=1000\n");
-  // Nobody listens there: it fails, once it has loaded what all of them have in common.
+  // No broker listens on this port, so the tool fails after loading the classes that all tools
+  // share.
   const { stderr } = await runProgram("java", [
     ...[`-XX:ArchiveClassesAtExit=${archive}`, QUIET, "-XX:+UseSerialGC", "-cp", KAFKA_LIBRARIES],
     ...["org.apache.kafka.tools.TopicCommand", "--list"],
@@ -36,7 +37,7 @@ export async function archiveKafkaClasses(): Promise<void> {
   rmSync(folder, { recursive: true });
 }
 
-/** Starts one of Kafka's own tools (test/bench/kafka/README.md names the classes). */
+/** Starts one of Kafka's command line tools. test/bench/kafka/README.md lists the class names. */
 export function spawnKafkaTool(
   className: string,
   args: readonly string[],
@@ -44,7 +45,7 @@ export function spawnKafkaTool(
   return spawnClient("java", javaArguments(className, args));
 }
 
-/** Runs a tool to its end. */
+/** Runs one of Kafka's tools to completion. */
 export function runKafkaTool(
   className: string,
   args: readonly string[],
@@ -53,7 +54,7 @@ export function runKafkaTool(
   return runProgram("java", javaArguments(className, args), input);
 }
 
-/** The same, for a tool that must succeed; returns what it printed. */
+/** Runs one of Kafka's tools and returns its stdout. Rejects if the exit code is not 0. */
 export function kafkaTool(
   className: string,
   args: readonly string[],
@@ -65,7 +66,8 @@ export function kafkaTool(
 function javaArguments(className: string, args: readonly string[]): string[] {
   return [
     ...(existsSync(CLASS_ARCHIVE) ? [`-XX:SharedArchiveFile=${CLASS_ARCHIVE}`, QUIET] : []),
-    // Short runs beside each other: a small heap, and no threads to compile and to collect it.
+    // Many short JVMs run in parallel, so use a small heap, the C1 compiler only and the serial
+    // collector.
     ...["-Xmx128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"],
     "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
     ...["-cp", KAFKA_LIBRARIES, className, ...args],

@@ -13,12 +13,12 @@ const POLL = fileURLToPath(new URL("../bench/kafka/rawpoll.py", import.meta.url)
 const START_ATTEMPTS = 3;
 
 export interface KafkaOptions {
-  /** Formatted when it is new; holds server.properties (with the ports) and the log directory. */
+  /** The node's folder, which holds server.properties and the log directory. */
   readonly folder: string;
   readonly properties?: Readonly<Record<string, string | number>>;
 }
 
-/** The real Apache Kafka: one node, broker and controller, on free ports of its own. */
+/** A real Apache Kafka node in combined mode (broker and controller), listening on free ports. */
 export class KafkaProcess {
   readonly logDirectory: string;
   readonly port: number;
@@ -32,7 +32,10 @@ export class KafkaProcess {
     this.#exited = exited;
   }
 
-  /** Formats the folder and starts the node; resolves when it answers Metadata as a live broker. */
+  /**
+   * Formats the storage and starts the node. Resolves when a Metadata response lists it as a live
+   * broker.
+   */
   static async create(options: KafkaOptions): Promise<KafkaProcess> {
     for (let attempt = 1; ; attempt += 1) {
       const [port = 0, controllerPort = 0] = await freePorts(2);
@@ -48,16 +51,16 @@ export class KafkaProcess {
       try {
         return await KafkaProcess.start(options.folder, port);
       } catch (error) {
-        // Somebody else may have taken a port since we looked.
+        // Another process may have taken a port since it was found to be free.
         const isTaken = error instanceof Error && error.message.includes("BindException");
         if (!isTaken || attempt === START_ATTEMPTS) throw error;
-        // It is formatted only once.
+        // The format script skips a folder that exists, so remove it to apply the new ports.
         await rm(options.folder, { recursive: true });
       }
     }
   }
 
-  /** Starts the node again, in the folder and on the port of an earlier one; `overrides` for this run. */
+  /** Starts a node in an already formatted folder. `overrides` apply to this run only. */
   static async start(
     folder: string,
     port: number,
@@ -65,7 +68,7 @@ export class KafkaProcess {
   ): Promise<KafkaProcess> {
     const OVERRIDES = overrides.map((setting) => `--override ${setting}`).join(" ");
     const child = spawn("bash", [NODE, "exec", "1", "1", folder], {
-      // It does not live long enough for the optimising compiler to pay.
+      // The node is too short-lived to benefit from the optimizing compiler.
       env: { ...process.env, HEAP: "-Xmx512m -XX:TieredStopAtLevel=1", OVERRIDES },
       stdio: ["ignore", "pipe", "pipe"],
     });
@@ -96,7 +99,7 @@ export class KafkaProcess {
     return `127.0.0.1:${this.port}`;
   }
 
-  /** SIGTERM: Kafka closes its logs and leaves its mark of a clean shutdown. */
+  /** Stops Kafka with SIGTERM. It closes its logs and writes the clean shutdown file. */
   async stop(): Promise<void> {
     this.#child.kill("SIGTERM");
     await this.#exited;

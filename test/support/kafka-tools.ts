@@ -5,7 +5,10 @@ import { ownProcess } from "./child-processes.ts";
 import { kafkaTool, runKafkaTool, spawnKafkaTool } from "./java.ts";
 import type { ProgramResult } from "./programs.ts";
 
-/** Kafka's scripts, each a name for one of its classes; the jars come without the scripts. */
+/**
+ * The main class behind each of Kafka's shell scripts. The installed jars do not include the
+ * scripts.
+ */
 const CLASSES = {
   "kafka-broker-api-versions": "org.apache.kafka.tools.BrokerApiVersionsCommand",
   "kafka-cluster": "org.apache.kafka.tools.ClusterTool",
@@ -31,15 +34,21 @@ const CLASSES = {
 
 export type ToolName = keyof typeof CLASSES;
 
-/** What goes behind their command is the command's; kafka-cluster is the other way round, others have none. */
+/**
+ * Tools that need `--bootstrap-server` before their subcommand. kafka-cluster needs it after; the
+ * others have no subcommand.
+ */
 const COMMAND_LAST: ReadonlySet<ToolName> = new Set(["kafka-features", "kafka-metadata-quorum"]);
 
-/** Of all tools it alone gives up a request after 1.5 s, and a record after four; the others wait for 30 s. */
+/**
+ * Extra timeout arguments by tool. The console producer's request timeout defaults to 1.5 s, while
+ * the other tools wait 30 s.
+ */
 const PATIENCE: Partial<Record<ToolName, readonly string[]>> = {
   "kafka-console-producer": ["--request-timeout-ms", "30000"],
 };
 
-/** Kafka's own command line tools, pointed at one broker. */
+/** Runs Kafka's command line tools against one broker. */
 export class KafkaTools {
   readonly #broker: { readonly bootstrap: string };
 
@@ -47,17 +56,20 @@ export class KafkaTools {
     this.#broker = broker;
   }
 
-  /** Runs a tool that must succeed; resolves with what it printed. */
+  /** Runs a tool and resolves with its stdout. Rejects if the exit code is not 0. */
   async run(tool: ToolName, args: readonly string[], input?: string): Promise<string> {
     return kafkaTool(CLASSES[tool], this.#connected(tool, args), input);
   }
 
-  /** The same for one that may fail. Several of Kafka's tools exit with 0 all the same. */
+  /**
+   * Runs a tool that may fail and resolves with its exit code and output. Several tools exit with 0
+   * even on failure.
+   */
   async result(tool: ToolName, args: readonly string[], input?: string): Promise<ProgramResult> {
     return runKafkaTool(CLASSES[tool], this.#connected(tool, args), input);
   }
 
-  /** Starts a tool that goes on until it is stopped; it ends with the folder, at the latest. */
+  /** Starts a long-running tool. It is killed, at the latest, when `folder` is cleaned up. */
   start(tool: ToolName, args: readonly string[], folder: string): VerifiableTool {
     const child = spawnKafkaTool(CLASSES[tool], this.#connected(tool, args));
     ownProcess(child, folder);
@@ -71,7 +83,10 @@ export class KafkaTools {
   }
 }
 
-/** What the verifiable producer and consumer say, a line each; which fields there are depends on `name`. */
+/**
+ * One JSON line of output from kafka-verifiable-producer or kafka-verifiable-consumer. `name`
+ * determines which fields are present.
+ */
 export interface ToolEvent {
   readonly name: string;
   readonly key?: string | null;
@@ -80,15 +95,19 @@ export interface ToolEvent {
   readonly offset?: number;
   readonly acked?: number;
   readonly success?: boolean;
-  /** "class " and its name. */
+  /** The exception's class name, prefixed with "class ". */
   readonly exception?: string;
   readonly offsets?: readonly { readonly partition: number; readonly offset: number }[];
   readonly partitions?: readonly { readonly topic: string; readonly partition: number }[];
 }
 
+/**
+ * A running kafka-verifiable-producer or kafka-verifiable-consumer and the events that it has
+ * printed.
+ */
 export class VerifiableTool {
   readonly events: ToolEvent[] = [];
-  /** What else it says. */
+  /** Output lines that are not JSON events. */
   readonly lines: string[] = [];
   readonly #child: ChildProcessWithoutNullStreams;
   readonly #closed: Promise<number | string>;
@@ -111,7 +130,7 @@ export class VerifiableTool {
     return this.events.filter((event) => event.name === name);
   }
 
-  /** Resolves when what it has said is enough; rejects when it ends before. */
+  /** Resolves when the output so far satisfies the predicate. Rejects if the tool exits first. */
   async until(isEnough: (tool: this) => boolean): Promise<void> {
     const ended = this.#closed.then((code) => {
       if (!isEnough(this)) throw new Error(`the tool ended with ${code}:\n${this.#stderr}`);
@@ -120,20 +139,23 @@ export class VerifiableTool {
     while (!isEnough(this)) await Promise.race([ended, once(this.#child, "said")]);
   }
 
-  /** Resolves when it has come to its end by itself. */
+  /** Resolves when the tool exits with code 0, and rejects on any other exit. */
   async ended(): Promise<void> {
     const code = await this.#closed;
     if (code !== 0) throw new Error(`the tool ended with ${code}:\n${this.#stderr}`);
   }
 
-  /** SIGTERM; resolves when it has said good-bye to the broker and is gone. */
+  /** Sends SIGTERM and resolves when the tool has closed its client and exited. */
   async stop(): Promise<void> {
     this.#child.kill("SIGTERM");
     await this.#closed;
   }
 }
 
-/** kafka-topics --describe: "Key: value" between tabs, each topic's line before those of its partitions. */
+/**
+ * Parses the output of `kafka-topics --describe`: one object per line, from tab-separated "Key:
+ * value" fields. A topic's line precedes those of its partitions.
+ */
 export function describedTopic(output: string): Record<string, string>[] {
   return output
     .trimEnd()
@@ -150,8 +172,8 @@ export function describedTopic(output: string): Record<string, string>[] {
 }
 
 /**
- * The tables in a tool's output, row by row: each begins with a line whose first word is `firstColumn` and
- * ends at an empty line. The last column takes what is left of its line.
+ * Parses the tables in a tool's output into rows. A table starts at a header line whose first word
+ * is `firstColumn` and ends at an empty line. The last column takes the rest of the line.
  */
 export function tableRows(output: string, firstColumn: string): Record<string, string>[] {
   const rows: Record<string, string>[] = [];

@@ -4,7 +4,7 @@ import { untilAnswered } from "./until.ts";
 
 process.env["KAFKAJS_NO_PARTITIONER_WARNING"] = "1";
 
-/** A kafkajs client that keeps trying while a broker is down. */
+/** Creates a kafkajs client that keeps retrying while a broker is down. */
 export function kafkaClient(...bootstrap: readonly string[]): Kafka {
   return new kafkajs.Kafka({
     clientId: "test",
@@ -17,8 +17,8 @@ export function kafkaClient(...bootstrap: readonly string[]): Kafka {
 const MAX_DISCONNECT_MS = 10_000;
 
 /**
- * Ends a consumer that has seen its coordinator die. Now and then kafkajs waits for itself for ever then, long after it has left
- * its group and closed its connections.
+ * Disconnects a consumer, with a timeout. After its coordinator has crashed, kafkajs sometimes
+ * hangs in `disconnect()` even though it has left the group and closed its connections.
  */
 export async function endConsumer(consumer: Consumer): Promise<void> {
   await Promise.race([consumer.disconnect(), pause(MAX_DISCONNECT_MS, undefined, { ref: false })]);
@@ -31,9 +31,9 @@ export interface LogEntry {
   readonly value: string;
 }
 
-/** Reads every partition of a topic from its start to the end that it has now. */
+/** Reads every partition of a topic from its log start offset to its current high watermark. */
 export async function readTopic(kafka: Kafka, topic: string): Promise<LogEntry[]> {
-  // A new leader may not know yet that it leads, or how far the others have come.
+  // Retry: a newly elected leader may not know of its election or its high watermark yet.
   const offsets = await untilAnswered(() => offsetsOf(kafka, topic));
   const ends = new Map(
     offsets
@@ -51,7 +51,8 @@ export async function readTopic(kafka: Kafka, topic: string): Promise<LogEntry[]
     let [entries, missing]: [LogEntry[], typeof ends] = [[], new Map(ends)];
     consumer.on(consumer.events.CRASH, ({ payload: { error, restart } }) => {
       if (!restart) reject(error);
-      // A coordinator that is new, or loads, has refused it: it begins anew by itself.
+      // A new or loading coordinator rejected the consumer, which restarts from the beginning on
+      // its own.
       [entries, missing] = [[], new Map(ends)];
     });
     consumer
@@ -76,7 +77,7 @@ export async function readTopic(kafka: Kafka, topic: string): Promise<LogEntry[]
   return found;
 }
 
-/** By a new admin, which does not go on asking who led before. */
+/** Fetches a topic's offsets with a new admin client, which has no stale leader metadata. */
 async function offsetsOf(kafka: Kafka, topic: string) {
   const admin = kafka.admin();
   await admin.connect();

@@ -1,8 +1,8 @@
 import { untilAnswered } from "./until.ts";
 
 /**
- * What a broker tells at its admin address. That opens some time after the clients' port, and a busy broker closes a connection
- * whose request took too long to come.
+ * Fetches a broker's /metrics page. Retries, because the HTTP port opens after the client port and
+ * a busy broker may time a connection out.
  */
 export function readMetrics(adminAddress: string): Promise<string> {
   return untilAnswered(async () => {

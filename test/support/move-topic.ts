@@ -1,28 +1,31 @@
 import { cp, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
-/** What is known of a partition outside of its directory: one line in each, if any. */
+/** Checkpoint files in the log directory that may hold one line for the partition. */
 const CHECKPOINTS = [
   "log-start-offset-checkpoint",
   "recovery-point-offset-checkpoint",
   "cleaner-offset-checkpoint",
 ];
 
+/** A partition to copy from one log directory to another. */
 export interface TopicMove {
-  /** Log directories of two stopped brokers, Kafka's or Holdfast's. */
+  /**
+   * Source log directory. Source and destination each belong to a stopped Kafka or Holdfast broker.
+   */
   readonly from: string;
   readonly to: string;
   readonly topic: string;
   readonly partition: number;
-  /** Of the topic at `to`. */
+  /** The topic's id in the destination cluster. */
   readonly topicId: string;
-  /** Whether the broker at `from` was stopped in order. */
+  /** Whether the source broker was shut down cleanly. */
   readonly isClean: boolean;
 }
 
 /**
- * Puts a partition's directory under another cluster's topic of the same name, step by step as
- * docs/moving-topics.md tells the operator to.
+ * Copies a partition directory into another cluster's topic of the same name, following the steps
+ * in docs/guide/moving-topics.md.
  */
 export async function moveTopic(move: TopicMove): Promise<void> {
   const name = `${move.topic}-${move.partition}`;
@@ -52,7 +55,8 @@ async function carryLine(
 async function entriesOf(path: string): Promise<string[]> {
   try {
     const [, count, ...lines] = (await readFile(path, "utf8")).split("\n");
-    // Blanks at the end of the last line are a checksum of Holdfast's, of the file as it was.
+    // Holdfast encodes a checksum as trailing whitespace on the last line. Drop it, since the file
+    // is about to change.
     return lines.slice(0, Number(count)).map((line) => line.trimEnd());
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];

@@ -8,7 +8,7 @@ export interface ProgramResult {
   readonly stderr: string;
 }
 
-/** Runs a program to its end. Bytes that are no text come through an encoding of `latin1`. */
+/** Runs a program to completion. Pass the `latin1` encoding to capture binary output. */
 export async function runProgram(
   command: string,
   args: readonly string[],
@@ -16,19 +16,19 @@ export async function runProgram(
   encoding: "utf8" | "latin1" = "utf8",
 ): Promise<ProgramResult> {
   const child = spawn(command, args);
-  // Where a test is given up while it runs, it ends with the tests at the latest.
+  // If the test is aborted, the program is killed when the test process exits.
   ownProcess(child, process.cwd());
   let stdout = "";
   let stderr = "";
   child.stdout.setEncoding(encoding).on("data", (text: string) => (stdout += text));
   child.stderr.setEncoding("utf8").on("data", (text: string) => (stderr += text));
-  // It may end without having read all of it.
+  // Ignore EPIPE: the program may exit without reading all of its input.
   child.stdin.on("error", () => undefined).end(input);
   const [exitCode] = (await once(child, "close")) as [number | null];
   return { exitCode, stdout, stderr };
 }
 
-/** The same, for a program that must succeed; returns what it printed. */
+/** Runs a program and returns its stdout. Rejects if the exit code is not 0. */
 export async function outputOf(
   ...[command, args, input, encoding]: Parameters<typeof runProgram>
 ): Promise<string> {
@@ -42,8 +42,8 @@ export async function outputOf(
 }
 
 /**
- * Starts the program of a stock client. Ctrl-C is for whoever starts it; it ends with that process, however that
- * comes about.
+ * Starts a client program in its own session, so that Ctrl-C reaches only the caller. The kernel
+ * kills the program when the calling process exits.
  */
 export function spawnClient(
   command: string,
@@ -55,7 +55,10 @@ export function spawnClient(
   return child;
 }
 
-/** A program that runs beside the test; it ends with the folder, at the latest. */
+/**
+ * A program that runs in the background during a test. It is killed, at the latest, when its folder
+ * is cleaned up.
+ */
 export class RunningProgram {
   readonly #child: ChildProcess;
   readonly #ended: Promise<unknown>;
@@ -71,7 +74,7 @@ export class RunningProgram {
     this.#ended = once(child, "close");
   }
 
-  /** All that it printed so far. */
+  /** The program's stdout so far. */
   get stdout(): string {
     return this.#stdout;
   }
@@ -80,14 +83,14 @@ export class RunningProgram {
     return this.#stderr;
   }
 
-  /** Asks it to end, and resolves when it has. */
+  /** Sends SIGTERM and resolves when the program has exited. */
   async stop(): Promise<void> {
     this.#child.kill("SIGTERM");
     await this.#ended;
   }
 }
 
-/** What the program of a client prints, as one JSON object, about what it did. */
+/** Runs a program and parses its stdout as one JSON value. */
 export async function factsOf<T>(command: string, args: readonly string[]): Promise<T> {
   return JSON.parse(await outputOf(command, args)) as T;
 }

@@ -3,10 +3,10 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { outputOf, spawnClient } from "./programs.ts";
 
-/** Where test/bench/kafka/setup.sh installs the stock clients. */
+/** The folder in which test/bench/kafka/setup.sh installs Kafka and the client libraries. */
 export const PEERS_FOLDER = process.env["CACHE"] ?? join(homedir(), ".cache/holdfast-peers");
 
-/** With confluent-kafka and aiokafka. */
+/** The Python interpreter of the virtual environment that has confluent-kafka and aiokafka. */
 export const PYTHON = join(PEERS_FOLDER, "venv/bin/python");
 
 /** Starts a Python program that uses confluent-kafka (librdkafka). */
@@ -14,7 +14,7 @@ export function spawnPython(script: string, ...args: string[]): ChildProcessWith
   return spawnClient(PYTHON, [script, ...args]);
 }
 
-/** Runs it to its end; resolves with what it printed, rejects with what it complained of. */
+/** Runs a Python program and resolves with its stdout. Rejects with its output if it fails. */
 export function runPython(script: string, ...args: string[]): Promise<string> {
   return outputOf(PYTHON, [script, ...args]);
 }

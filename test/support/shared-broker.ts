@@ -10,13 +10,16 @@ export interface SharedBroker {
   readonly port: number;
   readonly pid: number;
   readonly logDirectories: readonly string[];
-  /** A folder for the tests' own files; it goes with the broker. */
+  /** A folder for the tests' own files, deleted when the broker stops. */
   readonly folder: string;
-  /** All that it printed so far. */
+  /** The broker's log output so far. */
   readonly output: string;
 }
 
-/** A broker with two log directories for all tests of the file; it has to end in order after them. */
+/**
+ * Starts one broker with two log directories for all tests in the current suite, and asserts that
+ * it shuts down cleanly afterwards.
+ */
 export function sharedBroker(overrides: BrokerOptions["overrides"] = {}): SharedBroker {
   let folder: string;
   let broker: BrokerProcess;

@@ -5,11 +5,14 @@ import type { SharedBroker } from "./shared-broker.ts";
 
 export interface SharedClient {
   readonly kafka: Kafka;
-  /** Connected. */
+  /** A connected admin client. */
   readonly admin: Admin;
 }
 
-/** A kafkajs client of the broker for all tests of the file, beside the tools that they test. */
+/**
+ * Creates one kafkajs client for all tests in the current suite, for setup and for cross-checking
+ * the tools under test.
+ */
 export function sharedClient(broker: SharedBroker): SharedClient {
   let kafka: Kafka;
   let admin: Admin;

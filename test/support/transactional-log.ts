@@ -8,7 +8,10 @@ import { NodeDisk } from "../../src/storage/disk/node-disk.ts";
 
 export interface WrittenTransactions {
   readonly endOffset: number;
-  /** Values by offset: all that were sent, and those that a reader at read_committed may see. */
+  /**
+   * All written values by offset. `committed` holds the subset that a read_committed consumer may
+   * see.
+   */
   readonly all: ReadonlyMap<number, string>;
   readonly committed: ReadonlyMap<number, string>;
 }
@@ -17,8 +20,9 @@ const TURNS = 40;
 const RECORDS_PER_BATCH = 20;
 
 /**
- * Writes a log with the transactions of three producers that overlap, every third aborted, over several
- * segments and leader epochs, as the broker's Log does it when a coordinator hands it markers.
+ * Writes a log with overlapping transactions from three producers, some of them aborted, across
+ * several segments and leader epochs. Uses the broker's Log class and appends the markers as a
+ * transaction coordinator would.
  */
 export async function writeTransactions(directory: string): Promise<WrittenTransactions> {
   const clock = new SystemClock();
@@ -80,7 +84,10 @@ export async function writeTransactions(directory: string): Promise<WrittenTrans
   return { endOffset: log.logEndOffset, all, committed };
 }
 
-/** An end-of-transaction marker. Key: version, type (0 abort, 1 commit). Value: version, coordinator epoch. */
+/**
+ * Builds a transaction marker record. Key: version, type (0 abort, 1 commit). Value: version,
+ * coordinator epoch.
+ */
 function marker(isAbort: boolean) {
   const key = Buffer.alloc(4);
   key.writeInt16BE(isAbort ? 0 : 1, 2);

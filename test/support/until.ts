@@ -5,8 +5,8 @@ const LONG_MS = 180_000;
 const PAUSE_MS = 20;
 
 /**
- * Asks another process again and again, until it has come so far; how long that takes is its own affair. `instead` says, for the
- * error, how things stand when it does not.
+ * Polls `condition` until it holds, for state in another process. After three minutes it rejects
+ * with `description` and, if given, the text from `describeState`.
  */
 export async function until(
   isSo: () => boolean | Promise<boolean>,
@@ -22,14 +22,17 @@ export async function until(
   }
 }
 
-/** For what happens in this process, over real sockets. The test's own time limit ends what never comes. */
+/**
+ * Checks `condition` once per event loop iteration until it holds, for state in this process. It
+ * relies on the test's timeout.
+ */
 export async function turnUntil(isSo: () => boolean): Promise<void> {
   while (!isSo()) await eventLoopTick();
 }
 
 /**
- * What a new coordinator, or one that loads, has refused is asked again: kafkajs's admin gives it up at the first
- * error. Rejects with the last one when three minutes have brought no answer.
+ * Retries `request` until it succeeds, and rejects with the last error after three minutes. The
+ * kafkajs admin client does not retry errors from a new or loading coordinator.
  */
 export async function untilAnswered<T>(ask: () => Promise<T>): Promise<T> {
   const deadlineMs = performance.now() + LONG_MS;

@@ -7,7 +7,7 @@ import { KafkaProcess } from "../../support/kafka-process.ts";
 import { type KnownDifference, MEANT, PENDING } from "./differences.ts";
 import { type Answers, compileProbe, runProbe } from "./probe.ts";
 
-/** What a client of Kafka 4.3.1 calls and a single node has no part in. */
+/** AdminClient methods that send no request, and so are not probed. */
 const NOT_REQUESTS = [
   "close",
   "create",
@@ -16,7 +16,10 @@ const NOT_REQUESTS = [
   "unregisterMetricFromSubscription",
 ];
 
-/** As test/bench/kafka/node.sh sets up Kafka, so that the sources of settings are the same. */
+/**
+ * The config that test/bench/kafka/node.sh gives Kafka, so that DescribeConfigs reports the same
+ * config sources.
+ */
 const SETTINGS = {
   "num.partitions": 1,
   "num.network.threads": 3,
@@ -34,7 +37,7 @@ const SETTINGS = {
   "offsets.topic.num.partitions": 3,
 };
 
-/** Settings that tell where each of the two listens, and where it has its folders. */
+/** Cases for configs that necessarily differ: addresses and directories. */
 const PLACES =
   /^configs\/broker: (advertised\.listeners|controller\..*|listener\.security\.protocol\.map|listeners|log\.dirs)$/;
 
@@ -53,7 +56,8 @@ beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "holdfast-"));
   const classes = join(folder, "classes");
   await compileProbe(classes);
-  // Both mostly wait, for the calls that must time out. Neither is left running where the other fails.
+  // Run both probes at once, since they mostly wait for timeouts. Let both finish even if one
+  // fails.
   const probes = [ofKafka(classes), ofHoldfast(classes)] as const;
   await Promise.allSettled(probes);
   [kafka, holdfast] = await Promise.all(probes);
@@ -98,7 +102,7 @@ async function ofHoldfast(classes: string): Promise<Answers> {
   }
 }
 
-/** Whether the known difference is all that there is between the two answers. */
+/** Whether a known difference fully accounts for an observed one. */
 function explains({ cases, part }: KnownDifference, { name, kafka, holdfast }: Difference) {
   if (!cases.test(name)) return false;
   return part === undefined || kafka.replace(part, "") === holdfast.replace(part, "");

@@ -1,14 +1,16 @@
-/** Cases of the probe in which Holdfast does not answer as Kafka does. */
+/** Probe cases in which Holdfast responds differently from Kafka. */
 export interface KnownDifference {
-  /** The first cell of a row of docs/differences.md, which says why. */
+  /**
+   * The first cell of the table row in docs/reference/differences.md that explains the difference.
+   */
   readonly row: string;
-  /** Names of cases. */
+  /** Matches the names of the affected cases. */
   readonly cases: RegExp;
-  /** The part of both answers that differs, when the rest is to be the same. */
+  /** Matches the part of the responses that may differ. If absent, the whole response may. */
   readonly part?: RegExp;
 }
 
-/** Meant. */
+/** Deliberate differences. */
 export const MEANT: readonly KnownDifference[] = [
   { row: "Supported `metadata.version` levels", cases: /^features\/supported metadata\.version$/ },
   {
@@ -29,7 +31,10 @@ export const MEANT: readonly KnownDifference[] = [
   { row: "`queued.max.request.bytes`", cases: /^configs\/broker: queued\.max\.request\.bytes$/ },
 ];
 
-/** Not built yet: each ends when its cases answer as Kafka's. */
+/**
+ * Differences caused by features that are not implemented yet. Remove an entry when its cases match
+ * Kafka.
+ */
 export const PENDING: readonly KnownDifference[] = [
   {
     row: "Transactions",

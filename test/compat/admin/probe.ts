@@ -6,13 +6,16 @@ import { outputOf } from "../../support/programs.ts";
 
 const SOURCES = fileURLToPath(new URL("java", import.meta.url));
 
-/** Case to answer, as AdminProbe.java prints them; `uncalled` are the methods that no case calls. */
+/**
+ * The output of AdminProbe.java: the response for each case, and the AdminClient methods that no
+ * case calls.
+ */
 export interface Answers {
   readonly cases: ReadonlyMap<string, string>;
   readonly uncalled: readonly string[];
 }
 
-/** Compiles the probe into the folder. */
+/** Compiles the probe into `folder`. */
 export async function compileProbe(folder: string): Promise<void> {
   const sources = readdirSync(SOURCES).map((name) => join(SOURCES, name));
   await outputOf("javac", ["-cp", KAFKA_LIBRARIES, "-d", folder, ...sources]);

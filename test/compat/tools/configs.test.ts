@@ -7,7 +7,10 @@ import { until } from "../../support/until.ts";
 
 const HOUR_MS = 3_600_000;
 
-/** Lines of --describe: the setting's name to its value and where that comes from, the nearest first. */
+/**
+ * Parses `kafka-configs --describe` into a map from config name to its value and synonyms, most
+ * specific first.
+ */
 function describedSettings(output: string): Map<string, string> {
   const line = /^ {2}(\S+?)=(.*) sensitive=\w+ synonyms=\{(.*)\}$/gm;
   return new Map(
@@ -29,7 +32,7 @@ describe("kafka-configs", () => {
   const settings = async (...entity: string[]) =>
     describedSettings(await configs("--describe", ...entity));
 
-  /** Sends one record by itself; what kafkajs calls the error, or "taken". */
+  /** Sends one record. Returns "taken" on success, and otherwise the error type from kafkajs. */
   const send = async (topic: string, value: string, timestampMs = Date.now()) => {
     const producer = client.kafka.producer({ idempotent: true });
     await producer.connect();
@@ -57,7 +60,8 @@ describe("kafka-configs", () => {
 
     await configs("--alter", ...logger, "--add-config", "root=DEBUG");
     expect([...(await settings(...logger))]).toEqual([["root", "DEBUG ()"]]);
-    // This broker's first group, and the first test: the coordinators are loaded for it.
+    // Creating the broker's first group loads the coordinators, which logs at debug level. This
+    // must be the first test.
     await client.admin.createTopics({ topics: [{ topic: "logged", numPartitions: 1 }] });
     await client.admin.setOffsets({
       groupId: "g",

@@ -4,7 +4,7 @@ import { sharedBroker } from "../../support/shared-broker.ts";
 
 const CODECS = ["none", "gzip", "snappy", "lz4", "zstd"] as const;
 
-/** Kafka's producers are idempotent, with acks=all, by default. */
+/** The console producer uses idempotence and acks=all by default. */
 describe("kafka-console-producer and kafka-console-consumer", () => {
   const tools = new KafkaTools(sharedBroker());
 

@@ -16,7 +16,7 @@ describe("kafka-consumer-groups and kafka-groups", () => {
   const groups = (...args: string[]) => tools.run("kafka-consumer-groups", args);
   const ofTopic = ["--topic", TOPIC];
 
-  /** In each partition: 0 to 3 early, 4 to 9 late. */
+  /** In each partition, offsets 0 to 3 have early timestamps and 4 to 9 late ones. */
   beforeAll(async () => {
     const configEntries = [{ name: "retention.ms", value: "-1" }];
     await client.admin.createTopics({
@@ -34,7 +34,7 @@ describe("kafka-consumer-groups and kafka-groups", () => {
     await producer.disconnect();
   });
 
-  /** As kafkajs sees it; -1: none. */
+  /** Returns the group's committed offsets according to kafkajs; -1 means none. */
   const committed = async (groupId: string) => {
     const [found] = await client.admin.fetchOffsets({ groupId, topics: [TOPIC] });
     const offsets = found!.partitions.map(({ partition, offset }) => [partition, Number(offset)]);
@@ -55,7 +55,8 @@ describe("kafka-consumer-groups and kafka-groups", () => {
     );
     const shareOf = (consumer: VerifiableTool) =>
       consumer.named("partitions_assigned").at(-1)?.partitions ?? [];
-    // Either may be the last to be told its share, and says nothing more.
+    // Poll both consumers: either may be the last to get its assignment, and prints nothing
+    // afterwards.
     await until(() => consumers.every((each) => shareOf(each).length === 1), "an equal share");
     await until(async () => (await committed("busy")).every((offset) => offset === 10), "commits");
 
@@ -73,7 +74,7 @@ describe("kafka-consumer-groups and kafka-groups", () => {
       memberRows.map((row) => ({
         ...row,
         ...{ GROUP: "busy", HOST: "/127.0.0.1", "#PARTITIONS": "1" },
-        "CLIENT-ID": row["CONSUMER-ID"]!.slice(0, -37), // a dash and a UUID
+        "CLIENT-ID": row["CONSUMER-ID"]!.slice(0, -37), // Strip the dash and the UUID.
       })),
     );
     const byPartition = (a: Record<string, string>, b: Record<string, string>) =>
@@ -137,7 +138,7 @@ describe("kafka-consumer-groups and kafka-groups", () => {
 
     const [planned, rehearsed] = await Promise.all([
       reset(TOPIC, "--to-earliest", "--dry-run"),
-      // Without a word it is a rehearsal, too.
+      // Without --execute, this is also a dry run.
       reset(TOPIC, "--to-datetime", "2020-06-01T00:00:00.000"),
     ]);
     expect(planned).toEqual([
@@ -150,7 +151,7 @@ describe("kafka-consumer-groups and kafka-groups", () => {
     ]);
     expect(await committed("moved")).toEqual([3, 10]);
 
-    // Beside each other: each has a partition of its own.
+    // These can run concurrently because they reset different partitions.
     const shifted = await Promise.all([
       reset(`${TOPIC}:0`, "--shift-by", "2", "--execute"),
       reset(`${TOPIC}:1`, "--shift-by", "-100", "--execute"),

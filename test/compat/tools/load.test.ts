@@ -26,7 +26,7 @@ describe("Kafka's tools that produce and consume in bulk", () => {
       ...["--topic", "perf", "--num-records", String(count)],
       ...["--timeout", "30000", "--group", "perf-readers", "--hide-header"],
     ]);
-    // start, end, MB, MB/s, records, …
+    // The columns are start, end, MB, MB/s, records, …
     const [, , megabytes, , records] = output.trimEnd().split("\n").at(-1)!.split(", ");
     expect(Number(records)).toBe(count);
     expect(Number(megabytes)).toBeCloseTo((count * 200) / 1024 ** 2, 2);

@@ -5,7 +5,9 @@ import { KafkaTools, tableRows } from "../../support/kafka-tools.ts";
 import { sharedBroker } from "../../support/shared-broker.ts";
 import { sharedClient } from "../../support/shared-client.ts";
 
-/** What the clients of 4.3 know, and docs/differences.md names as not built yet. */
+/**
+ * APIs that Kafka 4.3 clients know and that docs/reference/differences.md lists as not implemented.
+ */
 const NOT_BUILT_YET =
   /Txn|Transactions|Sasl|Scram|Acls|DelegationToken|Quotas|ConsumerGroup|Share|Streams|Telemetry/;
 
@@ -30,7 +32,7 @@ describe("Kafka's tools for logs and the node", () => {
   const client = sharedClient(broker);
   const tools = new KafkaTools(broker);
 
-  /** A topic with a record for each of the timestamps, in each of its partitions. */
+  /** Creates a topic with one partition per list of timestamps, and one record per timestamp. */
   const fill = async (topic: string, timestampsMs: readonly (readonly number[])[]) => {
     const configEntries = [{ name: "retention.ms", value: "-1" }];
     const numPartitions = timestampsMs.length;
@@ -65,7 +67,7 @@ describe("Kafka's tools for logs and the node", () => {
     await writeFile(path, JSON.stringify({ partitions, version: 1 }));
     const [deleted, afterTwo] = await Promise.all([
       tools.run("kafka-delete-records", ["--offset-json-file", path]),
-      // Of partition 2 none is as young.
+      // No record is this recent.
       offsets("spare|cut", "8000"),
     ]);
     expect(deleted).toContain("partition: cut-0\tlow_watermark: 2\n");
@@ -107,7 +109,7 @@ describe("Kafka's tools for logs and the node", () => {
       const onDisk = await partitionSizes(logDir);
       const names = partitions.map(({ partition }) => partition);
       expect(names).toEqual(expect.arrayContaining([...onDisk.keys()]));
-      // A partition that was never written to has no files.
+      // A partition that was never written to has no files and size 0.
       expect(partitions).toEqual(
         names.map((partition) => ({
           ...{ partition, size: onDisk.get(partition) ?? 0 },
@@ -150,14 +152,14 @@ describe("Kafka's tools for logs and the node", () => {
     expect(unsupported.filter(([, name]) => !NOT_BUILT_YET.test(name!))).toEqual([]);
     expect(supported.filter(([, name]) => NOT_BUILT_YET.test(name!))).toEqual([]);
     expect(supported.length).toBeGreaterThan(30);
-    // None of them is too old or too new for it.
+    // Every supported API must have a version that the client can use.
     for (const [, name, versions] of supported) {
       expect(versions, name).toMatch(/^\d+( to \d+)? \[usable: \d+\]$/);
     }
   });
 });
 
-/** Bytes of each partition's segments. Kafka tells of partitions, and not of the metadata log. */
+/** Returns the total segment size of each partition. Like Kafka, it leaves out the metadata log. */
 async function partitionSizes(logDirectory: string): Promise<Map<string, number>> {
   const isPartition = (name: string) =>
     /-\d+$/.test(name) && !name.startsWith("__cluster_metadata");

@@ -15,7 +15,10 @@ export function docker(...args: readonly string[]): Promise<string> {
   return outputOf("docker", args);
 }
 
-/** Resolves when a broker answers there: the engine's proxy takes connections before that, and drops them. */
+/**
+ * Resolves when a broker responds on `port`. Connecting is not enough: Docker's proxy accepts and
+ * drops connections before the broker listens.
+ */
 export async function untilServing(port: number): Promise<void> {
   await until(async () => {
     const client = await TcpClient.open(port).catch(() => null);
@@ -29,14 +32,17 @@ export async function untilServing(port: number): Promise<void> {
   }, `a broker answers at ${port}`);
 }
 
-/** The three nodes of docker/compose.yaml, on free ports of this machine and with their data in folders of it. */
+/**
+ * The three nodes of docker/compose.yaml, published on free host ports, with their data in host
+ * directories.
+ */
 export class Containers implements Cluster {
-  /** What compose calls the project; its network has the name, too. */
+  /** The compose project name, which is also the name of its network. */
   readonly name: string;
   readonly #folder: string;
   readonly #ports: readonly number[];
   readonly #compose: readonly string[];
-  /** Those that were killed or cannot be reached now. */
+  /** Ids of the nodes that are currently stopped, paused or disconnected. */
   readonly #away = new Set<number>(NODE_IDS);
 
   private constructor(folder: string, ports: readonly number[]) {
@@ -47,7 +53,10 @@ export class Containers implements Cluster {
     this.#compose = ["compose", "-p", this.name, ...files];
   }
 
-  /** Settings are environment variables. All that was made is gone when `use` is done. */
+  /**
+   * Creates the containers with the given environment variables, runs `use`, and removes everything
+   * afterwards.
+   */
   static async with<T>(
     settings: Readonly<Record<string, string | number>>,
     use: (containers: Containers) => Promise<T>,
@@ -58,7 +67,7 @@ export class Containers implements Cluster {
       try {
         return await use(containers);
       } catch (error) {
-        // What the nodes have said goes with their containers.
+        // Print the nodes' logs before the containers are removed.
         console.error(await docker(...containers.#compose, "logs", "--no-color", "--tail", "40"));
         throw error;
       } finally {
@@ -98,13 +107,13 @@ export class Containers implements Cluster {
     await this.#signal("KILL", nodeIds);
   }
 
-  /** As a user stops them: SIGTERM, and SIGKILL ten seconds later. */
+  /** Runs `docker stop`: SIGTERM, then SIGKILL after ten seconds. */
   async close(): Promise<void> {
     this.#areAway(NODE_IDS);
     await docker("stop", ...this.#namesOf(NODE_IDS));
   }
 
-  /** Of the last stop of each. */
+  /** Returns the exit code of each container's last run. */
   async exitCodes(): Promise<readonly number[]> {
     const text = await docker(
       ...["inspect", "--format", "{{.State.ExitCode}}"],
@@ -113,7 +122,10 @@ export class Containers implements Cluster {
     return text.trim().split("\n").map(Number);
   }
 
-  /** Connections stay open, and nobody answers. Not by `docker pause`, which gives up on a busy machine now and then. */
+  /**
+   * Freezes nodes with SIGSTOP: connections stay open but get no response. `docker pause` is not
+   * used because it sometimes fails on a busy machine.
+   */
   readonly pause: Fault = {
     name: "pause",
     begin: async (nodeIds) => {
@@ -126,7 +138,10 @@ export class Containers implements Cluster {
     },
   };
 
-  /** The node goes on, and nobody reaches it; when it is back it may have another address. */
+  /**
+   * Disconnects running nodes from the network. A node may get a different IP address when it
+   * reconnects.
+   */
   readonly disconnect: Fault = {
     name: "disconnect",
     begin: async (nodeIds) => {
@@ -147,7 +162,7 @@ export class Containers implements Cluster {
   async #create(settings: Readonly<Record<string, string | number>>): Promise<void> {
     for (const nodeId of NODE_IDS) {
       await mkdir(this.dataDirectoryOf(nodeId));
-      // The container's user is another one.
+      // The container runs as a different user.
       await chmod(this.dataDirectoryOf(nodeId), 0o777);
     }
     await writeFile(join(this.#folder, "override.yaml"), this.#override(settings));
@@ -164,7 +179,7 @@ export class Containers implements Cluster {
       };
       return [
         `  node-${nodeId}:`,
-        // It has been built (engine.ts).
+        // engine.ts has already built the image.
         `    pull_policy: never`,
         `    ports: !override ["127.0.0.1:${port}:${port}"]`,
         `    volumes: ${JSON.stringify([`${this.dataDirectoryOf(nodeId)}:/var/lib/kafka/data`])}`,

@@ -6,15 +6,18 @@ import { until } from "../../support/until.ts";
 
 declare module "vitest" {
   interface ProvidedContext {
-    /** Why there is no Docker here; empty: there is. */
+    /** The reason that Docker is unavailable, or an empty string if it is available. */
     readonly dockerProblem: string;
   }
 }
 
-/** Where dockerd writes down its own. */
+/** Path of dockerd's pid file. */
 const ENGINE_PID = "/var/run/docker.pid";
 
-/** Sees to an engine and builds the image of these sources; what it has started ends with the tests. */
+/**
+ * Vitest global setup that starts Docker if necessary and builds the image. The teardown stops
+ * Docker only if this function started it.
+ */
 export async function setup({ provide }: TestProject): Promise<(() => Promise<void>) | undefined> {
   const wasRunning = await isRunning();
   const problem = await problemOf(wasRunning);
@@ -39,7 +42,7 @@ async function isRunning(): Promise<boolean> {
   try {
     return (await runProgram("docker", ["info"])).exitCode === 0;
   } catch {
-    // It is not installed.
+    // Docker is not installed.
     return false;
   }
 }

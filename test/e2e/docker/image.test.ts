@@ -13,7 +13,7 @@ import { docker, untilServing } from "./containers.ts";
 const TOPIC = "orders";
 const DATA = "/var/lib/kafka/data";
 
-/** One container, reached at a free port of this machine. */
+/** Runs `use` against one container that is published on a free host port. */
 async function withContainer(
   options: readonly string[],
   use: (container: string, bootstrap: string) => Promise<void>,

@@ -27,7 +27,7 @@ test.skipIf(inject("dockerProblem") !== "")(
       const kafka = kafkaClient(...ports.map((port) => `localhost:${port}`));
       const admin = kafka.admin();
       await admin.connect();
-      // Each serves when it has its place, of which the others hear a moment later.
+      // A node serves once it is unfenced; the others learn of that slightly later.
       const isWhole = async () => (await admin.describeCluster()).brokers.length === NODES;
       await until(isWhole, "all know each other");
       const { clusterId, brokers } = await admin.describeCluster();
@@ -38,7 +38,7 @@ test.skipIf(inject("dockerProblem") !== "")(
       await admin.disconnect();
       const producer = kafka.producer();
       await producer.connect();
-      // One to each partition, each of which another node leads.
+      // One record per partition, so that each node is used as a leader.
       const messages = ports.map((_, partition) => ({ partition, value: `to ${partition}` }));
       await producer.send({ topic: TOPIC, acks: -1, messages });
       await producer.disconnect();

@@ -1,16 +1,15 @@
-// node test/e2e/hostile/attack.mjs PORT KIND COUNT
+// Usage: node test/e2e/hostile/attack.mjs PORT KIND COUNT
 //
-// Holds COUNT connections to a broker, from the addresses 127.0.0.2 and up, a thousand each, and on all
-// of them does one thing (KIND):
-//   silent    nothing
-//   garbage   sends 2 KiB that are no request; thrown out, it comes back and sends them again
-//   trickle   begins a large Produce request, and goes on with one byte a second; thrown out, it comes back
-//   known-trickle
-//             the same, after a request that is answered
-//   deaf-metadata, deaf-fetch
-//             asks for all topics, or for the large records of the topic "large", again and again, and reads
-//             no answer; thrown out, it comes back
-// Prints a line when all are there, and ends when its standard input does.
+// Keeps COUNT connections open to a broker, 1,000 per source address starting at 127.0.0.2, and
+// reconnects any that the broker closes. KIND selects what each connection does:
+// - silent: sends nothing.
+// - garbage: sends 2 KiB of random bytes.
+// - trickle: starts a large Produce request and then sends one byte per second.
+// - known-trickle: like trickle, but after one valid request.
+// - deaf-metadata, deaf-fetch: repeatedly requests all topics, or the records of the topic "large",
+//   and never reads a response.
+//
+// Prints one JSON line when all connections have been attempted, and exits when stdin closes.
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { connect } from "node:net";
@@ -22,22 +21,29 @@ const SECOND_MS = 1000;
 const PER_ADDRESS = 1000;
 const AT_A_TIME = 200;
 const COME_BACK_MS = kind.startsWith("deaf") ? 1_000 : 10_000;
-/** Each comes back after a time of its own, or all would in one burst: half as long to one and a half. */
+/**
+ * Number of distinct reconnect delays, from 0.5 to 1.5 times RECONNECT_MS, so that reconnects do
+ * not arrive in one burst.
+ */
 const SPREAD = 101;
-/** A deaf client asks so often at once, and once more each second: it learns by that that it was thrown out. */
+/**
+ * Requests that a non-reading client sends at once. It sends one more each second, which is how it
+ * notices a disconnect.
+ */
 const DEAF_REQUESTS = 200;
 
-/** The size of a frame of 1 MiB and the header of a Produce request. */
+/** The size prefix of a 1 MiB frame, followed by a Produce request header. */
 const LARGE_PRODUCE = Buffer.from("00100000000000090000000100047465737400", "hex");
 
-/** ApiVersions, version 0, without a client id. */
+/** An ApiVersions v0 request without a client id. */
 const GREETING = Buffer.from("0000000a0012000000000001ffff", "hex");
 
-/** By kind. */
+/** The request that each kind of non-reading client sends. */
 const DEAF = {
-  // Metadata, version 1: a client id, no list of topics.
+  // Metadata v1 with a null topic list (all topics).
   "deaf-metadata": Buffer.from("000000140003000100000001" + "0006646561662d31" + "ffffffff", "hex"),
-  // Fetch, version 4: half a second, a byte at least, 50 MiB at most, uncommitted; "large", partition 0 from 0.
+  // Fetch v4: max wait 500 ms, min 1 byte, max 50 MiB, read_uncommitted; topic "large", partition
+  // 0, offset 0.
   "deaf-fetch": Buffer.from(
     "000000400001000400000001" +
       "0006646561662d31" +
@@ -48,7 +54,10 @@ const DEAF = {
 };
 
 let connectedCount = 0;
-/** Who goes on with something each second, by the millisecond that is his: socket -> the bytes. */
+/**
+ * The writes to repeat every second, spread over 1,000 one-millisecond slots. Each slot maps a
+ * socket to its bytes.
+ */
 const goingOn = Array.from({ length: SECOND_MS }, () => new Map());
 
 function open(index) {
@@ -99,7 +108,10 @@ function act(socket, ofItsMoment) {
   }
 }
 
-/** Those whose moment has passed since the last look: a timer that is late makes the attack no weaker. */
+/**
+ * The last millisecond whose slot was written. A late timer catches up on missed slots, so the send
+ * rate stays constant.
+ */
 let doneMs = Math.floor(performance.now());
 setInterval(() => {
   for (const nowMs = performance.now(); doneMs < nowMs; doneMs += 1) {

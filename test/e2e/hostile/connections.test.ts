@@ -3,20 +3,22 @@ import { SLOWLORIS_REASON } from "../../../src/server/network/slowloris-detector
 import { until } from "../../support/until.ts";
 import { canOpenFiles, MIB, Target } from "./support.ts";
 
-/** Besides the clients'. */
+/** Number of hostile connections, in addition to those of the well-behaved clients. */
 const ATTACKERS = 10_000;
-/** Resident memory that an attacker may cost, the sockets' objects included. */
+/** Max resident memory per hostile connection, including the socket objects. */
 const MAX_BYTES_EACH = 24 * 1024;
 
-// Half of what the broker may open is for connections, so that with no more the node is full.
+// The broker allows connections up to half of its open file limit, so at exactly this limit it is
+// at capacity.
 describe.runIf(canOpenFiles(2 * ATTACKERS)).each([
   { kind: "silent", count: ATTACKERS },
   { kind: "garbage", count: ATTACKERS },
   { kind: "trickle", count: ATTACKERS },
-  // On a full node only strangers make room.
+  // At capacity, only connections that have not sent a valid request are evicted, so leave slots
+  // for the clients.
   { kind: "known-trickle", count: ATTACKERS - 100 },
 ])("$count connections that nobody asked for: $kind", ({ kind, count }) => {
-  // One for each attack: what the one before has left would hide the growth.
+  // A new broker per attack: memory left over from the previous one would hide the growth.
   const target = new Target({ "num.partitions": 4 });
 
   test("bounded memory, and a stock client beside them loses nothing", async () => {

@@ -4,14 +4,20 @@ import { until } from "../../support/until.ts";
 import { MIB, Target } from "./support.ts";
 
 const ATTACKERS = 150;
-/** What all clients together may make the broker hold. */
+/** The broker's memory budget for all clients together. */
 const BUDGET_BYTES = 64 * MIB;
-/** Beside it: answers that are begun with the last of the room, and what waits to be collected. */
+/**
+ * Allowed memory growth beyond the budget: responses started just before the budget ran out, and
+ * uncollected garbage.
+ */
 const MAX_BESIDE_BYTES = 256 * MIB;
-/** Of the topic "large" (attack.mjs): one connection that takes all of it would fill the budget. */
+/**
+ * Records in the topic "large" (see attack.mjs). One Fetch response with all of them would use up
+ * the budget.
+ */
 const RECORDS = 64;
 const RECORD_BYTES = 1_000_000;
-/** What makes the answer to "all topics" large. */
+/** Partitions of the topic "wide", which make the Metadata response for all topics large. */
 const PARTITIONS = 2_000;
 
 async function makeLargeAnswers(kafka: Kafka): Promise<void> {

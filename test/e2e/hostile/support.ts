@@ -11,40 +11,46 @@ import { readMetrics } from "../../support/metrics.ts";
 import { type SharedBroker, sharedBroker } from "../../support/shared-broker.ts";
 import { until } from "../../support/until.ts";
 
-/** Of the attackers, so many may be refused for the clients' sake, and come back. */
+/**
+ * Max number of attackers that may be disconnected at a time, to free slots for well-behaved
+ * clients.
+ */
 const MAX_REFUSED = 50;
 const ROUNDS = 20;
 const PER_ROUND = 20;
 
 export const MIB = 1024 * 1024;
 
-/** Whether so many files may be open, by this process and those that it starts; says so where not. */
+/** Whether this process and its children may open `count` files. Prints a warning if not. */
 export function canOpenFiles(count: number): boolean {
   const limits = readFileSync("/proc/self/limits", "utf8");
-  // Node itself raises the soft limit to the hard one.
+  // Node raises the soft limit to the hard limit at startup.
   const limit = /^Max open files\s+\d+\s+(\d+|unlimited)/m.exec(limits)![1]!;
   const isEnough = limit === "unlimited" || Number(limit) >= count;
   if (!isEnough) console.warn(`SKIPPED: it needs ${count} open files, ulimit -Hn says ${limit}`);
   return isEnough;
 }
 
-/** A broker that all tests of a `describe` attack, and a stock client beside them. Made where they are described. */
+/**
+ * The broker that the tests of one `describe` block attack, plus a well-behaved client. Construct
+ * it in the `describe` body.
+ */
 export class Target {
   readonly #broker: SharedBroker;
   #kafka: Kafka | null = null;
 
-  /** `fill` makes what the attackers ask for. */
+  /** `fill` creates the topics that the attackers request. */
   constructor(overrides: BrokerOptions["overrides"], fill?: (kafka: Kafka) => Promise<void>) {
     this.#broker = sharedBroker({ "holdfast.admin.address": "127.0.0.1:0", ...overrides });
     beforeAll(async () => {
       this.#kafka = kafkaClient(this.#broker.bootstrap);
       await fill?.(this.#kafka);
-      // What only grows once: code, pools, the clients' topic.
+      // Warm up, so that one-time growth (compiled code, pools, the offsets topic) is not measured.
       await this.produceAndConsume("warm-up");
     });
   }
 
-  /** All that the broker printed so far. */
+  /** The broker's log output so far. */
   get output(): string {
     return this.#broker.output;
   }
@@ -53,7 +59,7 @@ export class Target {
     return this.#metric("kafka_server_socket_server_metrics_connection_count");
   }
 
-  /** Of the budget of memory that all clients share. */
+  /** Returns the bytes in use from the memory budget that all clients share. */
   usedBytes(): Promise<number> {
     return this.#metric("holdfast_memory_budget_used_bytes");
   }
@@ -63,12 +69,15 @@ export class Target {
     return Number(new RegExp(`^${field}:\\s+(\\d+) kB`, "m").exec(status)![1]) * 1024;
   }
 
-  /** From now on VmHWM is the greatest resident size since now. */
+  /** Resets the broker's peak resident size (VmHWM) to its current size. */
   forgetPeak(): void {
     writeFileSync(`/proc/${this.#broker.pid}/clear_refs`, "5");
   }
 
-  /** So many attackers (attack.mjs) until `use` is done; when they are gone, nothing is kept for them. */
+  /**
+   * Runs `use` while attack.mjs holds `count` connections, then asserts that the broker releases
+   * their connections and memory.
+   */
   async underAttack(kind: string, count: number, use: () => Promise<void>): Promise<void> {
     const child = spawn(
       process.execPath,
@@ -79,7 +88,7 @@ export class Target {
     try {
       const [line] = (await once(createInterface({ input: child.stdout }), "line")) as [string];
       const { connected } = JSON.parse(line) as { connected: number };
-      // Who sends garbage, trickles as a stranger, or is deaf, is thrown out, and comes back, all the time.
+      // The other kinds are continually disconnected and reconnect, so their count varies.
       if (kind === "silent" || kind === "known-trickle") {
         expect(connected).toBeGreaterThan(count - MAX_REFUSED);
       }
@@ -92,7 +101,10 @@ export class Target {
     await until(async () => (await this.usedBytes()) === 0, "nothing is held for them");
   }
 
-  /** A stock client beside them: all that it was acknowledged comes back, once, in order. */
+  /**
+   * Produces and consumes with kafkajs, and asserts that every acknowledged record is read exactly
+   * once and in order.
+   */
   async produceAndConsume(topic: string): Promise<void> {
     const kafka = must(this.#kafka, "made before the tests");
     const producer = kafka.producer({ idempotent: true });
@@ -124,7 +136,7 @@ export class Target {
     await Promise.all([producer.disconnect(), consumer.disconnect()]);
   }
 
-  /** The sum over all its labels. */
+  /** Returns the value of a metric, summed over all labels. */
   async #metric(name: string): Promise<number> {
     const port = (): string | undefined => /"adminPort":(\d+)/.exec(this.#broker.output)?.[1];
     await until(() => port() !== undefined, "its admin port is open");

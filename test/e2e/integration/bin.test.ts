@@ -16,12 +16,12 @@ interface Ended {
   readonly lines: readonly string[];
 }
 
-/** Runs `bin/broker` to its end. */
+/** Runs `bin/broker` until it exits. */
 function run(...args: readonly string[]): Promise<Ended> {
   return runWith({}, ...args);
 }
 
-/** The same with these variables in its environment. */
+/** Runs `bin/broker` with additional environment variables until it exits. */
 async function runWith(
   environment: Readonly<Record<string, string>>,
   ...args: readonly string[]
@@ -41,7 +41,7 @@ function overrides(values: Readonly<Record<string, string | number>>): string[] 
   return Object.entries(values).flatMap(([key, value]) => ["--override", `${key}=${value}`]);
 }
 
-/** The messages of the lines of a level. */
+/** Returns the messages logged at the given level. */
 function messages({ lines }: Ended, level: string): string[] {
   return lines
     .filter((line) => line.startsWith("{"))
@@ -165,7 +165,7 @@ describe("a start that fails", () => {
 
   test("for an address that is not of this host names it, and leaves with 78", async () => {
     await withTemporaryFolder(async (folder) => {
-      // TEST-NET-1 of RFC 5737: nobody's address.
+      // An address from TEST-NET-1 (RFC 5737), which is never assigned to a host.
       const listeners = "PLAINTEXT://192.0.2.1:0";
       const ended = await run(...overrides({ listeners, "log.dirs": folder }));
       expect(ended.code).toBe(78);

@@ -7,9 +7,9 @@ import { withTemporaryFolder } from "../../support/broker-process.ts";
 import { ended, say, start, valuesIn, write } from "../../support/cluster-process.ts";
 import { until } from "../../support/until.ts";
 
-/** Starts all nodes, which have come to their end somehow, and waits for the elections. */
+/** Restarts all nodes after a fault and waits until every partition has a leader. */
 async function startAll(folder: string): Promise<void> {
-  // Of nodes that take their time it says so, and they go on.
+  // The command may time out on a slow machine; the nodes keep starting regardless.
   await say(folder, "start", "all");
   await until(async () => {
     const { text } = await say(folder, "status");
@@ -48,7 +48,7 @@ describe("bin/cluster", () => {
       await admin.createTopics({ timeout: 60_000, topics });
       await admin.disconnect();
       let text = "";
-      // Who does not answer within two seconds is left out.
+      // Poll, because the status omits a node that takes more than two seconds to respond.
       await until(async () => {
         ({ text } = await say(folder, "status"));
         return /^last-0 +1 /m.test(text);

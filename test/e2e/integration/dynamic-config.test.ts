@@ -5,10 +5,10 @@ import { kafkaClient, readTopic } from "../../support/kafkajs-log.ts";
 
 const { TOPIC, BROKER } = kafkajs.ConfigResourceTypes;
 
-/** kill -9 is a power cut: what was not synced is gone. */
+/** With the emulated page cache, kill -9 is a power loss: unsynced writes are lost. */
 const OVERRIDES = { "holdfast.disk.page.cache": "process", "num.partitions": 1 };
 
-/** Produces and waits for each acknowledgement. */
+/** Produces the values one at a time, waiting for each acknowledgement. */
 async function produce(kafka: Kafka, topic: string, values: readonly string[]): Promise<void> {
   const producer = kafka.producer({ idempotent: true });
   await producer.connect();
@@ -49,7 +49,7 @@ describe("a flush policy that is set while the broker runs is kept by every late
         ...{ dataDirectory, port: broker.port },
         overrides: { ...OVERRIDES, "log.flush.interval.messages": "1000" },
       });
-      // One sync covers all that came before it: those were acknowledged, too.
+      // The first fsync after the change also covers the records acknowledged before it.
       const expected = [...numbered("before"), ...numbered("after")];
       expect((await readTopic(kafka, "t")).map(({ value }) => value)).toEqual(expected);
       const isOverruled = broker.output.includes(

@@ -43,7 +43,7 @@ test("the example rebalances when a consumer leaves, and its commits survive a k
     await broker.kill9();
     const restarted = await BrokerProcess.start({ dataDirectory, port: broker.port });
     const second = ordersOf(await runExample(restarted.bootstrap, 20));
-    // The group goes on where it had committed: none of the first orders comes again.
+    // The group resumes from its committed offsets, so no earlier order is redelivered.
     expect(second.filter((order) => firstOrders.includes(order))).toEqual([]);
     expect(new Set(second).size).toBe(20);
     expect(await restarted.stop()).toBe(0);

@@ -6,7 +6,7 @@ import { kafkaClient } from "../../support/kafkajs-log.ts";
 const TOPIC = "smoke";
 const GROUP = "smokers";
 
-/** Runs a consumer of the group until it has handled `count` records and committed; gives the values. */
+/** Consumes `count` records as a member of the group, commits, and returns the values. */
 async function consume(kafka: Kafka, groupId: string, count: number): Promise<string[]> {
   const consumer: Consumer = kafka.consumer({ groupId });
   await consumer.connect();
@@ -14,7 +14,7 @@ async function consume(kafka: Kafka, groupId: string, count: number): Promise<st
   const values: string[] = [];
   await new Promise<void>((resolve, reject) => {
     consumer.on(consumer.events.CRASH, ({ payload: { error, restart } }) => {
-      // A coordinator that still loads refuses it: it begins anew by itself.
+      // A loading coordinator rejects the consumer, which then restarts on its own.
       if (!restart) reject(error);
     });
     consumer
@@ -27,7 +27,7 @@ async function consume(kafka: Kafka, groupId: string, count: number): Promise<st
       })
       .catch(reject);
   });
-  // Commits what was handled, then leaves the group.
+  // Disconnecting commits the handled records and leaves the group.
   await consumer.disconnect();
   return values;
 }
@@ -59,7 +59,7 @@ test("kafkajs creates a topic, produces and consumes in a group, across a kill -
     await broker.kill9();
     broker = await BrokerProcess.start({ dataDirectory, port: broker.port });
 
-    // The group goes on behind what it had committed; another group finds all there ever was.
+    // The group resumes after its committed offsets; a new group reads everything.
     const second = Array.from({ length: 50 }, (_, index) => `second-${index}`);
     await produce(kafka, second);
     expect((await consume(kafka, GROUP, 50)).toSorted()).toEqual(second.toSorted());

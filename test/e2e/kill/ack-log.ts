@@ -1,28 +1,34 @@
 import { createInterface } from "node:readline";
 import { type ChildProcessWithoutNullStreams } from "node:child_process";
 
-/** An ack that we got to see later than this is passed over: the kill would come too late after it. */
+/**
+ * Max age of an ack that may trigger a kill. After an older ack the kill would be too late to test
+ * anything.
+ */
 const FRESH_MS = 25;
 
-/** What a producer has sent in all. */
+/** A producer's totals when it finished. */
 export interface ProducerEnd {
   readonly sent: number;
   readonly failed: number;
-  /** It broke down, and did not say: librdkafka does when a log has forgotten what it acknowledged. */
+  /**
+   * The producer exited without printing its totals. librdkafka does so when the log has lost
+   * acknowledged records.
+   */
   readonly isCrashed: boolean;
 }
 
-/** Values that were acknowledged together, one behind the other. */
+/** A range of consecutive values that were acknowledged together. */
 export interface AckedRun {
   readonly first: number;
   readonly last: number;
-  /** Of the first. */
+  /** Offset of the first value. */
   readonly offset: number;
-  /** On the clock of `nowMs`. */
+  /** Time of the acknowledgement, on the `nowMs` clock. */
   readonly endedMs: number;
 }
 
-/** By value. */
+/** Maps each acknowledged value to its offset. */
 export function offsetsOf(runs: readonly AckedRun[]): Map<number, number> {
   const offsets = new Map<number, number>();
   for (const { first, last, offset } of runs) {
@@ -31,14 +37,14 @@ export function offsetsOf(runs: readonly AckedRun[]): Map<number, number> {
   return offsets;
 }
 
-/** On a clock that all processes of this machine share. */
+/** Returns the time on the monotonic clock that all processes on this machine share. */
 export function nowMs(): number {
   return Number(process.hrtime.bigint()) / 1e6;
 }
 
-/** What producer.py printed: the offset of each value that was acknowledged. */
+/** Parses the output of producer.py and records the offset of each acknowledged value. */
 export class AckLog {
-  /** By value. */
+  /** The acknowledged offset of each value. */
   readonly offsets = new Map<number, number>();
   readonly runs: AckedRun[] = [];
   readonly finished: Promise<ProducerEnd>;
@@ -68,7 +74,7 @@ export class AckLog {
     return this.offsets.size;
   }
 
-  /** The longest time without an ack since this was asked last. */
+  /** Returns the longest interval between two acks since the previous call. */
   takeLongestGapMs(): number {
     const ns = this.#longestGapNs;
     this.#longestGapNs = 0n;
@@ -76,9 +82,9 @@ export class AckLog {
   }
 
   /**
-   * Acts when that many records were acknowledged, synchronously with an ack that came just now: one
-   * that we got to see late is passed over, so that what happens next is close to an ack. Resolves when that is
-   * done; with false where the producer has ended before, and nothing was done.
+   * Calls `act` synchronously on the first recent ack after `count` records are acknowledged, so
+   * that a fault lands right after an ack. Resolves with true when `act` completes, or with false
+   * if the producer finishes first.
    */
   whenFresh(count: number, act: (ageMs: () => number) => Promise<void>): Promise<boolean> {
     return new Promise((resolve) => {

@@ -1,24 +1,28 @@
 import { runPython } from "../../support/python.ts";
 
-/** A record as a consumer saw it; `value` is null for a tombstone. */
+/** A record as read by a consumer. `value` is null for a tombstone. */
 export interface Found {
   readonly offset: number;
   readonly key: string;
   readonly value: number | null;
 }
 
+/** The result of comparing a topic's contents with the acknowledged records. */
 export interface TopicReport {
   readonly acked: number;
   readonly found: number;
-  /** Acknowledged values that are not in the log, or not at the offset that was acknowledged. */
+  /** Acknowledged values that are missing from the log or are not at their acknowledged offset. */
   readonly lost: readonly number[];
-  /** Values that stand more than once in the log. */
+  /** Values that appear more than once in the log. */
   readonly duplicated: readonly number[];
-  /** Keys that read otherwise than they were written last: an older value, or one that was deleted. */
+  /**
+   * Keys whose latest value in the log is not the last one written: an older or deleted value has
+   * reappeared.
+   */
   readonly revived: readonly string[];
 }
 
-/** Reads a partition from its start to its end with librdkafka. */
+/** Reads partition 0 of a topic from start to end with librdkafka. */
 export async function readLog(bootstrap: string, topic: string): Promise<Found[]> {
   const text = await runPython("test/support/consume.py", bootstrap, topic, "0", "--keys");
   return text
@@ -30,7 +34,10 @@ export async function readLog(bootstrap: string, topic: string): Promise<Found[]
     });
 }
 
-/** Nothing at or above the log's start may be missing. */
+/**
+ * Checks a non-compacted topic: every acknowledged record at or above the log start offset must be
+ * present.
+ */
 export function auditPlain(
   acked: ReadonlyMap<number, number>,
   found: readonly Found[],
@@ -49,8 +56,8 @@ export function auditPlain(
 }
 
 /**
- * Of each key the last value must be there, unless it was a tombstone: then the key may be gone, or
- * its tombstone the last that is seen of it, but no value. What is there stands where it was acknowledged.
+ * Checks a compacted topic. Each key must have its last written value; a deleted key must be absent
+ * or end in its tombstone. Every record must be at its acknowledged offset.
  */
 export function auditKeyed(
   acked: ReadonlyMap<number, number>,

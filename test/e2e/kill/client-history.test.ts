@@ -3,7 +3,7 @@ import { wrongHistory } from "./client-history.ts";
 
 const ACKED = { first: 0, last: 2, offset: 0, endedMs: 1 };
 
-/** What a log has, from its start on. */
+/** Builds the records of a log that holds `values` from offset 0. */
 function logOf(...values: readonly number[]) {
   return values.map((value, offset) => ({ offset, key: "", value }));
 }

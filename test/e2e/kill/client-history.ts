@@ -8,16 +8,19 @@ import { describeCase } from "../../../src/lab/checker/report.ts";
 import { type AckedRun, nowMs } from "./ack-log.ts";
 import type { Found } from "./audit.ts";
 
-/** Of one partition, which one producer has written. */
+/** The acknowledgements and final contents of a partition that has a single producer. */
 export interface PartitionStory {
-  /** As `topic-0`. */
+  /** The partition, as in `topic-0`. */
   readonly key: string;
   readonly runs: readonly AckedRun[];
-  /** The whole log, when all was over. */
+  /** The whole log at the end of the test. */
   readonly found: readonly Found[];
 }
 
-/** All that the history checker (docs/simulation.md) has against these producers, and whoever reads the logs after them. */
+/**
+ * Runs the history checker (docs/internals/simulator.md) on the producers' acks and the final logs,
+ * and returns the anomalies.
+ */
 export function wrongHistory(stories: readonly PartitionStory[]): string[] {
   const operations = stories.flatMap(({ key, runs, found }): Operation[] => [
     ...runs.map((run) => sendOf(key, run)),
@@ -32,7 +35,8 @@ export function wrongHistory(stories: readonly PartitionStory[]): string[] {
 function sendOf(key: string, { first, last, offset, endedMs }: AckedRun): SendOperation {
   return {
     ...{ kind: "send", process: `producer of ${key}`, outcome: "ok", endedMs },
-    // When it was sent is not known, but in which order; nobody has sent a million a second since the machine is up.
+    // Only the order of sends is known, so derive the start time from the value. It precedes the
+    // ack unless a million records were sent per second of machine uptime.
     startedMs: first / 1_000,
     steps: Array.from({ length: last - first + 1 }, (_, n) => ({
       ...{ kind: "send", key, value: String(first + n), offset: offset + n },

@@ -6,15 +6,18 @@ import { spawnPython } from "../../support/python.ts";
 import { until } from "../../support/until.ts";
 import { type AckedRun, AckLog, nowMs, type ProducerEnd } from "./ack-log.ts";
 
-/** A stock client that sends 0, 1, 2, … to a topic of its own, idempotent and with acks=all, and gives nothing up. */
+/**
+ * An unmodified Kafka client that produces 0, 1, 2, … to its own topic, with idempotence, acks=all
+ * and unlimited retries.
+ */
 export interface StockProducer {
   readonly topic: string;
-  /** Values that were acknowledged so far. */
+  /** Number of values acknowledged so far. */
   readonly count: number;
   readonly runs: readonly AckedRun[];
-  /** Resolves when all that it has sent is answered. */
+  /** Stops producing and resolves when every outstanding request has completed. */
   end(): Promise<Omit<ProducerEnd, "sent">>;
-  /** Does not wait for that. */
+  /** Stops producing without waiting for outstanding requests. */
   stop(): void;
 }
 
@@ -23,7 +26,7 @@ const KAFKAJS = "from-kafkajs";
 const JAVA = "from-java";
 export const TOPICS: readonly string[] = [LIBRDKAFKA, KAFKAJS, JAVA];
 
-/** Resolves when each has had another value acknowledged. */
+/** Resolves when every producer has received at least one more acknowledgement. */
 export async function allGoOn(producers: readonly StockProducer[], when: string): Promise<void> {
   await Promise.all(
     producers.map(async (producer) => {
@@ -62,7 +65,7 @@ export class LibrdkafkaProducer implements StockProducer {
   }
 }
 
-/** Kafka's own client, in the tool that Kafka's system tests produce with. */
+/** Kafka's Java client, run through kafka-verifiable-producer as in Kafka's system tests. */
 export class JavaProducer implements StockProducer {
   readonly topic = JAVA;
   readonly #tool: VerifiableTool;
@@ -71,7 +74,7 @@ export class JavaProducer implements StockProducer {
     this.#tool = new KafkaTools(nodes).start(
       "kafka-verifiable-producer",
       [
-        // A batch is always under way, and several when a leader is back.
+        // At this rate a batch is always in flight, and several are after a leader change.
         ...["--topic", this.topic, "--throughput", "100"],
         ...["--command-config", "test/e2e/kill/java-producer.properties"],
       ],
@@ -83,7 +86,7 @@ export class JavaProducer implements StockProducer {
     return this.#acked.length;
   }
 
-  /** When it had each ack it says on a clock of its own: by now. */
+  /** The tool timestamps acks with a different clock, so use the current time as an upper bound. */
   get runs(): readonly AckedRun[] {
     const endedMs = nowMs();
     return this.#acked.map(({ value, offset }) => ({
@@ -94,7 +97,7 @@ export class JavaProducer implements StockProducer {
 
   async end(): Promise<Omit<ProducerEnd, "sent">> {
     await this.#tool.stop();
-    // What it is just about to send when it is told to end it refuses itself.
+    // Ignore the send that the client itself rejects because it is being closed.
     const failed = this.#tool
       .named("producer_send_error")
       .filter(({ exception }) => exception !== "class java.lang.IllegalStateException");
@@ -110,7 +113,7 @@ export class JavaProducer implements StockProducer {
   }
 }
 
-/** One value after another, each waited for. */
+/** A kafkajs producer that waits for each acknowledgement before it sends the next value. */
 export class KafkaJsProducer implements StockProducer {
   readonly topic = KAFKAJS;
   readonly runs: AckedRun[] = [];
@@ -140,7 +143,7 @@ export class KafkaJsProducer implements StockProducer {
     const producer = kafkaClient(...bootstrap).producer({
       idempotent: true,
       maxInFlightRequests: 1,
-      // Some three minutes, as long as `until` waits for it to go on.
+      // About three minutes, matching the timeout of `until`.
       retry: { retries: 1000 },
     });
     await producer.connect();

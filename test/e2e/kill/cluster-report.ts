@@ -2,10 +2,10 @@ import { expect } from "vitest";
 import { LIBRDKAFKA } from "./cluster-producers.ts";
 import type { ClusterKillReport } from "./cluster-rounds.ts";
 
-/** What each round waits for, and how fast the producer is. */
+/** The number of acks that each round waits for, and the producer's rate. */
 export const PLAN = { ackedPerRound: 300, recordsPerSecond: 500 };
 
-/** Prints what the rounds came to. */
+/** Prints a one-line summary of a run. */
 export function say(name: string, report: ClusterKillReport): void {
   const gaps = report.gapsMs.map(({ strike, ms }) => `${strike} ${ms.toFixed(0)}`).join(", ");
   const topics = [...report.topics].map(
@@ -18,7 +18,10 @@ export function say(name: string, report: ClusterKillReport): void {
   );
 }
 
-/** Fails for anything that was lost, doubled or given up, and where too little was done to tell. */
+/**
+ * Asserts that no record was lost, duplicated or failed, and that the run did enough work to show
+ * it.
+ */
 export function expectNothingLost(report: ClusterKillReport, rounds: number): void {
   for (const [topic, { lost, duplicated, acked }] of report.topics) {
     expect(lost, topic).toEqual([]);

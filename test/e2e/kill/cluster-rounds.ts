@@ -21,10 +21,13 @@ import {
 } from "./cluster-producers.ts";
 import { OffsetCommitter } from "./offset-committer.ts";
 
-/** Whom a round strikes: by what it does for the partition (two: its leader and a follower) or for the cluster, or by its id. */
+/**
+ * The nodes that a round targets: by role for the test partition ("two" is the leader and one
+ * follower), by role in the cluster, or by node id.
+ */
 export type Victim = "leader" | "follower" | "controller" | "two" | "all" | number;
 
-/** Something that happens to nodes instead of a kill, and lasts until the others have taken over. */
+/** A fault to inject instead of SIGKILL. It lasts until the other nodes have taken over. */
 export interface Fault {
   readonly name: string;
   begin(nodeIds: readonly number[]): Promise<void>;
@@ -33,20 +36,22 @@ export interface Fault {
 
 export interface Round {
   readonly victim: Victim;
-  /** By default SIGKILL, and a start at once. */
+  /** Defaults to SIGKILL followed by an immediate restart. */
   readonly fault?: Fault;
 }
 
 export interface ClusterKillPlan {
-  /** One that ends early ends the rounds: what they came to is looked at all the same. */
+  /** The rounds to run. The iterator may end early; the completed rounds are still checked. */
   readonly rounds: Iterable<Round>;
-  /** Acknowledged records between one strike and the next. */
+  /** Number of records to acknowledge between two faults. */
   readonly ackedPerRound: number;
   readonly recordsPerSecond: number;
   readonly onRound?: (gap: Gap) => void;
 }
 
-/** The longest time without an ack, from a strike until all is well again. */
+/**
+ * The longest interval without an ack in one round, from the fault until the cluster has recovered.
+ */
 export interface Gap {
   readonly victim: Victim;
   readonly strike: string;
@@ -55,26 +60,28 @@ export interface Gap {
 
 export interface ClusterKillReport {
   readonly rounds: number;
-  /** Records that a producer gave up (must be none: they retry for ever). */
+  /**
+   * Records that a producer failed to deliver. Must be 0, since the producers retry indefinitely.
+   */
   readonly failed: number;
   readonly crashedProducers: number;
-  /** Of each producer. */
+  /** The audit of each producer's topic. */
   readonly topics: ReadonlyMap<string, TopicReport>;
   readonly commits: { readonly acked: number; readonly wrong: readonly string[] };
-  /** What the history checker has against all that the producers were told, and the logs at the end. */
+  /** Anomalies that the history checker found in the producers' acks and the final logs. */
   readonly wrongHistory: readonly string[];
-  /** Partitions whose replicas are not the same, byte for byte, when all have stopped in order. */
+  /** Partitions whose replicas are not byte-for-byte identical after a clean shutdown. */
   readonly divergent: readonly string[];
-  /** Of each round. */
+  /** One entry per round. */
   readonly gapsMs: readonly Gap[];
-  /** The longest time between an ack and the strike that followed it. */
+  /** The longest delay between an ack and the fault that it triggered. */
   readonly ackAgeMs: number;
 }
 
 /**
- * Kills nodes of a cluster round by round, close to an ack, under idempotent producers (acks=all) and a group that
- * commits; starts them again at once. At the end it holds what is in the logs against what was acknowledged, the replicas against
- * each other, and has the history checker judge what all clients were told.
+ * Runs idempotent acks=all producers and a committing group against a cluster. Each round kills
+ * nodes right after an ack and restarts them. At the end, compares the logs with the acks, compares
+ * the replicas with each other, and runs the history checker.
  */
 export async function killClusterRounds(
   nodes: Cluster,
@@ -82,7 +89,7 @@ export async function killClusterRounds(
 ): Promise<ClusterKillReport> {
   await nodes.start();
   await makeTopics(nodes);
-  // Whoever is asked for the leaders may hear of the topics a moment later than who has made them.
+  // Other brokers may learn of the new topics slightly later than the one that handled the request.
   await allInSync(nodes);
   const producers = [
     new LibrdkafkaProducer(nodes, plan.recordsPerSecond),
@@ -109,7 +116,8 @@ export async function killClusterRounds(
       ...strikes,
       failed: ends.reduce((sum, { failed }) => sum + failed, 0),
       crashedProducers: ends.filter(({ isCrashed }) => isCrashed).length,
-      // The checker is content where somebody has read a record; here it has to be in the log at the end.
+      // The history checker accepts a record that was read once. This audit also requires it to be
+      // in the final log.
       topics: new Map(
         stories.map(({ topic, runs, found }) => [topic, auditPlain(offsetsOf(runs), found, 0)]),
       ),
@@ -124,7 +132,10 @@ export async function killClusterRounds(
   }
 }
 
-/** Strikes close to an ack of the first producer; a round is over when all replicas are in sync and every producer goes on. */
+/**
+ * Runs the rounds, injecting each fault right after an ack to the first producer. A round ends when
+ * all replicas are in sync and every producer has made progress.
+ */
 async function strikeRounds(
   nodes: Cluster,
   producers: readonly [LibrdkafkaProducer, ...StockProducer[]],
@@ -136,7 +147,7 @@ async function strikeRounds(
   await allGoOn(producers, "before the first strike");
   for (const { victim, fault } of plan.rounds) {
     const strike = `${fault?.name ?? "kill"} ${victim}`;
-    // Known before, so that nothing is waited for between the ack and the strike.
+    // Resolve the targets first, so that nothing is awaited between the ack and the fault.
     const targets = await targetsOf(nodes, victim);
     const struck = acks.whenFresh(struckCount + plan.ackedPerRound, async (ageMs) => {
       struckCount = acks.count;
@@ -145,12 +156,13 @@ async function strikeRounds(
       ackAgeMs = Math.max(ackAgeMs, ageMs());
       await gone;
     });
-    // A producer that has broken down has no more acks to strike at, and all the more to be looked at.
+    // A crashed producer yields no more acks. Stop the rounds and go on to the audit.
     if (!(await struck)) break;
     if (fault === undefined) {
       await nodes.start(targets);
     } else {
-      // Some acks were on their way when it struck: a round's worth says that others lead.
+      // Some acks were already in flight at the fault. A full round of acks shows that another node
+      // is the leader.
       const wanted = struckCount + plan.ackedPerRound;
       await until(() => acks.count >= wanted, `acks go on while there is a ${strike}`);
       await fault.end(targets);
@@ -171,7 +183,7 @@ async function makeTopics(nodes: Cluster): Promise<void> {
     ...{ topic, numPartitions: 1, replicationFactor: 3 },
     configEntries: [{ name: "min.insync.replicas", value: "2" }],
   }));
-  // On a busy machine a node that serves may be fenced again for a moment, and three replicas have no place.
+  // Retry: on a busy machine a broker may be fenced briefly, leaving too few for three replicas.
   const isMade = () =>
     admin.createTopics({ topics }).then(
       () => true,
@@ -181,7 +193,7 @@ async function makeTopics(nodes: Cluster): Promise<void> {
   await admin.disconnect();
 }
 
-/** As the first of these nodes that answers knows it. */
+/** Returns the metadata of all partitions from the first of the given nodes that responds. */
 export async function partitionsBy(
   nodes: Pick<Cluster, "portOf" | "runningIds">,
   nodeIds: readonly number[] = nodes.runningIds,
@@ -201,13 +213,16 @@ export async function partitionsBy(
         client.close();
       }
     } catch {
-      // It is just being killed, or not up yet.
+      // The node is being killed or has not started yet.
     }
   }
   return [];
 }
 
-/** Each round begins as table A does: all replicas in the ISR. Every node is asked: one that was cut off knows of no change. */
+/**
+ * Waits until every partition has a leader and a full ISR. Checks every node, because one that was
+ * partitioned may still report the ISR from before the fault.
+ */
 export async function allInSync(nodes: Cluster): Promise<void> {
   const isSo = async () => {
     const known = await Promise.all(
@@ -226,7 +241,7 @@ function isInSync({ isrNodes, replicaNodes, leaderId }: KnownPartition): boolean
   return leaderId !== -1 && isrNodes.length === replicaNodes.length;
 }
 
-/** What is not in sync, as this node knows it. */
+/** Describes the partitions that are not in sync according to one node, for timeout messages. */
 async function viewOf(nodes: Cluster, nodeId: number): Promise<string> {
   const partitions = await partitionsBy(nodes, [nodeId]);
   const behind = partitions
@@ -249,7 +264,9 @@ async function targetsOf(nodes: Cluster, victim: Victim): Promise<readonly numbe
   return [victim === "leader" ? leaderId : follower];
 }
 
-/** R-1, when nobody writes any more. */
+/**
+ * Compares the replicas' log files after all nodes have stopped (invariant `replica-log-matching`).
+ */
 async function divergentReplicas(nodes: Cluster): Promise<string[]> {
   const divergent: string[] = [];
   for (const topic of TOPICS) {

@@ -11,7 +11,10 @@ import { buildOf, earlierCommit } from "./earlier-build.ts";
 const commit = earlierCommit();
 if (commit === null) console.log("no rolling upgrade: the commit to begin with is not here");
 
-/** A node that ends in order, and comes back in some way when the others have gone on without it. */
+/**
+ * A fault that shuts a node down cleanly and, once the others have taken over, brings it back with
+ * `comeBack`.
+ */
 function stop(nodes: LocalNodes, name: string, comeBack: (nodeId: number) => Promise<void>): Fault {
   return {
     name,
@@ -20,7 +23,7 @@ function stop(nodes: LocalNodes, name: string, comeBack: (nodeId: number) => Pro
   };
 }
 
-/** Each fault strikes one node after the other. */
+/** Applies each fault to every node, one node at a time. */
 async function strikeInTurn(nodes: LocalNodes, ...faults: readonly Fault[]): Promise<void> {
   const rounds = faults.flatMap((fault) => nodes.ids.map((victim): Round => ({ victim, fault })));
   const report = await killClusterRounds(nodes, { ...PLAN, rounds });
@@ -68,7 +71,8 @@ describe("one of three processes after the other, under stock producers and a gr
         stop(nodes, "lost disk", async (nodeId) => {
           await rm(nodes.dataDirectoryOf(nodeId), { recursive: true });
           await nodes.start([nodeId]);
-          // Two of three have to have one when the next disk is lost.
+          // Wait until it is a voter again: two of the three voters must remain when the next disk
+          // is lost.
           await nodes.node(nodeId).waitForOutput("Joined the controller quorum as a voter");
         }),
       );

@@ -4,7 +4,7 @@ import { expect } from "vitest";
 import { dumpLog } from "../../support/dump-log.ts";
 import { KEYED, PLAIN } from "./rounds.ts";
 
-/** kafka-dump-log finds no fault in any file of any log. */
+/** Asserts that kafka-dump-log reports no problem in the topics' files or the metadata log. */
 export async function expectSoundFiles(dataDirectory: string): Promise<void> {
   for (const topic of [PLAIN, KEYED]) {
     const directory = join(dataDirectory, `${topic}-0`);
@@ -20,7 +20,10 @@ export async function expectSoundFiles(dataDirectory: string): Promise<void> {
   expect(report.records.some((line) => line.includes(`"name":"${KEYED}"`))).toBe(true);
 }
 
-/** One flipped bit in a file of each kind, in turn, is found; all is put back as it was. */
+/**
+ * Asserts that kafka-dump-log detects a flipped bit in each kind of file. Restores the files
+ * afterwards.
+ */
 export async function expectFaultsFound(dataDirectory: string): Promise<void> {
   const directory = join(dataDirectory, `${KEYED}-0`);
   const names = (await readdir(directory)).sort();

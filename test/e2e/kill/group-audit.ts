@@ -1,17 +1,20 @@
-/** What a client of groups (group_clients.py) tried, and what came of it. */
+/** An offset commit by group_clients.py, or a group deletion, and its outcome. */
 export interface Attempt {
-  /** Unique; what was committed carries it as its metadata. */
+  /** A unique id, which is also sent as the commit's metadata string. */
   readonly id: string;
   readonly groupId: string;
   readonly triedNs: bigint;
-  /** Null: a deletion of the group. */
+  /** The committed offset for each partition, or null for a group deletion. */
   readonly offsets: ReadonlyMap<number, number> | null;
   outcome: "unknown" | "acked" | "refused";
-  /** When the client knew; null while nobody does. */
+  /** Time at which the client learned the outcome, or null while it is pending. */
   settledNs: bigint | null;
 }
 
-/** What the broker said that a group has committed for a partition; an id of null: nothing. */
+/**
+ * The result of one OffsetFetch for a group's partition. `id` names the commit that was returned,
+ * or is null if there was none.
+ */
 export interface Look {
   readonly when: string;
   readonly groupId: string;
@@ -27,16 +30,16 @@ export interface GroupReport {
   readonly refused: number;
   readonly deleted: number;
   readonly looks: number;
-  /** Looks that showed less than had been acknowledged before they began. */
+  /** Observations older than a commit that was acknowledged before they began. */
   readonly lost: readonly string[];
-  /** Looks that showed what was refused, deleted, or never committed like that. */
+  /** Observations of a commit that was rejected, deleted or never made. */
   readonly revived: readonly string[];
 }
 
 /**
- * Holds each look against the attempts for its partition. These come one after the other: a group's partition has
- * one committer at a time. So what a look shows is the last that was acknowledged before it began, or one
- * that was tried after that and whose fate is open.
+ * Checks each observation against the attempts for its partition. A group's partition has one
+ * committer at a time, so attempts are sequential. An observation must therefore show the last
+ * attempt acknowledged before it began, or a later attempt that was not rejected.
  */
 export function auditGroups(attempts: readonly Attempt[], looks: readonly Look[]): GroupReport {
   const byId = new Map(attempts.map((attempt) => [attempt.id, attempt]));
@@ -65,7 +68,7 @@ export function auditGroups(attempts: readonly Attempt[], looks: readonly Look[]
   };
 }
 
-/** The attempt can have been in force at the look, as the look shows it. */
+/** Whether the attempt matches the observation and could have taken effect before it ended. */
 function isTrue(attempt: Attempt, look: Look): boolean {
   const isSame = attempt.offsets === null || attempt.offsets.get(look.partition) === look.offset;
   return isSame && attempt.outcome !== "refused" && attempt.triedNs < look.endNs;

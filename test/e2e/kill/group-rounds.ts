@@ -9,18 +9,23 @@ import { BUSY } from "./rounds.ts";
 
 export interface GroupKillPlan {
   readonly rounds: number;
-  /** Acknowledged commits that a round waits for before it kills: in all, and of members. */
+  /**
+   * Acknowledged commits that a round waits for before the kill: in total, and (next field) from
+   * group members.
+   */
   readonly ackedPerRound: number;
   readonly memberCommitsPerRound: number;
-  /** How the members share: all at once give up what they have, or only what another gets. */
+  /** The members' assignment strategy: eager or cooperative rebalancing. */
   readonly strategy: "range" | "cooperative-sticky";
 }
 
 export interface GroupKillReport extends GroupReport {
-  /** Rounds whose kill came within CLOSE_MS of an ack, and those whose kill came later. */
+  /** Rounds whose kill came within CLOSE_MS of an ack. `lateRounds` counts the others. */
   readonly rounds: number;
   readonly lateRounds: number;
-  /** Commits of members, and how many different members had theirs acknowledged. */
+  /**
+   * Acknowledged commits from group members. `members` counts the distinct members that made them.
+   */
   readonly memberCommits: number;
   readonly members: number;
   readonly ackToKillMs: readonly number[];
@@ -29,23 +34,32 @@ export interface GroupKillReport extends GroupReport {
 
 export const TOPIC = "work";
 const PARTITIONS = 4;
-/** An ack that we got to see later than this is passed over: the kill would come too late after it. */
+/**
+ * Max age of an ack that may trigger a kill. After an older ack the kill would be too late to test
+ * anything.
+ */
 const FRESH_MS = 25;
-/** __consumer_offsets is compacted all the time. */
+/** Keeps __consumer_offsets under constant compaction. */
 const COMPACTING = { "log.cleaner.min.cleanable.ratio": 0.01 };
-/** A member whose leave was lost in a kill keeps the others waiting for so long (group_clients.py). */
+/**
+ * Allows short sessions (see group_clients.py). A member whose LeaveGroup is lost in a kill delays
+ * the rebalance by its session timeout.
+ */
 const SESSIONS = { "group.min.session.timeout.ms": 1000 };
 const GROUP_ID_NOT_FOUND = 69;
-/** A kill counts when it came within so long of an ack. */
+/** A round counts only if the kill came within this time of an ack. */
 const CLOSE_MS = 50;
 
-/** What the servers are to be set to. */
+/** The broker config for these tests. */
 export const BUSY_GROUPS = { ...BUSY, ...COMPACTING, ...SESSIONS };
 
 /**
- * Kills the coordinator with SIGKILL again and again under members of a group that commit (one static, one
- * dynamic, one that comes and goes) and a client that commits from outside for groups that are deleted
- * later, while __consumer_offsets rolls and is compacted; looks at the committed offsets after each start.
+ * Repeatedly kills the group coordinator with SIGKILL and checks the committed offsets after each
+ * restart.
+ *
+ * The load consists of three committing members (static, dynamic, and one that keeps leaving and
+ * rejoining) and a standalone client that commits for groups that are then deleted. Meanwhile
+ * __consumer_offsets rolls segments and is compacted.
  */
 export async function killGroupRounds(
   servers: GroupServers,
@@ -104,15 +118,15 @@ export async function killGroupRounds(
 async function makeTopic(bootstrap: string): Promise<void> {
   const admin = kafkaClient(...bootstrap.split(",")).admin();
   await admin.connect();
-  // What is read does not matter here: it shall not fill the disk with small segments.
+  // This topic's records do not matter, so keep it from filling the disk with small segments.
   const configEntries = [{ name: "segment.ms", value: "604800000" }];
   const topics = [{ topic: TOPIC, numPartitions: PARTITIONS, configEntries }];
-  // On a busy machine one of three may be fenced for a moment, and there is no place for all replicas.
+  // Retry: on a busy machine a broker may be fenced briefly, leaving too few for all replicas.
   await untilAnswered(() => admin.createTopics({ topics }));
   await admin.disconnect();
 }
 
-/** What the groups have committed, as a client sees it. */
+/** Fetches the committed offsets of the given groups. */
 async function lookAt(
   bootstrap: string,
   groupIds: readonly string[],
@@ -128,7 +142,7 @@ async function lookAt(
     });
     return found.partitions.map(({ partition, offset, metadata }) => ({
       ...{ when, groupId, partition, startNs, endNs },
-      // confluent-kafka sends the terminating null of its string along.
+      // confluent-kafka includes the string's terminating NUL in the metadata.
       id: Number(offset) < 0 ? null : (metadata ?? "").replace(/\0$/, ""),
       offset: Number(offset),
     }));
@@ -138,7 +152,7 @@ async function lookAt(
   return all.flat();
 }
 
-/** Resolves when the group is gone, however often the broker dies meanwhile. */
+/** Deletes a group, retrying across broker crashes. */
 async function deleteGroup(bootstrap: string, groupId: string): Promise<void> {
   const admin = kafkaClient(...bootstrap.split(",")).admin();
   await untilAnswered(async () => {
@@ -146,7 +160,7 @@ async function deleteGroup(bootstrap: string, groupId: string): Promise<void> {
       await admin.connect();
       await admin.deleteGroups([groupId]);
     } catch (error) {
-      // The answer to an earlier try was lost.
+      // An earlier attempt succeeded but its response was lost.
       if (!isNotFound(error)) throw error;
     }
   });
@@ -159,18 +173,18 @@ function isNotFound(error: unknown): boolean {
 }
 
 interface Client {
-  /** Lets it end what it does, and waits for that. */
+  /** Tells the client to finish its current work and waits for it. */
   finish(): Promise<void>;
   kill(): void;
 }
 
 type Act = (ageMs: () => number) => void;
 
-/** What the clients printed. */
+/** Parses the output of the group_clients.py processes into attempts. */
 class AttemptLog {
   readonly #attempts = new Map<string, Attempt>();
   readonly #committers = new Set<string>();
-  /** The last one; before the first, nothing was on its way. */
+  /** When the last kill was sent and when it completed. The initial value overlaps no attempt. */
   #kill: { readonly sentNs: bigint; readonly goneNs: bigint | null } = { sentNs: 0n, goneNs: 0n };
   readonly #deleteGroup: (groupId: string) => Promise<void>;
   readonly #deletions: Promise<void>[] = [];
@@ -182,13 +196,13 @@ class AttemptLog {
     this.#deleteGroup = deleteGroup;
   }
 
-  /** The groups of late: what was long deleted is looked at no more. */
+  /** The groups to check: "workers" and the three most recent others. */
   get groupIds(): string[] {
     const all = [...new Set([...this.#attempts.values()].map(({ groupId }) => groupId))];
     return ["workers", ...all.filter((groupId) => groupId !== "workers").slice(-3)];
   }
 
-  /** Resolves when all groups that ended are deleted. */
+  /** Resolves when all pending group deletions have completed. */
   async deletions(): Promise<void> {
     await Promise.all(this.#deletions);
   }
@@ -212,7 +226,8 @@ class AttemptLog {
       });
       child.on("exit", () => reject(new Error(`a client ended: ${complaints.join("")}`)));
     });
-    // Who waits for it sees it; a client that ends early is seen by what is missing in the report.
+    // `finish()` reports the rejection. A client that exits early also shows as missing work in the
+    // report.
     finished.catch(() => undefined);
     return {
       finish: () => {
@@ -223,7 +238,7 @@ class AttemptLog {
     };
   }
 
-  /** Acts when a round's commits were acknowledged, synchronously with an ack that came just now. */
+  /** Calls `act` synchronously on the first recent ack after a round's worth of commits. */
   whenFresh(plan: GroupKillPlan, act: (ageMs: () => number) => Promise<void>): Promise<void> {
     const acked = this.#acked + plan.ackedPerRound;
     const memberCommits = this.#memberCommits + plan.memberCommitsPerRound;
@@ -240,7 +255,9 @@ class AttemptLog {
     else this.#settled(this.#attempts.get(id)!, word === "ok", BigInt(ns), word === "refused");
   }
 
-  /** To be called before the broker is killed; what it returns, when the broker is gone. */
+  /**
+   * Records that a kill is about to be sent. Call the returned function when the broker has exited.
+   */
   noteKill(): () => void {
     const sentNs = process.hrtime.bigint();
     this.#kill = { sentNs, goneNs: null };
@@ -263,7 +280,8 @@ class AttemptLog {
 
   #settled(attempt: Attempt, isAcked: boolean, ns: bigint, isRefused: boolean): void {
     attempt.settledNs = ns;
-    // librdkafka tries again what was on its way when the broker died: the first try may have come in.
+    // librdkafka retries a commit that was in flight during the kill. The first try may have been
+    // stored, so a rejection is not conclusive.
     const { sentNs, goneNs } = this.#kill;
     const isTriedAgain = ns > sentNs && (goneNs === null || attempt.triedNs < goneNs);
     if (isRefused && !isTriedAgain) attempt.outcome = "refused";
@@ -285,7 +303,7 @@ class AttemptLog {
   }
 }
 
-/** "0:17,3:5" as partition -> offset. */
+/** Parses a list such as "0:17,3:5" into a map from partition to offset. */
 function offsetsOf(places: string): Map<number, number> {
   return new Map(
     places.split(",").map((place) => {

@@ -4,14 +4,14 @@ import { type BrokerOptions, BrokerProcess } from "../../support/broker-process.
 import { until } from "../../support/until.ts";
 import { allInSync } from "./cluster-rounds.ts";
 
-/** Who coordinates groups, and is killed again and again. */
+/** The broker or cluster whose group coordinator is killed in each round. */
 export interface GroupServers {
   readonly bootstrap: string;
-  /** Whether others take over from who is killed. */
+  /** Whether another broker takes over from a killed coordinator. */
   readonly hasOthers: boolean;
-  /** Whom the next round kills: the coordinator. */
+  /** Returns the current coordinator, which the next round kills. */
   next(): Promise<{ kill9(): Promise<void> }>;
-  /** Brings back who was killed. */
+  /** Restarts the killed broker. */
   restart(): Promise<void>;
   stop(): Promise<void>;
 }
@@ -31,7 +31,10 @@ export async function oneBroker(options: BrokerOptions): Promise<GroupServers> {
   };
 }
 
-/** All groups have one coordinator: `offsets.topic.num.partitions` has to be 1. */
+/**
+ * Starts a three-node cluster. Requires `offsets.topic.num.partitions=1`, so that all groups share
+ * one coordinator.
+ */
 export async function threeBrokers(nodes: LocalNodes): Promise<GroupServers> {
   await nodes.start();
   let target = -1;

@@ -20,14 +20,16 @@ const EACH: Omit<GroupKillPlan, "rounds"> = {
   memberCommitsPerRound: 3,
 };
 const MANY: GroupKillPlan = { rounds: roundsOf(200), ...EACH };
-/** About a second a round; five times that where other work goes on. */
+/** A round takes about a second, or five on a busy machine. */
 const MANY_TIMEOUT_MS = 1_800_000;
 const FULL: GroupKillPlan = { rounds: roundsOf(30), ...EACH, strategy: "cooperative-sticky" };
-/** What one power cut takes may be committed anew before anybody looks. */
+/**
+ * Several rounds, because a commit lost in one power loss may be overwritten before it is checked.
+ */
 const SHORT: GroupKillPlan = { rounds: 6, ...EACH };
 const FAILOVER: GroupKillPlan = { rounds: 5, ...EACH };
 
-/** A broker on its own, with groups that are busy. */
+/** Runs the kill rounds against a single broker. */
 async function killBroker(options: BrokerOptions, plan: GroupKillPlan): Promise<GroupKillReport> {
   const overrides = { ...BUSY_GROUPS, ...options.overrides };
   return killGroupRounds(await oneBroker({ ...options, overrides }), plan);
@@ -49,7 +51,7 @@ function expectNothingLost(report: GroupKillReport, plan: GroupKillPlan): void {
   expect(report.revived).toEqual([]);
   expect(report.rounds).toBe(plan.rounds);
   expect(report.acked).toBeGreaterThanOrEqual(plan.rounds * plan.ackedPerRound);
-  // Everybody was at work.
+  // Every client must have made progress.
   expect(report.members).toBe(3);
   expect(report.memberCommits).toBeGreaterThanOrEqual(plan.rounds * plan.memberCommitsPerRound);
   expect(report.deleted).toBeGreaterThan(1);
@@ -115,7 +117,8 @@ describe("kill -9 under librdkafka consumers of groups that commit", () => {
       let member: KafkaJsMember | null = null;
       const problems: string[] = [];
       let ackedCount = 0;
-      // A member that has lost its id comes in again when its session has ended, which each failover begins anew.
+      // A member that lost its id rejoins only after its old session expires, and each failover
+      // restarts that timer.
       const look = async () => {
         const current = (member ??= await KafkaJsMember.start(servers.bootstrap, TOPIC));
         await until(() => current.ackedCount > ackedCount, "the kafkajs consumer commits again");

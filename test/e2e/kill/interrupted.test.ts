@@ -27,7 +27,8 @@ test("trials that are stopped with Ctrl-C look at the rounds that they have done
     const lines: string[] = [];
     createInterface({ input: child.stdout }).on("line", (line) => {
       lines.push(line);
-      // As a terminal does it: all that it has started get it, too, but for those with a session of their own.
+      // Signal the whole process group, as a terminal does. Children in their own session are not
+      // affected.
       if (line.startsWith("kill 1:")) process.kill(-child.pid!, "SIGINT");
     });
     expect(await closed, lines.join("\n")).toEqual([0, null]);

@@ -4,22 +4,22 @@ import { untilAnswered } from "../../support/until.ts";
 
 const GROUP = "scribes";
 
-/** Of one partition. */
+/** The consumer's read and commit progress on one partition. */
 interface Progress {
-  /** Next offset of all that was delivered, without a gap. */
+  /** The offset after the highest one delivered so far. */
   nextOffset: number;
   triedOffset: number;
   ackedOffset: number;
 }
 
-/** A kafkajs consumer that reads a topic as the only member of its group, and commits after each batch. */
+/** A kafkajs consumer that is the only member of its group and commits after each batch. */
 export class KafkaJsMember {
   readonly #bootstrap: readonly string[];
   readonly #topic: string;
   readonly #consumer: Consumer;
   readonly #partitions = new Map<number, Progress>();
   readonly #gaps: string[] = [];
-  /** Commits that were acknowledged. */
+  /** Number of acknowledged commits. */
   ackedCount = 0;
 
   private constructor(bootstrap: string, topic: string) {
@@ -47,7 +47,10 @@ export class KafkaJsMember {
     return member;
   }
 
-  /** What is wrong with what it has read, and with what its group has committed now (G3, G4, R-19). */
+  /**
+   * Returns violations in what the consumer has read and in the group's committed offsets
+   * (invariants `acked-commit-survives`, `committed-offset-monotonic` and `no-consumer-rewind`).
+   */
   async problems(): Promise<string[]> {
     const admin = kafkaClient(...this.#bootstrap).admin();
     await admin.connect();
@@ -71,7 +74,8 @@ export class KafkaJsMember {
 
   #read(partition: number, offset: number): void {
     const progress = this.#of(partition);
-    // After a change of coordinators it begins at what was committed, and reads some records twice.
+    // After a coordinator change the consumer resumes from its committed offset, so rereading
+    // uncommitted records is allowed.
     if (offset > progress.nextOffset || offset < progress.ackedOffset) {
       this.#gaps.push(`partition ${partition}: ${offset} after ${progress.nextOffset - 1}`);
     }

@@ -34,7 +34,8 @@ function expectNothingLost(report: KillReport, plan: KillPlan): void {
   expect(plain.acked + keyed.acked).toBe(report.sent);
   expect(plain.acked).toBeGreaterThanOrEqual(report.rounds * plan.ackedPerRound);
   expect(report.rounds).toBe(plan.rounds);
-  // All of it was at work, and nothing that it removed came back.
+  // Retention, DeleteRecords and compaction must all have run, and nothing they removed may have
+  // reappeared.
   expect(report.crashedProducers).toBe(0);
   expect(deletions.undone).toEqual([]);
   expect(deletions.unasked).toBe(0);
@@ -50,7 +51,7 @@ describe("kill -9 under idempotent librdkafka producers, acks=all, while segment
       say("kill -9, page cache of the system", report);
       expectNothingLost(report, MANY);
       await expectSoundFiles(dataDirectory);
-      // It would have found a single bit.
+      // Negative control: kafka-dump-log detects a single flipped bit.
       await expectFaultsFound(dataDirectory);
     });
   });

@@ -8,13 +8,16 @@ const GROUP = "committers";
 const GROUP_TYPE = 0;
 const BACKOFF_MS = 20;
 
-/** Commits 0, 1, 2, … for one partition, each until it is acknowledged; asks for its coordinator whenever it must. */
+/**
+ * Commits the offsets 0, 1, 2, … for one partition, retrying each until it is acknowledged and
+ * rediscovering the coordinator after errors.
+ */
 export class OffsetCommitter {
   readonly #nodes: Cluster;
   readonly #topic: string;
-  /** -1: none yet. */
+  /** The last acknowledged offset, or -1. */
   #acked = -1;
-  /** The last one; it may have been committed without an answer. */
+  /** The last offset sent. It may have been committed even if no response arrived. */
   #tried = -1;
   #isOver = false;
   readonly #done: Promise<void>;
@@ -38,15 +41,20 @@ export class OffsetCommitter {
     await this.#done;
   }
 
-  /** G3: what was acknowledged last is what the group has, or what was tried after it. */
+  /**
+   * Checks that the committed offset is the last acknowledged one or the one sent after it
+   * (invariant `acked-commit-survives`).
+   */
   async audit(): Promise<string[]> {
-    // It may have moved since the last commit, or move meanwhile.
+    // Retry, because the coordinator may have moved since the last commit.
     const committed = await untilAnswered(() => this.#committed());
     const isRight = committed === this.#acked || committed === this.#tried;
     return isRight ? [] : [`committed ${committed}, acknowledged ${this.#acked}`];
   }
 
-  /** As its coordinator says; -1: nothing. Rejects when nobody is that now. */
+  /**
+   * Fetches the committed offset, or -1 if there is none. Rejects if no coordinator is available.
+   */
   async #committed(): Promise<number> {
     const client = await this.#coordinator();
     if (client === null) throw new Error("the group has no coordinator");
@@ -80,7 +88,7 @@ export class OffsetCommitter {
           continue;
         }
       } catch {
-        // The node is gone.
+        // The coordinator is down.
       }
       client?.close();
       client = null;
@@ -107,7 +115,7 @@ export class OffsetCommitter {
     return topics[0]?.partitions[0]?.errorCode === 0;
   }
 
-  /** null: nobody knows it now. */
+  /** Connects to the group's coordinator. Returns null if no node currently knows it. */
   async #coordinator(): Promise<TcpClient | null> {
     for (const nodeId of this.#nodes.runningIds) {
       const client = await TcpClient.open(this.#nodes.portOf(nodeId)).catch(() => null);
@@ -119,7 +127,7 @@ export class OffsetCommitter {
         const [found] = coordinators;
         if (found?.errorCode === 0) return await TcpClient.open(found.port);
       } catch {
-        // It is just being killed.
+        // The node is being killed.
       } finally {
         client.close();
       }

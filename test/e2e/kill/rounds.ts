@@ -8,36 +8,49 @@ import { auditKeyed, auditPlain, type Found, readLog, type TopicReport } from ".
 
 export interface KillPlan {
   readonly rounds: number;
-  /** Acknowledged records of the plain topic that a round waits for before it kills. */
+  /** Acknowledged records in the non-compacted topic that a round waits for before the kill. */
   readonly ackedPerRound: number;
   readonly recordsPerSecond: number;
-  /** Whether the cleaner is let do its work before the logs are read: the kills have kept it from that. */
+  /**
+   * Whether to wait for compaction before reading the logs. The kills keep interrupting the
+   * cleaner.
+   */
   readonly isCleaned: boolean;
 }
 
 export interface KillReport {
   /** Rounds whose kill came within CLOSE_MS of an ack. */
   readonly rounds: number;
-  /** Rounds whose kill came later, since the machine was slow to deliver it: they do not count. */
+  /**
+   * Rounds whose kill came later because the machine was slow. They do not count toward the plan.
+   */
   readonly lateRounds: number;
   readonly sent: number;
-  /** Records whose sending a producer gave up (must be none: they retry for ever). */
+  /**
+   * Records that a producer failed to deliver. Must be 0, since the producers retry indefinitely.
+   */
   readonly failed: number;
   readonly crashedProducers: number;
   readonly plain: TopicReport;
   readonly keyed: TopicReport;
   readonly deletions: {
-    /** DeleteRecords that were answered, and how often the log's start lay above all of them: retention. */
+    /**
+     * DeleteRecords requests that succeeded. `byRetention` counts how often the log start offset
+     * was above all requested offsets.
+     */
     readonly answered: number;
     readonly byRetention: number;
-    /** Log starts seen after a restart that lie below one seen before, or below what was deleted. */
+    /**
+     * Restarts after which the log start offset was below an earlier one or below an acknowledged
+     * deletion.
+     */
     readonly undone: readonly string[];
-    /** Offsets that nothing allowed to be deleted: neither a DeleteRecords nor retention.bytes. */
+    /** Number of offsets deleted although neither DeleteRecords nor retention.bytes allowed it. */
     readonly unasked: number;
   };
-  /** For each round: from the moment the producer saw an ack to the kill. */
+  /** For each round, the time from the producer's ack to the kill. */
   readonly ackToKillMs: readonly number[];
-  /** For each round: from the start of the process to its listening. */
+  /** For each round, the time from spawning the broker until it listens. */
   readonly restartMs: readonly number[];
 }
 
@@ -46,10 +59,10 @@ export const KEYED = "keyed";
 const KEYS = 200;
 
 const RETENTION_BYTES = 524_288;
-/** At most so large is a record of producer.py in the log, in a batch of its own. */
+/** Max size in the log of one producer.py record in a batch of its own. */
 const MAX_RECORD_BYTES = 180;
 
-/** Everything that changes files goes on all the time. */
+/** Broker config that keeps segment rolling, retention and compaction running constantly. */
 export const BUSY = {
   "log.roll.ms": 100,
   "log.initial.task.delay.ms": 0,
@@ -58,15 +71,18 @@ export const BUSY = {
   "log.cleaner.backoff.ms": 50,
 };
 
-/** A kill counts when it came within so long of an ack. */
+/** A round counts only if the kill came within this time of an ack. */
 const CLOSE_MS = 50;
-/** Every so many rounds records are deleted; every other time the kill does not wait for the answer. */
+/**
+ * DeleteRecords is sent once in this many rounds. Every other time, the kill does not wait for the
+ * response.
+ */
 const DELETE_EVERY = 3;
 
 /**
- * Kills the broker with SIGKILL again and again under two idempotent librdkafka producers (acks=all),
- * while segments roll, retention and DeleteRecords cut one topic and the cleaner compacts the other,
- * and starts it on the same port and directory; then reads both logs and holds them against the acks.
+ * Repeatedly kills a broker with SIGKILL and restarts it on the same port and directory, under two
+ * idempotent acks=all librdkafka producers. Meanwhile segments roll, retention and DeleteRecords
+ * trim one topic, and the cleaner compacts the other. Finally compares both logs with the acks.
  */
 export async function killRounds(options: BrokerOptions, plan: KillPlan): Promise<KillReport> {
   const busy = { ...options, overrides: { ...BUSY, ...options.overrides } };
@@ -155,7 +171,10 @@ async function makeTopics(bootstrap: string): Promise<void> {
   await admin.disconnect();
 }
 
-/** The key of a value, and whether it was written as a tombstone: as producer.py does it. */
+/**
+ * Returns the key under which producer.py writes a value, and whether it writes a tombstone
+ * instead.
+ */
 function writtenAs(value: number): { readonly key: string; readonly isTombstone: boolean } {
   const key = value % KEYS;
   const turn = Math.floor(value / KEYS);
@@ -165,11 +184,14 @@ function writtenAs(value: number): { readonly key: string; readonly isTombstone:
   return { key: `k${key}`, isTombstone };
 }
 
-/** Where the plain topic's log begins, and why. */
+/**
+ * Tracks the log start offset of the non-compacted topic and checks that it moves only forward and
+ * only when allowed.
+ */
 class LogStarts {
   readonly #bootstrap: string;
   readonly #undone: string[] = [];
-  /** Below this everything was seen to be deleted, or was answered to be. */
+  /** The highest log start offset observed or acknowledged by DeleteRecords. */
   #floor = 0;
   #answered = 0;
   #byRetention = 0;
@@ -180,7 +202,7 @@ class LogStarts {
     this.#bootstrap = bootstrap;
   }
 
-  /** After a restart: what a client sees now may never be taken back. */
+  /** Reads the log start offset after a restart and records a violation if it has moved back. */
   async look(when: string): Promise<number> {
     const { low } = await this.#offsets();
     if (low < this.#floor) this.#undone.push(`${when}: ${low} after ${this.#floor}`);
@@ -190,12 +212,16 @@ class LogStarts {
     return low;
   }
 
-  /** Deletes the older half; the answer, if one comes, is a promise. Never rejects. */
+  /**
+   * Deletes the older half of the log. A successful response means that the deletion must survive.
+   * Never rejects.
+   */
   async deleteHalf(): Promise<void> {
     const admin = kafkaClient(this.#bootstrap).admin({ retry: { retries: 0 } });
     try {
       await admin.connect();
-      // With the same admin: it deletes only from partitions whose leader it knows.
+      // Use the same admin client: kafkajs deletes only from partitions whose leader it has already
+      // looked up.
       const { low, high } = await offsetsOf(admin);
       const offset = Math.floor((low + high) / 2);
       this.#greatestAsked = Math.max(this.#greatestAsked, offset);
@@ -206,7 +232,7 @@ class LogStarts {
       this.#answered += 1;
       this.#floor = Math.max(this.#floor, offset);
     } catch {
-      // The broker was killed before it had answered: it may have deleted, or not.
+      // The broker was killed before it responded, so the deletion may or may not have happened.
     } finally {
       await admin.disconnect();
     }

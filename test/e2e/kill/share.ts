@@ -1,7 +1,10 @@
-/** How much of the rounds is run: all that the project promises, or the part that .ci/run has time for. */
+/**
+ * The fraction of the full number of kill rounds to run. CI sets HOLDFAST_KILL_SHARE below 1 to
+ * save time.
+ */
 const SHARE = Number(process.env["HOLDFAST_KILL_SHARE"] ?? 1);
 
-/** So many of `promised` rounds. */
+/** Scales a full round count by HOLDFAST_KILL_SHARE. */
 export function roundsOf(promised: number): number {
   return Math.ceil(promised * SHARE);
 }

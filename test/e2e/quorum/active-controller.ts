@@ -11,7 +11,10 @@ interface QuorumStateFile {
   readonly leaderEpoch: number;
 }
 
-/** Resolves with the active controller that a majority of all nodes has written down. */
+/**
+ * Waits until the quorum-state files of a majority name the same running leader, and resolves with
+ * its node id.
+ */
 export async function activeControllerOf(cluster: Members): Promise<number> {
   const found: number[] = [];
   await until(async () => {
@@ -38,7 +41,7 @@ async function quorumState(dataDirectory: string): Promise<QuorumStateFile | nul
   try {
     return JSON.parse(await readFile(path, "utf8")) as QuorumStateFile;
   } catch {
-    // No controller, or not yet.
+    // The node is not a controller or has not written the file yet.
     return null;
   }
 }

@@ -7,14 +7,14 @@ import { TcpClient } from "../../unit/server/support/tcp-client.ts";
 import { kafkaClient } from "../../support/kafkajs-log.ts";
 import type { LocalNodes } from "../../../src/cluster/local-nodes.ts";
 
-/** What became of a change, as its client was told. */
+/** The outcome of a metadata change as the client sees it. */
 export type Outcome =
   | { readonly kind: "done"; readonly topicId: string | null }
   | { readonly kind: "refused"; readonly error: string }
-  /** It may be there, or not: nobody has said. */
+  /** No conclusive response arrived, so the change may or may not have been applied. */
   | { readonly kind: "unknown"; readonly error: string };
 
-/** Somebody who changes topics, and comes back to another node when one is gone. */
+/** An admin client that changes topics and fails over to another node when one is down. */
 export interface TopicAdmin {
   create(topic: string, numPartitions: number): Promise<Outcome>;
   setRetention(topic: string, retentionMs: string): Promise<Outcome>;
@@ -28,18 +28,18 @@ const ALREADY_THERE = "TOPIC_ALREADY_EXISTS";
 const TOPIC_RESOURCE = 2;
 const SET = 0;
 const TIMEOUT_MS = 30_000;
-/** No change has waited so long for an answer without something being wrong. */
+/** Time after which a change is reported as unknown. A healthy cluster responds much sooner. */
 const GIVE_UP_MS = 180_000;
 const BACKOFF_MS = 20;
 
 /**
- * A delete whose answer was lost is answered UNKNOWN_TOPIC_OR_PARTITION the second time, which kafkajs takes
- * for something that will pass, and any kill in the time of its own retries makes it forget the answer. So
- * it gets few of them, and what is left is ours.
+ * Few kafkajs retries; KafkaJsAdmin does the rest itself. A retried delete whose first response was
+ * lost gets UNKNOWN_TOPIC_OR_PARTITION. kafkajs treats that as retriable, and a kill during its
+ * retries would hide that error from us.
  */
 const KAFKAJS_RETRY = { initialRetryTime: 50, maxRetryTime: 200, retries: 3 };
 
-/** kafkajs, with few retries of its own; it asks the node first that it is given first. */
+/** A TopicAdmin based on kafkajs. It contacts the first bootstrap node first. */
 export class KafkaJsAdmin implements TopicAdmin {
   readonly #admin: Admin;
 
@@ -57,7 +57,8 @@ export class KafkaJsAdmin implements TopicAdmin {
     return this.#outcomeOf(async () => {
       const topics = [{ topic, numPartitions, replicationFactor: 1 }];
       const isNew = await this.#admin.createTopics({ waitForLeaders: false, topics });
-      // What it says when it has asked twice, the first answer being lost.
+      // kafkajs returns false when the topic exists, as after a retry whose first response was
+      // lost.
       if (!isNew) throw new Error(ALREADY_THERE);
     });
   }
@@ -98,13 +99,16 @@ export class KafkaJsAdmin implements TopicAdmin {
         if (error !== null && !RETRIED.has(error)) return { kind: "refused", error };
         if (performance.now() > deadlineMs) return { kind: "unknown", error: String(failure) };
       }
-      // It asks once more by itself where the broker says so, but not where the connection is gone.
+      // kafkajs retries retriable errors itself, but not lost connections.
       await pause(BACKOFF_MS);
     }
   }
 }
 
-/** Kafka's name of what a broker has answered; null: there was no answer. */
+/**
+ * Returns the name of the Kafka error that a broker responded with, or null if there was no
+ * response.
+ */
 function refusalOf(failure: unknown): string | null {
   if (!(failure instanceof Error)) return null;
   if (failure.message === ALREADY_THERE) return ALREADY_THERE;
@@ -113,7 +117,10 @@ function refusalOf(failure: unknown): string | null {
   return refusalOf(inner);
 }
 
-/** Kafka's requests of today, sent to one node after another until one answers. */
+/**
+ * A TopicAdmin that sends recent request versions directly, trying one node after another until one
+ * responds.
+ */
 export class WireAdmin implements TopicAdmin {
   readonly #ports: readonly number[];
   #next: number;
@@ -193,7 +200,7 @@ export class WireAdmin implements TopicAdmin {
   }
 }
 
-/** Whether it was done is not known, or it can be done a little later. */
+/** Errors after which the outcome is unknown or a retry may succeed. */
 const RETRIED: ReadonlySet<string> = new Set([
   "NOT_CONTROLLER",
   "REQUEST_TIMED_OUT",

@@ -7,7 +7,7 @@ import type { LocalNodes } from "../../../src/cluster/local-nodes.ts";
 
 const TOPIC_RESOURCE = 2;
 
-/** What a node serves: of each topic its id and its own retention.ms. */
+/** The topics that a node reports, each with its id and its topic-level retention.ms. */
 type Served = ReadonlyMap<
   string,
   { readonly topicId: string; readonly retentionMs: string | null }
@@ -15,9 +15,13 @@ type Served = ReadonlyMap<
 
 let markers = 0;
 
-/** Asks every node, when it has all that was ever answered; tells all that is wrong. */
+/**
+ * Waits until every node has applied all acknowledged changes, compares its topics with the
+ * history, and returns the violations.
+ */
 export async function auditChanges(nodes: LocalNodes, changes: Changes): Promise<string[]> {
-  // Whoever has the last topic has all that was changed before it (K17).
+  // A node that has applied this last topic has applied every earlier change (invariant
+  // `applied-is-prefix`).
   const marker = `marker-${markers++}`;
   const admin = new WireAdmin(nodes, 0);
   const outcome = await admin.create(marker, 1);
@@ -89,5 +93,5 @@ async function served(nodes: LocalNodes, nodeId: number): Promise<Served> {
   }
 }
 
-/** Where a value was set for the topic itself. */
+/** The config source DYNAMIC_TOPIC_CONFIG. */
 const TOPIC_SOURCE = 1;

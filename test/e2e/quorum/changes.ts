@@ -1,50 +1,50 @@
 import type { Outcome, TopicAdmin } from "./admins.ts";
 
-/** All that is known of a topic's life. Names are never used again. */
+/** The changes that were attempted and acknowledged for one topic. Topic names are never reused. */
 export interface TopicHistory {
-  /** Whether its creation was answered; it may exist all the same. */
+  /** Whether the creation was acknowledged. If not, the topic may still exist. */
   isCreated: boolean;
-  /** Where the answer named it. */
+  /** The topic id, if the response included it. */
   topicId: string | null;
   isDeleted: boolean;
-  /** Whether a deletion was tried: without an answer, both is right. */
+  /** Whether a deletion was attempted. Unless it was acknowledged, the topic may exist or not. */
   isDoomed: boolean;
-  /** The last that was answered. */
+  /** The last acknowledged retention.ms. */
   retentionMs: string | null;
-  /** What was tried after it, without an answer. */
+  /** Values sent since then without a response. */
   readonly maybeRetentionMs: Set<string>;
 }
 
-/** What many clients were told, in one place. */
+/** Drives several admin clients and records the responses that they receive. */
 export class Changes {
   readonly topics = new Map<string, TopicHistory>();
-  /** When each answer came. */
+  /** The arrival time of each response. */
   readonly answeredAtMs: number[] = [];
-  /** Names whose creation was refused for good. */
+  /** Topics whose creation must be rejected. */
   readonly refused = new Set<string>();
   readonly unknown: string[] = [];
-  /** Answers that cannot be right. */
+  /** Responses that violate expectations. */
   readonly wrong: string[] = [];
   #isOver = false;
   readonly #workers: Promise<void>[] = [];
   #waiting: { readonly count: number; readonly resolve: () => void }[] = [];
 
-  /** Lets an admin make changes one after another, until the end. */
+  /** Starts a worker that makes changes through `admin`, one at a time, until `end()`. */
   begin(name: string, admin: TopicAdmin): void {
     this.#workers.push(this.#work(name, admin));
   }
 
-  /** Resolves when so many more have been answered. */
+  /** Resolves after `count` more responses. */
   async more(count: number): Promise<void> {
     const target = this.answeredAtMs.length + count;
     await Promise.race([
       new Promise<void>((resolve) => this.#waiting.push({ count: target, resolve })),
-      // A client that failed is the end of the test.
+      // Reject if a worker fails.
       Promise.all(this.#workers),
     ]);
   }
 
-  /** Lets each come to the end of its change. */
+  /** Stops the workers after they finish their current topic. */
   async end(): Promise<void> {
     this.#isOver = true;
     await Promise.all(this.#workers);
@@ -57,7 +57,7 @@ export class Changes {
       await this.#setRetention(admin, topic, String(3_600_000 + n));
       if (n % 4 === 0 && isCreated) await this.#createAgain(admin, topic);
       if (n % 4 === 1) await this.#refusals(admin, topic);
-      // One in four is kept to the end.
+      // Keep one topic in four until the end.
       if (n % 4 !== 0) await this.#remove(admin, topic);
       else await this.#setRetention(admin, topic, String(7_200_000 + n));
     }
@@ -73,7 +73,7 @@ export class Changes {
     const outcome = this.#note(`create ${topic}`, await admin.create(topic, 1), [
       "TOPIC_ALREADY_EXISTS",
     ]);
-    // Sent twice, since the first answer was lost: the second says that the first has done it.
+    // TOPIC_ALREADY_EXISTS means that an earlier try succeeded and its response was lost.
     if (outcome.kind !== "unknown") history.isCreated = true;
     if (outcome.kind === "done") history.topicId = outcome.topicId;
     return history;
@@ -100,13 +100,15 @@ export class Changes {
   async #remove(admin: TopicAdmin, topic: string): Promise<void> {
     const history = this.topics.get(topic)!;
     history.isDoomed = true;
-    // Gone already: done by the first of two requests, whose answer was lost.
+    // The topic is already gone if an earlier try succeeded and its response was lost.
     const expected = ["UNKNOWN_TOPIC_OR_PARTITION"];
     const outcome = this.#note(`delete ${topic}`, await admin.remove(topic), expected);
     if (outcome.kind !== "unknown") history.isDeleted = true;
   }
 
-  /** What is refused for good, and must never be there: a topic without partitions, a wrong value. */
+  /**
+   * Sends changes that must be rejected: a topic without partitions and an invalid config value.
+   */
   async #refusals(admin: TopicAdmin, topic: string): Promise<void> {
     const refused = `${topic}-refused`;
     this.refused.add(refused);

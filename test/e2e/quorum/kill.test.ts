@@ -3,7 +3,7 @@ import { withTemporaryFolder } from "../../support/broker-process.ts";
 import { threeNodes } from "./nodes.ts";
 import { type KillKind, killRounds, type RoundsReport } from "./rounds.ts";
 
-/** Of each of the two tests; a hundred is the promise of the project, and takes some eight minutes. */
+/** Rounds per test. A full run is 100 rounds and takes about eight minutes. */
 const ROUNDS = Number(process.env["HOLDFAST_QUORUM_ROUNDS"] ?? 20);
 
 function say(name: string, report: RoundsReport): void {
@@ -20,7 +20,10 @@ function say(name: string, report: RoundsReport): void {
   );
 }
 
-/** Every fifth round kills somebody else than the active controller alone. */
+/**
+ * Returns `activeCount` kills of the active controller. After every fifth, it inserts a kill of a
+ * follower or of two nodes.
+ */
 function mixed(activeCount: number): KillKind[] {
   const others: readonly KillKind[] = ["follower", "two"];
   return Array.from({ length: activeCount }, (_, n): KillKind[] =>

@@ -10,7 +10,7 @@ import { kafkaClient } from "../../support/kafkajs-log.ts";
 import { until } from "../../support/until.ts";
 import { threeNodes } from "./nodes.ts";
 
-/** All are up, and each partition has a leader. */
+/** Starts all nodes and waits until every partition has a leader. */
 async function startAll(nodes: LocalNodes): Promise<void> {
   await nodes.start();
   await until(async () => {
@@ -25,7 +25,7 @@ describe("what can be done to nodes", () => {
       const nodes = await threeNodes(folder, {
         ...{ "default.replication.factor": 3, "min.insync.replicas": 2 },
         "holdfast.disk.page.cache": "process",
-        // Nothing is written back because the machine is slow.
+        // Prevent age-based writeback on a slow machine.
         "holdfast.disk.page.cache.age.ms": 3_600_000,
       });
       await nodes.start();
@@ -47,7 +47,7 @@ describe("what can be done to nodes", () => {
       const { child, kafka } = await start(
         ...([folder, "--override", "broker.session.timeout.ms=3000"] as const),
         ...["--override", "broker.heartbeat.interval.ms=500"],
-        // What is logged does not matter.
+        // The test must not depend on log output.
         ...["--override", "holdfast.log.level=error"],
       );
       await write(kafka, "t", ["1"]);
@@ -63,7 +63,7 @@ describe("what can be done to nodes", () => {
       expect(await status()).toContain(
         `cut: nothing that node ${cutOff} says reaches node ${leaderId}`,
       );
-      // Two are enough.
+      // Two replicas satisfy min.insync.replicas.
       await write(kafka, "t", ["2"]);
       await say(folder, "heal");
       await until(async () => /^t-0 +\d +\d,\d,\d +- +2 /m.test(await status()), "all are back");
@@ -110,7 +110,7 @@ describe("what can be done to nodes", () => {
       await say(folder, "pause", "2");
       child.kill("SIGKILL");
       await until(() => !pids.some(isAlive), "all nodes have ended");
-      // In order, too.
+      // The nodes must also have shut down cleanly.
       expect(existsSync(join(folder, "node-2", ".kafka_cleanshutdown"))).toBe(true);
     });
   });

@@ -1,14 +1,14 @@
 import { basename, dirname } from "node:path";
 import { must } from "../../../src/base/assert.ts";
 
-/** A record as kafka-dump-log shows it. */
+/** A metadata record as printed by kafka-dump-log. */
 export interface DumpedRecord {
   readonly offset: number;
   readonly leaderEpoch: number;
-  /** Kafka's name of it; null: the tool could not decode it. */
+  /** Kafka's name of the record type, or null if the tool could not decode it. */
   readonly type: string | null;
   readonly data: Readonly<Record<string, unknown>>;
-  /** All that is shown of it. */
+  /** The tool's full text for the record. */
   readonly text: string;
 }
 
@@ -18,11 +18,11 @@ export interface DumpedSnapshot {
   readonly records: readonly DumpedRecord[];
 }
 
-/** What lies in one directory of the metadata log. */
+/** The contents of one metadata log directory. */
 export interface MetadataDump {
-  /** All its segments, one after the other. */
+  /** The records of all segments, in offset order. */
   readonly log: readonly DumpedRecord[];
-  /** The oldest first. */
+  /** The snapshots, oldest first. */
   readonly snapshots: readonly DumpedSnapshot[];
 }
 
@@ -34,7 +34,7 @@ const CONTROL =
   /^(LeaderChange|KRaftVersion|KRaftVoters|SnapshotHeader|SnapshotFooter):? (\{.*\})$/;
 const SNAPSHOT_NAME = /^(\d{20})-(\d{10})\.checkpoint$/;
 
-/** What kafka-dump-log has printed about all files of some directories, by directory. */
+/** Parses kafka-dump-log output for one or more metadata log directories, keyed by directory. */
 export function metadataDumps(lines: readonly string[]): ReadonlyMap<string, MetadataDump> {
   const dumps = new Map<string, { log: DumpedRecord[]; snapshots: DumpedSnapshot[] }>();
   let records: DumpedRecord[] | null = null;
@@ -79,7 +79,7 @@ export interface ReplayedTopic {
 
 const TOPIC_RESOURCE = 2;
 
-/** The topics that are left when a snapshot, and the log from there on, have been replayed. */
+/** Replays a snapshot and the log after it, and returns the resulting topics. */
 export function replayTopics(
   { log }: MetadataDump,
   snapshot: DumpedSnapshot,
@@ -106,7 +106,7 @@ export function replayTopics(
         must(known, "a topic that is configured is there").retentionMs = value as string | null;
         break;
       default:
-      // The others say nothing about which topics there are.
+      // Other record types do not affect the set of topics.
     }
   }
   return topics;

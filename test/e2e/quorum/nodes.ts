@@ -4,30 +4,36 @@ import { freePorts } from "../../../src/cluster/ports.ts";
 import { TEST_SETTINGS } from "../../support/broker-process.ts";
 import { ownProcess } from "../../support/child-processes.ts";
 
-/** What others need of a cluster, whatever its nodes run in. */
+/** The operations that tests need from a cluster, whether its nodes are processes or containers. */
 export type Cluster = Pick<
   LocalNodes,
   "ids" | "runningIds" | "bootstrap" | "portOf" | "dataDirectoryOf" | "start" | "kill9" | "close"
 >;
 
-/** Processes that end with their folder, at the latest; nothing is started. */
+/**
+ * Creates a LocalNodes whose processes are killed when their folder is cleaned up. Does not start
+ * them.
+ */
 export function testNodes(options: readonly NodeOptions[]): LocalNodes {
   const nodes = new LocalNodes(options);
   nodes.onSpawn = ({ child }, dataDirectory) => ownProcess(child, dataDirectory);
   return nodes;
 }
 
-/** Of docs/reliability.md: A10. */
+/** The durable configuration: three replicas, min.insync.replicas=2, flush.messages=1. */
 export const FLAGSHIP: Overrides = {
   "default.replication.factor": 3,
   "min.insync.replicas": 2,
   "offsets.topic.replication.factor": 3,
-  // One group commits: fifty logs to recover at each start would take most of a round.
+  // Only one group commits, and recovering 50 logs at each restart would take most of a round.
   "offsets.topic.num.partitions": 3,
   "log.flush.interval.messages": 1,
 };
 
-/** As `bin/cluster` has them, but with the system's page cache, no syncs asked for, and one copy of each partition. */
+/**
+ * Creates three nodes like `bin/cluster` does, but with the OS page cache, no flushing and a
+ * replication factor of 1.
+ */
 export async function threeNodes(folder: string, overrides: Overrides = {}): Promise<LocalNodes> {
   const ports = await freePorts(9);
   const options = nodeOptionsOf({
@@ -41,7 +47,7 @@ export async function threeNodes(folder: string, overrides: Overrides = {}): Pro
       "default.replication.factor": 1,
       "offsets.topic.replication.factor": 1,
       "min.insync.replicas": 1,
-      // Votes are taken and given by tests.
+      // The tests add and remove voters themselves.
       "controller.quorum.auto.join.enable": "false",
       ...overrides,
     },

@@ -21,10 +21,10 @@ import { leadersBy } from "./views.ts";
 const TOPIC = "near";
 const VALUE = Buffer.alloc(1_000, "x");
 
-/** A consumer in a rack, that has to read every offset once and in order. */
+/** A consumer with `client.rack` set. It must read every offset exactly once and in order. */
 interface Reader {
   readonly name: string;
-  /** Resolves when it has read up to there. */
+  /** Resolves when the consumer has read up to `endOffset`. */
   until(endOffset: number): Promise<void>;
   close(): Promise<void>;
 }
@@ -39,7 +39,7 @@ async function kafkajsReader({ nodes, rack }: Place): Promise<Reader> {
   const offsets: number[] = [];
   const consumer = kafkaClient(...nodes.bootstrap.split(",")).consumer({
     ...{ groupId: "kafkajs", rackId: rack, maxWaitTimeInMs: 50 },
-    // For so long it stays with a follower that is gone.
+    // kafkajs keeps using a dead follower until its metadata expires.
     metadataMaxAge: 1_000,
   });
   await consumer.connect();
@@ -101,7 +101,7 @@ async function javaReader({ nodes, rack, folder }: Place): Promise<Reader> {
   };
 }
 
-/** The bytes of records that a node has given to consumers of the topic. */
+/** Returns the record bytes of the topic that a node has sent to consumers. */
 async function bytesOut(nodes: LocalNodes, nodeId: number): Promise<number> {
   const { overrides } = nodes.optionsOf(nodeId);
   const text = await readMetrics(String(overrides["holdfast.admin.address"]));
@@ -130,7 +130,7 @@ test("KIP-392: consumers read in their rack, and go on with the leader when that
       }
     };
     await send(50);
-    // It makes the topic of the groups, whose new leader may not know yet that it is the coordinator.
+    // This creates the offsets topic. Retry until its new leader has become the coordinator.
     await untilAnswered(() => admin.fetchOffsets({ groupId: "kafkajs" }));
     let leaders = new Map<string, number>();
     await until(async () => {
@@ -138,7 +138,8 @@ test("KIP-392: consumers read in their rack, and go on with the leader when that
       return [TOPIC, GROUP_METADATA_TOPIC].every((topic) => leaders.has(topic));
     }, "the first node has heard of both topics");
     const leader = must(leaders.get(TOPIC), "it is led");
-    // Without a coordinator groups begin anew where they have committed, and read some records twice.
+    // Spare the coordinator: if it were killed, the groups would resume from their commits and
+    // reread records.
     const others = [leader, leaders.get(GROUP_METADATA_TOPIC)];
     const follower = must(
       nodes.ids.find((nodeId) => !others.includes(nodeId)),

@@ -20,7 +20,7 @@ const VALUE_BYTES = 250_000;
 const VALUE = Buffer.alloc(VALUE_BYTES, "x");
 const KIND = ["--election-type"] as const;
 
-/** One cluster for all of them: two replicas a partition, each test with topics of its own. */
+/** The tests share one cluster; each uses its own topics. */
 describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes", () => {
   let folder: string;
   let nodes: LocalNodes;
@@ -30,7 +30,7 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
 
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), "holdfast-"));
-    // Somebody coordinates groups whoever is gone.
+    // Keep a group coordinator available whichever node is down.
     nodes = await threeNodes(folder, { "offsets.topic.replication.factor": 3 });
     await nodes.start();
     tools = new KafkaTools(nodes);
@@ -45,7 +45,7 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
     await rm(folder, { recursive: true, force: true });
   });
 
-  /** A topic whose partitions have these replicas, the first of which leads. */
+  /** Creates a topic with the given replica assignment. The first replica is the leader. */
   const make = async (topic: string, replicas: number[][], minIsr = 1) => {
     await admin.createTopics({
       timeout: 60_000,
@@ -65,7 +65,7 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
     }
   };
 
-  /** What kafka-topics tells of a partition. */
+  /** Returns the kafka-topics --describe fields of a partition. */
   const described = async (topic: string, partition = 0) => {
     const output = await tools.run("kafka-topics", ["--describe", "--topic", topic]);
     const lines = describedTopic(output);
@@ -75,7 +75,10 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
     );
   };
 
-  /** Which partitions of the tests' topics it lists with the option. */
+  /**
+   * Returns the non-internal partitions that kafka-topics --describe lists with the given filter
+   * option.
+   */
   const listed = async (option: string) => {
     const output = await tools.run("kafka-topics", ["--describe", option]);
     return describedTopic(output).flatMap((line) =>
@@ -154,7 +157,7 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
     const planFile = join(folder, "plan.json");
     await writeFile(planFile, proposed!);
     const ofPlan = ["--reassignment-json-file", planFile];
-    // 20 MB for a new replica: more than three minutes.
+    // At this rate the 20 MB for the new replica take more than three minutes.
     const slow = ["--throttle", "100000"];
     const started = await reassign("--execute", ...ofPlan, ...slow);
     expect(started).toContain("The inter-broker throttle limit was set to 100000 B/s");
@@ -177,7 +180,8 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
       "1:3",
     ]);
     expect(await described("moving")).toMatchObject({ "Adding Replicas": "3" });
-    // R-20: who is in sync takes records as ever, and nobody leaves before the new one is.
+    // The ISR keeps accepting writes, and no replica is removed before the new one is in sync
+    // (invariant `reassignment-keeps-replicas`).
     await send("moving", 0, 3);
     const underWay = await reassign("--verify", ...ofPlan);
     expect(underWay).toContain("Reassignment of partition moving-0 is still in progress.");
@@ -188,12 +192,12 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
       "Successfully cancelled partition reassignments for: moving-0,moving-1",
     );
     const { Replicas: left, "Adding Replicas": adding } = await described("moving", 1);
-    // In the order in which the plan had them, as in Kafka.
+    // As in Kafka, the remaining replicas keep the order of the cancelled plan, so sort them.
     expect(left!.split(",").sort()).toEqual(["1", "2"]);
     expect(adding).toBeUndefined();
 
     await reassign("--execute", ...ofPlan, ...slow);
-    // With the option, once more: a throttle that is too low can be raised.
+    // --additional raises the throttle of a running reassignment.
     await reassign("--execute", "--additional", ...ofPlan, "--throttle", "100000000");
     let verified = "";
     await until(async () => {
@@ -226,7 +230,7 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
     expect(await listed("--under-min-isr-partitions")).toEqual(["kept-0"]);
     expect(await listed("--at-min-isr-partitions")).toContain("risked-0");
 
-    // Broker 1 has what 3 lacks, and does not come back.
+    // Broker 1 gets a record that broker 3 lacks, and then stays down.
     await send("risked", 0, 1);
     await nodes.kill9([1]);
     await nodes.start([3]);
@@ -264,7 +268,10 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
   });
 });
 
-/** Changes the last byte of the log's first batch, and its checksum with it: only another replica can tell. */
+/**
+ * Changes one byte of a record in the log's first batch and updates the CRC, so that only a
+ * comparison with another replica reveals it.
+ */
 async function changeFirstRecord(directory: string): Promise<void> {
   const segment = must(
     (await readdir(directory)).sort().find((name) => name.endsWith(".log")),
@@ -276,7 +283,7 @@ async function changeFirstRecord(directory: string): Promise<void> {
     await file.read(head, 0, head.length, 0);
     const batch = Buffer.alloc(12 + head.readInt32BE(8));
     await file.read(batch, 0, batch.length, 0);
-    // Behind it there is the count of headers.
+    // The very last byte is the record's header count.
     const last = batch.length - 2;
     batch.writeUInt8(batch.readUInt8(last) ^ 1, last);
     batch.writeUInt32BE(crc32c(batch.subarray(21)), 17);

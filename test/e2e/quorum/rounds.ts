@@ -8,21 +8,26 @@ export interface RoundsReport {
   readonly rounds: number;
   readonly answered: number;
   readonly unknown: readonly string[];
-  /** All that was wrong, in an answer or in what a node served later. */
+  /** Violations found in responses or in the topics that the nodes reported afterwards. */
   readonly faults: readonly string[];
-  /** Of each round: the longest time without an answer to anybody, from the kill to the next one. */
+  /**
+   * For each round, grouped by kill target: the longest interval without a response to any client.
+   */
   readonly gapsMs: ReadonlyMap<KillKind, readonly number[]>;
-  /** Topics that are there at the end, and were there at some time. */
+  /** Topics that still exist at the end. `made` counts all topics. */
   readonly kept: number;
   readonly made: number;
 }
 
-/** Whom a round kills. */
+/** The nodes that a round kills: the active controller, a follower, both, or all nodes. */
 export type KillKind = "active" | "follower" | "two" | "all";
 
-/** Answers between a start and the next kill, and between a kill and the next start. */
+/** Number of responses to wait for before each kill and before each restart. */
 const BETWEEN = 12;
-/** Kills nodes round by round while six clients change topics over all of them, and looks at what is left. */
+/**
+ * Kills nodes round by round while six clients change topics, then audits the metadata before and
+ * after a full restart.
+ */
 export async function killRounds(
   nodes: LocalNodes,
   kinds: readonly KillKind[],

@@ -31,16 +31,19 @@ async function createTopics(bootstrap: string, topics: readonly string[]): Promi
   const admin = kafkaClient(...bootstrap.split(",")).admin();
   await admin.connect();
   await admin.createTopics({
-    // Another controller may have to be elected first.
+    // Allow time for a controller election.
     timeout: 60_000,
-    // It would wait for the leaders of all other topics as well.
+    // kafkajs would also wait for the leaders of all other topics.
     waitForLeaders: false,
     topics: topics.map((topic) => ({ topic, numPartitions: 1, replicationFactor: 1 })),
   });
   await admin.disconnect();
 }
 
-/** For the time in which some partitions have no leader: kafkajs asks for those of all topics, and waits. */
+/**
+ * Creates a topic through one node without kafkajs, which would block while any partition is
+ * offline.
+ */
 async function createBy(nodes: LocalNodes, nodeId: number, topic: string): Promise<void> {
   const admin = new WireAdmin(nodes, nodes.ids.indexOf(nodeId));
   expect(await admin.create(topic, 1)).toMatchObject({ kind: "done" });
@@ -116,7 +119,7 @@ describe("nodes that find each other", () => {
       }, "the leader sees it as an observer");
       const after = await quorumBy(nodes.portOf(1));
       expect(after.voters).toEqual(voters);
-      // As a broker it serves again, with all that was decided.
+      // It still works as a broker, with the full metadata.
       await createBy(nodes, 3, "made-by-3");
       expect([...(await leadersBy(nodes.portOf(3))).keys()].sort()).toEqual([
         ...["kept-1", "kept-2", "kept-3", "made-by-3"],
@@ -142,7 +145,7 @@ describe("nodes that find each other", () => {
           return voters.length === 3 && voters.filter(isNew).length === 1;
         }, `node ${nodeId} votes with its new directory`);
       }
-      // Two of these three have to be enough.
+      // The new voters must be able to form a majority.
       await nodes.kill9([1]);
       await createBy(nodes, 2, "goes-on");
     });
@@ -197,7 +200,7 @@ describe("nodes that stop and come back", () => {
         ...nodes.ids.map(topicOf),
         ...nodes.ids.map((nodeId) => `without-${nodeId}`),
       ]);
-      // Reading makes a topic of its own.
+      // Read last, because consuming creates the offsets topic.
       for (const topic of nodes.ids.map(topicOf)) {
         expect((await readTopic(kafka, topic)).map(({ value }) => value)).toEqual([topic]);
       }
@@ -229,7 +232,10 @@ test("a node whose metadata log has failed for good ends: it would not hear that
   });
 });
 
-/** Three controllers that are no brokers (1 to 3) and two brokers that are no controllers; 5 is not told who votes. */
+/**
+ * Creates three dedicated controllers (1 to 3) and two dedicated brokers. Broker 5 discovers the
+ * voters through controller.quorum.bootstrap.servers.
+ */
 async function apart(folder: string): Promise<LocalNodes> {
   const ports = await freePorts(5);
   const controllers = ports.slice(0, 3).map((port) => `127.0.0.1:${port}`);
@@ -257,7 +263,7 @@ async function apart(folder: string): Promise<LocalNodes> {
 
 test("three controllers and two brokers, each in a process of its own, are one cluster", async () => {
   await withNodes(apart, async (nodes) => {
-    // They have no port for clients to say that they listen on.
+    // Controllers have no client listener, so do not wait for one.
     for (const nodeId of [1, 2, 3]) nodes.spawn(nodeId);
     await nodes.start([4, 5]);
     await createTopics(`127.0.0.1:${nodes.portOf(4)}`, ["one", "two"]);

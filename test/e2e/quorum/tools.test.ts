@@ -18,7 +18,7 @@ import { leadersBy, quorumBy } from "./views.ts";
 const whyNot = whyNoKafkaTools();
 if (whyNot !== null) console.log(`Kafka's tools are not pointed at three nodes: ${whyNot}`);
 
-/** So that they come while the tests run. */
+/** A low threshold, so that snapshots are taken during the tests. */
 const SNAPSHOT_BYTES = 16_384;
 
 describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => {
@@ -47,7 +47,7 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
     expect(await admin.create(topic, numPartitions)).toMatchObject({ kind: "done" });
   };
   const quorum = () => quorumBy(nodes.portOf(must(nodes.runningIds[0], "one of them runs")));
-  /** All that run have the whole of the metadata log. */
+  /** Waits until all voters have the same metadata log end offset. */
   const caughtUp = async () => {
     await until(async () => {
       const { endOffsets, voters } = await quorum();
@@ -79,7 +79,7 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
         const [head, ...partitions] = told;
         expect(head).toMatchObject({ Topic: `via-${nodeId}`, PartitionCount: "3" });
         expect(head!["Configs"]!.split(",")).toContain("retention.ms=3600000");
-        // The three go round the brokers.
+        // The three partitions are spread over the three brokers.
         expect(partitions.map((partition) => partition["Leader"]).sort()).toEqual(["1", "2", "3"]);
         await via(nodeId).run("kafka-topics", ["--delete", ...topic]);
       }),
@@ -106,7 +106,7 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
     expect(await level(1)).toEqual([[ELR, "1"], ...others]);
     const down = ["downgrade", "--feature", `${ELR}=0`];
     expect(await via(2).run("kafka-features", down)).toBe(`${ELR} was downgraded to 0.\n`);
-    // The one that was asked serves what it has answered.
+    // The node that handled the request must already reflect the change.
     expect(await level(2)).toEqual([[ELR, "0"], ...others]);
     const up = ["upgrade", "--feature", `${ELR}=1`];
     expect(await via(3).run("kafka-features", up)).toBe(`${ELR} was upgraded to 1.\n`);
@@ -119,7 +119,7 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
     );
   });
 
-  /** kafka-metadata-quorum describe --status: "Key: value", of which some are lists. */
+  /** Runs `kafka-metadata-quorum describe --status` and parses its "Key: value" lines. */
   const status = async (nodeId: number) => {
     const output = await via(nodeId).run("kafka-metadata-quorum", ["describe", "--status"]);
     const facts = new Map(
@@ -175,7 +175,9 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
     }
   });
 
-  /** The node's own file, as kafka-metadata-quorum wants it of who adds a controller. */
+  /**
+   * Writes the node's full config to a file, which `kafka-metadata-quorum add-controller` requires.
+   */
   const propertiesOf = async (nodeId: number) => {
     const { file, dataDirectory, overrides } = nodes.optionsOf(nodeId);
     const own = Object.entries({
@@ -188,7 +190,10 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
     return path;
   };
 
-  /** A new disk: the node follows on as an observer, and its vote is lost with the old one (R14). */
+  /**
+   * Restarts a node with an empty disk. It returns as an observer, because its vote was tied to the
+   * old directory id (rule `quorum-bootstrap`).
+   */
   const wipe = async (nodeId: number) => {
     expect(await nodes.stop(nodeId)).toBe(0);
     await rm(nodes.optionsOf(nodeId).dataDirectory, { recursive: true });
@@ -219,7 +224,7 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
       }, `${nodeId} follows on as an observer`);
       const without = await status(nodeId);
       expect(without.voterIds).toEqual(others);
-      // A disk that is gone is told of for five minutes more, as Kafka does.
+      // As in Kafka, the old directory id stays in the observer list for five minutes.
       expect(without.observers).toContain(directoryId);
       expect(Number(without.facts.get("LeaderId"))).not.toBe(nodeId);
       await created(`decided-without-${nodeId}`);
@@ -244,7 +249,7 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
 
   const metadataDirectoryOf = (nodeId: number) =>
     join(nodes.optionsOf(nodeId).dataDirectory, "__cluster_metadata-0");
-  /** The names of a node's snapshots, the oldest first. */
+  /** Returns the file names of a node's metadata snapshots, oldest first. */
   const checkpointsOf = async (nodeId: number) =>
     (await readdir(metadataDirectoryOf(nodeId)))
       .filter((name) => name.endsWith(".checkpoint"))
@@ -260,7 +265,8 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
     await created("kept", 4);
     expect(await admin.setRetention("kept", "7200000")).toMatchObject({ kind: "done" });
     const bound = Math.max(...(await quorum()).endOffsets);
-    // Until the leader has dropped what the follower would need next: it has to load a snapshot (K12).
+    // Write until the leader has deleted the records that the follower needs next, so that the
+    // follower must fetch a snapshot.
     for (let round = 0; ; round += 1) {
       const oldest = (await checkpointsOf(leaderId)).at(-2);
       if (oldest !== undefined && Number(oldest.slice(0, 20)) > bound) break;
@@ -309,7 +315,7 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
         const first = must(records[0], "it has records").offset;
         expect(records.map(({ offset }) => offset)).toEqual(records.map((_, n) => first + n));
       }
-      // Each epoch begins with its leader, and they rise.
+      // Epochs increase, and each one starts with a LeaderChange record.
       const begins = log.filter(({ leaderEpoch }, n) => leaderEpoch !== log[n - 1]?.leaderEpoch);
       const epochs = begins.map(({ leaderEpoch }) => leaderEpoch);
       expect(epochs).toEqual([...new Set(epochs)].sort((a, b) => a - b));
@@ -327,7 +333,7 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
         expect(types.slice(0, 3)).toEqual(["SnapshotHeader", "KRaftVersion", "KRaftVoters"]);
         expect(types.indexOf("SnapshotFooter")).toBe(types.length - 1);
       }
-      // From whichever snapshot one begins: what follows leads to what the cluster has served.
+      // Replaying from any snapshot must yield the topics that the cluster reported.
       for (const snapshot of snapshots) {
         const replayed = replayTopics(dump, snapshot);
         expect([...replayed.keys()].sort()).toEqual(topics);

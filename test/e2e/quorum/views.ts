@@ -1,7 +1,7 @@
 import { APIS } from "../../../src/protocol/apis.ts";
 import { TcpClient } from "../../unit/server/support/tcp-client.ts";
 
-/** What a node answers to DescribeQuorum: who votes, and who only follows. */
+/** Sends DescribeQuorum to the node on `port` and returns the leader, voters and observers. */
 export async function quorumBy(port: number) {
   const partitions = [{ partitionIndex: 0 }];
   const topics = [{ topicName: "__cluster_metadata", partitions }];
@@ -15,12 +15,14 @@ export async function quorumBy(port: number) {
     leaderEpoch,
     voters: keys(currentVoters),
     observers: keys(observers),
-    /** How far each voter has the metadata log. */
+    /** Each voter's metadata log end offset. */
     endOffsets: currentVoters.map(({ logEndOffset }) => logEndOffset),
   };
 }
 
-/** The leader of each topic's first partition, as a node sees it; -1: none. */
+/**
+ * Returns the leader of each topic's first partition (-1 if none), according to the node on `port`.
+ */
 export async function leadersBy(port: number): Promise<Map<string, number>> {
   const { topics } = await asked(port, (client) =>
     client.ask(APIS.metadata, 12, {

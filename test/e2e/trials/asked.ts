@@ -2,18 +2,22 @@ import { parseArgs } from "node:util";
 import { type Cell, selectCells } from "../../../src/sim/workloads/matrix/grid.ts";
 import { KINDS } from "./cell-faults.ts";
 
+/** The command-line options of the trials. */
 export interface Asked {
-  /** Rounds in all, those that the results have already among them. */
+  /** Total number of rounds of each kind, including those already in the results. */
   readonly rounds: { readonly kill: number; readonly power: number };
-  /** null: none. */
+  /** The matrix cells to run, or null for none. */
   readonly cells: { readonly names: string; readonly cells: readonly Cell[] } | null;
   readonly results: string;
 }
 
-/** Those that docs/reliability.md tells most with; the simulator runs all. */
+/**
+ * The matrix rows that run on real processes: the most informative ones. The simulator runs all
+ * rows.
+ */
 const ROW_IDS = /^(A([2-9]|10)|B[1-8])$/;
 
-/** What the arguments ask for. Throws TypeError when that is nothing, or not known. */
+/** Parses the arguments. Throws TypeError if they are invalid or select nothing. */
 export function askedOf(args: readonly string[]): Asked {
   const { values } = parseArgs({
     args: [...args],
@@ -36,7 +40,9 @@ export function askedOf(args: readonly string[]): Asked {
   return { rounds, cells, results: values.results };
 }
 
-/** `all`, or cells, rows and faults as the simulator's matrix names them: `A8/power-all,B4,kill-leader`. */
+/**
+ * Resolves `all`, or a comma-separated list of the simulator's names for cells, rows and faults.
+ */
 function cellsOf(names: string): readonly Cell[] {
   return names.split(",").flatMap((name) => {
     const cells = selectCells(name === "all" ? undefined : name).filter(

@@ -16,9 +16,9 @@ import { TcpClient } from "../../unit/server/support/tcp-client.ts";
 import { TEST_SETTINGS } from "../../support/broker-process.ts";
 import { until } from "../../support/until.ts";
 
-/** Short, and still longer than a busy machine keeps a process waiting. */
+/** The broker session timeout: short, but longer than scheduling delays on a busy machine. */
 export const SESSION_MS = 6_000;
-/** R15. */
+/** The leader lease that results from this session timeout (rule `leader-lease`). */
 export const LEASE_MS = SESSION_MS - 2_000;
 export const FLUSH_INTERVAL_MS = 1_000;
 
@@ -34,7 +34,8 @@ const SETTINGS = {
   "broker.session.timeout.ms": SESSION_MS,
   "broker.heartbeat.interval.ms": 500,
   "replica.lag.time.max.ms": 2_500,
-  // Longer than all take to come back, where all do (R11).
+  // Long enough for all restarted replicas to return before the election (rule
+  // `best-log-election`).
   "holdfast.recovery.wait.ms": 10_000,
   "holdfast.disk.page.cache": "process",
   "log.flush.interval.messages": 1_000_000_000,
@@ -47,11 +48,15 @@ const FLUSH_SETTINGS: Readonly<Record<Flush, Readonly<Record<string, string>>>> 
   every: { "flush.messages": "1" },
 };
 
-/** Three brokers, and a controller by itself: so that a leader can be cut from its followers and still be heard. */
+/**
+ * A cluster of three brokers and one dedicated controller, so that the leader can be partitioned
+ * from its followers and still reach the controller. L is the initial leader; F1 and F2 are the
+ * followers.
+ */
 export class CellCluster {
   readonly nodes: LocalNodes;
   readonly #partitions = new Map<string, Partition>();
-  /** Who took over from L first, by topic. */
+  /** The first replica that took over from L, by topic. */
   readonly successors = new Map<string, Replica>();
 
   private constructor(nodes: LocalNodes) {
@@ -89,13 +94,18 @@ export class CellCluster {
     return Object.values(NODE_OF).map((nodeId) => `127.0.0.1:${this.nodes.portOf(nodeId)}`);
   }
 
-  /** Resolves when those that are brokers serve: a controller has no port to say that it listens on. */
+  /**
+   * Starts the nodes and waits for the brokers. The controller has no client listener to wait for.
+   */
   async start(nodeIds: readonly number[]): Promise<void> {
     if (nodeIds.includes(CONTROLLER)) this.nodes.spawn(CONTROLLER);
     await this.nodes.start(nodeIds.filter((nodeId) => nodeId !== CONTROLLER));
   }
 
-  /** Of all topics, as the followers have heard last: L may be wrong about itself. */
+  /**
+   * Returns the latest metadata of all partitions from the followers, since L may have been deposed
+   * without knowing it.
+   */
   async partitions(): Promise<readonly Partition[]> {
     const running = FOLLOWERS.filter((nodeId) => this.nodes.runningIds.includes(nodeId));
     for (const partition of await partitionsBy(this.nodes, running)) {
@@ -111,7 +121,7 @@ export class CellCluster {
     return [...this.#partitions.values()];
   }
 
-  /** Whether it came true in time. */
+  /** Polls the partitions until the condition holds. Resolves with false after `ms`. */
   async within(ms: number, isSo: (partitions: readonly Partition[]) => boolean): Promise<boolean> {
     const deadlineMs = performance.now() + ms;
     while (!isSo(await this.partitions())) {
@@ -128,7 +138,7 @@ export class CellCluster {
     );
   }
 
-  /** What L says to these is not heard: its answers to their fetches. */
+  /** Blocks traffic from L to the given replicas, so that they receive no new records. */
   holdBack(replicas: readonly Replica[]): void {
     this.nodes.setBlockedLinks(replicas.map((each) => ({ from: NODE_OF.L, to: NODE_OF[each] })));
   }
@@ -155,7 +165,7 @@ export class CellCluster {
   }
 
   async createTopics(topics: ReadonlyMap<string, DurabilitySettings>): Promise<void> {
-    // Where anybody may lead, the stalest does.
+    // List F2 before F1, so that an unclean election picks the most outdated replica.
     const assignments = [{ partitionIndex: 0, brokerIds: [NODE_OF.L, NODE_OF.F2, NODE_OF.F1] }];
     await this.#ask("the topics are there", async (client) => {
       await client.ask(APIS.createTopics, 7, {
@@ -174,7 +184,7 @@ export class CellCluster {
           ],
         })),
       });
-      // L should lead; a busy machine may have kept it from being there.
+      // L must be the leader. On a busy machine it may have been fenced when the topic was created.
       await client.ask(APIS.electLeaders, 2, {
         ...{ electionType: PREFERRED, topicPartitions: null, timeoutMs: 10_000 },
       });

@@ -2,7 +2,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Fault, FaultKind } from "../../../src/lab/matrix/cells.ts";
 import { type CellCluster, CONTROLLER, NODE_OF, SESSION_MS } from "./cell-cluster.ts";
 
-/** What can be done to a process from outside. */
+/** The fault kinds that can be injected into real processes. */
 export const KINDS = [
   ...(["kill-leader", "kill-all", "power-leader", "power-all"] as const),
   ...(["partition-leader", "pause-leader"] as const),
@@ -10,12 +10,15 @@ export const KINDS = [
 export type Kind = (typeof KINDS)[number];
 
 const BACK_FIRST = { "just F1 returns": NODE_OF.F1, "just F2 returns": NODE_OF.F2 } as const;
-/** The waits for who is missed (R11), and some time to write. */
+/**
+ * Time allowed for the first returning replica to become leader. It covers the controller's wait
+ * for missing replicas (rule `best-log-election`).
+ */
 const ALONE_MS = 20_000;
-/** Until those that should go on have; a busy machine may take its time. */
+/** Max time for writes to resume on a new leader. Generous, for busy machines. */
 const TAKEOVER_MS = 60_000;
 
-/** Strikes before it returns; resolves when those that are to die have died. */
+/** Injects the fault synchronously. Resolves when the affected processes, if any, have exited. */
 export function strike(cluster: CellCluster, kind: Kind): Promise<void> {
   const { nodes } = cluster;
   switch (kind) {
@@ -36,7 +39,10 @@ export function strike(cluster: CellCluster, kind: Kind): Promise<void> {
   }
 }
 
-/** Lasts until all that should go on has done so; L is missed by then. */
+/**
+ * Keeps the fault in place until L has been fenced and the topics that should stay available have
+ * resumed.
+ */
 export async function last(
   cluster: CellCluster,
   { kind, course }: Fault,
@@ -47,7 +53,7 @@ export async function last(
     const first = BACK_FIRST[course as keyof typeof BACK_FIRST];
     cluster.nodes.setBlockedLinks([]);
     await cluster.start([CONTROLLER, first]);
-    // Where it may not lead, all wait for L.
+    // If this replica is not eligible, the partitions stay offline until L returns.
     await cluster.within(ALONE_MS, (partitions) =>
       partitions.every(({ leaderId }) => leaderId === first),
     );

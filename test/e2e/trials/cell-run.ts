@@ -18,31 +18,31 @@ export interface FaultPlan {
   readonly startIsr: StartIsr;
   readonly isElrEnabled: boolean;
   readonly fault: Fault & { readonly kind: Kind };
-  /** A topic each, all at once. */
+  /** The configurations to test in the same run, each with its own topic. */
   readonly plans: readonly { readonly row: Row; readonly settings: DurabilitySettings }[];
 }
 
-/** What became of a topic's records. */
+/** The result of one fault for one topic. */
 export interface Outcome {
   readonly acked: number;
-  /** How many were lost, by why they were. */
+  /** Number of lost records, by loss class. */
   readonly lost: Readonly<Partial<Record<Loss, number>>>;
-  /** The longest time without an ack since the fault. */
+  /** The longest interval without an ack after the fault. */
   readonly gapMs: number;
-  /** What must not be. */
+  /** Descriptions of broken guarantees. */
   readonly violations: readonly string[];
 }
 
 interface Seen {
   readonly faultMs: number;
   readonly healedMs: number;
-  /** null: it cannot be said. */
+  /** Whether writes resumed during the fault, or null if this fault kind does not show that. */
   readonly wentOn: boolean | null;
 }
 
 interface Strike {
   readonly faultMs: number;
-  /** Resolves when those that are to die have died. */
+  /** Resolves when the affected processes, if any, have exited. */
   readonly struck: Promise<void>;
 }
 
@@ -53,12 +53,18 @@ interface Topic {
 }
 
 const FIRST_ACKS = 10;
-/** Acked by L while its followers do not hear of it; or a while, where nobody gets an ack then. */
+/**
+ * Inject the fault after L has acked this many records with replication blocked, or after this time
+ * if it acks none.
+ */
 const UNHEARD = { acks: 30, ms: 500 };
 const LEADER_LIVES: ReadonlySet<Kind> = new Set(["partition-leader", "pause-leader"]);
 const SHOWS_AVAILABILITY: ReadonlySet<Kind> = new Set([...LEADER_LIVES, "kill-leader"]);
 
-/** Brings a cluster into the state that the fault is to meet, strikes, heals, and holds what was acked against what is there. */
+/**
+ * Starts a cluster, shrinks the ISR as planned, injects the fault, recovers, and compares each
+ * topic's acks with its log.
+ */
 export async function runFault(folder: string, plan: FaultPlan): Promise<readonly Outcome[]> {
   const cluster = await CellCluster.start(folder);
   const topics: Topic[] = [];
@@ -99,7 +105,10 @@ export async function runFault(folder: string, plan: FaultPlan): Promise<readonl
   }
 }
 
-/** F2 leaves the ISR first, then F1; L is written to all the time. */
+/**
+ * Shrinks the ISR to `startIsr` replicas, removing F2 and then F1, while the writers keep
+ * producing.
+ */
 async function reachStartState(cluster: CellCluster, startIsr: StartIsr): Promise<void> {
   const unheard: Replica[] = [];
   for (const replica of (["F2", "F1"] as const).slice(0, 3 - startIsr)) {
@@ -109,13 +118,17 @@ async function reachStartState(cluster: CellCluster, startIsr: StartIsr): Promis
   }
 }
 
-/** What L has is not at once on the others: it strikes before that arrives, with an ack that came just now. */
+/**
+ * Injects the fault right after an ack, before the followers have received the leader's latest
+ * records. Returns the time of the fault.
+ */
 async function strikeCloseToAnAck(
   cluster: CellCluster,
   { startIsr, fault: { kind, course } }: FaultPlan,
   topics: readonly Topic[],
 ): Promise<number> {
-  // Where the best log leads again, only what was acked last and is synced nowhere can be lost.
+  // When all replicas return, the longest log wins the election. Only recent unsynced records can
+  // then be lost, so replication need not be blocked.
   if (startIsr === 1 || course !== "all return") cluster.holdBack(["F1", "F2"]);
   let [left, isStruck] = [UNHEARD.acks, false];
   const { faultMs, struck } = await new Promise<Strike>((resolve) => {
@@ -137,7 +150,10 @@ async function strikeCloseToAnAck(
   return faultMs;
 }
 
-/** By another than L, or by L when only one that needs nobody may still ack (R15). */
+/**
+ * Whether a record was acked after the fault: by a new leader, or by L after its lease expired
+ * (rule `leader-lease`).
+ */
 function wentOn({ writer }: Topic, faultMs: number): boolean {
   return writer.acked.some(
     ({ ackedBy, ackedMs }) =>
@@ -151,7 +167,7 @@ async function outcomeOf(
   { name, settings, writer: { acked } }: Topic,
   { faultMs, healedMs, wentOn }: Seen,
 ): Promise<Outcome> {
-  // What comes from a dead leader was on its way when it died.
+  // An ack received from a dead leader was sent before it died, so date it to the fault.
   const givenInLife = (ack: AckedRecord): AckedRecord =>
     ack.ackedBy === "L" && ack.ackedMs > faultMs && ack.ackedMs < healedMs
       ? { ...ack, ackedMs: faultMs }

@@ -6,14 +6,18 @@ import type { AckedRecord } from "../../../src/lab/matrix/check-run.ts";
 import type { CellCluster } from "./cell-cluster.ts";
 
 const PACE_MS = 10;
-/** Who is silent for longer is asked no more. */
+/** Request and connection timeout. */
 const PATIENCE_MS = 1_500;
-/** Without an ack for so long a client is replaced by one that asks another broker who leads. */
+/**
+ * After this time without an ack, the client is replaced by one that bootstraps from another
+ * broker.
+ */
 const RENEWAL_MS = 2_000;
 
 /**
- * Writes 0, 1, 2, … to a topic with kafkajs, each value once: who repeated one would find it twice. kafkajs asks whom it
- * is connected to who leads, which may be a leader that was deposed and has not heard of it; so a client is not kept for ever.
+ * Produces 0, 1, 2, … to a topic with kafkajs, without retries, which would create duplicates.
+ * kafkajs fetches metadata from the broker it is connected to, which may be a deposed leader, so a
+ * stuck client is replaced.
  */
 export class CellWriter {
   readonly acked: AckedRecord[] = [];
@@ -32,7 +36,10 @@ export class CellWriter {
     this.#done = this.#run();
   }
 
-  /** Resolves when one more record has been acked by all: what is below it can be read. */
+  /**
+   * Stops writing, then writes one last record with acks=all so that all earlier records are below
+   * the high watermark.
+   */
   async end(): Promise<void> {
     this.#isOver = true;
     await this.#done;
@@ -68,7 +75,7 @@ export class CellWriter {
       this.#client.lastAckMs = ackedMs;
       return true;
     } catch {
-      // Nobody knows whether it is there, and nobody was told that it is.
+      // The record was not acked, so it may or may not be in the log.
       if (this.#client !== null && performance.now() - this.#client.lastAckMs > RENEWAL_MS) {
         void this.#client.producer.disconnect().catch(() => undefined);
         this.#client = null;
@@ -96,7 +103,7 @@ export class CellWriter {
 
 interface Client {
   readonly producer: Producer;
-  /** Who has answered the last Produce. */
+  /** Address of the broker that sent the last Produce response. */
   answeredBy: string;
   lastAckMs: number;
 }

@@ -13,12 +13,15 @@ import { type Outcome, runFault } from "./cell-run.ts";
 import { withKeptFolder } from "./kept-folder.ts";
 import type { Results } from "./results.ts";
 
-/** Of each course of a fault, where a loss that is allowed has not been seen yet. */
+/** Max runs of each variant of a fault while an allowed loss has not been observed yet. */
 const MAX_TURNS = 3;
-/** Rows that one run can show together, under a fault of real processes. */
+/**
+ * A group of matrix rows that one run can test together, under a fault that works on real
+ * processes.
+ */
 type RealColumn = Column & { readonly kind: Kind };
 
-/** One cell under one fault. */
+/** The result of one run of one matrix cell. */
 export interface CellTrial extends Outcome {
   readonly cell: string;
   readonly isElrEnabled: boolean;
@@ -33,7 +36,7 @@ export interface CellSummary {
   readonly trials: number;
   readonly acked: number;
   readonly violations: number;
-  /** Loss is allowed, and none has been seen yet. */
+  /** Cells that allow a loss but have not shown one yet. */
   readonly notSeen: readonly string[];
 }
 
@@ -56,7 +59,7 @@ function hasLost({ lost }: CellTrial): boolean {
   return Object.keys(lost).length > 0;
 }
 
-/** Runs what the results do not have yet. */
+/** Runs the selected cells that the results do not cover yet. */
 export async function runCells(
   results: Results<CellTrial, CellSummary>,
   { cells, stop }: { readonly cells: readonly Cell[]; readonly stop: AbortSignal },
@@ -68,7 +71,7 @@ export async function runCells(
     );
     return kind === undefined ? [] : [{ ...column, kind, rows: asked }];
   });
-  // One after the other: whoever stops early has seen something of all.
+  // Go round-robin over the columns, so that an interrupted run has covered as many as possible.
   for (let turn = 0; turn < 3 * MAX_TURNS; turn += 1) {
     for (const column of columns) {
       if (stop.aborted) return;
@@ -102,7 +105,7 @@ async function runColumn(column: RealColumn, turn: number): Promise<readonly Cel
   const plans = rows.map((row) => ({ row, settings: settingsFor(column, row, fault, turn) }));
   const { trials, folder } = await withKeptFolder(async (own) => {
     const outcomes = await runFault(own, { startIsr, isElrEnabled, fault, plans }).catch(
-      // It belongs to none of them more than to the others.
+      // A failure of the run itself counts against every cell in it.
       (error: unknown) => plans.map(() => ({ ...NOTHING, violations: [String(error)] })),
     );
     const found = plans.map(({ row, settings }, index) => ({
@@ -117,7 +120,7 @@ async function runColumn(column: RealColumn, turn: number): Promise<readonly Cel
 
 const NOTHING: Outcome = { acked: 0, lost: {}, gapMs: 0, violations: [] };
 
-/** Of all that a row stands for: settings under which something can be lost, if there are any. */
+/** Picks one of a row's configurations, preferring those that allow a loss under this fault. */
 function settingsFor(
   { startIsr, isElrEnabled }: Column,
   { settings }: Row,

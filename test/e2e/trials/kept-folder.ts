@@ -4,11 +4,14 @@ import { join } from "node:path";
 import { endProcessesIn } from "../../support/child-processes.ts";
 
 interface Outcome {
-  /** What must not be. */
+  /** Descriptions of broken guarantees. */
   readonly violations: readonly string[];
 }
 
-/** A fresh temporary folder: it is removed, unless there is something in it to look at. */
+/**
+ * Runs `use` with a new temporary folder. The folder is kept for inspection, and added to the
+ * result, if there are violations.
+ */
 export async function withKeptFolder<T extends Outcome>(
   use: (folder: string) => Promise<T>,
 ): Promise<T & { readonly folder?: string }> {

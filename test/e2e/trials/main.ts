@@ -6,10 +6,11 @@ import { Results, type Stamp } from "./results.ts";
 import { runRounds, summaryOfRounds } from "./rounds.ts";
 
 /**
- * npm run test:e2e:trials -- [--kill N] [--power N] [--cells all|NAME,…] [--results FOLDER]
+ * Usage: npm run test:e2e:trials -- [--kill N] [--power N] [--cells all|NAME,…] [--results FOLDER]
  *
- * Rounds of kill -9 and power cuts, and cells of the durability matrix, on real processes (README.md). Goes on where the
- * results are. Exit code 1 when there is a violation in them, 2 when nothing that is known was asked for.
+ * Runs kill -9 rounds, power loss rounds and durability matrix cells on real processes (see
+ * README.md), resuming from the existing results. Exits with 1 if the results contain a violation,
+ * and with 2 on invalid arguments.
  */
 const { rounds, cells, results: folder } = asked();
 
@@ -40,7 +41,7 @@ if (cells !== null) {
   console.log(`cells: ${JSON.stringify(results.summary)}`);
   violations += results.summary.violations;
 }
-// A client that has never come to its end must not keep it from ending.
+// Exit explicitly, because a client that failed to close would keep the process alive.
 process.exit(violations === 0 ? 0 : 1);
 
 function asked(): Asked {
@@ -53,7 +54,10 @@ function asked(): Asked {
   }
 }
 
-/** Nobody shall take results of long ago for those of the code that is here. */
+/**
+ * Runs the trials, and says so if the results were already complete, so that old results are not
+ * mistaken for new ones.
+ */
 async function orSayThatItIsDone(
   { entries }: { readonly entries: readonly Stamp[] },
   run: () => Promise<void>,

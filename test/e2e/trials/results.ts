@@ -2,13 +2,13 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** What ran, and when. */
+/** The commit and time of a trial. */
 export interface Stamp {
   readonly commit: string;
   readonly date: string;
 }
 
-/** A page of results, which is at the same time how far the trials have come: what is in it is not run again. */
+/** A JSON results file. It also records progress: trials that it contains are not run again. */
 export class Results<Entry extends object, Summary extends object> {
   readonly #path: string;
   readonly #wanted: string;
@@ -31,7 +31,10 @@ export class Results<Entry extends object, Summary extends object> {
     return this.#summaryOf(this.entries);
   }
 
-  /** Whoever stops the trials while it writes finds the page as it was. */
+  /**
+   * Appends entries and rewrites the file atomically, so that an interruption leaves the previous
+   * version.
+   */
   add(...entries: readonly Entry[]): void {
     const stamp = { commit: COMMIT, date: new Date().toISOString() };
     this.entries.push(...entries.map((entry) => ({ ...stamp, ...entry })));
@@ -49,7 +52,10 @@ export class Results<Entry extends object, Summary extends object> {
 
 const COMMIT = commitOf("src", "config", "test");
 
-/** Of what runs here; the results themselves change all the time. */
+/**
+ * Returns the current commit, marked "-dirty" if the given folders have changes. The results folder
+ * is excluded because every run changes it.
+ */
 function commitOf(...folders: readonly string[]): string {
   const git = (...args: readonly string[]): string =>
     execFileSync("git", args, { encoding: "utf8" }).trim();

@@ -11,10 +11,13 @@ import { FLAGSHIP, threeNodes } from "../quorum/nodes.ts";
 import { withKeptFolder } from "./kept-folder.ts";
 import type { Results } from "./results.ts";
 
-/** Of a kill -9 the page cache survives; of a power cut, what was synced. */
+/** How nodes crash: "kill" preserves the page cache, and "power" preserves only fsynced data. */
 export type Death = "kill" | "power";
 
-/** A cluster lives through so many rounds, and what it has is read back: neither grows without end. */
+/**
+ * Rounds per cluster. After each batch the logs are checked and a new cluster starts, which bounds
+ * disk and memory use.
+ */
 const BATCH_ROUNDS = 25;
 const TURN: readonly Victim[] = ["leader", "all", "follower", "two", "controller"];
 const PACE = { ackedPerRound: 1_000, recordsPerSecond: 1_000 };
@@ -22,7 +25,7 @@ const PACE = { ackedPerRound: 1_000, recordsPerSecond: 1_000 };
 export interface RoundBatch {
   readonly rounds: number;
   readonly acked: number;
-  /** Of those, by topic: each is that of a stock client. Older results do not say it. */
+  /** Acked records by topic; each client library has its own topic. Absent in older results. */
   readonly ackedByTopic?: Readonly<Record<string, number>>;
   readonly lost: number;
   readonly duplicated: number;
@@ -30,13 +33,13 @@ export interface RoundBatch {
   readonly divergentReplicas: number;
   readonly commits: number;
   readonly wrongCommits: number;
-  /** The longest time between an ack and the strike that followed it. */
+  /** The longest delay between an ack and the fault that it triggered. */
   readonly ackAgeMs: number;
-  /** By whom it struck: the longest time without an ack, from each until all was well again. */
+  /** For each round, grouped by target: the longest interval without an ack. */
   readonly gapsMs: Readonly<Record<string, readonly number[]>>;
-  /** What must not be, in words; empty: nothing. */
+  /** Descriptions of broken guarantees. */
   readonly violations: readonly string[];
-  /** What the nodes left, where there is something to look at. */
+  /** The folder with the nodes' data and logs, kept if there were violations. */
   readonly folder?: string;
 }
 
@@ -66,7 +69,10 @@ export function summaryOfRounds(batches: readonly RoundBatch[]): RoundSummary {
   };
 }
 
-/** Goes on until there are so many, or until it is told to stop: then what was done so far is still looked at. */
+/**
+ * Runs batches until the results hold `wanted` rounds or `stop` is aborted. An interrupted batch is
+ * still checked.
+ */
 export async function runRounds(
   results: Results<RoundBatch, RoundSummary>,
   death: Death,
@@ -79,7 +85,7 @@ export async function runRounds(
     if (batch.rounds === 0 && batch.violations.length === 0) return;
     results.add(batch);
     console.log(textOf(death, batch));
-    // A cluster that cannot even start would not get further for ever.
+    // Stop if the cluster could not complete a single round; retrying would loop forever.
     if (batch.rounds === 0) return;
   }
 }

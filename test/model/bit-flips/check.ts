@@ -7,14 +7,15 @@ import { BROKER_EPOCH, CONFIG, type Files, Machine, PARTITIONS } from "./cluster
 import { goOn, type Observation, observe } from "./observation.ts";
 
 /**
- * What became of a flip:
- * - "start refused": the broker does not start, and says which file is damaged;
- * - "read refused": the damaged batch is answered with CORRUPT_MESSAGE, every other one is served;
- * - "said": it was found, said in the log and made good, and no client can tell;
- * - "silent": nothing was said and no client can tell.
+ * The effect of a flipped bit:
+ * - "start fails": the broker does not start, and names the corrupt file.
+ * - "read fails": reading the corrupt batch returns CORRUPT_MESSAGE; all other batches are served.
+ * - "logged": the corruption was detected, logged and repaired, with no effect on clients.
+ * - "silent": nothing was logged, and there is no effect on clients.
  */
 export type Outcome = "start refused" | "read refused" | "said" | "silent";
 
+/** Everything observed during one start of the storage layer, and the files that it left. */
 export interface Start {
   readonly logs: ReadonlyMap<string, Observation>;
   readonly identity: string;
@@ -25,8 +26,8 @@ export interface Start {
 }
 
 /**
- * Starts on the files, looks at everything, goes on, and stops in order. With `scope`, the name of a
- * partition's directory, only at what a flip in it can touch.
+ * Starts the storage layer on `files`, reads everything, appends, and shuts down cleanly. If
+ * `scope` names a partition directory, opens only that partition.
  */
 export async function start(files: Files, scope: string | null = null): Promise<Start> {
   const machine = new Machine(files);
@@ -49,7 +50,7 @@ export async function start(files: Files, scope: string | null = null): Promise<
   return { logs, identity, metadata, after, said: machine.said, files: machine.files() };
 }
 
-/** What the metadata log holds; null in place of it is for a start that does not look. */
+/** Replays the metadata log, appends one record, and returns the values that it delivered. */
 async function replay(machine: Machine, manager: LogManager): Promise<readonly string[]> {
   const metadata: string[] = [];
   const raft = await machine.openRaft(manager).catch(async (error: unknown) => {
@@ -81,7 +82,10 @@ export function flip(files: Files, { path, bit }: Flip): Map<string, Buffer> {
   return new Map([...files, [path, bytes]]);
 }
 
-/** Throws an Error that says what a client would see, or lose. */
+/**
+ * Starts on the files with one bit flipped and returns the outcome. Throws if a client would see
+ * wrong data or lose any.
+ */
 export async function check(
   files: Files,
   expected: Start,
@@ -98,7 +102,7 @@ export async function check(
   }
   const outcome = compare(found, expected, damage, files);
   if (isRestarted) {
-    // What one start has made of it, the next one must find as good.
+    // A second start must serve everything that the first one did.
     const again = await start(found.files, scopeOf(damage.path));
     for (const [name, { batches, refused }] of found.logs) {
       const later = again.logs.get(name);
@@ -116,12 +120,15 @@ export async function check(
   return outcome;
 }
 
-/** The partition's directory that holds the file; null: all may depend on it. */
+/**
+ * Returns the partition directory that contains the file, or null for a file that affects the whole
+ * log directory.
+ */
 function scopeOf(path: string): string | null {
   return path.split("/").at(-2) === "data" ? null : (path.split("/").at(-2) ?? null);
 }
 
-/** Whose damage only an operator can put right: nothing says what was there. */
+/** Whether corruption of this file may fail the start, because its content cannot be rebuilt. */
 function mayRefuseStart(path: string): boolean {
   return path.endsWith("/meta.properties") || path.includes("/__cluster_metadata-0/");
 }
@@ -132,12 +139,14 @@ function compare(found: Start, expected: Start, damage: Flip, files: Files): Out
     const wanted = must(expected.logs.get(name), "the partition was there");
     const allowed = damagedOffsets(damage, name, files);
     const isOne = compareLogs(name, seen, wanted, allowed);
-    // The last batch of the producer may be the damaged one: then it is not known any more.
+    // If the corrupt batch was the producer's last, its retry is not recognized, so skip this
+    // comparison.
     if (!isOne)
       same(`what was appended to ${name}`, found.after.get(name), expected.after.get(name));
     isRefused ||= isOne;
   }
-  // With another epoch than the registered one, or none, the registration is an unclean one (R5).
+  // A corrupt clean shutdown marker only makes the shutdown count as unclean (rule
+  // `restart-fencing`).
   if (!damage.path.endsWith("/.kafka_cleanshutdown")) {
     same("who it is", found.identity, expected.identity);
   }
@@ -148,7 +157,10 @@ function compare(found: Start, expected: Start, damage: Flip, files: Files): Out
   return found.said.length > 0 ? "said" : "silent";
 }
 
-/** Returns whether something was refused; only the damaged batch may be. */
+/**
+ * Compares a log with the original and returns whether a read was rejected. Only the corrupt batch
+ * may be.
+ */
 function compareLogs(
   name: string,
   seen: Observation,
@@ -179,12 +191,18 @@ function compareLogs(
   return isRefused;
 }
 
-/** Without its damaged marker a transaction stays open: read_committed waits, and is not misled (X6). */
+/**
+ * Whether a transaction stays open because its marker is corrupt. A read_committed consumer then
+ * waits instead of reading aborted data (invariant `no-aborted-reads`).
+ */
 function isHeldBack(firstUnstable: string | undefined, refused: readonly number[]): boolean {
   return refused.some((offset) => Number(firstUnstable) < offset);
 }
 
-/** The offsets of the batch that the flipped bit belongs to; null: it is in no batch of the partition. */
+/**
+ * Returns the offset range of the batch that contains the flipped bit, or null if the bit is not in
+ * this partition's segments.
+ */
 function damagedOffsets(damage: Flip, name: string, files: Files) {
   if (!damage.path.includes(`/${name}/`) || !damage.path.endsWith(".log")) return null;
   const bytes = files.get(damage.path) ?? Buffer.alloc(0);

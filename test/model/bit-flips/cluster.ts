@@ -10,7 +10,7 @@ import { DEFAULT_LOG_CONFIG, type LogConfig } from "../../../src/storage/segment
 import { LogManager } from "../../../src/storage/manager/log-manager.ts";
 import { ManualClock } from "../../unit/storage/support/manual-clock.ts";
 
-/** The files of a machine. */
+/** File contents by path. */
 export type Files = ReadonlyMap<string, Buffer>;
 
 export const LOG_DIR = "/data";
@@ -24,13 +24,19 @@ export const CONFIG: LogConfig = {
   flushMessages: 1,
 };
 
-/** The partitions of the directory: one with producers and transactions, one cut at its beginning. */
+/**
+ * The test's partitions. Both have idempotent and transactional batches; the second also has an
+ * advanced log start offset.
+ */
 export const PARTITIONS = [
   { topic: "orders", partitionIndex: 0, topicId: "8hec4NjbRFyZI-UyG1rX7Q" as Uuid },
   { topic: "orders", partitionIndex: 1, topicId: "8hec4NjbRFyZI-UyG1rX7Q" as Uuid },
 ] as const;
 
-/** One start of the broker's storage, as the composition root makes it, on files in memory. */
+/**
+ * The ports for one start of the storage layer on in-memory files. Collects the warnings and errors
+ * that are logged.
+ */
 export class Machine {
   readonly disk = new MemoryDisk();
   readonly said: string[] = [];
@@ -89,7 +95,7 @@ function marker(index: number, type: 0 | 1, producerId: number): Buffer {
   return batch(index, { records, producerId, producerEpoch: 0, ...control });
 }
 
-/** What both kinds of producer have sent last: sent again, it must be known. */
+/** The idempotent producer's last batch. A retry of it must be recognized as a duplicate. */
 export const LAST_BATCH = { producerId: 40, producerEpoch: 0, baseSequence: 29 } as const;
 
 async function fill(log: Log, count: number): Promise<void> {
@@ -122,7 +128,7 @@ async function fill(log: Log, count: number): Promise<void> {
 
 export const METADATA_VALUES = Array.from({ length: 12 }, (_, i) => `metadata record ${i}`);
 
-/** A directory with a file of each kind, as an orderly stop leaves it. */
+/** Builds a cleanly shut down log directory that has a file of every kind. */
 export async function closedDirectory(): Promise<Files> {
   const machine = new Machine();
   const logs = await machine.openLogs();

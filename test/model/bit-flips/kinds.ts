@@ -1,4 +1,7 @@
-/** Kinds of files, each with why a flip in it may pass unnoticed; null: it may not. */
+/**
+ * The kinds of files. `harmless` explains why a flip in such a file may go unnoticed, or is null if
+ * it must be detected.
+ */
 const KINDS: readonly {
   readonly name: string;
   readonly pattern: RegExp;
@@ -74,7 +77,7 @@ export function kindOf(path: string): string {
   return kind.name;
 }
 
-/** Why a flip in such a file may have no effect and not be told; null: it must have been noticed. */
+/** Returns why a flip in this kind of file may go unnoticed, or null if it must be detected. */
 export function harmlessReason(name: string): string | null {
   return KINDS.find((kind) => kind.name === name)?.harmless ?? null;
 }

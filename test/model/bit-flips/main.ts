@@ -2,10 +2,11 @@ import { parseArgs } from "node:util";
 import { run } from "./run.ts";
 
 /**
- * npm run test:model:bit-flips -- [--flips N] [--seed S] [--only K]
+ * Usage: npm run test:model:bit-flips -- [--flips N] [--seed S] [--only K]
  *
- * One bit flipped in a closed log directory, then a start on it: everything a client can see must be
- * as it was, or be refused. `--only K` runs flip K of the seed again.
+ * Flips one bit at a time in a cleanly closed log directory and starts the storage layer on it.
+ * Everything that a client can read must be unchanged or rejected. `--only K` reruns flip K of the
+ * seed.
  */
 const { values } = parseArgs({
   options: {

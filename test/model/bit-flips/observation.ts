@@ -8,24 +8,30 @@ import { InlineOffload } from "../../../src/server/process/offload.ts";
 import type { Log } from "../../../src/storage/log/log.ts";
 import { batch, LAST_BATCH, NOW_MS } from "./cluster.ts";
 
-/** All that clients can learn of a partition. An offset whose read is refused says so. */
+/** Everything that clients can read from a partition. */
 export interface Observation {
   readonly logStartOffset: number;
   readonly logEndOffset: number;
-  /** Batches by their base offset, as hexadecimal digits. */
+  /** The batches in hexadecimal, by base offset. */
   readonly batches: ReadonlyMap<number, string>;
-  /** Offsets that were answered with CORRUPT_MESSAGE. */
+  /** Offsets whose read failed with CORRUPT_MESSAGE. */
   readonly refused: readonly number[];
-  /** Answers that do not depend on one batch alone, by name; "refused" where they were. */
+  /**
+   * Results of queries that span batches (timestamps, transactions, epochs), by query name. A
+   * failed query has the result "rejected".
+   */
   readonly answers: ReadonlyMap<string, string>;
 }
 
 const offload = await InlineOffload.open();
 const MAX_BYTES = 700;
-/** A consumer that gets no further within so many reads is stuck. */
+/** A consumer that has not finished after this many reads is stuck. */
 const MAX_READS = 2_000;
 
-/** Reads the log as a consumer from its start would, stepping over what is refused. */
+/**
+ * Reads the log from its start as a consumer would, skipping offsets that are rejected as corrupt,
+ * and runs the queries.
+ */
 export async function observe(log: Log): Promise<Observation> {
   const batches = new Map<number, string>();
   const refused: number[] = [];
@@ -39,7 +45,7 @@ export async function observe(log: Log): Promise<Observation> {
       for (let at = 0; at < records.length; at += batchSizeBytes(records, at)) {
         const bytes = records.subarray(at, at + batchSizeBytes(records, at));
         batches.set(batchBaseOffset(bytes), bytes.toString("hex"));
-        // A batch must follow from the one before: a consumer would miss what lies between.
+        // There must be no gap between batches, or a consumer would miss records.
         if (batchBaseOffset(bytes) > offset) {
           throw new Error(`offsets ${offset} to ${batchBaseOffset(bytes)} were passed over`);
         }
@@ -80,7 +86,9 @@ export async function observe(log: Log): Promise<Observation> {
   return { logStartOffset: log.logStartOffset, logEndOffset: end, batches, refused, answers };
 }
 
-/** Goes on: the idempotent producer sends its last batch again, then everybody sends more. */
+/**
+ * Resends the idempotent producer's last batch, appends a new one, and returns the results as JSON.
+ */
 export async function goOn(log: Log): Promise<string> {
   const options = { leaderEpoch: 9, origin: "client" } as const;
   const repeated = log.append(

@@ -10,14 +10,18 @@ export interface FlipRun {
 }
 
 const OUTCOMES: readonly Outcome[] = ["start refused", "read refused", "said", "silent"];
-/** One flip in so many is followed by a second start. */
+/** Every Nth flip is checked again after a second start. */
 const RESTART_EVERY = 4;
-/** One in so many comes to a directory that was not closed in order: all is scanned. */
+/**
+ * Every Nth flip is applied to a directory without a clean shutdown marker, so that recovery runs.
+ */
 const UNCLEAN_EVERY = 5;
-/** A start may not wait for ever on what it was given. */
+/** Event loop iterations after which a start counts as hung. */
 const MAX_TURNS = 200_000;
 
-/** Flips so many bits, each in a fresh copy, evenly over the kinds of files. */
+/**
+ * Flips `flips` bits, each in a fresh copy of the directory, spread evenly over the kinds of files.
+ */
 export async function run(options: {
   readonly flips: number;
   readonly seed: number;
@@ -72,7 +76,7 @@ function pathsByKind(files: Files, only?: readonly string[]): Map<string, string
   return byKind;
 }
 
-/** Each bit of the kind's files is as likely as any other. */
+/** Picks a bit uniformly at random from the given files. */
 function choose(files: Files, paths: readonly string[], random: SeededRandom): Flip {
   const bitsOf = (path: string): number => 8 * (files.get(path)?.length ?? 0);
   const total = paths.reduce((sum, path) => sum + bitsOf(path), 0);
@@ -88,7 +92,10 @@ function count(counts: Map<string, number>, key: string): void {
   counts.set(key, (counts.get(key) ?? 0) + 1);
 }
 
-/** Counts turns of the event loop, not time: a start that never ends is a violation, too. */
+/**
+ * Rejects if the promise has not settled within MAX_TICKS event loop iterations, a limit that does
+ * not depend on machine speed.
+ */
 async function inTime<T>(promise: Promise<T>): Promise<T> {
   const state = { isDone: false };
   const done = promise.finally(() => {

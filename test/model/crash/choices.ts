@@ -11,34 +11,44 @@ import {
   type Tree,
 } from "./power-model.ts";
 
-/** How many of each unit's versions survive: the numbers that a choice is made of, in one row. */
+/** A choice in flat form: for each unit, the index of the version that survives. */
 type Row = readonly number[];
 
+/**
+ * One piece of unsynced state that survives a power loss independently: a directory entry change, a
+ * file's length, or a page.
+ */
 interface Unit {
   readonly kind: "name" | "length" | "page";
-  /** Of the file in `pending.files`, or of the name change. */
+  /** Index into `pending.names` for a name change, and into `pending.files` otherwise. */
   readonly index: number;
-  /** Of the page in its file. */
+  /** Index into the file's pending pages. */
   readonly page: number;
-  /** Versions, the durable one included. */
+  /** Number of versions, including the durable one. */
   readonly count: number;
-  /** When the newest version came. */
+  /** Trace position of the newest version. */
   readonly at: number;
 }
 
-/** What may survive a cut at one moment. */
+/** The disk states that a power loss at one crash point can leave. */
 export interface Choices {
-  /** Whether these are all there are, torn pages included; otherwise they are samples. */
+  /**
+   * Whether `choices` covers every possible state, including torn pages. Otherwise it is a sample.
+   */
   readonly isExhaustive: boolean;
-  /** All survives in the first. Repeats are possible. */
+  /** The first choice keeps everything. Later ones may repeat a state. */
   readonly choices: Iterable<Choice>;
 }
 
 /**
- * Choices of what survives: all there are when they are at most `limit`, otherwise those that tell
- * most (all, nothing, all but one, one alone, names without bytes, bytes without names, torn pages)
- * and then samples. With `newest`, of all there are only those in which something of that event has
- * survived: the others were there at the moment before.
+ * Enumerates which unsynced changes survive a power loss.
+ *
+ * If there are at most `limit` states, yields all of them. Otherwise yields the most revealing ones
+ * (everything, nothing, all but one, only one, names without data, data without names, torn pages),
+ * followed by random samples.
+ *
+ * If `newest` is a trace position, an exhaustive enumeration skips states in which nothing of that
+ * event survives, because the previous crash point covered them.
  */
 export function choicesOf(
   pending: Pending,
@@ -54,7 +64,7 @@ export function choicesOf(
   return { isExhaustive, choices: someOf(pending, units, limit, random) };
 }
 
-/** Each state, torn or not. */
+/** Yields every state, with and without a torn page. */
 function* allOf(
   pending: Pending,
   units: readonly Unit[],
@@ -73,7 +83,7 @@ function* allOf(
   }
 }
 
-/** Each state in which no page is torn, and the newest with its tears. */
+/** Yields every state without a torn page, plus the torn variants of the newest state. */
 function* wholeOf(pending: Pending, units: readonly Unit[]): Generator<Choice> {
   const newest = newestChoice(pending, units);
   yield newest;
@@ -84,15 +94,15 @@ function* wholeOf(pending: Pending, units: readonly Unit[]): Generator<Choice> {
   for (const tear of tearsOf(pending, newest)) yield { ...newest, tear };
 }
 
-/** What lies where, by some of the name changes. */
+/** The directory tree that results from one subset of the pending name changes. */
 interface Place {
   readonly names: readonly boolean[];
   readonly tree: Tree;
-  /** Whether it takes the newest event. */
+  /** Whether this tree can only arise if the newest event survives. */
   isNew: boolean;
 }
 
-/** Names that lead to the same are one. */
+/** Returns the distinct directory trees that subsets of the pending name changes produce. */
 function placesOf(pending: Pending, newest: number | null): Iterable<Place> {
   const places = new Map<string, Place>();
   const isNewest = pending.names.map(({ at }) => newest === null || at === newest);
@@ -106,21 +116,24 @@ function placesOf(pending: Pending, newest: number | null): Iterable<Place> {
   return places.values();
 }
 
-/** One content of a file, by the first choice that leaves it. */
+/** One possible content of a file, with the first choice that produces it. */
 interface Content {
   readonly choice: FileChoice;
   readonly tear: Tear | null;
-  /** Whether it takes the newest event. */
+  /** Whether this content can only arise if the newest event survives. */
   isNew: boolean;
 }
 
 interface Contents {
   readonly whole: readonly Content[];
-  /** With a page torn as it is in no whole one. */
+  /** Contents that have a torn page and differ from all those in `whole`. */
   readonly torn: readonly Content[];
 }
 
-/** By the index of a file: many versions of pages and lengths leave the same. */
+/**
+ * Returns a memoized lookup of the distinct contents of a file, by file index. Many combinations of
+ * page versions and lengths give the same content.
+ */
 function contentsOf(pending: Pending, newest: number | null): (index: number) => Contents {
   const known = new Map<number, Contents>();
   return (index) => {
@@ -153,7 +166,7 @@ function contentsOfFile(pending: Pending, index: number, newest: number | null):
   return { whole: [...whole.values()], torn: [...torn.values()] };
 }
 
-/** Each combination of contents there, if anything in it is new. */
+/** Yields each combination of file contents in the given tree that involves the newest event. */
 function* statesOf(
   pending: Pending,
   { names, tree, isNew }: Place,
@@ -173,12 +186,12 @@ function* statesOf(
   }
 }
 
-/** By index. */
+/** Returns the indexes of the pending files that are reachable in the tree. */
 function namedFiles({ files }: Pending, { nodes }: Tree): readonly number[] {
   return files.flatMap(({ node }, index) => (nodes.has(node) ? [index] : []));
 }
 
-/** Each way to take one of each list. */
+/** Yields the Cartesian product of the lists. */
 function* productOf<T>([first, ...rest]: readonly (readonly T[])[]): Generator<readonly T[]> {
   if (first === undefined) {
     yield [];
@@ -189,7 +202,10 @@ function* productOf<T>([first, ...rest]: readonly (readonly T[])[]): Generator<r
   }
 }
 
-/** The pages and lengths of files that have a name, by index. */
+/**
+ * Returns the indexes of the page and length units of files that are reachable after the given name
+ * changes.
+ */
 function namedUnits(
   { files, treeOf }: Pending,
   units: readonly Unit[],
@@ -231,7 +247,7 @@ function newestChoice(pending: Pending, units: readonly Unit[]): Choice {
   );
 }
 
-/** How many rows there are; something above `limit` when there are more than that. */
+/** Counts the states without torn pages. Stops counting once above `limit`. */
 function rowCountOf(pending: Pending, units: readonly Unit[], limit: number): number {
   let rowCount = 0;
   for (const names of nameSetsOf(pending.names)) {
@@ -246,7 +262,9 @@ function sizeOf(units: readonly Unit[]): number {
   return units.reduce((count, unit) => Math.min(count * unit.count, 1e9), 1);
 }
 
-/** Every set of name changes in which each has those that it builds upon. */
+/**
+ * Yields every subset of the name changes that includes the prerequisites of each of its members.
+ */
 function* nameSetsOf(
   names: Pending["names"],
   chosen: readonly boolean[] = [],
@@ -263,7 +281,7 @@ function* nameSetsOf(
   if (!lacksOne) yield* nameSetsOf(names, [...chosen, true]);
 }
 
-/** At most so many tears go with any one row. */
+/** Returns an upper bound on the number of torn variants of any one state. */
 function greatestTearCount({ files }: Pending): number {
   let count = 0;
   for (const { pages } of files) {
@@ -285,10 +303,10 @@ function* telling(pending: Pending, units: readonly Unit[]): Generator<Choice> {
   const make = (row: Row): Choice => choiceOf(pending, units, row);
   yield make(only(({ kind }) => kind === "name"));
   yield make(only(({ kind }) => kind !== "name"));
-  // Zeros under the new length; and bytes that the old length hides.
+  // The new length over zero-filled pages; then new pages hidden by the old length.
   yield make(only(({ kind }) => kind !== "page"));
   yield make(only(({ kind }) => kind !== "length"));
-  // The newest units first: what is older was tried after the events before.
+  // Newest units first: older ones were already tried at earlier crash points.
   const order = units.map((_, index) => index).sort((a, b) => atOf(units, b) - atOf(units, a));
   const tears = tearsOf(pending, newest);
   for (const index of order) {
@@ -299,7 +317,7 @@ function* telling(pending: Pending, units: readonly Unit[]): Generator<Choice> {
     if (tear.done !== true) yield { ...newest, tear: tear.value };
   }
   for (const tear of tears) yield { ...newest, tear };
-  // Any moment before: all that was changed up to it.
+  // In-order writeback: everything before some earlier event survives.
   const moments = [...new Set(units.map(({ at }) => at))].sort((a, b) => b - a);
   for (const moment of moments) yield make(only(({ at }) => at < moment));
 }
@@ -320,7 +338,7 @@ function percent(random: Random): number {
   return must([0, 10, 50, 90, 100][randomBelow(random, 5)], "one of five");
 }
 
-/** Cuts within what the chosen versions of pages have changed. */
+/** Yields the ways in which one of the chosen page versions can be torn. */
 function* tearsOf({ files }: Pending, choice: Choice): Generator<Tear> {
   for (const [index, chosen] of choice.files.entries()) {
     yield* tearsOfFile(must(files[index], "a choice is of its files"), index, chosen);
@@ -340,10 +358,13 @@ function* tearsOfFile({ pages }: PendingFile, index: number, choice: FileChoice)
   }
 }
 
-/** By the newer of two versions: what is older than it stays the same. */
+/** Cache for `tornBytesOf`, keyed by the newer version, whose predecessor never changes. */
 const tornBytes = new WeakMap<Buffer, readonly number[]>();
 
-/** Where a page may be torn between two versions: at each sector, and within what has changed. */
+/**
+ * Returns the positions at which a page write can tear: the sector boundaries within the changed
+ * range, its middle, and its last byte.
+ */
 function tornBytesOf(older: Buffer, newer: Buffer): readonly number[] {
   const known = tornBytes.get(newer);
   if (known !== undefined) return known;
@@ -404,7 +425,7 @@ function choiceOf(pending: Pending, units: readonly Unit[], row: Row): Choice {
   return { names: withPredecessors(pending, names), files, tear: null };
 }
 
-/** Drops name changes that lack one that they build upon. */
+/** Drops the name changes whose prerequisites did not survive. */
 function withPredecessors({ names }: Pending, wanted: readonly boolean[]): boolean[] {
   const kept: boolean[] = [];
   for (const [index, change] of names.entries()) {

@@ -10,14 +10,17 @@ import { Prober } from "./probe.ts";
 import { limitOf, record, type Recording, recordingNames, workloadOf } from "./recordings.ts";
 import { EMPTY_IMAGE, type Image, type TraceEvent } from "./trace.ts";
 
-/** Lets all that waits take effect until the script has ended. */
+/**
+ * Runs a script against a RecordingDisk, completing its disk operations until it ends, and returns
+ * the trace.
+ */
 async function recorded(script: (disk: RecordingDisk) => Promise<void>): Promise<TraceEvent[]> {
   const disk = new RecordingDisk(EMPTY_IMAGE);
   let isOver = false;
   const running = script(disk).finally(() => {
     isOver = true;
   });
-  // Set by the script.
+  // `isOver` is set asynchronously, when the script ends.
   // oxlint-disable-next-line typescript/no-unnecessary-condition
   while (!isOver) {
     await new Promise((resolve) => setImmediate(resolve));
@@ -178,7 +181,7 @@ describe("the explorer", () => {
   test("a sync that is left out is missed, and the state can be told by its id", async () => {
     const recording = await one("append", 0);
     const { events } = recording.world.disk;
-    // As if the product had not synced its log: it believes that it has.
+    // Remove the log's fsyncs from the trace, while the broker still believes that they happened.
     for (const [at, { kind, where }] of events.entries()) {
       if (kind !== "datasync" || !where().includes(".log")) continue;
       events[at] = { kind: "fact", fact: { kind: "starting" }, where };

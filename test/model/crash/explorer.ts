@@ -3,32 +3,34 @@ import { momentsOf } from "./moments.ts";
 import type { Outcome, Prober } from "./probe.ts";
 import type { Recording } from "./recordings.ts";
 
+/** A crash state whose recovery broke an invariant. */
 export interface Violation {
-  /** For `--only <recording> --state <id>`. */
+  /** Together with `state`, reproduces the violation: `--only <recording> --state <state>`. */
   readonly recording: string;
   readonly state: string;
-  /** The last event before the cut. */
+  /** Description of the last event before the crash. */
   readonly event: string;
   readonly texts: readonly string[];
 }
 
+/** Counters and violations accumulated over explored recordings. */
 export interface Findings {
   recordingCount: number;
   stateCount: number;
   momentCount: number;
-  /** Of the moments, those of which every state was looked at. */
+  /** Number of crash points at which every state was explored. */
   exhaustedCount: number;
   readonly hashes: Set<string>;
   readonly violations: Violation[];
 }
 
 export interface ExploreOptions {
-  /** How many states of one moment are looked at. */
+  /** Max number of states to explore per crash point. */
   readonly limit: number;
   readonly maxViolations: number;
-  /** Only this one. */
+  /** If set, explore only the state with this id. */
   readonly state?: string;
-  /** Of the workload's setup. */
+  /** The prober for the workload's setup. */
   readonly prober: Prober;
 }
 
@@ -38,19 +40,22 @@ export function noFindings(): Findings {
 }
 
 /**
- * Goes through the moments of a recording, recovers what cuts may leave there, and checks it. Adds to
- * the findings.
+ * For each crash point of a recording, recovers the disk states that a crash can leave and checks
+ * the result. Adds to `findings`.
  *
- * Which of S1 to S18 (docs/reliability.md) is checked where, and what a crash state cannot show:
- * - S1, S3, S4, S5, S7, S13, S14, S15, S17 against what was done and promised (invariants.ts);
- * - S2, S6, S10, S11, S12, S16, S18 by what the product makes of the image alone (probe.ts, reads.ts);
- * - S9, S10, S11, S12, S15 in its files (file-invariants.ts).
- * - S8: a failed call that is made again is told by the disk that records (recorder.ts), and what a
- *   failed sync was to keep never becomes durable in the model before it is written again, whatever is
- *   synced later. Every call site, every kind of failure: test/model/disk-faults.
- * - S13 is about the high watermark, which a log does not know: test/sim and test/replica.
- * - S18 of clients: the high watermark is the replica's; test/sim checks every answer, test/unit/server/api/handlers
- *   the bytes. Here: no read goes beyond the end that it was given.
+ * The storage invariants (docs/internals/durability-rules.md) are checked in three places:
+ * - invariants.ts compares the recovered logs with what the workload wrote and was promised.
+ * - probe.ts and reads.ts check that recovery is idempotent and that reads are consistent.
+ * - file-invariants.ts checks indexes, snapshots and checkpoints against the log.
+ *
+ * Three invariants are only partly visible in a crash state:
+ * - `no-ack-after-io-error`: recorder.ts reports a retry of a failed call, and in the model the
+ *   data of a failed fsync becomes durable only if it is written again. test/model/disk-faults
+ *   covers every call site and error.
+ * - `delete-only-committed` depends on the high watermark, which a log does not know. The simulator
+ *   and the replica tests cover it.
+ * - `read-only-committed`: here, only that no read passes the end offset it was given. The
+ *   simulator and the request handler tests cover responses to clients.
  */
 export async function explore(
   recording: Recording,
@@ -62,7 +67,7 @@ export async function explore(
   for (const { event, history, isExhaustive, states } of momentsOf(recording, options.limit)) {
     findings.momentCount += 1;
     if (isExhaustive) findings.exhaustedCount += 1;
-    // At one moment nothing new is promised.
+    // The history is fixed within a crash point, so each outcome needs to be checked only once.
     const judged = {
       process: new Map<Outcome, readonly string[]>(),
       power: new Map<Outcome, readonly string[]>(),

@@ -8,8 +8,9 @@ import type { World } from "./world.ts";
 const LOG_SYNC: FaultRule = { operation: "datasync", path: /t-0\/.*\.log$/ };
 
 /**
- * The first such call on the log t-0 fails: what waits for it is refused, so is all that comes, and
- * the log in the other directory goes on (S8, R9).
+ * Builds a workload in which the first matching disk call on partition t-0 fails. Pending and later
+ * writes to it must be rejected, while the partition in the other log directory keeps working
+ * (invariant `no-ack-after-io-error`, rule `fsync-failure-is-final`).
  */
 function failing(
   name: string,
@@ -30,7 +31,7 @@ function failing(
       await before(world, id);
       world.disk.fault = fault;
       world.disk.heldSyncs = null;
-      // Enough for a new segment.
+      // Append enough to roll a segment.
       for (let count = 0; count < 4; count += 1) {
         world.append(id, { valueBytes: 150, isIdempotent: true });
         world.append(other, { valueBytes: 150 });
@@ -46,7 +47,10 @@ function failing(
   };
 }
 
-/** Then the process is killed, and its successor finds in the page cache what the disk has not (R9). */
+/**
+ * Extends a workload with a kill and a restart. The new process finds data in the page cache that
+ * never reached the disk (rule `fsync-failure-is-final`).
+ */
 function killed(workload: Workload): Workload {
   return {
     ...workload,

@@ -34,7 +34,7 @@ const KNOWN_NAMES = new RegExp(
   `^(\\d{20}\\.(log|index|timeindex|txnindex|snapshot)|${EPOCH_CHECKPOINT}|${PARTITION_METADATA})$`,
 );
 
-/** What must hold of the files of a node that has stopped in order. */
+/** Checks the files that a node left after a clean shutdown. Returns the violations. */
 export async function checkFiles(image: Image, before: Outcome): Promise<string[]> {
   const violations: string[] = [];
   const disk = diskOf(image);
@@ -49,7 +49,8 @@ export async function checkFiles(image: Image, before: Outcome): Promise<string[
     }
     const files = must(await listLogFiles(disk, directory), "the directory is there");
     for (const [index, base] of files.segmentBases.entries()) {
-      // Nobody reads what DeleteRecords has answered for; retention removes it.
+      // Skip segments below the log start offset: they are never read, and retention will remove
+      // them.
       if ((files.segmentBases[index + 1] ?? Infinity) <= startOffset) continue;
       if (!(await areIndexesRight(disk, directory, base, compacts)))
         say("S9", `the indexes of ${base}`);
@@ -62,8 +63,8 @@ export async function checkFiles(image: Image, before: Outcome): Promise<string[
 }
 
 /**
- * What must hold of files below a recovery point, after any power cut: else work after a crash would
- * not be proportional to what was not flushed (S9, S10, S11).
+ * Checks that indexes, leader epochs and producer snapshots below each recovery point survived a
+ * power loss. Without them, recovery would have to scan more than the unflushed part of the log.
  */
 export async function checkFlushedFiles(image: Image, found: Outcome): Promise<string[]> {
   const violations = checkpointFaults(image, found, 0);
@@ -72,7 +73,8 @@ export async function checkFlushedFiles(image: Image, found: Outcome): Promise<s
     if (!path.endsWith("/recovery-point-offset-checkpoint")) continue;
     for (const { topic, partitionIndex, offset } of decodeOrNothing(content)) {
       const directory = path.replace(/[^/]*$/, `${topic}-${partitionIndex}`);
-      // In the middle of a swap the new indexes lie beside the old batches; recovery ends it first.
+      // During a compaction swap, new indexes sit next to old batches. Recovery completes the swap
+      // first.
       if ([...image.files.keys()].some((file) => isInSwap(file, directory))) continue;
       const { compacts = false } =
         [...found.logs.values()].find(({ key }) => directory.endsWith(`/${key}`)) ?? {};
@@ -87,7 +89,8 @@ export async function checkFlushedFiles(image: Image, found: Outcome): Promise<s
       for (const [index, base] of bases.entries()) {
         const next = bases[index + 1];
         if (next === undefined || next >= offset) break;
-        // Names become durable in any order: of a segment that retention removes some may be gone.
+        // Deletions become durable in any order, so a segment being removed by retention may have
+        // lost its indexes already.
         const isBeingRemoved = index === 0 && !hasIndexes(image, directory, base);
         if (!isBeingRemoved && !(await areIndexesRight(disk, directory, base, compacts))) {
           say("S9", `the indexes of ${base}`);
@@ -101,8 +104,9 @@ export async function checkFlushedFiles(image: Image, found: Outcome): Promise<s
 }
 
 /**
- * S15: no segment lies in a directory that cannot say whose it is, which would be taken for a stray; but
- * for one that the cluster knows, whose bits may have rotten.
+ * Checks that every partition directory with a segment has a valid partition.metadata, without
+ * which it would be treated as stray. Partitions in `known` are exempt, because a test may have
+ * corrupted their file (invariant `atomic-segment-changes`).
  */
 export function strayFaults({ files }: Image, known: readonly PartitionId[]): string[] {
   const directories = new Set(
@@ -120,8 +124,8 @@ export function strayFaults({ files }: Image, known: readonly PartitionId[]): st
 }
 
 /**
- * R5, S15: Kafka believes the mark of an orderly stop and appends where the files end, so each log ends
- * with a batch there, and not in zeros behind it.
+ * Checks that after a clean shutdown each log ends exactly at a batch boundary, without trailing
+ * zeros. Kafka trusts the clean shutdown marker and appends at the end of the file.
  */
 export function cleanEndFaults({ files }: Image): string[] {
   return [...files.keys()].flatMap((markPath) => {
@@ -153,7 +157,10 @@ function hasIndexes({ files }: Image, directory: string, base: number): boolean 
   );
 }
 
-/** S9: what is stored is what the batches give. */
+/**
+ * Whether a segment's stored indexes equal those rebuilt from its batches (invariant
+ * `indexes-match-log`).
+ */
 async function areIndexesRight(
   disk: MemoryDisk,
   directory: string,
@@ -186,8 +193,8 @@ async function areIndexesRight(
 }
 
 /**
- * Where there is none, none of the transactions that end here was aborted. After a compaction the
- * marker of one may stay longer than its batches.
+ * Whether a segment's transaction index lists exactly the aborted transactions that end in it. A
+ * missing file means none. In a compacted log an entry is valid as long as its marker exists.
  */
 function isTxnIndexRight(
   stored: ReadonlyMap<string, Buffer>,
@@ -198,7 +205,7 @@ function isTxnIndexRight(
   const path = (suffix: ".log" | ".txnindex" | ".snapshot"): string =>
     `${directory}/${offsetFileName(base, suffix)}`;
   const before = stored.get(path(".snapshot"));
-  // Whether it has to be whole is looked at where the segment before it ends.
+  // The caller checks this snapshot separately, as part of the previous segment.
   if (base > 0 && !isWholeSnapshot(before)) return true;
   const producers =
     base === 0
@@ -217,7 +224,10 @@ function isTxnIndexRight(
   return compacts && decodeTxnIndex(content).every(({ lastOffset }) => markers.has(lastOffset));
 }
 
-/** S10: the stored epochs strictly rise (the decoder refuses others), and are those of the batches. */
+/**
+ * Checks that the leader epoch checkpoint matches the batches (invariant
+ * `epoch-cache-matches-log`). The decoder already rejects epochs that do not increase.
+ */
 async function epochFaults(
   disk: MemoryDisk,
   directory: string,
@@ -241,7 +251,10 @@ async function epochFaults(
   return faults;
 }
 
-/** S11: the snapshot of an orderly stop knows all that the batches that are left tell. */
+/**
+ * Checks that the producer snapshot from a clean shutdown covers all remaining batches (invariant
+ * `producer-state-matches-log`).
+ */
 async function producerFaults(
   disk: MemoryDisk,
   directory: string,
@@ -278,12 +291,14 @@ function isWhole(content: Buffer | undefined, decode: (content: Buffer) => unkno
     decode(content);
     return true;
   } catch {
-    // Handled: that it cannot be read is the finding.
+    // A decoding failure is the result.
     return false;
   }
 }
 
-/** S12: the checkpoints lie between start and end. */
+/**
+ * Checks that no checkpointed offset exceeds the log end offset (invariant `log-offsets-ordered`).
+ */
 function checkpointFaults(image: Image, { logs }: Outcome, appendedCount: number): string[] {
   const byKey = new Map([...logs.values()].map((log) => [log.key, log]));
   return [...image.files].flatMap(([path, content]) => {
@@ -297,12 +312,12 @@ function checkpointFaults(image: Image, { logs }: Outcome, appendedCount: number
   });
 }
 
-/** The entries of a checkpoint; none of a damaged one. */
+/** Decodes an offset checkpoint file. Returns no entries if it is corrupt. */
 export function decodeOrNothing(content: Buffer): ReturnType<typeof decodeOffsetCheckpoint> {
   try {
     return decodeOffsetCheckpoint(content);
   } catch {
-    // Handled: a checkpoint is replaced whole, so the probe's own reading of it has told already.
+    // Checkpoints are replaced atomically, so the probe has already reported a corrupt one.
     return [];
   }
 }

@@ -14,7 +14,10 @@ import { partitionDirectoryName } from "../../../src/storage/format/file-names.t
 import type { PartitionId } from "../../../src/storage/manager/log-manager.ts";
 import { crc32c } from "../../../src/base/crc32c.ts";
 
-/** What a workload has asked for and what it was promised, in the order of the trace. */
+/**
+ * A logical event in a trace: an operation that the workload requested, or a guarantee that the
+ * storage layer gave it.
+ */
 export type Fact =
   | {
       readonly kind: "created";
@@ -24,107 +27,138 @@ export type Fact =
       readonly flushMessages: number;
     }
   | { readonly kind: "appended"; readonly topicId: Uuid; readonly batch: Buffer }
-  /** All below is in the page cache, and durable. */
+  /**
+   * The log's offsets advanced: everything below `writtenEnd` is in the page cache, and everything
+   * below `flushedEnd` is durable.
+   */
   | {
       readonly kind: "marks";
       readonly topicId: Uuid;
       readonly writtenEnd: number;
       readonly flushedEnd: number;
-      /** What acknowledgements may rely on (R4). */
+      /** The offset up to which records may be acknowledged (rule `flush-on-followers`). */
       readonly safeEnd: number;
     }
-  /** A call was made again that had failed before on the same file. */
+  /** A disk call was retried after it had failed on the same file. */
   | { readonly kind: "retried"; readonly what: string }
-  /** The log was opened after a crash: this is what it holds from now on. */
+  /** The log was recovered after a crash and now ends at `endOffset`. */
   | { readonly kind: "recovered"; readonly topicId: Uuid; readonly endOffset: number }
   | {
       readonly kind: "truncating" | "truncated";
       readonly topicId: Uuid;
       readonly endOffset: number;
     }
-  /** The log may, or must, begin there: retention, DeleteRecords. */
+  /**
+   * The log start offset may (retention) or must (completed DeleteRecords) be at least `offset`.
+   */
   | { readonly kind: "start-may" | "start-must"; readonly topicId: Uuid; readonly offset: number }
   | { readonly kind: "restarting" | "restarted"; readonly topicId: Uuid; readonly offset: number }
   | { readonly kind: "deleting" | "deleted"; readonly topicId: Uuid }
-  /** A bit of the batch has rotten; another replica has put it right. */
+  /** A bit of the batch at `offset` was flipped, or the batch was repaired from another replica. */
   | { readonly kind: "damaged" | "repaired"; readonly topicId: Uuid; readonly offset: number }
-  /** A move to that log directory has begun; it takes the log's place; the log is there. */
+  /**
+   * A move to the log directory `path` has begun or has completed. "move-ending" marks the swap in
+   * between.
+   */
   | { readonly kind: "move-begun" | "moved"; readonly topicId: Uuid; readonly path: string }
   | { readonly kind: "move-ending"; readonly topicId: Uuid }
   | { readonly kind: "crash"; readonly of: "process" | "power" }
   | { readonly kind: "starting" | "started" }
   | { readonly kind: "stopping" | "stopped"; readonly brokerEpoch: number }
-  /** The first batch of the epoch is about to be written, or it is promised that no other is of it. */
+  /**
+   * The node has become the metadata log's leader in this epoch, so no later leader may reuse it.
+   */
   | { readonly kind: "leads"; readonly leaderEpoch: number }
   | { readonly kind: "proposed"; readonly baseOffset: number; readonly values: readonly Buffer[] }
   | { readonly kind: "committed"; readonly endOffset: number }
-  /** It is noted that the metadata are durable up to there. */
+  /** The node has durably recorded that the metadata log is fsynced up to `endOffset`. */
   | { readonly kind: "metadata-noted"; readonly endOffset: number }
-  /** A new leader has found so many batches of values. */
+  /** A new leader has replayed this many batches of the metadata log. */
   | { readonly kind: "replayed"; readonly batchCount: number; readonly endOffset: number };
 
-/** One batch as it was appended: offsets, epoch, and a digest of all its bytes. */
+/** A batch as it was appended: its offsets, its leader epoch and a digest of its bytes. */
 export interface KnownBatch {
   readonly offset: number;
   readonly endOffset: number;
   readonly leaderEpoch: number;
   readonly digest: string;
-  /** Producers' markers are not records. */
+  /** Whether the batch is a transaction marker instead of data. */
   readonly isControl: boolean;
-  /** Of an uncompressed batch of a compacted topic. */
+  /** The batch's records. Filled in only for compacted topics. */
   readonly records: readonly KnownRecord[];
   readonly producerId: number;
-  /** Its transaction was aborted. */
+  /** Whether the batch belongs to an aborted transaction. */
   isAborted: boolean;
 }
 
 export interface KnownRecord {
   readonly offset: number;
   readonly key: string;
-  /** null: a tombstone. */
+  /** The record's value, or null for a tombstone. */
   readonly value: string | null;
 }
 
-/** What a partition's log may hold, and what it must. */
+/** The bounds on what a partition's log must and may contain after a crash. */
 export interface ExpectedLog {
   readonly id: PartitionId;
   readonly key: string;
   readonly compacts: boolean;
   readonly flushMessages: number;
   life: "live" | "deleting" | "deleted";
-  /** Beyond the ends below they may be there or not. */
+  /**
+   * All appended batches. Those past `writtenEnd` (process crash) or `durableEnd` (power loss) may
+   * be missing.
+   */
   batches: KnownBatch[];
   writtenEnd: number;
   durableEnd: number;
-  /** The greatest safe end that was seen (R4): acknowledgements have relied on it. */
+  /**
+   * The highest offset up to which records may have been acknowledged (rule `flush-on-followers`).
+   */
   safeEnd: number;
-  /** While the log is cut, its marks count up to there; Infinity: it is not. */
+  /**
+   * Target offset of a truncation in progress, which caps the offsets above. Infinity if there is
+   * none.
+   */
   cutTo: number;
-  /** The start lies between the two. */
+  /** Lower bound of the log start offset. `startMay` is the upper bound. */
   startMust: number;
   startMay: number;
-  /** While all is thrown away: an empty log here is right, too. */
+  /**
+   * Target offset of a full truncation in progress, at which an empty log is also valid. Null if
+   * there is none.
+   */
   restartOffset: number | null;
-  /** Where the log was moved; null: nowhere. */
+  /** The path to which the log was moved, or null. */
   movedTo: string | null;
-  /** Where a move has begun that must not be forgotten before the next start. */
+  /**
+   * The target of a move in progress, which must still be known at the next start. Null if there is
+   * none.
+   */
   movingTo: string | null;
-  /** The batch there may be refused; null: none may. */
+  /** Offset of a deliberately corrupted batch that reads may reject, or null. */
   damagedOffset: number | null;
 }
 
+/** Folds a sequence of facts into the state that must be recoverable after a crash. */
 export class History {
   readonly logs = new Map<Uuid, ExpectedLog>();
   readonly metadata: { baseOffset: number; values: readonly string[] }[] = [];
-  /** Exclusive: all that was committed of the metadata. */
+  /** The committed end offset (exclusive) of the metadata log. */
   committedEnd = 0;
-  /** What is damaged below it must not be taken for a torn tail (R10). */
+  /**
+   * Offset below which corruption in the metadata log must not be treated as a torn tail (rule
+   * `repair-from-replica`).
+   */
   metadataNotedEnd = 0;
-  /** The next leader's epoch is greater. */
+  /** The highest epoch in which the node was the metadata leader. The next one must be higher. */
   ledEpoch = 0;
-  /** Which marks of an orderly stop may be found; null: none. */
+  /**
+   * The broker epochs that the clean shutdown marker may hold. A null entry allows the marker to be
+   * absent.
+   */
   cleanEpochs: readonly (number | null)[] = [null];
-  /** Failed calls that were made again. */
+  /** Descriptions of disk calls that were retried after failing. */
   readonly retries: string[] = [];
 
   apply(fact: Fact): void {
@@ -198,7 +232,10 @@ export class History {
   }
 }
 
-/** What was safe may go as far as the flush policy allows (R4). */
+/**
+ * Lowers the expectations after a power loss. Up to flush.messages - 1 acknowledged records may be
+ * lost (rule `flush-on-followers`).
+ */
 function loseUnsynced(log: ExpectedLog): void {
   log.writtenEnd = log.durableEnd;
   log.safeEnd = Math.max(log.durableEnd, log.safeEnd - (log.flushMessages - 1));
@@ -289,7 +326,10 @@ function recordsOf(bytes: Buffer, baseOffset: number): KnownRecord[] {
   }));
 }
 
-/** A marker that aborts does so for all that its producer has written since the marker before. */
+/**
+ * If `marker` is an abort marker, flags the batches that its producer has written since its
+ * previous marker.
+ */
 function markAborted(batches: readonly KnownBatch[], marker: Buffer): void {
   if (!isControl(marker) || readEndMarker(marker, 0)?.isAbort !== true) return;
   const own = batches

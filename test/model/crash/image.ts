@@ -3,7 +3,7 @@ import { must } from "../../../src/base/assert.ts";
 import { MemoryDisk } from "../../../src/sim/runtime/memory-disk.ts";
 import type { Image } from "./trace.ts";
 
-/** A disk that holds the image, all of it durable. */
+/** Creates an in-memory disk with the contents of `image`. */
 export function diskOf(image: Image): MemoryDisk {
   const disk = new MemoryDisk();
   for (const path of image.directories) void disk.mkdir(path);
@@ -13,18 +13,21 @@ export function diskOf(image: Image): MemoryDisk {
   return disk;
 }
 
-/** What the disk holds now, as it stays when the disk changes; it held the other image before. */
+/**
+ * Takes an immutable snapshot of a disk. `before` is the disk's earlier image, whose unchanged
+ * buffers are reused.
+ */
 export function imageOf(disk: MemoryDisk, before: Image): Image {
   const files = new Map<string, Buffer>();
   for (const [path, content] of disk.files()) {
     const known = before.files.get(path);
-    // What has not changed keeps its hash.
+    // Reusing the buffer keeps its cached hash.
     files.set(path, known?.equals(content) === true ? known : Buffer.from(content));
   }
   return { files, directories: disk.directories() };
 }
 
-/** Texts by the order in which they came: a number that is told apart faster. */
+/** Interns strings as consecutive numbers, which are faster to compare. */
 class Numbering {
   readonly #numbers = new Map<string, number>();
   readonly texts: string[] = [];
@@ -44,7 +47,10 @@ const nameSets = new Numbering();
 const contentHashes = new Numbering();
 const contentNumbers = new WeakMap<Buffer, number>();
 
-/** The same for equal contents. Buffers of an image do not change, so each is hashed once. */
+/**
+ * Returns a number that identifies a file content. Image buffers are immutable, so each is hashed
+ * only once.
+ */
 export function contentNumber(content: Buffer): number {
   let number = contentNumbers.get(content);
   if (number === undefined) {
@@ -54,12 +60,15 @@ export function contentNumber(content: Buffer): number {
   return number;
 }
 
-/** The same for equal names, in whatever order. */
+/** Returns a number that identifies a set of directories and file paths, regardless of order. */
 export function nameSetNumber(directories: readonly string[], paths: readonly string[]): number {
   return nameSets.of([...directories.map((path) => `${path}/`), ...paths].sort().join("\n"));
 }
 
-/** Equal for equal images, in this process: the names, and the contents in the order of their paths. */
+/**
+ * Builds an image key from its name set and its contents in path order. Keys are comparable only
+ * within one process.
+ */
 export function keyOf(nameSet: number, contents: readonly number[]): string {
   return `${nameSet}:${contents.join()}`;
 }
@@ -70,7 +79,9 @@ export function imageKey({ files, directories }: Image): string {
   return keyOf(nameSetNumber(directories, paths), contents);
 }
 
-/** Over all names and contents; equal for equal images in all processes. */
+/**
+ * Converts an image key to a hash of all names and contents that is comparable across processes.
+ */
 export function hashOfKey(key: string): string {
   const [nameSet = "", contents = ""] = key.split(":");
   const hashes = contents === "" ? [] : contents.split(",").map(hashNumbered);
@@ -81,7 +92,7 @@ function hashNumbered(number: string): string {
   return must(contentHashes.texts[Number(number)], "it was numbered");
 }
 
-/** Names what differs between two images. */
+/** Describes the differences between two images. */
 export function imageDifferences(one: Image, other: Image): string[] {
   const paths = new Set([...one.files.keys(), ...other.files.keys()]);
   const files = [...paths].flatMap((path) => {

@@ -2,9 +2,11 @@ import type { ExpectedLog, History, KnownBatch } from "./history.ts";
 import type { FoundLog, Outcome } from "./probe.ts";
 
 /**
- * What is wrong with an outcome, given what was done and promised before the cut: "id: what", with
- * the ids of docs/reliability.md. `cut` says what had to survive: after the death of the process all
- * that was written (R1), after a power cut all that was durable.
+ * Compares a recovery outcome with the history before the crash. Returns the violations as
+ * "invariant-name: description" (see docs/internals/durability-rules.md).
+ *
+ * After a process crash everything written must survive (rule `write-before-ack`); after a power
+ * loss, everything fsynced.
  */
 export function violationsOf(
   history: History,
@@ -23,7 +25,7 @@ export function violationsOf(
 
 function logViolations(log: ExpectedLog, outcome: Outcome, cut: "process" | "power"): string[] {
   const found = outcome.logs.get(log.id.topicId);
-  // S7: what counts as written is in the page cache, not in a buffer of the process that has died.
+  // Written data must be in the page cache, not in a buffer of the crashed process.
   const { id, surviving, safeLoss } =
     cut === "process"
       ? { id: "S7", surviving: log.writtenEnd, safeLoss: 0 }
@@ -58,7 +60,10 @@ function logViolations(log: ExpectedLog, outcome: Outcome, cut: "process" | "pow
   );
 }
 
-/** S15: a move that has begun is begun anew; one that is over stays so. */
+/**
+ * Checks that a log directory move in progress is restarted and that a completed one stays
+ * complete.
+ */
 function moveViolations(
   { movedTo, movingTo }: ExpectedLog,
   found: FoundLog,
@@ -74,7 +79,10 @@ function moveViolations(
   return faults;
 }
 
-/** S1, S3, S14, S17: byte for byte what was appended, in order, from the start to some border. */
+/**
+ * Checks that the recovered log holds exactly the appended batches, in order, and ends at a batch
+ * boundary.
+ */
 function contentViolations(log: ExpectedLog, found: FoundLog): string[] {
   const faults: string[] = [];
   let endOffset = -1;
@@ -104,8 +112,8 @@ function contentViolations(log: ExpectedLog, found: FoundLog): string[] {
 }
 
 /**
- * S14: each record is at the offset at which it was appended; of those that lack there is a later one
- * with the same key, or it was a tombstone, or its transaction was aborted.
+ * Checks that every record of a compacted log is at its original offset, and that a missing record
+ * was superseded, a tombstone, or aborted (invariant `compaction-keeps-latest`).
  */
 function compactionViolations(expected: readonly KnownBatch[], found: FoundLog): string[] {
   const stored = new Map(
@@ -146,13 +154,19 @@ function unknownLogs({ logs }: History, outcome: Outcome): string[] {
     .map(([, { key }]) => `S15: nobody has made the log ${key}`);
 }
 
-/** R5: the mark of an orderly stop is there after the stop, and gone after the next start. */
+/**
+ * Checks that the clean shutdown marker exists after a clean shutdown and is gone after the next
+ * start (rule `restart-fencing`).
+ */
 function cleanStopViolations({ cleanEpochs }: History, { cleanEpoch }: Outcome): string[] {
   if (cleanEpochs.includes(cleanEpoch)) return [];
   return [`R5: the stop before was ${cleanEpochs.join(" or ")}, and is taken for ${cleanEpoch}`];
 }
 
-/** K5, K7, R12: what was committed is there, in order, and no epoch is led in twice. */
+/**
+ * Checks that the metadata log keeps all committed batches in order and that no leader epoch is
+ * reused.
+ */
 function metadataViolations(history: History, { metadata }: Outcome): string[] {
   if (metadata === null) return [];
   const faults: string[] = [];

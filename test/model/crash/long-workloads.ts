@@ -1,6 +1,9 @@
 import { COMPACTED, keyed, ONE_DIRECTORY, setupOf, type Workload } from "./workload.ts";
 
-/** Traces too long for every state of them: samples, and lives after crashes. */
+/**
+ * Workloads whose traces are too long to explore exhaustively. Their crash states are sampled, and
+ * some runs continue after a crash.
+ */
 export const LONG_WORKLOADS: readonly Workload[] = [
   {
     name: "append",
@@ -250,7 +253,7 @@ export const LONG_WORKLOADS: readonly Workload[] = [
           if (count === 7) world.bumpEpoch();
         }
         await world.settle();
-        // Checkpoints, a round of the cleaner, and the end of what it has replaced.
+        // Let checkpointing, a compaction and the deletion of the replaced segments happen.
         for (let turn = 0; turn < 6; turn += 1) await world.advance(20_000);
       }
       world.append(id, { records: keyed("1", "end", 10) });
@@ -279,7 +282,8 @@ export const LONG_WORKLOADS: readonly Workload[] = [
     },
   },
   {
-    // What recovery has made of segments that were never known to be durable is below a recovery point.
+    // Recovery rebuilds segments that were never fsynced, and a later recovery point must not cover
+    // them until they are.
     name: "killed",
     kind: "long",
     setup: setupOf({ flushMessages: Infinity }),
@@ -290,7 +294,7 @@ export const LONG_WORKLOADS: readonly Workload[] = [
         world.append(id, { isTransactional: true, valueBytes: 90 });
         world.endTransaction(id, "abort");
       }
-      // Before the first segment has its indexes.
+      // Kill before the first segment's indexes are written.
       while (world.log(id).writtenEndOffset < 5) await world.step();
       world.kill();
       await world.start();

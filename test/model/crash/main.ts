@@ -7,14 +7,20 @@ import type { Task } from "./worker.ts";
 import { Workers } from "./workers.ts";
 
 /**
- * npm run test:model:crash -- [--states N] [--one-in N] [--only NAME[@SEED]] [--state ID] [--jobs N]
- * npm run test:model:crash -- --mutate [--only TEXT]; with UPDATE=1 it notes where each was found
+ * Usage:
+ * - npm run test:model:crash -- [--states N] [--one-in N] [--only NAME[@SEED]] [--state ID] [--jobs
+ *   N]
+ * - npm run test:model:crash -- --mutate [--only TEXT]
  *
- * States that a power cut or kill -9 may leave, each recovered by the product and checked (README.md):
- * every state of short traces, and samples of long ones, seed by seed, until N were distinct. With --one-in N
- * only so many of the recoveries from a short trace's states are crashed again. With --mutate every sync of the
- * product is turned off in turn, and each must be missed. Exit code 1 when something is found, or not missed, or
- * a short trace was not exhausted.
+ * Recovers and checks the disk states that a power loss or kill -9 can leave (see README.md): all
+ * states of the short traces, then samples of the long ones until `--states` distinct states have
+ * been seen. With `--one-in N`, only every Nth recovery of a short trace is itself crashed.
+ *
+ * `--mutate` disables each fsync in the source in turn and expects a violation. With UPDATE=1 it
+ * saves the recordings that found them in found-by.json.
+ *
+ * Exits with 1 on a violation, an undetected mutation, or a short trace that could not be explored
+ * exhaustively.
  */
 const { values } = parseArgs({
   options: {
@@ -28,7 +34,7 @@ const { values } = parseArgs({
 });
 
 const ROOT = resolve(import.meta.dirname, "../../..");
-/** Each seed of a workload's first life goes with so many of the lives after crashes in it. */
+/** Number of crash-and-continue recordings for each seed of a plain recording. */
 const CRASHES_PER_SEED = 6;
 const MAX_SEEDS = 1000;
 
@@ -115,7 +121,9 @@ function report({ recording, state, event, texts }: Violation): void {
   console.error(`  npm run test:model:crash -- --only ${recording} --state ${state}`);
 }
 
-/** Every recording with its first seed; then seed after seed while more states are wanted. */
+/**
+ * Yields every recording with its first seed, and then further seeds while more states are wanted.
+ */
 function* tasks(
   isMoreWanted: () => boolean,
 ): Generator<Extract<Task, { readonly kind: "explore" }>> {
@@ -127,7 +135,7 @@ function* tasks(
     yield values.state === undefined ? { ...task, id } : { ...task, id, state: values.state };
     return;
   }
-  // Those that take longest first, so that no process is left alone with one.
+  // Longest tasks first, so that the workers finish at about the same time.
   const short = names.filter(isShort).sort((a, b) => Number(isRecovery(b)) - Number(isRecovery(a)));
   for (const each of short) yield { ...task, id: { name: each, seed: 0 } };
   const long = names.filter((each) => !isShort(each));

@@ -6,29 +6,35 @@ import { type Choice, type Pending, PowerModel } from "./power-model.ts";
 import type { Recording } from "./recordings.ts";
 import type { Image, TraceEvent } from "./trace.ts";
 
-/** A state of the machine at the moment of a cut: what a start would find. */
+/** One crash state: the disk contents that a restarting node would find. */
 export interface State {
   readonly id: string;
-  /** Of the image (image.ts). */
+  /** The image's key (see image.ts). */
   readonly key: string;
   readonly image: () => Image;
   readonly cut: "process" | "power";
 }
 
-/** Right after an event of a trace: what a cut may leave there, and what had been promised. */
+/**
+ * The point right after one trace event, with the states that a crash there can leave and the
+ * guarantees given so far.
+ */
 export interface Moment {
   readonly at: number;
   readonly event: TraceEvent;
-  /** Of all that has happened; it goes on with the next moment. */
+  /** The history up to this point. The object is updated in place for the next crash point. */
   readonly history: History;
-  /** The same, as it was told; after the facts of the lives before. */
+  /** The facts of this run so far, excluding those of runs before an earlier crash. */
   readonly facts: readonly Fact[];
-  /** Whether the states are all that there are. */
+  /** Whether `states` covers all possible states. */
   readonly isExhaustive: boolean;
   readonly states: Iterable<State>;
 }
 
-/** The moments of a recording at which there is anything new, each to be used before the next. */
+/**
+ * Yields the crash points of a recording that add a new state or guarantee. Consume each before
+ * requesting the next.
+ */
 export function* momentsOf(recording: Recording, limit: number): Generator<Moment> {
   const { name, seed, world } = recording;
   const model = new PowerModel(world.base);
@@ -47,7 +53,8 @@ export function* momentsOf(recording: Recording, limit: number): Generator<Momen
     if (!isOurs || !isTelling(event)) continue;
     const { pending } = model;
     const random = new SeededRandom(`${name} ${seed} ${at}`);
-    // With a new promise, or when the moment before was not ours, every state is to be looked at.
+    // After a new guarantee, or at the first crash point, all states must be checked, not only the
+    // new ones.
     const newest = event.kind === "fact" || isFirst ? null : at;
     isFirst = false;
     const { isExhaustive, choices } = choicesOf(pending, { limit, random, newest });
@@ -56,7 +63,10 @@ export function* momentsOf(recording: Recording, limit: number): Generator<Momen
   }
 }
 
-/** After a sync there is no state that was not there before it; after most facts, no new promise. */
+/**
+ * Whether a crash after this event needs checking. An fsync adds no new state, and some facts add
+ * no guarantee.
+ */
 function isTelling(event: TraceEvent): boolean {
   if (["datasync", "syncDir", "failed-sync"].includes(event.kind)) return false;
   if (event.kind !== "fact") return true;
@@ -76,13 +86,14 @@ function* statesAt(
     const key = model.key(pending, choice);
     const image = (): Image => model.image(pending, choice);
     yield { id: `${at}.${index}`, key, image, cut: "power" };
-    // All has survived: that is what the death of the process leaves, with more to keep.
+    // The first choice keeps everything. That is also the state after a process crash, where more
+    // must survive.
     if (index === 0) yield { id: `${at}.k`, key, image, cut: "process" };
     index += 1;
   }
 }
 
-/** The process dies in a write: some of its bytes are in the page cache. */
+/** Yields the states in which the process crashed partway through a write. */
 function* partsOfWrite(model: PowerModel, event: TraceEvent, at: number): Generator<State> {
   if (event.kind !== "write") return;
   const { length } = event.bytes;

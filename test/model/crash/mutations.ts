@@ -5,14 +5,17 @@ import { findSyncSites, type PlacedSite, rewrittenCopy } from "./sync-sites.ts";
 import type { Answer, MutateTask, RecordingId, Task } from "./worker.ts";
 import { Workers } from "./workers.ts";
 
-/** Lives after a crash are many; so many seeds of each show which call sites they come by. */
+/**
+ * Seeds per recording name that are run to learn which call sites it reaches. Crash recordings vary
+ * more and get CRASH_SEEDS.
+ */
 const SEEDS = 2;
 const CRASH_SEEDS = 8;
 
-/** Of all recordings of a site; then it counts as not found. */
+/** Max states to explore for one call site before it counts as not found. */
 const MAX_STATES = 100_000;
 
-/** Which recording has shown each site when it was last looked for; written anew with UPDATE=1. */
+/** Maps each call site to the recording that last detected its removal. Rewritten with UPDATE=1. */
 const FOUND_BY = "test/model/crash/found-by.json";
 
 type FoundBy = Record<string, string>;
@@ -20,9 +23,11 @@ type Mutated = Extract<Answer, { readonly kind: "mutated" }>;
 type Reach = Map<string, { readonly id: RecordingId; readonly eventCount: number }[]>;
 
 /**
- * Turns off every sync of the product in turn: each must show, or it is not needed, or the checks are
- * too weak. Each is looked for first where it was found the last time, and only if it does not show
- * there in all recordings that come by it. Returns how many do not show.
+ * Mutation test: disables each fsync call site in turn and expects a violation. An undetected
+ * mutation means that the fsync is unnecessary or the checks are too weak.
+ *
+ * Tries the recording from found-by.json first, then all recordings that reach the site. Returns
+ * the number of undetected mutations.
  */
 export async function mutate(root: string, jobs: number, only: string | null): Promise<number> {
   const all = findSyncSites(root);
@@ -46,7 +51,7 @@ export async function mutate(root: string, jobs: number, only: string | null): P
         console.log(`${placeOf(sites, task)} -> ${verdictOf(task, answer).slice(0, 240)}`);
       });
     };
-    // Those of one workload side by side: they have most images in common.
+    // Group the sites by recording, so that they share cached images.
     const known = sites
       .map((site) => ({ site, place: before[site.id] ?? "" }))
       .filter(({ place }) => place !== "")
@@ -93,7 +98,7 @@ function taskOf(
   return { kind: "mutate", site: { id, isSkipped }, ids, isExact, maxStates: MAX_STATES };
 }
 
-/** Without a seed: all recoveries of that name. */
+/** Whether a found-by entry names a seed. Without one it stands for all recoveries of that name. */
 function isExact(place: string): boolean {
   return place.includes("@");
 }
@@ -104,8 +109,8 @@ function idOf(place: string): RecordingId {
 }
 
 /**
- * Those of the name under which it was found the last time; then one recording of each name, first
- * lives and those that are told quickest first, then the second of each, and so on.
+ * Orders the recordings that reach a call site: round-robin over the names, starting with the last
+ * one that detected it, then plain and short recordings before the others.
  */
 function idsOf({ id: siteId }: PlacedSite, reach: Reach, place = ""): RecordingId[] {
   const orderOf = ({ id, eventCount }: { id: RecordingId; eventCount: number }): number =>
@@ -135,7 +140,7 @@ function verdictOf({ ids }: MutateTask, { violation, stateCount }: Mutated): str
   return `NOT FOUND in ${stateCount} states of ${ids.length} recordings`;
 }
 
-/** Which recordings of those names come by which sites. */
+/** Runs the named recordings and maps each call site to those that reach it. */
 async function reachOf(workers: Workers, names: readonly string[]): Promise<Reach> {
   const reach: Reach = new Map();
   const tasks: Extract<Task, { readonly kind: "reach" }>[] = names.flatMap((name) =>
@@ -152,7 +157,10 @@ async function reachOf(workers: Workers, names: readonly string[]): Promise<Reac
   return reach;
 }
 
-/** A recovery has its number for a seed: all of them are one. */
+/**
+ * Returns how many seeds of a recording to run. One run of a "/recovery" recording covers all its
+ * recoveries.
+ */
 function seedCountOf(name: string): number {
   if (name.endsWith("/crash")) return CRASH_SEEDS;
   return name.endsWith("/recovery") ? 1 : SEEDS;

@@ -12,17 +12,21 @@ import type { Log } from "../../../src/storage/log/log.ts";
 import { DEFAULT_LOG_CONFIG, type LogConfig } from "../../../src/storage/segment/log-config.ts";
 import { LogManager, type PartitionId } from "../../../src/storage/manager/log-manager.ts";
 
-/** What stays the same over all lives of the machine. */
+/** The storage configuration of a workload. It stays the same across restarts. */
 export interface Setup {
   readonly logDirs: readonly string[];
   readonly hasMetadata: boolean;
-  /** By topic; a topic without gets `SMALL_CONFIG`. */
+  /** Log config by topic name. Other topics use `SMALL_CONFIG`. */
   readonly configs: Readonly<Record<string, LogConfig>>;
-  /** Partitions that the cluster says are here, whatever their directories say. */
+  /**
+   * Partitions that the cluster metadata assigns to this node. They are opened even if their
+   * directories are corrupt.
+   */
   readonly known?: readonly PartitionId[];
   /**
-   * With every start and at some other times batches are of a newer leader epoch, by which what a power
-   * cut brings back behind them is told (R5). Without that the log is on its own.
+   * Whether to keep the leader epoch across restarts. Normally each start bumps it, which lets
+   * recovery recognize stale batches that a power loss brings back (rule `restart-fencing`). With
+   * this set, the log must cope without that help.
    */
   readonly isEpochKept?: boolean;
 }
@@ -38,7 +42,7 @@ const CLEANER = {
   maxBytesPerSecond: Infinity,
 };
 
-/** Segments of a few batches, every batch synced. */
+/** A log config with segments of a few batches and an fsync after every batch. */
 export const SMALL_CONFIG: LogConfig = {
   ...DEFAULT_LOG_CONFIG,
   segmentBytes: 600,
@@ -49,11 +53,16 @@ export const SMALL_CONFIG: LogConfig = {
   retentionMs: Infinity,
 };
 
-/** One process: its logs, and the metadata log if the machine has one. */
+/**
+ * The storage layer of one broker process: the log manager and, if configured, the metadata log.
+ */
 export class Node {
   readonly manager: LogManager;
   readonly raft: RaftDriver | null;
-  /** What the metadata log has delivered: what it held first, then what was committed. */
+  /**
+   * The batches that the metadata log has delivered: first the replayed ones, then newly committed
+   * ones.
+   */
   readonly committed: CommittedBatch[] = [];
   readonly #setup: Setup;
 
@@ -63,7 +72,10 @@ export class Node {
     this.raft = raft;
   }
 
-  /** As the broker starts (server/broker.ts): the directories, then the metadata log, then logs. */
+  /**
+   * Starts in the same order as the broker: log directories first, then the metadata log. Partition
+   * logs are opened later.
+   */
   static async start(
     ports: { readonly disk: Disk; readonly clock: Clock; readonly seed: string },
     setup: Setup,
@@ -102,7 +114,7 @@ export class Node {
     return this.manager.openLog(id, this.configOf(id.topic));
   }
 
-  /** All partitions that lie on the disk, or should. */
+  /** Opens every partition that is on disk or listed in `Setup.known`. */
   async openAll(): Promise<Map<Uuid, { readonly id: PartitionId; readonly log: Log }>> {
     const logs = new Map<Uuid, { id: PartitionId; log: Log }>();
     for (const id of [...this.manager.partitionsOnDisk(), ...(this.#setup.known ?? [])]) {
@@ -117,7 +129,10 @@ export class Node {
   }
 }
 
-/** Time stands still, and nothing waits: for recoveries whose order of events does not matter. */
+/**
+ * A clock that never advances and never fires timers, for recoveries in which timing does not
+ * matter.
+ */
 export class StillClock implements Clock {
   nowMs(): number {
     return 0;

@@ -12,59 +12,67 @@ import {
 import { contentNumber, keyOf, nameSetNumber } from "./image.ts";
 
 /*
- * What a power cut may leave. The model is the weakest that is sane, over ext4, XFS and btrfs in all
- * their modes; test/model/crash/README.md says why each line is as it is.
+ * A model of the disk states that a power loss can leave. It assumes only what ext4, XFS and btrfs
+ * guarantee in all their modes. README.md justifies each assumption.
  */
 
 export const PAGE_BYTES = 4096;
 const NO_BYTES = Buffer.alloc(0);
 
-/** A value since the event `at`; -1: it was there before. */
+/** A value and the trace position at which it was set. -1 means that it was in the base image. */
 interface Version<T> {
   readonly at: number;
   readonly value: T;
 }
 
-/** The first version is durable, the others may be. */
+/**
+ * The versions of a page or file length, oldest first. The first is durable; the others may or may
+ * not survive.
+ */
 type Versions<T> = Version<T>[];
 
 interface FileState {
   readonly lengths: Versions<number>;
-  /** Whole pages, zeros behind the end. */
+  /** The versions of each page, by page number. Pages are zero-padded past the end of the file. */
   readonly pages: Map<number, Versions<Buffer>>;
-  /** Until the next sync a content is known by the versions that it is made of. */
+  /**
+   * Number of fsyncs so far. It is part of the content cache keys, because an fsync changes the
+   * durable versions.
+   */
   syncCount: number;
 }
 
+/** An unsynced create, rename or delete of a directory entry. */
 export interface NameChange {
   readonly at: number;
   readonly node: NodeId;
-  /** The entries that it sets, all of them or none. */
+  /** The directory entries that the change sets or clears. They survive atomically. */
   readonly sets: readonly { readonly slot: Slot; readonly node: NodeId | null }[];
 }
 
-/** All that is not durable, in the order in which choices speak of it. */
+/** All changes that are not durable yet. A Choice refers to them by index. */
 export interface Pending {
   readonly names: readonly NameChange[];
   readonly files: readonly PendingFile[];
-  /** What lies where when these name changes survive. */
+  /** Returns the directory tree in which exactly the flagged name changes survived. */
   readonly treeOf: (names: readonly boolean[]) => Tree;
-  /** The content that the choice leaves of the file (`contentNumber`). */
+  /** Returns the `contentNumber` of the file content that results from a choice. */
   readonly contentOf: (file: PendingFile, choice: FileChoice, tear: Tear | null) => number;
 }
 
-/** Directories and files by path. */
+/** The directories and files that exist after a crash. */
 export interface Tree {
   readonly directories: readonly string[];
-  /** In the order of their paths. */
+  /** The files, sorted by path. */
   readonly files: readonly { readonly path: string; readonly node: NodeId }[];
   readonly nodes: ReadonlySet<NodeId>;
-  /** Equal for equal trees. */
+  /** A string that is equal for trees with the same paths and nodes. */
   readonly identity: string;
-  /** Of the names alone (`nameSetNumber`). */
+  /** The `nameSetNumber` of the tree's paths. */
   readonly nameSet: number;
 }
 
+/** A file with unsynced changes: the versions of its length and of its dirty pages. */
 export interface PendingFile {
   readonly node: NodeId;
   readonly lengths: readonly Version<number>[];
@@ -74,42 +82,52 @@ export interface PendingFile {
   }[];
 }
 
-/** Which versions survive; a legal one has a name change only with those that it builds upon. */
+/**
+ * Selects which pending changes survive a power loss. A valid choice includes the prerequisites of
+ * each name change.
+ */
 export interface Choice {
   readonly names: readonly boolean[];
   readonly files: readonly FileChoice[];
   readonly tear: Tear | null;
 }
 
+/** The index of the surviving version of a file's length and of each of its dirty pages. */
 export interface FileChoice {
   readonly length: number;
   readonly pages: readonly number[];
 }
 
-/** A page that was being written: new bytes up to `byte`, old or nobody's bytes behind it. */
+/** A torn page write: the page has new bytes before `byte` and old bytes from there on. */
 export interface Tear {
   readonly file: number;
   readonly page: number;
   readonly byte: number;
-  /** Of the bytes that were being written, those in the sector of the cut are nobody's. */
+  /** Whether the rest of the torn sector holds garbage in place of the bytes being written. */
   readonly isGarbled: boolean;
 }
 
 const SECTOR_BYTES = 512;
 
-/** Follows a trace and knows what is durable after each event, and what only may be. */
+/**
+ * Replays a trace and tracks, after each event, which data is durable and which may or may not
+ * survive a power loss.
+ */
 export class PowerModel {
   readonly #files = new Map<NodeId, FileState>();
   readonly #directories = new Map<NodeId, Map<string, NodeId>>([[ROOT, new Map()]]);
   #names: NameChange[] = [];
   readonly #contents = new Map<string, Buffer>();
-  /** Of torn contents, which are many: they are made again when they are looked at. */
+  /**
+   * Content numbers of torn contents. There are too many to keep their bytes, which are rebuilt on
+   * demand.
+   */
   readonly #tornContents = new Map<string, number>();
-  /** Choices have parts in common. */
+  /** Content numbers by file choice, since many choices share their FileChoice objects. */
   readonly #known = new WeakMap<FileChoice, Map<Tear | null, number>>();
-  /** By the name changes that survive. */
+  /** Cached trees, keyed by the surviving name changes. */
   readonly #trees = new Map<string, Tree>();
-  /** Files and directories of which a sync has failed, and when. */
+  /** The trace position of the last failed fsync of each file or directory. */
   readonly #failed = new Map<NodeId, number>();
 
   constructor(base: Image) {
@@ -161,14 +179,16 @@ export class PowerModel {
     return { names, files, treeOf, contentOf: (...chosen) => this.#contentOf(...chosen) };
   }
 
-  /** All that a name may lead to. */
+  /** Returns all nodes that a durable or pending directory entry refers to. */
   #namedNodes(): ReadonlySet<NodeId | null> {
     const entries = [...this.#directories.values()].flatMap((names) => [...names.values()]);
     const changed = this.#names.flatMap(({ sets }) => sets.map(({ node }) => node));
     return new Set([...entries, ...changed]);
   }
 
-  /** Of the image that the choice leaves (image.ts), which need not be made for it. */
+  /**
+   * Returns the key (see image.ts) of the image that `choice` leaves, without building the image.
+   */
   key(pending: Pending, { names, files: choices, tear }: Choice): string {
     const { files, nameSet } = pending.treeOf(names);
     const numbers = new Map<NodeId, number>();
@@ -183,7 +203,7 @@ export class PowerModel {
     );
   }
 
-  /** What a machine that starts after that cut finds. */
+  /** Builds the disk image that `choice` leaves. */
   image(pending: Pending, choice: Choice): Image {
     const { directories, files } = pending.treeOf(choice.names);
     const indexes = new Map(pending.files.map(({ node }, index) => [node, index]));
@@ -198,7 +218,7 @@ export class PowerModel {
     return { files: new Map(contents), directories };
   }
 
-  /** What the page cache holds when the process dies in a write, after so many of its bytes. */
+  /** Returns the page cache contents if the process crashes after `byteCount` bytes of a write. */
   imageDuring(write: Extract<Change, { readonly kind: "write" }>, byteCount: number): Image {
     const { pending } = this;
     const image = this.image(pending, newestOf(pending));
@@ -255,7 +275,7 @@ export class PowerModel {
       versions.push({ at, value });
     }
     const { lengths } = file;
-    // A length that is not durable is written again with the last byte.
+    // A write that ends at an unsynced length dirties that length again.
     const isRepeated = end === latest(lengths) && lengths.length > 1;
     if (end > latest(lengths) || isRepeated) lengths.push({ at, value: end });
   }
@@ -331,7 +351,7 @@ export class PowerModel {
     return { directories, files, nodes, identity, nameSet };
   }
 
-  /** Where the process sees the file. */
+  /** Returns the current path of a file as the process sees it, or null if it has none. */
   #pathIn(pending: Pending, node: NodeId): string | null {
     const { files } = pending.treeOf(newestOf(pending).names);
     return files.find((file) => file.node === node)?.path ?? null;
@@ -365,7 +385,7 @@ export class PowerModel {
     return content;
   }
 
-  /** Of a file of which nothing is pending. */
+  /** Returns the content of a file that has no pending changes. */
   #durableContent(node: NodeId): Buffer {
     const state = this.#state(node);
     const key = `${node} ${state.syncCount}`;
@@ -378,7 +398,7 @@ export class PowerModel {
     return must(this.#files.get(node), "a name leads to a file");
   }
 
-  /** Equal for equal contents. */
+  /** Returns a cache key that identifies the chosen versions of a file. */
   #contentKey({ node, lengths, pages }: PendingFile, chosen: FileChoice): string {
     const versions = pages.map(
       ({ page, versions: of }, index) => `${page}:${of[chosen.pages[index] ?? 0]?.at}`,
@@ -401,7 +421,7 @@ function tearKey({ pages }: PendingFile, { page, byte, isGarbled }: Tear): strin
   return `${pages[page]?.page} ${byte} ${isGarbled}`;
 }
 
-/** All survives. */
+/** Returns the choice in which all pending changes survive. */
 export function newestOf({ names, files }: Pending): Choice {
   return {
     names: names.map(() => true),
@@ -413,12 +433,12 @@ export function newestOf({ names, files }: Pending): Choice {
   };
 }
 
-/** Whether the later change can be durable only with the earlier one. */
+/** Whether `later` can be durable only if `earlier` is. */
 export function dependsOn(later: NameChange, earlier: NameChange): boolean {
   if (later.node === earlier.node) return true;
   return later.sets.some(({ slot, node }) =>
     earlier.sets.some((set) => {
-      // A directory is removed when it is empty.
+      // A directory can be removed only after its entries.
       const isRemoval = later.sets.length === 1 && node === null;
       if (isRemoval && set.slot.directory === later.node) return true;
       if (set.slot.directory !== slot.directory) return false;
@@ -466,8 +486,9 @@ function latest<T>(versions: Versions<T>): T {
 }
 
 /**
- * The newest version that the sync covers is durable, and older ones are not seen again; unless a failed sync
- * has lost it: it counts as written then, until it is written again.
+ * Applies an fsync: the newest version that it covers becomes the durable one. A version written
+ * before a failed fsync (`lostBefore`) is excluded, because the kernel has marked it clean and
+ * persists it only if it is written again.
  */
 function settle<T>(versions: Versions<T>, coveredEvents: number, lostBefore = 0): void {
   const index = versions.findLastIndex(({ at }) => at < coveredEvents);

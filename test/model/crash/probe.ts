@@ -21,10 +21,10 @@ import { diskOf, hashOfKey, imageDifferences, imageKey, imageOf } from "./image.
 import { Node, type Setup, StillClock, WALL_MS } from "./node.ts";
 import type { Image } from "./trace.ts";
 
-/** What a partition's log turned out to hold. */
+/** The contents of a partition's log after recovery. */
 export interface FoundLog {
   readonly key: string;
-  /** The log directory that it lies in. */
+  /** The log directory that contains the partition. */
   readonly path: string;
   readonly compacts: boolean;
   readonly startOffset: number;
@@ -33,18 +33,18 @@ export interface FoundLog {
   readonly batches: readonly KnownBatch[];
 }
 
-/** What the product makes of an image; a function of the image alone. */
+/** The result of recovering an image. It depends only on the image, not on how the image arose. */
 export interface Outcome {
-  /** Invariants that are broken whatever the image's history is; "id: what". */
+  /** Violations that do not depend on the history, as "invariant-name: description". */
   readonly violations: readonly string[];
   readonly logs: ReadonlyMap<Uuid, FoundLog>;
-  /** What was on its way to another log directory. */
+  /** Log directory moves that the crash interrupted. */
   readonly moves: readonly { readonly topicId: Uuid | null; readonly path: string }[];
-  /** The mark of the orderly stop before; null: none. */
+  /** The broker epoch in the clean shutdown marker, or null if there is no marker. */
   readonly cleanEpoch: number | null;
   readonly metadata: {
     readonly leaderEpoch: number;
-    /** Up to where it was noted to be durable. */
+    /** The offset up to which the metadata log is recorded as durable. */
     readonly notedEnd: number;
     readonly batches: readonly {
       readonly baseOffset: number;
@@ -60,22 +60,24 @@ const NOTHING: Omit<Outcome, "violations"> = {
   metadata: null,
 };
 
-/** An image that was looked at. */
+/** The cached result for one image. */
 export interface Probed {
-  /** Equal for equal images in all processes. */
+  /** A hash of the image that is comparable across processes. */
   readonly hash: string;
   readonly outcome: Outcome;
 }
 
-/** What became of an image that a recovery has left: the next start, and the life after it. */
+/**
+ * The result of restarting on the image that a recovery left, and then appending and shutting down.
+ */
 interface Successor {
   readonly found: Outcome;
   readonly violations: readonly string[];
 }
 
 /**
- * Starts the product on images of one setup, and remembers what it found: traces of one workload have
- * most images in common, and most recoveries leave one of a few.
+ * Runs the broker's recovery on crash images and caches the results. The traces of one workload
+ * share most of their images, and most recoveries end in one of a few.
  */
 export class Prober {
   readonly #setup: Setup;
@@ -86,19 +88,19 @@ export class Prober {
     this.#setup = setup;
   }
 
-  /** How many images it knows. */
+  /** Number of cached images. */
   get size(): number {
     return this.#probed.size + this.#successors.size;
   }
 
-  /** By the key of the image. */
+  /** Returns the cached result for an image key. */
   known(key: string): Probed | undefined {
     return this.#probed.get(key);
   }
 
   /**
-   * Starts a node on the image, reads all, kills it, starts it again (S6), lets it append, stop in
-   * order and start once more.
+   * Recovers the image and reads all logs. Then recovers again without a shutdown (invariant
+   * `recovery-is-idempotent`), appends, shuts down cleanly and starts once more.
    */
   async probe(key: string, image: Image): Promise<Probed> {
     const probed = { hash: hashOfKey(key), outcome: await this.#probe(image) };
@@ -145,7 +147,7 @@ function textOf(error: unknown): string {
   return error instanceof Error ? `${String(error)} ${error.stack}` : String(error);
 }
 
-/** A node that has started and recovered all, and what the disk was then. */
+/** A node that has finished recovery, with what it found and the disk image at that point. */
 interface Life {
   readonly disk: MemoryDisk;
   readonly node: Node;
@@ -221,14 +223,16 @@ async function readAll(logs: Logs): Promise<Pick<Outcome, "violations" | "logs">
   return { violations, logs: found };
 }
 
-/** S6: whatever the first recovery did, the second finds it done. */
+/** Checks that a second recovery changes no file (invariant `recovery-is-idempotent`). */
 function fileDifferences(first: Image, second: Image): string[] {
   return imageDifferences(first, second)
     .filter((text) => !/quorum-state|__cluster_metadata-0/.test(text))
     .map((text) => `S6: after a second recovery ${text}`);
 }
 
-/** S6: and so does who reads it. */
+/**
+ * Checks that the logs read the same after a second recovery (invariant `recovery-is-idempotent`).
+ */
 function differences(first: Outcome, second: Outcome): string[] {
   const faults: string[] = [];
   for (const [topicId, log] of first.logs) {
@@ -243,7 +247,10 @@ function differences(first: Outcome, second: Outcome): string[] {
   return faults;
 }
 
-/** The log takes batches again, stops in order and is found as it was left. */
+/**
+ * Checks that each recovered log accepts an append and is unchanged after a clean shutdown and
+ * restart.
+ */
 async function goOn(
   { disk, node, logs, image, found: before }: Life,
   setup: Setup,
@@ -263,7 +270,8 @@ async function goOn(
   const violations = await checkFiles(left, before);
   const { found: last } = await life(left, setup);
   violations.push(...last.violations);
-  // What nobody could open still has to be recovered: such a stop is not clean.
+  // A shutdown is not clean if a partition directory was never opened, because it still needs
+  // recovery.
   const isAllOpened = partitionDirectoriesOf(image, setup).length === logs.size;
   if (isAllOpened && last.cleanEpoch !== 7)
     violations.push("R5: an orderly stop is not found clean");

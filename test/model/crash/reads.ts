@@ -4,7 +4,7 @@ import type { Log, LogReadResult } from "../../../src/storage/log/log.ts";
 import { type KnownBatch, knownBatch } from "./history.ts";
 import type { Transactions } from "./transactions.ts";
 
-/** All batches of a log, from its start to its end. */
+/** Reads all batches of a log, from the log start offset to the log end offset. */
 export async function readLog(log: Log, transactions: Transactions): Promise<KnownBatch[]> {
   const { compacts } = log.config.cleanupPolicy;
   const batches: KnownBatch[] = [];
@@ -15,7 +15,10 @@ export async function readLog(log: Log, transactions: Transactions): Promise<Kno
   return batches;
 }
 
-/** S18: no read goes beyond the end that it was given, be it a border or not, nor beyond the log's. */
+/**
+ * Checks that no read passes its `endOffset`, whether or not that is a batch boundary, or the log
+ * end offset (invariant `read-only-committed`).
+ */
 export async function readFaults(log: Log, batches: readonly KnownBatch[]): Promise<string[]> {
   const faults: string[] = [];
   const middle = batches[Math.floor(batches.length / 2)];
@@ -47,7 +50,10 @@ export async function readFaults(log: Log, batches: readonly KnownBatch[]): Prom
   return faults;
 }
 
-/** What is damaged is passed over (R10): then it lacks. */
+/**
+ * Reads from `offset`, skipping ranges that the log reports as corrupt. Their batches are then
+ * missing from the result.
+ */
 async function readOver(log: Log, offset: number, endOffset: number): Promise<LogReadResult> {
   try {
     return await log.read({ offset, endOffset, maxBytes: 1 << 16, minOneBatch: true });
@@ -63,7 +69,8 @@ async function readOver(log: Log, offset: number, endOffset: number): Promise<Lo
 async function* batchesBelow(log: Log, endOffset: number): AsyncGenerator<Buffer> {
   for (let offset = log.logStartOffset; offset < endOffset;) {
     const slice = await readOver(log, offset, endOffset);
-    // A compacted log may end in a gap; what lacks in another is found by its history.
+    // A compacted log may end in a gap. In other logs, the comparison with the history finds
+    // missing batches.
     if (slice.records.length === 0) return;
     for (let at = 0; at < slice.records.length;) {
       const size = batchSizeBytes(slice.records, at);

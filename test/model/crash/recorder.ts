@@ -15,45 +15,50 @@ import { diskOf } from "./image.ts";
 
 interface Name {
   readonly node: NodeId;
-  /** null: a file. */
+  /** A directory's entries, or null for a file. */
   readonly entries: Map<string, Name> | null;
 }
 
-/** The first call of that kind on a path like that fails with EIO; a write leaves half of its bytes. */
+/**
+ * Makes the first matching disk call fail with EIO. A failed write still writes half of its bytes.
+ */
 export interface FaultRule {
   readonly operation: "write" | "datasync" | "syncDir";
   readonly path: RegExp;
-  /** So many of them go well before. Default: none. */
+  /** Number of matching calls that succeed first. Defaults to 0. */
   readonly skipCount?: number;
 }
 
 interface PendingCall {
   readonly perform: () => void;
-  /** Whether it is a sync of that file. */
+  /** The file's path if the call is a datasync, otherwise null. */
   readonly syncedPath: string | null;
 }
 
 /**
- * A disk that notes every change and sync with the place in the product that asked for it. Reads are
- * answered at once; every other call waits until `performOne` lets it happen, so that the order in
- * which calls that run side by side take effect is the caller's choice.
+ * An in-memory disk that records every change and fsync, with its call site, in a trace. Reads
+ * complete immediately. Other calls wait for `performOne`, so the test controls the order in which
+ * concurrent calls take effect.
  */
 export class RecordingDisk implements Disk {
   readonly events: TraceEvent[] = [];
-  /** Called before the bytes of a write count as written. */
+  /** Called just before a write is recorded. */
   onWrite: (path: string, bytes: Buffer) => void = () => undefined;
-  /** Called when a directory counts as synced. */
+  /** Called when a directory fsync completes. */
   onSyncDir: (path: string) => void = () => undefined;
-  /** The call that is to fail next; null: none. */
+  /** The next fault to inject, or null. */
   fault: FaultRule | null = null;
-  /** How many have failed. */
+  /** Number of faults injected so far. */
   faultCount = 0;
-  /** Syncs of files like that stay under way; null: none. */
+  /** Fsyncs of files that match this pattern stay in progress until it is reset to null. */
   heldSyncs: RegExp | null = null;
-  /** Without chance, the newest of the waiting calls takes effect first. */
+  /** Whether `performOne(null)` picks the newest waiting call instead of the oldest. */
   isNewestFirst = false;
   #skippedCount = 0;
-  /** What a call has failed on: no such call may be made on it again (S8). */
+  /**
+   * The operation that failed on each file or directory. It must not be retried (invariant
+   * `no-ack-after-io-error`).
+   */
   readonly #failed = new Map<NodeId, FaultRule["operation"]>();
   readonly #inner: MemoryDisk;
   readonly #root: Name = { node: ROOT, entries: new Map() };
@@ -74,17 +79,17 @@ export class RecordingDisk implements Disk {
     this.#nextNode = nodes.length + 1;
   }
 
-  /** Calls that wait, but for syncs that are held. */
+  /** Number of waiting calls, excluding held fsyncs. */
   get pendingCount(): number {
     return this.#pending.length - this.heldCount;
   }
 
-  /** Syncs that are held under way. */
+  /** Number of fsyncs held by `heldSyncs`. */
   get heldCount(): number {
     return this.#pending.filter((call) => this.#isHeld(call)).length;
   }
 
-  /** Lets one waiting call take effect: the oldest, or any that chance picks. */
+  /** Completes one waiting call: a random one, or the oldest if `random` is null. */
   performOne(random: Random | null): void {
     const ready = this.#pending.filter((call) => !this.#isHeld(call));
     const first = this.isNewestFirst ? ready.length - 1 : 0;
@@ -98,7 +103,7 @@ export class RecordingDisk implements Disk {
     return syncedPath !== null && this.heldSyncs?.test(syncedPath) === true;
   }
 
-  /** The process has died: what it still waited for does not happen, and its locks are free. */
+  /** Simulates a process crash: drops the waiting calls and releases the locks. */
   killProcess(): void {
     this.#pending = [];
     this.heldSyncs = null;
@@ -132,7 +137,10 @@ export class RecordingDisk implements Disk {
     });
   }
 
-  /** A directory goes entry by entry, as it does on a real disk. */
+  /**
+   * Removes a file or directory. A directory's entries are unlinked one by one, as on a real file
+   * system.
+   */
   remove(path: string): Promise<void> {
     const where = caller(`remove ${path}`);
     return this.#later(async () => {
@@ -240,7 +248,10 @@ export class RecordingDisk implements Disk {
     }, syncedPath);
   }
 
-  /** A call that was under way when another one failed is none. */
+  /**
+   * Records a retry if this operation has already failed on the node. A call issued before the
+   * failure does not count.
+   */
   #noteRetry(operation: FaultRule["operation"], node: NodeId, where: () => string): void {
     if (this.#failed.get(node) !== operation) return;
     this.events.push({ kind: "fact", fact: { kind: "retried", what: where() }, where });
@@ -308,7 +319,10 @@ function namesOf(path: string): string[] {
   return path.split("/").filter((name) => name !== "");
 }
 
-/** The call and, when somebody asks, the innermost line of the product that made it. */
+/**
+ * Returns a function that lazily describes a disk call and its innermost call site in src/storage
+ * or src/raft.
+ */
 function caller(what: string): () => string {
   const error = new Error();
   return () => {

@@ -9,7 +9,7 @@ import type { Workload } from "./workload.ts";
 import { WORKLOADS } from "./workloads.ts";
 import { Interrupted, World } from "./world.ts";
 
-/** A trace to explore, from one of its events on. */
+/** A workload's trace, to be explored from `firstEvent` on. */
 export interface Recording {
   readonly name: string;
   readonly seed: number;
@@ -17,9 +17,12 @@ export interface Recording {
   readonly firstEvent: number;
 }
 
-/** Of a long workload the lives after a crash in it, at any event: recovery, traced and crashed in turn. */
+/**
+ * Name suffix of recordings that crash a workload at a random event and then trace the recovery, so
+ * that it can be crashed too.
+ */
 const AFTER_CRASH = "/crash";
-/** Of a short workload every recovery from every state of it. */
+/** Name suffix of recordings that trace the recovery from every crash state of a short workload. */
 const RECOVERY = "/recovery";
 
 export function recordingNames(): string[] {
@@ -30,7 +33,7 @@ export function recordingNames(): string[] {
   });
 }
 
-/** The workload that a recording is of. */
+/** Returns the workload that a recording runs. */
 export function workloadOf(recordingName: string): Workload {
   const name = recordingName.replace(/\/.*/, "");
   const workload = WORKLOADS.find((each) => each.name === name);
@@ -38,35 +41,37 @@ export function workloadOf(recordingName: string): Workload {
   return workload;
 }
 
-/** Whether all of its states are looked at: its trace is short. */
+/** Whether the recording's trace is short enough to explore every state. */
 export function isShort(recordingName: string): boolean {
   return workloadOf(recordingName).kind === "short" && !recordingName.endsWith(AFTER_CRASH);
 }
 
-/** Whether it is every recovery of a short workload. */
+/** Whether the name stands for all recoveries of a short workload. */
 export function isRecovery(recordingName: string): boolean {
   return recordingName.endsWith(RECOVERY);
 }
 
-/** Of one moment of a short trace, which has fewer. */
+/** A per-crash-point limit that no short trace reaches. */
 const ALL_STATES = 20_000;
 
-/** How many states of one moment are looked at. */
+/** Returns the max number of states to explore per crash point. */
 export function limitOf(recordingName: string): number {
   const { recoveryLimit } = workloadOf(recordingName);
   if (!isShort(recordingName)) return 60;
   return (isRecovery(recordingName) ? recoveryLimit : undefined) ?? ALL_STATES;
 }
 
-/** Whether no state of it may be left out. */
+/** Whether the recording must be explored exhaustively. */
 export function isToBeExhausted(recordingName: string): boolean {
   return limitOf(recordingName) === ALL_STATES;
 }
 
 /**
- * Runs the workload; the recordings are many for every recovery of it, and one otherwise. Seed 0 lets
- * calls take effect in the order in which they came; any other seed shuffles those that run side by
- * side, and chooses the crashes. Of the recoveries there is only one in `oneIn`.
+ * Runs a workload and yields its recording. For a "/recovery" name, yields one recording for every
+ * `oneIn`th recovery.
+ *
+ * With seed 0, disk calls complete in order. Other seeds shuffle concurrent calls. The seed also
+ * selects the crashes.
  */
 export async function* record(name: string, seed: number, oneIn = 1): AsyncGenerator<Recording> {
   const workload = workloadOf(name);
@@ -86,7 +91,7 @@ async function firstLife(workload: Workload, seed: number, stopAt: number): Prom
   return world;
 }
 
-/** With what was prepared, all of it durable. */
+/** Creates the world for a workload. Everything that its `prepare` step wrote is durable. */
 async function worldOf(workload: Workload, seed: number): Promise<World> {
   const { setup, prepare, damage, damaged } = workload;
   const random = scheduleOf(seed);
@@ -102,7 +107,10 @@ async function worldOf(workload: Workload, seed: number): Promise<World> {
   return new World(setup, { random, after: { image, facts } });
 }
 
-/** A life after each state of a short workload, whatever the cut was. */
+/**
+ * Yields the recovery from each crash state of a short workload, after a power loss and after a
+ * process crash.
+ */
 async function* recoveries(
   workload: Workload,
   name: string,
@@ -115,7 +123,8 @@ async function* recoveries(
   for (const { at, facts, states } of momentsOf({ name, seed: 0, world, firstEvent: 0 }, limit)) {
     for (const state of states) {
       if (state.cut === "process") continue;
-      // What was promised differs; what is found may not.
+      // The same image can recur with different guarantees, so the number of facts is part of the
+      // key.
       const key = `${state.key} ${facts.length}`;
       if (known.has(key)) continue;
       known.add(key);
@@ -139,11 +148,11 @@ async function* recoveries(
   }
 }
 
-/** It must take batches again, up to where something was that recovery has removed. */
+/** Recovers and then appends enough to overwrite the positions of batches that recovery removed. */
 async function recoveryOf(world: World, workload: Workload): Promise<void> {
   const { batchValueBytes = 60, prepare } = workload;
   await world.start();
-  // The life before has made its first log, or was to do so.
+  // The crash may have come before the first log was created.
   if (prepare === undefined && world.logs.length === 0) await world.create("t");
   for (const { id } of world.logs) {
     world.append(id, { isIdempotent: true, valueBytes: batchValueBytes });
@@ -152,7 +161,10 @@ async function recoveryOf(world: World, workload: Workload): Promise<void> {
   await world.settle();
 }
 
-/** One to three crashes, each at any event of the life before; the last life is explored. */
+/**
+ * Crashes a workload one to three times, each at a random event of the previous run. Only the last
+ * run is explored.
+ */
 async function livesAfterCrashes(
   workload: Workload,
   seed: number,
@@ -165,7 +177,8 @@ async function livesAfterCrashes(
     const eventCount = world.trace.events.length - firstEvent;
     const at = firstEvent + randomBelow(random, eventCount + 1);
     if (crash === 0 && randomBelow(random, 4) === 0) {
-      // The same again up to there: now the process dies, and its successor finds the page cache.
+      // Rerun up to that event and kill the process, so that the next one finds the page cache
+      // intact.
       world = await firstLife(workload, seed, at);
       world.stopAt = Infinity;
       world.kill();
@@ -203,7 +216,7 @@ function factsOf(events: readonly TraceEvent[]): Fact[] {
   return events.flatMap((event) => (event.kind === "fact" ? [event.fact] : []));
 }
 
-/** Starts, appends to all logs, and perhaps stops in order. */
+/** Starts the node, appends to all logs, and sometimes shuts down cleanly. */
 async function lifeAfterCrash(world: World, random: Random): Promise<void> {
   await world.start();
   for (const { id } of world.logs) {

@@ -14,10 +14,16 @@ import {
 } from "./workload.ts";
 import type { World } from "./world.ts";
 
-/** Of a value with which a batch fills a page: so a lost truncation can leave whole batches. */
+/**
+ * The value size at which a batch fills exactly one page, so that a lost truncation can bring back
+ * whole batches.
+ */
 const PAGE_VALUE_BYTES = 4023;
 
-/** Topic t with so many batches, four of which fill a segment, stopped in order unless told. */
+/**
+ * Returns a script that fills topic t with `count` batches (four per segment) and, by default,
+ * shuts down cleanly.
+ */
 function prepared(count: number, isStopped = true, path = "/data"): Script {
   return async (world) => {
     await world.start();
@@ -32,14 +38,17 @@ function prepared(count: number, isStopped = true, path = "/data"): Script {
   };
 }
 
-/** The first that a world makes. */
+/** The id of the first partition that a World creates. */
 const FIRST_PARTITION: PartitionId = {
   topic: "t",
   partitionIndex: 0,
   topicId: Buffer.alloc(16, 1).toString("base64url") as Uuid,
 };
 
-/** One bit of the topic's id has rotten: who asks for the partition by its id still gets it (E14). */
+/**
+ * Flips one bit of the topic id in partition.metadata. Opening the partition by its correct id must
+ * still work.
+ */
 function withFlippedMetadata(image: Image): Image {
   const path = "/data/t-0/partition.metadata";
   const content = Buffer.from(must(image.files.get(path), "the partition was made"));
@@ -47,7 +56,10 @@ function withFlippedMetadata(image: Image): Image {
   return { ...image, files: new Map(image.files).set(path, content) };
 }
 
-/** A bit of the second batch has rotten, in a segment that nobody scans at the start (R10). */
+/**
+ * Flips one bit of the second batch, in a segment that recovery does not scan (rule
+ * `repair-from-replica`).
+ */
 function withRottenBatch(image: Image): Image {
   const path = "/data/t-0/00000000000000000000.log";
   const content = Buffer.from(must(image.files.get(path), "there is a segment"));
@@ -56,7 +68,10 @@ function withRottenBatch(image: Image): Image {
   return { ...image, files: new Map(image.files).set(path, content) };
 }
 
-/** The log goes to another directory. A start that finds both asks the first. */
+/**
+ * Returns a workload that moves the log between directories. Both directions are tested, because a
+ * start that finds two copies checks the first directory first.
+ */
 function moved(name: string, from: string, to: string): Workload {
   const setup: Setup = { logDirs: ["/one", "/two"], hasMetadata: false, configs: {} };
   return {
@@ -69,7 +84,7 @@ function moved(name: string, from: string, to: string): Workload {
   };
 }
 
-/** One thing done with topic t after a start. */
+/** Returns a script that starts the node and runs `script` on topic t. */
 function after(script: (world: World, id: World["logs"][number]["id"]) => Promise<void>): Script {
   return async (world) => {
     await world.start();
@@ -79,12 +94,15 @@ function after(script: (world: World, id: World["logs"][number]["id"]) => Promis
   };
 }
 
-/** One trace for each thing that changes files: every state of it, and every recovery from those. */
+/**
+ * One short workload for each operation that changes files. Every crash state is explored, and so
+ * is every recovery from those states.
+ */
 export const SHORT_WORKLOADS: readonly Workload[] = [
   {
     name: "short-format",
     kind: "short",
-    // Below one that is made as well.
+    // The log directory's parent must be created too.
     setup: { ...ONE_DIRECTORY, logDirs: ["/srv/data"] },
     script: async (world) => {
       await world.start();
@@ -132,13 +150,15 @@ export const SHORT_WORKLOADS: readonly Workload[] = [
     }),
   },
   {
-    // The second of two syncs counts with the first, whichever ends before the other.
+    // Of two overlapping fsyncs, the second counts only once the first has completed, in either
+    // completion order.
     name: "short-two-syncs",
     kind: "short",
     setup: setupOf({ segmentBytes: 1200 }),
     prepare: prepared(1),
     script: after(async (world, id) => {
-      // The new epoch's file is synced with the first batch, alone.
+      // Append one batch first, so that the fsync of the new leader epoch's checkpoint is out of
+      // the way.
       world.append(id);
       await world.settle();
       for (const isNewestFirst of [false, true]) {
@@ -234,7 +254,7 @@ export const SHORT_WORKLOADS: readonly Workload[] = [
     kind: "short",
     setup: setupOf({}),
     prepare: prepared(5),
-    // Up to where the segment began that was removed, in no newer epoch.
+    // Refill the log up to the removed segment's base offset, in the same epoch.
     script: after(async (world, id) => {
       await world.truncate(id, 2);
       for (let count = 0; count < 2; count += 1) world.append(id, { isIdempotent: true });
@@ -264,7 +284,7 @@ export const SHORT_WORKLOADS: readonly Workload[] = [
     }),
   },
   {
-    // A follower's that has nothing yet: its directory is not made.
+    // An empty follower log, whose directory does not exist yet.
     name: "short-restart-empty",
     kind: "short",
     setup: setupOf({}),
@@ -285,7 +305,8 @@ export const SHORT_WORKLOADS: readonly Workload[] = [
     }),
   },
   {
-    // Their start is durable, and they are not: their offsets must not be given out again.
+    // The new log start offset is durable, but the deleted records are not. Their offsets must not
+    // be reused.
     name: "short-delete-records-unflushed",
     kind: "short",
     setup: setupOf({ flushMessages: 2 }),
@@ -306,7 +327,8 @@ export const SHORT_WORKLOADS: readonly Workload[] = [
     }),
   },
   {
-    // Names of a removed segment go in any order: one without its .txnindex has no aborted transactions.
+    // A segment's files are deleted in any order, and one left without its .txnindex would hide
+    // aborted transactions.
     name: "short-retention-aborted",
     kind: "short",
     setup: setupOf({}),
@@ -336,20 +358,20 @@ export const SHORT_WORKLOADS: readonly Workload[] = [
       await world.settle();
       await world.stop();
     },
-    // A round of the cleaner, and the end of what it has replaced.
+    // Let a compaction and the deletion of the replaced segments happen.
     script: after(async (world) => {
       for (let turn = 0; turn < 5; turn += 1) await world.advance(20_000);
     }),
   },
   {
-    // Of two segments that become one only the second has a .txnindex.
+    // Two segments are merged, and only the second has a .txnindex.
     name: "short-compaction-aborted",
     kind: "short",
     setup: setupOf({ ...COMPACTED, segmentMs: 1_000 }),
     prepare: async (world) => {
       await world.start();
       const id = await world.create("t");
-      // The cleaner has looked, and does not look again before the stop.
+      // Let the cleaner's first pass go by. The next one comes only after the restart.
       await world.advance(1_500);
       world.append(id, { records: keyed("a", "1", 30) });
       await world.advance(2_000);

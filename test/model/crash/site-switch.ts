@@ -1,18 +1,23 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 
 /**
- * The switch of every call site that syncs. Sources that were rewritten for the mutation run call
- * `syncSite(id, call)` around each of them (mutations.ts); one at a time can be turned off, and only
- * while a workload is recorded. The plain run never gets here: nothing is rewritten.
+ * Set within a call whose fsyncs are disabled.
+ *
+ * The mutation test (mutations.ts) rewrites the sources to wrap each fsync call site in
+ * `syncSite(id, call)`. One site at a time can then be disabled while a workload is recorded. A
+ * normal run uses the unmodified sources.
  */
 const suppressed = new AsyncLocalStorage<true>();
 const reached = new Set<string>();
-/** Of each disk that records: how many events it had seen when a site was first turned off. */
+/** For each recording disk, the trace length when the disabled site was first reached. */
 const turnedOffEvents = new WeakMap<object, number>();
 let currentDisk: { readonly events: readonly unknown[] } | null = null;
 let turnedOff: { readonly id: string; readonly isSkipped: boolean } | null = null;
 
-/** What a rewritten call site does: the call, or the call without its syncs, or nothing at all. */
+/**
+ * Runs a wrapped call site: normally if it is enabled, and otherwise without its fsyncs or not at
+ * all.
+ */
 function syncSite(id: string, call: () => unknown): unknown {
   reached.add(id);
   if (turnedOff?.id !== id) return call();
@@ -27,22 +32,28 @@ declare global {
 }
 globalThis.holdfastSyncSite = syncSite;
 
-/** Whether the caller is part of a call whose syncs do nothing. */
+/** Whether the caller runs within a disabled call site, whose fsyncs must have no effect. */
 export function areSyncsSuppressed(): boolean {
   return suppressed.getStore() === true;
 }
 
-/** The disk that records from now on. */
+/** Registers the disk that is currently recording. */
 export function useDisk(disk: { readonly events: readonly unknown[] }): void {
   currentDisk = disk;
 }
 
-/** After how many events of that disk a site was first turned off; undefined: never. */
+/**
+ * Returns the disk's trace length when the disabled site was first reached, or undefined if it
+ * never was.
+ */
 export function turnedOffAt(disk: object): number | undefined {
   return turnedOffEvents.get(disk);
 }
 
-/** Runs the recording with one site turned off (null: none), and tells which sites it came by. */
+/**
+ * Runs `record` with one call site disabled (none if null), and returns its result and the sites
+ * that it reached.
+ */
 export async function recordingWith<T>(
   site: { readonly id: string; readonly isSkipped: boolean } | null,
   record: () => Promise<T>,

@@ -3,14 +3,21 @@ import { tmpdir } from "node:os";
 import { join, relative, resolve } from "node:path";
 import ts from "typescript";
 
-/** A call that makes something durable, by itself or in what it calls. */
+/** A call in the broker's source that fsyncs, directly or through the called function. */
 export interface SyncSite {
-  /** File, function and callee: it stays when lines are added above. */
+  /**
+   * File, enclosing function and callee. It has no line number, so it is stable under unrelated
+   * edits.
+   */
   readonly id: string;
-  /** Turned off, it is not made at all; otherwise it is made, and all syncs in it do nothing. */
+  /**
+   * Whether disabling the site skips the call. Otherwise the call runs, but its fsyncs have no
+   * effect.
+   */
   readonly isSkipped: boolean;
 }
 
+/** A SyncSite with its position in the source file. */
 export interface PlacedSite extends SyncSite {
   readonly path: string;
   readonly line: number;
@@ -20,21 +27,28 @@ export interface PlacedSite extends SyncSite {
 
 const SYNCS: ReadonlySet<string> = new Set(["datasync", "syncDir"]);
 
-/** Disks themselves: what they do with a sync is what the model is about, and tested beside them. */
+/** Excludes the disk implementations. The model replaces them, and they have their own tests. */
 const DISKS = /\/src\/storage\/disk\//;
 
-/** What only several nodes come by: those are left out in `npm run test:model:quorum -- --planted`. */
+/**
+ * Excludes code that only a multi-node quorum reaches. `npm run test:model:quorum -- --planted`
+ * covers its fsyncs.
+ */
 const QUORUM = /\/src\/raft\/(bootstrap\/|log\/(snapshot-file|snapshots)\.ts$)/;
 const QUORUM_SITES: ReadonlySet<string> = new Set([
   "src/raft/log/durable-point.ts retreat #replace",
 ]);
 
-/** Functions that share one sync among their callers: each call of them counts, and is left out. */
+/**
+ * Functions that share one fsync among several callers. Each call to them is a site that can be
+ * skipped.
+ */
 const SHARED: ReadonlySet<string> = new Set(["DirectorySync.sync"]);
 
 /**
- * Every call of `datasync` and `syncDir` in src/storage and src/raft, and every call of a function
- * that makes one (`replaceFile`, say): the caller decides about durability as well.
+ * Finds every call of `datasync` and `syncDir` in src/storage and src/raft, and every call of a
+ * function that contains one (`replaceFile`, for example), since its callers rely on that fsync
+ * too.
  */
 export function findSyncSites(root: string): PlacedSite[] {
   const program = openProgram(root);
@@ -73,7 +87,7 @@ export function findSyncSites(root: string): PlacedSite[] {
   return sites;
 }
 
-/** A copy of sources and tests in which each site passes through `holdfastSyncSite`. */
+/** Copies the sources and tests to a temporary folder, wrapping each site in `holdfastSyncSite`. */
 export function rewrittenCopy(
   root: string,
   sites: readonly PlacedSite[],
@@ -131,7 +145,7 @@ function calleeText({ expression }: ts.CallExpression): string {
   return ts.isPropertyAccessExpression(expression) ? expression.name.text : expression.getText();
 }
 
-/** The named function around a node; one without a name belongs to the one around it. */
+/** Returns the innermost named function or method that contains `node`. */
 function ownerOf(node: ts.Node): ts.MethodDeclaration | ts.FunctionDeclaration | null {
   let at = node;
   while (!ts.isSourceFile(at)) {
@@ -141,7 +155,7 @@ function ownerOf(node: ts.Node): ts.MethodDeclaration | ts.FunctionDeclaration |
   return null;
 }
 
-/** What is called in a constructor, or in the making of a constant, has no named function around it. */
+/** Returns the name of the enclosing function, or "-" in a constructor or at the top level. */
 function ownerText(call: ts.CallExpression): string {
   return ownerOf(call)?.name?.getText() ?? "-";
 }
@@ -150,7 +164,7 @@ function declarationOf(checker: ts.TypeChecker, call: ts.CallExpression): ts.Nod
   return checker.getResolvedSignature(call)?.declaration ?? null;
 }
 
-/** Whether it is told not to sync: its parameter `isSynced` is false. */
+/** Whether the call passes `false` for the callee's `isSynced` parameter, and so does not fsync. */
 function saysNotSynced(declaration: ts.Node, call: ts.CallExpression): boolean {
   if (!ts.isMethodDeclaration(declaration)) return false;
   const at = declaration.parameters.findIndex((each) => each.name.getText() === "isSynced");

@@ -1,16 +1,18 @@
 import type { Fact } from "./history.ts";
 
-/** A file or directory by identity, as an inode is. The root of an image is 0. */
+/**
+ * Identifies a file or directory independently of its name, like an inode number. The root is 0.
+ */
 export type NodeId = number;
 export const ROOT: NodeId = 0;
 
-/** One entry of a directory. */
+/** A directory entry: a name within a directory. */
 export interface Slot {
   readonly directory: NodeId;
   readonly name: string;
 }
 
-/** One change that a process makes, as it arrives in the page cache. */
+/** One file system change, at the time it reaches the page cache. */
 export type Change =
   | {
       readonly kind: "link";
@@ -28,31 +30,36 @@ export type Change =
     }
   | { readonly kind: "truncate"; readonly node: NodeId; readonly length: number };
 
-/** A sync that has resolved: what had happened before event `coveredEvents` is durable. */
+/**
+ * A completed fsync. It makes the node's changes among the first `coveredEvents` events durable.
+ */
 export interface Sync {
   readonly kind: "datasync" | "syncDir";
   readonly node: NodeId;
   readonly coveredEvents: number;
 }
 
-/** A sync was refused: the kernel may have dropped what it was to keep, and says so only once. */
+/** A failed fsync. The kernel may have dropped the dirty data, and reports the error only once. */
 export interface FailedSync {
   readonly kind: "failed-sync";
   readonly node: NodeId;
 }
 
-/** What happened, in order: changes, syncs, and what the product has promised in between. */
+/**
+ * One entry of a trace: a file system change, an fsync, or a fact about what the storage layer
+ * guaranteed.
+ */
 export type TraceEvent = (
   | Change
   | Sync
   | FailedSync
   | { readonly kind: "fact"; readonly fact: Fact }
 ) & {
-  /** Path and call site, for messages. */
+  /** Describes the path and call site, for error messages. */
   readonly where: () => string;
 };
 
-/** Everything on a disk, by path: what a machine starts from. */
+/** The full contents of a disk, by path. */
 export interface Image {
   readonly files: ReadonlyMap<string, Buffer>;
   readonly directories: readonly string[];
@@ -65,7 +72,10 @@ export interface Trace {
 
 export const EMPTY_IMAGE: Image = { files: new Map(), directories: [] };
 
-/** The nodes of a base image, numbered in the order of their paths: recorder and model agree on them. */
+/**
+ * Numbers the files and directories of a base image in path order, so that the recorder and the
+ * model use the same ids.
+ */
 export function nodesOf(image: Image): { path: string; node: NodeId; content: Buffer | null }[] {
   const paths = [...image.directories, ...image.files.keys()].sort();
   return paths.map((path, index) => ({

@@ -7,9 +7,12 @@ import {
 import { readEndMarker } from "../../../src/storage/format/end-marker.ts";
 import type { Log } from "../../../src/storage/log/log.ts";
 
-/** What the batches of a log, from its first on, say of transactions: the log must say the same. */
+/**
+ * Derives the open and aborted transactions from a log's batches, to compare them with what the log
+ * reports.
+ */
 export class Transactions {
-  /** The first offset of each producer's open one. */
+  /** The first offset of each producer's open transaction. */
   readonly #open = new Map<number, number>();
   readonly #aborted: string[] = [];
 
@@ -28,8 +31,9 @@ export class Transactions {
   }
 
   /**
-   * X6: the aborted ones are complete; X7: the oldest open one bounds what is stable. After a compaction
-   * one may be listed for longer than its batches are there.
+   * Checks the log's aborted transactions (invariant `no-aborted-reads`) and first unstable offset
+   * (invariant `last-stable-offset-valid`). A compacted log may list aborted transactions whose
+   * batches are gone.
    */
   async faults(log: Log): Promise<string[]> {
     const faults: string[] = [];

@@ -10,30 +10,36 @@ import { limitOf, record, type Recording, workloadOf } from "./recordings.ts";
 import { recordingWith, turnedOffAt } from "./site-switch.ts";
 import type { SyncSite } from "./sync-sites.ts";
 
-/** One recording, by name and seed. */
+/** Identifies a recording by name and seed. */
 export interface RecordingId {
   readonly name: string;
   readonly seed: number;
 }
 
-/** What a worker process is asked, one thing at a time. */
+/** A unit of work for a worker process. */
 export type Task =
   | {
       readonly kind: "explore";
       readonly id: RecordingId;
       readonly state?: string;
-      /** Of the recoveries of a short workload only one in so many. */
+      /** Explore only every Nth recovery of a short workload. */
       readonly oneIn: number;
     }
   | { readonly kind: "reach"; readonly id: RecordingId }
   | MutateTask;
 
-/** Explores the recordings with the site turned off, one after the other, until one shows it. */
+/**
+ * A task that explores the recordings in order, with one call site disabled, until a violation is
+ * found.
+ */
 export interface MutateTask {
   readonly kind: "mutate";
   readonly site: SyncSite;
   readonly ids: readonly RecordingId[];
-  /** Of the recoveries of a short workload only the one of that seed; otherwise all. */
+  /**
+   * Whether to explore only the recovery with the given seed, instead of all recoveries of a short
+   * workload.
+   */
   readonly isExact: boolean;
   readonly maxStates: number;
 }
@@ -43,21 +49,21 @@ export type Answer =
   | { readonly kind: "reached"; readonly siteIds: readonly string[]; readonly eventCount: number }
   | { readonly kind: "mutated"; readonly stateCount: number; readonly violation: Violation | null };
 
-/** What a worker process says. */
+/** The message that a worker sends after each task. */
 export interface Report {
   readonly answer: Answer;
-  /** What it has taken so far. */
+  /** The worker's total CPU time so far. */
   readonly cpuMs: number;
 }
 
 const MAX_VIOLATIONS = 3;
 const MAX_REACH = 400;
-/** How many states of one moment are looked at when a site is searched; then more of each. */
+/** Per-crash-point state limits for the successive passes of a mutation task. */
 const FIRST_LIMITS = [12, 60, Infinity];
-/** Images that are remembered; each costs about a kilobyte. */
+/** Max number of cached images. Each takes about a kilobyte. */
 const MAX_KNOWN = 100_000;
 
-/** By workload: its recordings have images in common, and one setup. */
+/** One prober per workload, whose recordings share a setup and many images. */
 const probers = new Map<string, Prober>();
 
 function proberOf({ name }: RecordingId): Prober {
@@ -88,7 +94,10 @@ export async function perform(task: Task): Promise<Answer> {
   }
 }
 
-/** Of a short workload's recoveries those with the state's number, or one in so many. */
+/**
+ * Explores a recording. For a short workload's recoveries, explores every `oneIn`th, or only the
+ * seed's if a state is given.
+ */
 async function exploreAll(
   { name, seed }: RecordingId,
   oneIn: number,
@@ -107,7 +116,7 @@ async function reach({ id }: Extract<Task, { readonly kind: "reach" }>): Promise
   const recordings = record(id.name, id.seed);
   let eventCount = 0;
   const siteIds = new Set<string>();
-  // A few hundred recoveries come by all that any does.
+  // A few hundred recoveries reach every site that any recovery reaches.
   for (let count = 0; count < MAX_REACH; count += 1) {
     const { result, reached } = await recordingWith(null, () => recordings.next());
     for (const siteId of reached) siteIds.add(siteId);
@@ -122,7 +131,8 @@ async function mutate(task: MutateTask): Promise<Answer> {
   const found = (violation: Violation | null): Answer => {
     return { kind: "mutated", stateCount: findings.stateCount, violation };
   };
-  // A few states of each moment tell most; of many moments that is sooner than all of one.
+  // Breadth first: a few states at many crash points find a violation sooner than all states at
+  // one.
   for (const limit of FIRST_LIMITS) {
     for (const id of task.ids) {
       const violation = await mutateOne(task, id, limit, findings);
@@ -148,14 +158,14 @@ async function mutateOne(
     try {
       ({ result: next, reached } = await recordingWith(site, () => recordings.next()));
     } catch (error) {
-      // A start after a crash that fails, while the workload is recorded, shows it as well.
+      // A failed restart during recording also detects the mutation.
       const texts = [`the workload cannot go on: ${String(error)}`];
       return { recording: `${id.name}@${id.seed}`, state: "-", event: "a crash", texts };
     }
     if (next.done === true) return null;
     const { value } = next;
     if (!reached.has(site.id) || (isExact && value.seed !== id.seed)) continue;
-    // Up to the first call that was left out, all is as the plain run has seen it.
+    // Skip the events before the first disabled call; the normal run covers them.
     const firstEvent = Math.max(value.firstEvent, turnedOffAt(value.world.disk) ?? 0);
     await explore({ ...value, firstEvent }, options, findings);
     const [violation] = findings.violations;
@@ -170,7 +180,7 @@ function cpuMs(): number {
 }
 
 if (process.send !== undefined) {
-  // Whoever asks has ended.
+  // Exit with the parent process.
   process.on("disconnect", () => process.exit());
   process.on("message", (task: Task) => {
     perform(task).then(

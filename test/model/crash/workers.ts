@@ -2,22 +2,22 @@ import { type ChildProcess, fork } from "node:child_process";
 import { join } from "node:path";
 import type { Answer, Report, Task } from "./worker.ts";
 
-/** Processes that work on tasks side by side, each on one at a time. */
+/** A pool of worker processes, each of which runs one task at a time. */
 export class Workers {
   readonly #children: readonly ChildProcess[];
   readonly #cpuMs = new Map<ChildProcess, number>();
 
-  /** `root` holds the sources and tests that they run. */
+  /** `root` is the checkout whose sources and tests the workers run. */
   constructor(root: string, count: number) {
     this.#children = Array.from({ length: count }, () =>
       fork(join(root, "test/model/crash/worker.ts"), {
-        // Most of what a probe makes dies young.
+        // Probes allocate mostly short-lived objects, so enlarge the young generation.
         execArgv: ["--max-semi-space-size=64", "--import", "tsx"],
       }),
     );
   }
 
-  /** Draws tasks while there are any. Throws when a worker ends. */
+  /** Runs all tasks on the pool. Rejects if a worker exits. */
   async run<T extends Task>(
     tasks: Iterator<T>,
     onAnswer: (task: T, answer: Answer) => void,
@@ -33,7 +33,7 @@ export class Workers {
     );
   }
 
-  /** What all have taken so far: the machine may have had other work. */
+  /** The workers' total CPU time, which unlike wall time does not depend on other load. */
   get cpuSeconds(): number {
     return [...this.#cpuMs.values()].reduce((sum, ms) => sum + ms, 0) / 1000;
   }

@@ -5,49 +5,56 @@ import { type Setup, SMALL_CONFIG } from "./node.ts";
 import type { Image } from "./trace.ts";
 import type { World } from "./world.ts";
 
-/** What is done with a machine, step by step. */
+/** A sequence of storage operations performed on a World. */
 export type Script = (world: World) => Promise<void>;
 
-/** A script of a machine's first life. */
+/** A script whose crash states are explored, with its setup. */
 export interface Workload {
   readonly name: string;
   /**
-   * Of a short one every state is looked at, and every state of each recovery from one of them; of a
-   * long one samples, and lives after crashes. In one with a fault a call fails: what lives after that
-   * find is said in README.md.
+   * How the workload is explored (see README.md):
+   * - "short": every crash state, and every crash state of the recovery from each.
+   * - "long": sampled crash states, and sampled runs that continue after crashes.
+   * - "fault": one disk call fails during the script.
    */
   readonly kind: "short" | "long" | "fault";
   readonly setup: Setup;
-  /** A life before, all of which is durable when the script begins; without it the disk is empty. */
+  /**
+   * A script that runs first and whose writes are all durable when `script` begins. Without it the
+   * disk starts empty.
+   */
   readonly prepare?: Script;
-  /** What has become of that on the disk meanwhile. */
+  /** Corrupts the image that `prepare` left. */
   readonly damage?: (image: Image) => Image;
-  /** The batch that is damaged by that: it need not be served until it is repaired. */
+  /** The batch that `corrupt` corrupts. Reads may reject it until it is repaired. */
   readonly damaged?: { readonly topicId: Uuid; readonly offset: number };
   readonly script: Script;
-  /** Of a short one: recoveries are too many to look at each; there are lives after crashes instead. */
+  /**
+   * Set for a short workload with too many recoveries to explore each. Its recoveries are sampled
+   * instead.
+   */
   readonly hasManyRecoveries?: boolean;
-  /** Of a moment of a recovery, where there are too many states to look at each; default: all. */
+  /** Max states per crash point of a recovery. Defaults to all of them. */
   readonly recoveryLimit?: number;
-  /** Of what is appended after a recovery. Default: 60. */
+  /** Value size of the batches appended after a recovery. Defaults to 60. */
   readonly batchValueBytes?: number;
 }
 
 export const ONE_DIRECTORY: Setup = { logDirs: ["/data"], hasMetadata: false, configs: {} };
 
-/** One directory, and the topic t with that config. */
+/** Returns a setup with one log directory, in which topic t has the given config. */
 export function setupOf(config: Partial<LogConfig>): Setup {
   return { ...ONE_DIRECTORY, configs: { t: { ...SMALL_CONFIG, ...config } } };
 }
 
-/** Compacted as soon as there is anything to compact. */
+/** Config overrides that make a log compact as soon as it has a dirty segment. */
 export const COMPACTED: Partial<LogConfig> = {
   cleanupPolicy: { compacts: true, deletes: false },
   minCleanableDirtyRatio: 0,
   deleteRetentionMs: 0,
 };
 
-/** A value of so many bytes; below zero: a tombstone. */
+/** Returns one record whose value is padded to `bytes`. A negative size gives a tombstone. */
 export function keyed(key: string, value: string, bytes: number): readonly NewRecord[] {
   const padded = Buffer.from(value.padEnd(Math.max(0, bytes), "."));
   return [{ key: Buffer.from(key), value: bytes < 0 ? null : padded }];

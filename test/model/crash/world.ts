@@ -20,10 +20,15 @@ import { Node, type Setup, SMALL_CONFIG, WALL_MS } from "./node.ts";
 import { RecordingDisk } from "./recorder.ts";
 import { EMPTY_IMAGE, type Image, type Trace } from "./trace.ts";
 
-/** No script waits longer: a product with a sync turned off may never come to rest. */
+/**
+ * Max steps that a script waits for one operation. With an fsync disabled, the code under test may
+ * never finish.
+ */
 const MAX_STEPS = 10_000;
 
-/** Thrown into a script whose machine has died where it was told to. */
+/**
+ * Thrown into a script when the trace reaches `World.stopAt`, to simulate a crash at that point.
+ */
 export class Interrupted extends Error {
   override readonly name = "Interrupted";
 }
@@ -41,17 +46,18 @@ export interface AppendOptions {
   readonly records?: readonly NewRecord[];
   readonly isIdempotent?: boolean;
   readonly isTransactional?: boolean;
-  /** Which of the producers of this life. */
+  /** Selects one of the current run's producers. */
   readonly producer?: number;
 }
 
 /**
- * A machine with one process on a disk that records all. Scripts of workloads drive it: whatever they
- * wait for (`run`), the machine takes one step after the other until it is there.
+ * A simulated machine that runs the storage layer on a RecordingDisk. Workload scripts call its
+ * methods. While a script waits (`run`), the world completes disk calls one at a time and records
+ * the resulting guarantees as facts.
  */
 export class World {
   readonly setup: Setup;
-  /** Facts of earlier lives, on disks whose changes are all durable or lost by now. */
+  /** Facts from the runs before the last power loss, whose result is the image `base`. */
   readonly earlierFacts: readonly Fact[];
   readonly base: Image;
   readonly disk: RecordingDisk;
@@ -65,17 +71,20 @@ export class World {
   #epoch: number;
   #life: number;
   #sequences = new Map<string, number>();
-  /** What quorum-state is about to say of the process that runs; 0: nothing. */
+  /** The leader epoch in the quorum-state file being written, or 0 if none is. */
   #votedEpoch = 0;
-  /** The process dies once so many events have happened. */
+  /** Trace length at which the script is interrupted. */
   stopAt = Infinity;
 
   constructor(
     setup: Setup,
     options: {
-      /** In which order calls that run side by side take effect; null: as they came. */
+      /**
+       * Picks the order in which concurrent disk calls complete. If null, they complete in call
+       * order.
+       */
       readonly random: Random | null;
-      /** The power was cut: what was left, and what had happened before. */
+      /** To start after a power loss: the surviving image and the facts recorded before it. */
       readonly after?: { readonly image: Image; readonly facts: readonly Fact[] };
     },
   ) {
@@ -95,7 +104,10 @@ export class World {
     this.#watchEpochs();
   }
 
-  /** An epoch is led in when its first batch is written, or when quorum-state was to be durable (K6, K7). */
+  /**
+   * Records that the node leads an epoch once it writes a batch in that epoch or fsyncs the
+   * quorum-state that names it (invariants `vote-persisted` and `epoch-monotonic`).
+   */
   #watchEpochs(): void {
     this.disk.onWrite = (path, bytes) => {
       if (/__cluster_metadata-0\/quorum-state\.tmp$/.test(path)) {
@@ -127,7 +139,7 @@ export class World {
     return must(this.#logs.get(id.topicId), "the log is open").log;
   }
 
-  /** Starts the process and opens the logs of all topics that are not deleted. */
+  /** Starts the node and opens the logs of all topics that have not been deleted. */
   async start(): Promise<void> {
     this.#epoch += 1;
     this.#life += 1;
@@ -168,7 +180,7 @@ export class World {
     this.#forgetProcess();
   }
 
-  /** kill -9: what is in the page cache stays there. */
+  /** Simulates kill -9. The page cache survives. */
   kill(): void {
     this.disk.killProcess();
     this.#note({ kind: "crash", of: "process" });
@@ -211,7 +223,7 @@ export class World {
     this.#note({ kind: "deleted", topicId: id.topicId });
   }
 
-  /** Appends a batch; nothing of it has reached the disk when this returns. */
+  /** Appends a batch. None of it has been written when this returns. */
   append(id: PartitionId, options: AppendOptions = {}): void {
     const { valueBytes = 40, isIdempotent = false, producer = 0 } = options;
     const { isTransactional = false } = options;
@@ -231,7 +243,7 @@ export class World {
     });
   }
 
-  /** The coordinator's marker: the producer's transaction has ended. */
+  /** Appends a transaction marker for the producer, as the coordinator would. */
   endTransaction(id: PartitionId, end: "commit" | "abort", producer = 0): void {
     const key = Buffer.alloc(4);
     key.writeInt16BE(end === "commit" ? 1 : 0, 2);
@@ -258,7 +270,10 @@ export class World {
     await this.run(this.log(id).flush());
   }
 
-  /** Appends two batches, and leaves the syncs of both under way until `disk.heldSyncs` is null again. */
+  /**
+   * Appends two batches and holds both of their fsyncs in progress until `disk.heldSyncs` is reset
+   * to null.
+   */
   async overlapSyncs(id: PartitionId): Promise<void> {
     this.disk.heldSyncs = /\.log$/;
     for (let count = 0; count < 2; count += 1) {
@@ -268,7 +283,7 @@ export class World {
     assert(this.disk.heldCount === 2, "two syncs of the log are under way");
   }
 
-  /** The next batches are of a new leader epoch. */
+  /** Starts a new leader epoch for the following batches. */
   bumpEpoch(): void {
     this.#epoch += 1;
   }
@@ -284,7 +299,7 @@ export class World {
     this.#note({ kind: "truncating", topicId, endOffset });
     await this.run(this.log(id).truncateTo(endOffset));
     this.#note({ kind: "truncated", topicId, endOffset: this.log(id).logEndOffset });
-    // Producers that lost batches would send them again; new ones have none.
+    // Switch to new producer ids, since the old ones would have to resend their truncated batches.
     this.#life += 1;
   }
 
@@ -296,7 +311,10 @@ export class World {
     this.#life += 1;
   }
 
-  /** As the handler does it: the log first, then its checkpoint, then the answer. */
+  /**
+   * Deletes records in the same order as the DeleteRecords handler: advance the log start offset,
+   * checkpoint it, then respond.
+   */
   async deleteRecords(id: PartitionId, offset: number): Promise<void> {
     const { topicId } = id;
     this.#note({ kind: "start-may", topicId, offset });
@@ -307,7 +325,7 @@ export class World {
     this.#note({ kind: "start-must", topicId, offset });
   }
 
-  /** As retention does it: whole segments, which do not come back. */
+  /** Removes whole segments, as retention does. They must not reappear. */
   async removeSegments(id: PartitionId, offset: number): Promise<void> {
     const { topicId } = id;
     this.#note({ kind: "start-may", topicId, offset });
@@ -315,7 +333,9 @@ export class World {
     this.#note({ kind: "start-must", topicId, offset: this.log(id).segmentBaseOffsets[0] ?? 0 });
   }
 
-  /** As the replica manager does it (replica-moves.ts). Nothing is appended meanwhile. */
+  /**
+   * Moves a log to another log directory, as the replica manager does, without concurrent appends.
+   */
   async move(id: PartitionId, path: string): Promise<void> {
     const { topicId } = id;
     const move = await this.run(this.node.manager.beginMove(id, path));
@@ -328,7 +348,10 @@ export class World {
     this.#note({ kind: "moved", topicId, path });
   }
 
-  /** A reader finds the batch damaged, and another replica has it (R10), as repairs.ts does it. */
+  /**
+   * Reads the corrupt batch at `offset`, then repairs it with the original, as if from another
+   * replica (rule `repair-from-replica`).
+   */
   async repair(id: PartitionId, offset: number): Promise<void> {
     const { topicId } = id;
     const log = this.log(id);
@@ -348,13 +371,13 @@ export class World {
     this.#note({ kind: "repaired", topicId, offset });
   }
 
-  /** The metadata log has had the time to note up to where it is durable. */
+  /** Records that the metadata log must by now have persisted its durable offset. */
   noteDurablePoint(): void {
     const { highWatermark } = must(this.node.raft, "the machine has a metadata log");
     this.#note({ kind: "metadata-noted", endOffset: highWatermark });
   }
 
-  /** Steps until the promise settles. Throws Interrupted once `stopAt` is reached. */
+  /** Takes steps until the promise settles. Throws Interrupted when `stopAt` is reached. */
   async run<T>(promise: Promise<T>): Promise<T> {
     let isSettled = false;
     const settle = (): void => {
@@ -364,19 +387,19 @@ export class World {
     for (let steps = 0; ; steps += 1) {
       if (steps > MAX_STEPS) throw new Error("the machine goes round for ever");
       const isBusy = await this.step();
-      // Set while the step ran.
+      // `isSettled` is set asynchronously during the step.
       // oxlint-disable-next-line typescript/no-unnecessary-condition
       if (isSettled) return await promise;
       if (!isBusy) throw new Error("the machine waits for something that never comes");
     }
   }
 
-  /** So many steps, whatever they bring. */
+  /** Takes `count` steps, whether or not there is work. */
   async steps(count: number): Promise<void> {
     for (let step = 0; step < count; step += 1) await this.step();
   }
 
-  /** Until nothing is left to do without time passing. */
+  /** Takes steps until there is no work left at the current time. */
   async settle(): Promise<void> {
     while (await this.step());
   }
@@ -386,7 +409,10 @@ export class World {
     await this.settle();
   }
 
-  /** One call takes effect, or what came after a poll runs. Returns whether there was anything. */
+  /**
+   * Runs the pending `afterPoll` callbacks or completes one disk call. Returns whether there was
+   * any work.
+   */
   async step(): Promise<boolean> {
     await eventLoopTick();
     this.observe();
@@ -399,7 +425,7 @@ export class World {
     return true;
   }
 
-  /** Takes note of every mark that has moved. */
+  /** Records a fact for each log offset or high watermark that has changed. */
   observe(): void {
     for (const [topicId, open] of this.#logs) {
       const { writtenEndOffset: writtenEnd, flushedEndOffset: flushedEnd } = open.log;
@@ -421,7 +447,7 @@ export class World {
 
   #value(bytes: number): Buffer {
     const value = Buffer.alloc(bytes);
-    // No two values alike, and no zeros: what a hole leaves must not pass for data.
+    // Make values distinct and free of zeros, so that a hole cannot pass for data.
     for (let at = 0; at < bytes; at += 1)
       value[at] = 1 + ((this.disk.events.length * 31 + at * 7) % 255);
     return value;
@@ -432,7 +458,7 @@ function marksOf({ writtenEnd, flushedEnd, safeEnd }: Omit<OpenLog, "id" | "log"
   return `${writtenEnd} ${flushedEnd} ${safeEnd}`;
 }
 
-/** Time passes when the script says so. */
+/** A clock that advances only when the script calls `advance`. */
 class StepClock implements Clock {
   #nowMs: number;
   #polls: (() => void)[] = [];
@@ -471,7 +497,7 @@ class StepClock implements Clock {
     return polls.length > 0;
   }
 
-  /** Runs what is due, in order. */
+  /** Advances the time and runs the timers that are due, in order. */
   advance(ms: number): void {
     this.#nowMs += ms;
     const due = this.#timers.filter(({ dueMs }) => dueMs <= this.#nowMs);

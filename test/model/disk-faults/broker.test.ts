@@ -8,7 +8,9 @@ import { until } from "../../support/until.ts";
 
 const TOPIC = "orders";
 
-/** A broker with two log directories and a file of faults, and a client that gives up at once. */
+/**
+ * Starts a broker with two log directories and a fault file, and a producer that does not retry.
+ */
 async function world(folder: string) {
   const faultsPath = join(folder, "faults.json");
   const [a, b] = [join(folder, "a"), join(folder, "b")];
@@ -48,7 +50,7 @@ async function world(folder: string) {
   const writeFaults = (rules: readonly object[]): void => {
     writeFileSync(faultsPath, JSON.stringify(rules));
   };
-  /** New rules hold when the broker has said so. */
+  /** Replaces the fault rules and waits until the broker logs that they are active. */
   const setFaults = async (target: BrokerProcess, rules: readonly object[]): Promise<void> => {
     const count = linesAbout(target, "faults of the disk are active");
     writeFaults(rules);
@@ -68,7 +70,10 @@ function linesAbout(broker: BrokerProcess, text: string): number {
   return broker.output.split("\n").filter((line) => line.includes(text)).length;
 }
 
-/** How soon it is, the matrix tells, where time is simulated. */
+/**
+ * Waits until a send succeeds. The fault matrix, which runs on simulated time, checks how soon that
+ * happens.
+ */
 function healed(send: () => Promise<string>): Promise<void> {
   return until(async () => (await send()) === "acked", "room has healed the directory");
 }
@@ -104,10 +109,11 @@ test("a failed sync takes its directory offline, not the process; a restart has 
     ]);
     expect(await send(inB)).toContain("Disk error");
     expect(broker.output).toContain("Log directory is offline");
-    // Not tried again: the rule has fired once, and it stays so.
+    // The rule fires only once, but the fsync is not retried and the directory stays offline.
     expect(await send(inB)).toContain("Disk error");
     expect(await send(inA)).toBe("acked");
-    // The metadata's directory fails as well: the process lives, and serves what it has.
+    // Now fail the directory with the metadata log too. The process must keep running and
+    // responding.
     await setFaults(broker, [{ operation: "datasync", path: `${a}/**`, sticky: true, fault }]);
     expect(await send(inA)).toContain("Disk error");
     expect(await send(inA)).toContain("Disk error");
@@ -152,7 +158,7 @@ test("a start without room for the metadata waits until there is some", async ()
     expect([await at.send(at.inA), await at.send(at.inB)]).toEqual(["acked", "acked"]);
     await at.producer.disconnect();
     await at.broker.kill9();
-    // Room comes after so many refusals, one for each attempt, wherever it was made.
+    // Each startup attempt hits one of the three injected errors; the fourth succeeds.
     const fault = { kind: "error", code: "ENOSPC" };
     at.writeFaults([
       { operation: ["create", "writev"], path: `${at.a}/**`, after: 1, times: 3, fault },

@@ -5,15 +5,21 @@ import type { DiskCall, FaultyDisk } from "../../../src/storage/disk/faulty-disk
 import { DIRECTORIES, Machine } from "./machine.ts";
 import { type Stage, Workload } from "./workload.ts";
 
-/** A call site of ours, and the kind of file that it is called for. */
+/**
+ * The disk call into which a fault is injected: a call site, a kind of file, and a point in the
+ * workload.
+ */
 export interface Target {
   readonly site: string;
   readonly operation: FaultRule["operations"][number];
-  /** A pattern of FaultRule; it names the directory that is to suffer. */
+  /** A FaultRule path pattern. It also determines which log directory is affected. */
   readonly path: string;
-  /** The part of the workload in which it happens. */
+  /** The workload stage in which the call is made. */
   readonly stage: Stage;
-  /** That is, when the power has come so often, after so many of these calls. */
+  /**
+   * The machine's boot count at that stage. `after` is the number of matching calls since that boot
+   * to let pass.
+   */
   readonly boot: number;
   readonly after: number;
 }
@@ -21,7 +27,9 @@ export interface Target {
 export const FAULTS = ["EIO once", "EIO always", "ENOSPC", "short write", "room taken"] as const;
 export type FaultName = (typeof FAULTS)[number];
 
-/** What the page cache meets where others have taken the room that there was at the write. */
+/**
+ * Rules for the device below the page cache: the disk filled up between a write and its writeback.
+ */
 const ROOM_TAKEN: readonly NewFaultRule[] = [
   {
     operations: ["writev"],
@@ -36,26 +44,28 @@ export interface Verdict {
   readonly violations: readonly string[];
 }
 
-/** How many steps of the script follow the fault. */
+/** Number of script steps to run after the fault. */
 const STEPS_AFTER = 12;
 const ROOM_COMES_AFTER_MS = 3_000;
-/** Within so long after room has come all is served. */
+/** Time after space is freed within which all partitions must be served again. */
 const HEALS_WITHIN_MS = 5_000;
-/** What it takes to try every partition once. */
+/** Time allowed for trying every partition once. */
 const SERVES_WITHIN_MS = 1_000;
 
-/** One run of the workload, with one fault. */
+/**
+ * One run of the workload with one injected fault, and the checks of how the storage layer reacts.
+ */
 export class FaultRun {
   readonly #target: Target;
   readonly #fault: FaultName;
   readonly #machine: Machine;
   readonly #workload: Workload;
   readonly #violations: string[] = [];
-  /** Syncs that have failed, by process and path. */
+  /** Failed fsyncs, as "process number, path". */
   readonly #failedSyncs = new Set<string>();
   #firedCount = 0;
   #stepsAfter = 0;
-  /** When room came; null: it is not there yet, or is not what is missing. */
+  /** Time at which space was freed. Null before that, or if the fault is not a full disk. */
   #roomMs: number | null = null;
   #outcome = "borne";
 
@@ -133,7 +143,10 @@ export class FaultRun {
     });
   }
 
-  /** What a sync was to keep is gone, whatever its reason (R9). */
+  /**
+   * Whether the directory must recover on its own once space is freed. A failed fsync is final,
+   * whatever its error (rule `fsync-failure-is-final`).
+   */
   #heals(): boolean {
     if (this.#fault === "room taken") return true;
     const { fault } = this.#rule();
@@ -157,25 +170,28 @@ export class FaultRun {
     const { life } = this.#workload;
     if (life === null) {
       if (this.#workload.refusedStartCount === 0) return;
-      // The metadata's directory is broken. Whoever supervises the process starts it again.
+      // The metadata log's directory failed at startup. Restart, as a process supervisor would.
       this.#outcome = "start refused";
       this.#machine.disk.setRules([]);
       await this.#workload.start();
       return;
     }
     const offline = life.manager.directories.filter(({ isOnline }) => !isOnline);
-    // Not only the log that was refused: nothing in the directory can be trusted any more (R9).
+    // The whole directory must go offline, not only the affected log (rule
+    // `fsync-failure-is-final`).
     const broken = DIRECTORIES.find((each) => isIn(this.#target.path, each));
     if (broken !== undefined && !offline.some(({ path }) => path === broken)) {
       this.#violations.push(`${broken} is online after ${this.#fault}`);
     }
     const paths = offline.map(({ path }) => path).join(", ");
-    // One that was broken when it was opened waits for the next start (Kafka, too).
+    // As in Kafka, a directory that failed while being opened stays unusable until the next start.
     const isUnusable = offline.some(({ directoryId }) => directoryId === null);
     if (offline.length > 0) this.#outcome = isUnusable ? `${paths} not opened` : `${paths} offline`;
   }
 
-  /** Room comes after a while, and so long after it everything is served, by the same process. */
+  /**
+   * Waits until space is freed, then checks that the same process serves all partitions in time.
+   */
   async #healing(): Promise<void> {
     const machine = this.#machine;
     if (this.#roomMs === null) await machine.pass(ROOM_COMES_AFTER_MS);
@@ -184,7 +200,7 @@ export class FaultRun {
       this.#violations.push("no room refused the start");
       return;
     }
-    // A stop that was refused leaves nobody to serve.
+    // If the fault hit a shutdown, no process is running.
     if (this.#workload.life === null) return;
     await machine.pass(Math.max(0, roomMs + HEALS_WITHIN_MS - machine.clock.nowMs()));
     const offline = this.#workload.life.manager.directories.filter(({ isOnline }) => !isOnline);
@@ -198,7 +214,7 @@ export class FaultRun {
     this.#outcome = "healed";
   }
 
-  /** R9: a directory that has failed takes no other with it. */
+  /** Checks that a failed directory does not affect the other one. */
   async #othersServe(): Promise<void> {
     const { path } = this.#target;
     const other = DIRECTORIES.find((each) => !isIn(path, each));
@@ -210,7 +226,10 @@ export class FaultRun {
     if (why !== null) this.#violations.push(`the other directory does not serve: ${why}`);
   }
 
-  /** After the power has gone, on a disk that is well: all that was acknowledged is there. */
+  /**
+   * Simulates a power loss, restarts on a healthy disk, and checks that all acknowledged data
+   * survived.
+   */
   async #judge(): Promise<void> {
     const workload = this.#workload;
     for (const bug of workload.bugs) {
@@ -237,7 +256,7 @@ function faultOf(name: FaultName): FaultRule["fault"] {
     case "short write":
       return { kind: "shortWrite", bytes: 10, code: "ENOSPC" };
     case "room taken":
-      // Only a sign that it is time: what goes wrong does so below the page cache.
+      // A no-op that only triggers #onFault, which then injects the errors below the page cache.
       return { kind: "delay", ms: 0 };
   }
 }

@@ -21,32 +21,40 @@ const CLEANER = {
   maxBytesPerSecond: Infinity,
 };
 
-/** A process on the machine: its logs, and the metadata log in the first directory. */
+/**
+ * The storage layer of one process: the log manager, and the metadata log in the first directory.
+ */
 export interface Life {
   readonly manager: LogManager;
   readonly raft: RaftDriver;
   readonly timers: TimerQueue;
-  /** What the metadata log has delivered. */
+  /** The values that the metadata log has delivered as committed. */
   readonly committed: Set<string>;
 }
 
-/** Time that a promise of the broker may take; a start may wait for room. */
+/**
+ * Simulated time after which an operation counts as stuck. It allows for a start that waits for
+ * disk space.
+ */
 const STUCK_AFTER_MS = 30_000;
 
-/** Something that a promise of the broker never came back from. */
+/** An operation of the storage layer never completed. */
 export class StuckError extends Error {
   override readonly name = "StuckError";
 }
 
-/** A platter, a page cache, and a disk over it on which calls go wrong; processes come and go. */
+/**
+ * A simulated machine with a durable device, a page cache on top of it, and a fault-injecting disk
+ * on top of that. It outlives its processes.
+ */
 export class Machine {
   readonly platter = new MemoryDisk();
   readonly clock = new ManualClock();
-  /** The platter as the page cache meets it. */
+  /** Injects faults between the page cache and the device. */
   readonly faultyPlatter = new FaultyDisk({ disk: this.platter, clock: this.clock });
-  /** Of the process that runs. */
+  /** The disk that the current process uses. */
   disk: FaultyDisk;
-  /** Is given the disk of every later boot. */
+  /** Called with the new disk after each power loss. */
   onBoot: (disk: FaultyDisk) => void = () => undefined;
   #onCall: ((call: DiskCall) => void) | null = null;
   #processCount = 0;
@@ -56,23 +64,25 @@ export class Machine {
     this.disk = this.#boot();
   }
 
-  /** Is told of every call from now on. Their call sites cost much time. */
+  /** Reports every later disk call to `onCall`. Capturing the call sites is slow. */
   record(onCall: (call: DiskCall) => void): void {
     this.#onCall = onCall;
     this.disk.setRecorder(onCall);
   }
 
-  /** How often the power has come so far. */
+  /** Number of boots so far, including the first. */
   get bootCount(): number {
     return this.#bootCount;
   }
 
-  /** Processes that were started so far. */
+  /** Number of processes started so far. */
   get processCount(): number {
     return this.#processCount;
   }
 
-  /** As the broker starts: directories, metadata log. Rejects as that does. */
+  /**
+   * Opens the log directories and the metadata log as the broker does, and fails in the same cases.
+   */
   async start(): Promise<Life> {
     this.#processCount += 1;
     const { clock, disk } = this;
@@ -86,17 +96,17 @@ export class Machine {
     return must(life, "it is wanted");
   }
 
-  /** SIGTERM. */
+  /** Shuts the process down cleanly. */
   async stop(life: Life): Promise<void> {
     await this.run(life.raft.close());
     await this.run(life.manager.close(1));
     life.timers.close();
   }
 
-  /** The power goes: what was not synced is gone. */
+  /** Simulates a power loss and a reboot. Unsynced data is lost. */
   async cutPower(): Promise<void> {
     await this.turns(20);
-    // The dead process reaches the platter no more.
+    // Cut the old process off from the device.
     this.disk.setRecorder(null);
     this.disk.setFaultListener(() => undefined);
     this.disk.setRules([{ times: Infinity, fault: { kind: "error", code: "ENXIO" } }]);
@@ -105,7 +115,7 @@ export class Machine {
     await this.turns(20);
   }
 
-  /** Lets time pass, a second at a time. */
+  /** Advances simulated time in steps of one second. */
   async pass(ms: number): Promise<void> {
     for (let passed = 0; passed < ms; passed += 1_000) {
       await this.clock.advance(Math.min(1_000, ms - passed));
@@ -116,7 +126,9 @@ export class Machine {
     for (let turn = 0; turn < count; turn += 1) await eventLoopTick();
   }
 
-  /** Awaits a promise of the broker; rejects with StuckError when it never settles. */
+  /**
+   * Awaits a promise while advancing simulated time. Rejects with StuckError if it never settles.
+   */
   async run<T>(promise: Promise<T>): Promise<T> {
     const state = { isSettled: false };
     const mark = (): void => {
@@ -176,7 +188,7 @@ export class Machine {
 
   #boot(): FaultyDisk {
     this.#bootCount += 1;
-    // The lock of a dead process is free.
+    // A dead process's locks are released.
     this.platter.freeLocks();
     const { clock } = this;
     const cache = new VolatileDisk(

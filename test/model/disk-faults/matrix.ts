@@ -6,7 +6,7 @@ import { Machine } from "./machine.ts";
 import { findSourceSites } from "./source-sites.ts";
 import { type Stage, Workload } from "./workload.ts";
 
-/** Says what is run while one looks for the reason of a failure: a part of a line of the list. */
+/** For debugging: runs only the cases whose name contains the value of FAULTS. */
 const ONLY = process.env["FAULTS"] ?? "";
 
 const CHANGING = [
@@ -20,7 +20,7 @@ const CHANGING = [
   "syncDir",
 ];
 
-/** The list is run in parts, side by side. */
+/** Number of test files that the matrix is split into, so that they run in parallel. */
 export const PART_COUNT = 2;
 
 interface RecordedCall extends DiskCall {
@@ -28,7 +28,7 @@ interface RecordedCall extends DiskCall {
   readonly boot: number;
 }
 
-/** Every changing call of the whole workload, on a disk that is well. */
+/** Runs the workload without faults and returns all disk calls that modify something. */
 async function recordCalls(): Promise<RecordedCall[]> {
   const calls: RecordedCall[] = [];
   const machine = new Machine();
@@ -49,8 +49,8 @@ async function recordCalls(): Promise<RecordedCall[]> {
 }
 
 /**
- * Each call site once for each kind of file and each stage of the workload, in the second directory
- * where it is called for both.
+ * Returns one target per call site, kind of file and workload stage. Prefers the second log
+ * directory if the call is made in both.
  */
 function targetsOf(calls: readonly RecordedCall[]): Target[] {
   const targets = new Map<string, Omit<Target, "after">>();
@@ -69,7 +69,7 @@ function targetsOf(calls: readonly RecordedCall[]): Target[] {
     .sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
 }
 
-/** How many calls of the target come before its stage, since the power came. */
+/** Counts the target's matching calls between the boot and the start of its stage. */
 function countBefore(calls: readonly RecordedCall[], target: Omit<Target, "after">): number {
   const matchesPath = pathMatcher(target.path);
   const matching = calls.filter(
@@ -92,7 +92,7 @@ interface Line {
   readonly fault: FaultName;
 }
 
-/** Every target with every fault that it can have. */
+/** Combines each target with every fault that applies to it. */
 function linesOf(targets: readonly Target[]): Line[] {
   return targets.flatMap((target) =>
     FAULTS.filter((fault) => canHave(target, fault)).map((fault) => ({
@@ -109,7 +109,7 @@ function canHave({ operation }: Target, fault: FaultName): boolean {
   return fault !== "room taken" || isSync;
 }
 
-/** Declares the tests of one part of the list, from 0 on. */
+/** Declares the tests of one part of the matrix. `part` counts from 0. */
 export async function describeList(part: number): Promise<void> {
   const calls = await recordCalls();
   const targets = targetsOf(calls);

@@ -2,22 +2,28 @@ import { readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import ts from "typescript";
 
-/** A call in the sources that changes the disk, as the recorder of FaultyDisk names it. */
+/** A call in the sources that modifies the disk, named as FaultyDisk's recorder names it. */
 export interface SourceSite {
-  /** "segment.ts datasync datasync": file, function, operation. */
+  /** File, function and operation, as in "segment.ts datasync datasync". */
   readonly id: string;
   readonly place: string;
 }
 
 const FILE_OPERATIONS = new Set(["writev", "datasync", "truncate"]);
 const DISK_OPERATIONS = new Set(["rename", "remove", "mkdir", "syncDir"]);
-/** The disk implementations themselves. */
+/** Excludes the disk implementations. */
 const DISKS = /^disk\//;
 
-/** What only several nodes come by: test/raft runs them on disks that fail. */
+/**
+ * Excludes code that only a multi-node quorum reaches. The Raft model tests run it on failing
+ * disks.
+ */
 const QUORUM = /^(bootstrap\/|log\/(snapshot-file|snapshots)\.ts$)/;
 
-/** All calls of src/storage and src/raft that write, sync, rename, make, cut or remove. */
+/**
+ * Finds all calls in src/storage and src/raft that write, fsync, rename, create, truncate or
+ * remove.
+ */
 export function findSourceSites(root: string): SourceSite[] {
   return ["src/storage", "src/raft"].flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true, encoding: "utf8" })
@@ -47,13 +53,13 @@ function sitesOf(path: string, name: string): SourceSite[] {
   return sites;
 }
 
-/** The operation of Disk or DiskFile that the call is; null: it is none that changes anything. */
+/** Returns the modifying Disk or DiskFile operation that a call performs, or null if it is none. */
 function operationOf(call: ts.CallExpression): string | null {
   if (!ts.isPropertyAccessExpression(call.expression)) return null;
   const method = call.expression.name.text;
   const receiver = call.expression.expression;
   const text = receiver.getText();
-  // `must(this.#file, "…").datasync()` as well.
+  // Also matches `must(this.#file, "…").datasync()`.
   if (FILE_OPERATIONS.has(method)) return /#?file\b/i.test(text) ? method : null;
   if (!/(^|[.#])disk$/.test(text)) return null;
   if (DISK_OPERATIONS.has(method)) return method;
@@ -61,7 +67,10 @@ function operationOf(call: ts.CallExpression): string | null {
   return mayCreate ? "create" : null;
 }
 
-/** The function that V8 names in a stack: arrows that are passed on have no name. */
+/**
+ * Returns the name that V8 gives the enclosing function in a stack trace. Inline callbacks are
+ * anonymous.
+ */
 function functionAround(node: ts.Node): string {
   for (let at = node.parent; !ts.isSourceFile(at); at = at.parent) {
     if (ts.isFunctionDeclaration(at) || ts.isMethodDeclaration(at)) return at.name?.getText() ?? "";

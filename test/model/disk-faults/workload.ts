@@ -27,14 +27,17 @@ const COMPACTED: LogConfig = { ...CONFIG, cleanupPolicy: { compacts: true, delet
 const WALL_MS = 1_800_000_000_000;
 const PRODUCER_ID = 7;
 
-/** Parts of the script in which the same call means something else to those who wait for it. */
+/**
+ * The stages of the script. The same disk call is tested in each, because its failure has different
+ * consequences.
+ */
 export type Stage = "first start" | "service" | "cuts" | "stop" | "restart" | "recovery";
 
-/** A partition of the workload, and what a client was promised of it. */
+/** One of the workload's partitions, with its producer state and acknowledged records. */
 interface Shelf {
   readonly id: PartitionId;
   readonly config: LogConfig;
-  /** Offset -> value of what was acknowledged; only of partitions that keep everything. */
+  /** Acknowledged values by offset. Tracked only for topics that never delete records. */
   readonly acked: Map<number, string>;
   log: Log | null;
   sequence: number;
@@ -46,22 +49,22 @@ function uuid(index: number): Uuid {
 }
 
 /**
- * Everything that the storage of a node does, in three lives: topics are made, filled, rolled, flushed,
- * checkpointed, cut, compacted, moved, deleted; stopped in order, started, robbed of its power, recovered. A
- * refusal by the disk is borne at any step; `afterStep` looks at what it has led to.
+ * A script that exercises every storage operation across three process runs: create, append, roll,
+ * flush, checkpoint, truncate, compact, move and delete, then a clean restart, a power loss and
+ * recovery. Any step may fail with a disk error; `afterStep` then checks the consequences.
  */
 export class Workload {
   readonly machine: Machine;
   readonly shelves: Shelf[] = [];
-  /** Values of the metadata log that were committed. */
+  /** The values committed to the metadata log. */
   readonly ackedMetadata = new Set<string>();
-  /** What no disk may be the reason of. */
+  /** Errors that a disk fault cannot explain. */
   readonly bugs: unknown[] = [];
   refusedStartCount = 0;
-  /** What is left of the script is not run. */
+  /** When set, the remaining steps are skipped. */
   isOver = false;
   life: Life | null = null;
-  /** Where in the script it is. */
+  /** The current stage of the script. */
   stage: Stage = "first start";
   readonly #afterStep: () => Promise<void>;
   #valueCount = 0;
@@ -109,7 +112,10 @@ export class Workload {
     await this.#thirdLife();
   }
 
-  /** The process that runs serves: every log that can be open is, in the directory if one is named. */
+  /**
+   * Checks that every partition is usable, or only those in `directory` if given. Returns the first
+   * problem, or null.
+   */
   async serves(directory?: string): Promise<string | null> {
     if (this.life === null) return null;
     for (const shelf of this.shelves) {
@@ -169,7 +175,7 @@ export class Workload {
     try {
       await this.machine.run(log.flush());
     } catch (error) {
-      // Whether it is there is not known, and this producer does not ask: it begins a new epoch.
+      // The batch may or may not be stored, so start a new producer epoch instead of retrying.
       this.#beginEpoch(shelf);
       throw error;
     }
@@ -196,7 +202,7 @@ export class Workload {
     await this.machine.cutPower();
   }
 
-  /** What is missing of what was acknowledged. */
+  /** Returns the acknowledged records and metadata values that are missing. */
   async missing(): Promise<string[]> {
     const missing: string[] = [];
     for (const { id, log, acked } of this.shelves) {
@@ -285,7 +291,7 @@ export class Workload {
     }
   }
 
-  /** What one replica has found damaged comes from another. */
+  /** Marks a batch as corrupt and repairs it, as if from another replica. */
   async #repairs(): Promise<void> {
     for (const shelf of this.#of("d")) await this.#step(() => this.#repair(shelf));
   }
@@ -304,7 +310,9 @@ export class Workload {
     await machine.run(repairLog({ clock, disk }, log, () => Promise.resolve(found)));
   }
 
-  /** Logs move to the other directory, while retention takes what is already copied. */
+  /**
+   * Moves logs to the other directory while retention removes a segment that was already copied.
+   */
   async #moves(): Promise<void> {
     for (const shelf of this.#of("x")) {
       for (let round = 0; round < 8; round += 1) await this.#step(() => this.append(shelf));
@@ -329,7 +337,7 @@ export class Workload {
       shelf.log = await machine.run(move.complete(served));
     } catch (error) {
       await machine.run(move.abort());
-      // It is where it was, if its directory still takes anything.
+      // Reopen the log in its original directory, if that is still online.
       if (shelf.log === null) await this.open(shelf);
       throw error;
     }
@@ -351,12 +359,12 @@ export class Workload {
     }
   }
 
-  /** After an orderly stop; it ends with the power. */
+  /** The second run: starts after a clean shutdown and ends in a power loss. */
   async #secondLife(): Promise<void> {
     await this.#step(() => this.start());
     for (const shelf of this.shelves) await this.#step(() => this.open(shelf));
     this.life?.manager.finishStart();
-    // Several segments beyond the recovery point.
+    // Write several segments past the recovery point.
     for (let round = 0; round < 5; round += 1) await this.#appendAll("t");
     for (const topic of ["x", "c"]) await this.#appendAll(topic);
     await this.#step(() => this.propose());
@@ -365,7 +373,7 @@ export class Workload {
     this.#tearTails();
   }
 
-  /** The start behind the records is durable, and they are not. */
+  /** Durably advances the log start offset past a record that was never fsynced. */
   async #deleteUnsynced({ log }: Shelf): Promise<void> {
     if (log === null || this.life === null) return;
     log.updateConfig({ ...CONFIG, flushMessages: Infinity });
@@ -375,7 +383,10 @@ export class Workload {
     await this.machine.run(this.life.manager.checkpointLogStart(log));
   }
 
-  /** Recovers; a topic is not known any more. */
+  /**
+   * The third run: recovers from the power loss and leaves topic x unopened, as if it had been
+   * deleted.
+   */
   async #thirdLife(): Promise<void> {
     await this.#step(() => this.start());
     for (const shelf of this.shelves) {
@@ -389,7 +400,10 @@ export class Workload {
     await this.#step(() => this.stop());
   }
 
-  /** A batch that a power cut has left in part, in the last segment and behind an older one. */
+  /**
+   * Corrupts the durable files as a crash might: appends a torn batch to each last segment, adds a
+   * torn segment after it, and flips a bit in topic c's partition.metadata.
+   */
   #tearTails(): void {
     for (const [path, bytes] of this.machine.platter.files()) {
       if (!/\/c-\d\/partition\.metadata$/.test(path) || bytes.length === 0) continue;
@@ -410,7 +424,7 @@ export class Workload {
       if (last === undefined) continue;
       const file = this.machine.platter.openNow(last);
       file.writeNow([torn], this.machine.platter.files().get(last)?.length ?? 0);
-      // A segment that was made and never named durably before the one in front of it was whole.
+      // A newer segment whose name became durable before the previous segment was complete.
       const base = String(Number(last.slice(-24, -4)) + 50).padStart(20, "0");
       this.machine.platter
         .openNow(`${directory}/${base}.log`, { create: true })
@@ -426,7 +440,7 @@ export class Workload {
     await this.#step(() => this.machine.pass(ms));
   }
 
-  /** One step; the disk may refuse it, nothing else. */
+  /** Runs one step. Errors caused by the disk are tolerated; any other is recorded as a bug. */
   async #step(task: () => Promise<void>): Promise<void> {
     if (this.isOver) return;
     try {
@@ -452,7 +466,7 @@ export class Workload {
     this.life = null;
     for (const shelf of this.shelves) {
       shelf.log = null;
-      // What was not acknowledged may or may not be there: a new epoch begins anew.
+      // Unacknowledged batches may or may not have survived, so start a new producer epoch.
       this.#beginEpoch(shelf);
     }
   }
@@ -487,11 +501,11 @@ function keyed(key: number): { key: Buffer; value: Buffer } {
 
 function isRefusal(error: unknown): boolean {
   if (error instanceof DiskError || error instanceof DirectoryError) return true;
-  // What was to be copied has failed.
+  // The source log of a move has failed.
   if (error instanceof CopyAbortedError) return true;
   return (
     error instanceof KafkaError &&
-    // The last ones: a batch before was refused, or a transaction's end.
+    // The last two follow from an earlier rejected batch or transaction marker.
     [
       "KAFKA_STORAGE_ERROR",
       "NOT_LEADER_OR_FOLLOWER",

@@ -27,10 +27,13 @@ import { readLines } from "./vectors.ts";
 const MAX_INFLATED_BYTES = 256 * 1024;
 const MAX_ALLOCATED_BYTES = 128 * 1024 * 1024;
 const LIMITS = { maxMessageBytes: 1024 * 1024 };
-/** Of mutated batches, so many in four get their checksum put right, or nothing behind it is reached. */
+/**
+ * This many in four mutated batches get a valid CRC. Otherwise the code after the CRC check would
+ * never run.
+ */
 const CRC_FIXED_IN_FOUR = 3;
 
-/** Fields of the header: kind and size, in order, after base offset and length. */
+/** The batch header's fields as [kind, start, end]. */
 const HEADER_SITES: readonly (readonly [SiteKind, number, number])[] = [
   ["number", 0, 8],
   ["length32", 8, 12],
@@ -47,7 +50,10 @@ const HEADER_SITES: readonly (readonly [SiteKind, number, number])[] = [
   ["count32", 57, 61],
 ];
 
-/** Every golden batch that stands alone, the damaged ones, and bombs of each codec. */
+/**
+ * Loads the seed batches: the valid, invalid and legacy golden vectors, plus a decompression bomb
+ * for each codec.
+ */
 export function loadBatches(): readonly Source[] {
   const files = ["records-v2", "records-invalid", "records-legacy"];
   const golden = files.flatMap((name) => readLines(name) as { readonly hex: string }[]);
@@ -60,7 +66,9 @@ export function loadBatches(): readonly Source[] {
     .map((bytes) => ({ bytes, sites: findBatchSites(bytes) }));
 }
 
-/** Mutated batches `[start, start + count)` against the validator and the readers. */
+/**
+ * Runs the mutated batches `[start, start + count)` through the validator and the record readers.
+ */
 export async function fuzzBatches(
   sources: readonly Source[],
   tally: Tally,
@@ -111,15 +119,15 @@ async function tryBatch(bytes: Buffer, offload: Offload, tally: Tally): Promise<
   }
 }
 
-/** Three in four get their length, base offset and checksum put right as far as that makes sense. */
+/** Repairs the CRC of three in four batches, and sometimes the length and base offset too. */
 export function maybeFixCrc(random: Random, mutated: Buffer): Buffer {
   if (mutated.length <= BATCH_OVERHEAD || randomBelow(random, 4) >= CRC_FIXED_IN_FOUR) {
     return mutated;
   }
   const bytes = Buffer.from(mutated);
-  // Grown or cut by the mutation: half of the time the length follows.
+  // Half of the time, make the length field match the mutated size.
   if (randomBelow(random, 2) === 0) bytes.writeInt32BE(bytes.length - LOG_OVERHEAD, 8);
-  // As a producer sends it.
+  // Half of the time, zero the base offset as a producer would.
   if (randomBelow(random, 2) === 0) bytes.fill(0, 0, 8);
   const sizeBytes = batchSizeBytes(bytes);
   if (sizeBytes >= BATCH_OVERHEAD && sizeBytes <= bytes.length) {
@@ -137,7 +145,10 @@ function findBatchSites(bytes: Buffer): readonly Site[] {
   return sites;
 }
 
-/** The varints of plain records; of packed or damaged ones only that there is content. */
+/**
+ * Finds the mutation sites of uncompressed records. Compressed or corrupt records are one opaque
+ * site.
+ */
 function findRecordSites(bytes: Buffer): Site[] {
   const whole = [site("content", BATCH_OVERHEAD, bytes.length)];
   try {
@@ -145,7 +156,8 @@ function findRecordSites(bytes: Buffer): Site[] {
     if (type !== "none") return whole;
     const sites: Site[] = [];
     for (const record of iterateRecords(body, batchRecordCount(bytes))) {
-      // Keys and values are slices: where they lie tells where their lengths lie.
+      // Keys and values are slices of the body, so their offsets locate the preceding length
+      // varints.
       for (const content of [record.key, record.value]) {
         if (content === null || content.length === 0) continue;
         const start = BATCH_OVERHEAD + content.byteOffset - body.byteOffset;
@@ -158,7 +170,7 @@ function findRecordSites(bytes: Buffer): Site[] {
     for (let at = BATCH_OVERHEAD; at < first; at += 1) sites.push(site("tag", at, at + 1));
     return sites;
   } catch {
-    // A damaged vector is mutated as it is.
+    // The vector's records are invalid, so treat them as opaque.
     return whole;
   }
 }

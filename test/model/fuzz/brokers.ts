@@ -26,42 +26,51 @@ import { Wire } from "./wire.ts";
 import { type Fields, ground, newWorld, TOPIC, type World } from "./world.ts";
 
 const CONNECTIONS = 16;
-/** A request that is not answered by then waits for something; its connection is given up. */
+/**
+ * A request without a response after this time counts as parked (a long poll, for example), and its
+ * connection is dropped.
+ */
 const PARKED_MS = 250;
-/** A sound request to a sound broker. */
+/** Timeout of the valid requests that the fuzzer uses for setup and health checks. */
 const HEALTH_TIMEOUT_MS = 30_000;
-/** One in so many is sent as it is: what the mutated ones hit must be worth hitting. */
+/**
+ * One in this many requests is sent unmutated, to create the state that mutated requests then act
+ * on.
+ */
 const SOUND_SHARE = 4;
-/** One in so many goes out behind a wrong size. */
+/** One in this many requests gets a wrong size prefix. */
 const LIE_SHARE = 64;
-/** One in so many has its header mutated. */
+/** One in this many requests has its header mutated. */
 const HEADER_SHARE = 16;
-/** Longer than a group's session may last here. */
+/** Time for groups to expire: longer than the broker's group.max.session.timeout.ms. */
 const QUIET_MS = 1_500;
 const DELETED_AT_ONCE = 50;
 const MANY_PARTITIONS = 16;
-/** Of one request, as in Kafka. */
+/** Max partitions that one request may create, as in Kafka. */
 const MOST_PARTITIONS = 10_000;
 const PRODUCE_KEY = APIS.produce.key;
 
-/** A request as it goes out. */
+/** A request that is ready to be sent. */
 interface Shot {
   readonly group: Group;
   readonly frame: Buffer;
   readonly lieBytes: number;
   readonly correlationId: number;
-  /** Nothing was mutated. */
+  /** Whether the request is unmutated. */
   readonly isSound: boolean;
-  /** The header is as it was: the answer must be one to this API and version. */
+  /**
+   * Whether the header is unmutated, in which case the response must decode with this API and
+   * version.
+   */
   readonly isHeaderSound: boolean;
 }
 
 type Aimed = Vector & { readonly isGrounded: boolean };
 
 /**
- * `count` frames, most of them mutated, against a live broker in this process, for every API and version that it
- * says it serves. It may refuse, close the connection or keep quiet; it must not die, log a bug, answer
- * what cannot be read, or keep what it was sent.
+ * Sends `count` mostly mutated requests to an in-process broker, covering every API and version
+ * that it advertises. The broker may return an error, close the connection or not respond. It must
+ * not crash, log an error, send an undecodable response or leak memory.
  */
 export async function fuzzBroker(
   groups: readonly Group[],
@@ -81,7 +90,7 @@ export async function fuzzBroker(
     const served = await servedGroups(broker, groups);
     const fuzzer = new BrokerFuzzer(broker, served, tally, options.seed);
     const half = Math.ceil(options.count / 2);
-    // The first half fills what a broker keeps for each group, producer and topic that it has seen.
+    // The first half warms up the broker's per-group, per-producer and per-topic state.
     await fuzzer.run(0, half);
     await fuzzer.settle();
     const before = await heldMemory();
@@ -116,7 +125,7 @@ class BrokerFuzzer {
     this.#seed = seed;
   }
 
-  /** Frames `[start, end)`, over several connections at once. */
+  /** Sends the requests `[start, end)` over several concurrent connections. */
   async run(start: number, end: number): Promise<void> {
     await this.#prepare();
     let next = start;
@@ -135,7 +144,10 @@ class BrokerFuzzer {
     await Promise.all(Array.from({ length: CONNECTIONS }, work));
   }
 
-  /** The broker still does its work; then everything that frames may have made is removed. */
+  /**
+   * Checks that the broker still works, then deletes the topics that the requests created and waits
+   * for groups to expire.
+   */
   async settle(): Promise<void> {
     await this.#prepare();
     await checkHealth(this.#broker, this.#world);
@@ -154,7 +166,7 @@ class BrokerFuzzer {
     await new Promise((resolve) => setTimeout(resolve, QUIET_MS));
   }
 
-  /** The topic is there (a mutated request may have deleted it), and its id is known. */
+  /** Creates the test topic, which a mutated request may have deleted, and looks up its id. */
   async #prepare(): Promise<void> {
     await ask(this.#broker, APIS.createTopics, 7, {
       topics: [
@@ -171,12 +183,15 @@ class BrokerFuzzer {
     this.#world.topicId = topic.topicId;
   }
 
-  /** Whether the connection can be used again. */
+  /**
+   * Sends request number `index` and checks the response. Returns whether the connection can be
+   * reused.
+   */
   async #fire(wire: Wire, index: number): Promise<boolean> {
     const shot = this.#aim(index);
     const answer = await wire.ask(shot.frame, PARKED_MS, shot.lieBytes);
     const name = groupName(shot.group);
-    // The broker cut it and read its header, whatever became of the body.
+    // With an intact size and header, the request reaches the body decoder.
     if (shot.isHeaderSound && shot.lieBytes === 0) this.#tally.pastHeader += 1;
     if (answer.kind !== "frame") {
       this.#tally.outcome(answer.kind);
@@ -227,7 +242,9 @@ class BrokerFuzzer {
     return { ...shot, frame };
   }
 
-  /** A golden request that names what this broker has. */
+  /**
+   * Picks a golden request and rewrites it to refer to this broker's topics, groups and producers.
+   */
   #makeVector(random: Random, { api, version, vectors }: Group, index: number): Aimed {
     const client = { correlationId: index, clientId: "fuzz" };
     const golden = pick(random, vectors);
@@ -244,7 +261,10 @@ class BrokerFuzzer {
     return { bytes, bodyOffset, headerSites, bodySites, isGrounded: grounded !== null };
   }
 
-  /** Null: the vector holds an int64 that we refuse, and goes out as it is. */
+  /**
+   * Returns the rewritten body, or null if the vector has an int64 that the codec rejects and must
+   * be sent as is.
+   */
   #groundedBody(random: Random, api: Api, version: number, golden: Vector): Buffer | null {
     const codec = codecFor(api.request, version);
     try {
@@ -258,7 +278,10 @@ class BrokerFuzzer {
     }
   }
 
-  /** Reads the answer, and takes from it what makes the next requests go deeper. */
+  /**
+   * Decodes a response and remembers member and producer ids, so that later requests reach deeper
+   * code.
+   */
   #learn({ group: { api, version }, correlationId }: Shot, frame: Buffer): void {
     const header = decodeResponseHeader(frame, api, version);
     if (header.correlationId !== correlationId) throw new Error("it answers another request");
@@ -276,7 +299,7 @@ class BrokerFuzzer {
   }
 }
 
-/** Those of the answer and of everything in it. */
+/** Yields all error codes in a decoded response, at any depth. */
 function* errorCodes(value: unknown): Generator<number> {
   if (typeof value !== "object" || value === null || Buffer.isBuffer(value)) return;
   for (const [name, field] of Object.entries(value)) {
@@ -286,8 +309,9 @@ function* errorCodes(value: unknown): Generator<number> {
 }
 
 /**
- * A wish for a hundred or for ten thousand partitions is no damage: the broker makes them, which takes its
- * time. What is above its limit goes out.
+ * Whether the frame is a valid CreateTopics request for many partitions. The broker would just take
+ * a long time to create them, so such mutations are skipped. Requests above the limit are still
+ * sent.
  */
 function isHonestWork({ api, version }: Group, frame: Buffer, bodyOffset: number): boolean {
   if (api.key !== APIS.createTopics.key) return false;
@@ -299,7 +323,7 @@ function isHonestWork({ api, version }: Group, frame: Buffer, bodyOffset: number
         assignments.length > MANY_PARTITIONS,
     );
   } catch {
-    // It will be refused.
+    // The broker will reject it too.
     return false;
   }
 }
@@ -313,7 +337,10 @@ function planOf(message: Message, version: number): StructPlan {
   return plan;
 }
 
-/** What ApiVersions says, as far as there are vectors of it. */
+/**
+ * Returns the request vector groups for the APIs and versions that the broker advertises. Throws if
+ * any has no vectors.
+ */
 async function servedGroups(
   broker: LiveBroker,
   groups: readonly Group[],
@@ -328,14 +355,14 @@ async function servedGroups(
         isRequest && apiKey === api.key && version >= minVersion && version <= maxVersion,
     ),
   );
-  // A broker that is told to leave its cluster does.
+  // Skip UnregisterBroker, which would remove the broker from its cluster.
   const served = advertised.filter(({ api }) => api.key !== APIS.unregisterBroker.key);
   for (const { apiKey, minVersion, maxVersion } of apiKeys) {
     if (apiKey === APIS.unregisterBroker.key) continue;
     for (let version = minVersion; version <= maxVersion; version += 1) {
       const known = Object.values(APIS).find(({ key }) => key === apiKey);
       const isDecodable = known !== undefined && includesVersion(known.request.versions, version);
-      // Produce is advertised from 0 on and served from 3 on (KAFKA-18659).
+      // Produce is advertised from version 0 but served only from version 3 (KAFKA-18659).
       if (!isDecodable && apiKey === PRODUCE_KEY && version < 3) continue;
       if (!served.some((group) => group.api.key === apiKey && group.version === version)) {
         throw new Error(`no vectors for API ${apiKey} version ${version}, which is served`);
@@ -347,7 +374,7 @@ async function servedGroups(
   return served;
 }
 
-/** A produce is acked, and a fetch gives back what was acked. */
+/** Checks that a record can be produced and fetched back. */
 async function checkHealth(broker: LiveBroker, world: World): Promise<void> {
   const value = Buffer.from(`alive-${(world.counter += 1)}`);
   const records = buildBatch({ timestampMs: 1_700_000_000_000, records: [{ key: null, value }] });

@@ -12,17 +12,23 @@ import { int32, type Mutated, mutate, pick } from "./mutate.ts";
 import type { Tally } from "./tally.ts";
 import type { Group, Vector } from "./vectors.ts";
 
-/** One in so many frames has its header mutated rather than its body. */
+/** One in this many frames has its header mutated instead of its body. */
 const HEADER_SHARE = 16;
-/** One in so many goes through the frame cutter, in random pieces. */
+/** One in this many frames goes through the FrameDecoder in random chunks. */
 const FRAMING_SHARE = 16;
-/** One in so many is decoded by the interpreter, too, and encoded again. */
+/**
+ * One in this many frames is also decoded by the schema interpreter, as an oracle, and then
+ * re-encoded.
+ */
 const ORACLE_SHARE = 8;
 const MAX_FRAME_BYTES = 1024 * 1024;
-/** What one decoding may allocate, whatever it is given: the decoder's own bound, and as much again. */
+/** Max bytes that decoding any input may allocate: twice the decoder's own limit. */
 const MAX_DECODE_BYTES = 128 * 1024 * 1024;
 
-/** Frames `[start, start + count)` against the codecs. Each depends on the seed and its index alone. */
+/**
+ * Runs the mutated frames `[start, start + count)` through the codecs. Each frame depends only on
+ * the seed and its index.
+ */
 export function fuzzCodecs(
   groups: readonly Group[],
   tally: Tally,
@@ -62,14 +68,14 @@ function mutateFrame(random: Random, group: Group): Mutated {
   return isHeader ? mutated : keepHeader(vector, mutated);
 }
 
-/** Blind damage may have hit the header: where the body was meant, the header is put back. */
+/** Restores the original header, which a blind mutation meant for the body may have changed. */
 function keepHeader(vector: Vector, mutated: Mutated): Mutated {
   const { bodyOffset } = vector;
   const body = mutated.bytes.subarray(Math.min(bodyOffset, mutated.bytes.length));
   return { ...mutated, bytes: Buffer.concat([vector.bytes.subarray(0, bodyOffset), body]) };
 }
 
-/** Names the outcome; throws what must not happen. */
+/** Decodes a frame and returns the name of the outcome. Throws on a violation. */
 function tryFrame(random: Random, group: Group, frame: Buffer, tally: Tally): string {
   const isThroughFraming = randomBelow(random, FRAMING_SHARE) === 0;
   const frames = isThroughFraming ? cutFrames(random, frame) : [frame];
@@ -87,7 +93,7 @@ function tryFrame(random: Random, group: Group, frame: Buffer, tally: Tally): st
   return outcome;
 }
 
-/** Sends the frame in pieces, its size prefix now and then wrong. */
+/** Feeds the frame to a FrameDecoder in random chunks, sometimes with a wrong size prefix. */
 function cutFrames(random: Random, frame: Buffer): Buffer[] | string {
   const lie = pick(random, [0, 0, 0, 1, -1, -frame.length - 1, 0x7fffffff - frame.length]);
   const stream = Buffer.concat([int32(frame.length + lie), frame]);
@@ -138,7 +144,8 @@ function tryBody(
   const decoded = decode(codec, frame, offset);
   if (isOracleAsked) {
     const other = decode(interpreterFor(message, version), frame, offset);
-    // Bytes that are wrong in two ways may be refused for either: one checks sooner than the other.
+    // For input with two defects, the two decoders may report different errors because they check
+    // in a different order.
     const areBothRefused = decoded.kind !== "value" && other.kind !== "value";
     if (!areBothRefused && !isDeepStrictEqual(decoded, other)) {
       throw new Error(`compiled and interpreted differ: ${summary(decoded)}, ${summary(other)}`);
@@ -192,7 +199,7 @@ function interpreterFor(message: Message, version: number): Codec<Message> {
   return codec;
 }
 
-/** The outcome's name, if it is one of the two errors that may come out. */
+/** Returns an outcome name for a ProtocolError or KafkaError. Rethrows any other error. */
 export function typed(error: unknown, where: string): string {
   if (error instanceof ProtocolError) return `${where}: ${error.kind}`;
   if (error instanceof KafkaError) return `${where}: ${error.errorName}`;

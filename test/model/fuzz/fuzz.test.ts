@@ -24,7 +24,7 @@ describe("the fuzzer", () => {
     fuzzCodecs(groups, tally, { seed: "short", start: 0, count: 6000 });
     expect(tally.violations).toEqual([]);
     expect(tally.pastHeader).toBeGreaterThan(3000);
-    // Values and refusals both: a mutator that only breaks would test little.
+    // Expect both valid values and errors: a mutator that breaks every frame would test little.
     expect(tally.outcomes.get("body: value")).toBeGreaterThan(600);
     expect(tally.outcomes.get("body: truncated")).toBeGreaterThan(600);
   });

@@ -7,7 +7,10 @@ import { type Broker, createBroker } from "../../../src/server/broker.ts";
 import { resolveConfig } from "../../../src/server/config/config.ts";
 import { nodePorts } from "../../../src/server/process/node-ports.ts";
 
-/** Small limits, so that what a request may ask for is soon over; the rest is as shipped. */
+/**
+ * The broker config: defaults, except for small limits that keep any wait that a request causes
+ * short.
+ */
 const SETTINGS: Readonly<Record<string, string>> = {
   "process.roles": "broker,controller",
   "node.id": "1",
@@ -21,14 +24,14 @@ const SETTINGS: Readonly<Record<string, string>> = {
   "socket.request.max.bytes": "1048576",
 };
 
-/** A whole broker in this process, on the real disk and a real port. */
+/** A complete broker running in this process, with a real disk and port. */
 export interface LiveBroker {
   readonly port: number;
-  /** Closes it and removes its data. */
+  /** Shuts the broker down and deletes its data. */
   close(): Promise<void>;
 }
 
-/** `onBug` hears of every log line that says that something of ours is broken. */
+/** Starts a broker. `onBug` is called for every message logged at error or fatal level. */
 export async function startBroker(onBug: (text: string) => void): Promise<LiveBroker> {
   const directory = await mkdtemp(join(tmpdir(), "holdfast-fuzz-"));
   const settings = Object.entries({ ...SETTINGS, "log.dirs": join(directory, "data") });

@@ -8,19 +8,22 @@ import { formatCounts, Tally } from "./tally.ts";
 import { loadGroups } from "./vectors.ts";
 
 /**
- * npm run test:model:fuzz -- [--frames N] [--seed S] [--start I]
+ * Usage: npm run test:model:fuzz -- [--frames N] [--seed S] [--start I]
  *
- * Mutated golden vectors against the codecs, the record batches, and a live broker. Whatever comes in,
- * out comes a value or a typed error, within bounded memory; the broker answers, or closes the
- * connection, and lives. Exit code 1 on anything else. `--start I --frames 1` runs frame I again.
+ * Runs mutated golden vectors against the protocol codecs, the record batch readers and a live
+ * broker. Any input must yield a value or an expected error type within bounded memory, and the
+ * broker must survive. Exits with 1 otherwise. `--start I --frames 1` reruns frame I.
  */
 const BATCH_SHARE = 0.15;
 const BROKER_SHARE = 0.03;
-/** What --frames 1000000 promises for every version of every API. */
+/** Min frames that every API version must receive, per million frames. */
 const MIN_FRAMES_PER_MILLION = 1000;
-/** Within so many all codecs are made and caches filled; what grows afterwards is a leak. */
+/** Frames after which all codecs are compiled and caches are full. Later growth is a leak. */
 const WARM_UP_FRAMES = 100_000;
-/** Half of all frames end in an error whose way here nobody looks at: that of a violation is in its second run. */
+/**
+ * Stack trace depth during a normal run. Half of all frames throw, and capturing their stacks is
+ * wasted work. Rerun a violating frame to get its full stack.
+ */
 const SHORT_STACK = 1;
 
 const { values } = parseArgs({
@@ -92,7 +95,7 @@ function report(name: string, tally: Tally): void {
   console.log(`  mutations: ${formatCounts(tally.mutations)}`);
 }
 
-/** What the run as a whole must have shown. */
+/** Checks the run as a whole for heap growth and coverage, and returns the violations. */
 function shortfalls(
   codecs: Tally,
   frames: number,

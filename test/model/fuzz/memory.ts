@@ -1,24 +1,33 @@
 import { getHeapSnapshot, getHeapStatistics } from "node:v8";
 
 const MAX_GROWTH = 1.1;
-/** Of a heap that grew, so many kinds of things are named. */
+/** Number of heap object kinds listed in a growth report. */
 const NAMED_KINDS = 5;
-/** Things whose names say more than what they are: constructors, functions, and what V8 keeps outside the heap. */
+/**
+ * Heap node types that are grouped by name (constructor, function or native object) instead of by
+ * type alone.
+ */
 const NAMED = new Set(["object", "closure", "native", "hidden"]);
 
-/** Bytes that V8 and its buffers hold now. A difference is what was allocated, less what was freed. */
+/**
+ * Returns the bytes currently used by the V8 heap and external buffers, including uncollected
+ * garbage.
+ */
 export function heapBytes(): number {
   const statistics = getHeapStatistics();
   return statistics.used_heap_size + statistics.external_memory;
 }
 
-/** What is reachable: bytes by kind of thing, objects by their constructor. */
+/** The reachable memory, in total and by kind. Objects are grouped by constructor. */
 export interface HeldMemory {
   readonly totalBytes: number;
   readonly bytesByKind: ReadonlyMap<string, number>;
 }
 
-/** The part of a heap snapshot that is read here: `nodes` holds a row of numbers for each thing on the heap. */
+/**
+ * The parts of a V8 heap snapshot that are used here. `nodes` has a fixed-size run of numbers for
+ * each heap node.
+ */
 interface Snapshot {
   readonly snapshot: {
     readonly meta: {
@@ -31,12 +40,12 @@ interface Snapshot {
 }
 
 /**
- * What is held once everything unreachable is gone, without the code that the engine compiles and what
- * it notes for it. Of a thousand generated codecs some become hot only after a million frames, and ten million made
- * the heap 15 MiB larger; from one million to two and a half not one object was added, only machine code.
+ * Measures reachable memory with a heap snapshot, excluding compiled code. Some of the generated
+ * codecs get optimized only after a million frames, and their machine code (15 MiB over ten million
+ * frames) would look like a leak.
  */
 export async function heldMemory(): Promise<HeldMemory> {
-  // Two turns: closed sockets and the like go in the second.
+  // Wait two event loop iterations; closed sockets are released in the second.
   for (let turn = 0; turn < 2; turn += 1) await new Promise((resolve) => setImmediate(resolve));
   const chunks: Buffer[] = [];
   for await (const chunk of getHeapSnapshot()) chunks.push(Buffer.from(chunk as Uint8Array));
@@ -65,7 +74,7 @@ export async function heldMemory(): Promise<HeldMemory> {
   };
 }
 
-/** Null, or what grew most, where the second holds more than a tenth more than the first. */
+/** If memory grew by more than 10%, describes the kinds that grew most. Otherwise returns null. */
 export function growth(before: HeldMemory, after: HeldMemory): string | null {
   if (after.totalBytes <= before.totalBytes * MAX_GROWTH) return null;
   return [...after.bytesByKind]
@@ -81,8 +90,8 @@ export function mib(bytes: number): string {
 }
 
 /**
- * Roughly what a decoded value takes, as V8 lays it out; a slice counts as its object, since the bytes
- * it shows are the frame's.
+ * Estimates the heap size of a decoded value in V8. A Buffer counts only its wrapper object, since
+ * its bytes belong to the frame.
  */
 export function valueBytes(value: unknown): number {
   if (typeof value === "string") return 24 + value.length;

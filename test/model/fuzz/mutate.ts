@@ -2,7 +2,7 @@ import { must } from "../../../src/base/assert.ts";
 import { type Random, randomBelow } from "../../../src/base/random.ts";
 import type { Site } from "./sites.ts";
 
-/** Replaces `[start, end)`; start = end inserts. */
+/** Replaces the bytes in `[start, end)`. An empty range inserts. */
 interface Edit {
   readonly start: number;
   readonly end: number;
@@ -11,9 +11,9 @@ interface Edit {
 
 export interface Mutated {
   readonly bytes: Buffer;
-  /** What was done, for the reproducer and the summary. */
+  /** Names of the applied mutations, for violation reports and statistics. */
   readonly kinds: readonly string[];
-  /** Whether it tries to make the decoder allocate. */
+  /** Whether the mutation tries to make the decoder allocate a lot of memory. */
   readonly isBomb: boolean;
 }
 
@@ -35,9 +35,10 @@ const BAD_TEXT = ["ff", "c0af", "eda080", "f4908080", "00"].map((hex) => Buffer.
 const MAX_REPEATED_BYTES = 65_536;
 
 /**
- * One mutated copy of `source`, by what stands where: lengths, counts, null and presence markers, tag
- * sections, varints, numbers and contents; one in four is damaged blindly as well or instead (flips,
- * truncation, junk, a tail of `donor`). The outcome depends on `random` alone.
+ * Returns a mutated copy of `source`. Most mutations target a known field: a length, count, null
+ * marker, tagged field, varint, number or content. One in four is also, or instead, a blind
+ * mutation: bit flips, truncation, appended junk, or a tail spliced from `donor`. The result
+ * depends only on `random`.
  */
 export function mutate(random: Random, source: Source, donor: Source): Mutated {
   const kinds: string[] = [];
@@ -74,7 +75,7 @@ function pickSites(random: Random, sites: readonly Site[]): Site[] {
   return [...picked];
 }
 
-/** All counts at once: elements that hold counts that hold counts. */
+/** Returns all array count sites, so that nested arrays can be enlarged together. */
 function everyCount(sites: readonly Site[]): readonly Site[] {
   const counts = sites.filter((site) => site.kind === "count32" || site.kind === "countVarint");
   return counts.length > 0 ? counts : sites.slice(0, 1);
@@ -120,7 +121,8 @@ function editCount(random: Random, site: Site, bytes: Buffer): SiteEdit {
     case 0:
       return bombCount(random, site);
     case 1: {
-      // As many as the rest can just hold, and a few more: the budget has to say no, not the length.
+      // A count that the remaining bytes could just about hold, so that only the memory budget can
+      // reject it.
       const count = Math.floor((bytes.length - site.end) / (1 + randomBelow(random, 4)));
       return replace(site, encode(count + randomBelow(random, 2)), "count-fits", true);
     }
@@ -135,7 +137,7 @@ function editCount(random: Random, site: Site, bytes: Buffer): SiteEdit {
   }
 }
 
-/** The first element many times, and the count that fits: well-formed, only large. */
+/** Repeats an array's first element and adjusts the count. The result is valid but large. */
 function repeatElement(
   random: Random,
   site: Site,
@@ -157,7 +159,7 @@ function repeatElement(
   };
 }
 
-/** Elements of nothing but zeros: the most objects for the fewest bytes. */
+/** Inserts all-zero elements, which decode to the most objects per byte. */
 function zeroElements(random: Random, site: Site, encode: (count: number) => Buffer): SiteEdit {
   const count = 1 + randomBelow(random, randomBelow(random, 16) === 0 ? MAX_REPEATED_BYTES : 64);
   const zeros = Buffer.alloc(count * (1 + randomBelow(random, 8)));
@@ -175,7 +177,7 @@ function editTagCount(random: Random, site: Site, bytes: Buffer): SiteEdit {
       return insertTags(site, Array<Buffer>(count).fill(tag), "tag-bomb", true);
     }
     case 2: {
-      // A section in a tag in a section, 200 deep.
+      // Tagged field sections nested 200 deep.
       let nested = Buffer.from([0]);
       for (let depth = 0; depth < 200; depth += 1) {
         nested = Buffer.concat([uvarint(1), uvarint(7), uvarint(nested.length), nested]);
@@ -203,7 +205,10 @@ function replace(site: Site, replacement: Buffer, name: string, isBomb = false):
   return { start: site.start, end: site.end, replacement, name, isBomb };
 }
 
-/** Null, empty, one off, up to the end and one more, negative, huge. */
+/**
+ * Picks a boundary value for a length: null, empty, off by one, the remaining size, negative or
+ * huge.
+ */
 function otherLength(random: Random, site: Site, bytes: Buffer): number {
   const rest = bytes.length - site.end;
   const near = [-1, 0, 1, site.value - 1, site.value + 1, rest, rest + 1, -2, 2 * site.value + 1];
@@ -229,7 +234,7 @@ function randomNumber(random: Random, old: Buffer): Buffer {
   }
 }
 
-/** Of the same length, so that what follows still stands where it stood. */
+/** Changes content without changing its length, so that the following fields stay in place. */
 function otherContent(random: Random, old: Buffer): Buffer {
   const bytes = Buffer.from(old);
   if (randomBelow(random, 2) === 0) {
@@ -276,7 +281,7 @@ const BLIND: readonly {
   },
 ];
 
-/** Applies edits to the copy; of those that overlap, the first is kept. */
+/** Returns a copy with the edits applied. Of overlapping edits, only the first is applied. */
 function applyEdits(bytes: Buffer, edits: readonly Edit[]): Buffer {
   const chunks: Buffer[] = [];
   let position = 0;
@@ -289,7 +294,7 @@ function applyEdits(bytes: Buffer, edits: readonly Edit[]): Buffer {
 }
 
 export function pick<T>(random: Random, from: readonly T[]): T {
-  return from[randomBelow(random, from.length)] as T; // May be null; the index is in range.
+  return from[randomBelow(random, from.length)] as T; // The element may be null, so cast instead of using must().
 }
 
 export function uvarint(value: number): Buffer {

@@ -2,7 +2,7 @@ import { must } from "../../../src/base/assert.ts";
 import type { FieldPlan, StructPlan, TypePlan } from "../../../src/protocol/codec/plan.ts";
 import { FIXED_BYTES } from "../../../src/protocol/codec/plan.ts";
 
-/** What stands at a place of a message: the mutator knows what hurts there. */
+/** The kind of field at a position in a message, which determines the mutations applied to it. */
 export type SiteKind =
   | "number"
   | "bool"
@@ -17,19 +17,21 @@ export type SiteKind =
   | "tagSize"
   | "content";
 
+/** The position of one field in an encoded message. */
 export interface Site {
   readonly kind: SiteKind;
   readonly start: number;
   readonly end: number;
-  /** Of a length or count: what it says, without the varint's one; -1 for null. */
+  /** The value of a length or count, with the compact encoding's bias removed. -1 means null. */
   readonly value: number;
-  /** Of a count: the first element, to be repeated. */
+  /** For an array count, the byte range of the first element. */
   readonly element: { readonly start: number; readonly end: number } | null;
 }
 
 /**
- * Where everything lies in the bytes of one struct, by a walk of its own: it shares the plan with the
- * codecs and no code. The bytes must be valid (golden vectors are). Returns where the struct ends.
+ * Appends the sites of one encoded struct to `sites` and returns the struct's end position. The
+ * bytes must be valid. The walk shares only the schema plan with the codecs under test, and no
+ * code.
  */
 export function findSites(bytes: Buffer, plan: StructPlan, start: number, sites: Site[]): number {
   return new Walker(bytes, start, sites).struct(plan);
@@ -150,8 +152,8 @@ class Walker {
 }
 
 /**
- * For the engine a number of 31 bits, for ever. Once a single site had held another kind, all hundred thousand
- * got boxes for their numbers as they were used, which looked like a leak of 15 MiB in ten million frames.
+ * Keeps a value in V8's small integer representation. If one site ever held a heap number, V8 would
+ * gradually box that field in all sites, which looks like a 15 MiB leak.
  */
 function small(value: number): number {
   return value | 0;

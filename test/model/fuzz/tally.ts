@@ -1,4 +1,4 @@
-/** What happened, counted, and every violation with what reproduces it. */
+/** Counts a fuzz run's frames, mutations and outcomes, and collects its violations. */
 export class Tally {
   readonly outcomes = new Map<string, number>();
   readonly mutations = new Map<string, number>();
@@ -26,7 +26,7 @@ function add(counts: Map<string, number>, key: string): void {
   counts.set(key, (counts.get(key) ?? 0) + 1);
 }
 
-/** `a 12  b 3`, the most frequent first. */
+/** Formats counts as `a 12  b 3`, most frequent first. */
 export function formatCounts(counts: ReadonlyMap<string, number>): string {
   return [...counts]
     .sort((a, b) => b[1] - a[1])

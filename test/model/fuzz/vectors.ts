@@ -12,7 +12,7 @@ import { planMessage } from "../../../src/protocol/codec/plan.ts";
 import { includesVersion } from "../../../src/protocol/codec/schema.ts";
 import { findSites, type Site } from "./sites.ts";
 
-/** One valid frame without its size prefix, and where everything lies in it. */
+/** One valid frame without its size prefix, and the positions of its fields. */
 export interface Vector {
   readonly bytes: Buffer;
   readonly bodyOffset: number;
@@ -20,7 +20,7 @@ export interface Vector {
   readonly bodySites: readonly Site[];
 }
 
-/** The vectors of one message in one version: what frames are counted by. */
+/** The vectors for one version of one request or response. Coverage is counted per group. */
 export interface Group {
   readonly api: Api;
   readonly isRequest: boolean;
@@ -39,7 +39,7 @@ interface FrameLine extends BodyLine {
   readonly bodyOffset: number;
 }
 
-/** The lines of a vector file, from HOLDFAST_GOLDEN_DIR or test/golden/vectors. */
+/** Reads the JSON lines of a vector file in HOLDFAST_GOLDEN_DIR or test/golden/vectors. */
 export function readLines(name: string): readonly unknown[] {
   const folder = process.env["HOLDFAST_GOLDEN_DIR"] ?? "test/golden/vectors";
   const text = gunzipSync(readFileSync(join(folder, `${name}.jsonl.gz`))).toString("utf8");
@@ -47,7 +47,10 @@ export function readLines(name: string): readonly unknown[] {
   return lines.map((line) => JSON.parse(line) as unknown);
 }
 
-/** Every golden request and response of the APIs and versions that we know, behind a golden header. */
+/**
+ * Loads the golden request and response bodies of all known API versions, each prefixed with a
+ * golden header.
+ */
 export function loadGroups(): readonly Group[] {
   const headers = new Map<string, Buffer>();
   for (const line of readLines("frames") as FrameLine[]) {

@@ -2,7 +2,9 @@ import { connect, type Socket } from "node:net";
 import { FrameDecoder } from "../../../src/protocol/frame.ts";
 import { int32 } from "./mutate.ts";
 
-/** What a frame came back with. `parked`: nothing yet, as for acks=0 or a fetch that waits. */
+/**
+ * The result of sending a frame. "parked" means no response yet, as for acks=0 or a waiting fetch.
+ */
 export type Answer =
   | { readonly kind: "frame"; readonly frame: Buffer }
   | { readonly kind: "closed" }
@@ -13,7 +15,7 @@ const PARKED: Answer = { kind: "parked" };
 const GRACE_MS = 5;
 const MAX_FRAME_BYTES = 256 * 1024 * 1024;
 
-/** One connection to a broker, one request at a time. */
+/** A raw connection to a broker, with one request in flight at a time. */
 export class Wire {
   readonly #socket: Socket;
   readonly #decoder = new FrameDecoder(MAX_FRAME_BYTES);
@@ -26,7 +28,7 @@ export class Wire {
     socket.on("data", (chunk) => {
       for (const frame of this.#decoder.push(chunk)) this.#settle({ kind: "frame", frame });
     });
-    // A reset is a way of closing; "close" follows.
+    // Socket errors such as ECONNRESET are followed by "close".
     socket.on("error", () => undefined);
     socket.on("close", () => {
       this.#isClosed = true;
@@ -49,7 +51,10 @@ export class Wire {
     return this.#isClosed;
   }
 
-  /** Sends the frame behind a size prefix that lies by `lieBytes`, and waits for what comes. */
+  /**
+   * Sends the frame with a size prefix that is off by `sizeError`, and waits for a response, a
+   * close or the timeout.
+   */
   async ask(frame: Buffer, timeoutMs: number, lieBytes = 0): Promise<Answer> {
     if (this.#isClosed) return CLOSED;
     this.#socket.write(Buffer.concat([int32(frame.length + lieBytes), frame]));
@@ -58,7 +63,8 @@ export class Wire {
       const giveUp = (): void => {
         if (this.#waiting === resolve) this.#settle(PARKED);
       };
-      // Node runs what is due before it reads what has arrived: a busy loop is no silence.
+      // Node runs timers before it polls for I/O, so poll once more before concluding that there is
+      // no response.
       this.#timer = setTimeout(() => {
         setImmediate(() => (this.#timer = setTimeout(giveUp, GRACE_MS)));
       }, timeoutMs);

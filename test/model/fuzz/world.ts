@@ -6,7 +6,10 @@ import { buildBatch } from "../../../src/protocol/records/batch-builder.ts";
 import { maybeFixCrc } from "./batches.ts";
 import { mutate, pick, type Source } from "./mutate.ts";
 
-/** What is true of the broker now, as far as its answers told: requests that name it get deeper. */
+/**
+ * The broker's current state as learned from its responses. Requests that refer to it get past
+ * validation.
+ */
 export interface World {
   readonly topic: string;
   topicId: Uuid;
@@ -15,7 +18,7 @@ export interface World {
   producerId: number;
   producerEpoch: number;
   sequence: number;
-  /** For names that are used once. */
+  /** Counter for generating unique names. */
   counter: number;
 }
 
@@ -39,7 +42,7 @@ export function newWorld(): World {
 /** A decoded struct. */
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** Enough of an array to mean something; large ones are made by mutation. */
+/** Max elements kept per array. Large arrays come from mutations. */
 const MAX_ELEMENTS = 2;
 
 type Ground = (world: World, random: Random, apiKey: number) => unknown;
@@ -53,7 +56,7 @@ const topicName: Ground = (world, random, apiKey) => {
 };
 const groupId: Ground = (_world, random) => pick(random, ["group-a", "group-a", "group-b"]);
 
-/** By the field's name in any request: what makes sense here. What is not listed stays as it came. */
+/** Generators of plausible values, by request field name. Other fields keep the vector's value. */
 const GROUNDS: Readonly<Record<string, Ground>> = {
   topic: topicName,
   topicId: (world, random, apiKey) =>
@@ -100,8 +103,8 @@ const GROUNDS: Readonly<Record<string, Ground>> = {
 };
 
 /**
- * The request of a vector, told of this world. Fields that the version does not carry, and nulls, stay as
- * they are; the vector's own value is not changed.
+ * Returns a copy of a golden request whose fields refer to the broker's actual state. Null fields
+ * and fields that the version lacks are unchanged.
  */
 export function ground(
   plan: StructPlan,
@@ -112,7 +115,7 @@ export function ground(
 ): Fields {
   const result: Record<string, unknown> = { ...value };
   for (const { name, type } of [...plan.ordinary, ...plan.tagged]) {
-    // A topic's name is `name` where it holds partitions, a protocol's where it holds metadata.
+    // `name` is a protocol name in a struct that has `metadata`, and a topic name otherwise.
     const known = name === "name" ? nameGround(value) : GROUNDS[name];
     const field = value[name];
     if (field === null) continue;
@@ -133,7 +136,7 @@ function nameGround(owner: Fields): Ground {
   return "metadata" in owner ? () => "range" : topicName;
 }
 
-/** One batch, as a producer sends it or damaged in a way that its checksum does not tell. */
+/** Builds a record batch that is either valid or mutated, usually with its CRC repaired. */
 function recordsFor(world: World, random: Random): Buffer {
   const isIdempotent = world.producerId >= 0 && randomBelow(random, 2) === 0;
   const count = 1 + randomBelow(random, 3);

@@ -7,7 +7,7 @@ import { withTemporaryFolder } from "../../../support/broker-process.ts";
 
 test("a cluster that is suspended is named as such, rather than waited for", async () => {
   await withTemporaryFolder(async (folder) => {
-    // The kernel goes on taking its connections.
+    // The kernel still accepts connections for a suspended process.
     const suspended = createServer({ pauseOnConnect: true }).listen(join(folder, "cluster.sock"));
     await once(suspended, "listening");
     const connected = once(suspended, "connection") as Promise<[Socket]>;
