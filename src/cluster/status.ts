@@ -93,7 +93,7 @@ async function fetchMetadataView(port: number): Promise<MetadataView> {
   const timeout = setTimeout(() => client.close(), TIMEOUT_MS);
   try {
     const partitions = await describePartitions(client);
-    const quorum = await client.ask(APIS.describeQuorum, 2, {
+    const quorum = await client.request(APIS.describeQuorum, 2, {
       topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }],
     });
     const state = quorum.topics[0]?.partitions[0];
@@ -113,7 +113,7 @@ async function describePartitions(client: TcpClient): Promise<MetadataView["part
   const found: MetadataView["partitions"][number][] = [];
   let cursor: DescribeTopicPartitionsRequest["cursor"] = null;
   do {
-    const { topics, nextCursor }: DescribeTopicPartitionsResponse = await client.ask(
+    const { topics, nextCursor }: DescribeTopicPartitionsResponse = await client.request(
       APIS.describeTopicPartitions,
       0,
       { topics: [], responsePartitionLimit: MAX_PARTITIONS, cursor },

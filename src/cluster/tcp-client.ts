@@ -37,7 +37,7 @@ export class TcpClient {
     return new TcpClient(socket);
   }
 
-  async ask<Req extends Message, Res extends Message>(
+  async request<Req extends Message, Res extends Message>(
     api: Api<Req, Res>,
     version: number,
     body: Encodable<Req>,

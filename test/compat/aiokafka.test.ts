@@ -1,10 +1,10 @@
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
-import { factsOf } from "../support/programs.ts";
+import { jsonOutputOf } from "../support/programs.ts";
 import { PYTHON } from "../support/python.ts";
 import { sharedBroker } from "../support/shared-broker.ts";
-import { expectPackedRecords, type ReadRecord } from "./packed-records.ts";
-import { expectSharing, type SharingFacts } from "./sharing.ts";
+import { expectCompressedRecords, type ReadRecord } from "./compressed-records.ts";
+import { expectRebalances, type RebalanceReport } from "./rebalances.ts";
 
 const PROGRAM = fileURLToPath(new URL("aiokafka/main.py", import.meta.url));
 
@@ -12,7 +12,7 @@ describe("aiokafka", () => {
   const broker = sharedBroker();
 
   const run = <T>(scenario: string) =>
-    factsOf<T>(PYTHON, ["-B", PROGRAM, broker.bootstrap, scenario]);
+    jsonOutputOf<T>(PYTHON, ["-B", PROGRAM, broker.bootstrap, scenario]);
 
   test("the admin client makes, changes, describes and deletes topics, settings and groups", async () => {
     const partitions = (count: number) =>
@@ -48,12 +48,12 @@ describe("aiokafka", () => {
   });
 
   test("an idempotent producer's keys, headers and nulls come back, in every compression", async () => {
-    interface Facts {
+    interface Report {
       readonly sent: readonly (readonly [number, number])[];
       readonly read: readonly ReadRecord[];
     }
-    const { sent, read } = await run<Facts>("records");
-    expectPackedRecords(sent, read);
+    const { sent, read } = await run<Report>("records");
+    expectCompressedRecords(sent, read);
   });
 
   test("offsets are found by time, and go with the records that are deleted", async () => {
@@ -82,12 +82,12 @@ describe("aiokafka", () => {
   });
 
   test("two members share the partitions, commit, and who stays takes over", async () => {
-    const facts = await run<SharingFacts & Record<string, unknown>>("members");
-    expectSharing(facts, "eager");
-    const members = [facts.firstOfTwo.own, facts.secondOfTwo.own]
+    const report = await run<RebalanceReport & Record<string, unknown>>("members");
+    expectRebalances(report, "eager");
+    const members = [report.firstOfTwo.own, report.secondOfTwo.own]
       .sort((a, b) => a[0]! - b[0]!)
       .map((own) => ["aio", "/127.0.0.1", ["shared"], [["shared", own]]]);
-    expect(facts).toMatchObject({
+    expect(report).toMatchObject({
       described: { state: "Stable", type: "consumer", protocol: "roundrobin", members },
       position: 3,
       committed: { "0": [3, "read"], "1": [3, "read"], "2": [3, "read"], "3": [3, "read"] },

@@ -4,14 +4,14 @@ import { join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { expect, test } from "vitest";
 import { BrokerProcess, withTemporaryFolder } from "../support/broker-process.ts";
-import { isCleaned } from "../support/cleaned.ts";
+import { isFullyCompacted } from "../support/compaction.ts";
 import { dumpLog } from "../support/dump-log.ts";
 import { runPython } from "../support/python.ts";
 import { until } from "../support/until.ts";
 
 const UPDATES = 1_000_000;
 const KEYS = 4_000;
-const SETTINGS = {
+const BROKER_CONFIG = {
   "log.cleaner.backoff.ms": 100,
   "log.initial.task.delay.ms": 100,
   // Only records below the checkpointed recovery point are compacted, so checkpoint often.
@@ -37,12 +37,12 @@ interface Report {
 async function createCompacted(bootstrap: string, topic: string): Promise<void> {
   const admin = new Kafka({ brokers: [bootstrap], logLevel: logLevel.ERROR }).admin();
   await admin.connect();
-  const settings = {
+  const configs = {
     "cleanup.policy": "compact",
     "segment.bytes": "1048576",
     "min.cleanable.dirty.ratio": "0.1",
   };
-  const configEntries = Object.entries(settings).map(([name, value]) => ({ name, value }));
+  const configEntries = Object.entries(configs).map(([name, value]) => ({ name, value }));
   await admin.createTopics({ topics: [{ topic, numPartitions: 1, configEntries }] });
   await admin.disconnect();
 }
@@ -58,7 +58,7 @@ test(
   { timeout: 600_000 },
   async () => {
     await withTemporaryFolder(async (dataDirectory) => {
-      const broker = await BrokerProcess.start({ dataDirectory, overrides: SETTINGS });
+      const broker = await BrokerProcess.start({ dataDirectory, overrides: BROKER_CONFIG });
       const directory = join(dataDirectory, "updates-0");
       try {
         await createCompacted(broker.bootstrap, "updates");
@@ -71,7 +71,7 @@ test(
             String(KEYS),
           ),
         ) as Report;
-        await until(() => isCleaned(dataDirectory, "updates"), "the cleaner has cleaned");
+        await until(() => isFullyCompacted(dataDirectory, "updates"), "the cleaner has cleaned");
         const bytes = logBytes(directory);
         console.log(JSON.stringify({ ...report, logBytes: bytes }));
         expect(report).toMatchObject({ failed: [], unacked: 0 });
@@ -90,7 +90,7 @@ test(
         await broker.stop();
       }
       const dump = await dumpLog(directory, { isCompacted: true });
-      expect(dump.complaints).toEqual([]);
+      expect(dump.problems).toEqual([]);
       expect(dump.records.length).toBeGreaterThan(KEYS);
     });
   },

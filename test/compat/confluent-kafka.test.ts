@@ -1,9 +1,9 @@
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
-import { factsOf } from "../support/programs.ts";
+import { jsonOutputOf } from "../support/programs.ts";
 import { PYTHON } from "../support/python.ts";
 import { sharedBroker } from "../support/shared-broker.ts";
-import { expectSharing, type SharingFacts } from "./sharing.ts";
+import { expectRebalances, type RebalanceReport } from "./rebalances.ts";
 
 const PROGRAM = fileURLToPath(new URL("confluent-kafka/main.py", import.meta.url));
 const GROUP_OPERATIONS = ["ALTER_CONFIGS", "DELETE", "DESCRIBE", "DESCRIBE_CONFIGS", "READ"];
@@ -12,14 +12,14 @@ describe("confluent-kafka (librdkafka)", () => {
   const broker = sharedBroker();
 
   const run = <T>(scenario: string) =>
-    factsOf<T>(PYTHON, ["-B", PROGRAM, broker.bootstrap, scenario]);
+    jsonOutputOf<T>(PYTHON, ["-B", PROGRAM, broker.bootstrap, scenario]);
 
   test("describes the cluster", async () => {
-    const facts = await run<{ cluster: string }>("cluster");
-    expect(facts.cluster).toMatch(/^[\w-]{22}$/);
-    expect(facts).toEqual({
-      cluster: facts.cluster,
-      clusterId: facts.cluster,
+    const report = await run<{ cluster: string }>("cluster");
+    expect(report.cluster).toMatch(/^[\w-]{22}$/);
+    expect(report).toEqual({
+      cluster: report.cluster,
+      clusterId: report.cluster,
       controller: 1,
       nodes: [[1, "127.0.0.1", broker.port]],
       operations: [
@@ -139,14 +139,14 @@ describe("confluent-kafka (librdkafka)", () => {
   });
 
   test("cooperative members share the partitions, and keep reading what they keep", async () => {
-    const facts = await run<SharingFacts & Record<string, unknown>>("cooperative");
-    expectSharing(facts, "cooperative");
+    const report = await run<RebalanceReport & Record<string, unknown>>("cooperative");
+    expectRebalances(report, "cooperative");
     const upTo = (offset: number, partitions: readonly number[]) =>
       Object.fromEntries(partitions.map((partition) => [partition, offset]));
-    expect(facts).toMatchObject({
+    expect(report).toMatchObject({
       firstCommit: upTo(1, [0, 1, 2, 3]),
-      commitOfFirst: upTo(2, facts.firstOfTwo.own),
-      commitOfSecond: upTo(2, facts.secondOfTwo.own),
+      commitOfFirst: upTo(2, report.firstOfTwo.own),
+      commitOfSecond: upTo(2, report.secondOfTwo.own),
       lastCommit: upTo(3, [0, 1, 2, 3]),
     });
   });

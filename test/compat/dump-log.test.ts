@@ -32,9 +32,9 @@ async function fill(broker: BrokerProcess, topic: string): Promise<void> {
 
 const overrides = { "log.segment.bytes": 1024 * 1024, "num.partitions": 1 };
 
-async function expectSound(directory: string): Promise<void> {
+async function expectValid(directory: string): Promise<void> {
   const report = await dumpLog(directory);
-  expect(report.complaints).toEqual([]);
+  expect(report.problems).toEqual([]);
   expect(report.batches).toBeGreaterThanOrEqual(400);
   expect(report.indexEntries).toBeGreaterThanOrEqual(100);
 }
@@ -48,7 +48,7 @@ describe("kafka-dump-log of the real Kafka", () => {
       const files = await readdir(join(dataDirectory, "filled-0"));
       expect(files.filter((name) => name.endsWith(".log")).length).toBeGreaterThan(1);
       expect(files.some((name) => name.endsWith(".snapshot"))).toBe(true);
-      await expectSound(join(dataDirectory, "filled-0"));
+      await expectValid(join(dataDirectory, "filled-0"));
     });
   });
 
@@ -57,11 +57,11 @@ describe("kafka-dump-log of the real Kafka", () => {
       const broker = await BrokerProcess.start({ dataDirectory, overrides });
       await fill(broker, "filled");
       await broker.kill9();
-      await expectSound(join(dataDirectory, "filled-0"));
+      await expectValid(join(dataDirectory, "filled-0"));
       const recovered = await BrokerProcess.start({ dataDirectory, overrides });
       await fill(recovered, "filled");
       await recovered.kill9();
-      await expectSound(join(dataDirectory, "filled-0"));
+      await expectValid(join(dataDirectory, "filled-0"));
     });
   });
 
@@ -75,7 +75,7 @@ describe("kafka-dump-log of the real Kafka", () => {
         await offsetsPartitionInUse(dataDirectory),
       ]) {
         const report = await dumpLog(directories);
-        expect(report.complaints).toEqual([]);
+        expect(report.problems).toEqual([]);
         expect(report.batches).toBeGreaterThan(0);
       }
     });
@@ -91,7 +91,7 @@ describe("kafka-dump-log of the real Kafka", () => {
       const report = await dumpLog(join(dataDirectory, "__cluster_metadata-0"), {
         decodesMetadata: true,
       });
-      expect(report.complaints).toEqual([]);
+      expect(report.problems).toEqual([]);
       expect(
         report.records.filter((line) => /"type":"[A-Z_]+_RECORD"/.test(line)).length,
       ).toBeGreaterThan(5);
@@ -113,17 +113,17 @@ describe("kafka-dump-log of the real Kafka", () => {
       const directory = join(dataDirectory, "filled-0");
       for (const name of ["00000000000000000000.log", "00000000000000000000.index"]) {
         const path = join(directory, name);
-        const sound = await readFile(path);
-        const flipped = Buffer.from(sound);
+        const original = await readFile(path);
+        const flipped = Buffer.from(original);
         // Flip a byte of a record value in the log, and the low byte of an entry's position in the
         // index.
         const at = name.endsWith(".log") ? 200_000 : 8 * 30 + 7;
         flipped[at] = flipped[at]! ^ 4;
         await writeFile(path, flipped);
-        expect((await dumpLog(directory)).complaints, name).not.toEqual([]);
-        await writeFile(path, sound);
+        expect((await dumpLog(directory)).problems, name).not.toEqual([]);
+        await writeFile(path, original);
       }
-      await expectSound(directory);
+      await expectValid(directory);
     });
   });
 });

@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { factsOf } from "../support/programs.ts";
+import { jsonOutputOf } from "../support/programs.ts";
 import { PEERS_FOLDER } from "../support/python.ts";
 import { sharedBroker } from "../support/shared-broker.ts";
-import { expectPackedRecords, type ReadRecord } from "./packed-records.ts";
-import { expectSharing, type SharingFacts } from "./sharing.ts";
+import { expectCompressedRecords, type ReadRecord } from "./compressed-records.ts";
+import { expectRebalances, type RebalanceReport } from "./rebalances.ts";
 
 /** The test program, built from franz-go/ by install.sh. */
 const PROGRAM = join(PEERS_FOLDER, "compat-franz-go");
@@ -14,7 +14,7 @@ describe("franz-go and its admin client", () => {
   const broker = sharedBroker();
 
   const run = <T>(scenario: string) =>
-    factsOf<T>(PROGRAM, [broker.bootstrap, scenario, ...broker.logDirectories]);
+    jsonOutputOf<T>(PROGRAM, [broker.bootstrap, scenario, ...broker.logDirectories]);
 
   test("describes the cluster and finds coordinators", async () => {
     const coordinator = { node: 1, port: broker.port, error: "" };
@@ -38,7 +38,7 @@ describe("franz-go and its admin client", () => {
     const created = (topic: string, partitions: number, policy: string) => ({
       ...{ topic, partitions, policy, error: "", message: "", replicas: 1, hasId: true },
     });
-    const refused = (topic: string, error: string, message: string) => ({
+    const rejected = (topic: string, error: string, message: string) => ({
       ...{ topic, error, message: expect.stringContaining(message) as unknown },
       ...{ partitions: -1, replicas: -1, hasId: false, policy: "UNKNOWN " },
     });
@@ -47,8 +47,8 @@ describe("franz-go and its admin client", () => {
       validated: [created("made", 3, compact)],
       afterValidation: {},
       created: [created("made", 3, compact), created("more", 3, compact)],
-      again: [refused("made", "TOPIC_ALREADY_EXISTS", "'made' already exists")],
-      tooManyReplicas: [refused("wide", "INVALID_REPLICATION_FACTOR", "only 1 broker(s)")],
+      again: [rejected("made", "TOPIC_ALREADY_EXISTS", "'made' already exists")],
+      tooManyReplicas: [rejected("wide", "INVALID_REPLICATION_FACTOR", "only 1 broker(s)")],
       byDefault: [created("usual", 1, "DEFAULT_CONFIG delete")],
       afterCreation: { made: 3, more: 3, usual: 1 },
       validatedPartitions: { made: "" },
@@ -77,7 +77,7 @@ describe("franz-go and its admin client", () => {
     };
     const policy = (value: string) =>
       `${value} from DYNAMIC_TOPIC_CONFIG ${value}, DEFAULT_CONFIG delete`;
-    const ofCluster = "DYNAMIC_DEFAULT_BROKER_CONFIG 777777777, DEFAULT_CONFIG 168";
+    const clusterSynonyms = "DYNAMIC_DEFAULT_BROKER_CONFIG 777777777, DEFAULT_CONFIG 168";
     expect(await run("configs")).toEqual({
       before: byDefault,
       validated: ["set", "none UNKNOWN_TOPIC_OR_PARTITION"],
@@ -95,11 +95,15 @@ describe("franz-go and its admin client", () => {
       replaced: ["set"],
       afterReplacement: { ...byDefault, ...small },
       ofAllBrokers: [""],
-      afterAllBrokers: { ...byDefault, ...small, "retention.ms": `777777777 from ${ofCluster}` },
+      afterAllBrokers: {
+        ...byDefault,
+        ...small,
+        "retention.ms": `777777777 from ${clusterSynonyms}`,
+      },
       ofBroker: ["1"],
       afterBroker: {
         ...{ ...byDefault, ...small },
-        "retention.ms": `888888888 from DYNAMIC_BROKER_CONFIG 888888888, ${ofCluster}`,
+        "retention.ms": `888888888 from DYNAMIC_BROKER_CONFIG 888888888, ${clusterSynonyms}`,
       },
       dynamicOfBroker: ["log.retention.ms=888888888"],
       resources: expect.arrayContaining(["BROKER 1", "BROKER_LOGGER 1", "TOPIC set"]) as unknown,
@@ -107,12 +111,12 @@ describe("franz-go and its admin client", () => {
   });
 
   test("an idempotent producer's keys, headers and nulls come back, in every compression", async () => {
-    interface Facts {
+    interface Report {
       readonly sent: readonly (readonly [number, number])[];
       readonly read: readonly (ReadRecord & { readonly leaderEpoch: number })[];
     }
-    const { sent, read } = await run<Facts>("records");
-    expectPackedRecords(sent, read);
+    const { sent, read } = await run<Report>("records");
+    expectCompressedRecords(sent, read);
     expect(new Set(read.map(({ leaderEpoch }) => leaderEpoch))).toEqual(new Set([0]));
   });
 
@@ -139,13 +143,15 @@ describe("franz-go and its admin client", () => {
   });
 
   test("moves a partition to the other log directory, and knows who produced to it", async () => {
-    const facts = await run<Record<"from" | "to", string> & Record<string, unknown>>("directories");
-    expect([facts.from, facts.to].sort()).toEqual([...broker.logDirectories].sort());
+    const report = await run<Record<"from" | "to", string> & Record<string, unknown>>(
+      "directories",
+    );
+    expect([report.from, report.to].sort()).toEqual([...broker.logDirectories].sort());
     const place = { isFuture: false, lag: 0, hasRoom: true };
-    expect(facts).toMatchObject({
+    expect(report).toMatchObject({
       before: place,
       answers: ["moved-0 "],
-      after: { ...place, size: (facts["before"] as { size: number }).size },
+      after: { ...place, size: (report["before"] as { size: number }).size },
       producers: [{ epoch: 0, lastSequence: 2, transaction: -1 }],
       elections: ["moved-0 ELECTION_NOT_NEEDED"],
       values: ["before", "the move", "after"],
@@ -153,12 +159,12 @@ describe("franz-go and its admin client", () => {
   });
 
   test("cooperative members share the partitions, and keep reading what they keep", async () => {
-    const facts = await run<SharingFacts & Record<string, unknown>>("members");
-    expectSharing(facts, "cooperative");
-    const members = [facts.firstOfTwo.own, facts.secondOfTwo.own]
+    const report = await run<RebalanceReport & Record<string, unknown>>("members");
+    expectRebalances(report, "cooperative");
+    const members = [report.firstOfTwo.own, report.secondOfTwo.own]
       .map((own) => `- franz shared[${own.join(" ")}]`)
       .sort();
-    expect(facts).toMatchObject({
+    expect(report).toMatchObject({
       described: { state: "Stable", protocol: "cooperative-sticky", type: "consumer", members },
       committed: { "0": 3, "1": 3, "2": 3, "3": 3 },
       afterwards: { state: "Empty", members: [] },
@@ -180,12 +186,13 @@ describe("franz-go and its admin client", () => {
   });
 
   test("commits, fetches and deletes the offsets of groups, by name and by topic id", async () => {
-    const facts = await run<Record<string, readonly string[]>>("groups");
-    const ofThis = (list: string) => facts[list]!.filter((group) => /^(busy|quiet) /.test(group));
-    expect(ofThis("listed")).toEqual(["busy Stable consumer", "quiet Empty "]);
-    expect(ofThis("empty")).toEqual(["quiet Empty "]);
-    expect(ofThis("left")).toEqual(["busy Empty consumer"]);
-    expect(facts).toMatchObject({
+    const report = await run<Record<string, readonly string[]>>("groups");
+    const ownGroups = (list: string) =>
+      report[list]!.filter((group) => /^(busy|quiet) /.test(group));
+    expect(ownGroups("listed")).toEqual(["busy Stable consumer", "quiet Empty "]);
+    expect(ownGroups("empty")).toEqual(["quiet Empty "]);
+    expect(ownGroups("left")).toEqual(["busy Empty consumer"]);
+    expect(report).toMatchObject({
       committed: { "0": 1, "1": 3 },
       ...{ metadata: "noted", epoch: 0, unknownGroup: {} },
       committedById: { "0": 1, "1": 2 },
@@ -197,8 +204,8 @@ describe("franz-go and its admin client", () => {
       offsetsDeleted: { "0": "" },
       deleted: { busy: "NON_EMPTY_GROUP", nobody: "GROUP_ID_NOT_FOUND", quiet: "" },
     });
-    expect(facts["classic"]).toContain("busy Stable consumer");
-    expect([facts["unknownGroup"], facts["offsetsLeft"]]).toEqual([{}, { "1": 2 }]);
+    expect(report["classic"]).toContain("busy Stable consumer");
+    expect([report["unknownGroup"], report["offsetsLeft"]]).toEqual([{}, { "1": 2 }]);
   });
 
   test("is told at once what is not served", async () => {

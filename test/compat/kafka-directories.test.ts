@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { describe, expect, test } from "vitest";
 import { BrokerProcess, withTemporaryFolder } from "../support/broker-process.ts";
-import { isCleaned } from "../support/cleaned.ts";
+import { isFullyCompacted } from "../support/compaction.ts";
 import { dumpLog } from "../support/dump-log.ts";
 import { kafkaTool } from "../support/java.ts";
 import { KafkaProcess } from "../support/kafka-process.ts";
@@ -28,7 +28,7 @@ const KAFKA = {
 const BUSY_CLEANER = { "log.cleaner.backoff.ms": 100, "log.initial.task.delay.ms": 0 };
 
 /** A record as printed by read_topics.py. */
-type Shown = readonly [
+type PrintedRecord = readonly [
   offset: number,
   timestampType: number,
   timestampMs: number,
@@ -41,7 +41,7 @@ interface Reading {
   readonly low: number;
   readonly high: number;
   readonly position: number;
-  readonly records: readonly Shown[];
+  readonly records: readonly PrintedRecord[];
 }
 
 type Readings = Record<string, Record<"read_uncommitted" | "read_committed", Reading>>;
@@ -99,13 +99,13 @@ function expectFilled(readings: Readings, hasOpenTransaction: boolean): void {
 function expectSame(found: Readings, written: Readings): void {
   for (const [topic, levels] of Object.entries(written)) {
     for (const isolation of ["read_uncommitted", "read_committed"] as const) {
-      const { records, ...marks } = found[topic]![isolation];
+      const { records, ...offsets } = found[topic]![isolation];
       const expected = levels[isolation];
       const at = expected.records.findIndex((record, n) => !isDeepStrictEqual(record, records[n]));
       const first = at < 0 ? null : { at, found: records[at], written: expected.records[at] };
       const count = records.length;
       const { low, high, position } = expected;
-      expect({ topic, isolation, first, count, ...marks }).toEqual({
+      expect({ topic, isolation, first, count, ...offsets }).toEqual({
         ...{ topic, isolation, first: null, count: expected.records.length },
         ...{ low, high, position },
       });
@@ -125,7 +125,10 @@ describe("a topic's directory, written by Kafka,", () => {
         const options = isClean ? TOPICS : ["--open-transaction", ...TOPICS];
         await runPython("test/compat/fill.py", kafka.bootstrap, ...options);
         const { logDirectory } = kafka;
-        await until(() => isCleaned(logDirectory, "compacted"), "Kafka's cleaner has cleaned");
+        await until(
+          () => isFullyCompacted(logDirectory, "compacted"),
+          "Kafka's cleaner has cleaned",
+        );
         await until(() => isShortened(logDirectory), "Kafka has noted where the log starts");
         const written = await readTopics(kafka.bootstrap, TOPICS);
         expectFilled(written, !isClean);
@@ -176,7 +179,7 @@ describe("a topic's directory, written by Kafka,", () => {
         } finally {
           await again.stop();
         }
-        await expectSound(dataDirectory);
+        await expectValid(dataDirectory);
       });
     });
   }
@@ -186,7 +189,7 @@ describe("a topic's directory, written by Kafka,", () => {
  * The topics that can be filled through a Holdfast broker. It does not serve transactions yet, so
  * that log is written directly.
  */
-const OURS = ["codecs", "compacted", "shortened", "stamped"] as const;
+const HOLDFAST_TOPICS = ["codecs", "compacted", "shortened", "stamped"] as const;
 
 describe("a topic's directory, written here,", () => {
   for (const isClean of [true, false]) {
@@ -195,11 +198,11 @@ describe("a topic's directory, written here,", () => {
       await withTemporaryFolder(async (folder) => {
         const dataDirectory = join(folder, "holdfast");
         const broker = await BrokerProcess.start({ dataDirectory, overrides: BUSY_CLEANER });
-        await runPython("test/compat/fill.py", broker.bootstrap, ...OURS);
-        await until(() => isCleaned(dataDirectory, "compacted"), "our cleaner has cleaned");
+        await runPython("test/compat/fill.py", broker.bootstrap, ...HOLDFAST_TOPICS);
+        await until(() => isFullyCompacted(dataDirectory, "compacted"), "our cleaner has cleaned");
         await runPython("test/compat/make_topics.py", broker.bootstrap, "transactions");
         const ourIds = await topicIdsOf(broker.bootstrap);
-        const written = await readTopics(broker.bootstrap, OURS);
+        const written = await readTopics(broker.bootstrap, HOLDFAST_TOPICS);
         await (isClean ? broker.stop() : broker.kill9());
         const made = join(folder, "made");
         const transactions = await writeTransactions(join(made, "transactions-0"));
@@ -233,8 +236,8 @@ describe("a topic's directory, written here,", () => {
 
         for (const topic of TOPICS) {
           const topicId = ourIds[topic]!;
-          const way = { from: to, to: dataDirectory };
-          await moveTopic({ ...way, topic, partition: 0, topicId, isClean: true });
+          const direction = { from: to, to: dataDirectory };
+          await moveTopic({ ...direction, topic, partition: 0, topicId, isClean: true });
         }
         const back = await BrokerProcess.start({ dataDirectory });
         try {
@@ -242,7 +245,7 @@ describe("a topic's directory, written here,", () => {
         } finally {
           await back.stop();
         }
-        await expectSound(dataDirectory);
+        await expectValid(dataDirectory);
       });
     });
   }
@@ -279,10 +282,10 @@ async function expectReadByJava(bootstrap: string, readings: Readings): Promise<
  * Asserts that kafka-dump-log reports no problem in the logs that Holdfast opened, appended to and
  * closed.
  */
-async function expectSound(dataDirectory: string): Promise<void> {
+async function expectValid(dataDirectory: string): Promise<void> {
   for (const topic of TOPICS) {
     const isCompacted = topic === "compacted";
-    const { complaints } = await dumpLog(join(dataDirectory, `${topic}-0`), { isCompacted });
-    expect(complaints, topic).toEqual([]);
+    const { problems } = await dumpLog(join(dataDirectory, `${topic}-0`), { isCompacted });
+    expect(problems, topic).toEqual([]);
   }
 }

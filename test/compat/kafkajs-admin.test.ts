@@ -47,7 +47,7 @@ describe("kafkajs' admin client", () => {
       }));
   };
 
-  const sound = (partitionId: number) => ({
+  const healthy = (partitionId: number) => ({
     ...{ partitionId, partitionErrorCode: 0, leader: 1, replicas: [1], isr: [1] },
     offlineReplicas: [],
   });
@@ -78,41 +78,41 @@ describe("kafkajs' admin client", () => {
       { topic: "placed", replicaAssignment: [0, 1, 2, 3].map(onNode1) },
       { topic: "default" },
     ];
-    const onlyAsked = { topics: wanted, validateOnly: true, waitForLeaders: false };
-    expect(await admin.createTopics(onlyAsked)).toBe(true);
+    const dryRun = { topics: wanted, validateOnly: true, waitForLeaders: false };
+    expect(await admin.createTopics(dryRun)).toBe(true);
     expect(await admin.listTopics()).toEqual([]);
     expect(await admin.createTopics({ topics: wanted })).toBe(true);
     expect((await admin.listTopics()).sort()).toEqual(["counted", "default", "placed"]);
     expect(await admin.createTopics({ topics: wanted })).toBe(false);
-    expect(await replicas("counted")).toEqual([0, 1, 2].map(sound));
-    expect(await replicas("placed")).toEqual([0, 1, 2, 3].map(sound));
-    expect(await replicas("default")).toEqual([0, 1].map(sound));
+    expect(await replicas("counted")).toEqual([0, 1, 2].map(healthy));
+    expect(await replicas("placed")).toEqual([0, 1, 2, 3].map(healthy));
+    expect(await replicas("default")).toEqual([0, 1].map(healthy));
 
     const more = { topic: "counted", count: 5, assignments: [[1], [1]] };
     await admin.createPartitions({ validateOnly: true, topicPartitions: [more] });
     expect(await replicas("counted")).toHaveLength(3);
     await admin.createPartitions({ topicPartitions: [more] });
-    expect(await replicas("counted")).toEqual([0, 1, 2, 3, 4].map(sound));
+    expect(await replicas("counted")).toEqual([0, 1, 2, 3, 4].map(healthy));
 
     await admin.deleteTopics({ topics: ["counted", "default"] });
     expect(await admin.listTopics()).toEqual(["placed"]);
   });
 
   test("is told why a topic cannot be as it is wanted", async () => {
-    const refusal = async (topic: kafkajs.ITopicConfig) => {
-      const refused = await admin
+    const errorsOf = async (topic: kafkajs.ITopicConfig) => {
+      const rejected = await admin
         .createTopics({ topics: [topic] })
         .catch((error: unknown) => error);
-      return (refused as kafkajs.KafkaJSAggregateError).errors;
+      return (rejected as kafkajs.KafkaJSAggregateError).errors;
     };
-    expect(await refusal({ topic: "refused", replicationFactor: 2 })).toEqual([
+    expect(await errorsOf({ topic: "refused", replicationFactor: 2 })).toEqual([
       expect.objectContaining({ type: "INVALID_REPLICATION_FACTOR", topic: "refused" }),
     ]);
-    expect(await refusal({ topic: "no such name" })).toEqual([
+    expect(await errorsOf({ topic: "no such name" })).toEqual([
       expect.objectContaining({ type: "INVALID_TOPIC_EXCEPTION", topic: "no such name" }),
     ]);
-    const slip = [{ name: "retention.sm", value: "1" }];
-    expect(await refusal({ topic: "refused", configEntries: slip })).toEqual([
+    const misspelled = [{ name: "retention.sm", value: "1" }];
+    expect(await errorsOf({ topic: "refused", configEntries: misspelled })).toEqual([
       expect.objectContaining({ type: "INVALID_CONFIG", topic: "refused" }),
     ]);
     const fewer = admin.createPartitions({ topicPartitions: [{ topic: "placed", count: 2 }] });
@@ -236,8 +236,8 @@ describe("kafkajs' admin client", () => {
     const share = kafkajs.AssignerProtocol.MemberAssignment.decode(member!.memberAssignment);
     expect(share?.assignment["placed"]?.sort()).toEqual([0, 1, 2, 3]);
 
-    const refused = admin.deleteGroups(["in-use", "nobody"]);
-    await expect(refused).rejects.toMatchObject({
+    const rejected = admin.deleteGroups(["in-use", "nobody"]);
+    await expect(rejected).rejects.toMatchObject({
       name: "KafkaJSDeleteGroupsError",
       groups: [
         { groupId: "in-use", error: { type: "NON_EMPTY_GROUP" } },
@@ -314,13 +314,13 @@ describe("kafkajs' admin client", () => {
       operation: kafkajs.AclOperationTypes.READ,
       permissionType: kafkajs.AclPermissionTypes.ALLOW,
     };
-    const notServed = async (request: Promise<unknown>, apiName: string) => {
+    const expectUnsupported = async (request: Promise<unknown>, apiName: string) => {
       const name = "KafkaJSServerDoesNotSupportApiKey";
       await expect(request).rejects.toMatchObject({ name, apiName });
     };
-    await notServed(admin.describeAcls({ ...acl, resourceType: CLUSTER }), "DescribeAcls");
-    await notServed(admin.createAcls({ acl: [acl] }), "CreateAcls");
-    await notServed(admin.deleteAcls({ filters: [acl] }), "DeleteAcls");
+    await expectUnsupported(admin.describeAcls({ ...acl, resourceType: CLUSTER }), "DescribeAcls");
+    await expectUnsupported(admin.createAcls({ acl: [acl] }), "CreateAcls");
+    await expectUnsupported(admin.deleteAcls({ filters: [acl] }), "DeleteAcls");
   });
 
   test("has every method called, and each request in the newest version that it knows", () => {

@@ -47,8 +47,8 @@ describe.skipIf(!isInstalled)("kcat", () => {
     const partition = (number: number) => ({
       ...{ partition: number, leader: 1, replicas: [{ id: 1 }], isrs: [{ id: 1 }] },
     });
-    const facts = JSON.parse(await kcat(["-L", "-J"])) as Record<string, unknown>;
-    expect(facts).toMatchObject({
+    const metadata = JSON.parse(await kcat(["-L", "-J"])) as Record<string, unknown>;
+    expect(metadata).toMatchObject({
       controllerid: 1,
       brokers: [{ id: 1, name: broker.bootstrap }],
       topics: [
@@ -156,28 +156,28 @@ describe.skipIf(!isInstalled)("kcat", () => {
   test("two members share the partitions, and who stays takes over from who leaves (-G)", async () => {
     await create("shared", 2);
     const start = () => {
-      const settings = ["-X", "auto.offset.reset=earliest", "-X", "heartbeat.interval.ms=100"];
-      const args = ["-b", broker.bootstrap, "-u", ...settings, "-f", "%p:%s\\n"];
+      const options = ["-X", "auto.offset.reset=earliest", "-X", "heartbeat.interval.ms=100"];
+      const args = ["-b", broker.bootstrap, "-u", ...options, "-f", "%p:%s\\n"];
       return new RunningProgram(broker.folder, "kcat", [...args, "-G", "sharers", "shared"]);
     };
-    const shares = (...members: readonly RunningProgram[]) =>
-      members.map((member) => latestShare(member.stderr)).sort();
+    const assignments = (...members: readonly RunningProgram[]) =>
+      members.map((member) => latestAssignment(member.stderr)).sort();
     const produce = async (...values: readonly string[]) => {
       for (const partition of ["0", "1"]) {
         await kcat(["-P", "-t", "shared", "-p", partition], `${values.join("\n")}\n`);
       }
     };
     const first = start();
-    await until(() => shares(first)[0] === "shared [0], shared [1]", "one member has it all");
+    await until(() => assignments(first)[0] === "shared [0], shared [1]", "one member has it all");
     await produce("a", "b");
     await until(() => lines(first.stdout).length === 4, "it reads both partitions");
 
     const second = start();
     await until(
-      () => shares(first, second).join("; ") === "shared [0]; shared [1]",
+      () => assignments(first, second).join("; ") === "shared [0]; shared [1]",
       "each has one partition",
     );
-    const own = (member: RunningProgram) => /\d/.exec(latestShare(member.stderr))![0];
+    const own = (member: RunningProgram) => /\d/.exec(latestAssignment(member.stderr))![0];
     const [ofFirst, ofSecond] = [own(first), own(second)];
     await produce("c");
     await until(() => lines(second.stdout).length === 1, "the second reads its partition");
@@ -186,7 +186,7 @@ describe.skipIf(!isInstalled)("kcat", () => {
     expect(lines(second.stdout)).toEqual([`${ofSecond}:c`]);
 
     await first.stop();
-    await until(() => shares(second)[0] === "shared [0], shared [1]", "who stays has it all");
+    await until(() => assignments(second)[0] === "shared [0], shared [1]", "who stays has it all");
     await produce("d");
     await until(() => lines(second.stdout).length === 3, "and reads both partitions");
     expect(lines(second.stdout).slice(1).sort()).toEqual(["0:d", "1:d"]);
@@ -217,7 +217,7 @@ function lines(text: string): string[] {
 }
 
 /** Returns the latest assignment that kcat logged, or "" if it has none. */
-function latestShare(stderr: string): string {
+function latestAssignment(stderr: string): string {
   const last = lines(stderr).findLast((line) => line.includes(" rebalanced "));
   return /: assigned: (.*)$/.exec(last ?? "")?.[1] ?? "";
 }

@@ -2,13 +2,13 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { BrokerProcess, withTemporaryFolder } from "../support/broker-process.ts";
-import { isCleaned } from "../support/cleaned.ts";
+import { isFullyCompacted } from "../support/compaction.ts";
 import { dumpLog } from "../support/dump-log.ts";
 import { kafkaClient } from "../support/kafkajs-log.ts";
 import { runPython } from "../support/python.ts";
 import { until } from "../support/until.ts";
 
-const SETTINGS = {
+const BROKER_CONFIG = {
   "offsets.topic.num.partitions": 1,
   "log.roll.ms": 200,
   "log.cleaner.backoff.ms": 50,
@@ -21,9 +21,9 @@ const COMMITS = 150;
 
 type Committed = Record<string, readonly (readonly [offset: number, metadata: string])[]>;
 
-async function offsets(bootstrap: string, ...what: string[]): Promise<Committed> {
+async function offsets(bootstrap: string, ...args: string[]): Promise<Committed> {
   return JSON.parse(
-    await runPython("test/compat/offsets.py", bootstrap, TOPIC, ...what),
+    await runPython("test/compat/offsets.py", bootstrap, TOPIC, ...args),
   ) as Committed;
 }
 
@@ -35,7 +35,7 @@ async function cleanedOffset(dataDirectory: string): Promise<number> {
 
 test("the offsets topic is compacted, and its coordinator loads from it what was committed last (G3)", async () => {
   await withTemporaryFolder(async (dataDirectory) => {
-    const first = await BrokerProcess.start({ dataDirectory, overrides: SETTINGS });
+    const first = await BrokerProcess.start({ dataDirectory, overrides: BROKER_CONFIG });
     const admin = kafkaClient(first.bootstrap).admin();
     await admin.connect();
     await admin.createTopics({ topics: [{ topic: TOPIC, numPartitions: 3 }] });
@@ -47,18 +47,18 @@ test("the offsets topic is compacted, and its coordinator loads from it what was
     await until(async () => (await cleanedOffset(dataDirectory)) > 1000, "the cleaner has cleaned");
     await first.kill9();
 
-    const second = await BrokerProcess.start({ dataDirectory, overrides: SETTINGS });
+    const second = await BrokerProcess.start({ dataDirectory, overrides: BROKER_CONFIG });
     expect(await offsets(second.bootstrap, "read")).toEqual(committed);
     const again = await offsets(second.bootstrap, "commit", "1");
     expect(again["group-9"]).toEqual([0, 1, 2].map((p) => [9000 + p, "0"]));
     expect(await second.stop()).toBe(0);
 
-    const third = await BrokerProcess.start({ dataDirectory, overrides: SETTINGS });
+    const third = await BrokerProcess.start({ dataDirectory, overrides: BROKER_CONFIG });
     expect(await offsets(third.bootstrap, "read")).toEqual(again);
-    await until(() => isCleaned(dataDirectory, "__consumer_offsets"), "the cleaner is done");
+    await until(() => isFullyCompacted(dataDirectory, "__consumer_offsets"), "the cleaner is done");
     expect(await third.stop()).toBe(0);
     const dump = await dumpLog(join(dataDirectory, "__consumer_offsets-0"), { isCompacted: true });
-    expect(dump.complaints).toEqual([]);
+    expect(dump.problems).toEqual([]);
     // What remains is one record for each of ten groups and three partitions, plus the active
     // segment.
     expect(dump.records.length).toBeLessThan((COMMITS * 30) / 2);

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { NodeProcess } from "../../src/cluster/node-process.ts";
-import { endProcessesIn, ownProcess } from "./child-processes.ts";
+import { killProcessesIn, registerProcess } from "./child-processes.ts";
 
 export interface BrokerOptions {
   readonly dataDirectory: string;
@@ -41,17 +41,17 @@ export const BrokerProcess = {
         listeners: `PLAINTEXT://127.0.0.1:${port ?? 0}`,
         "log.dirs": dataDirectory,
         "offsets.topic.replication.factor": 1,
-        ...TEST_SETTINGS,
+        ...TEST_CONFIG,
         ...overrides,
       },
     });
-    ownProcess(broker.child, dataDirectory);
+    registerProcess(broker.child, dataDirectory);
     return broker;
   },
 };
 
 /** Config overrides for every broker that a test starts. */
-export const TEST_SETTINGS = {
+export const TEST_CONFIG = {
   "group.initial.rebalance.delay.ms": 0,
   // Disable the HTTP endpoint: its default port would clash between brokers that run in parallel.
   "holdfast.admin.address": "",
@@ -66,7 +66,7 @@ export async function withTemporaryFolder<T>(use: (folder: string) => Promise<T>
   try {
     return await use(folder);
   } finally {
-    await endProcessesIn(folder);
+    await killProcessesIn(folder);
     // Retry, because the nodes of a killed bin/cluster keep writing until they notice.
     await rm(folder, { recursive: true, force: true, maxRetries: 10 });
   }

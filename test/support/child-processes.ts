@@ -10,7 +10,7 @@ process.on("exit", () => {
 });
 
 /** Registers a child process to be killed when `folder` is cleaned up or the test process exits. */
-export function ownProcess(child: ChildProcess, folder: string): void {
+export function registerProcess(child: ChildProcess, folder: string): void {
   running.set(child, folder);
   child.once("exit", () => running.delete(child));
 }
@@ -19,7 +19,7 @@ export function ownProcess(child: ChildProcess, folder: string): void {
  * Kills the processes registered for `folder` or its subfolders, and resolves when they have
  * exited.
  */
-export async function endProcessesIn(folder: string): Promise<void> {
+export async function killProcessesIn(folder: string): Promise<void> {
   const left = [...running].filter(([, own]) => own === folder || own.startsWith(`${folder}/`));
   await Promise.all(
     left.map(async ([child]) => {

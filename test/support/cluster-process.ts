@@ -2,22 +2,22 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import type { Kafka } from "kafkajs";
-import { ownProcess } from "./child-processes.ts";
+import { registerProcess } from "./child-processes.ts";
 import { kafkaClient, readTopic } from "./kafkajs-log.ts";
 
 /** The exit code (or signal name) and combined output of a finished process. */
-export interface Ended {
+export interface ExitResult {
   readonly code: number | string;
   readonly text: string;
 }
 
 function bin(folder: string, args: readonly string[]): ChildProcess {
   const child = spawn(process.execPath, ["bin/cluster", "--data", folder, ...args]);
-  ownProcess(child, folder);
+  registerProcess(child, folder);
   return child;
 }
 
-export async function ended(child: ChildProcess): Promise<Ended> {
+export async function waitForExit(child: ChildProcess): Promise<ExitResult> {
   let text = "";
   child.stdout!.on("data", (part) => (text += String(part)));
   child.stderr!.on("data", (part) => (text += String(part)));
@@ -26,8 +26,8 @@ export async function ended(child: ChildProcess): Promise<Ended> {
 }
 
 /** Runs a `bin/cluster` command as if from a second terminal. */
-export const say = (folder: string, ...words: string[]): Promise<Ended> =>
-  ended(bin(folder, words));
+export const clusterCommand = (folder: string, ...words: string[]): Promise<ExitResult> =>
+  waitForExit(bin(folder, words));
 
 /** Starts `bin/cluster` on free ports and resolves when all nodes are up. */
 export async function start(folder: string, ...args: string[]) {

@@ -15,7 +15,7 @@ export interface DumpReport {
   /** All lines of the tool's stdout. */
   readonly lines: readonly string[];
   /** Output lines that report a problem. The tool can report problems and still exit with 0. */
-  readonly complaints: readonly string[];
+  readonly problems: readonly string[];
 }
 
 export interface DumpOptions {
@@ -36,7 +36,7 @@ const PRODUCER =
 /**
  * Patterns of all lines that the tool prints for valid files. Any other line counts as a problem.
  */
-const GOOD = [
+const EXPECTED_LINES = [
   BATCH,
   OFFSET_ENTRY,
   TIME_ENTRY,
@@ -86,16 +86,16 @@ export async function dumpLog(
     producers: count(PRODUCER),
     records: lines.filter((line) => RECORD.test(line)),
     lines,
-    complaints: [
-      ...lines.filter((line) => line !== "" && !GOOD.some((good) => good.test(line))),
+    problems: [
+      ...lines.filter((line) => line !== "" && !EXPECTED_LINES.some((good) => good.test(line))),
       ...failures(dump, isCompacted),
-      ...(indexes.length === 0 ? [] : await insane(indexes)),
+      ...(indexes.length === 0 ? [] : await failedSanityChecks(indexes)),
     ],
   };
 }
 
 /** Returns the indexes that fail the sanity check that Kafka runs when it opens them. */
-async function insane(indexes: readonly string[]): Promise<string[]> {
+async function failedSanityChecks(indexes: readonly string[]): Promise<string[]> {
   const result = await run(["--index-sanity-check"], indexes);
   const passed = new Set(result.stdout.split("\n"));
   return [
@@ -117,12 +117,12 @@ function run(options: readonly string[], files: readonly string[]): Promise<Prog
  * and a non-zero exit code.
  */
 function failures({ exitCode, stderr }: ProgramResult, isCompacted: boolean): string[] {
-  const complaints = (isCompacted ? stderr.replace(EMPTIED, "") : stderr)
+  const problems = (isCompacted ? stderr.replace(EMPTIED, "") : stderr)
     .split("\n")
     .filter((line) => line !== "" && !line.startsWith("Non-consecutive offsets in "))
     // The tool starts each segment from offset -1, so it always reports a gap before the first
     // batch.
     .filter((line) => !/^ {2}-1 is followed by \d+$/.test(line))
     .filter((line) => !(isCompacted && /^ {2}\d+ is followed by \d+$/.test(line)));
-  return exitCode === 0 ? complaints : [...complaints, `exit code ${exitCode}`];
+  return exitCode === 0 ? problems : [...problems, `exit code ${exitCode}`];
 }

@@ -23,14 +23,14 @@ export function whyNoKafkaTools(): string | null {
 export async function archiveKafkaClasses(): Promise<void> {
   if (existsSync(CLASS_ARCHIVE)) return;
   const folder = mkdtempSync(`${LIBRARIES}-`);
-  const [archive, settings] = [join(folder, "jsa"), join(folder, "settings")];
-  writeFileSync(settings, "default.api.timeout.ms=1000\nrequest.timeout.ms=1000\n");
+  const [archive, configFile] = [join(folder, "jsa"), join(folder, "settings")];
+  writeFileSync(configFile, "default.api.timeout.ms=1000\nrequest.timeout.ms=1000\n");
   // No broker listens on this port, so the tool fails after loading the classes that all tools
   // share.
   const { stderr } = await runProgram("java", [
     ...[`-XX:ArchiveClassesAtExit=${archive}`, QUIET, "-XX:+UseSerialGC", "-cp", KAFKA_LIBRARIES],
     ...["org.apache.kafka.tools.TopicCommand", "--list"],
-    ...["--bootstrap-server", "127.0.0.1:1", "--command-config", settings],
+    ...["--bootstrap-server", "127.0.0.1:1", "--command-config", configFile],
   ]);
   if (existsSync(archive)) renameSync(archive, CLASS_ARCHIVE);
   else console.warn(`Kafka's tools will start slowly: no archive of their classes:\n${stderr}`);

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { freePorts } from "../../src/cluster/ports.ts";
-import { ownProcess } from "./child-processes.ts";
+import { registerProcess } from "./child-processes.ts";
 import { PEERS_FOLDER } from "./python.ts";
 
 const NODE = fileURLToPath(new URL("../bench/kafka/node.sh", import.meta.url));
@@ -72,7 +72,7 @@ export class KafkaProcess {
       env: { ...process.env, HEAP: "-Xmx512m -XX:TieredStopAtLevel=1", OVERRIDES },
       stdio: ["ignore", "pipe", "pipe"],
     });
-    ownProcess(child, folder);
+    registerProcess(child, folder);
     let output = "";
     for (const stream of [child.stdout, child.stderr]) {
       stream.setEncoding("utf8").on("data", (text: string) => (output += text));
@@ -81,7 +81,7 @@ export class KafkaProcess {
     const poll = spawn(join(PEERS_FOLDER, "venv/bin/python"), [
       ...[POLL, `127.0.0.1:${port}`, "--brokers", "1", "--quiet", "--timeout", "300"],
     ]);
-    ownProcess(poll, folder);
+    registerProcess(poll, folder);
     const isReady = await Promise.race([
       once(poll, "exit").then(([code]) => code === 0),
       exited.then(() => false),

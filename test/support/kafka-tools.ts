@@ -1,7 +1,7 @@
 import type { ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
-import { ownProcess } from "./child-processes.ts";
+import { registerProcess } from "./child-processes.ts";
 import { kafkaTool, runKafkaTool, spawnKafkaTool } from "./java.ts";
 import type { ProgramResult } from "./programs.ts";
 
@@ -44,7 +44,7 @@ const COMMAND_LAST: ReadonlySet<ToolName> = new Set(["kafka-features", "kafka-me
  * Extra timeout arguments by tool. The console producer's request timeout defaults to 1.5 s, while
  * the other tools wait 30 s.
  */
-const PATIENCE: Partial<Record<ToolName, readonly string[]>> = {
+const TIMEOUT_ARGS: Partial<Record<ToolName, readonly string[]>> = {
   "kafka-console-producer": ["--request-timeout-ms", "30000"],
 };
 
@@ -58,7 +58,7 @@ export class KafkaTools {
 
   /** Runs a tool and resolves with its stdout. Rejects if the exit code is not 0. */
   async run(tool: ToolName, args: readonly string[], input?: string): Promise<string> {
-    return kafkaTool(CLASSES[tool], this.#connected(tool, args), input);
+    return kafkaTool(CLASSES[tool], this.#withBootstrapArgs(tool, args), input);
   }
 
   /**
@@ -66,19 +66,19 @@ export class KafkaTools {
    * even on failure.
    */
   async result(tool: ToolName, args: readonly string[], input?: string): Promise<ProgramResult> {
-    return runKafkaTool(CLASSES[tool], this.#connected(tool, args), input);
+    return runKafkaTool(CLASSES[tool], this.#withBootstrapArgs(tool, args), input);
   }
 
   /** Starts a long-running tool. It is killed, at the latest, when `folder` is cleaned up. */
   start(tool: ToolName, args: readonly string[], folder: string): VerifiableTool {
-    const child = spawnKafkaTool(CLASSES[tool], this.#connected(tool, args));
-    ownProcess(child, folder);
+    const child = spawnKafkaTool(CLASSES[tool], this.#withBootstrapArgs(tool, args));
+    registerProcess(child, folder);
     return new VerifiableTool(child);
   }
 
-  #connected(tool: ToolName, args: readonly string[]): string[] {
+  #withBootstrapArgs(tool: ToolName, args: readonly string[]): string[] {
     const option = tool === "kafka-replica-verification" ? "--broker-list" : "--bootstrap-server";
-    const server = [option, this.#broker.bootstrap, ...(PATIENCE[tool] ?? [])];
+    const server = [option, this.#broker.bootstrap, ...(TIMEOUT_ARGS[tool] ?? [])];
     return COMMAND_LAST.has(tool) ? [...server, ...args] : [...args, ...server];
   }
 }
@@ -156,7 +156,7 @@ export class VerifiableTool {
  * Parses the output of `kafka-topics --describe`: one object per line, from tab-separated "Key:
  * value" fields. A topic's line precedes those of its partitions.
  */
-export function describedTopic(output: string): Record<string, string>[] {
+export function parseTopicDescription(output: string): Record<string, string>[] {
   return output
     .trimEnd()
     .split("\n")

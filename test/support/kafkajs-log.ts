@@ -1,6 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
 import kafkajs, { type Consumer, type Kafka } from "kafkajs";
-import { untilAnswered } from "./until.ts";
+import { retryUntilSuccess } from "./until.ts";
 
 process.env["KAFKAJS_NO_PARTITIONER_WARNING"] = "1";
 
@@ -20,7 +20,7 @@ const MAX_DISCONNECT_MS = 10_000;
  * Disconnects a consumer, with a timeout. After its coordinator has crashed, kafkajs sometimes
  * hangs in `disconnect()` even though it has left the group and closed its connections.
  */
-export async function endConsumer(consumer: Consumer): Promise<void> {
+export async function disconnectConsumer(consumer: Consumer): Promise<void> {
   await Promise.race([consumer.disconnect(), pause(MAX_DISCONNECT_MS, undefined, { ref: false })]);
 }
 
@@ -34,7 +34,7 @@ export interface LogEntry {
 /** Reads every partition of a topic from its log start offset to its current high watermark. */
 export async function readTopic(kafka: Kafka, topic: string): Promise<LogEntry[]> {
   // Retry: a newly elected leader may not know of its election or its high watermark yet.
-  const offsets = await untilAnswered(() => offsetsOf(kafka, topic));
+  const offsets = await retryUntilSuccess(() => offsetsOf(kafka, topic));
   const ends = new Map(
     offsets
       .filter(({ low, high }) => Number(high) > Number(low))

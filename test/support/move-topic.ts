@@ -34,11 +34,11 @@ export async function moveTopic(move: TopicMove): Promise<void> {
   await cp(join(move.from, name), target, { recursive: true });
   const metadata = `version: 0\ntopic_id: ${move.topicId}`;
   await writeFile(join(target, "partition.metadata"), metadata);
-  for (const name of CHECKPOINTS) await carryLine(move, name);
+  for (const name of CHECKPOINTS) await copyCheckpointEntry(move, name);
   if (!move.isClean) await rm(join(move.to, ".kafka_cleanshutdown"), { force: true });
 }
 
-async function carryLine(
+async function copyCheckpointEntry(
   { from, to, topic, partition }: TopicMove,
   checkpoint: string,
 ): Promise<void> {

@@ -1,6 +1,6 @@
 import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { once } from "node:events";
-import { ownProcess } from "./child-processes.ts";
+import { registerProcess } from "./child-processes.ts";
 
 export interface ProgramResult {
   readonly exitCode: number | null;
@@ -17,7 +17,7 @@ export async function runProgram(
 ): Promise<ProgramResult> {
   const child = spawn(command, args);
   // If the test is aborted, the program is killed when the test process exits.
-  ownProcess(child, process.cwd());
+  registerProcess(child, process.cwd());
   let stdout = "";
   let stderr = "";
   child.stdout.setEncoding(encoding).on("data", (text: string) => (stdout += text));
@@ -67,7 +67,7 @@ export class RunningProgram {
 
   constructor(folder: string, command: string, args: readonly string[]) {
     const child = spawn(command, args, { stdio: ["ignore", "pipe", "pipe"] });
-    ownProcess(child, folder);
+    registerProcess(child, folder);
     child.stdout.setEncoding("utf8").on("data", (text: string) => (this.#stdout += text));
     child.stderr.setEncoding("utf8").on("data", (text: string) => (this.#stderr += text));
     this.#child = child;
@@ -91,6 +91,6 @@ export class RunningProgram {
 }
 
 /** Runs a program and parses its stdout as one JSON value. */
-export async function factsOf<T>(command: string, args: readonly string[]): Promise<T> {
+export async function jsonOutputOf<T>(command: string, args: readonly string[]): Promise<T> {
   return JSON.parse(await outputOf(command, args)) as T;
 }

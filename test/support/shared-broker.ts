@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect } from "vitest";
 import { type BrokerOptions, BrokerProcess } from "./broker-process.ts";
-import { endProcessesIn } from "./child-processes.ts";
+import { killProcessesIn } from "./child-processes.ts";
 
 export interface SharedBroker {
   readonly bootstrap: string;
@@ -32,7 +32,7 @@ export function sharedBroker(overrides: BrokerOptions["overrides"] = {}): Shared
 
   afterAll(async () => {
     expect(await broker.stop()).toBe(0);
-    await endProcessesIn(folder);
+    await killProcessesIn(folder);
     await rm(folder, { recursive: true, force: true });
   });
 

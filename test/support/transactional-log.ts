@@ -16,7 +16,7 @@ export interface WrittenTransactions {
   readonly committed: ReadonlyMap<number, string>;
 }
 
-const TURNS = 40;
+const ROUNDS = 40;
 const RECORDS_PER_BATCH = 20;
 
 /**
@@ -56,11 +56,11 @@ export async function writeTransactions(directory: string): Promise<WrittenTrans
       transaction.set(baseOffset + n, value);
     }
   };
-  for (let turn = 0; turn < TURNS; turn += 1) {
-    if (turn === TURNS / 2) epoch = 2;
-    for (const producerId of [100, 101 + (turn % 2), 100]) send(producerId);
-    const ending = 100 + (turn % 3);
-    const isAbort = turn % 4 === 3;
+  for (let round = 0; round < ROUNDS; round += 1) {
+    if (round === ROUNDS / 2) epoch = 2;
+    for (const producerId of [100, 101 + (round % 2), 100]) send(producerId);
+    const ending = 100 + (round % 3);
+    const isAbort = round % 4 === 3;
     append(
       {
         producerId: ending,

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { BrokerProcess } from "../../support/broker-process.ts";
 import { KafkaProcess } from "../../support/kafka-process.ts";
-import { type KnownDifference, MEANT, PENDING } from "./differences.ts";
-import { type Answers, compileProbe, runProbe } from "./probe.ts";
+import { type KnownDifference, DELIBERATE, PENDING } from "./differences.ts";
+import { type ProbeResults, compileProbe, runProbe } from "./probe.ts";
 
 /** AdminClient methods that send no request, and so are not probed. */
 const NOT_REQUESTS = [
@@ -20,7 +20,7 @@ const NOT_REQUESTS = [
  * The config that test/bench/kafka/node.sh gives Kafka, so that DescribeConfigs reports the same
  * config sources.
  */
-const SETTINGS = {
+const BROKER_CONFIG = {
   "num.partitions": 1,
   "num.network.threads": 3,
   "num.io.threads": 8,
@@ -38,7 +38,7 @@ const SETTINGS = {
 };
 
 /** Cases for configs that necessarily differ: addresses and directories. */
-const PLACES =
+const LOCATION_CASES =
   /^configs\/broker: (advertised\.listeners|controller\..*|listener\.security\.protocol\.map|listeners|log\.dirs)$/;
 
 interface Difference {
@@ -48,8 +48,8 @@ interface Difference {
 }
 
 let folder: string;
-let kafka: Answers;
-let holdfast: Answers;
+let kafka: ProbeResults;
+let holdfast: ProbeResults;
 let differences: readonly Difference[];
 
 beforeAll(async () => {
@@ -58,7 +58,7 @@ beforeAll(async () => {
   await compileProbe(classes);
   // Run both probes at once, since they mostly wait for timeouts. Let both finish even if one
   // fails.
-  const probes = [ofKafka(classes), ofHoldfast(classes)] as const;
+  const probes = [probeKafka(classes), probeHoldfast(classes)] as const;
   await Promise.allSettled(probes);
   [kafka, holdfast] = await Promise.all(probes);
   const names = new Set([...kafka.cases.keys(), ...holdfast.cases.keys()]);
@@ -68,18 +68,18 @@ beforeAll(async () => {
       kafka: kafka.cases.get(name) ?? "no such case",
       holdfast: holdfast.cases.get(name) ?? "no such case",
     }))
-    .filter((each) => each.kafka !== each.holdfast && !PLACES.test(each.name));
+    .filter((each) => each.kafka !== each.holdfast && !LOCATION_CASES.test(each.name));
 }, 900_000);
 
 afterAll(() => rm(folder, { recursive: true, force: true }));
 
-async function ofKafka(classes: string): Promise<Answers> {
+async function probeKafka(classes: string): Promise<ProbeResults> {
   const logDirectories = [join(folder, "kafka/logs"), join(folder, "kafka/logs2")];
   const node = await KafkaProcess.create({
     folder: join(folder, "kafka"),
     properties: {
       "log.dirs": logDirectories.join(","),
-      "offsets.topic.num.partitions": SETTINGS["offsets.topic.num.partitions"],
+      "offsets.topic.num.partitions": BROKER_CONFIG["offsets.topic.num.partitions"],
     },
   });
   try {
@@ -89,11 +89,11 @@ async function ofKafka(classes: string): Promise<Answers> {
   }
 }
 
-async function ofHoldfast(classes: string): Promise<Answers> {
+async function probeHoldfast(classes: string): Promise<ProbeResults> {
   const logDirectories = [join(folder, "holdfast/a"), join(folder, "holdfast/b")];
   const broker = await BrokerProcess.start({
     dataDirectory: logDirectories.join(","),
-    overrides: SETTINGS,
+    overrides: BROKER_CONFIG,
   });
   try {
     return await runProbe(classes, broker.bootstrap, logDirectories);
@@ -114,7 +114,7 @@ test("every method of the AdminClient is called", () => {
 });
 
 test("every case answers as Kafka does, but for the known differences", () => {
-  const known = [...MEANT, ...PENDING];
+  const known = [...DELIBERATE, ...PENDING];
   const unknown = differences.filter((found) => !known.some((each) => explains(each, found)));
   expect(unknown, JSON.stringify(unknown)).toEqual([]);
 });
@@ -126,10 +126,10 @@ test("every known difference is one, and docs/reference/differences.md lists it"
   );
   const rows = text.split("\n").map((line) => line.split("|")[1]?.trim());
   const built = text.indexOf("## Intentional differences");
-  for (const known of [...MEANT, ...PENDING]) {
+  for (const known of [...DELIBERATE, ...PENDING]) {
     expect(rows, "docs/reference/differences.md").toContain(known.row);
-    const isOne = differences.some((found) => explains(known, found));
-    expect(isOne, `it still differs: ${known.row}`).toBe(true);
+    const stillDiffers = differences.some((found) => explains(known, found));
+    expect(stillDiffers, `it still differs: ${known.row}`).toBe(true);
   }
   for (const each of PENDING) {
     expect(text.indexOf(`| ${each.row} |`), `not built yet: ${each.row}`).toBeLessThan(built);

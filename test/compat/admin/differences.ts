@@ -11,7 +11,7 @@ export interface KnownDifference {
 }
 
 /** Deliberate differences. */
-export const MEANT: readonly KnownDifference[] = [
+export const DELIBERATE: readonly KnownDifference[] = [
   { row: "Supported `metadata.version` levels", cases: /^features\/supported metadata\.version$/ },
   {
     row: "`kraft.version`",

@@ -10,7 +10,7 @@ const SOURCES = fileURLToPath(new URL("java", import.meta.url));
  * The output of AdminProbe.java: the response for each case, and the AdminClient methods that no
  * case calls.
  */
-export interface Answers {
+export interface ProbeResults {
   readonly cases: ReadonlyMap<string, string>;
   readonly uncalled: readonly string[];
 }
@@ -26,7 +26,7 @@ export async function runProbe(
   folder: string,
   bootstrap: string,
   logDirectories: readonly string[],
-): Promise<Answers> {
+): Promise<ProbeResults> {
   const stdout = await outputOf("java", [
     ...["-Xmx256m", "-XX:TieredStopAtLevel=1"],
     "-Dorg.slf4j.simpleLogger.defaultLogLevel=off",

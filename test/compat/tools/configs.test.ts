@@ -11,7 +11,7 @@ const HOUR_MS = 3_600_000;
  * Parses `kafka-configs --describe` into a map from config name to its value and synonyms, most
  * specific first.
  */
-function describedSettings(output: string): Map<string, string> {
+function parseConfigs(output: string): Map<string, string> {
   const line = /^ {2}(\S+?)=(.*) sensitive=\w+ synonyms=\{(.*)\}$/gm;
   return new Map(
     [...output.matchAll(line)].map(([, name, value, synonyms]) => [
@@ -29,8 +29,8 @@ describe("kafka-configs", () => {
   const client = sharedClient(broker);
   const tools = new KafkaTools(broker);
   const configs = (...args: string[]) => tools.run("kafka-configs", args);
-  const settings = async (...entity: string[]) =>
-    describedSettings(await configs("--describe", ...entity));
+  const describeConfigs = async (...entity: string[]) =>
+    parseConfigs(await configs("--describe", ...entity));
 
   /** Sends one record. Returns "taken" on success, and otherwise the error type from kafkajs. */
   const send = async (topic: string, value: string, timestampMs = Date.now()) => {
@@ -49,17 +49,17 @@ describe("kafka-configs", () => {
   test("a logger's level changes what the broker logs", async () => {
     const logger = ["--entity-type", "broker-loggers", "--entity-name", "1"];
     const debugged = () => broker.output.includes('"level":"debug"');
-    expect([...(await settings(...logger))]).toEqual([["root", "INFO ()"]]);
+    expect([...(await describeConfigs(...logger))]).toEqual([["root", "INFO ()"]]);
 
-    const refused = await tools.result("kafka-configs", [
+    const rejected = await tools.result("kafka-configs", [
       ...["--alter", ...logger, "--add-config", "root=LOUD"],
     ]);
-    expect(refused.exitCode).toBe(1);
-    expect(refused.stderr).toContain("Cannot set the log level of root to LOUD");
+    expect(rejected.exitCode).toBe(1);
+    expect(rejected.stderr).toContain("Cannot set the log level of root to LOUD");
     expect(debugged()).toBe(false);
 
     await configs("--alter", ...logger, "--add-config", "root=DEBUG");
-    expect([...(await settings(...logger))]).toEqual([["root", "DEBUG ()"]]);
+    expect([...(await describeConfigs(...logger))]).toEqual([["root", "DEBUG ()"]]);
     // Creating the broker's first group loads the coordinators, which logs at debug level. This
     // must be the first test.
     await client.admin.createTopics({ topics: [{ topic: "logged", numPartitions: 1 }] });
@@ -84,19 +84,22 @@ describe("kafka-configs", () => {
         ["--topic", "limited", "--sync"],
         lines.map((line) => `${line}\n`).join(""),
       );
-    const [limited, refused] = await Promise.all([settings(...entity), produce("small", large)]);
+    const [limited, rejected] = await Promise.all([
+      describeConfigs(...entity),
+      produce("small", large),
+    ]);
     expect([...limited]).toEqual([
       [
         "max.message.bytes",
         "2000 (DYNAMIC_TOPIC_CONFIG:max.message.bytes=2000, DEFAULT_CONFIG:message.max.bytes=1048588)",
       ],
     ]);
-    expect(refused.exitCode).toBe(1);
-    expect(refused.stderr).toContain("RecordTooLargeException");
+    expect(rejected.exitCode).toBe(1);
+    expect(rejected.stderr).toContain("RecordTooLargeException");
     expect((await readTopic(client.kafka, "limited")).map(({ value }) => value)).toEqual(["small"]);
 
     await configs("--alter", ...entity, "--delete-config", "max.message.bytes");
-    const [unlimited, taken] = await Promise.all([settings(...entity), produce(large)]);
+    const [unlimited, taken] = await Promise.all([describeConfigs(...entity), produce(large)]);
     expect([...unlimited]).toEqual([]);
     expect(taken).toMatchObject({ exitCode: 0, stderr: "" });
     expect((await readTopic(client.kafka, "limited")).map(({ value }) => value)).toEqual([
@@ -117,7 +120,7 @@ describe("kafka-configs", () => {
     expect([unknown.exitCode, malformed.exitCode]).toEqual([1, 1]);
     expect(unknown.stderr).toContain("Unknown topic config name: max.mesage.bytes");
     expect(malformed.stderr).toContain("Invalid value soon for configuration segment.ms");
-    expect([...(await settings(...entity))]).toEqual([]);
+    expect([...(await describeConfigs(...entity))]).toEqual([]);
   });
 
   test("a topic's retention.ms takes away what is older, and nothing of another topic", async () => {
@@ -159,7 +162,10 @@ describe("kafka-configs", () => {
     await configs("--alter", ...one, "--add-config", "message.max.bytes=5000");
     expect(await sizes()).toEqual(["taken", "MESSAGE_TOO_LARGE"]);
 
-    const [byDefault, whole] = await Promise.all([settings(...all), settings(...one, "--all")]);
+    const [byDefault, whole] = await Promise.all([
+      describeConfigs(...all),
+      describeConfigs(...one, "--all"),
+    ]);
     const defaulted = "DYNAMIC_DEFAULT_BROKER_CONFIG:message.max.bytes=2000";
     expect([...byDefault]).toEqual([["message.max.bytes", `2000 (${defaulted})`]]);
     expect(whole.get("message.max.bytes")).toBe(
@@ -173,6 +179,6 @@ describe("kafka-configs", () => {
     expect(await sizes()).toEqual(["MESSAGE_TOO_LARGE", "MESSAGE_TOO_LARGE"]);
     await configs("--alter", ...all, "--delete-config", "message.max.bytes");
     expect(await sizes()).toEqual(["taken", "taken"]);
-    expect([...(await settings(...one))]).toEqual([]);
+    expect([...(await describeConfigs(...one))]).toEqual([]);
   });
 });

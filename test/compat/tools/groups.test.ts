@@ -53,14 +53,14 @@ describe("kafka-consumer-groups and kafka-groups", () => {
     const consumers = ["a", "b"].map(() =>
       tools.start("kafka-verifiable-consumer", [...ofTopic, "--group-id", "busy"], broker.folder),
     );
-    const shareOf = (consumer: VerifiableTool) =>
+    const assignmentOf = (consumer: VerifiableTool) =>
       consumer.named("partitions_assigned").at(-1)?.partitions ?? [];
     // Poll both consumers: either may be the last to get its assignment, and prints nothing
     // afterwards.
-    await until(() => consumers.every((each) => shareOf(each).length === 1), "an equal share");
+    await until(() => consumers.every((each) => assignmentOf(each).length === 1), "an equal share");
     await until(async () => (await committed("busy")).every((offset) => offset === 10), "commits");
 
-    const describe = (...what: string[]) => groups("--describe", "--group", "busy", ...what);
+    const describe = (...options: string[]) => groups("--describe", "--group", "busy", ...options);
     const [offsets, members] = await Promise.all([describe(), describe("--members", "--verbose")]);
     const memberRows = tableRows(members, "GROUP");
     expect(memberRows.map((row) => row["CURRENT-ASSIGNMENT"]).sort()).toEqual([
@@ -127,16 +127,16 @@ describe("kafka-consumer-groups and kafka-groups", () => {
   });
 
   test("offsets go where they are reset to, a rehearsal moves none, and a consumer reads on from there", async () => {
-    const reset = async (topic: string, ...how: string[]) =>
+    const reset = async (topic: string, ...options: string[]) =>
       tableRows(
-        await groups("--reset-offsets", "--group", "moved", "--topic", topic, ...how),
+        await groups("--reset-offsets", "--group", "moved", "--topic", topic, ...options),
         "GROUP",
       )
         .map((row) => [Number(row["PARTITION"]), Number(row["NEW-OFFSET"])])
         .sort();
     await commit("moved", [3, 10]);
 
-    const [planned, rehearsed] = await Promise.all([
+    const [planned, implicitDryRun] = await Promise.all([
       reset(TOPIC, "--to-earliest", "--dry-run"),
       // Without --execute, this is also a dry run.
       reset(TOPIC, "--to-datetime", "2020-06-01T00:00:00.000"),
@@ -145,7 +145,7 @@ describe("kafka-consumer-groups and kafka-groups", () => {
       [0, 0],
       [1, 0],
     ]);
-    expect(rehearsed).toEqual([
+    expect(implicitDryRun).toEqual([
       [0, 4],
       [1, 4],
     ]);

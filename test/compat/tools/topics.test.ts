@@ -1,11 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { describedTopic, KafkaTools } from "../../support/kafka-tools.ts";
+import { parseTopicDescription, KafkaTools } from "../../support/kafka-tools.ts";
 import { sharedBroker } from "../../support/shared-broker.ts";
 
 describe("kafka-topics", () => {
   const tools = new KafkaTools(sharedBroker());
   const topics = (...args: string[]) => tools.run("kafka-topics", args);
-  const described = async () => describedTopic(await topics("--describe", "--topic", "made"));
+  const described = async () =>
+    parseTopicDescription(await topics("--describe", "--topic", "made"));
 
   const partitions = (count: number): unknown[] =>
     Array.from({ length: count }, (_, partition): unknown =>

@@ -1,5 +1,5 @@
 import { describe, expect, inject, test } from "vitest";
-import { expectNothingLost, PLAN, say } from "../kill/cluster-report.ts";
+import { expectNothingLost, PLAN, printReport } from "../kill/cluster-report.ts";
 import { killClusterRounds, type Round } from "../kill/cluster-rounds.ts";
 import { outputOf } from "../../support/programs.ts";
 import { Containers, docker } from "./containers.ts";
@@ -42,21 +42,21 @@ describe.skipIf(inject("dockerProblem") !== "")("docker/compose.yaml", () => {
         { victim: "follower" },
       ];
       const report = await killClusterRounds(containers, { ...PLAN, rounds });
-      say("containers", report);
+      printReport("containers", report);
       expectNothingLost(report, rounds.length);
       expect(await containers.exitCodes()).toEqual([0, 0, 0]);
     });
   });
 
   test("a kill is a power cut, every ack waits for the disk: the same (R4, R5)", async () => {
-    const settings = {
+    const environment = {
       KAFKA_HOLDFAST_DISK_PAGE_CACHE: "process",
       KAFKA_LOG_FLUSH_INTERVAL_MESSAGES: 1,
     };
-    await Containers.with(settings, async (containers) => {
+    await Containers.with(environment, async (containers) => {
       const rounds: readonly Round[] = [{ victim: "leader" }, { victim: "all" }];
       const report = await killClusterRounds(containers, { ...PLAN, rounds });
-      say("containers whose power is cut", report);
+      printReport("containers whose power is cut", report);
       expectNothingLost(report, rounds.length);
     });
   });

@@ -23,7 +23,7 @@ export async function untilServing(port: number): Promise<void> {
   await until(async () => {
     const client = await TcpClient.open(port).catch(() => null);
     try {
-      return client !== null && (await client.ask(APIS.apiVersions, 0, {})).errorCode === 0;
+      return client !== null && (await client.request(APIS.apiVersions, 0, {})).errorCode === 0;
     } catch {
       return false;
     } finally {
@@ -43,7 +43,7 @@ export class Containers implements Cluster {
   readonly #ports: readonly number[];
   readonly #compose: readonly string[];
   /** Ids of the nodes that are currently stopped, paused or disconnected. */
-  readonly #away = new Set<number>(NODE_IDS);
+  readonly #unavailable = new Set<number>(NODE_IDS);
 
   private constructor(folder: string, ports: readonly number[]) {
     this.name = `holdfast-test-${ports[0]!}`;
@@ -58,12 +58,12 @@ export class Containers implements Cluster {
    * afterwards.
    */
   static async with<T>(
-    settings: Readonly<Record<string, string | number>>,
+    env: Readonly<Record<string, string | number>>,
     use: (containers: Containers) => Promise<T>,
   ): Promise<T> {
     return withTemporaryFolder(async (folder) => {
       const containers = new Containers(folder, await freePorts(NODE_IDS.length));
-      await containers.#create(settings);
+      await containers.#create(env);
       try {
         return await use(containers);
       } catch (error) {
@@ -81,7 +81,7 @@ export class Containers implements Cluster {
   }
 
   get runningIds(): readonly number[] {
-    return NODE_IDS.filter((nodeId) => !this.#away.has(nodeId));
+    return NODE_IDS.filter((nodeId) => !this.#unavailable.has(nodeId));
   }
 
   get bootstrap(): string {
@@ -99,17 +99,17 @@ export class Containers implements Cluster {
   async start(nodeIds: readonly number[] = NODE_IDS): Promise<void> {
     await docker("start", ...this.#namesOf(nodeIds));
     await Promise.all(nodeIds.map((nodeId) => untilServing(this.portOf(nodeId))));
-    this.#areBack(nodeIds);
+    this.#markAvailable(nodeIds);
   }
 
   async kill9(nodeIds: readonly number[]): Promise<void> {
-    this.#areAway(nodeIds);
+    this.#markUnavailable(nodeIds);
     await this.#signal("KILL", nodeIds);
   }
 
   /** Runs `docker stop`: SIGTERM, then SIGKILL after ten seconds. */
   async close(): Promise<void> {
-    this.#areAway(NODE_IDS);
+    this.#markUnavailable(NODE_IDS);
     await docker("stop", ...this.#namesOf(NODE_IDS));
   }
 
@@ -129,12 +129,12 @@ export class Containers implements Cluster {
   readonly pause: Fault = {
     name: "pause",
     begin: async (nodeIds) => {
-      this.#areAway(nodeIds);
+      this.#markUnavailable(nodeIds);
       await this.#signal("STOP", nodeIds);
     },
     end: async (nodeIds) => {
       await this.#signal("CONT", nodeIds);
-      this.#areBack(nodeIds);
+      this.#markAvailable(nodeIds);
     },
   };
 
@@ -145,7 +145,7 @@ export class Containers implements Cluster {
   readonly disconnect: Fault = {
     name: "disconnect",
     begin: async (nodeIds) => {
-      this.#areAway(nodeIds);
+      this.#markUnavailable(nodeIds);
       for (const container of this.#namesOf(nodeIds)) {
         await docker("network", "disconnect", this.name, container);
       }
@@ -155,25 +155,25 @@ export class Containers implements Cluster {
         const [container = ""] = this.#namesOf([nodeId]);
         await docker("network", "connect", "--alias", `node-${nodeId}`, this.name, container);
       }
-      this.#areBack(nodeIds);
+      this.#markAvailable(nodeIds);
     },
   };
 
-  async #create(settings: Readonly<Record<string, string | number>>): Promise<void> {
+  async #create(env: Readonly<Record<string, string | number>>): Promise<void> {
     for (const nodeId of NODE_IDS) {
       await mkdir(this.dataDirectoryOf(nodeId));
       // The container runs as a different user.
       await chmod(this.dataDirectoryOf(nodeId), 0o777);
     }
-    await writeFile(join(this.#folder, "override.yaml"), this.#override(settings));
+    await writeFile(join(this.#folder, "override.yaml"), this.#override(env));
     await docker(...this.#compose, "create");
   }
 
-  #override(settings: Readonly<Record<string, string | number>>): string {
+  #override(env: Readonly<Record<string, string | number>>): string {
     const services = NODE_IDS.map((nodeId) => {
       const port = this.portOf(nodeId);
       const environment = {
-        ...settings,
+        ...env,
         KAFKA_LISTENERS: `OUTSIDE://:${port},INSIDE://:19092,CONTROLLER://:9093`,
         KAFKA_ADVERTISED_LISTENERS: `OUTSIDE://127.0.0.1:${port},INSIDE://node-${nodeId}:19092`,
       };
@@ -198,11 +198,11 @@ export class Containers implements Cluster {
     return nodeIds.map((nodeId) => `${this.name}-node-${nodeId}-1`);
   }
 
-  #areAway(nodeIds: readonly number[]): void {
-    for (const nodeId of nodeIds) this.#away.add(nodeId);
+  #markUnavailable(nodeIds: readonly number[]): void {
+    for (const nodeId of nodeIds) this.#unavailable.add(nodeId);
   }
 
-  #areBack(nodeIds: readonly number[]): void {
-    for (const nodeId of nodeIds) this.#away.delete(nodeId);
+  #markAvailable(nodeIds: readonly number[]): void {
+    for (const nodeId of nodeIds) this.#unavailable.delete(nodeId);
   }
 }

@@ -60,8 +60,8 @@ describe.skipIf(inject("dockerProblem") !== "")("the image", () => {
   test("takes a mounted server.properties, and the environment over it", async () => {
     await withTemporaryFolder(async (folder) => {
       const file = join(folder, "server.properties");
-      const settings = ["node.id=7", "offsets.topic.replication.factor=1", "num.partitions=3"];
-      await writeFile(file, [...settings, "log.dirs=/tmp/mine", ""].join("\n"));
+      const properties = ["node.id=7", "offsets.topic.replication.factor=1", "num.partitions=3"];
+      await writeFile(file, [...properties, "log.dirs=/tmp/mine", ""].join("\n"));
       const mounted = ["--volume", `${file}:/mnt/shared/config/server.properties:ro`];
       const options = [...mounted, "--env", "KAFKA_NUM_PARTITIONS=5"];
       await withContainer(options, async (container, bootstrap) => {
@@ -91,9 +91,9 @@ describe.skipIf(inject("dockerProblem") !== "")("the image", () => {
           async () => (await docker("logs", container)).includes("full"),
           "the broker says that the disk is full",
         );
-        const refusedFrom = acks.count;
+        const ackedWhileFull = acks.count;
         await docker("exec", container, "rm", filler);
-        await until(() => acks.count > refusedFrom + 500, "records are acknowledged again");
+        await until(() => acks.count > ackedWhileFull + 500, "records are acknowledged again");
         producer.stdin.end();
         expect(await acks.finished).toMatchObject({ failed: 0, isCrashed: false });
         const report = auditPlain(acks.offsets, await readLog(bootstrap, TOPIC), 0);

@@ -2,7 +2,7 @@ import { expect, inject, test } from "vitest";
 import { freePorts } from "../../../src/cluster/ports.ts";
 import { kafkaClient, readTopic } from "../../support/kafkajs-log.ts";
 import { outputOf } from "../../support/programs.ts";
-import { until, untilAnswered } from "../../support/until.ts";
+import { until, retryUntilSuccess } from "../../support/until.ts";
 import { untilServing } from "./containers.ts";
 
 const TOPIC = "from-the-example";
@@ -34,7 +34,7 @@ test.skipIf(inject("dockerProblem") !== "")(
       expect(clusterId).toBe("4L6g3nShT-eMCtK--X86sw");
       expect(new Set(brokers.map(({ port }) => port))).toEqual(new Set(ports));
       const topics = [{ topic: TOPIC, numPartitions: NODES, replicationFactor: NODES }];
-      await untilAnswered(() => admin.createTopics({ timeout: 60_000, topics }));
+      await retryUntilSuccess(() => admin.createTopics({ timeout: 60_000, topics }));
       await admin.disconnect();
       const producer = kafka.producer();
       await producer.connect();

@@ -15,7 +15,7 @@ import { until } from "../../support/until.ts";
  * Max number of attackers that may be disconnected at a time, to free slots for well-behaved
  * clients.
  */
-const MAX_REFUSED = 50;
+const MAX_DISCONNECTED = 50;
 const ROUNDS = 20;
 const PER_ROUND = 20;
 
@@ -70,7 +70,7 @@ export class Target {
   }
 
   /** Resets the broker's peak resident size (VmHWM) to its current size. */
-  forgetPeak(): void {
+  resetPeakMemory(): void {
     writeFileSync(`/proc/${this.#broker.pid}/clear_refs`, "5");
   }
 
@@ -90,7 +90,7 @@ export class Target {
       const { connected } = JSON.parse(line) as { connected: number };
       // The other kinds are continually disconnected and reconnect, so their count varies.
       if (kind === "silent" || kind === "known-trickle") {
-        expect(connected).toBeGreaterThan(count - MAX_REFUSED);
+        expect(connected).toBeGreaterThan(count - MAX_DISCONNECTED);
       }
       await use();
     } finally {

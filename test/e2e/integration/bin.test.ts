@@ -5,19 +5,19 @@ import { createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { BrokerProcess, withTemporaryFolder } from "../../support/broker-process.ts";
-import { isAlive, ownProcess } from "../../support/child-processes.ts";
+import { isAlive, registerProcess } from "../../support/child-processes.ts";
 import { write } from "../../support/cluster-process.ts";
 import { kafkaClient } from "../../support/kafkajs-log.ts";
 import { until } from "../../support/until.ts";
 
-interface Ended {
+interface ExitResult {
   readonly code: number | null;
   readonly output: string;
   readonly lines: readonly string[];
 }
 
 /** Runs `bin/broker` until it exits. */
-function run(...args: readonly string[]): Promise<Ended> {
+function run(...args: readonly string[]): Promise<ExitResult> {
   return runWith({}, ...args);
 }
 
@@ -25,7 +25,7 @@ function run(...args: readonly string[]): Promise<Ended> {
 async function runWith(
   environment: Readonly<Record<string, string>>,
   ...args: readonly string[]
-): Promise<Ended> {
+): Promise<ExitResult> {
   const child = spawn(process.execPath, ["bin/broker", ...args], {
     stdio: ["ignore", "pipe", "pipe"],
     env: { ...process.env, ...environment },
@@ -42,7 +42,7 @@ function overrides(values: Readonly<Record<string, string | number>>): string[] 
 }
 
 /** Returns the messages logged at the given level. */
-function messages({ lines }: Ended, level: string): string[] {
+function messages({ lines }: ExitResult, level: string): string[] {
   return lines
     .filter((line) => line.startsWith("{"))
     .map((line) => JSON.parse(line) as { level: string; msg: string })
@@ -148,12 +148,12 @@ describe("a start that fails", () => {
     const { port } = server.address() as AddressInfo;
     try {
       await withTemporaryFolder(async (folder) => {
-        const ended = await run(
+        const result = await run(
           ...file,
           ...overrides({ listeners: listeners.replace("PORT", String(port)), "log.dirs": folder }),
         );
-        expect(ended.code).toBe(1);
-        expect(messages(ended, "fatal")).toEqual([
+        expect(result.code).toBe(1);
+        expect(messages(result, "fatal")).toEqual([
           `listener ${name}: 127.0.0.1:${port} is in use: ` +
             "stop the other process, or choose another port in listeners",
         ]);
@@ -167,9 +167,9 @@ describe("a start that fails", () => {
     await withTemporaryFolder(async (folder) => {
       // An address from TEST-NET-1 (RFC 5737), which is never assigned to a host.
       const listeners = "PLAINTEXT://192.0.2.1:0";
-      const ended = await run(...overrides({ listeners, "log.dirs": folder }));
-      expect(ended.code).toBe(78);
-      expect(messages(ended, "fatal")).toEqual([
+      const result = await run(...overrides({ listeners, "log.dirs": folder }));
+      expect(result.code).toBe(78);
+      expect(messages(result, "fatal")).toEqual([
         "listener PLAINTEXT: 192.0.2.1:0 is not an address of this host: name one in listeners",
       ]);
     });
@@ -179,11 +179,11 @@ describe("a start that fails", () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const broker = await BrokerProcess.start({ dataDirectory });
       try {
-        const ended = await run(
+        const result = await run(
           ...overrides({ listeners: "PLAINTEXT://127.0.0.1:0", "log.dirs": dataDirectory }),
         );
-        expect(ended.code).toBe(1);
-        const fatal = messages(ended, "fatal");
+        expect(result.code).toBe(1);
+        const fatal = messages(result, "fatal");
         expect(fatal).toHaveLength(1);
         expect(fatal[0]).toContain(dataDirectory);
       } finally {
@@ -196,15 +196,15 @@ describe("a start that fails", () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const broker = await BrokerProcess.start({ dataDirectory });
       await broker.stop();
-      const ended = await run(
+      const result = await run(
         ...overrides({
           listeners: "PLAINTEXT://127.0.0.1:0",
           "log.dirs": dataDirectory,
           "node.id": 2,
         }),
       );
-      expect(ended.code).toBe(78);
-      const fatal = messages(ended, "fatal");
+      expect(result.code).toBe(78);
+      const fatal = messages(result, "fatal");
       expect(fatal).toHaveLength(1);
       expect(fatal[0]).toContain(dataDirectory);
       expect(fatal[0]).toContain("node.id");
@@ -213,13 +213,13 @@ describe("a start that fails", () => {
 });
 
 describe("a directory that cannot be used is named with the way out, and nothing in it is touched", () => {
-  const start = (directories: string): Promise<Ended> =>
+  const start = (directories: string): Promise<ExitResult> =>
     run(...overrides({ listeners: "PLAINTEXT://127.0.0.1:0", "log.dirs": directories }));
 
   test("below /proc, where nothing can be made", async () => {
-    const ended = await start("/proc/holdfast");
-    expect(ended.code).toBe(78);
-    const fatal = messages(ended, "fatal");
+    const result = await start("/proc/holdfast");
+    expect(result.code).toBe(78);
+    const fatal = messages(result, "fatal");
     expect(fatal).toHaveLength(1);
     expect(fatal[0]).toMatch(
       /^log directory \/proc\/holdfast cannot be used \(.*\): make it writable/,
@@ -230,9 +230,9 @@ describe("a directory that cannot be used is named with the way out, and nothing
     await withTemporaryFolder(async (folder) => {
       const file = join(folder, "file");
       await writeFile(file, "precious");
-      const ended = await start(file);
-      expect(ended.code).toBe(78);
-      expect(messages(ended, "fatal")[0]).toContain(`log directory ${file} cannot be used`);
+      const result = await start(file);
+      expect(result.code).toBe(78);
+      expect(messages(result, "fatal")[0]).toContain(`log directory ${file} cannot be used`);
       expect(await readFile(file, "utf8")).toBe("precious");
     });
   });
@@ -241,9 +241,9 @@ describe("a directory that cannot be used is named with the way out, and nothing
     await withTemporaryFolder(async (folder) => {
       await mkdir(join(folder, "data"));
       await symlink(join(folder, "data"), join(folder, "link"));
-      const ended = await start(`${join(folder, "data")},${join(folder, "link")}`);
-      expect(ended.code).toBe(78);
-      expect(messages(ended, "fatal")[0]).toContain(
+      const result = await start(`${join(folder, "data")},${join(folder, "link")}`);
+      expect(result.code).toBe(78);
+      expect(messages(result, "fatal")[0]).toContain(
         "is listed twice in log.dirs under different paths",
       );
     });
@@ -255,9 +255,9 @@ describe("a directory that cannot be used is named with the way out, and nothing
       await broker.stop();
       const path = join(dataDirectory, "meta.properties");
       await writeFile(path, "version=1\ncluster.id");
-      const ended = await start(dataDirectory);
-      expect(ended.code).toBe(1);
-      const fatal = messages(ended, "fatal");
+      const result = await start(dataDirectory);
+      expect(result.code).toBe(1);
+      const fatal = messages(result, "fatal");
       expect(fatal).toHaveLength(1);
       expect(fatal[0]).toContain(path);
       expect(await readFile(path, "utf8")).toBe("version=1\ncluster.id");
@@ -354,13 +354,13 @@ describe("a broker", () => {
     await withTemporaryFolder(async (folder) => {
       const faults = join(folder, "faults.json");
       await writeFile(faults, "[]");
-      const settings = overrides({
+      const args = overrides({
         ...{ listeners: "PLAINTEXT://127.0.0.1:0", "holdfast.admin.address": "" },
         ...{ "log.dirs": join(folder, "data"), "holdfast.disk.faults": faults },
       });
-      const command = `echo pid $$; exec ${process.execPath} bin/broker ${settings.join(" ")}`;
+      const command = `echo pid $$; exec ${process.execPath} bin/broker ${args.join(" ")}`;
       const terminal = spawn("script", ["-qec", command, "/dev/null"]);
-      ownProcess(terminal, folder);
+      registerProcess(terminal, folder);
       let output = "";
       terminal.stdout.on("data", (part) => (output += String(part)));
       await until(() => output.includes("next: point"), "it listens");

@@ -4,15 +4,21 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { withTemporaryFolder } from "../../support/broker-process.ts";
-import { ended, say, start, valuesIn, write } from "../../support/cluster-process.ts";
+import {
+  waitForExit,
+  clusterCommand,
+  start,
+  valuesIn,
+  write,
+} from "../../support/cluster-process.ts";
 import { until } from "../../support/until.ts";
 
 /** Restarts all nodes after a fault and waits until every partition has a leader. */
 async function startAll(folder: string): Promise<void> {
   // The command may time out on a slow machine; the nodes keep starting regardless.
-  await say(folder, "start", "all");
+  await clusterCommand(folder, "start", "all");
   await until(async () => {
-    const { text } = await say(folder, "status");
+    const { text } = await clusterCommand(folder, "status");
     return (
       text.includes("t-0") && !/ (starting|crashed|none)\b|[1-9]\d* without a leader/.test(text)
     );
@@ -24,15 +30,15 @@ describe("bin/cluster", () => {
     await withTemporaryFolder(async (folder) => {
       const first = await start(folder);
       await write(first.kafka, "t", ["1", "2"]);
-      await say(folder, "power", "all");
+      await clusterCommand(folder, "power", "all");
       await startAll(folder);
       await write(first.kafka, "t", ["3"]);
       first.child.stdin!.write("quit\n");
-      expect(await ended(first.child)).toMatchObject({ code: 0 });
+      expect(await waitForExit(first.child)).toMatchObject({ code: 0 });
       const second = await start(folder);
       expect(await valuesIn(second.kafka, "t")).toEqual(["1", "2", "3"]);
       second.child.kill("SIGTERM");
-      expect(await ended(second.child)).toMatchObject({ code: 0 });
+      expect(await waitForExit(second.child)).toMatchObject({ code: 0 });
     });
   });
 
@@ -50,23 +56,34 @@ describe("bin/cluster", () => {
       let text = "";
       // Poll, because the status omits a node that takes more than two seconds to respond.
       await until(async () => {
-        ({ text } = await say(folder, "status"));
+        ({ text } = await clusterCommand(folder, "status"));
         return /^last-0 +1 /m.test(text);
       }, "it tells of the last topic");
       expect(text).toMatch(/^first: 2000 partitions, 0 without a leader/m);
       child.kill("SIGTERM");
-      expect(await ended(child)).toMatchObject({ code: 0 });
+      expect(await waitForExit(child)).toMatchObject({ code: 0 });
     });
   });
 
   test("tells of a setting with a slip in it, which no node has taken", async () => {
     await withTemporaryFolder(async (folder) => {
-      const slip = "log.flush.interval.message=1";
-      const run = say(folder, "--base-port", "0", "--nodes", "1", "--override", slip);
-      await until(async () => (await say(folder, "status")).text.includes(" up"), "it is up");
-      await say(folder, "quit");
-      const complaints = (await run).text.split("\n").filter((line) => line.startsWith("warning"));
-      expect(complaints).toEqual([
+      const misspelled = "log.flush.interval.message=1";
+      const run = clusterCommand(
+        folder,
+        "--base-port",
+        "0",
+        "--nodes",
+        "1",
+        "--override",
+        misspelled,
+      );
+      await until(
+        async () => (await clusterCommand(folder, "status")).text.includes(" up"),
+        "it is up",
+      );
+      await clusterCommand(folder, "quit");
+      const warnings = (await run).text.split("\n").filter((line) => line.startsWith("warning"));
+      expect(warnings).toEqual([
         expect.stringContaining("did you mean log.flush.interval.messages?"),
       ]);
     });
@@ -75,9 +92,12 @@ describe("bin/cluster", () => {
   test("that is told to quit has ended when that is answered", async () => {
     await withTemporaryFolder(async (folder) => {
       await start(folder, "--nodes", "1");
-      expect(await say(folder, "quit")).toEqual({ code: 0, text: "all nodes have ended" });
+      expect(await clusterCommand(folder, "quit")).toEqual({
+        code: 0,
+        text: "all nodes have ended",
+      });
       expect(await readdir(join(folder, "node-1"))).toContain(".kafka_cleanshutdown");
-      expect((await say(folder, "status")).text).toContain("no cluster runs");
+      expect((await clusterCommand(folder, "status")).text).toContain("no cluster runs");
     });
   });
 
@@ -85,8 +105,11 @@ describe("bin/cluster", () => {
     await withTemporaryFolder(async (folder) => {
       await symlink("/dev/full", join(folder, "node-1.log"));
       await start(folder, "--nodes", "1");
-      expect(await say(folder, "restart", "1")).toEqual({ code: 0, text: "node 1: up again" });
-      expect(await say(folder, "quit")).toMatchObject({ code: 0 });
+      expect(await clusterCommand(folder, "restart", "1")).toEqual({
+        code: 0,
+        text: "node 1: up again",
+      });
+      expect(await clusterCommand(folder, "quit")).toMatchObject({ code: 0 });
     });
   });
 
@@ -99,9 +122,9 @@ describe("bin/cluster", () => {
         "--override",
         "holdfast.log.level=error",
       );
-      expect((await say(folder, "status")).text).toContain("up, active controller");
+      expect((await clusterCommand(folder, "status")).text).toContain("up, active controller");
       child.kill("SIGTERM");
-      expect(await ended(child)).toMatchObject({ code: 0 });
+      expect(await waitForExit(child)).toMatchObject({ code: 0 });
     });
   });
 });
@@ -112,7 +135,7 @@ describe("what goes wrong is one line with the way out", () => {
       const other = createServer().listen(0, "127.0.0.1");
       await once(other, "listening");
       const { port } = other.address() as { port: number };
-      expect(await say(folder, "--base-port", String(port))).toEqual({
+      expect(await clusterCommand(folder, "--base-port", String(port))).toEqual({
         code: 1,
         text: `cluster: port ${port} is in use: stop the process that has it, or choose others with --base-port`,
       });
@@ -123,7 +146,7 @@ describe("what goes wrong is one line with the way out", () => {
   test("a directory that takes no files", async () => {
     await withTemporaryFolder(async (folder) => {
       await mkdir(join(folder, "peer-faults.json"));
-      const { code, text } = await say(folder, "--base-port", "0");
+      const { code, text } = await clusterCommand(folder, "--base-port", "0");
       expect(code).toBe(1);
       expect(text).toMatch(/^cluster: no place for data: EISDIR.*; choose another with --data$/);
     });
@@ -131,7 +154,7 @@ describe("what goes wrong is one line with the way out", () => {
 
   test("a command with a slip in it", async () => {
     await withTemporaryFolder(async (folder) => {
-      expect(await say(folder, "stauts")).toEqual({
+      expect(await clusterCommand(folder, "stauts")).toEqual({
         code: 2,
         text: "cluster: stauts is no command, and no file of settings\ntry: cluster --help",
       });
@@ -140,19 +163,25 @@ describe("what goes wrong is one line with the way out", () => {
 
   test("no cluster, no such node, a setting that is bin/cluster's own, one that no node takes", async () => {
     await withTemporaryFolder(async (folder) => {
-      expect(await say(folder, "kill", "2")).toEqual({
+      expect(await clusterCommand(folder, "kill", "2")).toEqual({
         code: 1,
         text: `cluster: no cluster runs on ${folder}: start one with bin/cluster, or name its --data`,
       });
-      expect(await say(folder, "--override", "log.dirs=/x")).toMatchObject({
+      expect(await clusterCommand(folder, "--override", "log.dirs=/x")).toMatchObject({
         code: 2,
         text:
           "cluster: log.dirs (--override): each node gets its own; use --data\n" +
           "try: cluster --help",
       });
-      const refused = await say(folder, "--base-port", "0", "--override", "num.partitions=many");
-      expect(refused.code).toBe(78);
-      expect(refused.text).toMatch(/^cluster: a node did not start: .*num\.partitions=many/m);
+      const rejected = await clusterCommand(
+        folder,
+        "--base-port",
+        "0",
+        "--override",
+        "num.partitions=many",
+      );
+      expect(rejected.code).toBe(78);
+      expect(rejected.text).toMatch(/^cluster: a node did not start: .*num\.partitions=many/m);
     });
   });
 });

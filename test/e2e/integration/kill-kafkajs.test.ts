@@ -19,11 +19,11 @@ test("kill -9 in the middle of a kafkajs producer's work loses and doubles nothi
     const work = (async () => {
       for (let n = 0; !stop.signal.aborted; n += 1) {
         const values = Array.from({ length: 5 }, (_, index) => `${n}-${index}`);
-        const [answer] = await producer.send({
+        const [response] = await producer.send({
           topic: "killed",
           messages: values.map((value) => ({ value })),
         });
-        const baseOffset = Number(answer!.baseOffset);
+        const baseOffset = Number(response!.baseOffset);
         values.forEach((value, index) => offsetOf.set(value, baseOffset + index));
         progress.emit("ack");
       }

@@ -3,7 +3,7 @@ import { promisify } from "node:util";
 import { expect, test } from "vitest";
 import { BrokerProcess, withTemporaryFolder } from "../../support/broker-process.ts";
 
-interface Fact {
+interface ExampleEvent {
   readonly worker?: string;
   readonly partitions?: readonly number[];
   readonly order?: string;
@@ -11,7 +11,7 @@ interface Fact {
   readonly sent?: number;
 }
 
-async function runExample(bootstrap: string, orders: number): Promise<Fact[]> {
+async function runExample(bootstrap: string, orders: number): Promise<ExampleEvent[]> {
   const { stdout } = await promisify(execFile)(
     process.execPath,
     ["examples/orders.mjs", "--bootstrap", bootstrap, "--orders", String(orders)],
@@ -20,11 +20,11 @@ async function runExample(bootstrap: string, orders: number): Promise<Fact[]> {
   return stdout
     .trimEnd()
     .split("\n")
-    .map((line) => JSON.parse(line) as Fact);
+    .map((line) => JSON.parse(line) as ExampleEvent);
 }
 
-const ordersOf = (facts: readonly Fact[]) =>
-  facts.flatMap(({ order }) => (order === undefined ? [] : [order]));
+const ordersOf = (events: readonly ExampleEvent[]) =>
+  events.flatMap(({ order }) => (order === undefined ? [] : [order]));
 
 test("the example rebalances when a consumer leaves, and its commits survive a kill -9", async () => {
   await withTemporaryFolder(async (dataDirectory) => {

@@ -8,7 +8,7 @@ import { type ChildProcessWithoutNullStreams } from "node:child_process";
 const FRESH_MS = 25;
 
 /** A producer's totals when it finished. */
-export interface ProducerEnd {
+export interface ProducerTotals {
   readonly sent: number;
   readonly failed: number;
   /**
@@ -47,7 +47,7 @@ export class AckLog {
   /** The acknowledged offset of each value. */
   readonly offsets = new Map<number, number>();
   readonly runs: AckedRun[] = [];
-  readonly finished: Promise<ProducerEnd>;
+  readonly finished: Promise<ProducerTotals>;
   #lastAckNs: bigint | null = null;
   #longestGapNs = 0n;
   #wanted: { readonly count: number; readonly act: (ageMs: () => number) => void } | null = null;
@@ -59,11 +59,11 @@ export class AckLog {
         if (done === null) this.#acked(line);
         else resolve({ sent: Number(done[1]), failed: Number(done[2]), isCrashed: false });
       });
-      let complaints = "";
-      producer.stderr.on("data", (text: string) => (complaints += text));
+      let stderr = "";
+      producer.stderr.on("data", (text: string) => (stderr += text));
       producer.on("close", (exitCode, signal) => {
         if (exitCode !== 0 && signal !== "SIGKILL") {
-          console.error(`a producer has ended with ${exitCode ?? signal}:\n${complaints}`);
+          console.error(`a producer has ended with ${exitCode ?? signal}:\n${stderr}`);
         }
         resolve({ sent: this.count, failed: 0, isCrashed: true });
       });
@@ -86,7 +86,7 @@ export class AckLog {
    * that a fault lands right after an ack. Resolves with true when `act` completes, or with false
    * if the producer finishes first.
    */
-  whenFresh(count: number, act: (ageMs: () => number) => Promise<void>): Promise<boolean> {
+  onFreshAck(count: number, act: (ageMs: () => number) => Promise<void>): Promise<boolean> {
     return new Promise((resolve) => {
       this.#wanted = { count, act: (ageMs) => resolve(act(ageMs).then(() => true)) };
       void this.finished.then(() => resolve(false));

@@ -1,7 +1,7 @@
 import { runPython } from "../../support/python.ts";
 
 /** A record as read by a consumer. `value` is null for a tombstone. */
-export interface Found {
+export interface ConsumedRecord {
   readonly offset: number;
   readonly key: string;
   readonly value: number | null;
@@ -23,7 +23,7 @@ export interface TopicReport {
 }
 
 /** Reads partition 0 of a topic from start to end with librdkafka. */
-export async function readLog(bootstrap: string, topic: string): Promise<Found[]> {
+export async function readLog(bootstrap: string, topic: string): Promise<ConsumedRecord[]> {
   const text = await runPython("test/support/consume.py", bootstrap, topic, "0", "--keys");
   return text
     .split("\n")
@@ -40,7 +40,7 @@ export async function readLog(bootstrap: string, topic: string): Promise<Found[]
  */
 export function auditPlain(
   acked: ReadonlyMap<number, number>,
-  found: readonly Found[],
+  found: readonly ConsumedRecord[],
   logStartOffset: number,
 ): TopicReport {
   const valueAt = new Map(found.map(({ offset, value }) => [offset, value]));
@@ -61,7 +61,7 @@ export function auditPlain(
  */
 export function auditKeyed(
   acked: ReadonlyMap<number, number>,
-  found: readonly Found[],
+  found: readonly ConsumedRecord[],
   written: (value: number) => { readonly key: string; readonly isTombstone: boolean },
 ): TopicReport {
   const lastOf = new Map<string, number>();
@@ -88,7 +88,7 @@ export function auditKeyed(
   };
 }
 
-function duplicates(found: readonly Found[]): number[] {
+function duplicates(found: readonly ConsumedRecord[]): number[] {
   const counts = new Map<number, number>();
   for (const { value } of found) {
     if (value !== null) counts.set(value, (counts.get(value) ?? 0) + 1);

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { wrongHistory } from "./client-history.ts";
+import { historyAnomalies } from "./client-history.ts";
 
 const ACKED = { first: 0, last: 2, offset: 0, endedMs: 1 };
 
@@ -8,20 +8,23 @@ function logOf(...values: readonly number[]) {
   return values.map((value, offset) => ({ offset, key: "", value }));
 }
 
-function wrongIn(found: ReturnType<typeof logOf>, ...runs: readonly (typeof ACKED)[]): string[] {
-  return wrongHistory([{ key: "t-0", runs: [ACKED, ...runs], found }]).map(
+function anomaliesIn(
+  found: ReturnType<typeof logOf>,
+  ...runs: readonly (typeof ACKED)[]
+): string[] {
+  return historyAnomalies([{ key: "t-0", runs: [ACKED, ...runs], found }]).map(
     (each) => each.split(":")[0]!,
   );
 }
 
 test("the history of producers and readers tells what is lost, doubled or out of order", () => {
   const next = { first: 3, last: 3, offset: 3, endedMs: 2 };
-  expect(wrongIn(logOf(0, 1, 2, 3), next)).toEqual([]);
-  expect(wrongIn(logOf(0, 1, 3), { ...next, offset: 2 })).toContain("inconsistent-offsets");
-  expect(wrongIn(logOf(0, 1, 2))).toEqual([]);
-  expect(wrongIn(logOf(0, 1))).toEqual(["unseen"]);
-  expect(wrongIn(logOf(0, 1, 2, 2))).toContain("duplicate");
+  expect(anomaliesIn(logOf(0, 1, 2, 3), next)).toEqual([]);
+  expect(anomaliesIn(logOf(0, 1, 3), { ...next, offset: 2 })).toContain("inconsistent-offsets");
+  expect(anomaliesIn(logOf(0, 1, 2))).toEqual([]);
+  expect(anomaliesIn(logOf(0, 1))).toEqual(["unseen"]);
+  expect(anomaliesIn(logOf(0, 1, 2, 2))).toContain("duplicate");
   expect(
-    wrongIn(logOf(0, 1, 2, 4, 3), { ...next, first: 4, last: 4 }, { ...next, offset: 4 }),
+    anomaliesIn(logOf(0, 1, 2, 4, 3), { ...next, first: 4, last: 4 }, { ...next, offset: 4 }),
   ).toEqual(["nonmonotonic-send"]);
 });

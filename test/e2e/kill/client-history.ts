@@ -6,23 +6,23 @@ import type {
 } from "../../../src/lab/checker/operation.ts";
 import { describeCase } from "../../../src/lab/checker/report.ts";
 import { type AckedRun, nowMs } from "./ack-log.ts";
-import type { Found } from "./audit.ts";
+import type { ConsumedRecord } from "./audit.ts";
 
 /** The acknowledgements and final contents of a partition that has a single producer. */
-export interface PartitionStory {
+export interface PartitionHistory {
   /** The partition, as in `topic-0`. */
   readonly key: string;
   readonly runs: readonly AckedRun[];
   /** The whole log at the end of the test. */
-  readonly found: readonly Found[];
+  readonly found: readonly ConsumedRecord[];
 }
 
 /**
  * Runs the history checker (docs/internals/simulator.md) on the producers' acks and the final logs,
  * and returns the anomalies.
  */
-export function wrongHistory(stories: readonly PartitionStory[]): string[] {
-  const operations = stories.flatMap(({ key, runs, found }): Operation[] => [
+export function historyAnomalies(histories: readonly PartitionHistory[]): string[] {
+  const operations = histories.flatMap(({ key, runs, found }): Operation[] => [
     ...runs.map((run) => sendOf(key, run)),
     readOf(key, found),
   ]);
@@ -44,7 +44,7 @@ function sendOf(key: string, { first, last, offset, endedMs }: AckedRun): SendOp
   };
 }
 
-function readOf(key: string, found: readonly Found[]): PollOperation {
+function readOf(key: string, found: readonly ConsumedRecord[]): PollOperation {
   const atMs = nowMs();
   const records = found.map(({ offset, value }) => ({ offset, value: String(value) }));
   return {

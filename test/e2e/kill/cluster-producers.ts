@@ -4,7 +4,7 @@ import { KafkaTools, type ToolEvent, type VerifiableTool } from "../../support/k
 import { kafkaClient } from "../../support/kafkajs-log.ts";
 import { spawnPython } from "../../support/python.ts";
 import { until } from "../../support/until.ts";
-import { type AckedRun, AckLog, nowMs, type ProducerEnd } from "./ack-log.ts";
+import { type AckedRun, AckLog, nowMs, type ProducerTotals } from "./ack-log.ts";
 
 /**
  * An unmodified Kafka client that produces 0, 1, 2, … to its own topic, with idempotence, acks=all
@@ -16,7 +16,7 @@ export interface StockProducer {
   readonly count: number;
   readonly runs: readonly AckedRun[];
   /** Stops producing and resolves when every outstanding request has completed. */
-  end(): Promise<Omit<ProducerEnd, "sent">>;
+  end(): Promise<Omit<ProducerTotals, "sent">>;
   /** Stops producing without waiting for outstanding requests. */
   stop(): void;
 }
@@ -27,7 +27,10 @@ const JAVA = "from-java";
 export const TOPICS: readonly string[] = [LIBRDKAFKA, KAFKAJS, JAVA];
 
 /** Resolves when every producer has received at least one more acknowledgement. */
-export async function allGoOn(producers: readonly StockProducer[], when: string): Promise<void> {
+export async function waitForProgress(
+  producers: readonly StockProducer[],
+  when: string,
+): Promise<void> {
   await Promise.all(
     producers.map(async (producer) => {
       const before = producer.count;
@@ -55,7 +58,7 @@ export class LibrdkafkaProducer implements StockProducer {
     return this.acks.runs;
   }
 
-  async end(): Promise<ProducerEnd> {
+  async end(): Promise<ProducerTotals> {
     this.#child.stdin.end();
     return this.acks.finished;
   }
@@ -95,7 +98,7 @@ export class JavaProducer implements StockProducer {
     }));
   }
 
-  async end(): Promise<Omit<ProducerEnd, "sent">> {
+  async end(): Promise<Omit<ProducerTotals, "sent">> {
     await this.#tool.stop();
     // Ignore the send that the client itself rejects because it is being closed.
     const failed = this.#tool
@@ -129,7 +132,7 @@ export class KafkaJsProducer implements StockProducer {
     return this.runs.length;
   }
 
-  async end(): Promise<Omit<ProducerEnd, "sent">> {
+  async end(): Promise<Omit<ProducerTotals, "sent">> {
     this.stop();
     await this.#done;
     return { failed: this.#failedCount, isCrashed: false };

@@ -6,7 +6,7 @@ import type { ClusterKillReport } from "./cluster-rounds.ts";
 export const PLAN = { ackedPerRound: 300, recordsPerSecond: 500 };
 
 /** Prints a one-line summary of a run. */
-export function say(name: string, report: ClusterKillReport): void {
+export function printReport(name: string, report: ClusterKillReport): void {
   const gaps = report.gapsMs.map(({ strike, ms }) => `${strike} ${ms.toFixed(0)}`).join(", ");
   const topics = [...report.topics].map(
     ([topic, { acked, lost, duplicated }]) =>

@@ -9,9 +9,9 @@ import { kafkaClient } from "../../support/kafkajs-log.ts";
 import { until } from "../../support/until.ts";
 import { offsetsOf } from "./ack-log.ts";
 import { auditPlain, readLog, type TopicReport } from "./audit.ts";
-import { wrongHistory } from "./client-history.ts";
+import { historyAnomalies } from "./client-history.ts";
 import {
-  allGoOn,
+  waitForProgress,
   JavaProducer,
   KafkaJsProducer,
   LIBRDKAFKA,
@@ -88,9 +88,9 @@ export async function killClusterRounds(
   plan: ClusterKillPlan,
 ): Promise<ClusterKillReport> {
   await nodes.start();
-  await makeTopics(nodes);
+  await createTopics(nodes);
   // Other brokers may learn of the new topics slightly later than the one that handled the request.
-  await allInSync(nodes);
+  await waitForFullIsr(nodes);
   const producers = [
     new LibrdkafkaProducer(nodes, plan.recordsPerSecond),
     new KafkaJsProducer(nodes),
@@ -98,31 +98,31 @@ export async function killClusterRounds(
   ] as const;
   const committer = new OffsetCommitter(nodes, LIBRDKAFKA);
   try {
-    const strikes = await strikeRounds(nodes, producers, plan);
+    const roundStats = await runRounds(nodes, producers, plan);
     const [ends] = await Promise.all([
       Promise.all(producers.map((producer) => producer.end())),
       committer.end(),
     ]);
-    const stories = await Promise.all(
+    const histories = await Promise.all(
       producers.map(async ({ topic, runs }) => ({
         ...{ topic, key: `${topic}-0`, runs },
         found: await readLog(nodes.bootstrap, topic),
       })),
     );
     const wrong = await committer.audit();
-    await allInSync(nodes);
+    await waitForFullIsr(nodes);
     await nodes.close();
     return {
-      ...strikes,
+      ...roundStats,
       failed: ends.reduce((sum, { failed }) => sum + failed, 0),
       crashedProducers: ends.filter(({ isCrashed }) => isCrashed).length,
       // The history checker accepts a record that was read once. This audit also requires it to be
       // in the final log.
       topics: new Map(
-        stories.map(({ topic, runs, found }) => [topic, auditPlain(offsetsOf(runs), found, 0)]),
+        histories.map(({ topic, runs, found }) => [topic, auditPlain(offsetsOf(runs), found, 0)]),
       ),
       commits: { acked: committer.ackedCount, wrong },
-      wrongHistory: wrongHistory(stories),
+      wrongHistory: historyAnomalies(histories),
       divergent: await divergentReplicas(nodes),
     };
   } finally {
@@ -136,39 +136,39 @@ export async function killClusterRounds(
  * Runs the rounds, injecting each fault right after an ack to the first producer. A round ends when
  * all replicas are in sync and every producer has made progress.
  */
-async function strikeRounds(
+async function runRounds(
   nodes: Cluster,
   producers: readonly [LibrdkafkaProducer, ...StockProducer[]],
   plan: ClusterKillPlan,
 ): Promise<Pick<ClusterKillReport, "rounds" | "gapsMs" | "ackAgeMs">> {
   const [{ acks }] = producers;
   const gapsMs: Gap[] = [];
-  let [ackAgeMs, struckCount] = [0, 0];
-  await allGoOn(producers, "before the first strike");
+  let [ackAgeMs, ackedAtFault] = [0, 0];
+  await waitForProgress(producers, "before the first strike");
   for (const { victim, fault } of plan.rounds) {
     const strike = `${fault?.name ?? "kill"} ${victim}`;
     // Resolve the targets first, so that nothing is awaited between the ack and the fault.
     const targets = await targetsOf(nodes, victim);
-    const struck = acks.whenFresh(struckCount + plan.ackedPerRound, async (ageMs) => {
-      struckCount = acks.count;
+    const injected = acks.onFreshAck(ackedAtFault + plan.ackedPerRound, async (ageMs) => {
+      ackedAtFault = acks.count;
       acks.takeLongestGapMs();
       const gone = fault === undefined ? nodes.kill9(targets) : fault.begin(targets);
       ackAgeMs = Math.max(ackAgeMs, ageMs());
       await gone;
     });
     // A crashed producer yields no more acks. Stop the rounds and go on to the audit.
-    if (!(await struck)) break;
+    if (!(await injected)) break;
     if (fault === undefined) {
       await nodes.start(targets);
     } else {
       // Some acks were already in flight at the fault. A full round of acks shows that another node
       // is the leader.
-      const wanted = struckCount + plan.ackedPerRound;
+      const wanted = ackedAtFault + plan.ackedPerRound;
       await until(() => acks.count >= wanted, `acks go on while there is a ${strike}`);
       await fault.end(targets);
     }
-    await allInSync(nodes);
-    await allGoOn(producers, `after ${strike}`);
+    await waitForFullIsr(nodes);
+    await waitForProgress(producers, `after ${strike}`);
     const gap = { victim, strike, ms: acks.takeLongestGapMs() };
     gapsMs.push(gap);
     plan.onRound?.(gap);
@@ -176,7 +176,7 @@ async function strikeRounds(
   return { rounds: gapsMs.length, gapsMs, ackAgeMs };
 }
 
-async function makeTopics(nodes: Cluster): Promise<void> {
+async function createTopics(nodes: Cluster): Promise<void> {
   const admin = kafkaClient(...nodes.bootstrap.split(",")).admin();
   await admin.connect();
   const topics = TOPICS.map((topic) => ({
@@ -184,17 +184,17 @@ async function makeTopics(nodes: Cluster): Promise<void> {
     configEntries: [{ name: "min.insync.replicas", value: "2" }],
   }));
   // Retry: on a busy machine a broker may be fenced briefly, leaving too few for three replicas.
-  const isMade = () =>
+  const tryCreate = () =>
     admin.createTopics({ topics }).then(
       () => true,
       () => false,
     );
-  await until(isMade, "the topics are made");
+  await until(tryCreate, "the topics are made");
   await admin.disconnect();
 }
 
 /** Returns the metadata of all partitions from the first of the given nodes that responds. */
-export async function partitionsBy(
+export async function fetchPartitions(
   nodes: Pick<Cluster, "portOf" | "runningIds">,
   nodeIds: readonly number[] = nodes.runningIds,
 ) {
@@ -202,7 +202,7 @@ export async function partitionsBy(
     try {
       const client = await TcpClient.open(nodes.portOf(nodeId));
       try {
-        const { topics } = await client.ask(APIS.metadata, 12, {
+        const { topics } = await client.request(APIS.metadata, 12, {
           topics: null,
           ...{ allowAutoTopicCreation: false, includeTopicAuthorizedOperations: false },
         });
@@ -223,27 +223,29 @@ export async function partitionsBy(
  * Waits until every partition has a leader and a full ISR. Checks every node, because one that was
  * partitioned may still report the ISR from before the fault.
  */
-export async function allInSync(nodes: Cluster): Promise<void> {
-  const isSo = async () => {
+export async function waitForFullIsr(nodes: Cluster): Promise<void> {
+  const isFullIsr = async () => {
     const known = await Promise.all(
-      nodes.runningIds.map((nodeId) => partitionsBy(nodes, [nodeId])),
+      nodes.runningIds.map((nodeId) => fetchPartitions(nodes, [nodeId])),
     );
     return known.every((partitions) => partitions.length > 0 && partitions.every(isInSync));
   };
   const views = async () =>
-    (await Promise.all(nodes.runningIds.map((nodeId) => viewOf(nodes, nodeId)))).join("\n");
-  await until(isSo, "all replicas are in sync", views);
+    (await Promise.all(nodes.runningIds.map((nodeId) => describeOutOfSync(nodes, nodeId)))).join(
+      "\n",
+    );
+  await until(isFullIsr, "all replicas are in sync", views);
 }
 
-type KnownPartition = Awaited<ReturnType<typeof partitionsBy>>[number];
+type KnownPartition = Awaited<ReturnType<typeof fetchPartitions>>[number];
 
 function isInSync({ isrNodes, replicaNodes, leaderId }: KnownPartition): boolean {
   return leaderId !== -1 && isrNodes.length === replicaNodes.length;
 }
 
 /** Describes the partitions that are not in sync according to one node, for timeout messages. */
-async function viewOf(nodes: Cluster, nodeId: number): Promise<string> {
-  const partitions = await partitionsBy(nodes, [nodeId]);
+async function describeOutOfSync(nodes: Cluster, nodeId: number): Promise<string> {
+  const partitions = await fetchPartitions(nodes, [nodeId]);
   const behind = partitions
     .filter((partition) => !isInSync(partition))
     .map(
@@ -257,7 +259,7 @@ async function targetsOf(nodes: Cluster, victim: Victim): Promise<readonly numbe
   if (typeof victim === "number") return [victim];
   if (victim === "all") return nodes.ids;
   if (victim === "controller") return [await activeControllerOf(nodes)];
-  const partition = (await partitionsBy(nodes)).find(({ topic }) => topic === LIBRDKAFKA)!;
+  const partition = (await fetchPartitions(nodes)).find(({ topic }) => topic === LIBRDKAFKA)!;
   const { leaderId, replicaNodes } = partition;
   const follower = replicaNodes.find((nodeId) => nodeId !== leaderId)!;
   if (victim === "two") return [leaderId, follower];

@@ -2,9 +2,9 @@ import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import type { LocalNodes } from "../../../src/cluster/local-nodes.ts";
-import { FLAGSHIP, threeNodes } from "../quorum/nodes.ts";
+import { DURABLE_CONFIG, threeNodes } from "../quorum/nodes.ts";
 import { withTemporaryFolder } from "../../support/broker-process.ts";
-import { expectNothingLost, PLAN, say } from "./cluster-report.ts";
+import { expectNothingLost, PLAN, printReport } from "./cluster-report.ts";
 import { type Fault, killClusterRounds, type Round } from "./cluster-rounds.ts";
 import { buildOf, earlierCommit } from "./earlier-build.ts";
 
@@ -24,18 +24,18 @@ function stop(nodes: LocalNodes, name: string, comeBack: (nodeId: number) => Pro
 }
 
 /** Applies each fault to every node, one node at a time. */
-async function strikeInTurn(nodes: LocalNodes, ...faults: readonly Fault[]): Promise<void> {
+async function runRollingFaults(nodes: LocalNodes, ...faults: readonly Fault[]): Promise<void> {
   const rounds = faults.flatMap((fault) => nodes.ids.map((victim): Round => ({ victim, fault })));
   const report = await killClusterRounds(nodes, { ...PLAN, rounds });
-  say("three processes", report);
+  printReport("three processes", report);
   expectNothingLost(report, rounds.length);
 }
 
 describe("one of three processes after the other, under stock producers and a group that commits", () => {
   test("is restarted: nothing is lost or doubled, all replicas are equal", async () => {
     await withTemporaryFolder(async (folder) => {
-      const nodes = await threeNodes(folder, FLAGSHIP);
-      await strikeInTurn(
+      const nodes = await threeNodes(folder, DURABLE_CONFIG);
+      await runRollingFaults(
         nodes,
         stop(nodes, "restart", (nodeId) => nodes.start([nodeId])),
       );
@@ -47,9 +47,9 @@ describe("one of three processes after the other, under stock producers and a gr
       const sources = join(folder, "earlier");
       await mkdir(sources);
       const earlier = await buildOf(commit!, sources);
-      const nodes = await threeNodes(folder, FLAGSHIP);
+      const nodes = await threeNodes(folder, DURABLE_CONFIG);
       for (const nodeId of nodes.ids) nodes.spawn(nodeId, {}, earlier);
-      await strikeInTurn(
+      await runRollingFaults(
         nodes,
         stop(nodes, "upgrade", (nodeId) => nodes.start([nodeId])),
         stop(nodes, "downgrade", (nodeId) => {
@@ -63,10 +63,10 @@ describe("one of three processes after the other, under stock producers and a gr
   test("loses its disk, and has it all again from the others, byte for byte (R14)", async () => {
     await withTemporaryFolder(async (folder) => {
       const nodes = await threeNodes(folder, {
-        ...FLAGSHIP,
+        ...DURABLE_CONFIG,
         "controller.quorum.auto.join.enable": "true",
       });
-      await strikeInTurn(
+      await runRollingFaults(
         nodes,
         stop(nodes, "lost disk", async (nodeId) => {
           await rm(nodes.dataDirectoryOf(nodeId), { recursive: true });

@@ -15,7 +15,7 @@ export interface Attempt {
  * The result of one OffsetFetch for a group's partition. `id` names the commit that was returned,
  * or is null if there was none.
  */
-export interface Look {
+export interface Observation {
   readonly when: string;
   readonly groupId: string;
   readonly partition: number;
@@ -27,9 +27,9 @@ export interface Look {
 
 export interface GroupReport {
   readonly acked: number;
-  readonly refused: number;
+  readonly rejected: number;
   readonly deleted: number;
-  readonly looks: number;
+  readonly observations: number;
   /** Observations older than a commit that was acknowledged before they began. */
   readonly lost: readonly string[];
   /** Observations of a commit that was rejected, deleted or never made. */
@@ -41,17 +41,21 @@ export interface GroupReport {
  * committer at a time, so attempts are sequential. An observation must therefore show the last
  * attempt acknowledged before it began, or a later attempt that was not rejected.
  */
-export function auditGroups(attempts: readonly Attempt[], looks: readonly Look[]): GroupReport {
+export function auditGroups(
+  attempts: readonly Attempt[],
+  observations: readonly Observation[],
+): GroupReport {
   const byId = new Map(attempts.map((attempt) => [attempt.id, attempt]));
   const lost: string[] = [];
   const revived: string[] = [];
-  for (const look of looks) {
-    const known = lastAcked(attempts, look);
-    const shown = look.id === null ? lastDeletion(attempts, look) : byId.get(look.id);
-    const text = `${look.when}: ${look.groupId} ${look.partition} shows ${look.id} ${look.offset}, acked ${known?.id}`;
-    if (look.id === null && shown === undefined) {
+  for (const observation of observations) {
+    const known = lastAcked(attempts, observation);
+    const shown =
+      observation.id === null ? lastDeletion(attempts, observation) : byId.get(observation.id);
+    const text = `${observation.when}: ${observation.groupId} ${observation.partition} shows ${observation.id} ${observation.offset}, acked ${known?.id}`;
+    if (observation.id === null && shown === undefined) {
       if (known !== undefined) lost.push(text);
-    } else if (shown === undefined || !isTrue(shown, look)) {
+    } else if (shown === undefined || !isPossible(shown, observation)) {
       revived.push(text);
     } else if (known !== undefined && shown.triedNs < known.triedNs) {
       (known.offsets === null ? revived : lost).push(text);
@@ -60,40 +64,43 @@ export function auditGroups(attempts: readonly Attempt[], looks: readonly Look[]
   const acked = attempts.filter(({ outcome }) => outcome === "acked");
   return {
     acked: acked.filter(({ offsets }) => offsets !== null).length,
-    refused: attempts.filter(({ outcome }) => outcome === "refused").length,
+    rejected: attempts.filter(({ outcome }) => outcome === "refused").length,
     deleted: acked.filter(({ offsets }) => offsets === null).length,
-    looks: looks.length,
+    observations: observations.length,
     lost,
     revived,
   };
 }
 
 /** Whether the attempt matches the observation and could have taken effect before it ended. */
-function isTrue(attempt: Attempt, look: Look): boolean {
-  const isSame = attempt.offsets === null || attempt.offsets.get(look.partition) === look.offset;
-  return isSame && attempt.outcome !== "refused" && attempt.triedNs < look.endNs;
+function isPossible(attempt: Attempt, observation: Observation): boolean {
+  const isSame =
+    attempt.offsets === null || attempt.offsets.get(observation.partition) === observation.offset;
+  return isSame && attempt.outcome !== "refused" && attempt.triedNs < observation.endNs;
 }
 
-function lastAcked(attempts: readonly Attempt[], look: Look): Attempt | undefined {
+function lastAcked(attempts: readonly Attempt[], observation: Observation): Attempt | undefined {
   return attempts.findLast(
     (attempt) =>
-      concerns(attempt, look) &&
+      concerns(attempt, observation) &&
       attempt.outcome === "acked" &&
       attempt.settledNs !== null &&
-      attempt.settledNs < look.startNs,
+      attempt.settledNs < observation.startNs,
   );
 }
 
-function lastDeletion(attempts: readonly Attempt[], look: Look): Attempt | undefined {
+function lastDeletion(attempts: readonly Attempt[], observation: Observation): Attempt | undefined {
   return attempts.findLast(
     (attempt) =>
-      concerns(attempt, look) &&
+      concerns(attempt, observation) &&
       attempt.offsets === null &&
       attempt.outcome !== "refused" &&
-      attempt.triedNs < look.endNs,
+      attempt.triedNs < observation.endNs,
   );
 }
 
-function concerns({ groupId, offsets }: Attempt, look: Look): boolean {
-  return groupId === look.groupId && (offsets === null || offsets.has(look.partition));
+function concerns({ groupId, offsets }: Attempt, observation: Observation): boolean {
+  return (
+    groupId === observation.groupId && (offsets === null || offsets.has(observation.partition))
+  );
 }

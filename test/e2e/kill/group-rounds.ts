@@ -2,8 +2,8 @@ import type { ChildProcessWithoutNullStreams } from "node:child_process";
 import { createInterface } from "node:readline";
 import { kafkaClient } from "../../support/kafkajs-log.ts";
 import { spawnPython } from "../../support/python.ts";
-import { untilAnswered } from "../../support/until.ts";
-import { type Attempt, auditGroups, type GroupReport, type Look } from "./group-audit.ts";
+import { retryUntilSuccess } from "../../support/until.ts";
+import { type Attempt, auditGroups, type GroupReport, type Observation } from "./group-audit.ts";
 import type { GroupServers } from "./group-servers.ts";
 import { BUSY } from "./rounds.ts";
 
@@ -66,7 +66,7 @@ export async function killGroupRounds(
   plan: GroupKillPlan,
 ): Promise<GroupKillReport> {
   const { bootstrap } = servers;
-  await makeTopic(bootstrap);
+  await createTopic(bootstrap);
   const log = new AttemptLog((groupId) => deleteGroup(bootstrap, groupId));
   const clients = [
     ["outside"],
@@ -76,14 +76,14 @@ export async function killGroupRounds(
   ].map(([role, ...rest]) =>
     log.follow(spawnPython("test/e2e/kill/group_clients.py", role!, bootstrap, TOPIC, ...rest)),
   );
-  const looks: Look[] = [];
+  const observations: Observation[] = [];
   const ackToKillMs: number[] = [];
   const restartMs: number[] = [];
   const closeCount = () => ackToKillMs.filter((ageMs) => ageMs < CLOSE_MS).length;
   try {
     while (closeCount() < plan.rounds && ackToKillMs.length < 2 * plan.rounds) {
       const target = await servers.next();
-      await log.whenFresh(plan, async (ageMs) => {
+      await log.onFreshAck(plan, async (ageMs) => {
         const noteGone = log.noteKill();
         const gone = target.kill9();
         ackToKillMs.push(ageMs());
@@ -92,20 +92,20 @@ export async function killGroupRounds(
       });
       const round = `round ${ackToKillMs.length}`;
       if (servers.hasOthers)
-        looks.push(...(await lookAt(bootstrap, log.groupIds, `${round}, others`)));
+        observations.push(...(await observeOffsets(bootstrap, log.groupIds, `${round}, others`)));
       const startedMs = performance.now();
       await servers.restart();
       restartMs.push(performance.now() - startedMs);
-      looks.push(...(await lookAt(bootstrap, log.groupIds, round)));
+      observations.push(...(await observeOffsets(bootstrap, log.groupIds, round)));
     }
     await Promise.all(clients.map((client) => client.finish()));
     await log.deletions();
-    looks.push(...(await lookAt(bootstrap, log.groupIds, "the end")));
+    observations.push(...(await observeOffsets(bootstrap, log.groupIds, "the end")));
     return {
-      ...auditGroups(log.attempts, looks),
+      ...auditGroups(log.attempts, observations),
       rounds: closeCount(),
       lateRounds: ackToKillMs.length - closeCount(),
-      ...log.memberFigures(),
+      ...log.memberStats(),
       ackToKillMs,
       restartMs,
     };
@@ -115,30 +115,30 @@ export async function killGroupRounds(
   }
 }
 
-async function makeTopic(bootstrap: string): Promise<void> {
+async function createTopic(bootstrap: string): Promise<void> {
   const admin = kafkaClient(...bootstrap.split(",")).admin();
   await admin.connect();
   // This topic's records do not matter, so keep it from filling the disk with small segments.
   const configEntries = [{ name: "segment.ms", value: "604800000" }];
   const topics = [{ topic: TOPIC, numPartitions: PARTITIONS, configEntries }];
   // Retry: on a busy machine a broker may be fenced briefly, leaving too few for all replicas.
-  await untilAnswered(() => admin.createTopics({ topics }));
+  await retryUntilSuccess(() => admin.createTopics({ topics }));
   await admin.disconnect();
 }
 
 /** Fetches the committed offsets of the given groups. */
-async function lookAt(
+async function observeOffsets(
   bootstrap: string,
   groupIds: readonly string[],
   when: string,
-): Promise<Look[]> {
+): Promise<Observation[]> {
   const admin = kafkaClient(...bootstrap.split(",")).admin();
   await admin.connect();
-  const looks = groupIds.map(async (groupId): Promise<Look[]> => {
-    const [found, startNs, endNs] = await untilAnswered(async () => {
-      const askedNs = process.hrtime.bigint();
-      const [answer] = await admin.fetchOffsets({ groupId, topics: [TOPIC] });
-      return [answer!, askedNs, process.hrtime.bigint()] as const;
+  const observations = groupIds.map(async (groupId): Promise<Observation[]> => {
+    const [found, startNs, endNs] = await retryUntilSuccess(async () => {
+      const sentNs = process.hrtime.bigint();
+      const [response] = await admin.fetchOffsets({ groupId, topics: [TOPIC] });
+      return [response!, sentNs, process.hrtime.bigint()] as const;
     });
     return found.partitions.map(({ partition, offset, metadata }) => ({
       ...{ when, groupId, partition, startNs, endNs },
@@ -147,7 +147,7 @@ async function lookAt(
       offset: Number(offset),
     }));
   });
-  const all = await Promise.all(looks);
+  const all = await Promise.all(observations);
   await admin.disconnect();
   return all.flat();
 }
@@ -155,7 +155,7 @@ async function lookAt(
 /** Deletes a group, retrying across broker crashes. */
 async function deleteGroup(bootstrap: string, groupId: string): Promise<void> {
   const admin = kafkaClient(...bootstrap.split(",")).admin();
-  await untilAnswered(async () => {
+  await retryUntilSuccess(async () => {
     try {
       await admin.connect();
       await admin.deleteGroups([groupId]);
@@ -211,20 +211,20 @@ class AttemptLog {
     return [...this.#attempts.values()].sort((a, b) => (a.triedNs < b.triedNs ? -1 : 1));
   }
 
-  memberFigures(): { readonly memberCommits: number; readonly members: number } {
+  memberStats(): { readonly memberCommits: number; readonly members: number } {
     return { memberCommits: this.#memberCommits, members: this.#committers.size };
   }
 
   follow(child: ChildProcessWithoutNullStreams): Client {
-    const complaints: string[] = [];
-    child.stderr.on("data", (text: string) => complaints.push(text));
+    const stderr: string[] = [];
+    child.stderr.on("data", (text: string) => stderr.push(text));
     const finished = new Promise<void>((resolve, reject) => {
       createInterface({ input: child.stdout }).on("line", (line) => {
         if (line === "done") resolve();
         else if (line.startsWith("end ")) this.#deletions.push(this.#delete(line.slice(4)));
         else this.#read(line.split(" "));
       });
-      child.on("exit", () => reject(new Error(`a client ended: ${complaints.join("")}`)));
+      child.on("exit", () => reject(new Error(`a client ended: ${stderr.join("")}`)));
     });
     // `finish()` reports the rejection. A client that exits early also shows as missing work in the
     // report.
@@ -239,7 +239,7 @@ class AttemptLog {
   }
 
   /** Calls `act` synchronously on the first recent ack after a round's worth of commits. */
-  whenFresh(plan: GroupKillPlan, act: (ageMs: () => number) => Promise<void>): Promise<void> {
+  onFreshAck(plan: GroupKillPlan, act: (ageMs: () => number) => Promise<void>): Promise<void> {
     const acked = this.#acked + plan.ackedPerRound;
     const memberCommits = this.#memberCommits + plan.memberCommitsPerRound;
     return new Promise((resolve, reject) => {
@@ -250,8 +250,8 @@ class AttemptLog {
     });
   }
 
-  #read([word, id = "", ns = "0", groupId = "", places = ""]: readonly string[]): void {
-    if (word === "try") this.#tried(id, groupId, BigInt(ns), offsetsOf(places));
+  #read([word, id = "", ns = "0", groupId = "", list = ""]: readonly string[]): void {
+    if (word === "try") this.#tried(id, groupId, BigInt(ns), offsetsOf(list));
     else this.#settled(this.#attempts.get(id)!, word === "ok", BigInt(ns), word === "refused");
   }
 
@@ -278,13 +278,13 @@ class AttemptLog {
     this.#attempts.set(id, { id, groupId, triedNs, offsets, outcome: "unknown", settledNs });
   }
 
-  #settled(attempt: Attempt, isAcked: boolean, ns: bigint, isRefused: boolean): void {
+  #settled(attempt: Attempt, isAcked: boolean, ns: bigint, isRejected: boolean): void {
     attempt.settledNs = ns;
     // librdkafka retries a commit that was in flight during the kill. The first try may have been
     // stored, so a rejection is not conclusive.
     const { sentNs, goneNs } = this.#kill;
     const isTriedAgain = ns > sentNs && (goneNs === null || attempt.triedNs < goneNs);
-    if (isRefused && !isTriedAgain) attempt.outcome = "refused";
+    if (isRejected && !isTriedAgain) attempt.outcome = "refused";
     if (isAcked) this.#onAck(attempt, ns);
   }
 
@@ -304,10 +304,10 @@ class AttemptLog {
 }
 
 /** Parses a list such as "0:17,3:5" into a map from partition to offset. */
-function offsetsOf(places: string): Map<number, number> {
+function offsetsOf(list: string): Map<number, number> {
   return new Map(
-    places.split(",").map((place) => {
-      const [partition, offset] = place.split(":");
+    list.split(",").map((entry) => {
+      const [partition, offset] = entry.split(":");
       return [Number(partition), Number(offset)];
     }),
   );

@@ -1,8 +1,8 @@
 import type { LocalNodes } from "../../../src/cluster/local-nodes.ts";
-import { leadersBy } from "../quorum/views.ts";
+import { fetchLeaders } from "../quorum/views.ts";
 import { type BrokerOptions, BrokerProcess } from "../../support/broker-process.ts";
 import { until } from "../../support/until.ts";
-import { allInSync } from "./cluster-rounds.ts";
+import { waitForFullIsr } from "./cluster-rounds.ts";
 
 /** The broker or cluster whose group coordinator is killed in each round. */
 export interface GroupServers {
@@ -42,9 +42,9 @@ export async function threeBrokers(nodes: LocalNodes): Promise<GroupServers> {
     ...{ bootstrap: nodes.bootstrap, hasOthers: true },
     next: async () => {
       const coordinator = async () =>
-        (await leadersBy(nodes.portOf(1))).get("__consumer_offsets") ?? -1;
+        (await fetchLeaders(nodes.portOf(1))).get("__consumer_offsets") ?? -1;
       await until(async () => (await coordinator()) !== -1, "groups have a coordinator");
-      await allInSync(nodes);
+      await waitForFullIsr(nodes);
       target = await coordinator();
       return { kill9: () => nodes.kill9([target]) };
     },

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { threeNodes } from "../quorum/nodes.ts";
 import { type BrokerOptions, withTemporaryFolder } from "../../support/broker-process.ts";
 import { until } from "../../support/until.ts";
-import { type Attempt, auditGroups, type Look } from "./group-audit.ts";
+import { type Attempt, auditGroups, type Observation } from "./group-audit.ts";
 import {
   BUSY_GROUPS,
   type GroupKillPlan,
@@ -35,12 +35,12 @@ async function killBroker(options: BrokerOptions, plan: GroupKillPlan): Promise<
   return killGroupRounds(await oneBroker({ ...options, overrides }), plan);
 }
 
-function say(name: string, report: GroupKillReport): void {
+function printReport(name: string, report: GroupKillReport): void {
   const worst = (values: readonly number[]) => Math.max(...values).toFixed(1);
   console.log(
     `${name}: ${report.rounds} rounds (and ${report.lateRounds} with a late kill), ` +
       `${report.acked} commits acked, ${report.memberCommits} of them by ${report.members} members, ` +
-      `${report.refused} refused, ${report.deleted} group deletions; ${report.looks} looks: ` +
+      `${report.rejected} refused, ${report.deleted} group deletions; ${report.observations} looks: ` +
       `${report.lost.length} lost, ${report.revived.length} revived; ` +
       `ack to kill at most ${worst(report.ackToKillMs)} ms, restart at most ${worst(report.restartMs)} ms`,
   );
@@ -66,12 +66,12 @@ describe("the audit sees", () => {
     outcome,
     settledNs: outcome === "unknown" ? null : triedNs + 1n,
   });
-  const look = (id: string | null, offset: number): Look => ({
+  const observe = (id: string | null, offset: number): Observation => ({
     ...{ when: "then", groupId: "group", partition: 0, id, offset },
     startNs: 100n,
     endNs: 110n,
   });
-  const judge = (attempts: readonly Attempt[], seen: Look) => {
+  const audit = (attempts: readonly Attempt[], seen: Observation) => {
     const { lost, revived } = auditGroups(attempts, [seen]);
     return `${lost.length} lost, ${revived.length} revived`;
   };
@@ -79,18 +79,23 @@ describe("the audit sees", () => {
   const deleted = [...acked, attempt("delete", 30n, "acked")];
 
   test.each([
-    ["nothing wrong in the last commit", acked, look("b", 20), "0 lost, 0 revived"],
-    ["an older one", acked, look("a", 10), "1 lost, 0 revived"],
-    ["none", acked, look(null, -1), "1 lost, 0 revived"],
-    ["another offset than was committed", acked, look("b", 10), "0 lost, 1 revived"],
-    ["one that nobody committed", acked, look("c", 10), "0 lost, 1 revived"],
-    ["what was refused", [attempt("r", 5n, "refused")], look("r", 5), "0 lost, 1 revived"],
-    ["what may have come in", [attempt("u", 5n, "unknown")], look("u", 5), "0 lost, 0 revived"],
-    ["one later than the look", [attempt("u", 115n, "acked")], look("u", 115), "0 lost, 1 revived"],
-    ["that a deleted group has nothing", deleted, look(null, -1), "0 lost, 0 revived"],
-    ["that a deleted group is back", deleted, look("b", 20), "0 lost, 1 revived"],
-  ])("%s", (_name, attempts, seen, verdict) => {
-    expect(judge(attempts, seen)).toBe(verdict);
+    ["nothing wrong in the last commit", acked, observe("b", 20), "0 lost, 0 revived"],
+    ["an older one", acked, observe("a", 10), "1 lost, 0 revived"],
+    ["none", acked, observe(null, -1), "1 lost, 0 revived"],
+    ["another offset than was committed", acked, observe("b", 10), "0 lost, 1 revived"],
+    ["one that nobody committed", acked, observe("c", 10), "0 lost, 1 revived"],
+    ["what was refused", [attempt("r", 5n, "refused")], observe("r", 5), "0 lost, 1 revived"],
+    ["what may have come in", [attempt("u", 5n, "unknown")], observe("u", 5), "0 lost, 0 revived"],
+    [
+      "one later than the look",
+      [attempt("u", 115n, "acked")],
+      observe("u", 115),
+      "0 lost, 1 revived",
+    ],
+    ["that a deleted group has nothing", deleted, observe(null, -1), "0 lost, 0 revived"],
+    ["that a deleted group is back", deleted, observe("b", 20), "0 lost, 1 revived"],
+  ])("%s", (_name, attempts, seen, expected) => {
+    expect(audit(attempts, seen)).toBe(expected);
   });
 });
 
@@ -100,7 +105,7 @@ describe("kill -9 under librdkafka consumers of groups that commit", () => {
     async () => {
       await withTemporaryFolder(async (dataDirectory) => {
         const report = await killBroker({ dataDirectory }, MANY);
-        say("kill -9, page cache of the system", report);
+        printReport("kill -9, page cache of the system", report);
         expectNothingLost(report, MANY);
       });
     },
@@ -119,7 +124,7 @@ describe("kill -9 under librdkafka consumers of groups that commit", () => {
       let ackedCount = 0;
       // A member that lost its id rejoins only after its old session expires, and each failover
       // restarts that timer.
-      const look = async () => {
+      const observe = async () => {
         const current = (member ??= await KafkaJsMember.start(servers.bootstrap, TOPIC));
         await until(() => current.ackedCount > ackedCount, "the kafkajs consumer commits again");
         ackedCount = current.ackedCount;
@@ -127,16 +132,16 @@ describe("kill -9 under librdkafka consumers of groups that commit", () => {
       };
       const next = async () => {
         const target = await servers.next();
-        await look();
+        await observe();
         return target;
       };
       const stop = async () => {
-        await look();
+        await observe();
         await member?.stop();
         await servers.stop();
       };
       const report = await killGroupRounds({ ...servers, next, stop }, FAILOVER);
-      say("kill -9 of the coordinator, one of three", report);
+      printReport("kill -9 of the coordinator, one of three", report);
       expectNothingLost(report, FAILOVER);
       expect(problems).toEqual([]);
     });
@@ -146,7 +151,7 @@ describe("kill -9 under librdkafka consumers of groups that commit", () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const overrides = { "holdfast.disk.page.cache": "process", "log.flush.interval.messages": 1 };
       const report = await killBroker({ dataDirectory, overrides }, FULL);
-      say("power cut, flush 1", report);
+      printReport("power cut, flush 1", report);
       expectNothingLost(report, FULL);
     });
   });
@@ -155,7 +160,7 @@ describe("kill -9 under librdkafka consumers of groups that commit", () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const overrides = { "holdfast.disk.page.cache": "process" };
       const report = await killBroker({ dataDirectory, overrides }, SHORT);
-      say("power cut, flush off", report);
+      printReport("power cut, flush off", report);
       expect(report.lost.length).toBeGreaterThan(0);
     });
   });

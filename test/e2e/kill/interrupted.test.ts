@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { expect, test } from "vitest";
 import { withTemporaryFolder } from "../../support/broker-process.ts";
-import { ownProcess } from "../../support/child-processes.ts";
+import { registerProcess } from "../../support/child-processes.ts";
 
 test("trials that are stopped with Ctrl-C look at the rounds that they have done, and find nothing wrong", async () => {
   await withTemporaryFolder(async (folder) => {
@@ -22,7 +22,7 @@ test("trials that are stopped with Ctrl-C look at the rounds that they have done
       ...{ detached: true, stdio: ["ignore", "pipe", "inherit"] },
       env: { ...process.env, HOLDFAST_BUILT: "1" },
     });
-    ownProcess(child, folder);
+    registerProcess(child, folder);
     const closed = once(child, "close");
     const lines: string[] = [];
     createInterface({ input: child.stdout }).on("line", (line) => {

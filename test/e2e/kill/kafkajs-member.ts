@@ -1,6 +1,6 @@
 import type { Consumer } from "kafkajs";
-import { endConsumer, kafkaClient } from "../../support/kafkajs-log.ts";
-import { untilAnswered } from "../../support/until.ts";
+import { disconnectConsumer, kafkaClient } from "../../support/kafkajs-log.ts";
+import { retryUntilSuccess } from "../../support/until.ts";
 
 const GROUP = "scribes";
 
@@ -36,12 +36,12 @@ export class KafkaJsMember {
     await member.#consumer.subscribe({ topic, fromBeginning: true });
     await member.#consumer.run({
       autoCommit: false,
-      eachBatch: async (turn) => {
-        const { messages, partition } = turn.batch;
-        const lastOffset = turn.batch.lastOffset();
+      eachBatch: async (payload) => {
+        const { messages, partition } = payload.batch;
+        const lastOffset = payload.batch.lastOffset();
         for (const { offset } of messages) member.#read(partition, Number(offset));
         await member.#commit(partition, Number(lastOffset) + 1);
-        turn.resolveOffset(lastOffset);
+        payload.resolveOffset(lastOffset);
       },
     });
     return member;
@@ -56,24 +56,24 @@ export class KafkaJsMember {
     await admin.connect();
     const acked = new Map([...this.#partitions].map(([n, { ackedOffset }]) => [n, ackedOffset]));
     const query = { groupId: GROUP, topics: [this.#topic] };
-    const [answer] = await untilAnswered(() => admin.fetchOffsets(query));
+    const [response] = await retryUntilSuccess(() => admin.fetchOffsets(query));
     await admin.disconnect();
-    const wrong = answer!.partitions.flatMap(({ partition, offset }) => {
+    const wrong = response!.partitions.flatMap(({ partition, offset }) => {
       const { triedOffset = 0 } = this.#partitions.get(partition) ?? {};
       const isRight =
         Number(offset) >= (acked.get(partition) ?? -1) && Number(offset) <= triedOffset;
-      const what = `acked ${acked.get(partition)}, committed ${offset}, tried ${triedOffset}`;
-      return isRight ? [] : [`partition ${partition}: ${what}`];
+      const details = `acked ${acked.get(partition)}, committed ${offset}, tried ${triedOffset}`;
+      return isRight ? [] : [`partition ${partition}: ${details}`];
     });
     return [...this.#gaps, ...wrong];
   }
 
   stop(): Promise<void> {
-    return endConsumer(this.#consumer);
+    return disconnectConsumer(this.#consumer);
   }
 
   #read(partition: number, offset: number): void {
-    const progress = this.#of(partition);
+    const progress = this.#progressOf(partition);
     // After a coordinator change the consumer resumes from its committed offset, so rereading
     // uncommitted records is allowed.
     if (offset > progress.nextOffset || offset < progress.ackedOffset) {
@@ -83,14 +83,14 @@ export class KafkaJsMember {
   }
 
   async #commit(partition: number, offset: number): Promise<void> {
-    const progress = this.#of(partition);
+    const progress = this.#progressOf(partition);
     progress.triedOffset = Math.max(progress.triedOffset, offset);
     await this.#consumer.commitOffsets([{ topic: this.#topic, partition, offset: String(offset) }]);
     progress.ackedOffset = offset;
     this.ackedCount += 1;
   }
 
-  #of(partition: number): Progress {
+  #progressOf(partition: number): Progress {
     const progress = this.#partitions.get(partition) ?? {
       ...{ nextOffset: 0, triedOffset: 0, ackedOffset: 0 },
     };

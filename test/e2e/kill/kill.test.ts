@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { withTemporaryFolder } from "../../support/broker-process.ts";
-import { expectFaultsFound, expectSoundFiles } from "./files.ts";
+import { expectCorruptionDetected, expectValidFiles } from "./files.ts";
 import { killRounds, type KillPlan, type KillReport } from "./rounds.ts";
 import { roundsOf } from "./share.ts";
 
@@ -9,7 +9,7 @@ const MANY: KillPlan = { rounds: roundsOf(100), ...EACH, isCleaned: true };
 const FULL: KillPlan = { rounds: roundsOf(50), ...EACH, isCleaned: true };
 const SHORT: KillPlan = { rounds: 3, ...EACH, isCleaned: false };
 
-function say(name: string, report: KillReport): void {
+function printReport(name: string, report: KillReport): void {
   const worst = (values: readonly number[]) => Math.max(...values).toFixed(1);
   const { plain, keyed, deletions } = report;
   const lost = plain.lost.length + keyed.lost.length;
@@ -17,7 +17,7 @@ function say(name: string, report: KillReport): void {
   console.log(
     `${name}: ${report.rounds} rounds (and ${report.lateRounds} with a late kill), ${report.sent} sent, ` +
       `${plain.acked} + ${keyed.acked} acked, ${lost} lost, ${duplicated} duplicated, ` +
-      `${keyed.revived.length} revived; ${deletions.answered} DeleteRecords answered, retention seen ` +
+      `${keyed.revived.length} revived; ${deletions.completed} DeleteRecords answered, retention seen ` +
       `${deletions.byRetention} times, ${keyed.found} records kept of the compacted; ` +
       `ack to kill at most ${worst(report.ackToKillMs)} ms, restart at most ${worst(report.restartMs)} ms`,
   );
@@ -38,9 +38,9 @@ function expectNothingLost(report: KillReport, plan: KillPlan): void {
   // reappeared.
   expect(report.crashedProducers).toBe(0);
   expect(deletions.undone).toEqual([]);
-  expect(deletions.unasked).toBe(0);
+  expect(deletions.unauthorized).toBe(0);
   expect(deletions.byRetention).toBeGreaterThan(0);
-  expect(deletions.answered).toBeGreaterThan(plan.rounds / 10);
+  expect(deletions.completed).toBeGreaterThan(plan.rounds / 10);
   expect(keyed.found).toBeLessThan(keyed.acked / 2);
 }
 
@@ -48,11 +48,11 @@ describe("kill -9 under idempotent librdkafka producers, acks=all, while segment
   test("loses and doubles nothing, with no fsync at all (R1), and leaves files that kafka-dump-log finds sound", async () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const report = await killRounds({ dataDirectory }, MANY);
-      say("kill -9, page cache of the system", report);
+      printReport("kill -9, page cache of the system", report);
       expectNothingLost(report, MANY);
-      await expectSoundFiles(dataDirectory);
+      await expectValidFiles(dataDirectory);
       // Negative control: kafka-dump-log detects a single flipped bit.
-      await expectFaultsFound(dataDirectory);
+      await expectCorruptionDetected(dataDirectory);
     });
   });
 
@@ -60,7 +60,7 @@ describe("kill -9 under idempotent librdkafka producers, acks=all, while segment
     await withTemporaryFolder(async (dataDirectory) => {
       const overrides = { "holdfast.disk.page.cache": "process", "log.flush.interval.messages": 1 };
       const report = await killRounds({ dataDirectory, overrides }, FULL);
-      say("power cut, flush 1", report);
+      printReport("power cut, flush 1", report);
       expectNothingLost(report, FULL);
     });
   });
@@ -69,7 +69,7 @@ describe("kill -9 under idempotent librdkafka producers, acks=all, while segment
     await withTemporaryFolder(async (dataDirectory) => {
       const overrides = { "holdfast.disk.page.cache": "process" };
       const report = await killRounds({ dataDirectory, overrides }, SHORT);
-      say("power cut, flush off", report);
+      printReport("power cut, flush off", report);
       expect(report.plain.lost.length).toBeGreaterThan(0);
     });
   });

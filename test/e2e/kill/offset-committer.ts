@@ -2,7 +2,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { APIS } from "../../../src/protocol/apis.ts";
 import type { Cluster } from "../quorum/nodes.ts";
 import { TcpClient } from "../../unit/server/support/tcp-client.ts";
-import { untilAnswered } from "../../support/until.ts";
+import { retryUntilSuccess } from "../../support/until.ts";
 
 const GROUP = "committers";
 const GROUP_TYPE = 0;
@@ -47,7 +47,7 @@ export class OffsetCommitter {
    */
   async audit(): Promise<string[]> {
     // Retry, because the coordinator may have moved since the last commit.
-    const committed = await untilAnswered(() => this.#committed());
+    const committed = await retryUntilSuccess(() => this.#committed());
     const isRight = committed === this.#acked || committed === this.#tried;
     return isRight ? [] : [`committed ${committed}, acknowledged ${this.#acked}`];
   }
@@ -59,7 +59,7 @@ export class OffsetCommitter {
     const client = await this.#coordinator();
     if (client === null) throw new Error("the group has no coordinator");
     try {
-      const { groups } = await client.ask(APIS.offsetFetch, 8, {
+      const { groups } = await client.request(APIS.offsetFetch, 8, {
         groups: [
           {
             ...{ groupId: GROUP, memberId: null, memberEpoch: -1 },
@@ -98,7 +98,7 @@ export class OffsetCommitter {
   }
 
   async #commit(client: TcpClient, committedOffset: number): Promise<boolean> {
-    const { topics } = await client.ask(APIS.offsetCommit, 8, {
+    const { topics } = await client.request(APIS.offsetCommit, 8, {
       ...{ groupId: GROUP, generationIdOrMemberEpoch: -1, memberId: "", groupInstanceId: null },
       topics: [
         {
@@ -121,7 +121,7 @@ export class OffsetCommitter {
       const client = await TcpClient.open(this.#nodes.portOf(nodeId)).catch(() => null);
       if (client === null) continue;
       try {
-        const { coordinators } = await client.ask(APIS.findCoordinator, 4, {
+        const { coordinators } = await client.request(APIS.findCoordinator, 4, {
           ...{ keyType: GROUP_TYPE, coordinatorKeys: [GROUP] },
         });
         const [found] = coordinators;

@@ -4,7 +4,7 @@ import { kafkaClient } from "../../support/kafkajs-log.ts";
 import { spawnPython } from "../../support/python.ts";
 import { until } from "../../support/until.ts";
 import { AckLog } from "./ack-log.ts";
-import { auditKeyed, auditPlain, type Found, readLog, type TopicReport } from "./audit.ts";
+import { auditKeyed, auditPlain, type ConsumedRecord, readLog, type TopicReport } from "./audit.ts";
 
 export interface KillPlan {
   readonly rounds: number;
@@ -38,7 +38,7 @@ export interface KillReport {
      * DeleteRecords requests that succeeded. `byRetention` counts how often the log start offset
      * was above all requested offsets.
      */
-    readonly answered: number;
+    readonly completed: number;
     readonly byRetention: number;
     /**
      * Restarts after which the log start offset was below an earlier one or below an acknowledged
@@ -46,7 +46,7 @@ export interface KillReport {
      */
     readonly undone: readonly string[];
     /** Number of offsets deleted although neither DeleteRecords nor retention.bytes allowed it. */
-    readonly unasked: number;
+    readonly unauthorized: number;
   };
   /** For each round, the time from the producer's ack to the kill. */
   readonly ackToKillMs: readonly number[];
@@ -90,7 +90,7 @@ export async function killRounds(options: BrokerOptions, plan: KillPlan): Promis
   const { bootstrap } = broker;
   const starts = new LogStarts(bootstrap);
   const rate = String(plan.recordsPerSecond);
-  await makeTopics(bootstrap);
+  await createTopics(bootstrap);
   const producers = [
     spawnPython("test/e2e/kill/producer.py", bootstrap, PLAIN, rate),
     spawnPython("test/e2e/kill/producer.py", bootstrap, KEYED, rate, String(KEYS)),
@@ -108,7 +108,7 @@ export async function killRounds(options: BrokerOptions, plan: KillPlan): Promis
       const round = ackToKillMs.length;
       const deleting = round % DELETE_EVERY === DELETE_EVERY - 1 ? starts.deleteHalf() : null;
       if (round % 2 === 0) await deleting;
-      const killed = plainAcks.whenFresh(plainAcks.count + plan.ackedPerRound, async (ageMs) => {
+      const killed = plainAcks.onFreshAck(plainAcks.count + plan.ackedPerRound, async (ageMs) => {
         const gone = target.kill9();
         ackToKillMs.push(ageMs());
         await gone;
@@ -119,13 +119,13 @@ export async function killRounds(options: BrokerOptions, plan: KillPlan): Promis
       const startedMs = performance.now();
       broker = await BrokerProcess.start({ ...busy, port: broker.port });
       restartMs.push(performance.now() - startedMs);
-      await starts.look(`round ${round}`);
+      await starts.observe(`round ${round}`);
     }
     for (const { stdin } of producers) stdin.end();
     const ends = await Promise.all([plainAcks.finished, keyedAcks.finished]);
     const found = await readLog(bootstrap, PLAIN);
-    const low = await starts.look("the end");
-    let keyed: readonly Found[] = [];
+    const low = await starts.observe("the end");
+    let keyed: readonly ConsumedRecord[] = [];
     const isRead = async () => {
       keyed = await readLog(bootstrap, KEYED);
       return !plan.isCleaned || keyed.length < keyedAcks.count / 2;
@@ -149,14 +149,14 @@ export async function killRounds(options: BrokerOptions, plan: KillPlan): Promis
   }
 }
 
-async function makeTopics(bootstrap: string): Promise<void> {
+async function createTopics(bootstrap: string): Promise<void> {
   const admin = kafkaClient(bootstrap).admin();
   await admin.connect();
-  const topic = (name: string, settings: Record<string, string>) => ({
+  const topic = (name: string, configs: Record<string, string>) => ({
     topic: name,
     numPartitions: 1,
     replicationFactor: 1,
-    configEntries: Object.entries(settings).map(([key, value]) => ({ name: key, value })),
+    configEntries: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
   });
   await admin.createTopics({
     topics: [
@@ -177,10 +177,10 @@ async function makeTopics(bootstrap: string): Promise<void> {
  */
 function writtenAs(value: number): { readonly key: string; readonly isTombstone: boolean } {
   const key = value % KEYS;
-  const turn = Math.floor(value / KEYS);
+  const pass = Math.floor(value / KEYS);
   const isLastTwentieth = key >= KEYS * 0.95;
-  if (isLastTwentieth && turn > 5) return { key: `k${key - KEYS / 2}`, isTombstone: false };
-  const isTombstone = key >= KEYS * 0.9 && (turn === 5 || (turn % 2 === 1 && !isLastTwentieth));
+  if (isLastTwentieth && pass > 5) return { key: `k${key - KEYS / 2}`, isTombstone: false };
+  const isTombstone = key >= KEYS * 0.9 && (pass === 5 || (pass % 2 === 1 && !isLastTwentieth));
   return { key: `k${key}`, isTombstone };
 }
 
@@ -193,9 +193,9 @@ class LogStarts {
   readonly #undone: string[] = [];
   /** The highest log start offset observed or acknowledged by DeleteRecords. */
   #floor = 0;
-  #answered = 0;
+  #completed = 0;
   #byRetention = 0;
-  #greatestAsked = 0;
+  #maxRequested = 0;
   #low = 0;
 
   constructor(bootstrap: string) {
@@ -203,10 +203,10 @@ class LogStarts {
   }
 
   /** Reads the log start offset after a restart and records a violation if it has moved back. */
-  async look(when: string): Promise<number> {
+  async observe(when: string): Promise<number> {
     const { low } = await this.#offsets();
     if (low < this.#floor) this.#undone.push(`${when}: ${low} after ${this.#floor}`);
-    if (low > this.#greatestAsked) this.#byRetention += 1;
+    if (low > this.#maxRequested) this.#byRetention += 1;
     this.#floor = Math.max(this.#floor, low);
     this.#low = low;
     return low;
@@ -224,12 +224,12 @@ class LogStarts {
       // looked up.
       const { low, high } = await offsetsOf(admin);
       const offset = Math.floor((low + high) / 2);
-      this.#greatestAsked = Math.max(this.#greatestAsked, offset);
+      this.#maxRequested = Math.max(this.#maxRequested, offset);
       await admin.deleteTopicRecords({
         topic: PLAIN,
         partitions: [{ partition: 0, offset: String(offset) }],
       });
-      this.#answered += 1;
+      this.#completed += 1;
       this.#floor = Math.max(this.#floor, offset);
     } catch {
       // The broker was killed before it responded, so the deletion may or may not have happened.
@@ -240,12 +240,12 @@ class LogStarts {
 
   report(keptCount: number): KillReport["deletions"] {
     const mustKeep = Math.floor(RETENTION_BYTES / MAX_RECORD_BYTES);
-    const isAllowed = this.#low <= this.#greatestAsked || keptCount >= mustKeep;
+    const isAllowed = this.#low <= this.#maxRequested || keptCount >= mustKeep;
     return {
-      answered: this.#answered,
+      completed: this.#completed,
       byRetention: this.#byRetention,
       undone: this.#undone,
-      unasked: isAllowed ? 0 : this.#low - this.#greatestAsked,
+      unauthorized: isAllowed ? 0 : this.#low - this.#maxRequested,
     };
   }
 

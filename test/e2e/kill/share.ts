@@ -5,6 +5,6 @@
 const SHARE = Number(process.env["HOLDFAST_KILL_SHARE"] ?? 1);
 
 /** Scales a full round count by HOLDFAST_KILL_SHARE. */
-export function roundsOf(promised: number): number {
-  return Math.ceil(promised * SHARE);
+export function roundsOf(fullCount: number): number {
+  return Math.ceil(fullCount * SHARE);
 }

@@ -18,14 +18,14 @@ interface QuorumStateFile {
 export async function activeControllerOf(cluster: Members): Promise<number> {
   const found: number[] = [];
   await until(async () => {
-    const leaderId = await leaderOfMost(cluster);
+    const leaderId = await majorityLeader(cluster);
     if (leaderId !== null) found.push(leaderId);
     return leaderId !== null;
   }, "most nodes know one active controller that runs");
   return must(found[0], "there is one");
 }
 
-async function leaderOfMost(cluster: Members): Promise<number | null> {
+async function majorityLeader(cluster: Members): Promise<number | null> {
   const states = await Promise.all(
     cluster.ids.map((nodeId) => quorumState(cluster.dataDirectoryOf(nodeId))),
   );

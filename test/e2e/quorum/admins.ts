@@ -24,12 +24,12 @@ export interface TopicAdmin {
 
 const { KafkaJSAggregateError, KafkaJSProtocolError } = kafkajs;
 
-const ALREADY_THERE = "TOPIC_ALREADY_EXISTS";
+const ALREADY_EXISTS = "TOPIC_ALREADY_EXISTS";
 const TOPIC_RESOURCE = 2;
 const SET = 0;
 const TIMEOUT_MS = 30_000;
 /** Time after which a change is reported as unknown. A healthy cluster responds much sooner. */
-const GIVE_UP_MS = 180_000;
+const DEADLINE_MS = 180_000;
 const BACKOFF_MS = 20;
 
 /**
@@ -59,7 +59,7 @@ export class KafkaJsAdmin implements TopicAdmin {
       const isNew = await this.#admin.createTopics({ waitForLeaders: false, topics });
       // kafkajs returns false when the topic exists, as after a retry whose first response was
       // lost.
-      if (!isNew) throw new Error(ALREADY_THERE);
+      if (!isNew) throw new Error(ALREADY_EXISTS);
     });
   }
 
@@ -89,13 +89,13 @@ export class KafkaJsAdmin implements TopicAdmin {
   }
 
   async #outcomeOf(change: () => Promise<unknown>): Promise<Outcome> {
-    const deadlineMs = performance.now() + GIVE_UP_MS;
+    const deadlineMs = performance.now() + DEADLINE_MS;
     for (;;) {
       try {
         await change();
         return { kind: "done", topicId: null };
       } catch (failure) {
-        const error = refusalOf(failure);
+        const error = kafkaErrorOf(failure);
         if (error !== null && !RETRIED.has(error)) return { kind: "refused", error };
         if (performance.now() > deadlineMs) return { kind: "unknown", error: String(failure) };
       }
@@ -109,12 +109,12 @@ export class KafkaJsAdmin implements TopicAdmin {
  * Returns the name of the Kafka error that a broker responded with, or null if there was no
  * response.
  */
-function refusalOf(failure: unknown): string | null {
+function kafkaErrorOf(failure: unknown): string | null {
   if (!(failure instanceof Error)) return null;
-  if (failure.message === ALREADY_THERE) return ALREADY_THERE;
+  if (failure.message === ALREADY_EXISTS) return ALREADY_EXISTS;
   if (failure instanceof KafkaJSProtocolError) return failure.type;
   const inner = failure instanceof KafkaJSAggregateError ? failure.errors[0] : failure.cause;
-  return refusalOf(inner);
+  return kafkaErrorOf(inner);
 }
 
 /**
@@ -132,7 +132,7 @@ export class WireAdmin implements TopicAdmin {
   }
 
   create(topic: string, numPartitions: number): Promise<Outcome> {
-    return this.#ask(
+    return this.#request(
       APIS.createTopics,
       7,
       {
@@ -142,29 +142,29 @@ export class WireAdmin implements TopicAdmin {
         timeoutMs: TIMEOUT_MS,
         validateOnly: false,
       },
-      ({ topics: [answer] }) => answer,
+      ({ topics: [result] }) => result,
     );
   }
 
   setRetention(topic: string, retentionMs: string): Promise<Outcome> {
     const configs = [{ name: "retention.ms", configOperation: SET, value: retentionMs }];
-    return this.#ask(
+    return this.#request(
       APIS.incrementalAlterConfigs,
       1,
       {
         resources: [{ resourceType: TOPIC_RESOURCE, resourceName: topic, configs }],
         validateOnly: false,
       },
-      ({ responses: [answer] }) => answer,
+      ({ responses: [result] }) => result,
     );
   }
 
   remove(topic: string): Promise<Outcome> {
-    return this.#ask(
+    return this.#request(
       APIS.deleteTopics,
       5,
       { topics: [], topicNames: [topic], timeoutMs: TIMEOUT_MS },
-      ({ responses: [answer] }) => answer,
+      ({ responses: [result] }) => result,
     );
   }
 
@@ -173,20 +173,20 @@ export class WireAdmin implements TopicAdmin {
     return Promise.resolve();
   }
 
-  async #ask<Req extends Message, Res extends Message>(
+  async #request<Req extends Message, Res extends Message>(
     api: Api<Req, Res>,
     version: number,
     body: Encodable<Req>,
     pick: (response: Infer<Res>) => { errorCode: number; topicId?: string } | undefined,
   ): Promise<Outcome> {
-    const deadlineMs = performance.now() + GIVE_UP_MS;
+    const deadlineMs = performance.now() + DEADLINE_MS;
     for (;;) {
       let error: string;
       try {
         this.#client ??= await TcpClient.open(this.#ports[this.#next % this.#ports.length]!);
-        const answer = pick(await this.#client.ask(api, version, body))!;
-        error = errorName(answer.errorCode);
-        if (error === "NONE") return { kind: "done", topicId: answer.topicId ?? null };
+        const result = pick(await this.#client.request(api, version, body))!;
+        error = errorName(result.errorCode);
+        if (error === "NONE") return { kind: "done", topicId: result.topicId ?? null };
         if (!RETRIED.has(error)) return { kind: "refused", error };
       } catch (failure) {
         error = String(failure);

@@ -27,32 +27,33 @@ export async function auditChanges(nodes: LocalNodes, changes: Changes): Promise
   const outcome = await admin.create(marker, 1);
   await admin.close();
   if (outcome.kind === "unknown") return [`no marker: ${outcome.error}`];
-  const faults: string[] = [];
+  const violations: string[] = [];
   const ids = new Map<string, string>();
   for (const nodeId of nodes.ids) {
     await until(async () => (await served(nodes, nodeId)).has(marker), `node ${nodeId} has it all`);
     const found = await served(nodes, nodeId);
-    const say = (fault: string) => faults.push(`node ${nodeId}: ${fault}`);
+    const report = (violation: string) => violations.push(`node ${nodeId}: ${violation}`);
     for (const [topic, history] of changes.topics) {
-      for (const fault of faultsOf(history, found.get(topic))) say(`${topic} ${fault}`);
+      for (const violation of violationsOf(history, found.get(topic)))
+        report(`${topic} ${violation}`);
     }
     for (const [topic, { topicId }] of found) {
       if (!changes.topics.has(topic) && !topic.startsWith("marker-"))
-        say(`nobody asked for ${topic}`);
-      if ((ids.get(topic) ?? topicId) !== topicId) say(`${topic} has another id than elsewhere`);
+        report(`nobody asked for ${topic}`);
+      if ((ids.get(topic) ?? topicId) !== topicId) report(`${topic} has another id than elsewhere`);
       ids.set(topic, topicId);
     }
   }
-  if (new Set(ids.values()).size !== ids.size) faults.push("two topics have one id");
-  return faults;
+  if (new Set(ids.values()).size !== ids.size) violations.push("two topics have one id");
+  return violations;
 }
 
-function* faultsOf(
-  { isCreated, isDeleted, isDoomed, topicId, retentionMs, maybeRetentionMs }: TopicHistory,
+function* violationsOf(
+  { isCreated, isDeleted, isDeleteAttempted, topicId, retentionMs, maybeRetentionMs }: TopicHistory,
   found: { readonly topicId: string; readonly retentionMs: string | null } | undefined,
 ): Generator<string> {
   if (found === undefined) {
-    if (isCreated && !isDoomed) yield "is lost";
+    if (isCreated && !isDeleteAttempted) yield "is lost";
     return;
   }
   if (isDeleted) yield "was deleted, and is there";
@@ -65,11 +66,11 @@ function* faultsOf(
 async function served(nodes: LocalNodes, nodeId: number): Promise<Served> {
   const client = await TcpClient.open(nodes.portOf(nodeId));
   try {
-    const { topics } = await client.ask(APIS.metadata, 12, {
+    const { topics } = await client.request(APIS.metadata, 12, {
       topics: null,
       ...{ allowAutoTopicCreation: false, includeTopicAuthorizedOperations: false },
     });
-    const { results } = await client.ask(APIS.describeConfigs, 4, {
+    const { results } = await client.request(APIS.describeConfigs, 4, {
       resources: topics.map(({ name }) => ({
         ...{ resourceType: TOPIC_RESOURCE, resourceName: name! },
         configurationKeys: ["retention.ms"],

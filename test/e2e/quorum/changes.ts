@@ -8,7 +8,7 @@ export interface TopicHistory {
   topicId: string | null;
   isDeleted: boolean;
   /** Whether a deletion was attempted. Unless it was acknowledged, the topic may exist or not. */
-  isDoomed: boolean;
+  isDeleteAttempted: boolean;
   /** The last acknowledged retention.ms. */
   retentionMs: string | null;
   /** Values sent since then without a response. */
@@ -19,9 +19,9 @@ export interface TopicHistory {
 export class Changes {
   readonly topics = new Map<string, TopicHistory>();
   /** The arrival time of each response. */
-  readonly answeredAtMs: number[] = [];
+  readonly respondedAtMs: number[] = [];
   /** Topics whose creation must be rejected. */
-  readonly refused = new Set<string>();
+  readonly rejected = new Set<string>();
   readonly unknown: string[] = [];
   /** Responses that violate expectations. */
   readonly wrong: string[] = [];
@@ -35,8 +35,8 @@ export class Changes {
   }
 
   /** Resolves after `count` more responses. */
-  async more(count: number): Promise<void> {
-    const target = this.answeredAtMs.length + count;
+  async waitForResponses(count: number): Promise<void> {
+    const target = this.respondedAtMs.length + count;
     await Promise.race([
       new Promise<void>((resolve) => this.#waiting.push({ count: target, resolve })),
       // Reject if a worker fails.
@@ -56,7 +56,7 @@ export class Changes {
       const { isCreated } = await this.#create(admin, topic);
       await this.#setRetention(admin, topic, String(3_600_000 + n));
       if (n % 4 === 0 && isCreated) await this.#createAgain(admin, topic);
-      if (n % 4 === 1) await this.#refusals(admin, topic);
+      if (n % 4 === 1) await this.#sendInvalidChanges(admin, topic);
       // Keep one topic in four until the end.
       if (n % 4 !== 0) await this.#remove(admin, topic);
       else await this.#setRetention(admin, topic, String(7_200_000 + n));
@@ -66,7 +66,7 @@ export class Changes {
 
   async #create(admin: TopicAdmin, topic: string): Promise<TopicHistory> {
     const history: TopicHistory = {
-      ...{ isCreated: false, isDeleted: false, isDoomed: false },
+      ...{ isCreated: false, isDeleted: false, isDeleteAttempted: false },
       ...{ topicId: null, retentionMs: null, maybeRetentionMs: new Set() },
     };
     this.topics.set(topic, history);
@@ -99,7 +99,7 @@ export class Changes {
 
   async #remove(admin: TopicAdmin, topic: string): Promise<void> {
     const history = this.topics.get(topic)!;
-    history.isDoomed = true;
+    history.isDeleteAttempted = true;
     // The topic is already gone if an earlier try succeeded and its response was lost.
     const expected = ["UNKNOWN_TOPIC_OR_PARTITION"];
     const outcome = this.#note(`delete ${topic}`, await admin.remove(topic), expected);
@@ -109,12 +109,12 @@ export class Changes {
   /**
    * Sends changes that must be rejected: a topic without partitions and an invalid config value.
    */
-  async #refusals(admin: TopicAdmin, topic: string): Promise<void> {
-    const refused = `${topic}-refused`;
-    this.refused.add(refused);
-    const created = await admin.create(refused, 0);
-    if (this.#note(`create ${refused}`, created, ["INVALID_PARTITIONS"]).kind === "done") {
-      this.wrong.push(`${refused} was created`);
+  async #sendInvalidChanges(admin: TopicAdmin, topic: string): Promise<void> {
+    const rejected = `${topic}-refused`;
+    this.rejected.add(rejected);
+    const created = await admin.create(rejected, 0);
+    if (this.#note(`create ${rejected}`, created, ["INVALID_PARTITIONS"]).kind === "done") {
+      this.wrong.push(`${rejected} was created`);
     }
     const changed = await admin.setRetention(topic, "-5");
     if (this.#note(`-5 for ${topic}`, changed, ["INVALID_CONFIG"]).kind === "done") {
@@ -122,16 +122,16 @@ export class Changes {
     }
   }
 
-  #note(what: string, outcome: Outcome, expected: readonly string[]): Outcome {
+  #note(description: string, outcome: Outcome, expected: readonly string[]): Outcome {
     if (outcome.kind === "unknown") {
-      this.unknown.push(`${what}: ${outcome.error}`);
+      this.unknown.push(`${description}: ${outcome.error}`);
       return outcome;
     }
     if (outcome.kind === "refused" && !expected.includes(outcome.error)) {
-      this.wrong.push(`${what}: ${outcome.error}`);
+      this.wrong.push(`${description}: ${outcome.error}`);
     }
-    this.answeredAtMs.push(performance.now());
-    const count = this.answeredAtMs.length;
+    this.respondedAtMs.push(performance.now());
+    const count = this.respondedAtMs.length;
     for (const each of this.#waiting) if (each.count <= count) each.resolve();
     this.#waiting = this.#waiting.filter((each) => each.count > count);
     return outcome;

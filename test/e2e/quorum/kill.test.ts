@@ -6,16 +6,16 @@ import { type KillKind, killRounds, type RoundsReport } from "./rounds.ts";
 /** Rounds per test. A full run is 100 rounds and takes about eight minutes. */
 const ROUNDS = Number(process.env["HOLDFAST_QUORUM_ROUNDS"] ?? 20);
 
-function say(name: string, report: RoundsReport): void {
-  const { rounds, answered, unknown, kept, made, gapsMs, faults } = report;
+function printReport(name: string, report: RoundsReport): void {
+  const { rounds, responseCount, unknown, kept, made, gapsMs, violations } = report;
   const gaps = [...gapsMs].map(([kind, each]) => {
     const sorted = each.toSorted((a, b) => a - b);
     const at = (part: number) => sorted[Math.ceil(sorted.length * part) - 1]!.toFixed(0);
     return `${kind}: ${each.length} kills, p50 ${at(0.5)}, p99 ${at(0.99)}, at most ${at(1)} ms`;
   });
   console.log(
-    `${name}: ${rounds} rounds, ${answered} changes answered, ${unknown.length} unknown, ` +
-      `${made} topics made, ${kept} kept, ${faults.length} faults; longest time without an answer by ` +
+    `${name}: ${rounds} rounds, ${responseCount} changes answered, ${unknown.length} unknown, ` +
+      `${made} topics made, ${kept} kept, ${violations.length} faults; longest time without an answer by ` +
       `whom was killed: ${gaps.join("; ")}`,
   );
 }
@@ -36,8 +36,8 @@ describe("three processes, while six clients make topics, change them and delete
     await withTemporaryFolder(async (folder) => {
       const nodes = await threeNodes(folder);
       const report = await killRounds(nodes, mixed(ROUNDS));
-      say("kill -9 of controllers", report);
-      expect(report.faults).toEqual([]);
+      printReport("kill -9 of controllers", report);
+      expect(report.violations).toEqual([]);
       expect(report.unknown).toEqual([]);
       expect(report.gapsMs.get("active")).toHaveLength(ROUNDS);
       expect(report.kept).toBeGreaterThan(ROUNDS);
@@ -48,8 +48,8 @@ describe("three processes, while six clients make topics, change them and delete
     await withTemporaryFolder(async (folder) => {
       const nodes = await threeNodes(folder, { "holdfast.disk.page.cache": "process" });
       const report = await killRounds(nodes, Array<KillKind>(ROUNDS).fill("all"));
-      say("power cut of all controllers", report);
-      expect(report.faults).toEqual([]);
+      printReport("power cut of all controllers", report);
+      expect(report.violations).toEqual([]);
       expect(report.unknown).toEqual([]);
       expect(report.gapsMs.get("all")).toHaveLength(ROUNDS);
       expect(report.kept).toBeGreaterThan(ROUNDS / 2);

@@ -5,7 +5,13 @@ import type { LocalNodes } from "../../../src/cluster/local-nodes.ts";
 import { fetchClusterStatus } from "../../../src/cluster/status.ts";
 import { withTemporaryFolder } from "../../support/broker-process.ts";
 import { isAlive } from "../../support/child-processes.ts";
-import { ended, say, start, valuesIn, write } from "../../support/cluster-process.ts";
+import {
+  waitForExit,
+  clusterCommand,
+  start,
+  valuesIn,
+  write,
+} from "../../support/cluster-process.ts";
 import { kafkaClient } from "../../support/kafkajs-log.ts";
 import { until } from "../../support/until.ts";
 import { threeNodes } from "./nodes.ts";
@@ -51,25 +57,25 @@ describe("what can be done to nodes", () => {
         ...["--override", "holdfast.log.level=error"],
       );
       await write(kafka, "t", ["1"]);
-      const status = async () => (await say(folder, "status")).text;
+      const status = async () => (await clusterCommand(folder, "status")).text;
       let leaderId = "";
       await until(async () => {
         leaderId = /^t-0 +(\d) +\d,\d,\d +- +1 +0 bytes$/m.exec(await status())?.[1] ?? "";
         return leaderId !== "";
       }, "in sync");
-      const cutOff = ["1", "2", "3"].find((nodeId) => nodeId !== leaderId)!;
-      await say(folder, "cut", cutOff);
+      const isolated = ["1", "2", "3"].find((nodeId) => nodeId !== leaderId)!;
+      await clusterCommand(folder, "cut", isolated);
       await until(async () => /^t-0 +\d +\d,\d +/m.test(await status()), "it has left the ISR");
       expect(await status()).toContain(
-        `cut: nothing that node ${cutOff} says reaches node ${leaderId}`,
+        `cut: nothing that node ${isolated} says reaches node ${leaderId}`,
       );
       // Two replicas satisfy min.insync.replicas.
       await write(kafka, "t", ["2"]);
-      await say(folder, "heal");
+      await clusterCommand(folder, "heal");
       await until(async () => /^t-0 +\d +\d,\d,\d +- +2 /m.test(await status()), "all are back");
       expect(await status()).not.toContain("cut");
       child.kill("SIGINT");
-      await ended(child);
+      await waitForExit(child);
     });
   });
 
@@ -103,11 +109,11 @@ describe("what can be done to nodes", () => {
   test("whatever ends it, no node stays behind: kill -9, with a node that is paused", async () => {
     await withTemporaryFolder(async (folder) => {
       const { child } = await start(folder);
-      const { text } = await say(folder, "status");
+      const { text } = await clusterCommand(folder, "status");
       const pids = [...text.matchAll(/pid (\d+)/g)].map(([, pid]) => Number(pid));
       expect(pids).toHaveLength(3);
       expect(pids.every(isAlive)).toBe(true);
-      await say(folder, "pause", "2");
+      await clusterCommand(folder, "pause", "2");
       child.kill("SIGKILL");
       await until(() => !pids.some(isAlive), "all nodes have ended");
       // The nodes must also have shut down cleanly.

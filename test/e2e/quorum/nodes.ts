@@ -1,8 +1,8 @@
 import { LocalNodes, type NodeOptions, type Overrides } from "../../../src/cluster/local-nodes.ts";
 import { nodeOptionsOf } from "../../../src/cluster/node-config.ts";
 import { freePorts } from "../../../src/cluster/ports.ts";
-import { TEST_SETTINGS } from "../../support/broker-process.ts";
-import { ownProcess } from "../../support/child-processes.ts";
+import { TEST_CONFIG } from "../../support/broker-process.ts";
+import { registerProcess } from "../../support/child-processes.ts";
 
 /** The operations that tests need from a cluster, whether its nodes are processes or containers. */
 export type Cluster = Pick<
@@ -16,12 +16,12 @@ export type Cluster = Pick<
  */
 export function testNodes(options: readonly NodeOptions[]): LocalNodes {
   const nodes = new LocalNodes(options);
-  nodes.onSpawn = ({ child }, dataDirectory) => ownProcess(child, dataDirectory);
+  nodes.onSpawn = ({ child }, dataDirectory) => registerProcess(child, dataDirectory);
   return nodes;
 }
 
 /** The durable configuration: three replicas, min.insync.replicas=2, flush.messages=1. */
-export const FLAGSHIP: Overrides = {
+export const DURABLE_CONFIG: Overrides = {
   "default.replication.factor": 3,
   "min.insync.replicas": 2,
   "offsets.topic.replication.factor": 3,
@@ -41,7 +41,7 @@ export async function threeNodes(folder: string, overrides: Overrides = {}): Pro
     dataDirectory: folder,
     ports: [0, 3, 6].map((at) => [ports[at]!, ports[at + 1]!, ports[at + 2]!]),
     overrides: {
-      ...TEST_SETTINGS,
+      ...TEST_CONFIG,
       "holdfast.disk.page.cache": "os",
       "log.flush.interval.messages": 1_000_000_000,
       "default.replication.factor": 1,

@@ -8,15 +8,15 @@ import type { LocalNodes } from "../../../src/cluster/local-nodes.ts";
 import { GROUP_METADATA_TOPIC } from "../../../src/server/metadata/topic-names.ts";
 import { RACK_AWARE_SELECTOR } from "../../../src/server/config/keys-node.ts";
 import { withTemporaryFolder } from "../../support/broker-process.ts";
-import { ownProcess } from "../../support/child-processes.ts";
+import { registerProcess } from "../../support/child-processes.ts";
 import { whyNoKafkaTools } from "../../support/java.ts";
 import { KafkaTools } from "../../support/kafka-tools.ts";
 import { kafkaClient } from "../../support/kafkajs-log.ts";
 import { readMetrics } from "../../support/metrics.ts";
 import { PYTHON, spawnPython } from "../../support/python.ts";
-import { until, untilAnswered } from "../../support/until.ts";
+import { until, retryUntilSuccess } from "../../support/until.ts";
 import { threeNodes } from "./nodes.ts";
-import { leadersBy } from "./views.ts";
+import { fetchLeaders } from "./views.ts";
 
 const TOPIC = "near";
 const VALUE = Buffer.alloc(1_000, "x");
@@ -29,13 +29,13 @@ interface Reader {
   close(): Promise<void>;
 }
 
-interface Place {
+interface ReaderOptions {
   readonly nodes: LocalNodes;
   readonly folder: string;
   readonly rack: string;
 }
 
-async function kafkajsReader({ nodes, rack }: Place): Promise<Reader> {
+async function kafkajsReader({ nodes, rack }: ReaderOptions): Promise<Reader> {
   const offsets: number[] = [];
   const consumer = kafkaClient(...nodes.bootstrap.split(",")).consumer({
     ...{ groupId: "kafkajs", rackId: rack, maxWaitTimeInMs: 50 },
@@ -57,19 +57,19 @@ async function kafkajsReader({ nodes, rack }: Place): Promise<Reader> {
   };
 }
 
-function librdkafkaReader({ nodes, rack, folder }: Place): Reader {
+function librdkafkaReader({ nodes, rack, folder }: ReaderOptions): Reader {
   const child = spawnPython("test/e2e/quorum/read_rack.py", nodes.bootstrap, TOPIC, rack);
-  ownProcess(child, folder);
-  let [position, complaint] = [0, ""];
-  child.stderr.on("data", (text: string) => (complaint += text));
+  registerProcess(child, folder);
+  let [position, stderr] = [0, ""];
+  child.stderr.on("data", (text: string) => (stderr += text));
   createInterface({ input: child.stdout }).on("line", (line) => (position = Number(line)));
   return {
     name: "librdkafka",
     until: async (endOffset) => {
       child.stdin.write(`${endOffset}\n`);
-      const what = `librdkafka has read ${endOffset} records`;
-      await until(() => position === endOffset || complaint !== "", what);
-      expect(complaint).toBe("");
+      const description = `librdkafka has read ${endOffset} records`;
+      await until(() => position === endOffset || stderr !== "", description);
+      expect(stderr).toBe("");
     },
     close: async () => {
       child.stdin.end();
@@ -78,15 +78,15 @@ function librdkafkaReader({ nodes, rack, folder }: Place): Reader {
   };
 }
 
-async function javaReader({ nodes, rack, folder }: Place): Promise<Reader> {
-  const settings = join(folder, "java.properties");
-  await writeFile(settings, `client.rack=${rack}\nfetch.max.wait.ms=50\n`);
+async function javaReader({ nodes, rack, folder }: ReaderOptions): Promise<Reader> {
+  const configFile = join(folder, "java.properties");
+  await writeFile(configFile, `client.rack=${rack}\nfetch.max.wait.ms=50\n`);
   const tools = new KafkaTools(nodes);
   const consumer = tools.start(
     "kafka-verifiable-consumer",
     [
       ...["--topic", TOPIC, "--group-id", "java", "--reset-policy", "earliest", "--verbose"],
-      ...["--command-config", settings],
+      ...["--command-config", configFile],
     ],
     folder,
   );
@@ -131,10 +131,10 @@ test("KIP-392: consumers read in their rack, and go on with the leader when that
     };
     await send(50);
     // This creates the offsets topic. Retry until its new leader has become the coordinator.
-    await untilAnswered(() => admin.fetchOffsets({ groupId: "kafkajs" }));
+    await retryUntilSuccess(() => admin.fetchOffsets({ groupId: "kafkajs" }));
     let leaders = new Map<string, number>();
     await until(async () => {
-      leaders = await leadersBy(nodes.portOf(1));
+      leaders = await fetchLeaders(nodes.portOf(1));
       return [TOPIC, GROUP_METADATA_TOPIC].every((topic) => leaders.has(topic));
     }, "the first node has heard of both topics");
     const leader = must(leaders.get(TOPIC), "it is led");
@@ -145,11 +145,11 @@ test("KIP-392: consumers read in their rack, and go on with the leader when that
       nodes.ids.find((nodeId) => !others.includes(nodeId)),
       "one is left",
     );
-    const place = { nodes, folder, rack: `rack-${follower}` };
+    const options = { nodes, folder, rack: `rack-${follower}` };
     const readers = [
-      await kafkajsReader(place),
-      ...(existsSync(PYTHON) ? [librdkafkaReader(place)] : []),
-      ...(whyNoKafkaTools() === null ? [await javaReader(place)] : []),
+      await kafkajsReader(options),
+      ...(existsSync(PYTHON) ? [librdkafkaReader(options)] : []),
+      ...(whyNoKafkaTools() === null ? [await javaReader(options)] : []),
     ];
     const allRead = (endOffset: number) =>
       Promise.all(readers.map((each) => each.until(endOffset)));

@@ -6,9 +6,9 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { must } from "../../../src/base/assert.ts";
 import { crc32c } from "../../../src/base/crc32c.ts";
 import type { LocalNodes } from "../../../src/cluster/local-nodes.ts";
-import { endProcessesIn } from "../../support/child-processes.ts";
+import { killProcessesIn } from "../../support/child-processes.ts";
 import { whyNoKafkaTools } from "../../support/java.ts";
-import { describedTopic, KafkaTools } from "../../support/kafka-tools.ts";
+import { parseTopicDescription, KafkaTools } from "../../support/kafka-tools.ts";
 import { kafkaClient, readTopic } from "../../support/kafkajs-log.ts";
 import { until } from "../../support/until.ts";
 import { threeNodes } from "./nodes.ts";
@@ -41,12 +41,12 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
 
   afterAll(async () => {
     await Promise.all([admin.disconnect(), producer.disconnect()]);
-    await endProcessesIn(folder);
+    await killProcessesIn(folder);
     await rm(folder, { recursive: true, force: true });
   });
 
   /** Creates a topic with the given replica assignment. The first replica is the leader. */
-  const make = async (topic: string, replicas: number[][], minIsr = 1) => {
+  const createTopic = async (topic: string, replicas: number[][], minIsr = 1) => {
     await admin.createTopics({
       timeout: 60_000,
       topics: [
@@ -68,7 +68,7 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
   /** Returns the kafka-topics --describe fields of a partition. */
   const described = async (topic: string, partition = 0) => {
     const output = await tools.run("kafka-topics", ["--describe", "--topic", topic]);
-    const lines = describedTopic(output);
+    const lines = parseTopicDescription(output);
     return must(
       lines.find((line) => line["Partition"] === String(partition)),
       "it is told",
@@ -81,7 +81,7 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
    */
   const listed = async (option: string) => {
     const output = await tools.run("kafka-topics", ["--describe", option]);
-    return describedTopic(output).flatMap((line) =>
+    return parseTopicDescription(output).flatMap((line) =>
       line["Partition"] === undefined || line["Topic"]!.startsWith("__")
         ? []
         : [`${line["Topic"]}-${line["Partition"]}`],
@@ -95,7 +95,7 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
     );
 
   test("kafka-replica-verification finds replicas equal, and one that is not", async () => {
-    await make("verified", [
+    await createTopic("verified", [
       [1, 2, 3],
       [2, 3, 1],
     ]);
@@ -110,26 +110,26 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
         folder,
       );
     const isReport = (line: string) => /max lag is 0 .* at offset 20 among 2 partitions/.test(line);
-    const isComplaint = (line: string) => /doesn't match|unmatched checksum/.test(line);
+    const isMismatch = (line: string) => /doesn't match|unmatched checksum/.test(line);
 
     const first = verify();
     await first.until(({ lines }) => lines.some(isReport));
     await first.stop();
-    expect(first.lines.filter(isComplaint)).toEqual([]);
+    expect(first.lines.filter(isMismatch)).toEqual([]);
 
     await nodes.stop(3);
     await changeFirstRecord(join(nodes.optionsOf(3).dataDirectory, "verified-0"));
     await nodes.start([3]);
     const second = verify();
-    await second.until(({ lines }) => lines.some(isComplaint));
+    await second.until(({ lines }) => lines.some(isMismatch));
     await second.stop();
-    expect(second.lines.find(isComplaint)).toMatch(
+    expect(second.lines.find(isMismatch)).toMatch(
       /partition verified-0 has unmatched checksum at offset 0;/,
     );
   });
 
   test("kafka-reassign-partitions plans, moves with a throttle, tells how it stands, and cancels", async () => {
-    await make("moving", [
+    await createTopic("moving", [
       [1, 2],
       [1, 2],
     ]);
@@ -156,10 +156,10 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
 
     const planFile = join(folder, "plan.json");
     await writeFile(planFile, proposed!);
-    const ofPlan = ["--reassignment-json-file", planFile];
+    const planArgs = ["--reassignment-json-file", planFile];
     // At this rate the 20 MB for the new replica take more than three minutes.
     const slow = ["--throttle", "100000"];
-    const started = await reassign("--execute", ...ofPlan, ...slow);
+    const started = await reassign("--execute", ...planArgs, ...slow);
     expect(started).toContain("The inter-broker throttle limit was set to 100000 B/s");
     expect(started).toContain("Successfully started partition reassignments for moving-0,moving-1");
     const throttled = await admin.describeConfigs({
@@ -183,11 +183,11 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
     // The ISR keeps accepting writes, and no replica is removed before the new one is in sync
     // (invariant `reassignment-keeps-replicas`).
     await send("moving", 0, 3);
-    const underWay = await reassign("--verify", ...ofPlan);
-    expect(underWay).toContain("Reassignment of partition moving-0 is still in progress.");
+    const inProgress = await reassign("--verify", ...planArgs);
+    expect(inProgress).toContain("Reassignment of partition moving-0 is still in progress.");
     expect((await described("moving"))["Isr"]!.split(",").sort()).toEqual(["1", "2"]);
 
-    const cancelled = await reassign("--cancel", ...ofPlan);
+    const cancelled = await reassign("--cancel", ...planArgs);
     expect(cancelled).toContain(
       "Successfully cancelled partition reassignments for: moving-0,moving-1",
     );
@@ -196,12 +196,12 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
     expect(left!.split(",").sort()).toEqual(["1", "2"]);
     expect(adding).toBeUndefined();
 
-    await reassign("--execute", ...ofPlan, ...slow);
+    await reassign("--execute", ...planArgs, ...slow);
     // --additional raises the throttle of a running reassignment.
-    await reassign("--execute", "--additional", ...ofPlan, "--throttle", "100000000");
+    await reassign("--execute", "--additional", ...planArgs, "--throttle", "100000000");
     let verified = "";
     await until(async () => {
-      verified = await reassign("--verify", ...ofPlan);
+      verified = await reassign("--verify", ...planArgs);
       return !verified.includes("still in progress");
     }, "the replicas are where they should be");
     expect(verified).toContain("Reassignment of partition moving-0 is completed.");
@@ -213,8 +213,8 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
   });
 
   test("kafka-topics names what is under-replicated, below min ISR and eligible; kafka-leader-election gives leadership back, and elects whoever is left", async () => {
-    await make("kept", [[3, 1]], 2);
-    await make("risked", [[3, 1]]);
+    await createTopic("kept", [[3, 1]], 2);
+    await createTopic("risked", [[3, 1]]);
     await send("kept", 0, 2);
     await send("risked", 0, 2);
     await allInSync();

@@ -6,10 +6,10 @@ import { activeControllerOf } from "./active-controller.ts";
 
 export interface RoundsReport {
   readonly rounds: number;
-  readonly answered: number;
+  readonly responseCount: number;
   readonly unknown: readonly string[];
   /** Violations found in responses or in the topics that the nodes reported afterwards. */
-  readonly faults: readonly string[];
+  readonly violations: readonly string[];
   /**
    * For each round, grouped by kill target: the longest interval without a response to any client.
    */
@@ -23,7 +23,7 @@ export interface RoundsReport {
 export type KillKind = "active" | "follower" | "two" | "all";
 
 /** Number of responses to wait for before each kill and before each restart. */
-const BETWEEN = 12;
+const RESPONSES_PER_STEP = 12;
 /**
  * Kills nodes round by round while six clients change topics, then audits the metadata before and
  * after a full restart.
@@ -34,36 +34,39 @@ export async function killRounds(
 ): Promise<RoundsReport> {
   await nodes.start();
   const changes = new Changes();
-  const places = nodes.bootstrap.split(",");
-  for (const n of places.keys()) {
-    const inTurn = [...places.slice(n), ...places.slice(0, n)];
-    changes.begin(`kafkajs-${n}`, await KafkaJsAdmin.open(inTurn));
+  const addresses = nodes.bootstrap.split(",");
+  for (const n of addresses.keys()) {
+    const rotated = [...addresses.slice(n), ...addresses.slice(0, n)];
+    changes.begin(`kafkajs-${n}`, await KafkaJsAdmin.open(rotated));
     changes.begin(`wire-${n}`, new WireAdmin(nodes, n));
   }
-  const faults: string[] = [];
+  const violations: string[] = [];
   const kills: { readonly kind: KillKind; readonly atMs: number }[] = [];
   for (const kind of kinds) {
-    await changes.more(BETWEEN);
+    await changes.waitForResponses(RESPONSES_PER_STEP);
     const targets = await targetsOf(nodes, kind);
     kills.push({ kind, atMs: performance.now() });
     await nodes.kill9(targets);
     const hasQuorum = nodes.runningIds.length > nodes.ids.length / 2;
-    if (hasQuorum) await changes.more(BETWEEN);
+    if (hasQuorum) await changes.waitForResponses(RESPONSES_PER_STEP);
     await nodes.start(targets);
   }
-  await changes.more(BETWEEN);
+  await changes.waitForResponses(RESPONSES_PER_STEP);
   await changes.end();
-  faults.push(...(await auditChanges(nodes, changes)));
+  violations.push(...(await auditChanges(nodes, changes)));
   await nodes.kill9(nodes.ids);
   await nodes.start();
-  faults.push(...(await auditChanges(nodes, changes)).map((fault) => `after a restart: ${fault}`));
+  violations.push(
+    ...(await auditChanges(nodes, changes)).map((violation) => `after a restart: ${violation}`),
+  );
   return {
     rounds: kinds.length,
-    answered: changes.answeredAtMs.length,
+    responseCount: changes.respondedAtMs.length,
     unknown: changes.unknown,
-    faults: [...changes.wrong, ...faults],
-    gapsMs: gapsOf(kills, changes.answeredAtMs),
-    kept: [...changes.topics.values()].filter((each) => each.isCreated && !each.isDoomed).length,
+    violations: [...changes.wrong, ...violations],
+    gapsMs: gapsOf(kills, changes.respondedAtMs),
+    kept: [...changes.topics.values()].filter((each) => each.isCreated && !each.isDeleteAttempted)
+      .length,
     made: changes.topics.size,
   };
 }
@@ -78,13 +81,13 @@ async function targetsOf(nodes: LocalNodes, kind: KillKind): Promise<readonly nu
 
 function gapsOf(
   kills: readonly { readonly kind: KillKind; readonly atMs: number }[],
-  answeredAtMs: readonly number[],
+  respondedAtMs: readonly number[],
 ): Map<KillKind, readonly number[]> {
   const gaps = new Map<KillKind, number[]>();
   for (const [n, { kind, atMs }] of kills.entries()) {
     const endMs = kills[n + 1]?.atMs ?? Infinity;
-    const before = Math.max(...answeredAtMs.filter((each) => each <= atMs));
-    const times = [before, ...answeredAtMs.filter((each) => each > atMs && each <= endMs)];
+    const before = Math.max(...respondedAtMs.filter((each) => each <= atMs));
+    const times = [before, ...respondedAtMs.filter((each) => each > atMs && each <= endMs)];
     const longest = Math.max(...times.slice(1).map((each, index) => each - times[index]!));
     gaps.set(kind, [...(gaps.get(kind) ?? []), longest]);
   }

@@ -10,7 +10,7 @@ import { kafkaClient, readTopic } from "../../support/kafkajs-log.ts";
 import { until } from "../../support/until.ts";
 import { WireAdmin } from "./admins.ts";
 import { testNodes, threeNodes } from "./nodes.ts";
-import { leadersBy, quorumBy } from "./views.ts";
+import { fetchLeaders, describeQuorum } from "./views.ts";
 
 const BAD_CONFIGURATION = 78;
 
@@ -44,7 +44,7 @@ async function createTopics(bootstrap: string, topics: readonly string[]): Promi
  * Creates a topic through one node without kafkajs, which would block while any partition is
  * offline.
  */
-async function createBy(nodes: LocalNodes, nodeId: number, topic: string): Promise<void> {
+async function createTopicVia(nodes: LocalNodes, nodeId: number, topic: string): Promise<void> {
   const admin = new WireAdmin(nodes, nodes.ids.indexOf(nodeId));
   expect(await admin.create(topic, 1)).toMatchObject({ kind: "done" });
   await admin.close();
@@ -65,11 +65,11 @@ describe("nodes that find each other", () => {
     await withNodes(three, async (nodes) => {
       await nodes.start();
       await nodes.stop(2);
-      const stranger = nodes.spawn(2, { "holdfast.cluster.id": "b3RoZXItY2x1c3Rlci0wMQ" });
-      expect(await stranger.exited).toBe(BAD_CONFIGURATION);
-      const said = stranger.output.trim().split("\n");
-      expect(said.filter((line) => !line.includes("no cuts between nodes"))).toHaveLength(1);
-      expect(stranger.output).toContain("b3RoZXItY2x1c3Rlci0wMQ");
+      const foreign = nodes.spawn(2, { "holdfast.cluster.id": "b3RoZXItY2x1c3Rlci0wMQ" });
+      expect(await foreign.exited).toBe(BAD_CONFIGURATION);
+      const lines = foreign.output.trim().split("\n");
+      expect(lines.filter((line) => !line.includes("no cuts between nodes"))).toHaveLength(1);
+      expect(foreign.output).toContain("b3RoZXItY2x1c3Rlci0wMQ");
       await nodes.start([2]);
     });
   });
@@ -97,7 +97,7 @@ describe("nodes that find each other", () => {
       const process = second.spawn(3);
       await process.waitForOutput("waitsFor");
       await createTopics(nodes.bootstrap, ["goes-on"]);
-      const { voters: found } = await quorumBy(nodes.portOf(1));
+      const { voters: found } = await describeQuorum(nodes.portOf(1));
       expect(found.map(({ replicaId }) => replicaId)).toEqual([1, 2, 3]);
       expect(process.output).not.toMatch(/register(ed)? with the controller/i);
       await second.close();
@@ -108,20 +108,20 @@ describe("nodes that find each other", () => {
     await withNodes(three, async (nodes) => {
       await nodes.start();
       await createTopics(nodes.bootstrap, ["kept-1", "kept-2", "kept-3"]);
-      const { voters } = await quorumBy(nodes.portOf(1));
+      const { voters } = await describeQuorum(nodes.portOf(1));
       await nodes.stop(3);
       await rm(nodes.optionsOf(3).dataDirectory, { recursive: true });
       await nodes.start([3]);
       await nodes.node(3).waitForOutput("is an observer");
       await until(async () => {
-        const { observers } = await quorumBy(nodes.portOf(1));
+        const { observers } = await describeQuorum(nodes.portOf(1));
         return observers.some(({ replicaId }) => replicaId === 3);
       }, "the leader sees it as an observer");
-      const after = await quorumBy(nodes.portOf(1));
+      const after = await describeQuorum(nodes.portOf(1));
       expect(after.voters).toEqual(voters);
       // It still works as a broker, with the full metadata.
-      await createBy(nodes, 3, "made-by-3");
-      expect([...(await leadersBy(nodes.portOf(3))).keys()].sort()).toEqual([
+      await createTopicVia(nodes, 3, "made-by-3");
+      expect([...(await fetchLeaders(nodes.portOf(3))).keys()].sort()).toEqual([
         ...["kept-1", "kept-2", "kept-3", "made-by-3"],
       ]);
     });
@@ -134,12 +134,12 @@ describe("nodes that find each other", () => {
       await nodes.start();
       for (const nodeId of [3, 2, 1]) {
         const other = nodes.portOf((nodeId % 3) + 1);
-        const { voters: before } = await quorumBy(other);
+        const { voters: before } = await describeQuorum(other);
         await nodes.kill9([nodeId]);
         await rm(nodes.dataDirectoryOf(nodeId), { recursive: true });
         await nodes.start([nodeId]);
         await until(async () => {
-          const { voters } = await quorumBy(other);
+          const { voters } = await describeQuorum(other);
           const isNew = ({ replicaDirectoryId: id }: (typeof voters)[number]) =>
             !before.some(({ replicaDirectoryId }) => replicaDirectoryId === id);
           return voters.length === 3 && voters.filter(isNew).length === 1;
@@ -147,7 +147,7 @@ describe("nodes that find each other", () => {
       }
       // The new voters must be able to form a majority.
       await nodes.kill9([1]);
-      await createBy(nodes, 2, "goes-on");
+      await createTopicVia(nodes, 2, "goes-on");
     });
   });
 });
@@ -157,12 +157,12 @@ describe("nodes that stop and come back", () => {
     await withNodes(three, async (nodes) => {
       await nodes.start();
       await Promise.all(nodes.ids.map((nodeId) => nodes.stop(nodeId)));
-      const mark = join(nodes.dataDirectoryOf(1), ".kafka_cleanshutdown");
-      const content = await readFile(mark, "utf8");
+      const marker = join(nodes.dataDirectoryOf(1), ".kafka_cleanshutdown");
+      const content = await readFile(marker, "utf8");
       nodes.spawn(1);
-      await until(() => !existsSync(mark), "it has begun");
+      await until(() => !existsSync(marker), "it has begun");
       expect(await nodes.stop(1)).toBe(0);
-      expect(await readFile(mark, "utf8")).toBe(content);
+      expect(await readFile(marker, "utf8")).toBe(content);
     });
   });
 
@@ -189,14 +189,14 @@ describe("nodes that stop and come back", () => {
       await producer.disconnect();
       for (const nodeId of nodes.ids) {
         const other = must(nodes.ids.find((each) => each !== nodeId) ?? null, "there is one");
-        const leader = async () => (await leadersBy(nodes.portOf(other))).get(topicOf(nodeId));
+        const leader = async () => (await fetchLeaders(nodes.portOf(other))).get(topicOf(nodeId));
         expect(await nodes.stop(nodeId)).toBe(0);
         await until(async () => (await leader()) === -1, `${topicOf(nodeId)} is offline`);
-        await createBy(nodes, other, `without-${nodeId}`);
+        await createTopicVia(nodes, other, `without-${nodeId}`);
         await nodes.start([nodeId]);
         await until(async () => (await leader()) === nodeId, `${topicOf(nodeId)} is back`);
       }
-      expect([...(await leadersBy(nodes.portOf(1))).keys()].sort()).toEqual([
+      expect([...(await fetchLeaders(nodes.portOf(1))).keys()].sort()).toEqual([
         ...nodes.ids.map(topicOf),
         ...nodes.ids.map((nodeId) => `without-${nodeId}`),
       ]);
@@ -236,7 +236,7 @@ test("a node whose metadata log has failed for good ends: it would not hear that
  * Creates three dedicated controllers (1 to 3) and two dedicated brokers. Broker 5 discovers the
  * voters through controller.quorum.bootstrap.servers.
  */
-async function apart(folder: string): Promise<LocalNodes> {
+async function dedicatedRoles(folder: string): Promise<LocalNodes> {
   const ports = await freePorts(5);
   const controllers = ports.slice(0, 3).map((port) => `127.0.0.1:${port}`);
   const voters = controllers.map((address, index) => `${index + 1}@${address}`);
@@ -262,27 +262,27 @@ async function apart(folder: string): Promise<LocalNodes> {
 }
 
 test("three controllers and two brokers, each in a process of its own, are one cluster", async () => {
-  await withNodes(apart, async (nodes) => {
+  await withNodes(dedicatedRoles, async (nodes) => {
     // Controllers have no client listener, so do not wait for one.
     for (const nodeId of [1, 2, 3]) nodes.spawn(nodeId);
     await nodes.start([4, 5]);
     await createTopics(`127.0.0.1:${nodes.portOf(4)}`, ["one", "two"]);
-    const { leaderId, voters, observers } = await quorumBy(nodes.portOf(5));
+    const { leaderId, voters, observers } = await describeQuorum(nodes.portOf(5));
     expect(voters.map(({ replicaId }) => replicaId)).toEqual([1, 2, 3]);
     expect(observers.map(({ replicaId }) => replicaId).sort()).toEqual([4, 5]);
     await nodes.kill9([leaderId]);
     await createTopics(`127.0.0.1:${nodes.portOf(5)}`, ["three"]);
     for (const broker of [4, 5]) {
-      const leaders = () => leadersBy(nodes.portOf(broker));
+      const leaders = () => fetchLeaders(nodes.portOf(broker));
       await until(async () => (await leaders()).size === 3, `${broker} has heard of it`);
       expect([...(await leaders()).keys()].sort()).toEqual(["one", "three", "two"]);
       for (const leader of (await leaders()).values()) expect([4, 5]).toContain(leader);
     }
-    const { leaderId: nextId } = await quorumBy(nodes.portOf(4));
+    const { leaderId: nextId } = await describeQuorum(nodes.portOf(4));
     expect(nextId).not.toBe(leaderId);
     nodes.spawn(leaderId);
     await until(async () => {
-      const { endOffsets } = await quorumBy(nodes.portOf(4));
+      const { endOffsets } = await describeQuorum(nodes.portOf(4));
       return new Set(endOffsets).size === 1;
     }, "the controller that was killed has all that was decided without it");
   });

@@ -4,16 +4,16 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { must } from "../../../src/base/assert.ts";
 import type { LocalNodes } from "../../../src/cluster/local-nodes.ts";
-import { endProcessesIn } from "../../support/child-processes.ts";
+import { killProcessesIn } from "../../support/child-processes.ts";
 import { dumpLog } from "../../support/dump-log.ts";
 import { whyNoKafkaTools } from "../../support/java.ts";
-import { describedTopic, KafkaTools, tableRows } from "../../support/kafka-tools.ts";
+import { parseTopicDescription, KafkaTools, tableRows } from "../../support/kafka-tools.ts";
 import { until } from "../../support/until.ts";
 import { WireAdmin } from "./admins.ts";
 import { metadataDumps, type ReplayedTopic, replayTopics } from "./metadata-dump.ts";
 import { activeControllerOf } from "./active-controller.ts";
 import { threeNodes } from "./nodes.ts";
-import { leadersBy, quorumBy } from "./views.ts";
+import { fetchLeaders, describeQuorum } from "./views.ts";
 
 const whyNot = whyNoKafkaTools();
 if (whyNot !== null) console.log(`Kafka's tools are not pointed at three nodes: ${whyNot}`);
@@ -37,7 +37,7 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
 
   afterAll(async () => {
     await admin.close();
-    await endProcessesIn(folder);
+    await killProcessesIn(folder);
     await rm(folder, { recursive: true, force: true });
   });
 
@@ -46,7 +46,7 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
   const created = async (topic: string, numPartitions = 1) => {
     expect(await admin.create(topic, numPartitions)).toMatchObject({ kind: "done" });
   };
-  const quorum = () => quorumBy(nodes.portOf(must(nodes.runningIds[0], "one of them runs")));
+  const quorum = () => describeQuorum(nodes.portOf(must(nodes.runningIds[0], "one of them runs")));
   /** Waits until all voters have the same metadata log end offset. */
   const caughtUp = async () => {
     await until(async () => {
@@ -71,12 +71,14 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
         ]);
         expect(made).toContain(`Created topic via-${nodeId}.`);
         await via(second).run("kafka-topics", ["--alter", ...topic, "--partitions", "3"]);
-        let told: Record<string, string>[] = [];
+        let described: Record<string, string>[] = [];
         await until(async () => {
-          told = describedTopic(await via(third).run("kafka-topics", ["--describe", ...topic]));
-          return told.length === 4;
+          described = parseTopicDescription(
+            await via(third).run("kafka-topics", ["--describe", ...topic]),
+          );
+          return described.length === 4;
         }, "the third node has heard of all three partitions");
-        const [head, ...partitions] = told;
+        const [head, ...partitions] = described;
         expect(head).toMatchObject({ Topic: `via-${nodeId}`, PartitionCount: "3" });
         expect(head!["Configs"]!.split(",")).toContain("retention.ms=3600000");
         // The three partitions are spread over the three brokers.
@@ -85,7 +87,7 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
       }),
     );
     for (const nodeId of nodes.ids) {
-      const isEmpty = async () => (await leadersBy(nodes.portOf(nodeId))).size === 0;
+      const isEmpty = async () => (await fetchLeaders(nodes.portOf(nodeId))).size === 0;
       await until(isEmpty, `${nodeId} has heard that they are gone`);
     }
   });
@@ -110,11 +112,11 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
     expect(await level(2)).toEqual([[ELR, "0"], ...others]);
     const up = ["upgrade", "--feature", `${ELR}=1`];
     expect(await via(3).run("kafka-features", up)).toBe(`${ELR} was upgraded to 1.\n`);
-    const refused = await via(1).result("kafka-features", [
+    const rejected = await via(1).result("kafka-features", [
       ...["downgrade", "--feature", "metadata.version=29"],
     ]);
-    expect(refused.exitCode).toBe(1);
-    expect(refused.stdout).toMatch(
+    expect(rejected.exitCode).toBe(1);
+    expect(rejected.stdout).toMatch(
       /^Could not downgrade metadata\.version to 29\. .*Local controller \d only supports versions 30$/m,
     );
   });
@@ -122,16 +124,16 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
   /** Runs `kafka-metadata-quorum describe --status` and parses its "Key: value" lines. */
   const status = async (nodeId: number) => {
     const output = await via(nodeId).run("kafka-metadata-quorum", ["describe", "--status"]);
-    const facts = new Map(
+    const fields = new Map(
       output
         .trimEnd()
         .split("\n")
         .map((line) => /^(\w+):\s+(.*)$/.exec(line)!.slice(1) as [string, string]),
     );
     const replicas = (key: string) =>
-      JSON.parse(facts.get(key)!) as { id: number; directoryId: string; endpoints?: string[] }[];
+      JSON.parse(fields.get(key)!) as { id: number; directoryId: string; endpoints?: string[] }[];
     return {
-      facts,
+      facts: fields,
       voters: replicas("CurrentVoters"),
       voterIds: replicas("CurrentVoters")
         .map(({ id }) => id)
@@ -151,12 +153,14 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
         endpoints: [String(nodes.optionsOf(id).overrides["listeners"]).split(",")[1]!],
       })),
     );
-    for (const { facts, voters: told, observers } of await Promise.all(nodes.ids.map(status))) {
-      expect(Object.fromEntries(facts)).toMatchObject({
+    for (const { facts: fields, voters: described, observers } of await Promise.all(
+      nodes.ids.map(status),
+    )) {
+      expect(Object.fromEntries(fields)).toMatchObject({
         ...{ ClusterId: "SG9sZGZhc3QtbGFiLTAwMQ", LeaderId: String(leaderId) },
         ...{ LeaderEpoch: String(leaderEpoch), HighWatermark: endOffset, MaxFollowerLag: "0" },
       });
-      expect(told).toEqual(voters);
+      expect(described).toEqual(voters);
       expect(observers).toEqual([]);
     }
     const replication = ["describe", "--replication"];
@@ -297,11 +301,11 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
     await nodes.start();
     await created("after-all");
     await caughtUp();
-    const topics = [...(await leadersBy(nodes.portOf(1))).keys()].sort();
+    const topics = [...(await fetchLeaders(nodes.portOf(1))).keys()].sort();
     await nodes.kill9(nodes.ids);
 
     const report = await dumpLog(nodes.ids.map(metadataDirectoryOf), { decodesMetadata: true });
-    expect(report.complaints).toEqual([]);
+    expect(report.problems).toEqual([]);
     const dumps = metadataDumps(report.lines);
     expect([...dumps.keys()]).toEqual(nodes.ids.map(metadataDirectoryOf));
     const agreed = new Map<number, string>();

@@ -2,11 +2,13 @@ import { APIS } from "../../../src/protocol/apis.ts";
 import { TcpClient } from "../../unit/server/support/tcp-client.ts";
 
 /** Sends DescribeQuorum to the node on `port` and returns the leader, voters and observers. */
-export async function quorumBy(port: number) {
+export async function describeQuorum(port: number) {
   const partitions = [{ partitionIndex: 0 }];
   const topics = [{ topicName: "__cluster_metadata", partitions }];
-  const answer = await asked(port, (client) => client.ask(APIS.describeQuorum, 2, { topics }));
-  const partition = answer.topics[0]!.partitions[0]!;
+  const response = await withClient(port, (client) =>
+    client.request(APIS.describeQuorum, 2, { topics }),
+  );
+  const partition = response.topics[0]!.partitions[0]!;
   const keys = (replicas: typeof partition.observers) =>
     replicas.map(({ replicaId, replicaDirectoryId }) => ({ replicaId, replicaDirectoryId }));
   const { leaderId, leaderEpoch, currentVoters, observers } = partition;
@@ -23,9 +25,9 @@ export async function quorumBy(port: number) {
 /**
  * Returns the leader of each topic's first partition (-1 if none), according to the node on `port`.
  */
-export async function leadersBy(port: number): Promise<Map<string, number>> {
-  const { topics } = await asked(port, (client) =>
-    client.ask(APIS.metadata, 12, {
+export async function fetchLeaders(port: number): Promise<Map<string, number>> {
+  const { topics } = await withClient(port, (client) =>
+    client.request(APIS.metadata, 12, {
       topics: null,
       ...{ allowAutoTopicCreation: false, includeTopicAuthorizedOperations: false },
     }),
@@ -33,10 +35,10 @@ export async function leadersBy(port: number): Promise<Map<string, number>> {
   return new Map(topics.map(({ name, partitions }) => [name!, partitions[0]!.leaderId]));
 }
 
-async function asked<T>(port: number, ask: (client: TcpClient) => Promise<T>): Promise<T> {
+async function withClient<T>(port: number, use: (client: TcpClient) => Promise<T>): Promise<T> {
   const client = await TcpClient.open(port);
   try {
-    return await ask(client);
+    return await use(client);
   } finally {
     client.close();
   }

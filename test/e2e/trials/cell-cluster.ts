@@ -10,10 +10,10 @@ import {
   type Replica,
   REPLICAS,
 } from "../../../src/lab/matrix/cells.ts";
-import { partitionsBy } from "../kill/cluster-rounds.ts";
+import { fetchPartitions } from "../kill/cluster-rounds.ts";
 import { testNodes } from "../quorum/nodes.ts";
 import { TcpClient } from "../../unit/server/support/tcp-client.ts";
-import { TEST_SETTINGS } from "../../support/broker-process.ts";
+import { TEST_CONFIG } from "../../support/broker-process.ts";
 import { until } from "../../support/until.ts";
 
 /** The broker session timeout: short, but longer than scheduling delays on a busy machine. */
@@ -27,10 +27,10 @@ export const CONTROLLER = 4;
 const PREFERRED = 0;
 const FOLLOWERS = [NODE_OF.F1, NODE_OF.F2];
 
-type Partition = Awaited<ReturnType<typeof partitionsBy>>[number];
+type Partition = Awaited<ReturnType<typeof fetchPartitions>>[number];
 
-const SETTINGS = {
-  ...TEST_SETTINGS,
+const BROKER_CONFIG = {
+  ...TEST_CONFIG,
   "broker.session.timeout.ms": SESSION_MS,
   "broker.heartbeat.interval.ms": 500,
   "replica.lag.time.max.ms": 2_500,
@@ -42,7 +42,7 @@ const SETTINGS = {
   "default.replication.factor": 3,
 };
 
-const FLUSH_SETTINGS: Readonly<Record<Flush, Readonly<Record<string, string>>>> = {
+const FLUSH_CONFIGS: Readonly<Record<Flush, Readonly<Record<string, string>>>> = {
   never: {},
   interval: { "flush.ms": String(FLUSH_INTERVAL_MS) },
   every: { "flush.messages": "1" },
@@ -75,7 +75,7 @@ export class CellCluster {
           dataDirectory: join(folder, `node-${nodeId}`),
           logFile: join(folder, `node-${nodeId}.log`),
           overrides: {
-            ...SETTINGS,
+            ...BROKER_CONFIG,
             "process.roles": isController ? "controller" : "broker",
             listeners: isController ? `CONTROLLER://${address}` : `PLAINTEXT://${address}`,
             "controller.quorum.voters": `${CONTROLLER}@127.0.0.1:${must(ports[3], "the last")}`,
@@ -108,7 +108,7 @@ export class CellCluster {
    */
   async partitions(): Promise<readonly Partition[]> {
     const running = FOLLOWERS.filter((nodeId) => this.nodes.runningIds.includes(nodeId));
-    for (const partition of await partitionsBy(this.nodes, running)) {
+    for (const partition of await fetchPartitions(this.nodes, running)) {
       const { leaderId, leaderEpoch } = partition;
       const topic = must(partition.topic, "it was asked for by no id");
       const known = this.#partitions.get(topic);
@@ -122,24 +122,30 @@ export class CellCluster {
   }
 
   /** Polls the partitions until the condition holds. Resolves with false after `ms`. */
-  async within(ms: number, isSo: (partitions: readonly Partition[]) => boolean): Promise<boolean> {
+  async within(
+    ms: number,
+    condition: (partitions: readonly Partition[]) => boolean,
+  ): Promise<boolean> {
     const deadlineMs = performance.now() + ms;
-    while (!isSo(await this.partitions())) {
+    while (!condition(await this.partitions())) {
       if (performance.now() > deadlineMs) return false;
       await pause(50);
     }
     return true;
   }
 
-  async untilIsr(what: string, isSo: (isr: readonly number[]) => boolean): Promise<void> {
+  async untilIsr(
+    description: string,
+    condition: (isr: readonly number[]) => boolean,
+  ): Promise<void> {
     await until(
-      async () => (await this.partitions()).every(({ isrNodes }) => isSo(isrNodes)),
-      what,
+      async () => (await this.partitions()).every(({ isrNodes }) => condition(isrNodes)),
+      description,
     );
   }
 
   /** Blocks traffic from L to the given replicas, so that they receive no new records. */
-  holdBack(replicas: readonly Replica[]): void {
+  blockReplicationTo(replicas: readonly Replica[]): void {
     this.nodes.setBlockedLinks(replicas.map((each) => ({ from: NODE_OF.L, to: NODE_OF[each] })));
   }
 
@@ -155,8 +161,8 @@ export class CellCluster {
 
   async disableElr(): Promise<void> {
     const feature = "eligible.leader.replicas.version";
-    await this.#ask("ELR is disabled", async (client) => {
-      const { errorCode } = await client.ask(APIS.updateFeatures, 1, {
+    await this.#retry("ELR is disabled", async (client) => {
+      const { errorCode } = await client.request(APIS.updateFeatures, 1, {
         ...{ timeoutMs: 10_000, validateOnly: false },
         featureUpdates: [{ feature, maxVersionLevel: 0, allowDowngrade: false, upgradeType: 2 }],
       });
@@ -167,8 +173,8 @@ export class CellCluster {
   async createTopics(topics: ReadonlyMap<string, DurabilitySettings>): Promise<void> {
     // List F2 before F1, so that an unclean election picks the most outdated replica.
     const assignments = [{ partitionIndex: 0, brokerIds: [NODE_OF.L, NODE_OF.F2, NODE_OF.F1] }];
-    await this.#ask("the topics are there", async (client) => {
-      await client.ask(APIS.createTopics, 7, {
+    await this.#retry("the topics are there", async (client) => {
+      await client.request(APIS.createTopics, 7, {
         ...{ timeoutMs: 10_000, validateOnly: false },
         topics: [...topics].map(([name, settings]) => ({
           ...{ name, numPartitions: -1, replicationFactor: -1, assignments },
@@ -178,14 +184,14 @@ export class CellCluster {
               name: "unclean.leader.election.enable",
               value: String(settings.isUncleanElectionEnabled),
             },
-            ...Object.entries(FLUSH_SETTINGS[settings.flush]).map(([key, value]) => ({
+            ...Object.entries(FLUSH_CONFIGS[settings.flush]).map(([key, value]) => ({
               ...{ name: key, value },
             })),
           ],
         })),
       });
       // L must be the leader. On a busy machine it may have been fenced when the topic was created.
-      await client.ask(APIS.electLeaders, 2, {
+      await client.request(APIS.electLeaders, 2, {
         ...{ electionType: PREFERRED, topicPartitions: null, timeoutMs: 10_000 },
       });
       const partitions = await this.partitions();
@@ -194,7 +200,7 @@ export class CellCluster {
     });
   }
 
-  async #ask(what: string, task: (client: TcpClient) => Promise<boolean>): Promise<void> {
+  async #retry(description: string, task: (client: TcpClient) => Promise<boolean>): Promise<void> {
     await until(async () => {
       const client = await TcpClient.open(this.nodes.portOf(NODE_OF.F1));
       try {
@@ -202,6 +208,6 @@ export class CellCluster {
       } finally {
         client.close();
       }
-    }, what);
+    }, description);
   }
 }

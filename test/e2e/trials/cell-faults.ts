@@ -19,7 +19,7 @@ const ALONE_MS = 20_000;
 const TAKEOVER_MS = 60_000;
 
 /** Injects the fault synchronously. Resolves when the affected processes, if any, have exited. */
-export function strike(cluster: CellCluster, kind: Kind): Promise<void> {
+export function injectFault(cluster: CellCluster, kind: Kind): Promise<void> {
   const { nodes } = cluster;
   switch (kind) {
     case "kill-leader":
@@ -43,10 +43,10 @@ export function strike(cluster: CellCluster, kind: Kind): Promise<void> {
  * Keeps the fault in place until L has been fenced and the topics that should stay available have
  * resumed.
  */
-export async function last(
+export async function sustainFault(
   cluster: CellCluster,
   { kind, course }: Fault,
-  isGoingOn: () => boolean,
+  hasResumed: () => boolean,
 ): Promise<void> {
   if (kind === "kill-all" || kind === "power-all") {
     if (course === "all return") return;
@@ -61,10 +61,10 @@ export async function last(
   }
   const isSilent = kind === "partition-leader" || kind === "pause-leader";
   await pause(isSilent ? SESSION_MS : 0);
-  await cluster.within(TAKEOVER_MS, isGoingOn);
+  await cluster.within(TAKEOVER_MS, hasResumed);
 }
 
-export async function heal(cluster: CellCluster): Promise<void> {
+export async function recoverCluster(cluster: CellCluster): Promise<void> {
   const { nodes } = cluster;
   nodes.setBlockedLinks([]);
   for (const nodeId of nodes.runningIds)

@@ -11,7 +11,7 @@ import { type AckedRecord, judge } from "../../../src/lab/matrix/check-run.ts";
 import { readLog } from "../kill/audit.ts";
 import { until } from "../../support/until.ts";
 import { CellCluster, FLUSH_INTERVAL_MS, LEASE_MS, NODE_OF } from "./cell-cluster.ts";
-import { heal, type Kind, last, strike } from "./cell-faults.ts";
+import { recoverCluster, type Kind, sustainFault, injectFault } from "./cell-faults.ts";
 import { CellWriter } from "./cell-writer.ts";
 
 export interface FaultPlan {
@@ -33,17 +33,17 @@ export interface Outcome {
   readonly violations: readonly string[];
 }
 
-interface Seen {
+interface Observed {
   readonly faultMs: number;
   readonly healedMs: number;
   /** Whether writes resumed during the fault, or null if this fault kind does not show that. */
   readonly wentOn: boolean | null;
 }
 
-interface Strike {
+interface InjectedFault {
   readonly faultMs: number;
   /** Resolves when the affected processes, if any, have exited. */
-  readonly struck: Promise<void>;
+  readonly done: Promise<void>;
 }
 
 interface Topic {
@@ -57,7 +57,7 @@ const FIRST_ACKS = 10;
  * Inject the fault after L has acked this many records with replication blocked, or after this time
  * if it acks none.
  */
-const UNHEARD = { acks: 30, ms: 500 };
+const UNREPLICATED = { acks: 30, ms: 500 };
 const LEADER_LIVES: ReadonlySet<Kind> = new Set(["partition-leader", "pause-leader"]);
 const SHOWS_AVAILABILITY: ReadonlySet<Kind> = new Set([...LEADER_LIVES, "kill-leader"]);
 
@@ -81,14 +81,16 @@ export async function runFault(folder: string, plan: FaultPlan): Promise<readonl
     );
     await cluster.untilIsr("all replicas are in sync", (isr) => isr.length === 3);
     await reachStartState(cluster, plan.startIsr);
-    const faultMs = await strikeCloseToAnAck(cluster, plan, topics);
+    const faultMs = await injectAfterAck(cluster, plan, topics);
     const expected = topics.filter(
       ({ settings }) => expect(settings, plan.startIsr, plan.fault).availability === "goes on",
     );
-    await last(cluster, plan.fault, () => expected.every((topic) => wentOn(topic, faultMs)));
+    await sustainFault(cluster, plan.fault, () =>
+      expected.every((topic) => wentOn(topic, faultMs)),
+    );
     const isOn = topics.map((topic) => wentOn(topic, faultMs));
     const healedMs = performance.now();
-    await heal(cluster);
+    await recoverCluster(cluster);
     await cluster.untilIsr("all replicas are in sync again", (isr) => isr.length === 3);
     await Promise.all(topics.map(({ writer }) => writer.end()));
     return await Promise.all(
@@ -110,10 +112,10 @@ export async function runFault(folder: string, plan: FaultPlan): Promise<readonl
  * producing.
  */
 async function reachStartState(cluster: CellCluster, startIsr: StartIsr): Promise<void> {
-  const unheard: Replica[] = [];
+  const blocked: Replica[] = [];
   for (const replica of (["F2", "F1"] as const).slice(0, 3 - startIsr)) {
-    unheard.push(replica);
-    cluster.holdBack(unheard);
+    blocked.push(replica);
+    cluster.blockReplicationTo(blocked);
     await cluster.untilIsr(`${replica} is in no ISR`, (isr) => !isr.includes(NODE_OF[replica]));
   }
 }
@@ -122,31 +124,31 @@ async function reachStartState(cluster: CellCluster, startIsr: StartIsr): Promis
  * Injects the fault right after an ack, before the followers have received the leader's latest
  * records. Returns the time of the fault.
  */
-async function strikeCloseToAnAck(
+async function injectAfterAck(
   cluster: CellCluster,
   { startIsr, fault: { kind, course } }: FaultPlan,
   topics: readonly Topic[],
 ): Promise<number> {
   // When all replicas return, the longest log wins the election. Only recent unsynced records can
   // then be lost, so replication need not be blocked.
-  if (startIsr === 1 || course !== "all return") cluster.holdBack(["F1", "F2"]);
-  let [left, isStruck] = [UNHEARD.acks, false];
-  const { faultMs, struck } = await new Promise<Strike>((resolve) => {
-    const strikeOnce = (): void => {
-      if (isStruck) return;
-      isStruck = true;
+  if (startIsr === 1 || course !== "all return") cluster.blockReplicationTo(["F1", "F2"]);
+  let [left, isInjected] = [UNREPLICATED.acks, false];
+  const { faultMs, done } = await new Promise<InjectedFault>((resolve) => {
+    const injectOnce = (): void => {
+      if (isInjected) return;
+      isInjected = true;
       cluster.successors.clear();
-      resolve({ faultMs: performance.now(), struck: strike(cluster, kind) });
+      resolve({ faultMs: performance.now(), done: injectFault(cluster, kind) });
     };
     for (const { writer } of topics) {
       writer.onAck = () => {
         left -= 1;
-        if (left === 0) strikeOnce();
+        if (left === 0) injectOnce();
       };
     }
-    void pause(UNHEARD.ms).then(strikeOnce);
+    void pause(UNREPLICATED.ms).then(injectOnce);
   });
-  await struck;
+  await done;
   return faultMs;
 }
 
@@ -165,17 +167,17 @@ async function outcomeOf(
   { bootstrap, successors }: CellCluster,
   { startIsr, fault }: FaultPlan,
   { name, settings, writer: { acked } }: Topic,
-  { faultMs, healedMs, wentOn }: Seen,
+  { faultMs, healedMs, wentOn }: Observed,
 ): Promise<Outcome> {
   // An ack received from a dead leader was sent before it died, so date it to the fault.
-  const givenInLife = (ack: AckedRecord): AckedRecord =>
+  const backdate = (ack: AckedRecord): AckedRecord =>
     ack.ackedBy === "L" && ack.ackedMs > faultMs && ack.ackedMs < healedMs
       ? { ...ack, ackedMs: faultMs }
       : ack;
   const log = await readLog(bootstrap.join(","), name);
   const { lost, violations } = judge({
     ...{ settings, startIsr, fault, faultMs, wentOn },
-    acked: LEADER_LIVES.has(fault.kind) ? acked : acked.map(givenInLife),
+    acked: LEADER_LIVES.has(fault.kind) ? acked : acked.map(backdate),
     found: new Map(log.map(({ offset, value }) => [offset, String(value)])),
     successor: successors.get(name) ?? null,
     ...{ flushIntervalMs: FLUSH_INTERVAL_MS, leaseMs: LEASE_MS },

@@ -5,9 +5,9 @@ import { type Acks, REPLICAS } from "../../../src/lab/matrix/cells.ts";
 import type { AckedRecord } from "../../../src/lab/matrix/check-run.ts";
 import type { CellCluster } from "./cell-cluster.ts";
 
-const PACE_MS = 10;
+const WRITE_INTERVAL_MS = 10;
 /** Request and connection timeout. */
-const PATIENCE_MS = 1_500;
+const TIMEOUT_MS = 1_500;
 /**
  * After this time without an ack, the client is replaced by one that bootstraps from another
  * broker.
@@ -43,7 +43,7 @@ export class CellWriter {
   async end(): Promise<void> {
     this.#isOver = true;
     await this.#done;
-    while (!(await this.#write("all"))) await pause(PACE_MS);
+    while (!(await this.#write("all"))) await pause(WRITE_INTERVAL_MS);
     await this.stop();
   }
 
@@ -56,7 +56,7 @@ export class CellWriter {
   async #run(): Promise<void> {
     while (!this.#isOver) {
       if (await this.#write(this.#acks)) this.onAck();
-      await pause(PACE_MS);
+      await pause(WRITE_INTERVAL_MS);
     }
   }
 
@@ -65,12 +65,12 @@ export class CellWriter {
     try {
       this.#client ??= await this.#connect();
       const [sent] = await this.#client.producer.send({
-        ...{ topic: this.#topic, acks: acks === "all" ? -1 : acks, timeout: PATIENCE_MS },
+        ...{ topic: this.#topic, acks: acks === "all" ? -1 : acks, timeout: TIMEOUT_MS },
         messages: [{ partition: 0, value }],
       });
       const ackedMs = performance.now();
       const offset = Number(must(sent?.baseOffset, "one partition was written to"));
-      const ackedBy = REPLICAS[this.#addresses.indexOf(this.#client.answeredBy)];
+      const ackedBy = REPLICAS[this.#addresses.indexOf(this.#client.lastResponder)];
       this.acked.push({ value, offset, ackedMs, ackedBy: must(ackedBy, "one of three") });
       this.#client.lastAckMs = ackedMs;
       return true;
@@ -88,13 +88,13 @@ export class CellWriter {
     const first = must(this.#addresses[this.#clientCount++ % this.#addresses.length], "a broker");
     const kafka = new kafkajs.Kafka({
       ...{ brokers: [first], logLevel: kafkajs.logLevel.NOTHING },
-      ...{ requestTimeout: PATIENCE_MS, connectionTimeout: PATIENCE_MS },
+      ...{ requestTimeout: TIMEOUT_MS, connectionTimeout: TIMEOUT_MS },
       retry: { initialRetryTime: 50, maxRetryTime: 200, retries: 2 },
     });
     const producer = kafka.producer({ retry: { retries: 0 }, metadataMaxAge: 1_000 });
-    const client: Client = { producer, answeredBy: "", lastAckMs: performance.now() };
+    const client: Client = { producer, lastResponder: "", lastAckMs: performance.now() };
     producer.on(producer.events.REQUEST, ({ payload }) => {
-      if (payload.apiName === "Produce") client.answeredBy = payload.broker;
+      if (payload.apiName === "Produce") client.lastResponder = payload.broker;
     });
     await producer.connect();
     return client;
@@ -104,6 +104,6 @@ export class CellWriter {
 interface Client {
   readonly producer: Producer;
   /** Address of the broker that sent the last Produce response. */
-  answeredBy: string;
+  lastResponder: string;
   lastAckMs: number;
 }

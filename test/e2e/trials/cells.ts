@@ -14,7 +14,7 @@ import { withKeptFolder } from "./kept-folder.ts";
 import type { Results } from "./results.ts";
 
 /** Max runs of each variant of a fault while an allowed loss has not been observed yet. */
-const MAX_TURNS = 3;
+const MAX_ATTEMPTS = 3;
 /**
  * A group of matrix rows that one run can test together, under a fault that works on real
  * processes.
@@ -42,8 +42,8 @@ export interface CellSummary {
 
 export function summaryOfCells(trials: readonly CellTrial[]): CellSummary {
   const names = [...new Set(trials.map(({ cell }) => cell))];
-  const some = (name: string, isSo: (trial: CellTrial) => boolean): boolean =>
-    trials.some((trial) => trial.cell === name && isSo(trial));
+  const some = (name: string, predicate: (trial: CellTrial) => boolean): boolean =>
+    trials.some((trial) => trial.cell === name && predicate(trial));
   return {
     cells: names.length,
     trials: trials.length,
@@ -66,17 +66,17 @@ export async function runCells(
 ): Promise<void> {
   const columns = columnsOf(cells).flatMap(({ kind: name, rows, ...column }): RealColumn[] => {
     const kind = KINDS.find((each) => each === name);
-    const asked = rows.filter((row) =>
+    const selected = rows.filter((row) =>
       cells.some((each) => each.row === row && each.kind === kind),
     );
-    return kind === undefined ? [] : [{ ...column, kind, rows: asked }];
+    return kind === undefined ? [] : [{ ...column, kind, rows: selected }];
   });
   // Go round-robin over the columns, so that an interrupted run has covered as many as possible.
-  for (let turn = 0; turn < 3 * MAX_TURNS; turn += 1) {
+  for (let attempt = 0; attempt < 3 * MAX_ATTEMPTS; attempt += 1) {
     for (const column of columns) {
       if (stop.aborted) return;
-      if (!isWanted(column, turn, results)) continue;
-      const trials = await runColumn(column, turn);
+      if (!isWanted(column, attempt, results)) continue;
+      const trials = await runColumn(column, attempt);
       results.add(...trials);
       for (const trial of trials) console.log(textOf(trial));
     }
@@ -85,7 +85,7 @@ export async function runCells(
 
 function isWanted(
   { kind, rows, isElrEnabled }: Column,
-  turn: number,
+  attempt: number,
   { entries, summary }: Results<CellTrial, CellSummary>,
 ): boolean {
   const names = rows.map((row) => cellName({ row, kind }));
@@ -93,16 +93,16 @@ function isWanted(
     (entry) => entry.cell === names[0] && entry.isElrEnabled === isElrEnabled,
   ).length;
   const courseCount = COURSES[kind].length;
-  if (done > turn) return false;
+  if (done > attempt) return false;
   const isUnseen = names.some((name) => summary.notSeen.includes(name));
-  return turn < courseCount || (turn < MAX_TURNS * courseCount && isUnseen);
+  return attempt < courseCount || (attempt < MAX_ATTEMPTS * courseCount && isUnseen);
 }
 
-async function runColumn(column: RealColumn, turn: number): Promise<readonly CellTrial[]> {
+async function runColumn(column: RealColumn, attempt: number): Promise<readonly CellTrial[]> {
   const { kind, startIsr, isElrEnabled, rows } = column;
   const courses = COURSES[kind];
-  const fault = { kind, course: must(courses[turn % courses.length], "a fault has a course") };
-  const plans = rows.map((row) => ({ row, settings: settingsFor(column, row, fault, turn) }));
+  const fault = { kind, course: must(courses[attempt % courses.length], "a fault has a course") };
+  const plans = rows.map((row) => ({ row, settings: settingsFor(column, row, fault, attempt) }));
   const { trials, folder } = await withKeptFolder(async (own) => {
     const outcomes = await runFault(own, { startIsr, isElrEnabled, fault, plans }).catch(
       // A failure of the run itself counts against every cell in it.
@@ -125,12 +125,12 @@ function settingsFor(
   { startIsr, isElrEnabled }: Column,
   { settings }: Row,
   fault: Fault,
-  turn: number,
+  attempt: number,
 ): DurabilitySettings {
   const possible = settings.filter((each) => each.isElrEnabled === isElrEnabled);
   const losing = possible.filter((each) => expect(each, startIsr, fault).allowed.length > 0);
   const among = losing.length > 0 ? losing : possible;
-  return must(among[turn % among.length], "a row has settings");
+  return must(among[attempt % among.length], "a row has settings");
 }
 
 function textOf({

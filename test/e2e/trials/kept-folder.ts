@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { endProcessesIn } from "../../support/child-processes.ts";
+import { killProcessesIn } from "../../support/child-processes.ts";
 
 interface Outcome {
   /** Descriptions of broken guarantees. */
@@ -19,10 +19,10 @@ export async function withKeptFolder<T extends Outcome>(
   try {
     const outcome = await use(folder);
     if (outcome.violations.length > 0) return { ...outcome, folder };
-    await endProcessesIn(folder);
+    await killProcessesIn(folder);
     await rm(folder, { recursive: true, force: true });
     return outcome;
   } finally {
-    await endProcessesIn(folder);
+    await killProcessesIn(folder);
   }
 }

@@ -1,6 +1,6 @@
 import { setup as build } from "../../support/build.ts";
 import { setup as installClients } from "../../support/stock-clients.ts";
-import { type Asked, askedOf } from "./asked.ts";
+import { type TrialOptions, parseOptions } from "./options.ts";
 import { runCells, summaryOfCells } from "./cells.ts";
 import { Results, type Stamp } from "./results.ts";
 import { runRounds, summaryOfRounds } from "./rounds.ts";
@@ -12,7 +12,7 @@ import { runRounds, summaryOfRounds } from "./rounds.ts";
  * README.md), resuming from the existing results. Exits with 1 if the results contain a violation,
  * and with 2 on invalid arguments.
  */
-const { rounds, cells, results: folder } = asked();
+const { rounds, cells, results: folder } = optionsOrExit();
 
 const stopping = new AbortController();
 const stop = stopping.signal;
@@ -26,27 +26,27 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
 build();
 await installClients();
 let violations = 0;
-for (const death of ["kill", "power"] as const) {
-  const wanted = rounds[death];
+for (const crashKind of ["kill", "power"] as const) {
+  const wanted = rounds[crashKind];
   if (wanted === 0) continue;
-  const page = { name: `${death}-rounds`, wanted: `${wanted} rounds` };
+  const page = { name: `${crashKind}-rounds`, wanted: `${wanted} rounds` };
   const results = new Results(folder, page, summaryOfRounds);
-  await orSayThatItIsDone(results, () => runRounds(results, death, { wanted, stop }));
-  console.log(`${death} rounds of ${wanted}: ${JSON.stringify(results.summary)}`);
+  await runOrReportComplete(results, () => runRounds(results, crashKind, { wanted, stop }));
+  console.log(`${crashKind} rounds of ${wanted}: ${JSON.stringify(results.summary)}`);
   violations += results.summary.violations;
 }
 if (cells !== null) {
   const results = new Results(folder, { name: "cells", wanted: cells.names }, summaryOfCells);
-  await orSayThatItIsDone(results, () => runCells(results, { cells: cells.cells, stop }));
+  await runOrReportComplete(results, () => runCells(results, { cells: cells.cells, stop }));
   console.log(`cells: ${JSON.stringify(results.summary)}`);
   violations += results.summary.violations;
 }
 // Exit explicitly, because a client that failed to close would keep the process alive.
 process.exit(violations === 0 ? 0 : 1);
 
-function asked(): Asked {
+function optionsOrExit(): TrialOptions {
   try {
-    return askedOf(process.argv.slice(2));
+    return parseOptions(process.argv.slice(2));
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
     console.error(`trials: ${error.message}`);
@@ -58,7 +58,7 @@ function asked(): Asked {
  * Runs the trials, and says so if the results were already complete, so that old results are not
  * mistaken for new ones.
  */
-async function orSayThatItIsDone(
+async function runOrReportComplete(
   { entries }: { readonly entries: readonly Stamp[] },
   run: () => Promise<void>,
 ): Promise<void> {

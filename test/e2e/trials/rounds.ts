@@ -7,20 +7,20 @@ import {
   type Round,
   type Victim,
 } from "../kill/cluster-rounds.ts";
-import { FLAGSHIP, threeNodes } from "../quorum/nodes.ts";
+import { DURABLE_CONFIG, threeNodes } from "../quorum/nodes.ts";
 import { withKeptFolder } from "./kept-folder.ts";
 import type { Results } from "./results.ts";
 
 /** How nodes crash: "kill" preserves the page cache, and "power" preserves only fsynced data. */
-export type Death = "kill" | "power";
+export type CrashKind = "kill" | "power";
 
 /**
  * Rounds per cluster. After each batch the logs are checked and a new cluster starts, which bounds
  * disk and memory use.
  */
 const BATCH_ROUNDS = 25;
-const TURN: readonly Victim[] = ["leader", "all", "follower", "two", "controller"];
-const PACE = { ackedPerRound: 1_000, recordsPerSecond: 1_000 };
+const VICTIMS: readonly Victim[] = ["leader", "all", "follower", "two", "controller"];
+const LOAD = { ackedPerRound: 1_000, recordsPerSecond: 1_000 };
 
 export interface RoundBatch {
   readonly rounds: number;
@@ -75,46 +75,46 @@ export function summaryOfRounds(batches: readonly RoundBatch[]): RoundSummary {
  */
 export async function runRounds(
   results: Results<RoundBatch, RoundSummary>,
-  death: Death,
+  crashKind: CrashKind,
   { wanted, stop }: { readonly wanted: number; readonly stop: AbortSignal },
 ): Promise<void> {
   for (;;) {
     const { rounds } = results.summary;
     if (rounds >= wanted || stop.aborted) return;
-    const batch = await runBatch(death, rounds, Math.min(BATCH_ROUNDS, wanted - rounds), stop);
+    const batch = await runBatch(crashKind, rounds, Math.min(BATCH_ROUNDS, wanted - rounds), stop);
     if (batch.rounds === 0 && batch.violations.length === 0) return;
     results.add(batch);
-    console.log(textOf(death, batch));
+    console.log(textOf(crashKind, batch));
     // Stop if the cluster could not complete a single round; retrying would loop forever.
     if (batch.rounds === 0) return;
   }
 }
 
 async function runBatch(
-  death: Death,
+  crashKind: CrashKind,
   first: number,
   count: number,
   stop: AbortSignal,
 ): Promise<RoundBatch> {
   function* rounds(): Iterable<Round> {
     for (let done = first; done < first + count && !stop.aborted; done += 1) {
-      yield { victim: TURN[done % TURN.length] ?? "leader" };
+      yield { victim: VICTIMS[done % VICTIMS.length] ?? "leader" };
     }
   }
   let done = first;
   const onRound = ({ victim, ms }: Gap): void => {
     done += 1;
-    console.log(`${death} ${done}: ${victim}, ${Math.round(ms)} ms without an ack`);
+    console.log(`${crashKind} ${done}: ${victim}, ${Math.round(ms)} ms without an ack`);
   };
   return await withKeptFolder(async (folder) => {
     const nodes = await threeNodes(folder, {
-      ...FLAGSHIP,
-      "holdfast.disk.page.cache": death === "kill" ? "os" : "process",
+      ...DURABLE_CONFIG,
+      "holdfast.disk.page.cache": crashKind === "kill" ? "os" : "process",
     });
     const crashes: string[] = [];
     nodes.onCrash = (nodeId, code) => crashes.push(`node ${nodeId} ended by itself: ${code}`);
     try {
-      const report = await killClusterRounds(nodes, { ...PACE, rounds: rounds(), onRound });
+      const report = await killClusterRounds(nodes, { ...LOAD, rounds: rounds(), onRound });
       return batchOf(report, crashes);
     } catch (error) {
       const refusedStarts = error instanceof NodeExitedError ? 1 : 0;
@@ -170,11 +170,14 @@ function some(values: readonly number[]): string {
   return `${values.length} records: ${[first, second, third].filter((each) => each !== undefined).join(", ")} …`;
 }
 
-function textOf(death: Death, { rounds, acked, lost, duplicated, ...batch }: RoundBatch): string {
+function textOf(
+  crashKind: CrashKind,
+  { rounds, acked, lost, duplicated, ...batch }: RoundBatch,
+): string {
   const byTopic = Object.entries(batch.ackedByTopic ?? {});
-  const whose = byTopic.map(([topic, count]) => `, ${count} ${topic}`).join("");
-  const looked = `${acked} acked${whose}, ${lost} lost, ${duplicated} duplicated, ${batch.refusedStarts} refused starts`;
+  const perTopic = byTopic.map(([topic, count]) => `, ${count} ${topic}`).join("");
+  const counts = `${acked} acked${perTopic}, ${lost} lost, ${duplicated} duplicated, ${batch.refusedStarts} refused starts`;
   const violations = batch.violations.map((each) => `\n  VIOLATION: ${each}`).join("");
   const folder = batch.folder === undefined ? "" : `\n  what the nodes left: ${batch.folder}`;
-  return `${death}: ${rounds} rounds, ${looked}, ${batch.divergentReplicas} divergent replicas${violations}${folder}`;
+  return `${crashKind}: ${rounds} rounds, ${counts}, ${batch.divergentReplicas} divergent replicas${violations}${folder}`;
 }

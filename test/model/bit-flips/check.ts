@@ -3,8 +3,8 @@ import { METADATA_PARTITION } from "../../../src/raft/log/metadata-log.ts";
 import { QuorumStateError } from "../../../src/raft/log/quorum-state.ts";
 import { batchNextOffset, batchSizeBytes } from "../../../src/protocol/records/batch.ts";
 import { DirectoryError, type LogManager } from "../../../src/storage/manager/log-manager.ts";
-import { BROKER_EPOCH, CONFIG, type Files, Machine, PARTITIONS } from "./cluster.ts";
-import { goOn, type Observation, observe } from "./observation.ts";
+import { BROKER_EPOCH, CONFIG, type Files, Machine, PARTITIONS } from "./machine.ts";
+import { appendMore, type Observation, observe } from "./observation.ts";
 
 /**
  * The effect of a flipped bit:
@@ -21,7 +21,7 @@ export interface Start {
   readonly identity: string;
   readonly metadata: readonly string[] | null;
   readonly after: ReadonlyMap<string, string>;
-  readonly said: readonly string[];
+  readonly logged: readonly string[];
   readonly files: Files;
 }
 
@@ -41,13 +41,13 @@ export async function start(files: Files, scope: string | null = null): Promise<
     if (scope !== null && scope !== name) continue;
     const log = await manager.openLog(partition, CONFIG);
     logs.set(name, await observe(log));
-    after.set(name, await goOn(log));
+    after.set(name, await appendMore(log));
   }
   const { clusterId, previousBrokerEpoch } = manager;
   const directoryId = manager.directories[0]?.directoryId;
   await manager.close(BROKER_EPOCH);
   const identity = JSON.stringify({ clusterId, directoryId, previousBrokerEpoch });
-  return { logs, identity, metadata, after, said: machine.said, files: machine.files() };
+  return { logs, identity, metadata, after, logged: machine.logged, files: machine.files() };
 }
 
 /** Replays the metadata log, appends one record, and returns the values that it delivered. */
@@ -89,22 +89,22 @@ export function flip(files: Files, { path, bit }: Flip): Map<string, Buffer> {
 export async function check(
   files: Files,
   expected: Start,
-  damage: Flip,
+  flipped: Flip,
   isRestarted: boolean,
 ): Promise<Outcome> {
   let found: Start;
   try {
-    found = await start(flip(files, damage), scopeOf(damage.path));
+    found = await start(flip(files, flipped), scopeOf(flipped.path));
   } catch (error) {
-    const isRefusal = error instanceof DirectoryError || error instanceof QuorumStateError;
-    if (!isRefusal || !mayRefuseStart(damage.path)) throw error;
+    const isStartError = error instanceof DirectoryError || error instanceof QuorumStateError;
+    if (!isStartError || !mayFailStart(flipped.path)) throw error;
     return "start refused";
   }
-  const outcome = compare(found, expected, damage, files);
+  const outcome = compare(found, expected, flipped, files);
   if (isRestarted) {
     // A second start must serve everything that the first one did.
-    const again = await start(found.files, scopeOf(damage.path));
-    for (const [name, { batches, refused }] of found.logs) {
+    const again = await start(found.files, scopeOf(flipped.path));
+    for (const [name, { batches, rejected }] of found.logs) {
       const later = again.logs.get(name);
       for (const [offset, bytes] of batches) {
         same(
@@ -113,7 +113,7 @@ export async function check(
           bytes,
         );
       }
-      const isNew = later?.refused.find((offset) => !refused.includes(offset));
+      const isNew = later?.rejected.find((offset) => !rejected.includes(offset));
       if (isNew !== undefined) throw new Error(`offset ${isNew} is refused after a restart`);
     }
   }
@@ -129,32 +129,32 @@ function scopeOf(path: string): string | null {
 }
 
 /** Whether corruption of this file may fail the start, because its content cannot be rebuilt. */
-function mayRefuseStart(path: string): boolean {
+function mayFailStart(path: string): boolean {
   return path.endsWith("/meta.properties") || path.includes("/__cluster_metadata-0/");
 }
 
-function compare(found: Start, expected: Start, damage: Flip, files: Files): Outcome {
-  let isRefused = false;
+function compare(found: Start, expected: Start, flipped: Flip, files: Files): Outcome {
+  let isRejected = false;
   for (const [name, seen] of found.logs) {
     const wanted = must(expected.logs.get(name), "the partition was there");
-    const allowed = damagedOffsets(damage, name, files);
-    const isOne = compareLogs(name, seen, wanted, allowed);
+    const allowed = corruptOffsets(flipped, name, files);
+    const hasRejection = compareLogs(name, seen, wanted, allowed);
     // If the corrupt batch was the producer's last, its retry is not recognized, so skip this
     // comparison.
-    if (!isOne)
+    if (!hasRejection)
       same(`what was appended to ${name}`, found.after.get(name), expected.after.get(name));
-    isRefused ||= isOne;
+    isRejected ||= hasRejection;
   }
   // A corrupt clean shutdown marker only makes the shutdown count as unclean (rule
   // `restart-fencing`).
-  if (!damage.path.endsWith("/.kafka_cleanshutdown")) {
+  if (!flipped.path.endsWith("/.kafka_cleanshutdown")) {
     same("who it is", found.identity, expected.identity);
   }
   if (found.metadata !== null) {
     same("the metadata", found.metadata.join(), expected.metadata?.join());
   }
-  if (isRefused) return "read refused";
-  return found.said.length > 0 ? "said" : "silent";
+  if (isRejected) return "read refused";
+  return found.logged.length > 0 ? "said" : "silent";
 }
 
 /**
@@ -169,7 +169,7 @@ function compareLogs(
 ): boolean {
   same(`the start of ${name}`, seen.logStartOffset, wanted.logStartOffset);
   same(`the end of ${name}`, seen.logEndOffset, wanted.logEndOffset);
-  for (const offset of seen.refused) {
+  for (const offset of seen.rejected) {
     const isAllowed = allowed !== null && offset >= allowed.from && offset < allowed.to;
     if (!isAllowed) throw new Error(`the good offset ${offset} of ${name} is refused`);
   }
@@ -177,18 +177,18 @@ function compareLogs(
     same(`the batch at ${offset} of ${name}`, bytes, wanted.batches.get(offset));
   }
   for (const offset of wanted.batches.keys()) {
-    if (seen.batches.has(offset) || seen.refused.includes(offset)) continue;
+    if (seen.batches.has(offset) || seen.rejected.includes(offset)) continue;
     throw new Error(`the batch at ${offset} of ${name} is lost`);
   }
-  const isRefused = seen.refused.length > 0;
-  for (const [question, answer] of wanted.answers) {
-    const given = seen.answers.get(question);
-    if (isRefused && (given === "refused" || question === "aborted")) continue;
-    if (isRefused && /timestamp|at or after/.test(question)) continue;
-    if (question === "first unstable" && isHeldBack(given, seen.refused)) continue;
-    same(`${question} of ${name}`, given, answer);
+  const isRejected = seen.rejected.length > 0;
+  for (const [query, expectedResult] of wanted.queryResults) {
+    const given = seen.queryResults.get(query);
+    if (isRejected && (given === "refused" || query === "aborted")) continue;
+    if (isRejected && /timestamp|at or after/.test(query)) continue;
+    if (query === "first unstable" && isHeldBack(given, seen.rejected)) continue;
+    same(`${query} of ${name}`, given, expectedResult);
   }
-  return isRefused;
+  return isRejected;
 }
 
 /**
@@ -203,17 +203,19 @@ function isHeldBack(firstUnstable: string | undefined, refused: readonly number[
  * Returns the offset range of the batch that contains the flipped bit, or null if the bit is not in
  * this partition's segments.
  */
-function damagedOffsets(damage: Flip, name: string, files: Files) {
-  if (!damage.path.includes(`/${name}/`) || !damage.path.endsWith(".log")) return null;
-  const bytes = files.get(damage.path) ?? Buffer.alloc(0);
+function corruptOffsets(flipped: Flip, name: string, files: Files) {
+  if (!flipped.path.includes(`/${name}/`) || !flipped.path.endsWith(".log")) return null;
+  const bytes = files.get(flipped.path) ?? Buffer.alloc(0);
   for (let at = 0; at < bytes.length; at += batchSizeBytes(bytes, at)) {
-    if (damage.bit >> 3 >= at + batchSizeBytes(bytes, at)) continue;
+    if (flipped.bit >> 3 >= at + batchSizeBytes(bytes, at)) continue;
     return { from: Number(bytes.readBigInt64BE(at)), to: batchNextOffset(bytes, at) };
   }
   return null;
 }
 
-function same(what: string, found: unknown, wanted: unknown): void {
+function same(description: string, found: unknown, wanted: unknown): void {
   if (found === wanted) return;
-  throw new Error(`${what} is ${String(found).slice(0, 200)}, not ${String(wanted).slice(0, 200)}`);
+  throw new Error(
+    `${description} is ${String(found).slice(0, 200)}, not ${String(wanted).slice(0, 200)}`,
+  );
 }

@@ -6,7 +6,7 @@ import {
 } from "../../../src/protocol/records/batch.ts";
 import { InlineOffload } from "../../../src/server/process/offload.ts";
 import type { Log } from "../../../src/storage/log/log.ts";
-import { batch, LAST_BATCH, NOW_MS } from "./cluster.ts";
+import { batch, LAST_BATCH, NOW_MS } from "./machine.ts";
 
 /** Everything that clients can read from a partition. */
 export interface Observation {
@@ -15,12 +15,12 @@ export interface Observation {
   /** The batches in hexadecimal, by base offset. */
   readonly batches: ReadonlyMap<number, string>;
   /** Offsets whose read failed with CORRUPT_MESSAGE. */
-  readonly refused: readonly number[];
+  readonly rejected: readonly number[];
   /**
    * Results of queries that span batches (timestamps, transactions, epochs), by query name. A
    * failed query has the result "rejected".
    */
-  readonly answers: ReadonlyMap<string, string>;
+  readonly queryResults: ReadonlyMap<string, string>;
 }
 
 const offload = await InlineOffload.open();
@@ -34,7 +34,7 @@ const MAX_READS = 2_000;
  */
 export async function observe(log: Log): Promise<Observation> {
   const batches = new Map<number, string>();
-  const refused: number[] = [];
+  const rejected: number[] = [];
   let offset = log.logStartOffset;
   for (let reads = 0; offset < log.logEndOffset; reads += 1) {
     if (reads > MAX_READS) throw new Error(`a consumer is stuck at offset ${offset}`);
@@ -53,43 +53,43 @@ export async function observe(log: Log): Promise<Observation> {
       }
       if (offset !== nextOffset) throw new Error(`a read to ${offset} says ${nextOffset}`);
     } catch (error) {
-      if (!isRefusal(error)) throw error;
-      refused.push(offset);
+      if (!isCorruptionError(error)) throw error;
+      rejected.push(offset);
       offset += 1;
     }
   }
-  const answers = new Map<string, string>();
-  const ask = async (name: string, question: () => unknown): Promise<void> => {
+  const queryResults = new Map<string, string>();
+  const runQuery = async (name: string, query: () => unknown): Promise<void> => {
     try {
-      answers.set(name, JSON.stringify(await question()));
+      queryResults.set(name, JSON.stringify(await query()));
     } catch (error) {
-      if (!isRefusal(error)) throw error;
-      answers.set(name, "refused");
+      if (!isCorruptionError(error)) throw error;
+      queryResults.set(name, "refused");
     }
   };
   const { logEndOffset: end } = log;
   for (let step = 0; step < 30; step += 4) {
     const timestampMs = BigInt(NOW_MS + 10 * step - 5);
-    await ask(`first at or after ${timestampMs}`, () =>
+    await runQuery(`first at or after ${timestampMs}`, () =>
       log.findByTimestamp(timestampMs, end, offload),
     );
   }
-  await ask("greatest timestamp", () => log.findMaxTimestamp(end, offload));
-  await ask("aborted", async () => {
+  await runQuery("greatest timestamp", () => log.findMaxTimestamp(end, offload));
+  await runQuery("aborted", async () => {
     const aborted = await log.abortedTransactions(log.logStartOffset, end);
     return aborted.map(({ producerId, firstOffset }) => [producerId, firstOffset]);
   });
-  await ask("first unstable", () => log.firstUnstableOffset(end));
+  await runQuery("first unstable", () => log.firstUnstableOffset(end));
   for (let epoch = 0; epoch < 4; epoch += 1) {
-    await ask(`end of epoch ${epoch}`, () => log.endOffsetForEpoch(epoch));
+    await runQuery(`end of epoch ${epoch}`, () => log.endOffsetForEpoch(epoch));
   }
-  return { logStartOffset: log.logStartOffset, logEndOffset: end, batches, refused, answers };
+  return { logStartOffset: log.logStartOffset, logEndOffset: end, batches, rejected, queryResults };
 }
 
 /**
  * Resends the idempotent producer's last batch, appends a new one, and returns the results as JSON.
  */
-export async function goOn(log: Log): Promise<string> {
+export async function appendMore(log: Log): Promise<string> {
   const options = { leaderEpoch: 9, origin: "client" } as const;
   const repeated = log.append(
     batch(29, { records: [{ key: null, value: Buffer.from("idempotent 29") }], ...LAST_BATCH }),
@@ -103,6 +103,6 @@ export async function goOn(log: Log): Promise<string> {
   return JSON.stringify({ repeated: [repeated.kind, repeated.baseOffset], kind, baseOffset, next });
 }
 
-function isRefusal(error: unknown): boolean {
+function isCorruptionError(error: unknown): boolean {
   return error instanceof KafkaError && error.errorName === "CORRUPT_MESSAGE";
 }

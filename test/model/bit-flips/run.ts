@@ -1,6 +1,6 @@
 import { randomBelow, SeededRandom } from "../../../src/base/random.ts";
 import { check, type Flip, type Outcome, start } from "./check.ts";
-import { closedDirectory, type Files } from "./cluster.ts";
+import { closedDirectory, type Files } from "./machine.ts";
 import { harmlessReason, kindOf } from "./kinds.ts";
 
 export interface FlipRun {
@@ -17,7 +17,7 @@ const RESTART_EVERY = 4;
  */
 const UNCLEAN_EVERY = 5;
 /** Event loop iterations after which a start counts as hung. */
-const MAX_TURNS = 200_000;
+const MAX_TICKS = 200_000;
 
 /**
  * Flips `flips` bits, each in a fresh copy of the directory, spread evenly over the kinds of files.
@@ -39,7 +39,7 @@ export async function run(options: {
   const kinds = [...byKind.keys()];
   for (let index = 0; index < options.flips; index += 1) {
     const kind = kinds[index % kinds.length] ?? "";
-    const damage = choose(closed, byKind.get(kind) ?? [], random);
+    const flipped = choose(closed, byKind.get(kind) ?? [], random);
     const isKilled = index % UNCLEAN_EVERY === 0 && kind !== "clean-shutdown mark";
     if (options.only !== undefined && options.only !== null && options.only !== index) continue;
     try {
@@ -47,7 +47,7 @@ export async function run(options: {
         check(
           isKilled ? killed : closed,
           isKilled ? expected.killed : expected.closed,
-          damage,
+          flipped,
           index % RESTART_EVERY === 0,
         ),
       );
@@ -57,8 +57,8 @@ export async function run(options: {
       count(counts, `${kind}|${outcome}`);
     } catch (error) {
       const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-      const place = `${damage.path} byte ${damage.bit >> 3} bit ${damage.bit & 7}`;
-      violations.push(`#${index} ${isKilled ? "(killed) " : ""}${place}: ${text}`);
+      const location = `${flipped.path} byte ${flipped.bit >> 3} bit ${flipped.bit & 7}`;
+      violations.push(`#${index} ${isKilled ? "(killed) " : ""}${location}: ${text}`);
       count(counts, `${kind}|violation`);
     }
   }
@@ -102,7 +102,7 @@ async function inTime<T>(promise: Promise<T>): Promise<T> {
     state.isDone = true;
   });
   done.catch(() => undefined);
-  for (let turn = 0; turn < MAX_TURNS && !state.isDone; turn += 1) {
+  for (let tick = 0; tick < MAX_TICKS && !state.isDone; tick += 1) {
     await new Promise((resolve) => setImmediate(resolve));
   }
   if (!state.isDone) throw new Error("it hangs");

@@ -57,11 +57,11 @@ export function choicesOf(
   const { limit, random, newest } = options;
   const units = unitsOf(pending);
   const rowCount = rowCountOf(pending, units, limit);
-  const tornCount = 1 + greatestTearCount(pending);
+  const tornCount = 1 + maxTearCount(pending);
   const isExhaustive = rowCount * tornCount <= limit;
   if (isExhaustive) return { isExhaustive, choices: allOf(pending, units, newest) };
   if (rowCount <= limit) return { isExhaustive, choices: wholeOf(pending, units) };
-  return { isExhaustive, choices: someOf(pending, units, limit, random) };
+  return { isExhaustive, choices: sampledChoices(pending, units, limit, random) };
 }
 
 /** Yields every state, with and without a torn page. */
@@ -72,10 +72,10 @@ function* allOf(
 ): Generator<Choice> {
   yield newestChoice(pending, units);
   const contents = contentsOf(pending, newest);
-  for (const place of placesOf(pending, newest)) {
-    yield* statesOf(pending, place, (index) => contents(index).whole);
-    for (const torn of namedFiles(pending, place.tree)) {
-      yield* statesOf(pending, place, (index) => {
+  for (const layout of layoutsOf(pending, newest)) {
+    yield* statesOf(pending, layout, (index) => contents(index).whole);
+    for (const torn of namedFiles(pending, layout.tree)) {
+      yield* statesOf(pending, layout, (index) => {
         const { whole, torn: tornOnes } = contents(index);
         return index === torn ? tornOnes : whole;
       });
@@ -88,14 +88,14 @@ function* wholeOf(pending: Pending, units: readonly Unit[]): Generator<Choice> {
   const newest = newestChoice(pending, units);
   yield newest;
   const contents = contentsOf(pending, null);
-  for (const place of placesOf(pending, null)) {
-    yield* statesOf(pending, place, (index) => contents(index).whole);
+  for (const layout of layoutsOf(pending, null)) {
+    yield* statesOf(pending, layout, (index) => contents(index).whole);
   }
   for (const tear of tearsOf(pending, newest)) yield { ...newest, tear };
 }
 
 /** The directory tree that results from one subset of the pending name changes. */
-interface Place {
+interface Layout {
   readonly names: readonly boolean[];
   readonly tree: Tree;
   /** Whether this tree can only arise if the newest event survives. */
@@ -103,17 +103,17 @@ interface Place {
 }
 
 /** Returns the distinct directory trees that subsets of the pending name changes produce. */
-function placesOf(pending: Pending, newest: number | null): Iterable<Place> {
-  const places = new Map<string, Place>();
+function layoutsOf(pending: Pending, newest: number | null): Iterable<Layout> {
+  const layouts = new Map<string, Layout>();
   const isNewest = pending.names.map(({ at }) => newest === null || at === newest);
   for (const names of nameSetsOf(pending.names)) {
     const tree = pending.treeOf(names);
     const isNew = newest === null || names.some((isKept, at) => isKept && isNewest[at] === true);
-    const place = places.get(tree.identity);
-    if (place === undefined) places.set(tree.identity, { names, tree, isNew });
-    else place.isNew &&= isNew;
+    const layout = layouts.get(tree.identity);
+    if (layout === undefined) layouts.set(tree.identity, { names, tree, isNew });
+    else layout.isNew &&= isNew;
   }
-  return places.values();
+  return layouts.values();
 }
 
 /** One possible content of a file, with the first choice that produces it. */
@@ -169,7 +169,7 @@ function contentsOfFile(pending: Pending, index: number, newest: number | null):
 /** Yields each combination of file contents in the given tree that involves the newest event. */
 function* statesOf(
   pending: Pending,
-  { names, tree, isNew }: Place,
+  { names, tree, isNew }: Layout,
   contentsOf: (index: number) => readonly Content[],
 ): Generator<Choice> {
   const named = namedFiles(pending, tree);
@@ -218,7 +218,7 @@ function namedUnits(
   });
 }
 
-function* someOf(
+function* sampledChoices(
   pending: Pending,
   units: readonly Unit[],
   limit: number,
@@ -231,7 +231,7 @@ function* someOf(
     units.map(() => 0),
   );
   let left = limit;
-  for (const choice of telling(pending, units)) {
+  for (const choice of targetedChoices(pending, units)) {
     yield choice;
     left -= 1;
     if (left <= limit / 4) break;
@@ -282,7 +282,7 @@ function* nameSetsOf(
 }
 
 /** Returns an upper bound on the number of torn variants of any one state. */
-function greatestTearCount({ files }: Pending): number {
+function maxTearCount({ files }: Pending): number {
   let count = 0;
   for (const { pages } of files) {
     for (const { versions } of pages) {
@@ -296,7 +296,7 @@ function greatestTearCount({ files }: Pending): number {
   return count;
 }
 
-function* telling(pending: Pending, units: readonly Unit[]): Generator<Choice> {
+function* targetedChoices(pending: Pending, units: readonly Unit[]): Generator<Choice> {
   const newest = newestChoice(pending, units);
   const only = (keep: (unit: Unit, index: number) => boolean): Row =>
     units.map((unit, index) => (keep(unit, index) ? unit.count - 1 : 0));
@@ -399,10 +399,10 @@ function unitsOf({ names, files }: Pending): Unit[] {
     at,
   }));
   for (const [index, { lengths, pages }] of files.entries()) {
-    const place = { index, page: 0 };
+    const base = { index, page: 0 };
     if (lengths.length > 1) {
       const at = lengths.at(-1)?.at ?? -1;
-      units.push({ ...place, kind: "length", count: lengths.length, at });
+      units.push({ ...base, kind: "length", count: lengths.length, at });
     }
     for (const [page, { versions }] of pages.entries()) {
       const at = versions.at(-1)?.at ?? -1;

@@ -167,15 +167,15 @@ describe("the explorer", () => {
         if (findings.recordingCount === 5) break;
       }
       expect(findings.violations).toEqual([]);
-      expect(findings.exhaustedCount).toBe(findings.momentCount);
+      expect(findings.exhaustedCount).toBe(findings.crashPointCount);
     }
   });
 
   test("syncs that are turned off are looked for in recordings that there are", () => {
     const text = readFileSync(new URL("found-by.json", import.meta.url), "utf8");
-    const places = Object.values(JSON.parse(text) as Record<string, string>);
+    const recordings = Object.values(JSON.parse(text) as Record<string, string>);
     const known = new Set(recordingNames());
-    expect(places.filter((place) => !known.has(place.replace(/@.*/, "")))).toEqual([]);
+    expect(recordings.filter((recording) => !known.has(recording.replace(/@.*/, "")))).toEqual([]);
   });
 
   test("a sync that is left out is missed, and the state can be told by its id", async () => {

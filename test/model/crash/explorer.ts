@@ -1,5 +1,5 @@
 import { violationsOf } from "./invariants.ts";
-import { momentsOf } from "./moments.ts";
+import { crashPointsOf } from "./crash-points.ts";
 import type { Outcome, Prober } from "./probe.ts";
 import type { Recording } from "./recordings.ts";
 
@@ -17,7 +17,7 @@ export interface Violation {
 export interface Findings {
   recordingCount: number;
   stateCount: number;
-  momentCount: number;
+  crashPointCount: number;
   /** Number of crash points at which every state was explored. */
   exhaustedCount: number;
   readonly hashes: Set<string>;
@@ -35,7 +35,7 @@ export interface ExploreOptions {
 }
 
 export function noFindings(): Findings {
-  const counts = { recordingCount: 0, stateCount: 0, momentCount: 0, exhaustedCount: 0 };
+  const counts = { recordingCount: 0, stateCount: 0, crashPointCount: 0, exhaustedCount: 0 };
   return { ...counts, hashes: new Set(), violations: [] };
 }
 
@@ -64,24 +64,24 @@ export async function explore(
 ): Promise<Findings> {
   findings.recordingCount += 1;
   const { prober } = options;
-  for (const { event, history, isExhaustive, states } of momentsOf(recording, options.limit)) {
-    findings.momentCount += 1;
+  for (const { event, history, isExhaustive, states } of crashPointsOf(recording, options.limit)) {
+    findings.crashPointCount += 1;
     if (isExhaustive) findings.exhaustedCount += 1;
     // The history is fixed within a crash point, so each outcome needs to be checked only once.
-    const judged = {
+    const checked = {
       process: new Map<Outcome, readonly string[]>(),
       power: new Map<Outcome, readonly string[]>(),
     };
-    for (const { id, key, image, cut } of states) {
+    for (const { id, key, image, crash } of states) {
       if (options.state !== undefined && options.state !== id) continue;
       findings.stateCount += 1;
       const { hash, outcome } = prober.known(key) ?? (await prober.probe(key, image()));
       findings.hashes.add(hash);
-      const texts = judged[cut].get(outcome) ?? violationsOf(history, outcome, cut);
-      judged[cut].set(outcome, texts);
+      const texts = checked[crash].get(outcome) ?? violationsOf(history, outcome, crash);
+      checked[crash].set(outcome, texts);
       if (texts.length === 0) continue;
-      const place = { recording: `${recording.name}@${recording.seed}`, state: id };
-      findings.violations.push({ ...place, event: event.where(), texts });
+      const location = { recording: `${recording.name}@${recording.seed}`, state: id };
+      findings.violations.push({ ...location, event: event.where(), texts });
       if (findings.violations.length >= options.maxViolations) return findings;
     }
   }

@@ -36,10 +36,10 @@ function failing(
         world.append(id, { valueBytes: 150, isIdempotent: true });
         world.append(other, { valueBytes: 150 });
       }
-      await refusal(world.flush(id));
+      await expectStorageError(world.flush(id));
       assert(world.disk.faultCount === 1, "the call has failed");
       await world.flush(other);
-      await refusal(appended(world, id));
+      await expectStorageError(appended(world, id));
       world.append(other);
       await world.settle();
       await world.advance(60_000);
@@ -88,7 +88,7 @@ async function appended(world: World, id: Parameters<World["append"]>[0]): Promi
   world.append(id);
 }
 
-async function refusal(promise: Promise<void>): Promise<void> {
+async function expectStorageError(promise: Promise<void>): Promise<void> {
   try {
     await promise;
   } catch (error) {

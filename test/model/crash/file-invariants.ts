@@ -26,7 +26,7 @@ import {
   encodeTxnIndex,
 } from "../../../src/storage/format/txn-index.ts";
 import { diskOf } from "./image.ts";
-import { SMALL_CONFIG, StillClock } from "./node.ts";
+import { SMALL_CONFIG, FrozenClock } from "./node.ts";
 import type { Outcome } from "./probe.ts";
 import type { Image } from "./trace.ts";
 
@@ -43,9 +43,9 @@ export async function checkFiles(image: Image, before: Outcome): Promise<string[
       image.directories.find((path) => path.endsWith(`/${key}`)),
       "an open log has its directory",
     );
-    const say = (id: string, text: string): unknown => violations.push(`${id}: ${key}: ${text}`);
+    const report = (id: string, text: string): unknown => violations.push(`${id}: ${key}: ${text}`);
     for (const name of await disk.list(directory)) {
-      if (!KNOWN_NAMES.test(name)) say("S15", `${name} was left behind`);
+      if (!KNOWN_NAMES.test(name)) report("S15", `${name} was left behind`);
     }
     const files = must(await listLogFiles(disk, directory), "the directory is there");
     for (const [index, base] of files.segmentBases.entries()) {
@@ -53,12 +53,13 @@ export async function checkFiles(image: Image, before: Outcome): Promise<string[
       // them.
       if ((files.segmentBases[index + 1] ?? Infinity) <= startOffset) continue;
       if (!(await areIndexesRight(disk, directory, base, compacts)))
-        say("S9", `the indexes of ${base}`);
+        report("S9", `the indexes of ${base}`);
     }
-    for (const text of await epochFaults(disk, directory, files.segmentBases)) say("S10", text);
-    for (const text of await producerFaults(disk, directory, files)) say("S11", text);
+    for (const text of await epochViolations(disk, directory, files.segmentBases))
+      report("S10", text);
+    for (const text of await producerViolations(disk, directory, files)) report("S11", text);
   }
-  violations.push(...checkpointFaults(image, before, 1));
+  violations.push(...checkpointViolations(image, before, 1));
   return violations;
 }
 
@@ -67,7 +68,7 @@ export async function checkFiles(image: Image, before: Outcome): Promise<string[
  * power loss. Without them, recovery would have to scan more than the unflushed part of the log.
  */
 export async function checkFlushedFiles(image: Image, found: Outcome): Promise<string[]> {
-  const violations = checkpointFaults(image, found, 0);
+  const violations = checkpointViolations(image, found, 0);
   const disk = diskOf(image);
   for (const [path, content] of image.files) {
     if (!path.endsWith("/recovery-point-offset-checkpoint")) continue;
@@ -80,11 +81,11 @@ export async function checkFlushedFiles(image: Image, found: Outcome): Promise<s
         [...found.logs.values()].find(({ key }) => directory.endsWith(`/${key}`)) ?? {};
       const files = await listLogFiles(disk, directory);
       const bases = files?.segmentBases ?? [];
-      const say = (id: string, text: string): unknown =>
+      const report = (id: string, text: string): unknown =>
         violations.push(`${id}: ${directory} below its recovery point ${offset}: ${text}`);
       const hasBatches = (bases[0] ?? Infinity) < offset;
       if (hasBatches && (await loadLeaderEpochs(disk, directory)) === null) {
-        say("S10", "the leader epochs");
+        report("S10", "the leader epochs");
       }
       for (const [index, base] of bases.entries()) {
         const next = bases[index + 1];
@@ -93,10 +94,10 @@ export async function checkFlushedFiles(image: Image, found: Outcome): Promise<s
         // lost its indexes already.
         const isBeingRemoved = index === 0 && !hasIndexes(image, directory, base);
         if (!isBeingRemoved && !(await areIndexesRight(disk, directory, base, compacts))) {
-          say("S9", `the indexes of ${base}`);
+          report("S9", `the indexes of ${base}`);
         }
         const snapshot = image.files.get(`${directory}/${offsetFileName(next, ".snapshot")}`);
-        if (!isWholeSnapshot(snapshot)) say("S11", `the snapshot of ${next}`);
+        if (!isValidSnapshot(snapshot)) report("S11", `the snapshot of ${next}`);
       }
     }
   }
@@ -108,7 +109,7 @@ export async function checkFlushedFiles(image: Image, found: Outcome): Promise<s
  * which it would be treated as stray. Partitions in `known` are exempt, because a test may have
  * corrupted their file (invariant `atomic-segment-changes`).
  */
-export function strayFaults({ files }: Image, known: readonly PartitionId[]): string[] {
+export function strayViolations({ files }: Image, known: readonly PartitionId[]): string[] {
   const directories = new Set(
     [...files.keys()].flatMap((path) => /^(.*)\/\d{20}\.log$/.exec(path)?.[1] ?? []),
   );
@@ -119,7 +120,9 @@ export function strayFaults({ files }: Image, known: readonly PartitionId[]): st
   }
   return [...directories]
     .filter((path) => parsePartitionDirectoryName(path.slice(path.lastIndexOf("/") + 1)) !== null)
-    .filter((path) => !isWhole(files.get(`${path}/${PARTITION_METADATA}`), decodePartitionMetadata))
+    .filter(
+      (path) => !isDecodable(files.get(`${path}/${PARTITION_METADATA}`), decodePartitionMetadata),
+    )
     .map((path) => `S15: ${path} holds a segment, and cannot say whose it is`);
 }
 
@@ -127,10 +130,10 @@ export function strayFaults({ files }: Image, known: readonly PartitionId[]): st
  * Checks that after a clean shutdown each log ends exactly at a batch boundary, without trailing
  * zeros. Kafka trusts the clean shutdown marker and appends at the end of the file.
  */
-export function cleanEndFaults({ files }: Image): string[] {
-  return [...files.keys()].flatMap((markPath) => {
-    if (!markPath.endsWith("/.kafka_cleanshutdown")) return [];
-    const logDirectory = markPath.slice(0, markPath.lastIndexOf("/"));
+export function cleanEndViolations({ files }: Image): string[] {
+  return [...files.keys()].flatMap((markerPath) => {
+    if (!markerPath.endsWith("/.kafka_cleanshutdown")) return [];
+    const logDirectory = markerPath.slice(0, markerPath.lastIndexOf("/"));
     const lastPaths = new Map<string, string>();
     for (const path of [...files.keys()].sort()) {
       const [, directory = "", name = ""] = /^(.*)\/([^/]+)\/\d{20}\.log$/.exec(path) ?? [];
@@ -171,7 +174,7 @@ async function areIndexesRight(
     `${directory}/${offsetFileName(base, suffix)}`;
   const file = await disk.open(path(".log"));
   const { indexes } = await scanIndexes(
-    { file, clock: new StillClock() },
+    { file, clock: new FrozenClock() },
     {
       baseOffset: base,
       endPosition: await file.size(),
@@ -206,7 +209,7 @@ function isTxnIndexRight(
     `${directory}/${offsetFileName(base, suffix)}`;
   const before = stored.get(path(".snapshot"));
   // The caller checks this snapshot separately, as part of the previous segment.
-  if (base > 0 && !isWholeSnapshot(before)) return true;
+  if (base > 0 && !isValidSnapshot(before)) return true;
   const producers =
     base === 0
       ? new ProducerState()
@@ -228,7 +231,7 @@ function isTxnIndexRight(
  * Checks that the leader epoch checkpoint matches the batches (invariant
  * `epoch-cache-matches-log`). The decoder already rejects epochs that do not increase.
  */
-async function epochFaults(
+async function epochViolations(
   disk: MemoryDisk,
   directory: string,
   segmentBases: readonly number[],
@@ -236,26 +239,28 @@ async function epochFaults(
   const stored = await loadLeaderEpochs(disk, directory);
   if (stored === null) return ["the leader epochs cannot be read"];
   const { epochs } = stored;
-  const faults: string[] = [];
+  const violations: string[] = [];
   let endOffset = 0;
   forEachBatch(disk, directory, segmentBases, (bytes, at) => {
     const offset = batchBaseOffset(bytes, at);
     const epoch = batchLeaderEpoch(bytes, at);
     endOffset = offset;
     if (epochs.epochAt(offset) !== epoch) {
-      faults.push(`offset ${offset} is of epoch ${epoch}, the file says ${epochs.epochAt(offset)}`);
+      violations.push(
+        `offset ${offset} is of epoch ${epoch}, the file says ${epochs.epochAt(offset)}`,
+      );
     }
   });
   if ((epochs.entries.at(-1)?.startOffset ?? 0) > endOffset)
-    faults.push("an epoch is past the end");
-  return faults;
+    violations.push("an epoch is past the end");
+  return violations;
 }
 
 /**
  * Checks that the producer snapshot from a clean shutdown covers all remaining batches (invariant
  * `producer-state-matches-log`).
  */
-async function producerFaults(
+async function producerViolations(
   disk: MemoryDisk,
   directory: string,
   files: { readonly segmentBases: readonly number[]; readonly snapshotOffsets: readonly number[] },
@@ -281,11 +286,11 @@ function isInSwap(path: string, directory: string): boolean {
   return path.startsWith(`${directory}/`) && path.endsWith(".swap");
 }
 
-function isWholeSnapshot(content: Buffer | undefined): boolean {
-  return isWhole(content, decodeProducerSnapshot);
+function isValidSnapshot(content: Buffer | undefined): boolean {
+  return isDecodable(content, decodeProducerSnapshot);
 }
 
-function isWhole(content: Buffer | undefined, decode: (content: Buffer) => unknown): boolean {
+function isDecodable(content: Buffer | undefined, decode: (content: Buffer) => unknown): boolean {
   if (content === undefined) return false;
   try {
     decode(content);
@@ -299,7 +304,7 @@ function isWhole(content: Buffer | undefined, decode: (content: Buffer) => unkno
 /**
  * Checks that no checkpointed offset exceeds the log end offset (invariant `log-offsets-ordered`).
  */
-function checkpointFaults(image: Image, { logs }: Outcome, appendedCount: number): string[] {
+function checkpointViolations(image: Image, { logs }: Outcome, appendedCount: number): string[] {
   const byKey = new Map([...logs.values()].map((log) => [log.key, log]));
   return [...image.files].flatMap(([path, content]) => {
     const name = /\/((?:recovery-point|log-start)-offset-checkpoint)$/.exec(path)?.[1];

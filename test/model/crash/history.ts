@@ -120,7 +120,7 @@ export interface ExpectedLog {
    * Target offset of a truncation in progress, which caps the offsets above. Infinity if there is
    * none.
    */
-  cutTo: number;
+  truncatingTo: number;
   /** Lower bound of the log start offset. `startMay` is the upper bound. */
   startMust: number;
   startMay: number;
@@ -137,7 +137,7 @@ export interface ExpectedLog {
    */
   movingTo: string | null;
   /** Offset of a deliberately corrupted batch that reads may reject, or null. */
-  damagedOffset: number | null;
+  corruptOffset: number | null;
 }
 
 /** Folds a sequence of facts into the state that must be recoverable after a crash. */
@@ -221,13 +221,13 @@ export class History {
       writtenEnd: 0,
       durableEnd: 0,
       safeEnd: 0,
-      cutTo: Infinity,
+      truncatingTo: Infinity,
       startMust: 0,
       startMay: 0,
       restartOffset: null,
       movedTo: null,
       movingTo: null,
-      damagedOffset: null,
+      corruptOffset: null,
     });
   }
 }
@@ -250,18 +250,18 @@ function applyToLog(log: ExpectedLog, fact: Exclude<LogFact, { readonly kind: "c
       markAborted(log.batches, fact.batch);
       return;
     case "marks":
-      log.writtenEnd = Math.min(fact.writtenEnd, log.cutTo);
-      log.durableEnd = Math.min(fact.flushedEnd, log.cutTo);
-      log.safeEnd = Math.max(log.safeEnd, Math.min(fact.safeEnd, log.cutTo));
+      log.writtenEnd = Math.min(fact.writtenEnd, log.truncatingTo);
+      log.durableEnd = Math.min(fact.flushedEnd, log.truncatingTo);
+      log.safeEnd = Math.max(log.safeEnd, Math.min(fact.safeEnd, log.truncatingTo));
       return;
     case "recovered":
     case "truncated":
       log.safeEnd = Math.min(log.safeEnd, fact.endOffset);
-      log.cutTo = Infinity;
+      log.truncatingTo = Infinity;
       log.batches = log.batches.filter(({ endOffset }) => endOffset <= fact.endOffset);
       return;
     case "truncating":
-      log.cutTo = fact.endOffset;
+      log.truncatingTo = fact.endOffset;
       log.writtenEnd = Math.min(log.writtenEnd, fact.endOffset);
       log.durableEnd = Math.min(log.durableEnd, fact.endOffset);
       log.safeEnd = Math.min(log.safeEnd, fact.endOffset);
@@ -273,12 +273,12 @@ function applyToLog(log: ExpectedLog, fact: Exclude<LogFact, { readonly kind: "c
       log.startMust = fact.offset;
       return;
     case "restarting":
-      log.writtenEnd = log.durableEnd = log.safeEnd = log.cutTo = 0;
+      log.writtenEnd = log.durableEnd = log.safeEnd = log.truncatingTo = 0;
       log.startMay = log.restartOffset = fact.offset;
       return;
     case "restarted":
       log.batches = [];
-      log.cutTo = Infinity;
+      log.truncatingTo = Infinity;
       log.startMust = fact.offset;
       log.restartOffset = null;
       return;
@@ -292,10 +292,10 @@ function applyToLog(log: ExpectedLog, fact: Exclude<LogFact, { readonly kind: "c
       log.movedTo = fact.path;
       return;
     case "damaged":
-      log.damagedOffset = fact.offset;
+      log.corruptOffset = fact.offset;
       return;
     case "repaired":
-      log.damagedOffset = null;
+      log.corruptOffset = null;
       return;
     case "deleting":
     case "deleted":

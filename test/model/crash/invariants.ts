@@ -11,53 +11,55 @@ import type { FoundLog, Outcome } from "./probe.ts";
 export function violationsOf(
   history: History,
   outcome: Outcome,
-  cut: "process" | "power",
+  crash: "process" | "power",
 ): string[] {
   return [
     ...outcome.violations,
     ...history.retries.map((what) => `S8: it had failed, and was made again: ${what}`),
-    ...[...history.logs.values()].flatMap((log) => logViolations(log, outcome, cut)),
+    ...[...history.logs.values()].flatMap((log) => logViolations(log, outcome, crash)),
     ...unknownLogs(history, outcome),
     ...cleanStopViolations(history, outcome),
     ...metadataViolations(history, outcome),
   ];
 }
 
-function logViolations(log: ExpectedLog, outcome: Outcome, cut: "process" | "power"): string[] {
+function logViolations(log: ExpectedLog, outcome: Outcome, crash: "process" | "power"): string[] {
   const found = outcome.logs.get(log.id.topicId);
   // Written data must be in the page cache, not in a buffer of the crashed process.
   const { id, surviving, safeLoss } =
-    cut === "process"
+    crash === "process"
       ? { id: "S7", surviving: log.writtenEnd, safeLoss: 0 }
       : { id: "S4", surviving: log.durableEnd, safeLoss: log.flushMessages - 1 };
-  const say = (text: string): string => `${text} (${log.key})`;
+  const withLogKey = (text: string): string => `${text} (${log.key})`;
   if (log.life === "deleted") {
-    return found === undefined ? [] : [say("S15: a deleted topic is back")];
+    return found === undefined ? [] : [withLogKey("S15: a deleted topic is back")];
   }
   if (found === undefined) {
     const isMissed = log.life === "live" && surviving > log.startMust;
-    return isMissed ? [say(`${id}: the log is gone, and ${surviving} had to survive`)] : [];
+    return isMissed ? [withLogKey(`${id}: the log is gone, and ${surviving} had to survive`)] : [];
   }
-  if (log.life === "deleting") return contentViolations(log, found).map(say);
-  const faults: string[] = [];
+  if (log.life === "deleting") return contentViolations(log, found).map(withLogKey);
+  const violations: string[] = [];
   if (found.endOffset < surviving) {
-    faults.push(`${id}: it ends at ${found.endOffset}, and ${surviving} had to survive`);
+    violations.push(`${id}: it ends at ${found.endOffset}, and ${surviving} had to survive`);
   }
   if (found.endOffset + safeLoss < log.safeEnd) {
-    faults.push(`S5: it ends at ${found.endOffset}, and ${log.safeEnd} counted as safe`);
+    violations.push(`S5: it ends at ${found.endOffset}, and ${log.safeEnd} counted as safe`);
   }
   if (found.flushedEnd !== found.endOffset) {
-    faults.push(`S5: it ends at ${found.endOffset}, flushed up to ${found.flushedEnd}`);
+    violations.push(`S5: it ends at ${found.endOffset}, flushed up to ${found.flushedEnd}`);
   }
   if (found.startOffset < log.startMust) {
-    faults.push(`S15: records from ${found.startOffset} to ${log.startMust} are back`);
+    violations.push(`S15: records from ${found.startOffset} to ${log.startMust} are back`);
   }
   if (found.startOffset > log.startMay && found.startOffset !== log.restartOffset) {
-    faults.push(`S13: it starts at ${found.startOffset}, at most ${log.startMay} was allowed`);
+    violations.push(`S13: it starts at ${found.startOffset}, at most ${log.startMay} was allowed`);
   }
-  return [...faults, ...moveViolations(log, found, outcome), ...contentViolations(log, found)].map(
-    say,
-  );
+  return [
+    ...violations,
+    ...moveViolations(log, found, outcome),
+    ...contentViolations(log, found),
+  ].map(withLogKey);
 }
 
 /**
@@ -69,14 +71,14 @@ function moveViolations(
   found: FoundLog,
   { moves }: Outcome,
 ): string[] {
-  const faults: string[] = [];
+  const violations: string[] = [];
   if (movedTo !== null && found.path !== movedTo) {
-    faults.push(`S15: it was moved to ${movedTo}, and lies in ${found.path}`);
+    violations.push(`S15: it was moved to ${movedTo}, and lies in ${found.path}`);
   }
   if (movingTo !== null && !moves.some(({ path }) => path === movingTo)) {
-    faults.push(`S15: the move to ${movingTo} had begun, and is forgotten`);
+    violations.push(`S15: the move to ${movingTo} had begun, and is forgotten`);
   }
-  return faults;
+  return violations;
 }
 
 /**
@@ -84,31 +86,31 @@ function moveViolations(
  * boundary.
  */
 function contentViolations(log: ExpectedLog, found: FoundLog): string[] {
-  const faults: string[] = [];
+  const violations: string[] = [];
   let endOffset = -1;
   for (const batch of found.batches) {
-    if (batch.offset < endOffset) faults.push(`S1: offset ${batch.offset} comes twice`);
+    if (batch.offset < endOffset) violations.push(`S1: offset ${batch.offset} comes twice`);
     endOffset = batch.endOffset;
   }
-  const isRefused = ({ offset }: KnownBatch): boolean =>
-    offset === log.damagedOffset && !found.batches.some((batch) => batch.offset === offset);
-  const expected = log.batches.filter((batch) => isWithin(batch, found) && !isRefused(batch));
-  const isEmptyAnew = found.batches.length === 0 && found.endOffset === log.restartOffset;
-  const isBorder =
-    isEmptyAnew ||
+  const isRejected = ({ offset }: KnownBatch): boolean =>
+    offset === log.corruptOffset && !found.batches.some((batch) => batch.offset === offset);
+  const expected = log.batches.filter((batch) => isWithin(batch, found) && !isRejected(batch));
+  const isFullyTruncated = found.batches.length === 0 && found.endOffset === log.restartOffset;
+  const isBoundary =
+    isFullyTruncated ||
     found.endOffset === found.startOffset ||
     log.batches.some((batch) => batch.endOffset === found.endOffset);
-  if (!isBorder) faults.push(`S3: no batch ends at ${found.endOffset}, where the log does`);
-  if (isEmptyAnew) return faults;
-  if (log.compacts) return [...faults, ...compactionViolations(expected, found)];
+  if (!isBoundary) violations.push(`S3: no batch ends at ${found.endOffset}, where the log does`);
+  if (isFullyTruncated) return violations;
+  if (log.compacts) return [...violations, ...compactionViolations(expected, found)];
   const count = Math.max(expected.length, found.batches.length);
   for (let index = 0; index < count; index += 1) {
     if (expected[index]?.digest === found.batches[index]?.digest) continue;
     const offset = expected[index]?.offset ?? found.batches[index]?.offset;
-    faults.push(`S3: offset ${offset} does not hold what was appended there`);
+    violations.push(`S3: offset ${offset} does not hold what was appended there`);
     break;
   }
-  return faults;
+  return violations;
 }
 
 /**
@@ -123,25 +125,25 @@ function compactionViolations(expected: readonly KnownBatch[], found: FoundLog):
   const kept = expected.filter(({ isControl, isAborted }) => !isControl && !isAborted);
   for (const { records } of kept)
     for (const { key, offset } of records) lastOffsets.set(key, offset);
-  const faults: string[] = [];
+  const violations: string[] = [];
   for (const { records } of kept) {
     for (const record of records) {
       const other = stored.get(record.offset);
       const isOld = lastOffsets.get(record.key) !== record.offset || record.value === null;
       const isBelow = record.offset < found.startOffset;
       if (other === undefined && !isOld && !isBelow) {
-        faults.push(`S14: offset ${record.offset}, the last of key ${record.key}, is gone`);
+        violations.push(`S14: offset ${record.offset}, the last of key ${record.key}, is gone`);
       }
       if (other !== undefined && (other.key !== record.key || other.value !== record.value)) {
-        faults.push(`S14: offset ${record.offset} holds another record`);
+        violations.push(`S14: offset ${record.offset} holds another record`);
       }
     }
   }
   const known = new Set(expected.flatMap(({ records }) => records.map(({ offset }) => offset)));
   for (const offset of stored.keys()) {
-    if (!known.has(offset)) faults.push(`S14: nobody has appended offset ${offset}`);
+    if (!known.has(offset)) violations.push(`S14: nobody has appended offset ${offset}`);
   }
-  return faults;
+  return violations;
 }
 
 function isWithin(batch: KnownBatch, found: FoundLog): boolean {
@@ -169,27 +171,30 @@ function cleanStopViolations({ cleanEpochs }: History, { cleanEpoch }: Outcome):
  */
 function metadataViolations(history: History, { metadata }: Outcome): string[] {
   if (metadata === null) return [];
-  const faults: string[] = [];
+  const violations: string[] = [];
   if (metadata.leaderEpoch <= history.ledEpoch) {
-    faults.push(`K7: epoch ${metadata.leaderEpoch} is led in again`);
+    violations.push(`K7: epoch ${metadata.leaderEpoch} is led in again`);
   }
   if (metadata.notedEnd < history.metadataNotedEnd) {
-    faults.push(`R10: ${metadata.notedEnd} is noted as durable, ${history.metadataNotedEnd} was`);
+    violations.push(
+      `R10: ${metadata.notedEnd} is noted as durable, ${history.metadataNotedEnd} was`,
+    );
   }
   const { batches } = metadata;
   for (const [index, known] of history.metadata.entries()) {
     const found = batches[index];
     if (found === undefined) {
       if (known.baseOffset < history.committedEnd) {
-        faults.push(`R12: what was committed at ${known.baseOffset} is gone`);
+        violations.push(`R12: what was committed at ${known.baseOffset} is gone`);
       }
       break;
     }
     if (found.baseOffset !== known.baseOffset || found.values.join() !== known.values.join()) {
-      faults.push(`K5: offset ${known.baseOffset} holds something else`);
+      violations.push(`K5: offset ${known.baseOffset} holds something else`);
       break;
     }
   }
-  if (batches.length > history.metadata.length) faults.push("K5: there is more than was proposed");
-  return faults;
+  if (batches.length > history.metadata.length)
+    violations.push("K5: there is more than was proposed");
+  return violations;
 }

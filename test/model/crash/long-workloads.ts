@@ -94,7 +94,7 @@ export const LONG_WORKLOADS: readonly Workload[] = [
     script: async (world) => {
       await world.start();
       const id = await world.create("t");
-      for (let life = 0; life < 3; life += 1) {
+      for (let run = 0; run < 3; run += 1) {
         for (let count = 0; count < 4; count += 1) {
           world.append(id, { valueBytes: 150, isIdempotent: true });
         }
@@ -154,13 +154,13 @@ export const LONG_WORKLOADS: readonly Workload[] = [
     setup: { ...ONE_DIRECTORY, hasMetadata: true },
     script: async (world) => {
       await world.start();
-      for (let life = 0; life < 2; life += 1) {
+      for (let run = 0; run < 2; run += 1) {
         for (let count = 0; count < 4; count += 1) {
-          world.propose([Buffer.from(`value ${life} ${count}`), Buffer.alloc(900, 65 + count)]);
+          world.propose([Buffer.from(`value ${run} ${count}`), Buffer.alloc(900, 65 + count)]);
           await world.steps(count);
         }
         await world.settle();
-        if (life === 0) await world.stop();
+        if (run === 0) await world.stop();
         else world.kill();
         await world.start();
       }
@@ -254,7 +254,7 @@ export const LONG_WORKLOADS: readonly Workload[] = [
         }
         await world.settle();
         // Let checkpointing, a compaction and the deletion of the replaced segments happen.
-        for (let turn = 0; turn < 6; turn += 1) await world.advance(20_000);
+        for (let step = 0; step < 6; step += 1) await world.advance(20_000);
       }
       world.append(id, { records: keyed("1", "end", 10) });
       await world.settle();
@@ -276,9 +276,9 @@ export const LONG_WORKLOADS: readonly Workload[] = [
         world.append(id, { records: keyed("c", `${count}`, count === 6 ? -1 : 20) });
       }
       world.append(id, { isTransactional: true, producer: 4, records: keyed("d", "open", 20) });
-      for (let turn = 0; turn < 6; turn += 1) await world.advance(20_000);
+      for (let step = 0; step < 6; step += 1) await world.advance(20_000);
       world.endTransaction(id, "commit", 4);
-      for (let turn = 0; turn < 6; turn += 1) await world.advance(20_000);
+      for (let step = 0; step < 6; step += 1) await world.advance(20_000);
     },
   },
   {

@@ -42,7 +42,7 @@ interface Row {
   readonly hashes: Set<string>;
   recordingCount: number;
   stateCount: number;
-  momentCount: number;
+  crashPointCount: number;
   exhaustedCount: number;
   violationCount: number;
 }
@@ -60,21 +60,21 @@ async function run(wantedStates: number): Promise<number> {
   try {
     await workers.run(
       tasks(() => hashes.size < wantedStates),
-      ({ id }, answer) => {
-        if (answer.kind !== "explored") return;
+      ({ id }, result) => {
+        if (result.kind !== "explored") return;
         const row = rows.get(id.name) ?? newRow();
         rows.set(id.name, row);
-        for (const hash of answer.hashes) {
+        for (const hash of result.hashes) {
           row.hashes.add(hash);
           hashes.add(hash);
         }
-        row.recordingCount += answer.recordingCount;
-        row.stateCount += answer.stateCount;
-        row.momentCount += answer.momentCount;
-        row.exhaustedCount += answer.exhaustedCount;
-        row.violationCount += answer.violations.length;
-        violations.push(...answer.violations);
-        for (const violation of answer.violations) report(violation);
+        row.recordingCount += result.recordingCount;
+        row.stateCount += result.stateCount;
+        row.crashPointCount += result.crashPointCount;
+        row.exhaustedCount += result.exhaustedCount;
+        row.violationCount += result.violations.length;
+        violations.push(...result.violations);
+        for (const violation of result.violations) report(violation);
       },
     );
   } finally {
@@ -96,21 +96,21 @@ async function run(wantedStates: number): Promise<number> {
 }
 
 function newRow(): Row {
-  const counts = { recordingCount: 0, stateCount: 0, momentCount: 0, exhaustedCount: 0 };
+  const counts = { recordingCount: 0, stateCount: 0, crashPointCount: 0, exhaustedCount: 0 };
   return { hashes: new Set(), violationCount: 0, ...counts };
 }
 
-function isExhausted({ momentCount, exhaustedCount }: Row): boolean {
-  return momentCount === exhaustedCount;
+function isExhausted({ crashPointCount, exhaustedCount }: Row): boolean {
+  return crashPointCount === exhaustedCount;
 }
 
 function textOf(row: Row): string {
-  const { recordingCount, stateCount, momentCount, exhaustedCount, violationCount } = row;
-  const how = isExhausted(row)
+  const { recordingCount, stateCount, crashPointCount, exhaustedCount, violationCount } = row;
+  const coverage = isExhausted(row)
     ? "exhaustive"
-    : `sampled (${momentCount - exhaustedCount} of ${momentCount} moments)`;
+    : `sampled (${crashPointCount - exhaustedCount} of ${crashPointCount} moments)`;
   return (
-    `${how}, ${recordingCount} traces, ${stateCount} states, ${row.hashes.size} distinct, ` +
+    `${coverage}, ${recordingCount} traces, ${stateCount} states, ${row.hashes.size} distinct, ` +
     `${violationCount} violations`
   );
 }

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { recordingNames } from "./recordings.ts";
 import { findSyncSites, type PlacedSite, rewrittenCopy } from "./sync-sites.ts";
-import type { Answer, MutateTask, RecordingId, Task } from "./worker.ts";
+import type { TaskResult, MutateTask, RecordingId, Task } from "./worker.ts";
 import { Workers } from "./workers.ts";
 
 /**
@@ -19,7 +19,7 @@ const MAX_STATES = 100_000;
 const FOUND_BY = "test/model/crash/found-by.json";
 
 type FoundBy = Record<string, string>;
-type Mutated = Extract<Answer, { readonly kind: "mutated" }>;
+type Mutated = Extract<TaskResult, { readonly kind: "mutated" }>;
 type Reach = Map<string, { readonly id: RecordingId; readonly eventCount: number }[]>;
 
 /**
@@ -41,23 +41,25 @@ export async function mutate(root: string, jobs: number, only: string | null): P
   const startedMs = performance.now();
   try {
     const run = async (tasks: readonly MutateTask[], isLastChance: boolean): Promise<void> => {
-      await workers.run(tasks.values(), (task, answer) => {
-        if (answer.kind !== "mutated") return;
-        if (answer.violation !== null) {
-          foundBy[task.site.id] = answer.violation.recording;
+      await workers.run(tasks.values(), (task, result) => {
+        if (result.kind !== "mutated") return;
+        if (result.violation !== null) {
+          foundBy[task.site.id] = result.violation.recording;
           if (process.env["UPDATE"] === "1") writeFoundBy(root, all, { ...before, ...foundBy });
         }
-        if (answer.violation === null && !isLastChance) return;
-        console.log(`${placeOf(sites, task)} -> ${verdictOf(task, answer).slice(0, 240)}`);
+        if (result.violation === null && !isLastChance) return;
+        console.log(
+          `${siteLocation(sites, task)} -> ${describeResult(task, result).slice(0, 240)}`,
+        );
       });
     };
     // Group the sites by recording, so that they share cached images.
     const known = sites
       .map((site) => ({ site, place: before[site.id] ?? "" }))
-      .filter(({ place }) => place !== "")
+      .filter(({ place: entry }) => entry !== "")
       .sort((a, b) => a.place.localeCompare(b.place));
     await run(
-      known.map(({ site, place }) => taskOf(site, [idOf(place)], isExact(place))),
+      known.map(({ site, place: entry }) => taskOf(site, [idOf(entry)], isExact(entry))),
       false,
     );
     const missed = sites.filter(({ id }) => foundBy[id] === undefined);
@@ -83,8 +85,8 @@ function readFoundBy(root: string): FoundBy {
 
 function writeFoundBy(root: string, sites: readonly PlacedSite[], foundBy: FoundBy): void {
   const entries = sites.flatMap(({ id }) => {
-    const place = foundBy[id];
-    return place === undefined ? [] : [[id, place] as const];
+    const entry = foundBy[id];
+    return entry === undefined ? [] : [[id, entry] as const];
   });
   const sorted = entries.sort(([a], [b]) => a.localeCompare(b));
   writeFileSync(join(root, FOUND_BY), `${JSON.stringify(Object.fromEntries(sorted), null, 2)}\n`);
@@ -99,12 +101,12 @@ function taskOf(
 }
 
 /** Whether a found-by entry names a seed. Without one it stands for all recoveries of that name. */
-function isExact(place: string): boolean {
-  return place.includes("@");
+function isExact(entry: string): boolean {
+  return entry.includes("@");
 }
 
-function idOf(place: string): RecordingId {
-  const [name = "", seed = "0"] = place.split("@");
+function idOf(entry: string): RecordingId {
+  const [name = "", seed = "0"] = entry.split("@");
   return { name, seed: Number(seed) };
 }
 
@@ -125,12 +127,12 @@ function idsOf({ id: siteId }: PlacedSite, reach: Reach, place = ""): RecordingI
   return ranked.sort((a, b) => a.place - b.place).map(({ id }) => id);
 }
 
-function placeOf(sites: readonly PlacedSite[], { site }: MutateTask): string {
+function siteLocation(sites: readonly PlacedSite[], { site }: MutateTask): string {
   const line = sites.find(({ id }) => id === site.id)?.line;
   return site.id.replace(" ", `:${line} `);
 }
 
-function verdictOf({ ids }: MutateTask, { violation, stateCount }: Mutated): string {
+function describeResult({ ids }: MutateTask, { violation, stateCount }: Mutated): string {
   if (violation !== null) {
     const { recording, state, texts } = violation;
     const [text = ""] = (texts[0] ?? "").split("\n");
@@ -146,11 +148,11 @@ async function reachOf(workers: Workers, names: readonly string[]): Promise<Reac
   const tasks: Extract<Task, { readonly kind: "reach" }>[] = names.flatMap((name) =>
     Array.from({ length: seedCountOf(name) }, (_, seed) => ({ kind: "reach", id: { name, seed } })),
   );
-  await workers.run(tasks.values(), ({ id }, answer) => {
-    if (answer.kind !== "reached") return;
-    for (const siteId of answer.siteIds) {
+  await workers.run(tasks.values(), ({ id }, result) => {
+    if (result.kind !== "reached") return;
+    for (const siteId of result.siteIds) {
       const found = reach.get(siteId) ?? [];
-      found.push({ id, eventCount: answer.eventCount });
+      found.push({ id, eventCount: result.eventCount });
       reach.set(siteId, found);
     }
   });

@@ -133,7 +133,7 @@ export class Node {
  * A clock that never advances and never fires timers, for recoveries in which timing does not
  * matter.
  */
-export class StillClock implements Clock {
+export class FrozenClock implements Clock {
   nowMs(): number {
     return 0;
   }

@@ -7,18 +7,18 @@ import { buildBatch } from "../../../src/protocol/records/batch-builder.ts";
 import { parsePartitionDirectoryName } from "../../../src/storage/format/file-names.ts";
 import type { Log } from "../../../src/storage/log/log.ts";
 import type { PartitionId } from "../../../src/storage/manager/log-manager.ts";
-import { readFaults, readLog } from "./reads.ts";
+import { readViolations, readLog } from "./reads.ts";
 import { Transactions } from "./transactions.ts";
 import {
   checkFiles,
   checkFlushedFiles,
-  cleanEndFaults,
+  cleanEndViolations,
   decodeOrNothing,
-  strayFaults,
+  strayViolations,
 } from "./file-invariants.ts";
 import { type KnownBatch, knownBatch } from "./history.ts";
 import { diskOf, hashOfKey, imageDifferences, imageKey, imageOf } from "./image.ts";
-import { Node, type Setup, StillClock, WALL_MS } from "./node.ts";
+import { Node, type Setup, FrozenClock, WALL_MS } from "./node.ts";
 import type { Image } from "./trace.ts";
 
 /** The contents of a partition's log after recovery. */
@@ -110,7 +110,7 @@ export class Prober {
 
   async #probe(image: Image): Promise<Outcome> {
     try {
-      const first = await life(image, this.#setup);
+      const first = await recover(image, this.#setup);
       const { found } = first;
       if (found.violations.length > 0) return found;
       const key = imageKey(first.image);
@@ -119,8 +119,8 @@ export class Prober {
       const violations = [
         ...next.violations,
         ...differences(found, next.found),
-        ...strayFaults(image, this.#setup.known ?? []),
-        ...cleanEndFaults(image),
+        ...strayViolations(image, this.#setup.known ?? []),
+        ...cleanEndViolations(image),
         ...(await checkFlushedFiles(image, found)),
       ];
       return { ...found, violations };
@@ -130,16 +130,16 @@ export class Prober {
   }
 
   async #successorOf(image: Image): Promise<Successor> {
-    const second = await life(image, this.#setup);
+    const second = await recover(image, this.#setup);
     const { found } = second;
     const violations = [...found.violations, ...fileDifferences(image, second.image)];
     if (found.violations.length > 0) return { found, violations };
     for (const [topicId, { log }] of second.logs) {
       const { key, batches } = must(found.logs.get(topicId), "all were read");
-      for (const text of await readFaults(log, batches)) violations.push(`${text} (${key})`);
+      for (const text of await readViolations(log, batches)) violations.push(`${text} (${key})`);
     }
     if (violations.length > 0) return { found, violations };
-    return { found, violations: await goOn(second, this.#setup) };
+    return { found, violations: await appendAndRestart(second, this.#setup) };
   }
 }
 
@@ -148,7 +148,7 @@ function textOf(error: unknown): string {
 }
 
 /** A node that has finished recovery, with what it found and the disk image at that point. */
-interface Life {
+interface RecoveredNode {
   readonly disk: MemoryDisk;
   readonly node: Node;
   readonly logs: Logs;
@@ -156,7 +156,7 @@ interface Life {
   readonly image: Image;
 }
 
-async function life(from: Image, setup: Setup): Promise<Life> {
+async function recover(from: Image, setup: Setup): Promise<RecoveredNode> {
   const disk = diskOf(from);
   const node = await start(disk, setup);
   const logs = await node.openAll();
@@ -166,7 +166,7 @@ async function life(from: Image, setup: Setup): Promise<Life> {
 }
 
 function start(disk: Disk, setup: Setup): Promise<Node> {
-  return Node.start({ disk, clock: new StillClock(), seed: "probe" }, setup);
+  return Node.start({ disk, clock: new FrozenClock(), seed: "probe" }, setup);
 }
 
 function metadataOf(
@@ -208,7 +208,7 @@ async function readAll(logs: Logs): Promise<Pick<Outcome, "violations" | "logs">
     const transactions = new Transactions();
     const batches = await readLog(log, transactions);
     if (log.logStartOffset === 0) {
-      for (const text of await transactions.faults(log)) violations.push(`${text} (${key})`);
+      for (const text of await transactions.violations(log)) violations.push(`${text} (${key})`);
     }
     found.set(topicId, {
       key,
@@ -234,7 +234,7 @@ function fileDifferences(first: Image, second: Image): string[] {
  * Checks that the logs read the same after a second recovery (invariant `recovery-is-idempotent`).
  */
 function differences(first: Outcome, second: Outcome): string[] {
-  const faults: string[] = [];
+  const violations: string[] = [];
   for (const [topicId, log] of first.logs) {
     const again = second.logs.get(topicId);
     const isSame =
@@ -242,17 +242,17 @@ function differences(first: Outcome, second: Outcome): string[] {
       again.endOffset === log.endOffset &&
       again.batches.length === log.batches.length &&
       again.batches.every(({ digest }, index) => digest === log.batches[index]?.digest);
-    if (!isSame) faults.push(`S6: after a second recovery ${log.key} holds something else`);
+    if (!isSame) violations.push(`S6: after a second recovery ${log.key} holds something else`);
   }
-  return faults;
+  return violations;
 }
 
 /**
  * Checks that each recovered log accepts an append and is unchanged after a clean shutdown and
  * restart.
  */
-async function goOn(
-  { disk, node, logs, image, found: before }: Life,
+async function appendAndRestart(
+  { disk, node, logs, image, found: before }: RecoveredNode,
   setup: Setup,
 ): Promise<string[]> {
   const appended: KnownBatch[] = [];
@@ -268,7 +268,7 @@ async function goOn(
   await node.close(7);
   const left = imageOf(disk, image);
   const violations = await checkFiles(left, before);
-  const { found: last } = await life(left, setup);
+  const { found: last } = await recover(left, setup);
   violations.push(...last.violations);
   // A shutdown is not clean if a partition directory was never opened, because it still needs
   // recovery.

@@ -19,8 +19,8 @@ export async function readLog(log: Log, transactions: Transactions): Promise<Kno
  * Checks that no read passes its `endOffset`, whether or not that is a batch boundary, or the log
  * end offset (invariant `read-only-committed`).
  */
-export async function readFaults(log: Log, batches: readonly KnownBatch[]): Promise<string[]> {
-  const faults: string[] = [];
+export async function readViolations(log: Log, batches: readonly KnownBatch[]): Promise<string[]> {
+  const violations: string[] = [];
   const middle = batches[Math.floor(batches.length / 2)];
   const last = batches.at(-1);
   const bounds = [
@@ -34,41 +34,47 @@ export async function readFaults(log: Log, batches: readonly KnownBatch[]): Prom
     const found: Buffer[] = [];
     for await (const bytes of batchesBelow(log, endOffset)) found.push(bytes);
     if (found.length !== expected) {
-      faults.push(`S18: below ${endOffset} are ${expected} batches, and ${found.length} are read`);
+      violations.push(
+        `S18: below ${endOffset} are ${expected} batches, and ${found.length} are read`,
+      );
     }
   }
   const { logEndOffset: offset } = log;
   const options = { endOffset: Infinity, maxBytes: 1 << 16, minOneBatch: true };
   const { records } = await log.read({ ...options, offset });
-  if (records.length > 0) faults.push(`S18: ${records.length} bytes are read beyond ${offset}`);
+  if (records.length > 0) violations.push(`S18: ${records.length} bytes are read beyond ${offset}`);
   try {
     await log.read({ ...options, offset: offset + 1 });
-    faults.push(`S18: a read at ${offset + 1} is answered, beyond the end`);
+    violations.push(`S18: a read at ${offset + 1} is answered, beyond the end`);
   } catch (error) {
     if (!(error instanceof KafkaError) || error.errorName !== "OFFSET_OUT_OF_RANGE") throw error;
   }
-  return faults;
+  return violations;
 }
 
 /**
  * Reads from `offset`, skipping ranges that the log reports as corrupt. Their batches are then
  * missing from the result.
  */
-async function readOver(log: Log, offset: number, endOffset: number): Promise<LogReadResult> {
+async function readSkippingCorruption(
+  log: Log,
+  offset: number,
+  endOffset: number,
+): Promise<LogReadResult> {
   try {
     return await log.read({ offset, endOffset, maxBytes: 1 << 16, minOneBatch: true });
   } catch (error) {
-    const stretch = log.corruptRanges.find(
+    const range = log.corruptRanges.find(
       (each) => each.offset <= offset && offset < each.endOffset,
     );
-    if (!(error instanceof KafkaError) || stretch === undefined) throw error;
-    return await readOver(log, stretch.endOffset, endOffset);
+    if (!(error instanceof KafkaError) || range === undefined) throw error;
+    return await readSkippingCorruption(log, range.endOffset, endOffset);
   }
 }
 
 async function* batchesBelow(log: Log, endOffset: number): AsyncGenerator<Buffer> {
   for (let offset = log.logStartOffset; offset < endOffset;) {
-    const slice = await readOver(log, offset, endOffset);
+    const slice = await readSkippingCorruption(log, offset, endOffset);
     // A compacted log may end in a gap. In other logs, the comparison with the history finds
     // missing batches.
     if (slice.records.length === 0) return;

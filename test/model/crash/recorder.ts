@@ -329,7 +329,7 @@ function caller(what: string): () => string {
     const frame = (error.stack ?? "")
       .split("\n")
       .find((line) => /\/src\/(storage|raft)\//.test(line));
-    const place = /at (?:async )?(?:(\S+) .*)?\/(src\/[^:]+:\d+)/.exec(frame ?? "");
-    return place === null ? what : `${what} (${place[1] ?? "?"}, ${place[2] ?? "?"})`;
+    const site = /at (?:async )?(?:(\S+) .*)?\/(src\/[^:]+:\d+)/.exec(frame ?? "");
+    return site === null ? what : `${what} (${site[1] ?? "?"}, ${site[2] ?? "?"})`;
   };
 }

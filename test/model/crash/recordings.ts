@@ -2,7 +2,7 @@ import { must } from "../../../src/base/assert.ts";
 import { randomBelow, type Random, SeededRandom } from "../../../src/base/random.ts";
 import { choicesOf } from "./choices.ts";
 import type { Fact } from "./history.ts";
-import { momentsOf } from "./moments.ts";
+import { crashPointsOf } from "./crash-points.ts";
 import { newestOf, PowerModel } from "./power-model.ts";
 import type { Image, TraceEvent } from "./trace.ts";
 import type { Workload } from "./workload.ts";
@@ -78,13 +78,13 @@ export async function* record(name: string, seed: number, oneIn = 1): AsyncGener
   if (isRecovery(name)) {
     yield* recoveries(workload, name, oneIn);
   } else if (name.endsWith(AFTER_CRASH)) {
-    yield { name, seed, ...(await livesAfterCrashes(workload, seed)) };
+    yield { name, seed, ...(await runWithCrashes(workload, seed)) };
   } else {
-    yield { name, seed, world: await firstLife(workload, seed, Infinity), firstEvent: 0 };
+    yield { name, seed, world: await firstRun(workload, seed, Infinity), firstEvent: 0 };
   }
 }
 
-async function firstLife(workload: Workload, seed: number, stopAt: number): Promise<World> {
+async function firstRun(workload: Workload, seed: number, stopAt: number): Promise<World> {
   const world = await worldOf(workload, seed);
   world.stopAt = stopAt;
   await unlessInterrupted(workload.script(world));
@@ -93,17 +93,18 @@ async function firstLife(workload: Workload, seed: number, stopAt: number): Prom
 
 /** Creates the world for a workload. Everything that its `prepare` step wrote is durable. */
 async function worldOf(workload: Workload, seed: number): Promise<World> {
-  const { setup, prepare, damage, damaged } = workload;
+  const { setup, prepare, corrupt, corruptBatch } = workload;
   const random = scheduleOf(seed);
   if (prepare === undefined) return new World(setup, { random });
   const world = new World(setup, { random: null });
   await prepare(world);
   const { events } = world.trace;
   const model = modelAfter(world.base, events);
-  const damages: Fact[] = damaged === undefined ? [] : [{ kind: "damaged", ...damaged }];
-  const facts = [...factsOf(events), { kind: "crash", of: "power" } as const, ...damages];
+  const corruptions: Fact[] =
+    corruptBatch === undefined ? [] : [{ kind: "damaged", ...corruptBatch }];
+  const facts = [...factsOf(events), { kind: "crash", of: "power" } as const, ...corruptions];
   const prepared = model.image(model.pending, newestOf(model.pending));
-  const image = damage === undefined ? prepared : damage(prepared);
+  const image = corrupt === undefined ? prepared : corrupt(prepared);
   return new World(setup, { random, after: { image, facts } });
 }
 
@@ -117,12 +118,15 @@ async function* recoveries(
   oneIn: number,
 ): AsyncGenerator<Recording> {
   const limit = limitOf(name);
-  const world = await firstLife(workload, 0, Infinity);
+  const world = await firstRun(workload, 0, Infinity);
   const known = new Set<string>();
   let seed = -1;
-  for (const { at, facts, states } of momentsOf({ name, seed: 0, world, firstEvent: 0 }, limit)) {
+  for (const { at, facts, states } of crashPointsOf(
+    { name, seed: 0, world, firstEvent: 0 },
+    limit,
+  )) {
     for (const state of states) {
-      if (state.cut === "process") continue;
+      if (state.crash === "process") continue;
       // The same image can recur with different guarantees, so the number of facts is part of the
       // key.
       const key = `${state.key} ${facts.length}`;
@@ -139,7 +143,7 @@ async function* recoveries(
     }
     seed += 1;
     if (seed % oneIn !== 0) continue;
-    const killed = await firstLife(workload, 0, at + 1);
+    const killed = await firstRun(workload, 0, at + 1);
     killed.stopAt = Infinity;
     killed.kill();
     const firstEvent = killed.trace.events.length;
@@ -165,12 +169,12 @@ async function recoveryOf(world: World, workload: Workload): Promise<void> {
  * Crashes a workload one to three times, each at a random event of the previous run. Only the last
  * run is explored.
  */
-async function livesAfterCrashes(
+async function runWithCrashes(
   workload: Workload,
   seed: number,
 ): Promise<Pick<Recording, "world" | "firstEvent">> {
   const random = new SeededRandom(`${workload.name} ${seed}`);
-  let world = await firstLife(workload, seed, Infinity);
+  let world = await firstRun(workload, seed, Infinity);
   let firstEvent = 0;
   const crashCount = must([1, 1, 1, 2, 2, 3][randomBelow(random, 6)], "one of six");
   for (let crash = 0; crash < crashCount; crash += 1) {
@@ -179,20 +183,25 @@ async function livesAfterCrashes(
     if (crash === 0 && randomBelow(random, 4) === 0) {
       // Rerun up to that event and kill the process, so that the next one finds the page cache
       // intact.
-      world = await firstLife(workload, seed, at);
+      world = await firstRun(workload, seed, at);
       world.stopAt = Infinity;
       world.kill();
       firstEvent = world.trace.events.length;
     } else {
-      world = cutPower(workload, world, at, random);
+      world = afterPowerLoss(workload, world, at, random);
       firstEvent = 0;
     }
-    await lifeAfterCrash(world, random);
+    await runAfterCrash(world, random);
   }
   return { world, firstEvent };
 }
 
-function cutPower(workload: Workload, world: World, eventCount: number, random: Random): World {
+function afterPowerLoss(
+  workload: Workload,
+  world: World,
+  eventCount: number,
+  random: Random,
+): World {
   const events = world.trace.events.slice(0, eventCount);
   const model = modelAfter(world.base, events);
   const { pending } = model;
@@ -217,7 +226,7 @@ function factsOf(events: readonly TraceEvent[]): Fact[] {
 }
 
 /** Starts the node, appends to all logs, and sometimes shuts down cleanly. */
-async function lifeAfterCrash(world: World, random: Random): Promise<void> {
+async function runAfterCrash(world: World, random: Random): Promise<void> {
   await world.start();
   for (const { id } of world.logs) {
     world.append(id, { isIdempotent: true });

@@ -60,7 +60,7 @@ function withFlippedMetadata(image: Image): Image {
  * Flips one bit of the second batch, in a segment that recovery does not scan (rule
  * `repair-from-replica`).
  */
-function withRottenBatch(image: Image): Image {
+function withCorruptBatch(image: Image): Image {
   const path = "/data/t-0/00000000000000000000.log";
   const content = Buffer.from(must(image.files.get(path), "there is a segment"));
   const at = batchSizeBytes(content) + BATCH_OVERHEAD + 5;
@@ -360,7 +360,7 @@ export const SHORT_WORKLOADS: readonly Workload[] = [
     },
     // Let a compaction and the deletion of the replaced segments happen.
     script: after(async (world) => {
-      for (let turn = 0; turn < 5; turn += 1) await world.advance(20_000);
+      for (let step = 0; step < 5; step += 1) await world.advance(20_000);
     }),
   },
   {
@@ -383,7 +383,7 @@ export const SHORT_WORKLOADS: readonly Workload[] = [
       await world.stop();
     },
     script: after(async (world) => {
-      for (let turn = 0; turn < 3; turn += 1) await world.advance(20_000);
+      for (let step = 0; step < 3; step += 1) await world.advance(20_000);
     }),
   },
   {
@@ -418,7 +418,7 @@ export const SHORT_WORKLOADS: readonly Workload[] = [
     kind: "short",
     setup: { ...setupOf({}), known: [FIRST_PARTITION] },
     prepare: prepared(1),
-    damage: withFlippedMetadata,
+    corrupt: withFlippedMetadata,
     script: after((world, id) => {
       world.append(id);
       return Promise.resolve();
@@ -429,8 +429,8 @@ export const SHORT_WORKLOADS: readonly Workload[] = [
     kind: "short",
     setup: setupOf({}),
     prepare: prepared(5),
-    damage: withRottenBatch,
-    damaged: { topicId: FIRST_PARTITION.topicId, offset: 1 },
+    corrupt: withCorruptBatch,
+    corruptBatch: { topicId: FIRST_PARTITION.topicId, offset: 1 },
     script: after((world, id) => world.repair(id, 1)),
   },
   moved("short-move", "/one", "/two"),

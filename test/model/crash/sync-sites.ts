@@ -75,10 +75,10 @@ export function findSyncSites(root: string): PlacedSite[] {
       if (!isLeaf && !isShared && !isHelped) return;
       if (declaration !== null && saysNotSynced(declaration, call)) return;
       const line = file.getLineAndCharacterOfPosition(call.expression.getEnd()).line + 1;
-      const place = `${relative(root, file.fileName)} ${ownerText(call)} ${calleeText(call)}`;
-      const count = (counts.get(place) ?? 0) + 1;
-      counts.set(place, count);
-      const id = count === 1 ? place : `${place} (${count})`;
+      const baseId = `${relative(root, file.fileName)} ${ownerText(call)} ${calleeText(call)}`;
+      const count = (counts.get(baseId) ?? 0) + 1;
+      counts.set(baseId, count);
+      const id = count === 1 ? baseId : `${baseId} (${count})`;
       if (QUORUM_SITES.has(id)) return;
       const range = { start: call.getStart(), end: call.getEnd() };
       sites.push({ id, isSkipped: isLeaf || isShared, path: file.fileName, line, ...range });

@@ -35,8 +35,8 @@ export class Transactions {
    * (invariant `last-stable-offset-valid`). A compacted log may list aborted transactions whose
    * batches are gone.
    */
-  async faults(log: Log): Promise<string[]> {
-    const faults: string[] = [];
+  async violations(log: Log): Promise<string[]> {
+    const violations: string[] = [];
     const { logEndOffset } = log;
     const listed = await log.abortedTransactions(0, logEndOffset);
     const found = listed.map(({ producerId, firstOffset }) => `${producerId} from ${firstOffset}`);
@@ -44,11 +44,11 @@ export class Transactions {
       ? this.#aborted.every((text) => found.includes(text))
       : found.join() === this.#aborted.join();
     if (!isRight) {
-      faults.push(`X6: aborted were ${this.#aborted.join()}, listed are ${found.join()}`);
+      violations.push(`X6: aborted were ${this.#aborted.join()}, listed are ${found.join()}`);
     }
     const oldest = this.#open.size === 0 ? null : Math.min(...this.#open.values());
     const unstable = log.firstUnstableOffset(logEndOffset);
-    if (unstable !== oldest) faults.push(`X7: ${unstable} counts as unstable, ${oldest} is`);
-    return faults;
+    if (unstable !== oldest) violations.push(`X7: ${unstable} counts as unstable, ${oldest} is`);
+    return violations;
   }
 }

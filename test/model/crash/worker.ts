@@ -44,14 +44,14 @@ export interface MutateTask {
   readonly maxStates: number;
 }
 
-export type Answer =
+export type TaskResult =
   | ({ readonly kind: "explored"; readonly hashes: readonly string[] } & Omit<Findings, "hashes">)
   | { readonly kind: "reached"; readonly siteIds: readonly string[]; readonly eventCount: number }
   | { readonly kind: "mutated"; readonly stateCount: number; readonly violation: Violation | null };
 
 /** The message that a worker sends after each task. */
 export interface Report {
-  readonly answer: Answer;
+  readonly result: TaskResult;
   /** The worker's total CPU time so far. */
   readonly cpuMs: number;
 }
@@ -75,7 +75,7 @@ function proberOf({ name }: RecordingId): Prober {
   return found;
 }
 
-export async function perform(task: Task): Promise<Answer> {
+export async function perform(task: Task): Promise<TaskResult> {
   switch (task.kind) {
     case "explore": {
       const { id, state, oneIn } = task;
@@ -112,7 +112,7 @@ async function exploreAll(
   return findings;
 }
 
-async function reach({ id }: Extract<Task, { readonly kind: "reach" }>): Promise<Answer> {
+async function reach({ id }: Extract<Task, { readonly kind: "reach" }>): Promise<TaskResult> {
   const recordings = record(id.name, id.seed);
   let eventCount = 0;
   const siteIds = new Set<string>();
@@ -126,9 +126,9 @@ async function reach({ id }: Extract<Task, { readonly kind: "reach" }>): Promise
   return { kind: "reached", siteIds: [...siteIds], eventCount };
 }
 
-async function mutate(task: MutateTask): Promise<Answer> {
+async function mutate(task: MutateTask): Promise<TaskResult> {
   const findings = noFindings();
-  const found = (violation: Violation | null): Answer => {
+  const found = (violation: Violation | null): TaskResult => {
     return { kind: "mutated", stateCount: findings.stateCount, violation };
   };
   // Breadth first: a few states at many crash points find a violation sooner than all states at
@@ -184,7 +184,7 @@ if (process.send !== undefined) {
   process.on("disconnect", () => process.exit());
   process.on("message", (task: Task) => {
     perform(task).then(
-      (answer) => process.send?.({ answer, cpuMs: cpuMs() } satisfies Report),
+      (result) => process.send?.({ result, cpuMs: cpuMs() } satisfies Report),
       (error: unknown) => {
         console.error(error);
         process.exit(1);

@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { join } from "node:path";
-import type { Answer, Report, Task } from "./worker.ts";
+import type { TaskResult, Report, Task } from "./worker.ts";
 
 /** A pool of worker processes, each of which runs one task at a time. */
 export class Workers {
@@ -20,14 +20,14 @@ export class Workers {
   /** Runs all tasks on the pool. Rejects if a worker exits. */
   async run<T extends Task>(
     tasks: Iterator<T>,
-    onAnswer: (task: T, answer: Answer) => void,
+    onResult: (task: T, result: TaskResult) => void,
   ): Promise<void> {
     await Promise.all(
       this.#children.map(async (child) => {
         for (let next = tasks.next(); next.done !== true; next = tasks.next()) {
-          const { answer, cpuMs } = await ask(child, next.value);
+          const { result, cpuMs } = await runTask(child, next.value);
           this.#cpuMs.set(child, cpuMs);
-          onAnswer(next.value, answer);
+          onResult(next.value, result);
         }
       }),
     );
@@ -43,7 +43,7 @@ export class Workers {
   }
 }
 
-function ask(child: ChildProcess, task: Task): Promise<Report> {
+function runTask(child: ChildProcess, task: Task): Promise<Report> {
   return new Promise((resolve, reject) => {
     const onExit = (code: number | null): void =>
       reject(new Error(`a worker has ended (${code}) with ${JSON.stringify(task)}`));

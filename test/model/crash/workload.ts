@@ -25,9 +25,9 @@ export interface Workload {
    */
   readonly prepare?: Script;
   /** Corrupts the image that `prepare` left. */
-  readonly damage?: (image: Image) => Image;
+  readonly corrupt?: (image: Image) => Image;
   /** The batch that `corrupt` corrupts. Reads may reject it until it is repaired. */
-  readonly damaged?: { readonly topicId: Uuid; readonly offset: number };
+  readonly corruptBatch?: { readonly topicId: Uuid; readonly offset: number };
   readonly script: Script;
   /**
    * Set for a short workload with too many recoveries to explore each. Its recoveries are sampled

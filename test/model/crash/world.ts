@@ -69,7 +69,7 @@ export class World {
   #topicCount: number;
   #committedEnd = 0;
   #epoch: number;
-  #life: number;
+  #generation: number;
   #sequences = new Map<string, number>();
   /** The leader epoch in the quorum-state file being written, or 0 if none is. */
   #votedEpoch = 0;
@@ -98,8 +98,8 @@ export class World {
       .filter(({ life }) => life !== "deleted")
       .map(({ id, life }) => ({ id, isDeleting: life === "deleting" }));
     this.#topicCount = history.logs.size;
-    this.#life = 100 * this.earlierFacts.filter(({ kind }) => kind === "crash").length;
-    this.#epoch = this.#life;
+    this.#generation = 100 * this.earlierFacts.filter(({ kind }) => kind === "crash").length;
+    this.#epoch = this.#generation;
     this.disk = new RecordingDisk(this.base);
     this.#watchEpochs();
   }
@@ -142,7 +142,7 @@ export class World {
   /** Starts the node and opens the logs of all topics that have not been deleted. */
   async start(): Promise<void> {
     this.#epoch += 1;
-    this.#life += 1;
+    this.#generation += 1;
     this.#sequences = new Map();
     this.#note({ kind: "starting" });
     const ports = { disk: this.disk, clock: this.#clock, seed: `node-${this.#epoch}` };
@@ -230,7 +230,7 @@ export class World {
     const records = options.records ?? [
       { key: Buffer.from("key"), value: this.#value(valueBytes) },
     ];
-    const producerId = 10 * this.#life + producer;
+    const producerId = 10 * this.#generation + producer;
     const key = `${id.topicId} ${producerId}`;
     const baseSequence = this.#sequences.get(key) ?? 0;
     const hasProducer = isIdempotent || isTransactional;
@@ -250,7 +250,7 @@ export class World {
     this.#append(id, {
       timestampMs: this.#clock.wallMs(),
       records: [{ key, value: Buffer.alloc(6) }],
-      producerId: 10 * this.#life + producer,
+      producerId: 10 * this.#generation + producer,
       producerEpoch: 0,
       isTransactional: true,
       isControl: true,
@@ -300,7 +300,7 @@ export class World {
     await this.run(this.log(id).truncateTo(endOffset));
     this.#note({ kind: "truncated", topicId, endOffset: this.log(id).logEndOffset });
     // Switch to new producer ids, since the old ones would have to resend their truncated batches.
-    this.#life += 1;
+    this.#generation += 1;
   }
 
   async restartAt(id: PartitionId, offset: number): Promise<void> {
@@ -308,7 +308,7 @@ export class World {
     this.#note({ kind: "restarting", topicId, offset });
     await this.run(this.log(id).truncateFullyAndStartAt(offset));
     this.#note({ kind: "restarted", topicId, offset });
-    this.#life += 1;
+    this.#generation += 1;
   }
 
   /**
@@ -430,10 +430,10 @@ export class World {
     for (const [topicId, open] of this.#logs) {
       const { writtenEndOffset: writtenEnd, flushedEndOffset: flushedEnd } = open.log;
       const { safeEndOffset: safeEnd } = open.log;
-      const marks = { writtenEnd, flushedEnd, safeEnd };
-      if (marksOf(open) === marksOf(marks)) continue;
-      Object.assign(open, marks);
-      this.#note({ kind: "marks", topicId, ...marks });
+      const offsets = { writtenEnd, flushedEnd, safeEnd };
+      if (offsetsKey(open) === offsetsKey(offsets)) continue;
+      Object.assign(open, offsets);
+      this.#note({ kind: "marks", topicId, ...offsets });
     }
     const committedEnd = this.#node?.raft?.highWatermark ?? this.#committedEnd;
     if (committedEnd === this.#committedEnd) return;
@@ -454,7 +454,7 @@ export class World {
   }
 }
 
-function marksOf({ writtenEnd, flushedEnd, safeEnd }: Omit<OpenLog, "id" | "log">): string {
+function offsetsKey({ writtenEnd, flushedEnd, safeEnd }: Omit<OpenLog, "id" | "log">): string {
   return `${writtenEnd} ${flushedEnd} ${safeEnd}`;
 }
 

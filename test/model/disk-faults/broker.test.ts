@@ -55,8 +55,8 @@ async function world(folder: string) {
     const count = linesAbout(target, "faults of the disk are active");
     writeFaults(rules);
     process.kill(target.pid, "SIGHUP");
-    const hasSaid = (): boolean => linesAbout(target, "faults of the disk are active") > count;
-    await until(hasSaid, "the new rules hold");
+    const hasLogged = (): boolean => linesAbout(target, "faults of the disk are active") > count;
+    await until(hasLogged, "the new rules hold");
   };
   const inB = existsSync(join(b, `${TOPIC}-0`)) ? 0 : 1;
   const client = await connect(broker);
@@ -74,7 +74,7 @@ function linesAbout(broker: BrokerProcess, text: string): number {
  * Waits until a send succeeds. The fault matrix, which runs on simulated time, checks how soon that
  * happens.
  */
-function healed(send: () => Promise<string>): Promise<void> {
+function waitForRecovery(send: () => Promise<string>): Promise<void> {
   return until(async () => (await send()) === "acked", "room has healed the directory");
 }
 
@@ -82,15 +82,15 @@ test("a full directory refuses, the other serves, and room heals it", async () =
   await withTemporaryFolder(async (folder) => {
     const { broker, producer, acked, send, setFaults, b, inA, inB } = await world(folder);
     expect([await send(inA), await send(inB)]).toEqual(["acked", "acked"]);
-    const noRoom = { kind: "error", code: "ENOSPC" };
+    const diskFull = { kind: "error", code: "ENOSPC" };
     await setFaults(broker, [
-      { operation: ["writev", "create", "mkdir"], path: `${b}/**`, sticky: true, fault: noRoom },
+      { operation: ["writev", "create", "mkdir"], path: `${b}/**`, sticky: true, fault: diskFull },
     ]);
     expect(await send(inB)).toContain("Disk error");
     expect(await send(inA)).toBe("acked");
     expect(await send(inB)).toContain("Disk error");
     await setFaults(broker, []);
-    await healed(() => send(inB));
+    await waitForRecovery(() => send(inB));
     const entries = await readTopic(kafkaClient(broker.bootstrap), TOPIC);
     expect(entries.map(({ value }) => value)).toEqual(expect.arrayContaining(acked));
     await producer.disconnect();
@@ -134,9 +134,9 @@ test("a directory that had no room for the start is served when there is some", 
     expect([await at.send(inA), await at.send(inB)]).toEqual(["acked", "acked"]);
     await at.producer.disconnect();
     expect(await at.broker.stop()).toBe(0);
-    const noRoom = { kind: "error", code: "ENOSPC" };
+    const diskFull = { kind: "error", code: "ENOSPC" };
     at.writeFaults([
-      { operation: ["lock", "create"], path: `${b}/**`, sticky: true, fault: noRoom },
+      { operation: ["lock", "create"], path: `${b}/**`, sticky: true, fault: diskFull },
     ]);
     const broker = await at.start();
     expect(broker.output).toContain("Free up disk space and");
@@ -144,7 +144,7 @@ test("a directory that had no room for the start is served when there is some", 
     expect(await send(inA)).toBe("acked");
     expect(await send(inB)).not.toBe("acked");
     await at.setFaults(broker, []);
-    await healed(() => send(inB));
+    await waitForRecovery(() => send(inB));
     const entries = await readTopic(kafkaClient(broker.bootstrap), TOPIC);
     expect(entries.map(({ value }) => value)).toEqual(expect.arrayContaining(at.acked));
     await producer.disconnect();

@@ -30,7 +30,7 @@ export type FaultName = (typeof FAULTS)[number];
 /**
  * Rules for the device below the page cache: the disk filled up between a write and its writeback.
  */
-const ROOM_TAKEN: readonly NewFaultRule[] = [
+const DEVICE_FULL: readonly NewFaultRule[] = [
   {
     operations: ["writev"],
     times: Infinity,
@@ -39,16 +39,16 @@ const ROOM_TAKEN: readonly NewFaultRule[] = [
   { operations: ["create", "mkdir"], times: Infinity, fault: { kind: "error", code: "ENOSPC" } },
 ];
 
-export interface Verdict {
+export interface RunResult {
   readonly outcome: string;
   readonly violations: readonly string[];
 }
 
 /** Number of script steps to run after the fault. */
 const STEPS_AFTER = 12;
-const ROOM_COMES_AFTER_MS = 3_000;
+const SPACE_FREED_AFTER_MS = 3_000;
 /** Time after space is freed within which all partitions must be served again. */
-const HEALS_WITHIN_MS = 5_000;
+const RECOVERS_WITHIN_MS = 5_000;
 /** Time allowed for trying every partition once. */
 const SERVES_WITHIN_MS = 1_000;
 
@@ -66,7 +66,7 @@ export class FaultRun {
   #firedCount = 0;
   #stepsAfter = 0;
   /** Time at which space was freed. Null before that, or if the fault is not a full disk. */
-  #roomMs: number | null = null;
+  #spaceFreedMs: number | null = null;
   #outcome = "borne";
 
   constructor(target: Target, fault: FaultName) {
@@ -76,16 +76,16 @@ export class FaultRun {
     this.#workload = new Workload(this.#machine, () => this.#afterStep());
   }
 
-  async run(): Promise<Verdict> {
+  async run(): Promise<RunResult> {
     const onRejection = (reason: unknown): void => {
       this.#violations.push(`the process died: ${String(reason)}`);
     };
     process.on("unhandledRejection", onRejection);
     try {
-      this.#breakSoon(this.#machine.disk);
-      this.#machine.onBoot = (disk) => this.#breakSoon(disk);
+      this.#armFault(this.#machine.disk);
+      this.#machine.onBoot = (disk) => this.#armFault(disk);
       await this.#workload.run();
-      await this.#judge();
+      await this.#checkAfterPowerLoss();
     } catch (error) {
       this.#violations.push(
         error instanceof Error ? (error.stack ?? error.message) : String(error),
@@ -97,7 +97,7 @@ export class FaultRun {
     return { outcome: this.#outcome, violations: this.#violations };
   }
 
-  #breakSoon(disk: FaultyDisk): void {
+  #armFault(disk: FaultyDisk): void {
     const isTime = this.#machine.bootCount === this.#target.boot && this.#firedCount === 0;
     disk.setRules(isTime ? [this.#rule()] : []);
     disk.setFaultListener((_rule, call) => this.#onFault(call));
@@ -129,17 +129,17 @@ export class FaultRun {
   #onFault({ operation, path }: DiskCall): void {
     this.#firedCount += 1;
     if (this.#fault === "room taken") {
-      this.#machine.faultyPlatter.setRules(ROOM_TAKEN);
+      this.#machine.faultyDevice.setRules(DEVICE_FULL);
     } else if (operation === "datasync" || operation === "syncDir") {
       this.#failedSyncs.add(`${this.#machine.processCount} ${path}`);
       if (this.#failedSyncs.size === 1) this.#machine.record((call) => this.#onCall(call));
     }
-    if (this.#firedCount > 1 || !this.#heals()) return;
+    if (this.#firedCount > 1 || !this.#isRecoverable()) return;
     const { clock } = this.#machine;
-    clock.after(ROOM_COMES_AFTER_MS, () => {
+    clock.after(SPACE_FREED_AFTER_MS, () => {
       this.#machine.disk.setRules([]);
-      this.#machine.faultyPlatter.setRules([]);
-      this.#roomMs = clock.nowMs();
+      this.#machine.faultyDevice.setRules([]);
+      this.#spaceFreedMs = clock.nowMs();
     });
   }
 
@@ -147,7 +147,7 @@ export class FaultRun {
    * Whether the directory must recover on its own once space is freed. A failed fsync is final,
    * whatever its error (rule `fsync-failure-is-final`).
    */
-  #heals(): boolean {
+  #isRecoverable(): boolean {
     if (this.#fault === "room taken") return true;
     const { fault } = this.#rule();
     const code = fault.kind === "error" || fault.kind === "shortWrite" ? fault.code : "";
@@ -158,25 +158,25 @@ export class FaultRun {
     if (this.#firedCount === 0) return;
     this.#stepsAfter += 1;
     if (this.#stepsAfter === 1) await this.#afterFault();
-    if (this.#stepsAfter === STEPS_AFTER / 2) await this.#othersServe();
+    if (this.#stepsAfter === STEPS_AFTER / 2) await this.#checkOtherDirectory();
     if (this.#stepsAfter === STEPS_AFTER) this.#workload.isOver = true;
   }
 
   async #afterFault(): Promise<void> {
-    if (this.#heals()) {
-      await this.#healing();
+    if (this.#isRecoverable()) {
+      await this.#checkRecovery();
       return;
     }
-    const { life } = this.#workload;
-    if (life === null) {
-      if (this.#workload.refusedStartCount === 0) return;
+    const { running } = this.#workload;
+    if (running === null) {
+      if (this.#workload.failedStartCount === 0) return;
       // The metadata log's directory failed at startup. Restart, as a process supervisor would.
       this.#outcome = "start refused";
       this.#machine.disk.setRules([]);
       await this.#workload.start();
       return;
     }
-    const offline = life.manager.directories.filter(({ isOnline }) => !isOnline);
+    const offline = running.manager.directories.filter(({ isOnline }) => !isOnline);
     // The whole directory must go offline, not only the affected log (rule
     // `fsync-failure-is-final`).
     const broken = DIRECTORIES.find((each) => isIn(this.#target.path, each));
@@ -192,57 +192,58 @@ export class FaultRun {
   /**
    * Waits until space is freed, then checks that the same process serves all partitions in time.
    */
-  async #healing(): Promise<void> {
+  async #checkRecovery(): Promise<void> {
     const machine = this.#machine;
-    if (this.#roomMs === null) await machine.pass(ROOM_COMES_AFTER_MS);
-    const roomMs = must(this.#roomMs, "room has come");
-    if (this.#workload.refusedStartCount > 0) {
+    if (this.#spaceFreedMs === null) await machine.pass(SPACE_FREED_AFTER_MS);
+    const spaceFreedMs = must(this.#spaceFreedMs, "room has come");
+    if (this.#workload.failedStartCount > 0) {
       this.#violations.push("no room refused the start");
       return;
     }
     // If the fault hit a shutdown, no process is running.
-    if (this.#workload.life === null) return;
-    await machine.pass(Math.max(0, roomMs + HEALS_WITHIN_MS - machine.clock.nowMs()));
-    const offline = this.#workload.life.manager.directories.filter(({ isOnline }) => !isOnline);
+    if (this.#workload.running === null) return;
+    await machine.pass(Math.max(0, spaceFreedMs + RECOVERS_WITHIN_MS - machine.clock.nowMs()));
+    const offline = this.#workload.running.manager.directories.filter(({ isOnline }) => !isOnline);
     for (const { path } of offline) this.#violations.push(`no room keeps ${path} offline`);
-    const why = await this.#workload.serves();
-    if (why !== null) this.#violations.push(`not healed within ${HEALS_WITHIN_MS} ms: ${why}`);
-    const tookMs = machine.clock.nowMs() - roomMs;
-    if (tookMs > HEALS_WITHIN_MS + SERVES_WITHIN_MS) {
+    const problem = await this.#workload.serves();
+    if (problem !== null)
+      this.#violations.push(`not healed within ${RECOVERS_WITHIN_MS} ms: ${problem}`);
+    const tookMs = machine.clock.nowMs() - spaceFreedMs;
+    if (tookMs > RECOVERS_WITHIN_MS + SERVES_WITHIN_MS) {
       this.#violations.push(`healed only ${tookMs} ms after there was room`);
     }
     this.#outcome = "healed";
   }
 
   /** Checks that a failed directory does not affect the other one. */
-  async #othersServe(): Promise<void> {
+  async #checkOtherDirectory(): Promise<void> {
     const { path } = this.#target;
     const other = DIRECTORIES.find((each) => !isIn(path, each));
-    const { life } = this.#workload;
-    if (other === undefined || life === null) return;
-    const state = life.manager.directories.find((each) => each.path === other);
+    const { running } = this.#workload;
+    if (other === undefined || running === null) return;
+    const state = running.manager.directories.find((each) => each.path === other);
     if (state?.isOnline !== true) this.#violations.push(`${other} is offline as well`);
-    const why = await this.#workload.serves(other);
-    if (why !== null) this.#violations.push(`the other directory does not serve: ${why}`);
+    const problem = await this.#workload.serves(other);
+    if (problem !== null) this.#violations.push(`the other directory does not serve: ${problem}`);
   }
 
   /**
    * Simulates a power loss, restarts on a healthy disk, and checks that all acknowledged data
    * survived.
    */
-  async #judge(): Promise<void> {
+  async #checkAfterPowerLoss(): Promise<void> {
     const workload = this.#workload;
     for (const bug of workload.bugs) {
       this.#violations.push(bug instanceof Error ? (bug.stack ?? bug.message) : String(bug));
     }
-    await workload.cutPower();
+    await workload.powerOff();
     this.#machine.disk.setRules([]);
     await workload.start();
-    for (const shelf of workload.shelves) await workload.open(shelf);
+    for (const partition of workload.partitions) await workload.open(partition);
     const missing = await workload.missing();
     if (missing.length > 0) this.#violations.push(`acknowledged and lost: ${missing.join(", ")}`);
-    const why = await workload.serves();
-    if (why !== null) this.#violations.push(`not well after a restart: ${why}`);
+    const problem = await workload.serves();
+    if (problem !== null) this.#violations.push(`not well after a restart: ${problem}`);
   }
 }
 

@@ -24,7 +24,7 @@ const CLEANER = {
 /**
  * The storage layer of one process: the log manager, and the metadata log in the first directory.
  */
-export interface Life {
+export interface StorageProcess {
   readonly manager: LogManager;
   readonly raft: RaftDriver;
   readonly timers: TimerQueue;
@@ -48,10 +48,10 @@ export class StuckError extends Error {
  * on top of that. It outlives its processes.
  */
 export class Machine {
-  readonly platter = new MemoryDisk();
+  readonly device = new MemoryDisk();
   readonly clock = new ManualClock();
   /** Injects faults between the page cache and the device. */
-  readonly faultyPlatter = new FaultyDisk({ disk: this.platter, clock: this.clock });
+  readonly faultyDevice = new FaultyDisk({ disk: this.device, clock: this.clock });
   /** The disk that the current process uses. */
   disk: FaultyDisk;
   /** Called with the new disk after each power loss. */
@@ -83,36 +83,36 @@ export class Machine {
   /**
    * Opens the log directories and the metadata log as the broker does, and fails in the same cases.
    */
-  async start(): Promise<Life> {
+  async start(): Promise<StorageProcess> {
     this.#processCount += 1;
     const { clock, disk } = this;
-    const life = await this.run(
+    const running = await this.run(
       startWhenDiskHasSpace(
         { clock, disk, logger: SILENT_LOGGER },
         { directory: DIRECTORIES[0], isWanted: () => true },
         () => this.#start(new TimerQueue(clock)),
       ),
     );
-    return must(life, "it is wanted");
+    return must(running, "it is wanted");
   }
 
   /** Shuts the process down cleanly. */
-  async stop(life: Life): Promise<void> {
-    await this.run(life.raft.close());
-    await this.run(life.manager.close(1));
-    life.timers.close();
+  async stop(running: StorageProcess): Promise<void> {
+    await this.run(running.raft.close());
+    await this.run(running.manager.close(1));
+    running.timers.close();
   }
 
   /** Simulates a power loss and a reboot. Unsynced data is lost. */
-  async cutPower(): Promise<void> {
-    await this.turns(20);
+  async powerOff(): Promise<void> {
+    await this.ticks(20);
     // Cut the old process off from the device.
     this.disk.setRecorder(null);
     this.disk.setFaultListener(() => undefined);
     this.disk.setRules([{ times: Infinity, fault: { kind: "error", code: "ENXIO" } }]);
     this.disk = this.#boot();
     this.onBoot(this.disk);
-    await this.turns(20);
+    await this.ticks(20);
   }
 
   /** Advances simulated time in steps of one second. */
@@ -122,8 +122,8 @@ export class Machine {
     }
   }
 
-  async turns(count: number): Promise<void> {
-    for (let turn = 0; turn < count; turn += 1) await eventLoopTick();
+  async ticks(count: number): Promise<void> {
+    for (let tick = 0; tick < count; tick += 1) await eventLoopTick();
   }
 
   /**
@@ -131,13 +131,13 @@ export class Machine {
    */
   async run<T>(promise: Promise<T>): Promise<T> {
     const state = { isSettled: false };
-    const mark = (): void => {
+    const settle = (): void => {
       state.isSettled = true;
     };
-    promise.then(mark, mark);
+    promise.then(settle, settle);
     const startMs = this.clock.nowMs();
     while (this.clock.nowMs() - startMs < STUCK_AFTER_MS) {
-      for (let turn = 0; turn < 50; turn += 1) {
+      for (let tick = 0; tick < 50; tick += 1) {
         await eventLoopTick();
         if (state.isSettled) return promise;
       }
@@ -146,7 +146,7 @@ export class Machine {
     throw new StuckError("a promise did not settle", { cause: new Error().stack });
   }
 
-  async #start(timers: TimerQueue): Promise<Life> {
+  async #start(timers: TimerQueue): Promise<StorageProcess> {
     const { clock, disk } = this;
     const logger = SILENT_LOGGER;
     const random = new SeededRandom(this.#processCount);
@@ -189,10 +189,10 @@ export class Machine {
   #boot(): FaultyDisk {
     this.#bootCount += 1;
     // A dead process's locks are released.
-    this.platter.freeLocks();
+    this.device.freeLocks();
     const { clock } = this;
     const cache = new VolatileDisk(
-      { disk: this.faultyPlatter, clock, random: new SeededRandom(3) },
+      { disk: this.faultyDevice, clock, random: new SeededRandom(3) },
       { directories: DIRECTORIES, ageMs: Infinity, capacityBytes: Infinity },
     );
     const disk = new FaultyDisk({ disk: cache, clock });

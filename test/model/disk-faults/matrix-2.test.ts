@@ -1,4 +1,4 @@
 import { describe } from "vitest";
-import { describeList } from "./matrix.ts";
+import { describeMatrix } from "./matrix.ts";
 
-describe("every call that changes the disk may fail (R9, S8)", () => describeList(1));
+describe("every call that changes the disk may fail (R9, S8)", () => describeMatrix(1));

@@ -42,7 +42,7 @@ async function recordCalls(): Promise<RecordedCall[]> {
   expect(workload.bugs).toEqual([]);
   const recorded = [...calls];
   await workload.start();
-  for (const shelf of workload.shelves) await workload.open(shelf);
+  for (const partition of workload.partitions) await workload.open(partition);
   expect(await workload.missing()).toEqual([]);
   expect(await workload.serves()).toBeNull();
   return recorded;
@@ -110,7 +110,7 @@ function canHave({ operation }: Target, fault: FaultName): boolean {
 }
 
 /** Declares the tests of one part of the matrix. `part` counts from 0. */
-export async function describeList(part: number): Promise<void> {
+export async function describeMatrix(part: number): Promise<void> {
   const calls = await recordCalls();
   const targets = targetsOf(calls);
 
@@ -130,9 +130,9 @@ export async function describeList(part: number): Promise<void> {
   for (const { name, target, fault } of lines) {
     test(name, async () => {
       const { outcome, violations } = await new FaultRun(target, fault).run();
-      const verdict = violations.length === 0 ? outcome : "VIOLATION";
-      outcomes.set(verdict, (outcomes.get(verdict) ?? 0) + 1);
-      process.stdout.write(`${name} | ${verdict}\n`);
+      const result = violations.length === 0 ? outcome : "VIOLATION";
+      outcomes.set(result, (outcomes.get(result) ?? 0) + 1);
+      process.stdout.write(`${name} | ${result}\n`);
       expect(violations).toEqual([]);
     });
   }

@@ -6,7 +6,7 @@ import ts from "typescript";
 export interface SourceSite {
   /** File, function and operation, as in "segment.ts datasync datasync". */
   readonly id: string;
-  readonly place: string;
+  readonly location: string;
 }
 
 const FILE_OPERATIONS = new Set(["writev", "datasync", "truncate"]);
@@ -45,7 +45,7 @@ function sitesOf(path: string, name: string): SourceSite[] {
     if (operation !== null) {
       const { line } = source.getLineAndCharacterOfPosition(node.getStart());
       const id = `${name} ${functionAround(node)} ${operation}`;
-      sites.push({ id, place: `${path}:${line + 1}` });
+      sites.push({ id, location: `${path}:${line + 1}` });
     }
     ts.forEachChild(node, visit);
   };

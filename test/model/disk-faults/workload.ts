@@ -10,7 +10,7 @@ import type { Log } from "../../../src/storage/log/log.ts";
 import { DEFAULT_LOG_CONFIG, type LogConfig } from "../../../src/storage/segment/log-config.ts";
 import { DirectoryError, type PartitionId } from "../../../src/storage/manager/log-manager.ts";
 import { repairLog } from "../../../src/storage/cleaner/log-repair.ts";
-import { DIRECTORIES, type Life, type Machine } from "./machine.ts";
+import { DIRECTORIES, type StorageProcess, type Machine } from "./machine.ts";
 
 const CONFIG: LogConfig = {
   ...DEFAULT_LOG_CONFIG,
@@ -34,7 +34,7 @@ const PRODUCER_ID = 7;
 export type Stage = "first start" | "service" | "cuts" | "stop" | "restart" | "recovery";
 
 /** One of the workload's partitions, with its producer state and acknowledged records. */
-interface Shelf {
+interface TestPartition {
   readonly id: PartitionId;
   readonly config: LogConfig;
   /** Acknowledged values by offset. Tracked only for topics that never delete records. */
@@ -55,15 +55,15 @@ function uuid(index: number): Uuid {
  */
 export class Workload {
   readonly machine: Machine;
-  readonly shelves: Shelf[] = [];
+  readonly partitions: TestPartition[] = [];
   /** The values committed to the metadata log. */
   readonly ackedMetadata = new Set<string>();
   /** Errors that a disk fault cannot explain. */
   readonly bugs: unknown[] = [];
-  refusedStartCount = 0;
+  failedStartCount = 0;
   /** When set, the remaining steps are skipped. */
   isOver = false;
-  life: Life | null = null;
+  running: StorageProcess | null = null;
   /** The current stage of the script. */
   stage: Stage = "first start";
   readonly #afterStep: () => Promise<void>;
@@ -79,16 +79,16 @@ export class Workload {
       ["d", CONFIG],
     ] as const;
     for (const [topic, config] of kinds) {
-      for (const partitionIndex of [0, 1]) this.#shelf(topic, partitionIndex, config);
+      for (const partitionIndex of [0, 1]) this.#addPartition(topic, partitionIndex, config);
     }
   }
 
   async run(): Promise<void> {
     await this.#step(async () => {
       await this.start();
-      this.life?.manager.finishStart();
+      this.running?.manager.finishStart();
     });
-    for (const shelf of this.shelves) await this.#step(() => this.open(shelf));
+    for (const partition of this.partitions) await this.#step(() => this.open(partition));
     this.stage = "service";
     for (let round = 0; round < 5; round += 1) {
       for (const topic of ["t", "d"]) await this.#appendAll(topic);
@@ -107,9 +107,9 @@ export class Workload {
     this.stage = "stop";
     await this.#step(() => this.stop());
     this.stage = "restart";
-    await this.#secondLife();
+    await this.#secondRun();
     this.stage = "recovery";
-    await this.#thirdLife();
+    await this.#thirdRun();
   }
 
   /**
@@ -117,10 +117,10 @@ export class Workload {
    * problem, or null.
    */
   async serves(directory?: string): Promise<string | null> {
-    if (this.life === null) return null;
-    for (const shelf of this.shelves) {
-      if (shelf.log === null) await this.open(shelf).catch(() => undefined);
-      const { log, id } = shelf;
+    if (this.running === null) return null;
+    for (const partition of this.partitions) {
+      if (partition.log === null) await this.open(partition).catch(() => undefined);
+      const { log, id } = partition;
       const name = `${id.topic}-${id.partitionIndex}`;
       if (log === null) {
         if (directory === undefined) return `${name} cannot be opened`;
@@ -130,7 +130,7 @@ export class Workload {
       if (log.failure !== null) return `${name}: ${log.failure.message}`;
       if (id.topic === "t") {
         try {
-          await this.append(shelf);
+          await this.append(partition);
         } catch (error) {
           return `${name} takes nothing: ${String(error)}`;
         }
@@ -141,29 +141,31 @@ export class Workload {
 
   async start(): Promise<void> {
     try {
-      this.life = await this.machine.start();
+      this.running = await this.machine.start();
     } catch (error) {
-      this.life = null;
-      this.refusedStartCount += 1;
+      this.running = null;
+      this.failedStartCount += 1;
       throw error;
     }
   }
 
-  async open(shelf: Shelf): Promise<void> {
-    if (this.life === null) return;
-    shelf.log = await this.machine.run(this.life.manager.openLog(shelf.id, shelf.config));
+  async open(partition: TestPartition): Promise<void> {
+    if (this.running === null) return;
+    partition.log = await this.machine.run(
+      this.running.manager.openLog(partition.id, partition.config),
+    );
   }
 
-  async append(shelf: Shelf, batch: Partial<NewBatch> = {}): Promise<void> {
-    const { log } = shelf;
+  async append(partition: TestPartition, batch: Partial<NewBatch> = {}): Promise<void> {
+    const { log } = partition;
     if (log === null) return;
     this.#valueCount += 1;
     const value = `value-${this.#valueCount}`.padEnd(60, ".");
     const bytes = buildBatch({
       timestampMs: WALL_MS,
       producerId: PRODUCER_ID,
-      producerEpoch: shelf.producerEpoch,
-      baseSequence: shelf.sequence,
+      producerEpoch: partition.producerEpoch,
+      baseSequence: partition.sequence,
       records: [{ key: null, value: Buffer.from(value) }],
       ...batch,
     });
@@ -171,41 +173,41 @@ export class Workload {
       leaderEpoch: 0,
       origin: batch.isControl === true ? "coordinator" : "client",
     });
-    shelf.sequence += 1;
+    partition.sequence += 1;
     try {
       await this.machine.run(log.flush());
     } catch (error) {
       // The batch may or may not be stored, so start a new producer epoch instead of retrying.
-      this.#beginEpoch(shelf);
+      this.#beginEpoch(partition);
       throw error;
     }
-    if (shelf.id.topic === "t") shelf.acked.set(baseOffset, value);
+    if (partition.id.topic === "t") partition.acked.set(baseOffset, value);
   }
 
   async propose(): Promise<void> {
-    if (this.life === null) return;
+    if (this.running === null) return;
     this.#valueCount += 1;
     const value = `metadata-${this.#valueCount}`;
-    const { raft } = this.life;
+    const { raft } = this.running;
     await this.machine.run(raft.append(raft.leader.leaderEpoch, [Buffer.from(value)]).committed);
     this.ackedMetadata.add(value);
   }
 
   async stop(): Promise<void> {
-    const { life } = this;
-    this.#forgetLife();
-    if (life !== null) await this.machine.stop(life);
+    const { running } = this;
+    this.#forgetProcess();
+    if (running !== null) await this.machine.stop(running);
   }
 
-  async cutPower(): Promise<void> {
-    this.#forgetLife();
-    await this.machine.cutPower();
+  async powerOff(): Promise<void> {
+    this.#forgetProcess();
+    await this.machine.powerOff();
   }
 
   /** Returns the acknowledged records and metadata values that are missing. */
   async missing(): Promise<string[]> {
     const missing: string[] = [];
-    for (const { id, log, acked } of this.shelves) {
+    for (const { id, log, acked } of this.partitions) {
       if (acked.size === 0) continue;
       const name = `${id.topic}-${id.partitionIndex}`;
       if (log === null) {
@@ -218,85 +220,87 @@ export class Workload {
       }
     }
     for (const value of this.ackedMetadata) {
-      if (this.life?.committed.has(value) !== true) missing.push(value);
+      if (this.running?.committed.has(value) !== true) missing.push(value);
     }
     return missing;
   }
 
   async #transactions(): Promise<void> {
-    for (const shelf of this.#of("x")) {
+    for (const partition of this.#of("x")) {
       for (const isAbort of [true, false, true]) {
-        await this.#step(() => this.append(shelf, { isTransactional: true }));
-        await this.#step(() => this.append(shelf, { isTransactional: true }));
-        await this.#step(() => this.#endTransaction(shelf, isAbort));
+        await this.#step(() => this.append(partition, { isTransactional: true }));
+        await this.#step(() => this.append(partition, { isTransactional: true }));
+        await this.#step(() => this.#endTransaction(partition, isAbort));
       }
     }
   }
 
-  async #endTransaction(shelf: Shelf, isAbort: boolean): Promise<void> {
+  async #endTransaction(partition: TestPartition, isAbort: boolean): Promise<void> {
     const key = Buffer.from([0, 0, 0, isAbort ? 0 : 1]);
     const record = { key, value: Buffer.alloc(6) };
-    await this.append(shelf, {
+    await this.append(partition, {
       isTransactional: true,
       isControl: true,
       baseSequence: -1,
       records: [record],
     });
-    shelf.sequence -= 1;
+    partition.sequence -= 1;
   }
 
   async #compaction(): Promise<void> {
     for (let round = 0; round < 6; round += 1) {
-      for (const shelf of this.#of("c")) {
-        await this.#step(() => this.append(shelf, { records: [keyed(round % 3)] }));
+      for (const partition of this.#of("c")) {
+        await this.#step(() => this.append(partition, { records: [keyed(round % 3)] }));
       }
     }
-    for (const shelf of this.#of("c")) {
-      await this.#step(() => this.append(shelf, { isTransactional: true, records: [keyed(1)] }));
-      await this.#step(() => this.#endTransaction(shelf, true));
+    for (const partition of this.#of("c")) {
+      await this.#step(() =>
+        this.append(partition, { isTransactional: true, records: [keyed(1)] }),
+      );
+      await this.#step(() => this.#endTransaction(partition, true));
       for (let round = 0; round < 3; round += 1) {
-        await this.#step(() => this.append(shelf, { records: [keyed(round)] }));
+        await this.#step(() => this.append(partition, { records: [keyed(round)] }));
       }
     }
-    for (let look = 0; look < 4; look += 1) await this.#pass(1_000);
+    for (let pass = 0; pass < 4; pass += 1) await this.#pass(1_000);
   }
 
   async #structure(): Promise<void> {
     const { machine } = this;
-    for (const shelf of this.#of("x")) {
+    for (const partition of this.#of("x")) {
       await this.#step(async () => {
-        if (shelf.log === null) return;
-        shelf.log.rollSegment();
-        await this.append(shelf);
+        if (partition.log === null) return;
+        partition.log.rollSegment();
+        await this.append(partition);
       });
       await this.#step(async () => {
-        if (shelf.log === null || this.life === null) return;
-        await machine.run(shelf.log.advanceLogStartOffset(4));
-        await machine.run(this.life.manager.checkpointLogStart(shelf.log));
-        await machine.run(shelf.log.removeSegmentsBelow(5, "retention"));
+        if (partition.log === null || this.running === null) return;
+        await machine.run(partition.log.advanceLogStartOffset(4));
+        await machine.run(this.running.manager.checkpointLogStart(partition.log));
+        await machine.run(partition.log.removeSegmentsBelow(5, "retention"));
       });
       await this.#step(async () => {
-        if (shelf.log === null) return;
-        await machine.run(shelf.log.truncateTo(Math.max(shelf.log.logEndOffset - 5, 0)));
+        if (partition.log === null) return;
+        await machine.run(partition.log.truncateTo(Math.max(partition.log.logEndOffset - 5, 0)));
       });
       await this.#step(async () => {
-        this.#beginEpoch(shelf);
-        await this.append(shelf);
+        this.#beginEpoch(partition);
+        await this.append(partition);
       });
       await this.#step(async () => {
-        if (shelf.log === null) return;
-        await machine.run(shelf.log.truncateFullyAndStartAt(100));
+        if (partition.log === null) return;
+        await machine.run(partition.log.truncateFullyAndStartAt(100));
       });
-      await this.#step(() => this.append(shelf));
+      await this.#step(() => this.append(partition));
     }
   }
 
   /** Marks a batch as corrupt and repairs it, as if from another replica. */
   async #repairs(): Promise<void> {
-    for (const shelf of this.#of("d")) await this.#step(() => this.#repair(shelf));
+    for (const partition of this.#of("d")) await this.#step(() => this.#repair(partition));
   }
 
-  async #repair({ log }: Shelf): Promise<void> {
+  async #repair({ log }: TestPartition): Promise<void> {
     const segment = log?.segments.list.find(({ state }) => state === "inactive");
     if (log === null || segment === undefined) return;
     const { machine } = this;
@@ -304,8 +308,8 @@ export class Workload {
     const options = { offset, endOffset: log.logEndOffset, maxBytes: 1, minOneBatch: true };
     const found = await machine.run(log.read(options));
     const { records, nextOffset: endOffset } = found;
-    const place = { position: 0, endPosition: records.length, offset, endOffset };
-    segment.corruptRanges.add({ ...place, reason: "a bit has rotten" });
+    const range = { position: 0, endPosition: records.length, offset, endOffset };
+    segment.corruptRanges.add({ ...range, reason: "a bit has rotten" });
     const { clock, disk } = machine;
     await machine.run(repairLog({ clock, disk }, log, () => Promise.resolve(found)));
   }
@@ -314,87 +318,87 @@ export class Workload {
    * Moves logs to the other directory while retention removes a segment that was already copied.
    */
   async #moves(): Promise<void> {
-    for (const shelf of this.#of("x")) {
-      for (let round = 0; round < 8; round += 1) await this.#step(() => this.append(shelf));
-      await this.#step(() => this.#move(shelf));
-      await this.#step(() => this.append(shelf));
+    for (const partition of this.#of("x")) {
+      for (let round = 0; round < 8; round += 1) await this.#step(() => this.append(partition));
+      await this.#step(() => this.#move(partition));
+      await this.#step(() => this.append(partition));
     }
   }
 
-  async #move(shelf: Shelf): Promise<void> {
-    const { machine, life } = this;
-    const { log, id } = shelf;
-    if (log === null || life === null) return;
+  async #move(partition: TestPartition): Promise<void> {
+    const { machine, running } = this;
+    const { log, id } = partition;
+    if (log === null || running === null) return;
     const other = DIRECTORIES.find((each) => !log.directory.startsWith(`${each}/`));
-    const move = await machine.run(life.manager.beginMove(id, must(other, "there are two")));
+    const move = await machine.run(running.manager.beginMove(id, must(other, "there are two")));
     try {
       await machine.run(move.copy());
       const second = must(log.segments.list[1], "it has several segments").baseOffset;
       await machine.run(log.advanceLogStartOffset(second));
       await machine.run(log.removeSegmentsBelow(second, "retention"));
-      shelf.log = null;
+      partition.log = null;
       const served = { highWatermark: () => log.logEndOffset, assign: () => Promise.resolve() };
-      shelf.log = await machine.run(move.complete(served));
+      partition.log = await machine.run(move.complete(served));
     } catch (error) {
       await machine.run(move.abort());
       // Reopen the log in its original directory, if that is still online.
-      if (shelf.log === null) await this.open(shelf);
+      if (partition.log === null) await this.open(partition);
       throw error;
     }
   }
 
   async #deletion(): Promise<void> {
-    for (const shelf of this.#of("d")) {
+    for (const partition of this.#of("d")) {
       await this.#step(async () => {
-        if (this.life === null) return;
-        const { topic, partitionIndex } = shelf.id;
-        shelf.log = null;
-        await this.machine.run(this.life.manager.deleteLog(topic, partitionIndex));
-        await this.machine.turns(60);
+        if (this.running === null) return;
+        const { topic, partitionIndex } = partition.id;
+        partition.log = null;
+        await this.machine.run(this.running.manager.deleteLog(topic, partitionIndex));
+        await this.machine.ticks(60);
       });
-      const again = this.#shelf("d", shelf.id.partitionIndex, CONFIG);
-      this.shelves.splice(this.shelves.indexOf(shelf), 1);
+      const again = this.#addPartition("d", partition.id.partitionIndex, CONFIG);
+      this.partitions.splice(this.partitions.indexOf(partition), 1);
       await this.#step(() => this.open(again));
       await this.#step(() => this.append(again));
     }
   }
 
   /** The second run: starts after a clean shutdown and ends in a power loss. */
-  async #secondLife(): Promise<void> {
+  async #secondRun(): Promise<void> {
     await this.#step(() => this.start());
-    for (const shelf of this.shelves) await this.#step(() => this.open(shelf));
-    this.life?.manager.finishStart();
+    for (const partition of this.partitions) await this.#step(() => this.open(partition));
+    this.running?.manager.finishStart();
     // Write several segments past the recovery point.
     for (let round = 0; round < 5; round += 1) await this.#appendAll("t");
     for (const topic of ["x", "c"]) await this.#appendAll(topic);
     await this.#step(() => this.propose());
-    for (const shelf of this.#of("d")) await this.#step(() => this.#deleteUnsynced(shelf));
-    await this.#step(() => this.cutPower());
+    for (const partition of this.#of("d")) await this.#step(() => this.#deleteUnsynced(partition));
+    await this.#step(() => this.powerOff());
     this.#tearTails();
   }
 
   /** Durably advances the log start offset past a record that was never fsynced. */
-  async #deleteUnsynced({ log }: Shelf): Promise<void> {
-    if (log === null || this.life === null) return;
+  async #deleteUnsynced({ log }: TestPartition): Promise<void> {
+    if (log === null || this.running === null) return;
     log.updateConfig({ ...CONFIG, flushMessages: Infinity });
     const batch = buildBatch({ timestampMs: WALL_MS, records: [keyed(0)] });
     log.append(batch, { leaderEpoch: 0, origin: "client" });
     await this.machine.run(log.advanceLogStartOffset(log.logEndOffset));
-    await this.machine.run(this.life.manager.checkpointLogStart(log));
+    await this.machine.run(this.running.manager.checkpointLogStart(log));
   }
 
   /**
    * The third run: recovers from the power loss and leaves topic x unopened, as if it had been
    * deleted.
    */
-  async #thirdLife(): Promise<void> {
+  async #thirdRun(): Promise<void> {
     await this.#step(() => this.start());
-    for (const shelf of this.shelves) {
-      if (shelf.id.topic !== "x") await this.#step(() => this.open(shelf));
+    for (const partition of this.partitions) {
+      if (partition.id.topic !== "x") await this.#step(() => this.open(partition));
     }
     await this.#step(async () => {
-      this.life?.manager.finishStart();
-      await this.machine.turns(200);
+      this.running?.manager.finishStart();
+      await this.machine.ticks(200);
     });
     for (const topic of ["t", "c"]) await this.#appendAll(topic);
     await this.#step(() => this.stop());
@@ -405,14 +409,14 @@ export class Workload {
    * torn segment after it, and flips a bit in topic c's partition.metadata.
    */
   #tearTails(): void {
-    for (const [path, bytes] of this.machine.platter.files()) {
+    for (const [path, bytes] of this.machine.device.files()) {
       if (!/\/c-\d\/partition\.metadata$/.test(path) || bytes.length === 0) continue;
       const at = bytes.length - 2;
       const flipped = Buffer.from([bytes.readUInt8(at) ^ 1]);
-      this.machine.platter.openNow(path).writeNow([flipped], at);
+      this.machine.device.openNow(path).writeNow([flipped], at);
     }
     const torn = buildBatch({ timestampMs: WALL_MS, records: [keyed(0)] }).subarray(0, 50);
-    const paths = [...this.machine.platter.files().keys()].filter((path) =>
+    const paths = [...this.machine.device.files().keys()].filter((path) =>
       /\/[tcx]-\d\/\d{20}\.log$/.test(path),
     );
     const directories = new Set(paths.map((path) => path.slice(0, -25)));
@@ -422,18 +426,16 @@ export class Workload {
         .sort()
         .at(-1);
       if (last === undefined) continue;
-      const file = this.machine.platter.openNow(last);
-      file.writeNow([torn], this.machine.platter.files().get(last)?.length ?? 0);
+      const file = this.machine.device.openNow(last);
+      file.writeNow([torn], this.machine.device.files().get(last)?.length ?? 0);
       // A newer segment whose name became durable before the previous segment was complete.
       const base = String(Number(last.slice(-24, -4)) + 50).padStart(20, "0");
-      this.machine.platter
-        .openNow(`${directory}/${base}.log`, { create: true })
-        .writeNow([torn], 0);
+      this.machine.device.openNow(`${directory}/${base}.log`, { create: true }).writeNow([torn], 0);
     }
   }
 
   async #appendAll(topic: string): Promise<void> {
-    for (const shelf of this.#of(topic)) await this.#step(() => this.append(shelf));
+    for (const partition of this.#of(topic)) await this.#step(() => this.append(partition));
   }
 
   async #pass(ms: number): Promise<void> {
@@ -446,34 +448,34 @@ export class Workload {
     try {
       await task();
     } catch (error) {
-      if (!isRefusal(error)) this.bugs.push(error);
+      if (!isDiskRelated(error)) this.bugs.push(error);
     }
     await this.#afterStep();
   }
 
-  #of(topic: string): Shelf[] {
-    return this.shelves.filter(({ id }) => id.topic === topic);
+  #of(topic: string): TestPartition[] {
+    return this.partitions.filter(({ id }) => id.topic === topic);
   }
 
-  #shelf(topic: string, partitionIndex: number, config: LogConfig): Shelf {
-    const id = { topic, partitionIndex, topicId: uuid(this.#valueCount + this.shelves.length) };
-    const shelf = { id, config, acked: new Map(), log: null, sequence: 0, producerEpoch: 0 };
-    this.shelves.push(shelf);
-    return shelf;
+  #addPartition(topic: string, partitionIndex: number, config: LogConfig): TestPartition {
+    const id = { topic, partitionIndex, topicId: uuid(this.#valueCount + this.partitions.length) };
+    const partition = { id, config, acked: new Map(), log: null, sequence: 0, producerEpoch: 0 };
+    this.partitions.push(partition);
+    return partition;
   }
 
-  #forgetLife(): void {
-    this.life = null;
-    for (const shelf of this.shelves) {
-      shelf.log = null;
+  #forgetProcess(): void {
+    this.running = null;
+    for (const partition of this.partitions) {
+      partition.log = null;
       // Unacknowledged batches may or may not have survived, so start a new producer epoch.
-      this.#beginEpoch(shelf);
+      this.#beginEpoch(partition);
     }
   }
 
-  #beginEpoch(shelf: Shelf): void {
-    shelf.producerEpoch += 1;
-    shelf.sequence = 0;
+  #beginEpoch(partition: TestPartition): void {
+    partition.producerEpoch += 1;
+    partition.sequence = 0;
   }
 
   async #readAll(log: Log): Promise<Map<number, string>> {
@@ -499,7 +501,7 @@ function keyed(key: number): { key: Buffer; value: Buffer } {
   return { key: Buffer.from(`key-${key}`), value: Buffer.alloc(60, key + 65) };
 }
 
-function isRefusal(error: unknown): boolean {
+function isDiskRelated(error: unknown): boolean {
   if (error instanceof DiskError || error instanceof DirectoryError) return true;
   // The source log of a move has failed.
   if (error instanceof CopyAbortedError) return true;

@@ -17,14 +17,14 @@ import {
   readBatchRecords,
 } from "../../../src/protocol/records/record.ts";
 import { varintBytes } from "../../../src/protocol/records/varint.ts";
-import { typed } from "./codecs.ts";
+import { outcomeOfError } from "./codecs.ts";
 import { heapBytes } from "./memory.ts";
 import { mutate, pick, type Source } from "./mutate.ts";
 import type { Site, SiteKind } from "./sites.ts";
 import type { Tally } from "./tally.ts";
 import { readLines } from "./vectors.ts";
 
-const MAX_INFLATED_BYTES = 256 * 1024;
+const MAX_DECOMPRESSED_BYTES = 256 * 1024;
 const MAX_ALLOCATED_BYTES = 128 * 1024 * 1024;
 const LIMITS = { maxMessageBytes: 1024 * 1024 };
 /**
@@ -105,16 +105,16 @@ async function tryBatch(bytes: Buffer, offload: Offload, tally: Tally): Promise<
       throw new Error("a batch was accepted that is not one whole sound batch");
     }
   } catch (error) {
-    tally.outcome(typed(error, "batch refused"));
+    tally.outcome(outcomeOfError(error, "batch refused"));
   }
   const wholeBytes = completeBatchesBytes(bytes);
   for (let position = 0; position < wholeBytes; position += batchSizeBytes(bytes, position)) {
     if (isBatchCrcValid(bytes, position)) tally.pastHeader += 1;
     try {
-      await readBatchRecords(bytes, position, offload, MAX_INFLATED_BYTES);
+      await readBatchRecords(bytes, position, offload, MAX_DECOMPRESSED_BYTES);
       tally.outcome("records: read");
     } catch (error) {
-      tally.outcome(typed(error, "records"));
+      tally.outcome(outcomeOfError(error, "records"));
     }
   }
 }

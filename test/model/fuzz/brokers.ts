@@ -37,9 +37,9 @@ const HEALTH_TIMEOUT_MS = 30_000;
  * One in this many requests is sent unmutated, to create the state that mutated requests then act
  * on.
  */
-const SOUND_SHARE = 4;
+const VALID_SHARE = 4;
 /** One in this many requests gets a wrong size prefix. */
-const LIE_SHARE = 64;
+const WRONG_SIZE_SHARE = 64;
 /** One in this many requests has its header mutated. */
 const HEADER_SHARE = 16;
 /** Time for groups to expire: longer than the broker's group.max.session.timeout.ms. */
@@ -47,25 +47,25 @@ const QUIET_MS = 1_500;
 const DELETED_AT_ONCE = 50;
 const MANY_PARTITIONS = 16;
 /** Max partitions that one request may create, as in Kafka. */
-const MOST_PARTITIONS = 10_000;
+const MAX_PARTITIONS = 10_000;
 const PRODUCE_KEY = APIS.produce.key;
 
 /** A request that is ready to be sent. */
-interface Shot {
+interface FuzzRequest {
   readonly group: Group;
   readonly frame: Buffer;
-  readonly lieBytes: number;
+  readonly sizeError: number;
   readonly correlationId: number;
   /** Whether the request is unmutated. */
-  readonly isSound: boolean;
+  readonly isValid: boolean;
   /**
    * Whether the header is unmutated, in which case the response must decode with this API and
    * version.
    */
-  readonly isHeaderSound: boolean;
+  readonly isHeaderValid: boolean;
 }
 
-type Aimed = Vector & { readonly isGrounded: boolean };
+type PreparedVector = Vector & { readonly isGrounded: boolean };
 
 /**
  * Sends `count` mostly mutated requests to an in-process broker, covering every API and version
@@ -133,7 +133,7 @@ class BrokerFuzzer {
       let wire = await Wire.open(this.#broker.port);
       while (next < end) {
         const index = next++;
-        const isDone = await this.#fire(wire, index);
+        const isDone = await this.#send(wire, index);
         if (!isDone || wire.isClosed) {
           await wire.close();
           wire = await Wire.open(this.#broker.port);
@@ -151,14 +151,14 @@ class BrokerFuzzer {
   async settle(): Promise<void> {
     await this.#prepare();
     await checkHealth(this.#broker, this.#world);
-    const { topics } = await ask(this.#broker, APIS.metadata, 12, {
+    const { topics } = await call(this.#broker, APIS.metadata, 12, {
       topics: null,
       includeTopicAuthorizedOperations: false,
     });
     const names = topics.map(({ name }) => name ?? "").filter((name) => name.startsWith("made-"));
     for (let start = 0; start < names.length; start += DELETED_AT_ONCE) {
       const some = names.slice(start, start + DELETED_AT_ONCE);
-      await ask(this.#broker, APIS.deleteTopics, 6, {
+      await call(this.#broker, APIS.deleteTopics, 6, {
         topics: some.map((name) => ({ name, topicId: ZERO_UUID })),
         timeoutMs: HEALTH_TIMEOUT_MS,
       });
@@ -168,13 +168,13 @@ class BrokerFuzzer {
 
   /** Creates the test topic, which a mutated request may have deleted, and looks up its id. */
   async #prepare(): Promise<void> {
-    await ask(this.#broker, APIS.createTopics, 7, {
+    await call(this.#broker, APIS.createTopics, 7, {
       topics: [
         { name: TOPIC, numPartitions: 2, replicationFactor: 1, assignments: [], configs: [] },
       ],
       timeoutMs: 10_000,
     });
-    const { topics } = await ask(this.#broker, APIS.metadata, 12, {
+    const { topics } = await call(this.#broker, APIS.metadata, 12, {
       topics: [{ name: TOPIC, topicId: ZERO_UUID }],
       includeTopicAuthorizedOperations: false,
     });
@@ -187,45 +187,53 @@ class BrokerFuzzer {
    * Sends request number `index` and checks the response. Returns whether the connection can be
    * reused.
    */
-  async #fire(wire: Wire, index: number): Promise<boolean> {
-    const shot = this.#aim(index);
-    const answer = await wire.ask(shot.frame, PARKED_MS, shot.lieBytes);
-    const name = groupName(shot.group);
+  async #send(wire: Wire, index: number): Promise<boolean> {
+    const request = this.#makeRequest(index);
+    const reply = await wire.send(request.frame, PARKED_MS, request.sizeError);
+    const name = groupName(request.group);
     // With an intact size and header, the request reaches the body decoder.
-    if (shot.isHeaderSound && shot.lieBytes === 0) this.#tally.pastHeader += 1;
-    if (answer.kind !== "frame") {
-      this.#tally.outcome(answer.kind);
-      if (answer.kind === "closed" && shot.isSound && shot.group.api.key !== PRODUCE_KEY) {
-        const hex = shot.frame.toString("hex");
+    if (request.isHeaderValid && request.sizeError === 0) this.#tally.pastHeader += 1;
+    if (reply.kind !== "frame") {
+      this.#tally.outcome(reply.kind);
+      if (reply.kind === "closed" && request.isValid && request.group.api.key !== PRODUCE_KEY) {
+        const hex = request.frame.toString("hex");
         this.#tally.violation(`request ${index}: a sound ${name} closed the connection\n  ${hex}`);
       }
       return false;
     }
     this.#tally.outcome("answered");
-    if (!shot.isHeaderSound || shot.lieBytes !== 0) return false;
+    if (!request.isHeaderValid || request.sizeError !== 0) return false;
     try {
-      this.#learn(shot, answer.frame);
+      this.#learn(request, reply.frame);
     } catch (error) {
       this.#tally.violation(
         `request ${index}: the answer to ${name} cannot be read: ${String(error)}\n  ` +
-          `${shot.frame.toString("hex")}\n  ${answer.frame.toString("hex")}`,
+          `${request.frame.toString("hex")}\n  ${reply.frame.toString("hex")}`,
       );
     }
     return true;
   }
 
-  #aim(index: number): Shot {
+  #makeRequest(index: number): FuzzRequest {
     const random = new SeededRandom(`${this.#seed}/broker/${index}`);
     const group = must(this.#groups[index % this.#groups.length], "in range");
     const vector = this.#makeVector(random, group, index);
-    const isSound = vector.isGrounded && randomBelow(random, SOUND_SHARE) === 0;
-    const isHeaderHit = !isSound && randomBelow(random, HEADER_SHARE) === 0;
-    const lieBytes =
-      !isSound && randomBelow(random, LIE_SHARE) === 0 ? pick(random, [1, -1, -(2 ** 31)]) : 0;
-    const shot = { group, correlationId: index, lieBytes, isSound, isHeaderSound: !isHeaderHit };
-    if (isSound) {
+    const isValid = vector.isGrounded && randomBelow(random, VALID_SHARE) === 0;
+    const isHeaderHit = !isValid && randomBelow(random, HEADER_SHARE) === 0;
+    const sizeError =
+      !isValid && randomBelow(random, WRONG_SIZE_SHARE) === 0
+        ? pick(random, [1, -1, -(2 ** 31)])
+        : 0;
+    const request = {
+      group,
+      correlationId: index,
+      sizeError,
+      isValid,
+      isHeaderValid: !isHeaderHit,
+    };
+    if (isValid) {
       this.#tally.frame(groupName(group), ["none"]);
-      return { ...shot, frame: vector.bytes };
+      return { ...request, frame: vector.bytes };
     }
     const sites = isHeaderHit ? vector.headerSites : vector.bodySites;
     const donor = pick(random, group.vectors);
@@ -235,17 +243,18 @@ class BrokerFuzzer {
       { bytes: donor.bytes, sites: donor.bodySites },
     );
     this.#tally.frame(groupName(group), mutated.kinds);
-    if (isHeaderHit) return { ...shot, frame: mutated.bytes };
+    if (isHeaderHit) return { ...request, frame: mutated.bytes };
     const body = mutated.bytes.subarray(Math.min(vector.bodyOffset, mutated.bytes.length));
     const frame = Buffer.concat([vector.bytes.subarray(0, vector.bodyOffset), body]);
-    if (isHonestWork(group, frame, vector.bodyOffset)) return { ...shot, frame: vector.bytes };
-    return { ...shot, frame };
+    if (isLargeValidCreate(group, frame, vector.bodyOffset))
+      return { ...request, frame: vector.bytes };
+    return { ...request, frame };
   }
 
   /**
    * Picks a golden request and rewrites it to refer to this broker's topics, groups and producers.
    */
-  #makeVector(random: Random, { api, version, vectors }: Group, index: number): Aimed {
+  #makeVector(random: Random, { api, version, vectors }: Group, index: number): PreparedVector {
     const client = { correlationId: index, clientId: "fuzz" };
     const golden = pick(random, vectors);
     const writer = new Writer();
@@ -282,7 +291,7 @@ class BrokerFuzzer {
    * Decodes a response and remembers member and producer ids, so that later requests reach deeper
    * code.
    */
-  #learn({ group: { api, version }, correlationId }: Shot, frame: Buffer): void {
+  #learn({ group: { api, version }, correlationId }: FuzzRequest, frame: Buffer): void {
     const header = decodeResponseHeader(frame, api, version);
     if (header.correlationId !== correlationId) throw new Error("it answers another request");
     const value = codecFor(api.response, version).decode(frame, header.bodyOffset) as Fields;
@@ -313,13 +322,13 @@ function* errorCodes(value: unknown): Generator<number> {
  * a long time to create them, so such mutations are skipped. Requests above the limit are still
  * sent.
  */
-function isHonestWork({ api, version }: Group, frame: Buffer, bodyOffset: number): boolean {
+function isLargeValidCreate({ api, version }: Group, frame: Buffer, bodyOffset: number): boolean {
   if (api.key !== APIS.createTopics.key) return false;
   try {
     const { topics } = codecFor(APIS.createTopics.request, version).decodePrefix(frame, bodyOffset);
     return topics.some(
       ({ numPartitions, assignments }) =>
-        (numPartitions > MANY_PARTITIONS && numPartitions <= MOST_PARTITIONS) ||
+        (numPartitions > MANY_PARTITIONS && numPartitions <= MAX_PARTITIONS) ||
         assignments.length > MANY_PARTITIONS,
     );
   } catch {
@@ -345,7 +354,7 @@ async function servedGroups(
   broker: LiveBroker,
   groups: readonly Group[],
 ): Promise<readonly Group[]> {
-  const { apiKeys } = await ask(broker, APIS.apiVersions, 3, {
+  const { apiKeys } = await call(broker, APIS.apiVersions, 3, {
     clientSoftwareName: "fuzz",
     clientSoftwareVersion: "1",
   });
@@ -379,7 +388,7 @@ async function checkHealth(broker: LiveBroker, world: World): Promise<void> {
   const value = Buffer.from(`alive-${(world.counter += 1)}`);
   const records = buildBatch({ timestampMs: 1_700_000_000_000, records: [{ key: null, value }] });
   const topicData = [{ name: TOPIC, partitionData: [{ index: 1, records }] }];
-  const produced = await ask(broker, APIS.produce, 9, {
+  const produced = await call(broker, APIS.produce, 9, {
     transactionalId: null,
     acks: -1,
     timeoutMs: 10_000,
@@ -392,7 +401,7 @@ async function checkHealth(broker: LiveBroker, world: World): Promise<void> {
     fetchOffset: ack.baseOffset,
     partitionMaxBytes: 1_000_000,
   };
-  const fetched = await ask(broker, APIS.fetch, 12, {
+  const fetched = await call(broker, APIS.fetch, 12, {
     maxWaitMs: 5000,
     minBytes: 1,
     topics: [{ topic: TOPIC, partitions: [partition] }],
@@ -404,7 +413,7 @@ async function checkHealth(broker: LiveBroker, world: World): Promise<void> {
   }
 }
 
-async function ask<Req extends Message, Res extends Message>(
+async function call<Req extends Message, Res extends Message>(
   broker: LiveBroker,
   api: Api<Req, Res>,
   version: number,
@@ -414,10 +423,10 @@ async function ask<Req extends Message, Res extends Message>(
   try {
     const client = { correlationId: 1, clientId: "fuzz-health" };
     const frame = Buffer.concat(encodeRequestFrame(api, version, client, body)).subarray(4);
-    const answer = await wire.ask(frame, HEALTH_TIMEOUT_MS);
-    if (answer.kind !== "frame") throw new Error(`${api.name} v${version}: ${answer.kind}`);
-    const { bodyOffset } = decodeResponseHeader(answer.frame, api, version);
-    return codecFor(api.response, version).decode(answer.frame, bodyOffset);
+    const reply = await wire.send(frame, HEALTH_TIMEOUT_MS);
+    if (reply.kind !== "frame") throw new Error(`${api.name} v${version}: ${reply.kind}`);
+    const { bodyOffset } = decodeResponseHeader(reply.frame, api, version);
+    return codecFor(api.response, version).decode(reply.frame, bodyOffset);
   } finally {
     await wire.close();
   }

@@ -78,7 +78,7 @@ function keepHeader(vector: Vector, mutated: Mutated): Mutated {
 /** Decodes a frame and returns the name of the outcome. Throws on a violation. */
 function tryFrame(random: Random, group: Group, frame: Buffer, tally: Tally): string {
   const isThroughFraming = randomBelow(random, FRAMING_SHARE) === 0;
-  const frames = isThroughFraming ? cutFrames(random, frame) : [frame];
+  const frames = isThroughFraming ? decodeInChunks(random, frame) : [frame];
   if (typeof frames === "string") return frames;
   let outcome = "incomplete frame";
   for (const one of frames) {
@@ -94,9 +94,9 @@ function tryFrame(random: Random, group: Group, frame: Buffer, tally: Tally): st
 }
 
 /** Feeds the frame to a FrameDecoder in random chunks, sometimes with a wrong size prefix. */
-function cutFrames(random: Random, frame: Buffer): Buffer[] | string {
-  const lie = pick(random, [0, 0, 0, 1, -1, -frame.length - 1, 0x7fffffff - frame.length]);
-  const stream = Buffer.concat([int32(frame.length + lie), frame]);
+function decodeInChunks(random: Random, frame: Buffer): Buffer[] | string {
+  const sizeError = pick(random, [0, 0, 0, 1, -1, -frame.length - 1, 0x7fffffff - frame.length]);
+  const stream = Buffer.concat([int32(frame.length + sizeError), frame]);
   const decoder = new FrameDecoder(MAX_FRAME_BYTES);
   const frames: Buffer[] = [];
   try {
@@ -106,7 +106,7 @@ function cutFrames(random: Random, frame: Buffer): Buffer[] | string {
       position = end;
     }
   } catch (error) {
-    return typed(error, "framing");
+    return outcomeOfError(error, "framing");
   }
   if (decoder.pendingBytes > stream.length) throw new Error("the frame cutter holds too much");
   return frames;
@@ -128,7 +128,7 @@ function locateBody(
     }
     return { message: api.request, version: apiVersion, offset: bodyOffset };
   } catch (error) {
-    return typed(error, "header");
+    return outcomeOfError(error, "header");
   }
 }
 
@@ -140,14 +140,14 @@ function tryBody(
   offset: number,
 ): string {
   const codec = codecFor(message, version);
-  const isOracleAsked = randomBelow(random, ORACLE_SHARE) === 0;
+  const usesOracle = randomBelow(random, ORACLE_SHARE) === 0;
   const decoded = decode(codec, frame, offset);
-  if (isOracleAsked) {
+  if (usesOracle) {
     const other = decode(interpreterFor(message, version), frame, offset);
     // For input with two defects, the two decoders may report different errors because they check
     // in a different order.
-    const areBothRefused = decoded.kind !== "value" && other.kind !== "value";
-    if (!areBothRefused && !isDeepStrictEqual(decoded, other)) {
+    const areBothRejected = decoded.kind !== "value" && other.kind !== "value";
+    if (!areBothRejected && !isDeepStrictEqual(decoded, other)) {
       throw new Error(`compiled and interpreted differ: ${summary(decoded)}, ${summary(other)}`);
     }
   }
@@ -155,12 +155,12 @@ function tryBody(
   const limitBytes = 2 * 1024 * 1024 + 32 * frame.length;
   if (valueBytes(decoded.value) > limitBytes)
     throw new Error("the value is larger than its budget");
-  if (!isOracleAsked) return "body: value";
+  if (!usesOracle) return "body: value";
   try {
     codec.encode(decoded.value as never);
     return "body: value, encoded again";
   } catch (error) {
-    return typed(error, "encode");
+    return outcomeOfError(error, "encode");
   }
 }
 
@@ -200,7 +200,7 @@ function interpreterFor(message: Message, version: number): Codec<Message> {
 }
 
 /** Returns an outcome name for a ProtocolError or KafkaError. Rethrows any other error. */
-export function typed(error: unknown, where: string): string {
+export function outcomeOfError(error: unknown, where: string): string {
   if (error instanceof ProtocolError) return `${where}: ${error.kind}`;
   if (error instanceof KafkaError) return `${where}: ${error.errorName}`;
   throw error;

@@ -11,7 +11,7 @@ import { nodePorts } from "../../../src/server/process/node-ports.ts";
  * The broker config: defaults, except for small limits that keep any wait that a request causes
  * short.
  */
-const SETTINGS: Readonly<Record<string, string>> = {
+const BROKER_CONFIG: Readonly<Record<string, string>> = {
   "process.roles": "broker,controller",
   "node.id": "1",
   listeners: "PLAINTEXT://127.0.0.1:0",
@@ -34,9 +34,9 @@ export interface LiveBroker {
 /** Starts a broker. `onBug` is called for every message logged at error or fatal level. */
 export async function startBroker(onBug: (text: string) => void): Promise<LiveBroker> {
   const directory = await mkdtemp(join(tmpdir(), "holdfast-fuzz-"));
-  const settings = Object.entries({ ...SETTINGS, "log.dirs": join(directory, "data") });
+  const entries = Object.entries({ ...BROKER_CONFIG, "log.dirs": join(directory, "data") });
   const { config } = resolveConfig(
-    settings.map(([key, value]) => ({ key, value, where: "the fuzzer" })),
+    entries.map(([key, value]) => ({ key, value, where: "the fuzzer" })),
   );
   const { ports } = await nodePorts(config, bugLogger(onBug));
   const broker: Broker = await createBroker(ports, config);
@@ -51,9 +51,9 @@ export async function startBroker(onBug: (text: string) => void): Promise<LiveBr
 }
 
 function bugLogger(onBug: (text: string) => void): Logger {
-  const report = (facts: object, message: string): void => {
-    const error = "error" in facts && facts.error instanceof Error ? facts.error : null;
-    onBug(`logged: ${message} ${JSON.stringify({ ...facts, error: error?.stack })}`);
+  const report = (fields: object, message: string): void => {
+    const error = "error" in fields && fields.error instanceof Error ? fields.error : null;
+    onBug(`logged: ${message} ${JSON.stringify({ ...fields, error: error?.stack })}`);
   };
   const ignore = (): void => undefined;
   const logger: Logger = {

@@ -88,9 +88,9 @@ async function run(frames: number, seed: string, start: number): Promise<number>
 
 function report(name: string, tally: Tally): void {
   const share = ((100 * tally.pastHeader) / Math.max(1, tally.frames)).toFixed(1);
-  const least = [...tally.framesByGroup].reduce((a, b) => (b[1] < a[1] ? b : a), ["-", Infinity]);
+  const min = [...tally.framesByGroup].reduce((a, b) => (b[1] < a[1] ? b : a), ["-", Infinity]);
   console.log(`${name}: ${tally.frames} frames, ${tally.pastHeader} past the header (${share} %)`);
-  console.log(`  least: ${least[0]}, ${least[1]} frames; ${tally.framesByGroup.size} versions`);
+  console.log(`  least: ${min[0]}, ${min[1]} frames; ${tally.framesByGroup.size} versions`);
   console.log(`  outcomes: ${formatCounts(tally.outcomes)}`);
   console.log(`  mutations: ${formatCounts(tally.mutations)}`);
 }
@@ -106,9 +106,9 @@ function shortfalls(
   const grown = growth(before, after);
   if (grown !== null) found.push(`the heap grew by more than a tenth: ${grown}`);
   if (codecs.pastHeader * 2 < codecs.frames) found.push("less than half went past the header");
-  const least = Math.floor((frames / 1_000_000) * MIN_FRAMES_PER_MILLION);
+  const min = Math.floor((frames / 1_000_000) * MIN_FRAMES_PER_MILLION);
   for (const [group, count] of codecs.framesByGroup) {
-    if (count < least) found.push(`${group} got ${count} frames, fewer than ${least}`);
+    if (count < min) found.push(`${group} got ${count} frames, fewer than ${min}`);
   }
   return found;
 }

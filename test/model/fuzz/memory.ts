@@ -46,7 +46,7 @@ interface Snapshot {
  */
 export async function heldMemory(): Promise<HeldMemory> {
   // Wait two event loop iterations; closed sockets are released in the second.
-  for (let turn = 0; turn < 2; turn += 1) await new Promise((resolve) => setImmediate(resolve));
+  for (let tick = 0; tick < 2; tick += 1) await new Promise((resolve) => setImmediate(resolve));
   const chunks: Buffer[] = [];
   for await (const chunk of getHeapSnapshot()) chunks.push(Buffer.from(chunk as Uint8Array));
   const { snapshot, nodes, strings } = JSON.parse(Buffer.concat(chunks).toString()) as Snapshot;

@@ -147,8 +147,8 @@ function repeatElement(
 ): SiteEdit {
   const one = bytes.subarray(element.start, element.end);
   const isLarge = randomBelow(random, 32) === 0;
-  const most = isLarge ? Math.floor(MAX_REPEATED_BYTES / Math.max(1, one.length)) : 16;
-  const times = 1 + randomBelow(random, Math.max(1, most));
+  const maxTimes = isLarge ? Math.floor(MAX_REPEATED_BYTES / Math.max(1, one.length)) : 16;
+  const times = 1 + randomBelow(random, Math.max(1, maxTimes));
   const copies = Buffer.concat(Array<Buffer>(times).fill(one));
   return {
     start: site.start,

@@ -145,8 +145,8 @@ class Walker {
   #add(kind: SiteKind, sizeBytes: number, value = 0): void {
     const end = this.#position + sizeBytes;
     if (end > this.#bytes.length) throw new Error("the vector ends before its schema does");
-    const [start, says] = [small(this.#position), small(value)];
-    this.#sites.push({ kind, start, end: small(end), value: says, element: null });
+    const [start, smallValue] = [small(this.#position), small(value)];
+    this.#sites.push({ kind, start, end: small(end), value: smallValue, element: null });
     this.#position = end;
   }
 }

@@ -5,13 +5,13 @@ import { int32 } from "./mutate.ts";
 /**
  * The result of sending a frame. "parked" means no response yet, as for acks=0 or a waiting fetch.
  */
-export type Answer =
+export type Reply =
   | { readonly kind: "frame"; readonly frame: Buffer }
   | { readonly kind: "closed" }
   | { readonly kind: "parked" };
 
-const CLOSED: Answer = { kind: "closed" };
-const PARKED: Answer = { kind: "parked" };
+const CLOSED: Reply = { kind: "closed" };
+const PARKED: Reply = { kind: "parked" };
 const GRACE_MS = 5;
 const MAX_FRAME_BYTES = 256 * 1024 * 1024;
 
@@ -20,7 +20,7 @@ export class Wire {
   readonly #socket: Socket;
   readonly #decoder = new FrameDecoder(MAX_FRAME_BYTES);
   #timer: NodeJS.Timeout | undefined = undefined;
-  #waiting: ((answer: Answer) => void) | null = null;
+  #waiting: ((reply: Reply) => void) | null = null;
   #isClosed = false;
 
   private constructor(socket: Socket) {
@@ -55,10 +55,10 @@ export class Wire {
    * Sends the frame with a size prefix that is off by `sizeError`, and waits for a response, a
    * close or the timeout.
    */
-  async ask(frame: Buffer, timeoutMs: number, lieBytes = 0): Promise<Answer> {
+  async send(frame: Buffer, timeoutMs: number, sizeError = 0): Promise<Reply> {
     if (this.#isClosed) return CLOSED;
-    this.#socket.write(Buffer.concat([int32(frame.length + lieBytes), frame]));
-    const answer = await new Promise<Answer>((resolve) => {
+    this.#socket.write(Buffer.concat([int32(frame.length + sizeError), frame]));
+    const reply = await new Promise<Reply>((resolve) => {
       this.#waiting = resolve;
       const giveUp = (): void => {
         if (this.#waiting === resolve) this.#settle(PARKED);
@@ -70,7 +70,7 @@ export class Wire {
       }, timeoutMs);
     });
     clearTimeout(this.#timer);
-    return answer;
+    return reply;
   }
 
   close(): Promise<void> {
@@ -84,9 +84,9 @@ export class Wire {
     });
   }
 
-  #settle(answer: Answer): void {
+  #settle(reply: Reply): void {
     const waiting = this.#waiting;
     this.#waiting = null;
-    waiting?.(answer);
+    waiting?.(reply);
   }
 }

@@ -18,7 +18,7 @@ import { PING_MS, type RpcEnd, type RpcService } from "../../../src/base/rpc.ts"
 import { GrpcRpc } from "../../../src/rpc/grpc-rpc.ts";
 import { HELLO_KEY } from "../../../src/rpc/grpc-call.ts";
 import { ManualClock } from "../base/manual-clock.ts";
-import { turnUntil } from "../../support/until.ts";
+import { spinUntil } from "../../support/until.ts";
 
 const SERVICE = "test.Echo/Exchange";
 const TEXTS = ["one", "", "x".repeat(3 * 1024 * 1024), "last"];
@@ -94,7 +94,7 @@ describe("interoperability with plain grpc-js", () => {
     for (const text of TEXTS) call.write(Buffer.from(text));
     call.end();
     const [{ code }] = (await once(call, "status")) as [StatusObject];
-    await turnUntil(() => received.length > TEXTS.length);
+    await spinUntil(() => received.length > TEXTS.length);
     expect([code, received]).toEqual([status.OK, ["welcome them", ...TEXTS]]);
     expect(ends.map(({ kind }) => kind)).toEqual(["ended"]);
   });
@@ -109,7 +109,7 @@ describe("interoperability with plain grpc-js", () => {
     });
     const { stream, received, ends } = open(port);
     for (const text of TEXTS) stream.send(Buffer.from(text));
-    await turnUntil(() => ends.length > 0);
+    await spinUntil(() => ends.length > 0);
     expect([received, ends[0]!.kind]).toEqual([["welcome me", ...TEXTS], "ended"]);
   });
 
@@ -119,7 +119,7 @@ describe("interoperability with plain grpc-js", () => {
       call.emit("error", { code: status.PERMISSION_DENIED, details }),
     );
     const { ends } = open(port);
-    await turnUntil(() => ends.length > 0);
+    await spinUntil(() => ends.length > 0);
     expect(ends).toEqual([{ kind: "rejected", message: details }]);
   });
 });
@@ -143,7 +143,7 @@ describe("a stream to something that is not a node", () => {
       respond(stream);
     });
     const { ends } = open(await portOf(server));
-    await turnUntil(() => ends.length > 0);
+    await spinUntil(() => ends.length > 0);
     expect(ends.map((end) => end.kind)).toEqual([kind]);
   });
 
@@ -164,7 +164,7 @@ describe("a stream to something that is not a node", () => {
       stream.end(Buffer.from("0000000002ff", "hex"));
     });
     const { received, ends } = open(await portOf(server));
-    await turnUntil(() => ends.length > 0);
+    await spinUntil(() => ends.length > 0);
     expect([received, ends.length]).toEqual([[""], 1]);
   });
 
@@ -172,7 +172,7 @@ describe("a stream to something that is not a node", () => {
     "reports invalid host name %# as lost",
     async (host) => {
       const { ends } = open((await echo()).port, { host });
-      await turnUntil(() => ends.length > 0);
+      await spinUntil(() => ends.length > 0);
       expect(ends[0]!.kind).toBe("lost");
     },
   );
@@ -182,7 +182,7 @@ describe("a stream to something that is not a node", () => {
     const port = await portOf(server);
     server.close();
     const { ends } = open(port, { host: "localhost" });
-    await turnUntil(() => ends.length > 0);
+    await spinUntil(() => ends.length > 0);
     expect(ends[0]!.kind).toBe("refused");
   });
 });
@@ -205,12 +205,12 @@ describe("keepalive", () => {
         .on("error", () => undefined);
     });
     const client = open(await portOf(proxy), { clock: new ManualClock() });
-    await turnUntil(() => client.received.length > 0);
+    await spinUntil(() => client.received.length > 0);
     /** Waits for two round trips, by which time both ends have received the acks of earlier pings. */
     const roundTrips = async (): Promise<void> => {
       for (const text of ["first", "second"]) {
         client.stream.send(Buffer.from(text));
-        await turnUntil(() => client.received.at(-1) === text || client.ends.length > 0);
+        await spinUntil(() => client.received.at(-1) === text || client.ends.length > 0);
       }
     };
     return { client, server, network, roundTrips };
@@ -236,7 +236,7 @@ describe("keepalive", () => {
     const { client, server, network } = await openThroughProxy();
     network.isDown = true;
     vi.advanceTimersByTime(2 * PING_MS);
-    await turnUntil(() => client.ends.length > 0 && server.ends.length > 0);
+    await spinUntil(() => client.ends.length > 0 && server.ends.length > 0);
     expect([...client.ends, ...server.ends].map(({ kind }) => kind)).toEqual(["lost", "lost"]);
   });
 });

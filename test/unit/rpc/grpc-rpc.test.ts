@@ -2,7 +2,7 @@ import { SystemClock } from "../../../src/base/clock.ts";
 import { GrpcRpc } from "../../../src/rpc/grpc-rpc.ts";
 import { CONTRACT_MAX_MESSAGE_BYTES, describeRpcContract } from "../base/rpc-contract.ts";
 import { proxies } from "./proxies.ts";
-import { turnUntil } from "../../support/until.ts";
+import { spinUntil } from "../../support/until.ts";
 
 describeRpcContract("GrpcRpc", () => {
   const rpc = new GrpcRpc(
@@ -10,7 +10,7 @@ describeRpcContract("GrpcRpc", () => {
     { tls: null, maxMessageBytes: CONTRACT_MAX_MESSAGE_BYTES },
   );
   return Promise.resolve({
-    ...{ listening: rpc, opening: rpc, host: "127.0.0.1", until: turnUntil },
+    ...{ listening: rpc, opening: rpc, host: "127.0.0.1", until: spinUntil },
     ...proxies(),
   });
 });

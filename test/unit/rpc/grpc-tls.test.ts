@@ -8,7 +8,7 @@ import type { RpcTls } from "../../../src/base/rpc.ts";
 import { GrpcRpc } from "../../../src/rpc/grpc-rpc.ts";
 import { CONTRACT_MAX_MESSAGE_BYTES, describeRpcContract } from "../base/rpc-contract.ts";
 import { proxies } from "./proxies.ts";
-import { turnUntil } from "../../support/until.ts";
+import { spinUntil } from "../../support/until.ts";
 
 function pem(name: string): string {
   return readFileSync(`test/support/certificates/${name}`, "utf8");
@@ -64,7 +64,7 @@ describe("streams with mutual TLS", () => {
       onMessage: () => undefined,
       onEnd: (end: RpcEnd) => void events.push(end.kind),
     });
-    await turnUntil(() => events.length > 0);
+    await spinUntil(() => events.length > 0);
     stream.destroy();
     return events[0]!;
   }
@@ -95,7 +95,7 @@ describe("streams with mutual TLS", () => {
     socket.on("error", () => undefined).on("close", () => (isClosed = true));
     socket.write(Buffer.alloc(5_000, 0x41));
     socket.resume();
-    await turnUntil(() => isClosed);
+    await spinUntil(() => isClosed);
     expect(acceptedCount).toBe(0);
   });
 });
@@ -103,7 +103,7 @@ describe("streams with mutual TLS", () => {
 describeRpcContract("GrpcRpc with TLS", () => {
   const rpc = rpcWith(tlsOf("cluster", "cluster"));
   return Promise.resolve({
-    ...{ listening: rpc, opening: rpc, host: "127.0.0.1", until: turnUntil },
+    ...{ listening: rpc, opening: rpc, host: "127.0.0.1", until: spinUntil },
     ...proxies(),
   });
 });

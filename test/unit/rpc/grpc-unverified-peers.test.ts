@@ -7,7 +7,7 @@ import { uuidFromBytes } from "../../../src/base/ids.ts";
 import { encodeHello, checkHello } from "../../../src/rpc/hello.ts";
 import { GrpcRpc } from "../../../src/rpc/grpc-rpc.ts";
 import { ManualClock } from "../base/manual-clock.ts";
-import { turnUntil } from "../../support/until.ts";
+import { spinUntil } from "../../support/until.ts";
 
 const SERVICE = "holdfast.Raft/Exchange";
 
@@ -90,18 +90,18 @@ describe("unverified connections to the gRPC listener", () => {
     ["TLS to a plaintext port", Buffer.from("16030100c8010000c40303", "hex")],
   ])("closes a connection that sends %s, and reveals nothing", async (_what, bytes) => {
     const connection = dial(bytes);
-    await turnUntil(() => connection.isClosed);
+    await spinUntil(() => connection.isClosed);
     expect(Buffer.concat(connection.received).length).toBeLessThan(200);
     expect(acceptedCount).toBe(0);
   });
 
   test("closes an idle connection after ten seconds", async () => {
     const connection = dial();
-    await turnUntil(() => clock.pendingCount === 1);
+    await spinUntil(() => clock.pendingCount === 1);
     await clock.advance(9_999);
     expect(connection.socket.destroyed).toBe(false);
     await clock.advance(1);
-    await turnUntil(() => connection.isClosed);
+    await spinUntil(() => connection.isClosed);
   });
 
   test("rejects a gRPC call without a handshake, and disconnects after ten seconds", async () => {
@@ -153,7 +153,7 @@ describe("unverified connections to the gRPC listener", () => {
 
   test("keeps at most 64 unverified connections and still accepts a node", async () => {
     const connections = Array.from({ length: 300 }, () => dial());
-    await turnUntil(() => connections.filter(({ isClosed }) => isClosed).length === 300 - 64);
+    await spinUntil(() => connections.filter(({ isClosed }) => isClosed).length === 300 - 64);
     expect(clock.pendingCount).toBe(64);
     // The oldest were closed. A node of the cluster can still connect, and is never evicted.
     const rpc = new GrpcRpc({ clock }, { tls: null });
@@ -166,16 +166,16 @@ describe("unverified connections to the gRPC listener", () => {
       onMessage: () => void (echoCount += 1),
       onEnd: ({ kind }) => void ends.push(kind),
     });
-    await turnUntil(() => opens.length === 1);
+    await spinUntil(() => opens.length === 1);
     const more = Array.from({ length: 100 }, () => dial());
-    await turnUntil(() => more.filter(({ isClosed }) => isClosed).length === 100 - 64);
+    await spinUntil(() => more.filter(({ isClosed }) => isClosed).length === 100 - 64);
     // The accepted stream keeps working long after the timeout for unverified connections.
     for (let second = 1; second <= 60; second += 1) {
       await clock.advance(1_000);
       stream.send(Buffer.from("still there?"));
-      await turnUntil(() => echoCount === second || ends.length > 0);
+      await spinUntil(() => echoCount === second || ends.length > 0);
     }
-    await turnUntil(() => more.every(({ isClosed }) => isClosed));
+    await spinUntil(() => more.every(({ isClosed }) => isClosed));
     expect([acceptedCount, ends]).toEqual([1, []]);
     stream.end();
   });
@@ -201,7 +201,7 @@ describe("unverified connections to the gRPC listener", () => {
     };
     connection.socket.on("drain", flood);
     flood();
-    await turnUntil(() => connection.isClosed);
+    await spinUntil(() => connection.isClosed);
     expect(sentBytes).toBeLessThan(8 * 1024 * 1024);
   });
 });

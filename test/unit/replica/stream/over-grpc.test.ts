@@ -10,7 +10,7 @@ import { GrpcRpc } from "../../../../src/rpc/grpc-rpc.ts";
 import { proxies } from "../../rpc/proxies.ts";
 import { TestFollowerLog, TestLeaderPartition, TestLeaderPartitions, topicOf } from "./support.ts";
 import { helloOf, Wire } from "./world.ts";
-import { turnUntil } from "../../../support/until.ts";
+import { spinUntil } from "../../../support/until.ts";
 
 const TOPIC_COUNT = 4;
 const BATCH_BYTES = 100_000;
@@ -64,11 +64,11 @@ describe("replication over gRPC", () => {
       for (const led of all) led.append({ sizeBytes: BATCH_BYTES, fill: index });
       if (index > BATCH_COUNT / 2) await eventLoopTick();
     }
-    await turnUntil(() => followed.some(({ log }) => log.logEndOffset > BATCH_COUNT / 3));
+    await spinUntil(() => followed.some(({ log }) => log.logEndOffset > BATCH_COUNT / 3));
     proxy.break();
-    await turnUntil(() => all.every(({ progress }) => progress.get(2)?.safe === BATCH_COUNT));
+    await spinUntil(() => all.every(({ progress }) => progress.get(2)?.safe === BATCH_COUNT));
     for (const led of all) led.setHighWatermark(BATCH_COUNT);
-    await turnUntil(() => followed.every(({ highWatermark }) => highWatermark === BATCH_COUNT));
+    await spinUntil(() => followed.every(({ highWatermark }) => highWatermark === BATCH_COUNT));
     for (const [topic, { log, problems }] of followed.entries()) {
       const expected = all[topic]!.log.batches;
       // Compare with Buffer.equals: a deep equality check would take seconds.

@@ -72,7 +72,7 @@ async function samples(): Promise<ReadonlyMap<string, number>> {
 }
 
 async function createTopic(name: string, configs: Readonly<Record<string, string>>): Promise<void> {
-  const { topics } = await client.ask(APIS.createTopics, 7, {
+  const { topics } = await client.request(APIS.createTopics, 7, {
     topics: [
       {
         name,
@@ -94,7 +94,7 @@ async function produce(topic: string): Promise<number> {
     timestampMs: Date.now(),
     records: [1, 2, 3].map(() => ({ key: null, value })),
   });
-  const { responses } = await client.ask(APIS.produce, 9, {
+  const { responses } = await client.request(APIS.produce, 9, {
     transactionalId: null,
     acks: -1,
     timeoutMs: 10_000,
@@ -125,7 +125,7 @@ describe("the admin port", () => {
   test("counts what goes in and out, under Kafka's names", async () => {
     await createTopic("traffic", {});
     const sizeBytes = await produce("traffic");
-    await client.ask(APIS.fetch, 12, {
+    await client.request(APIS.fetch, 12, {
       maxWaitMs: 0,
       minBytes: 1,
       topics: [
@@ -206,7 +206,7 @@ describe("the admin port", () => {
     await produce("short-lived");
     const name = "kafka_server_brokertopicmetrics_messagesin_total";
     const before = (await samples()).get(name)!;
-    await client.ask(APIS.deleteTopics, 6, {
+    await client.request(APIS.deleteTopics, 6, {
       topics: [{ name: "short-lived", topicId: ZERO_UUID }],
       timeoutMs: 10_000,
     });

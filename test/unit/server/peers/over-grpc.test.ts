@@ -14,7 +14,7 @@ import { ControlClient } from "../../../../src/server/peers/control-client.ts";
 import { CONTROL_SERVICE } from "../../../../src/server/peers/control-codec.ts";
 import { ControlServer, type LostSession } from "../../../../src/server/peers/control-server.ts";
 import { proxies } from "../../rpc/proxies.ts";
-import { turnUntil } from "../../../support/until.ts";
+import { spinUntil } from "../../../support/until.ts";
 
 const clock = new SystemClock();
 const rpc = new GrpcRpc({ clock }, { tls: null });
@@ -66,15 +66,15 @@ describe("nodes that talk over gRPC", () => {
       ...{ position: 0, sizeBytes: bytes.length, bytes },
     };
     two!.send(1, large);
-    await turnUntil(() => got[0]!.length === 1);
+    await spinUntil(() => got[0]!.length === 1);
     one!.send(2, { kind: "refusal", epoch: 4, leaderId: 2 });
-    await turnUntil(() => got[1]!.length === 1);
+    await spinUntil(() => got[1]!.length === 1);
     // Compared as bytes: an equality of values takes seconds for so many.
     const [chunk] = got[0]!;
     expect(chunk?.kind === "snapshotChunk" && chunk.bytes.equals(bytes)).toBe(true);
     expect(got[1]).toEqual([{ kind: "refusal", epoch: 4, leaderId: 2 }]);
     await ports[0]!.close();
-    await turnUntil(() => unreachable.length >= 2);
+    await spinUntil(() => unreachable.length >= 2);
     expect(new Set(unreachable)).toEqual(new Set([1]));
   });
 
@@ -110,7 +110,7 @@ describe("nodes that talk over gRPC", () => {
     await brokersPort.close();
     client.close();
     way.break();
-    await turnUntil(() => lost.length === 1);
+    await spinUntil(() => lost.length === 1);
     expect(lost).toMatchObject([{ brokerId: 9, brokerEpoch: 7 }]);
   });
 });

@@ -17,13 +17,13 @@ export interface ReadRecord {
  * Asserts that the 100 records per codec, sent alternately to two partitions, were all read back
  * unchanged.
  */
-export function expectPackedRecords(
+export function expectCompressedRecords(
   sent: readonly (readonly [number, number])[],
   read: readonly ReadRecord[],
 ): void {
-  const expected = CODECS.flatMap((codec, turn) =>
+  const expected = CODECS.flatMap((codec, codecIndex) =>
     Array.from({ length: PER_CODEC }, (_, n) => ({
-      place: [n % 2, (turn * PER_CODEC) / 2 + Math.floor(n / 2)],
+      place: [n % 2, (codecIndex * PER_CODEC) / 2 + Math.floor(n / 2)],
       key: `${codec}-${n}`,
       value: n === PER_CODEC - 1 ? null : "ab".repeat(n),
       headers: [

@@ -10,7 +10,7 @@ const BUDGET_BYTES = 64 * MIB;
  * Allowed memory growth beyond the budget: responses started just before the budget ran out, and
  * uncollected garbage.
  */
-const MAX_BESIDE_BYTES = 256 * MIB;
+const MAX_OVERHEAD_BYTES = 256 * MIB;
 /**
  * Records in the topic "large" (see attack.mjs). One Fetch response with all of them would use up
  * the budget.
@@ -20,7 +20,7 @@ const RECORD_BYTES = 1_000_000;
 /** Partitions of the topic "wide", which make the Metadata response for all topics large. */
 const PARTITIONS = 2_000;
 
-async function makeLargeAnswers(kafka: Kafka): Promise<void> {
+async function createLargeTopics(kafka: Kafka): Promise<void> {
   const [admin, producer] = [kafka.admin(), kafka.producer()];
   await Promise.all([admin.connect(), producer.connect()]);
   const topics = [
@@ -36,26 +36,26 @@ async function makeLargeAnswers(kafka: Kafka): Promise<void> {
 }
 
 describe(`${ATTACKERS} clients that ask and ask, and read no answer`, () => {
-  const target = new Target({ "queued.max.request.bytes": BUDGET_BYTES }, makeLargeAnswers);
-  const cutOffSince = (position: number) =>
+  const target = new Target({ "queued.max.request.bytes": BUDGET_BYTES }, createLargeTopics);
+  const hasDisconnectedSince = (position: number) =>
     target.output.includes("held memory for too long", position);
 
   test.each(["deaf-fetch", "deaf-metadata"])(
     "%s: memory is bounded, they are cut off, and stock clients beside them go on",
     async (kind) => {
       const before = target.residentBytes();
-      const saidBefore = target.output.length;
-      target.forgetPeak();
+      const outputStart = target.output.length;
+      target.resetPeakMemory();
       await target.underAttack(kind, ATTACKERS, async () => {
-        const isAtIt = async () => (await target.usedBytes()) > BUDGET_BYTES / 2;
-        await until(isAtIt, "they are at it");
+        const isBudgetHalfUsed = async () => (await target.usedBytes()) > BUDGET_BYTES / 2;
+        await until(isBudgetHalfUsed, "they are at it");
         const startMs = performance.now();
         await target.produceAndConsume(`beside-${kind}`);
         const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
         const growth = target.residentBytes("VmHWM") - before;
         console.log(`${kind}: at most ${(growth / MIB).toFixed(1)} MiB more; ${seconds} s beside`);
-        expect(growth).toBeLessThan(BUDGET_BYTES + MAX_BESIDE_BYTES);
-        await until(() => cutOffSince(saidBefore), "some are cut off");
+        expect(growth).toBeLessThan(BUDGET_BYTES + MAX_OVERHEAD_BYTES);
+        await until(() => hasDisconnectedSince(outputStart), "some are cut off");
       });
     },
   );

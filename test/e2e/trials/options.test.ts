@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { cellName } from "../../../src/sim/workloads/matrix/grid.ts";
-import { askedOf } from "./asked.ts";
+import { parseOptions } from "./options.ts";
 
 test("cells are asked for by row, by fault, or by both", () => {
-  const { cells } = askedOf(["--cells", "A8/power-all,B4"]);
+  const { cells } = parseOptions(["--cells", "A8/power-all,B4"]);
   const names = cells!.cells.map(cellName);
   expect(names).toContain("A8/power-all");
   expect(names).toContain("B4/kill-leader");
@@ -16,5 +16,5 @@ test.each([
   [["--cells", "all,A88"], "--cells A88: there is none"],
   [["--kill", "5x"], "--kill 5x: must be a number"],
 ])("%j, which would test nothing, is refused", (args, mentioned) => {
-  expect(() => askedOf(args)).toThrow(mentioned);
+  expect(() => parseOptions(args)).toThrow(mentioned);
 });

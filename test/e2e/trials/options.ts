@@ -3,7 +3,7 @@ import { type Cell, selectCells } from "../../../src/sim/workloads/matrix/grid.t
 import { KINDS } from "./cell-faults.ts";
 
 /** The command-line options of the trials. */
-export interface Asked {
+export interface TrialOptions {
   /** Total number of rounds of each kind, including those already in the results. */
   readonly rounds: { readonly kill: number; readonly power: number };
   /** The matrix cells to run, or null for none. */
@@ -18,7 +18,7 @@ export interface Asked {
 const ROW_IDS = /^(A([2-9]|10)|B[1-8])$/;
 
 /** Parses the arguments. Throws TypeError if they are invalid or select nothing. */
-export function askedOf(args: readonly string[]): Asked {
+export function parseOptions(args: readonly string[]): TrialOptions {
   const { values } = parseArgs({
     args: [...args],
     options: {

@@ -39,7 +39,7 @@ export const PARTITIONS = [
  */
 export class Machine {
   readonly disk = new MemoryDisk();
-  readonly said: string[] = [];
+  readonly logged: string[] = [];
   readonly clock = new ManualClock(NOW_MS);
   readonly timers = new TimerQueue(this.clock);
   readonly random = new SeededRandom(7);
@@ -47,8 +47,8 @@ export class Machine {
 
   constructor(files: Files = new Map()) {
     for (const [path, content] of files) this.put(path, content);
-    const say = (_facts: object, message: string): void => void this.said.push(message);
-    this.logger = { ...SILENT_LOGGER, warn: say, error: say, fatal: say };
+    const collect = (_fields: object, message: string): void => void this.logged.push(message);
+    this.logger = { ...SILENT_LOGGER, warn: collect, error: collect, fatal: collect };
   }
 
   put(path: string, content: Buffer): void {
@@ -142,8 +142,8 @@ export async function closedDirectory(): Promise<Files> {
     await raft.append(raft.leader.leaderEpoch, [Buffer.from(value)]).committed;
   }
   for (const partition of PARTITIONS) await fill(await logs.openLog(partition, CONFIG), 30);
-  const [, cut] = PARTITIONS;
-  const log = await logs.openLog(cut, CONFIG);
+  const [, trimmed] = PARTITIONS;
+  const log = await logs.openLog(trimmed, CONFIG);
   await log.advanceLogStartOffset(log.segmentBaseOffsets[1] ?? 0);
   await logs.checkpointLogStart(log);
   await raft.close();

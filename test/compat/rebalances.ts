@@ -3,7 +3,7 @@ import { expect } from "vitest";
 /**
  * A group member's current partitions, its assign and revoke events, and the records it has read.
  */
-export interface MemberFacts {
+export interface MemberReport {
   readonly own: readonly number[];
   readonly events: readonly string[];
   readonly read: readonly string[];
@@ -13,11 +13,11 @@ export interface MemberFacts {
  * Member reports from three phases: the first member alone, both members, and the second member
  * alone.
  */
-export interface SharingFacts {
-  readonly alone: MemberFacts;
-  readonly firstOfTwo: MemberFacts;
-  readonly secondOfTwo: MemberFacts;
-  readonly left: MemberFacts;
+export interface RebalanceReport {
+  readonly alone: MemberReport;
+  readonly firstOfTwo: MemberReport;
+  readonly secondOfTwo: MemberReport;
+  readonly left: MemberReport;
 }
 
 /**
@@ -25,9 +25,12 @@ export interface SharingFacts {
  * receive "a" while the first member is alone, "b" while two share them, and "c" after the first
  * has left. A cooperative member must revoke only the partitions that move.
  */
-export function expectSharing(facts: SharingFacts, rebalance: "cooperative" | "eager"): void {
+export function expectRebalances(
+  report: RebalanceReport,
+  rebalance: "cooperative" | "eager",
+): void {
   const all = [0, 1, 2, 3];
-  const { alone, firstOfTwo, secondOfTwo, left } = facts;
+  const { alone, firstOfTwo, secondOfTwo, left } = report;
   const [ofFirst, ofSecond] = [firstOfTwo.own, secondOfTwo.own];
   expect([ofFirst.length, ofSecond.length]).toEqual([2, 2]);
   expect([...ofFirst, ...ofSecond].sort()).toEqual(all);
