@@ -4,7 +4,7 @@
  */
 export function lastLogMessage(output: string): string {
   const line = output.trimEnd().split("\n").at(-1) ?? "";
-  if (!line.startsWith("{")) return line === "" ? "it has said nothing" : line;
+  if (!line.startsWith("{")) return line === "" ? "no log output" : line;
   const { msg, error } = JSON.parse(line) as {
     readonly msg?: string;
     readonly error?: { readonly message?: string };

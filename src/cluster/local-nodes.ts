@@ -22,7 +22,7 @@ export interface NodeOptions {
  * The reason that a node's process is no longer running. "crashed" means that it exited without
  * being asked to.
  */
-export type NodeExit = "killed" | "without power" | "stopped" | "crashed";
+export type NodeExit = "killed" | "powered off" | "stopped" | "crashed";
 
 export type NodeState = "up" | "starting" | "paused" | NodeExit | "not started";
 
@@ -74,7 +74,7 @@ export class LocalNodes {
   }
 
   optionsOf(nodeId: number): NodeOptions {
-    return must(this.#options.get(nodeId), "it is one of these");
+    return must(this.#options.get(nodeId), "the node id must belong to this cluster");
   }
 
   dataDirectoryOf(nodeId: number): string {
@@ -82,7 +82,7 @@ export class LocalNodes {
   }
 
   node(nodeId: number): NodeProcess {
-    return must(this.#running.get(nodeId), "it runs");
+    return must(this.#running.get(nodeId), "the node must be running");
   }
 
   stateOf(nodeId: number): NodeState {
@@ -95,7 +95,12 @@ export class LocalNodes {
   /** Returns the port of the node's client listener, whether or not the node is running. */
   portOf(nodeId: number): number {
     const listeners = String(this.optionsOf(nodeId).overrides["listeners"]);
-    return Number(must(/^\w+:\/\/127\.0\.0\.1:(\d+)/.exec(listeners)?.[1], "it has a port"));
+    return Number(
+      must(
+        /^\w+:\/\/127\.0\.0\.1:(\d+)/.exec(listeners)?.[1],
+        "the node must have a listener on 127.0.0.1",
+      ),
+    );
   }
 
   get bootstrap(): string {
@@ -112,7 +117,7 @@ export class LocalNodes {
    * of another build, for upgrade tests.
    */
   spawn(nodeId: number, overrides: Overrides = {}, program?: string): NodeProcess {
-    assert(!this.#running.has(nodeId), "a node has one process");
+    assert(!this.#running.has(nodeId), "the node must not be running already");
     const { file, logFile, dataDirectory, overrides: own } = this.optionsOf(nodeId);
     const process = new NodeProcess({
       ...(logFile === undefined ? { file } : { file, logFile }),
@@ -170,7 +175,7 @@ export class LocalNodes {
     });
     if (failed.length === 0) return;
     throw new Error(
-      `node ${failed.join(", ")} could not leave its page cache: that was a power cut`,
+      `node ${failed.join(", ")} failed to save its emulated page cache; unsynced writes are lost, as in a power loss`,
     );
   }
 
@@ -181,10 +186,10 @@ export class LocalNodes {
   async powerOff(nodeIds: readonly number[]): Promise<void> {
     if (!nodeIds.every((nodeId) => this.#emulatesPageCache(nodeId))) {
       throw new Error(
-        "the system's page cache survives its processes: power cuts need holdfast.disk.page.cache=process",
+        "cannot simulate a power loss with the operating system's page cache; set holdfast.disk.page.cache=process",
       );
     }
-    await this.#terminate(nodeIds, "without power", (process) => process.kill9());
+    await this.#terminate(nodeIds, "powered off", (process) => process.kill9());
   }
 
   /** Shuts the node down cleanly with SIGTERM. Resolves with the exit code or signal name. */
@@ -224,7 +229,12 @@ export class LocalNodes {
 
   #peerFaultsOf(nodeId: number): string {
     const { overrides } = this.optionsOf(nodeId);
-    return String(must(overrides["holdfast.peer.faults"], "a node that can be cut off has a file"));
+    return String(
+      must(
+        overrides["holdfast.peer.faults"],
+        "holdfast.peer.faults must be set to partition the network",
+      ),
+    );
   }
 
   #emulatesPageCache(nodeId: number): boolean {

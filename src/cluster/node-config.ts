@@ -36,7 +36,7 @@ export const PER_NODE_KEYS: Readonly<Record<string, string>> = {
   "holdfast.admin.address": "--base-port",
   "log.dirs": "--data",
   "log.dir": "--data",
-  "holdfast.peer.faults": "the command `cut`",
+  "holdfast.peer.faults": 'the "cut" command',
 };
 
 /**

@@ -55,7 +55,10 @@ export class NodeProcess {
       return (signal as string | null) ?? (code as number);
     });
     const { stdout, stderr } = this.child;
-    for (const stream of [must(stdout, "it is piped"), must(stderr, "it is piped")]) {
+    for (const stream of [
+      must(stdout, "stdout must be piped"),
+      must(stderr, "stderr must be piped"),
+    ]) {
       createInterface({ input: stream }).on("line", (line) => this.#onLine(line));
     }
     this.child.once("close", () => this.#log?.end());
@@ -67,12 +70,12 @@ export class NodeProcess {
   }
 
   get pid(): number {
-    return must(this.child.pid, "it was started");
+    return must(this.child.pid, "the process must have been spawned");
   }
 
   /** Port of the node's first listener. Available once `listening()` has resolved. */
   get port(): number {
-    return must(this.#port, "it listens");
+    return must(this.#port, "the node must be listening");
   }
 
   get bootstrap(): string {
@@ -90,7 +93,7 @@ export class NodeProcess {
 
   /** Resolves when the node is listening. Rejects with NodeExitedError if it exits first. */
   async listening(): Promise<void> {
-    await this.#waitUntil(() => this.#port !== null, "it listened");
+    await this.#waitUntil(() => this.#port !== null, "it started listening");
   }
 
   /**
@@ -133,7 +136,7 @@ export class NodeProcess {
    * handler, because an earlier SIGHUP would terminate it. Rejects if the node exits first.
    */
   async reloadFaults(): Promise<void> {
-    await this.#waitUntil(() => this.#reloadsFaultsOnSighup, "it followed files of faults");
+    await this.#waitUntil(() => this.#reloadsFaultsOnSighup, "it loaded its fault files");
     this.child.kill("SIGHUP");
   }
 
@@ -197,7 +200,7 @@ export class NodeExitedError extends Error {
   readonly output: string;
 
   constructor(code: number | string, description: string, output: string) {
-    super(`the broker ended with ${code} before ${description}:\n${output}`);
+    super(`The broker exited with ${code} before ${description}:\n${output}`);
     this.code = code;
     this.output = output;
   }

@@ -25,7 +25,7 @@ while (sockets.length < Number(count)) {
     socket.resume();
     socket.write(REQUEST);
     socket.on("close", () => {
-      console.error("a connection was closed by the broker");
+      console.error("The broker closed a connection");
       process.exit(1);
     });
   }

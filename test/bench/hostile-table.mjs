@@ -19,7 +19,7 @@ const cell = (values) => {
 };
 
 console.log(
-  "| 1,000 msg/s beside | figure | alone | aimed elsewhere | aimed at the broker | ÷ alone | ÷ elsewhere |",
+  "| 1,000 msg/s with | metric | no attack | attack elsewhere | attack on the broker | ÷ no attack | ÷ elsewhere |",
 );
 console.log("|---|---|---|---|---|---|---|");
 for (const kind of ["silent", "garbage", "trickle"]) {

@@ -28,18 +28,18 @@ const PARAMETERS = [
 const CASES = {
   leader: "the leader is killed",
   follower: "a follower is killed",
-  both: "the leader that is the controller as well is killed",
+  both: "the leader, which is also the active controller, is killed",
   pause: "the leader is paused",
 };
 const UNITS = {
   nodes: (value) => `${value} nodes`,
   case: (value) => CASES[value],
-  attack: (value) => (value === "none" ? "alone" : `beside ${value}`),
+  attack: (value) => (value === "none" ? "alone" : `with ${value}`),
   target: (value) => (value === "broker" ? "(aimed at the broker)" : "(aimed elsewhere)"),
   before: (value) => `(before ${value})`,
   connections: (value) => `${value} connections`,
   count: (value) => `${value} partitions`,
-  partitions: (value) => `beside ${value} partitions`,
+  partitions: (value) => `with ${value} partitions`,
   rate: (value) => `${value}/s`,
   producers: (value) => `${value} producers`,
   gb: (value) => `${value} GB`,
@@ -68,7 +68,7 @@ const FIGURES = [
   ["delete_ms", "ms to delete"],
   ["rss_after_mib", "MiB"],
   ["rss_mib", "MiB"],
-  ["max_rss_mib", "greatest MiB"],
+  ["max_rss_mib", "peak MiB"],
   ["recovery_ms", "ms to recover"],
   ["start_ms", "ms to start"],
 ];
@@ -90,7 +90,7 @@ function nameOf(row) {
 }
 
 console.log(
-  "| what | figure | Holdfast (range) | Kafka (range) | ratio | runs |\n|---|---|---|---|---|---|",
+  "| benchmark | metric | Holdfast (range) | Kafka (range) | ratio | runs |\n|---|---|---|---|---|---|",
 );
 for (const [name, group] of groups) {
   for (const [key, title, isWanted = () => true] of FIGURES) {
@@ -115,5 +115,5 @@ for (const [name, group] of groups) {
 const others = rows.flatMap((row) => row.others_cores ?? []);
 if (others.length > 0) {
   const [least, middle, most] = [Math.min(...others), median(others), Math.max(...others)];
-  console.log(`\nOther processes used ${middle} (${least}–${most}) cores beside these runs.`);
+  console.log(`\nOther processes used ${middle} (${least}–${most}) cores during these runs.`);
 }

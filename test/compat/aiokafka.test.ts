@@ -14,7 +14,7 @@ describe("aiokafka", () => {
   const run = <T>(scenario: string) =>
     jsonOutputOf<T>(PYTHON, ["-B", PROGRAM, broker.bootstrap, scenario]);
 
-  test("the admin client makes, changes, describes and deletes topics, settings and groups", async () => {
+  test("the admin client creates, alters, describes and deletes topics, configs and groups", async () => {
     const partitions = (count: number) =>
       Array.from({ length: count }, (_, partition) => [partition, 1, [1], [1]]);
     const empty = { error: "", type: "", protocol: "", members: [] };
@@ -47,7 +47,7 @@ describe("aiokafka", () => {
     });
   });
 
-  test("an idempotent producer's keys, headers and nulls come back, in every compression", async () => {
+  test("round-trips keys, headers and nulls from an idempotent producer with every compression codec", async () => {
     interface Report {
       readonly sent: readonly (readonly [number, number])[];
       readonly read: readonly ReadRecord[];
@@ -56,7 +56,7 @@ describe("aiokafka", () => {
     expectCompressedRecords(sent, read);
   });
 
-  test("offsets are found by time, and go with the records that are deleted", async () => {
+  test("looks up offsets by timestamp, and DeleteRecords advances the start offset", async () => {
     expect(await run("offsets")).toEqual({
       ends: [
         [0, 5],
@@ -81,7 +81,7 @@ describe("aiokafka", () => {
     });
   });
 
-  test("two members share the partitions, commit, and who stays takes over", async () => {
+  test("two members share the partitions and commit, and the remaining one takes over", async () => {
     const report = await run<RebalanceReport & Record<string, unknown>>("members");
     expectRebalances(report, "eager");
     const members = [report.firstOfTwo.own, report.secondOfTwo.own]
@@ -95,7 +95,7 @@ describe("aiokafka", () => {
     });
   });
 
-  test("is told at once that transactions are not served", async () => {
+  test("gets an immediate error for transactions", async () => {
     const transactions = "TRANSACTIONAL_ID_AUTHORIZATION_FAILED";
     expect(await run("unserved")).toEqual({ transactions });
   });

@@ -54,7 +54,7 @@ function logBytes(directory: string): number {
 }
 
 test(
-  "1,000,000 updates while the log is compacted: the last acknowledged value of each key, at its offset",
+  "keeps the last acked value of each key at its offset through 1,000,000 updates with concurrent compaction",
   { timeout: 600_000 },
   async () => {
     await withTemporaryFolder(async (dataDirectory) => {
@@ -71,7 +71,7 @@ test(
             String(KEYS),
           ),
         ) as Report;
-        await until(() => isFullyCompacted(dataDirectory, "updates"), "the cleaner has cleaned");
+        await until(() => isFullyCompacted(dataDirectory, "updates"), "the log is fully compacted");
         const bytes = logBytes(directory);
         console.log(JSON.stringify({ ...report, logBytes: bytes }));
         expect(report).toMatchObject({ failed: [], unacked: 0 });

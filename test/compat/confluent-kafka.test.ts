@@ -29,7 +29,7 @@ describe("confluent-kafka (librdkafka)", () => {
     });
   });
 
-  test("creates, describes, widens and deletes topics", async () => {
+  test("creates, describes, expands and deletes topics", async () => {
     const made = {
       ...{ made: "", placed: "", usual: "" },
       wide: "INVALID_REPLICATION_FACTOR",
@@ -57,7 +57,7 @@ describe("confluent-kafka (librdkafka)", () => {
     });
   });
 
-  test("describes and alters settings, one by one and as a whole", async () => {
+  test("describes and alters configs, incrementally and as a whole", async () => {
     const byDefault = {
       "cleanup.policy": ["delete", "DEFAULT_CONFIG", true],
       "retention.ms": ["604800000", "DEFAULT_CONFIG", true],
@@ -85,7 +85,7 @@ describe("confluent-kafka (librdkafka)", () => {
     });
   });
 
-  test("lists offsets by every time, deletes records and elects leaders", async () => {
+  test("lists offsets for every offset spec, deletes records and elects leaders", async () => {
     // [offset, timestamp] for partitions 0 and 1; -1 means none.
     const [none, empty] = [
       [-1, -1],
@@ -138,7 +138,7 @@ describe("confluent-kafka (librdkafka)", () => {
     });
   });
 
-  test("cooperative members share the partitions, and keep reading what they keep", async () => {
+  test("cooperative members share the partitions and keep consuming those they retain", async () => {
     const report = await run<RebalanceReport & Record<string, unknown>>("cooperative");
     expectRebalances(report, "cooperative");
     const upTo = (offset: number, partitions: readonly number[]) =>
@@ -151,7 +151,7 @@ describe("confluent-kafka (librdkafka)", () => {
     });
   });
 
-  test("a static member that comes back has its partitions, and nobody else is rebalanced", async () => {
+  test("a returning static member gets its partitions back without a rebalance", async () => {
     expect(await run("static")).toEqual({
       first: [0, 1],
       second: [2, 3],
@@ -176,7 +176,7 @@ describe("confluent-kafka (librdkafka)", () => {
     });
   });
 
-  test("is told at once what is not served", async () => {
+  test("gets an immediate error for unsupported APIs", async () => {
     expect(await run("unserved")).toEqual({
       transactions: expect.stringContaining("Transactions are not supported") as unknown,
       acls: "_UNSUPPORTED_FEATURE",

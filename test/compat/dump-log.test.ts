@@ -39,8 +39,8 @@ async function expectValid(directory: string): Promise<void> {
   expect(report.indexEntries).toBeGreaterThanOrEqual(100);
 }
 
-describe("kafka-dump-log of the real Kafka", () => {
-  test("reads segments, indexes and snapshots after a clean stop", async () => {
+describe("Kafka's kafka-dump-log on Holdfast's files", () => {
+  test("reads segments, indexes and snapshots after a clean shutdown", async () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const broker = await BrokerProcess.start({ dataDirectory, overrides });
       await fill(broker, "filled");
@@ -52,7 +52,7 @@ describe("kafka-dump-log of the real Kafka", () => {
     });
   });
 
-  test("reads them after a kill -9, and again after the recovery from it", async () => {
+  test("reads them after a kill -9, and again after recovery", async () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const broker = await BrokerProcess.start({ dataDirectory, overrides });
       await fill(broker, "filled");
@@ -65,7 +65,7 @@ describe("kafka-dump-log of the real Kafka", () => {
     });
   });
 
-  test("reads what group members and librdkafka's codecs leave behind", async () => {
+  test("reads the offsets topic and batches in all of librdkafka's codecs", async () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const broker = await BrokerProcess.start({ dataDirectory });
       await runPython("test/compat/librdkafka.py", broker.bootstrap);
@@ -105,7 +105,7 @@ describe("kafka-dump-log of the real Kafka", () => {
     });
   });
 
-  test("finds one flipped bit in a segment, or in an index: these tests can fail", async () => {
+  test("detects a flipped bit in a segment or an index (negative control)", async () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const broker = await BrokerProcess.start({ dataDirectory, overrides });
       await fill(broker, "filled");

@@ -34,7 +34,7 @@ describe("franz-go and its admin client", () => {
     });
   });
 
-  test("creates, widens and deletes topics", async () => {
+  test("creates, expands and deletes topics", async () => {
     const created = (topic: string, partitions: number, policy: string) => ({
       ...{ topic, partitions, policy, error: "", message: "", replicas: 1, hasId: true },
     });
@@ -65,7 +65,7 @@ describe("franz-go and its admin client", () => {
     });
   });
 
-  test("alters the settings of topics, of a broker and of all brokers", async () => {
+  test("alters topic, per-broker and cluster-wide configs", async () => {
     // Each entry is the effective value, followed by its synonyms with their sources.
     const byDefault = {
       "cleanup.policy": "delete from DEFAULT_CONFIG delete",
@@ -110,7 +110,7 @@ describe("franz-go and its admin client", () => {
     });
   });
 
-  test("an idempotent producer's keys, headers and nulls come back, in every compression", async () => {
+  test("round-trips keys, headers and nulls from an idempotent producer with every compression codec", async () => {
     interface Report {
       readonly sent: readonly (readonly [number, number])[];
       readonly read: readonly (ReadRecord & { readonly leaderEpoch: number })[];
@@ -120,7 +120,7 @@ describe("franz-go and its admin client", () => {
     expect(new Set(read.map(({ leaderEpoch }) => leaderEpoch))).toEqual(new Set([0]));
   });
 
-  test("lists offsets by every time and epoch, and deletes records", async () => {
+  test("lists offsets for every offset spec and by leader epoch, and deletes records", async () => {
     const at = (offset: number, after = -1) => ({ offset, after, leaderEpoch: 0, error: "" });
     const none = { offset: -1, after: -1, leaderEpoch: -1, error: "" };
     expect(await run("offsets")).toEqual({
@@ -142,7 +142,7 @@ describe("franz-go and its admin client", () => {
     });
   });
 
-  test("moves a partition to the other log directory, and knows who produced to it", async () => {
+  test("moves a partition to another log directory and describes its producers", async () => {
     const report = await run<Record<"from" | "to", string> & Record<string, unknown>>(
       "directories",
     );
@@ -158,7 +158,7 @@ describe("franz-go and its admin client", () => {
     });
   });
 
-  test("cooperative members share the partitions, and keep reading what they keep", async () => {
+  test("cooperative members share the partitions and keep consuming those they retain", async () => {
     const report = await run<RebalanceReport & Record<string, unknown>>("members");
     expectRebalances(report, "cooperative");
     const members = [report.firstOfTwo.own, report.secondOfTwo.own]
@@ -171,7 +171,7 @@ describe("franz-go and its admin client", () => {
     });
   });
 
-  test("a static member that comes back has its partitions, until it is removed", async () => {
+  test("a returning static member keeps its partitions until it is removed", async () => {
     const stable = { error: "", state: "Stable", type: "consumer", protocol: "range" };
     const both = { ...stable, members: ["one franz settled[0 1]", "two franz settled[2 3]"] };
     expect(await run("static")).toEqual({
@@ -208,7 +208,7 @@ describe("franz-go and its admin client", () => {
     expect([report["unknownGroup"], report["offsetsLeft"]]).toEqual([{}, { "1": 2 }]);
   });
 
-  test("is told at once what is not served", async () => {
+  test("gets an immediate error for unsupported APIs", async () => {
     expect(await run("unserved")).toEqual({
       errors: {
         ...{ acls: TOO_OLD, quotas: TOO_OLD, scram: TOO_OLD },

@@ -113,10 +113,10 @@ function expectSame(found: Readings, written: Readings): void {
   }
 }
 
-describe("a topic's directory, written by Kafka,", () => {
+describe("a partition directory written by Kafka", () => {
   for (const isClean of [true, false]) {
-    const end = isClean ? "a clean stop" : "a kill -9";
-    test(`opens here after ${end} and reads back the same; here it goes on`, async () => {
+    const end = isClean ? "a clean shutdown" : "a kill -9";
+    test(`opens in Holdfast after ${end}, has the same records, and accepts appends`, async () => {
       await withTemporaryFolder(async (folder) => {
         const kafka = await KafkaProcess.create({
           folder: join(folder, "kafka"),
@@ -127,9 +127,9 @@ describe("a topic's directory, written by Kafka,", () => {
         const { logDirectory } = kafka;
         await until(
           () => isFullyCompacted(logDirectory, "compacted"),
-          "Kafka's cleaner has cleaned",
+          "Kafka has compacted the topic",
         );
-        await until(() => isShortened(logDirectory), "Kafka has noted where the log starts");
+        await until(() => isShortened(logDirectory), "Kafka has checkpointed the log start offset");
         const written = await readTopics(kafka.bootstrap, TOPICS);
         expectFilled(written, !isClean);
         const committed = written["transactions"]!.read_committed.records.length;
@@ -191,15 +191,18 @@ describe("a topic's directory, written by Kafka,", () => {
  */
 const HOLDFAST_TOPICS = ["codecs", "compacted", "shortened", "stamped"] as const;
 
-describe("a topic's directory, written here,", () => {
+describe("a partition directory written by Holdfast", () => {
   for (const isClean of [true, false]) {
-    const end = isClean ? "a clean stop" : "a kill -9";
-    test(`opens in Kafka after ${end} and reads back the same; Kafka goes on, and back it comes`, async () => {
+    const end = isClean ? "a clean shutdown" : "a kill -9";
+    test(`opens in Kafka after ${end}, has the same records, accepts appends, and moves back`, async () => {
       await withTemporaryFolder(async (folder) => {
         const dataDirectory = join(folder, "holdfast");
         const broker = await BrokerProcess.start({ dataDirectory, overrides: BUSY_CLEANER });
         await runPython("test/compat/fill.py", broker.bootstrap, ...HOLDFAST_TOPICS);
-        await until(() => isFullyCompacted(dataDirectory, "compacted"), "our cleaner has cleaned");
+        await until(
+          () => isFullyCompacted(dataDirectory, "compacted"),
+          "Holdfast has compacted the topic",
+        );
         await runPython("test/compat/make_topics.py", broker.bootstrap, "transactions");
         const ourIds = await topicIdsOf(broker.bootstrap);
         const written = await readTopics(broker.bootstrap, HOLDFAST_TOPICS);

@@ -7,7 +7,7 @@ import { sharedBroker } from "../support/shared-broker.ts";
 
 const { TOPIC, BROKER } = kafkajs.ConfigResourceTypes;
 
-describe("kafkajs' admin client", () => {
+describe("kafkajs admin client", () => {
   const broker = sharedBroker({ "num.partitions": 2 });
   const called = new Set<PropertyKey>();
   const versions = new Map<string, number>();
@@ -63,7 +63,7 @@ describe("kafkajs' admin client", () => {
     await producer.disconnect();
   };
 
-  test("tells the brokers, the controller and the id of the cluster", async () => {
+  test("describes the brokers, the controller and the cluster id", async () => {
     const properties = await readFile(join(broker.logDirectories[0]!, "meta.properties"), "utf8");
     expect(await admin.describeCluster()).toEqual({
       brokers: [{ nodeId: 1, host: "127.0.0.1", port: broker.port }],
@@ -98,7 +98,7 @@ describe("kafkajs' admin client", () => {
     expect(await admin.listTopics()).toEqual(["placed"]);
   });
 
-  test("is told why a topic cannot be as it is wanted", async () => {
+  test("gets the specific error for each invalid topic", async () => {
     const errorsOf = async (topic: kafkajs.ITopicConfig) => {
       const rejected = await admin
         .createTopics({ topics: [topic] })
@@ -120,7 +120,7 @@ describe("kafkajs' admin client", () => {
     expect(await admin.listTopics()).toEqual(["placed"]);
   });
 
-  test("finds offsets by time, and deletes the records below one", async () => {
+  test("looks up offsets by timestamp and deletes records", async () => {
     const start = Date.now() - 60_000;
     await admin.createTopics({ topics: [{ topic: "timed", numPartitions: 2 }] });
     await produce(
@@ -203,7 +203,7 @@ describe("kafkajs' admin client", () => {
     expect(await committed("late", topic)).toEqual(["3", "0", "0", "0"]);
   });
 
-  test("lists, describes and deletes groups, but none that is in use", async () => {
+  test("lists, describes and deletes groups, but cannot delete one with members", async () => {
     const consumer = kafkaClient(broker.bootstrap).consumer({
       groupId: "in-use",
       maxWaitTimeInMs: 100,
@@ -253,7 +253,7 @@ describe("kafkajs' admin client", () => {
     expect(await committed("settled", "placed")).toEqual(["-1", "-1", "-1", "-1"]);
   });
 
-  test("describes and alters settings, and they hold at once", async () => {
+  test("describes and alters configs, which take effect immediately", async () => {
     const describe = async (type: kafkajs.ConfigResourceTypes, name: string, key: string) => {
       const { resources } = await admin.describeConfigs({
         resources: [{ type, name, configNames: [key] }],
@@ -297,13 +297,13 @@ describe("kafkajs' admin client", () => {
     expect((await offsets("placed"))[1]).toMatchObject({ low: "0", high: "1" });
   });
 
-  test("moves partitions where they are already, and has no move under way then", async () => {
+  test("completes a reassignment to the current replicas immediately", async () => {
     const move = { topic: "placed", partitionAssignment: [{ partition: 0, replicas: [1] }] };
     await admin.alterPartitionReassignments({ topics: [move] });
     expect((await admin.listPartitionReassignments({})).topics).toEqual([]);
   });
 
-  test("is told at once what is not served: ACLs", async () => {
+  test("gets an immediate error for the unsupported ACL APIs", async () => {
     const { CLUSTER, TOPIC } = kafkajs.AclResourceTypes;
     const acl = {
       resourceType: TOPIC,
@@ -323,7 +323,7 @@ describe("kafkajs' admin client", () => {
     await expectUnsupported(admin.deleteAcls({ filters: [acl] }), "DeleteAcls");
   });
 
-  test("has every method called, and each request in the newest version that it knows", () => {
+  test("has had every method called, with the newest request versions that kafkajs knows", () => {
     const methods = Object.keys(admin).filter((name) => !["disconnect", "on"].includes(name));
     expect(methods.filter((name) => !called.has(name))).toEqual(["events", "logger"]);
     expect(Object.fromEntries(versions)).toMatchObject({

@@ -29,7 +29,7 @@ function registerCodec(type: CompressionType, id: kafkajs.CompressionTypes): voi
   Object.assign(kafkajs.CompressionCodecs, { [id]: codec });
 }
 
-test("kafkajs, idempotent, gets back what it sent in every compression; so does librdkafka", async () => {
+test("records from an idempotent kafkajs producer are read back by kafkajs and librdkafka with every codec", async () => {
   for (const [type, id] of CODECS.slice(2)) registerCodec(type, id);
   await withTemporaryFolder(async (dataDirectory) => {
     const broker = await BrokerProcess.start({ dataDirectory });

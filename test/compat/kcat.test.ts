@@ -13,7 +13,7 @@ const CODECS = ["none", "gzip", "snappy", "lz4", "zstd"] as const;
 
 const isInstalled = spawnSync("kcat", ["-V"]).status === 0;
 if (!isInstalled)
-  console.log("kcat is not driven: it is not installed (test/bench/kafka/setup.sh)");
+  console.log("Skipping the kcat tests: kcat is not installed (see test/bench/kafka/setup.sh)");
 
 describe.skipIf(!isInstalled)("kcat", () => {
   const broker = sharedBroker();
@@ -67,7 +67,7 @@ describe.skipIf(!isInstalled)("kcat", () => {
     ]);
   });
 
-  test("produces keys, headers and nulls in every compression, and gets them back (-P, -C)", async () => {
+  test("round-trips keys, headers and nulls with every compression codec (-P, -C)", async () => {
     await create("records", 1);
     const expected: string[] = [];
     const before = Date.now();
@@ -93,7 +93,7 @@ describe.skipIf(!isInstalled)("kcat", () => {
     expect(stamps.every((stamp) => before <= stamp && stamp <= Date.now())).toBe(true);
   });
 
-  test("passes on the bytes of a file as they are", async () => {
+  test("round-trips a binary file unchanged", async () => {
     await create("files", 1);
     const bytes = randomBytes(300_000);
     const path = join(broker.folder, "bytes");
@@ -104,7 +104,7 @@ describe.skipIf(!isInstalled)("kcat", () => {
     expect(Buffer.from(read, "latin1").equals(bytes)).toBe(true);
   });
 
-  test("reads from an offset, from the end and between two times", async () => {
+  test("reads from an offset, relative to the end, and between two timestamps", async () => {
     const read = (...args: readonly string[]) => consume("records", "%o", "-p", "0", ...args);
     expect(await read("-o", "201")).toEqual(["201", "202", "203", "204"]);
     expect(await read("-o", "-2")).toEqual(["203", "204"]);
@@ -117,7 +117,7 @@ describe.skipIf(!isInstalled)("kcat", () => {
     ]);
   });
 
-  test("finds offsets by time (-Q)", async () => {
+  test("looks up offsets by timestamp (-Q)", async () => {
     const start = await fillTimed("asked");
     const found = async (time: number) => kcat(["-Q", "-t", `asked:0:${time}`]);
     expect(await found(start)).toBe("asked [0] offset 0\n");
@@ -127,14 +127,14 @@ describe.skipIf(!isInstalled)("kcat", () => {
     expect(await found(-1)).toBe("asked [0] offset 6\n");
   });
 
-  test("says that a partition is not there", async () => {
+  test("reports a partition that does not exist", async () => {
     const args = ["-b", broker.bootstrap, "-C", "-t", "records", "-p", "7", "-e"];
     const { exitCode, stderr } = await runProgram("kcat", args);
     expect(exitCode).toBe(1);
     expect(stderr).toContain("Topic records (with partitions 0..0): partition 7 does not exist");
   });
 
-  test("commits for its group, and goes on there (-G)", async () => {
+  test("commits offsets for its group and resumes from them (-G)", async () => {
     await create("work", 2);
     const produce = (partition: number, first: number, count: number) => {
       const values = Array.from({ length: count }, (_, n) => `${partition}-${first + n}`);
@@ -153,7 +153,7 @@ describe.skipIf(!isInstalled)("kcat", () => {
     expect(await committed("takers", "work")).toEqual(["3", "4"]);
   });
 
-  test("two members share the partitions, and who stays takes over from who leaves (-G)", async () => {
+  test("two members share the partitions, and one takes over when the other leaves (-G)", async () => {
     await create("shared", 2);
     const start = () => {
       const options = ["-X", "auto.offset.reset=earliest", "-X", "heartbeat.interval.ms=100"];
@@ -168,27 +168,45 @@ describe.skipIf(!isInstalled)("kcat", () => {
       }
     };
     const first = start();
-    await until(() => assignments(first)[0] === "shared [0], shared [1]", "one member has it all");
+    await until(
+      () => assignments(first)[0] === "shared [0], shared [1]",
+      "the first member owns both partitions",
+    );
     await produce("a", "b");
-    await until(() => lines(first.stdout).length === 4, "it reads both partitions");
+    await until(
+      () => lines(first.stdout).length === 4,
+      "the first member has read both partitions",
+    );
 
     const second = start();
     await until(
       () => assignments(first, second).join("; ") === "shared [0]; shared [1]",
-      "each has one partition",
+      "each member owns one partition",
     );
     const own = (member: RunningProgram) => /\d/.exec(latestAssignment(member.stderr))![0];
     const [ofFirst, ofSecond] = [own(first), own(second)];
     await produce("c");
-    await until(() => lines(second.stdout).length === 1, "the second reads its partition");
-    await until(() => lines(first.stdout).length === 5, "the first reads on in its own");
+    await until(
+      () => lines(second.stdout).length === 1,
+      "the second member has read its partition",
+    );
+    await until(
+      () => lines(first.stdout).length === 5,
+      "the first member has read its remaining partition",
+    );
     expect(lines(first.stdout).slice(4)).toEqual([`${ofFirst}:c`]);
     expect(lines(second.stdout)).toEqual([`${ofSecond}:c`]);
 
     await first.stop();
-    await until(() => assignments(second)[0] === "shared [0], shared [1]", "who stays has it all");
+    await until(
+      () => assignments(second)[0] === "shared [0], shared [1]",
+      "the remaining member owns both partitions",
+    );
     await produce("d");
-    await until(() => lines(second.stdout).length === 3, "and reads both partitions");
+    await until(
+      () => lines(second.stdout).length === 3,
+      "the remaining member has read both partitions",
+    );
     expect(lines(second.stdout).slice(1).sort()).toEqual(["0:d", "1:d"]);
     await second.stop();
     expect(await committed("sharers", "shared")).toEqual(["4", "4"]);

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { BrokerProcess, withTemporaryFolder } from "../support/broker-process.ts";
 import { runPython } from "../support/python.ts";
 
-test("librdkafka gets back what it sent, byte for byte, in every compression (C20)", async () => {
+test("librdkafka reads back exactly the bytes it sent, with every compression codec", async () => {
   await withTemporaryFolder(async (dataDirectory) => {
     const broker = await BrokerProcess.start({ dataDirectory });
     try {

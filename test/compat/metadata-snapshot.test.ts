@@ -12,7 +12,7 @@ import { runKafkaTool } from "../support/java.ts";
 
 const CONTROL_RECORDS = ["SnapshotHeader", "KRaftVersion", "KRaftVoters", "SnapshotFooter"];
 
-test("kafka-dump-log reads a snapshot of the metadata: all records decoded, none unknown", async () => {
+test("kafka-dump-log decodes every record of a metadata snapshot", async () => {
   await withTemporaryFolder(async (directory) => {
     const clock = new SystemClock();
     const disk = new NodeDisk({ clock, random: new SeededRandom(1) });

@@ -33,7 +33,7 @@ async function cleanedOffset(dataDirectory: string): Promise<number> {
   return Number(/^__consumer_offsets 0 (\d+)/m.exec(text)?.[1] ?? 0);
 }
 
-test("the offsets topic is compacted, and its coordinator loads from it what was committed last (G3)", async () => {
+test("the coordinator loads the latest commits from a compacted offsets topic", async () => {
   await withTemporaryFolder(async (dataDirectory) => {
     const first = await BrokerProcess.start({ dataDirectory, overrides: BROKER_CONFIG });
     const admin = kafkaClient(first.bootstrap).admin();
@@ -44,7 +44,10 @@ test("the offsets topic is compacted, and its coordinator loads from it what was
     expect(committed["group-9"]).toEqual(
       [0, 1, 2].map((p) => [9000 + 10 * (COMMITS - 1) + p, String(COMMITS - 1)]),
     );
-    await until(async () => (await cleanedOffset(dataDirectory)) > 1000, "the cleaner has cleaned");
+    await until(
+      async () => (await cleanedOffset(dataDirectory)) > 1000,
+      "the cleaner has compacted the offsets topic",
+    );
     await first.kill9();
 
     const second = await BrokerProcess.start({ dataDirectory, overrides: BROKER_CONFIG });
@@ -55,7 +58,10 @@ test("the offsets topic is compacted, and its coordinator loads from it what was
 
     const third = await BrokerProcess.start({ dataDirectory, overrides: BROKER_CONFIG });
     expect(await offsets(third.bootstrap, "read")).toEqual(again);
-    await until(() => isFullyCompacted(dataDirectory, "__consumer_offsets"), "the cleaner is done");
+    await until(
+      () => isFullyCompacted(dataDirectory, "__consumer_offsets"),
+      "the offsets topic is fully compacted",
+    );
     expect(await third.stop()).toBe(0);
     const dump = await dumpLog(join(dataDirectory, "__consumer_offsets-0"), { isCompacted: true });
     expect(dump.problems).toEqual([]);

@@ -34,10 +34,10 @@ export async function start(folder: string, ...args: string[]) {
   const child = bin(folder, ["--base-port", "0", ...args]);
   const lines = createInterface({ input: child.stdout! });
   for await (const line of lines) {
-    const bootstrap = /^up in .* clients find it at (\S+)$/.exec(line)?.[1];
+    const bootstrap = /^Cluster started in .* Bootstrap servers: (\S+)$/.exec(line)?.[1];
     if (bootstrap !== undefined) return { child, kafka: kafkaClient(...bootstrap.split(",")) };
   }
-  throw new Error("the cluster has ended before it was up");
+  throw new Error("bin/cluster exited before the cluster was up");
 }
 
 /**

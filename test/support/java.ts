@@ -16,7 +16,7 @@ const QUIET = "-Xlog:disable";
 /** Returns the reason that Kafka's tools cannot run on this machine, or null if they can. */
 export function whyNoKafkaTools(): string | null {
   if (!existsSync(LIBRARIES)) return "Kafka is not installed (test/bench/kafka/setup.sh)";
-  return spawnSync("java", ["-version"]).status === 0 ? null : "there is no Java";
+  return spawnSync("java", ["-version"]).status === 0 ? null : "Java is not installed";
 }
 
 /** Creates the CDS archive if it does not exist. A JVM that cannot use the archive ignores it. */
@@ -33,7 +33,8 @@ export async function archiveKafkaClasses(): Promise<void> {
     ...["--bootstrap-server", "127.0.0.1:1", "--command-config", configFile],
   ]);
   if (existsSync(archive)) renameSync(archive, CLASS_ARCHIVE);
-  else console.warn(`Kafka's tools will start slowly: no archive of their classes:\n${stderr}`);
+  else
+    console.warn(`Failed to create the class archive; Kafka's tools will start slowly:\n${stderr}`);
   rmSync(folder, { recursive: true });
 }
 

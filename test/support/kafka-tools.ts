@@ -133,7 +133,7 @@ export class VerifiableTool {
   /** Resolves when the output so far satisfies the predicate. Rejects if the tool exits first. */
   async until(isEnough: (tool: this) => boolean): Promise<void> {
     const ended = this.#closed.then((code) => {
-      if (!isEnough(this)) throw new Error(`the tool ended with ${code}:\n${this.#stderr}`);
+      if (!isEnough(this)) throw new Error(`The tool exited with ${code}:\n${this.#stderr}`);
     });
     ended.catch(() => undefined);
     while (!isEnough(this)) await Promise.race([ended, once(this.#child, "said")]);
@@ -142,7 +142,7 @@ export class VerifiableTool {
   /** Resolves when the tool exits with code 0, and rejects on any other exit. */
   async ended(): Promise<void> {
     const code = await this.#closed;
-    if (code !== 0) throw new Error(`the tool ended with ${code}:\n${this.#stderr}`);
+    if (code !== 0) throw new Error(`The tool exited with ${code}:\n${this.#stderr}`);
   }
 
   /** Sends SIGTERM and resolves when the tool has closed its client and exited. */

@@ -35,7 +35,7 @@ export async function outputOf(
   const result = await runProgram(command, args, input, encoding);
   if (result.exitCode !== 0) {
     throw new Error(
-      `${command} ${args.join(" ")} ended with ${result.exitCode}:\n${result.stdout}\n${result.stderr}`,
+      `${command} ${args.join(" ")} exited with ${result.exitCode}:\n${result.stdout}\n${result.stderr}`,
     );
   }
   return result.stdout;

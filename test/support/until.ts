@@ -17,7 +17,7 @@ export async function until(
   while (!(await condition())) {
     if (performance.now() > deadlineMs) {
       throw new Error(
-        `not within three minutes: ${description}${describeState ? `\n${await describeState()}` : ""}`,
+        `Timed out after three minutes waiting until ${description}${describeState ? `\n${await describeState()}` : ""}`,
       );
     }
     await pause(POLL_INTERVAL_MS);

@@ -64,7 +64,8 @@ export function clusterCommandLine(args: readonly string[]): ClusterCommandLine 
     if (first !== undefined && isCommand(first)) {
       return { kind: "command", data, words: positionals };
     }
-    if (positionals.length > 1) return usageError(`one file at most, not ${positionals.join(" ")}`);
+    if (positionals.length > 1)
+      return usageError(`expected at most one properties file, got: ${positionals.join(" ")}`);
     return {
       kind: "run",
       data,
@@ -78,7 +79,7 @@ export function clusterCommandLine(args: readonly string[]): ClusterCommandLine 
     return {
       kind: "exit",
       code: EXIT_CODES.badConfiguration,
-      text: `cluster: bad configuration: ${error.message}`,
+      text: `cluster: invalid configuration: ${error.message}`,
     };
   }
 }
@@ -93,7 +94,7 @@ function nodeCountOf(text: string | undefined, data: string): number {
   const requested = numberOf("--nodes", text, [1, MAX_NODES]);
   if (requested >= present) return requested;
   throw new TypeError(
-    `--nodes ${requested}: ${data} has a cluster of ${present}; choose another --data`,
+    `--nodes ${requested}: ${data} already holds a cluster of ${present} nodes; use another --data directory`,
   );
 }
 
@@ -106,21 +107,23 @@ function readOverrides(
   overrides: readonly string[],
 ): ClusterRun["overrides"] {
   if (file !== undefined && !existsSync(file)) {
-    throw new TypeError(`${file} is no command, and no file of settings`);
+    throw new TypeError(`"${file}" is neither a command nor an existing properties file`);
   }
   const fromFile = file === undefined ? [] : readPropertiesFile(file);
   const entries = [...fromFile, ...overrides.map(overrideOf)];
   for (const { key, where } of entries) {
     const alternative = PER_NODE_KEYS[key];
     if (alternative === undefined) continue;
-    throw new TypeError(`${key} (${where}): each node gets its own; use ${alternative}`);
+    throw new TypeError(
+      `${key} (${where}) is set per node and cannot be overridden; use ${alternative}`,
+    );
   }
   return Object.fromEntries(entries.map(({ key, value }) => [key, value]));
 }
 
 function overrideOf(text: string): { key: string; value: string; where: string } {
   const equals = text.indexOf("=");
-  if (equals <= 0) throw new TypeError(`--override ${text}: must be KEY=VALUE`);
+  if (equals <= 0) throw new TypeError(`--override ${text}: expected KEY=VALUE`);
   const [key, value] = [text.slice(0, equals).trim(), text.slice(equals + 1).trim()];
   return { key, value, where: "--override" };
 }
@@ -128,13 +131,13 @@ function overrideOf(text: string): { key: string; value: string; where: string }
 function numberOf(option: string, text: string, [min, max]: readonly [number, number]): number {
   const value = Number(text);
   if (/^\d+$/.test(text) && value >= min && value <= max) return value;
-  throw new TypeError(`${option} ${text}: must be a number from ${min} to ${max}`);
+  throw new TypeError(`${option} ${text}: expected a number from ${min} to ${max}`);
 }
 
 function usageError(reason: string): ClusterCommandLine {
   return {
     kind: "exit",
     code: EXIT_CODES.usage,
-    text: `cluster: ${reason}\ntry: cluster --help`,
+    text: `cluster: ${reason}\nRun "bin/cluster --help" for usage.`,
   };
 }

@@ -39,19 +39,19 @@ interface NodeAction {
 
 const RUNNING = {
   isPossible: (isRunning: boolean) => isRunning,
-  otherwise: "does not run",
+  otherwise: "is not running",
 };
 
 const NODE_ACTIONS: Readonly<Record<string, NodeAction>> = {
   kill: {
     ...RUNNING,
     run: (nodes, nodeIds) => nodes.kill(nodeIds),
-    done: "killed (kill -9): what it had written is still there, synced or not",
+    done: "killed; written data survives, fsynced or not",
   },
   power: {
     ...RUNNING,
     run: (nodes, nodeIds) => nodes.powerOff(nodeIds),
-    done: "without power: what it had not synced is gone",
+    done: "powered off; unsynced data is lost",
   },
   pause: {
     ...RUNNING,
@@ -61,16 +61,16 @@ const NODE_ACTIONS: Readonly<Record<string, NodeAction>> = {
   resume: {
     ...RUNNING,
     run: (nodes, nodeIds) => each(nodeIds, (nodeId) => nodes.node(nodeId).resume()),
-    done: "goes on",
+    done: "resumed",
   },
   stop: {
     ...RUNNING,
     run: stop,
-    done: "stopped in order",
+    done: "stopped cleanly",
   },
   start: {
     isPossible: (isRunning) => !isRunning,
-    otherwise: "runs already",
+    otherwise: "is already running",
     run: start,
     done: "up",
   },
@@ -82,7 +82,7 @@ const NODE_ACTIONS: Readonly<Record<string, NodeAction>> = {
       await each(running, (nodeId) => nodes.stop(nodeId));
       await start(nodes, nodeIds);
     },
-    done: "up again",
+    done: "restarted",
   },
 };
 
@@ -108,11 +108,11 @@ export async function runCommand(nodes: LocalNodes, words: readonly string[]): P
       return cut(nodes, rest);
     case "heal":
       nodes.setBlockedLinks([]);
-      return "no cut is left";
+      return "removed all network partitions";
     case "help":
       return COMMANDS;
     default:
-      throw new CommandError(`${command} is no command; "help" lists them`);
+      throw new CommandError(`unknown command "${command}"; type "help" for a list of commands`);
   }
 }
 
@@ -124,7 +124,7 @@ async function runNodeAction(
 ): Promise<string> {
   const isAll = words.length === 1 && words[0] === "all";
   const requested = isAll ? nodes.ids : words.map((word) => parseNodeId(nodes, word));
-  if (requested.length === 0) throw new CommandError(`which node? For example: ${command} 2`);
+  if (requested.length === 0) throw new CommandError(`missing node id; for example: ${command} 2`);
   const isRunning = (nodeId: number): boolean => nodes.runningIds.includes(nodeId);
   const nodeIds = [...new Set(requested)].filter(
     (nodeId) => !isAll || isPossible(isRunning(nodeId)),
@@ -140,7 +140,7 @@ async function stop(nodes: LocalNodes, nodeIds: readonly number[]): Promise<void
   for (const [index, nodeId] of nodeIds.entries()) {
     if (codes[index] === 0) continue;
     const details = `(${codes[index]}): ${lastLogMessage(nodes.outputOf(nodeId))}`;
-    throw new CommandError(`node ${nodeId} has ended, but not in order ${details}`);
+    throw new CommandError(`node ${nodeId} did not shut down cleanly ${details}`);
   }
 }
 
@@ -158,11 +158,11 @@ async function start(nodes: LocalNodes, nodeIds: readonly number[]): Promise<voi
     if (await Promise.race([isUp, isLate])) {
       const ended = nodeIds.find((nodeId) => !nodes.runningIds.includes(nodeId));
       if (ended === undefined) return;
-      throw new CommandError(`node ${ended} has ended before it was up`);
+      throw new CommandError(`node ${ended} was stopped before it finished starting`);
     }
   } catch (error) {
     if (!(error instanceof NodeExitedError)) throw error;
-    throw new CommandError(`a node did not start: ${exitReason(error.output)}`);
+    throw new CommandError(`a node failed to start: ${exitReason(error.output)}`);
   } finally {
     clearTimeout(timeout);
   }
@@ -170,7 +170,7 @@ async function start(nodes: LocalNodes, nodeIds: readonly number[]): Promise<voi
   isUp.catch(() => undefined);
   const missing = nodeIds.filter((nodeId) => nodes.stateOf(nodeId) !== "up");
   throw new CommandError(
-    `node ${missing.join(", ")} is not up yet, and goes on trying: ` +
+    `node ${missing.join(", ")} is not up yet and keeps trying; last log message: ` +
       missing.map((nodeId) => lastLogMessage(nodes.outputOf(nodeId))).join("; "),
   );
 }
@@ -181,7 +181,9 @@ function cut(nodes: LocalNodes, words: readonly string[]): string {
     .filter((_, index) => !isOneWay || index !== 1)
     .map((word) => parseNodeId(nodes, word));
   if (one === undefined || more.length > 0 || one === other || (isOneWay && other === undefined)) {
-    throw new CommandError("between whom? For example: cut 1 2, cut 1 to 2, or cut 2 (from all)");
+    throw new CommandError(
+      "usage: cut NODE NODE (both directions), cut NODE to NODE (one direction), or cut NODE (isolate it)",
+    );
   }
   const others = other === undefined ? nodes.ids.filter((nodeId) => nodeId !== one) : [other];
   const links = others.flatMap((nodeId): BlockedLink[] => [
@@ -192,14 +194,14 @@ function cut(nodes: LocalNodes, words: readonly string[]): string {
     !nodes.blockedLinks.some(({ from, to }) => from === each.from && to === each.to);
   nodes.setBlockedLinks([...nodes.blockedLinks, ...links.filter(isNew)]);
   return isOneWay
-    ? `node ${others.join()} does not hear node ${one} any more`
-    : `node ${one} and node ${others.join(", ")} do not hear each other any more; clients reach them all`;
+    ? `blocked traffic from node ${one} to node ${others.join()}`
+    : `blocked traffic between node ${one} and node ${others.join(", ")}; clients can still reach every node`;
 }
 
 function parseNodeId(nodes: LocalNodes, word: string): number {
   const nodeId = Number(word);
   if (nodes.ids.includes(nodeId)) return nodeId;
-  throw new CommandError(`there is no node ${word}; there are ${nodes.ids.join(", ")}`);
+  throw new CommandError(`unknown node "${word}"; the nodes are ${nodes.ids.join(", ")}`);
 }
 
 async function each(nodeIds: readonly number[], run: (nodeId: number) => unknown): Promise<void> {

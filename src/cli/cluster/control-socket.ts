@@ -45,7 +45,7 @@ export class ControlSocket {
     const path = socketPath(dataDirectory);
     if (await isAlive(path)) {
       throw new CommandError(
-        `a cluster runs on ${dataDirectory} already: stop it, or choose another --data`,
+        `a cluster is already running in ${dataDirectory}; stop it or use another --data directory`,
       );
     }
     rmSync(path, { force: true });
@@ -100,13 +100,13 @@ export async function sendCommand(
     await once(socket, "connect");
   } catch {
     throw new CommandError(
-      `no cluster runs on ${dataDirectory}: start one with bin/cluster, or name its --data`,
+      `no cluster is running in ${dataDirectory}; start one with bin/cluster, or pass its directory with --data`,
     );
   }
   socket.end(words.join(" "));
   const timeout = setTimeout(() => {
-    const hint = "if it is suspended, fg in its terminal has it go on";
-    socket.destroy(new CommandError(`the cluster on ${dataDirectory} does not answer: ${hint}`));
+    const hint = 'if it is suspended, run "fg" in its terminal';
+    socket.destroy(new CommandError(`the cluster in ${dataDirectory} is not responding; ${hint}`));
   }, timeoutMs);
   let text = "";
   try {
@@ -117,7 +117,7 @@ export async function sendCommand(
   } finally {
     clearTimeout(timeout);
   }
-  if (text.trim() === "") throw new CommandError("the cluster has ended before it could answer");
+  if (text.trim() === "") throw new CommandError("the cluster exited before it responded");
   const response = JSON.parse(text) as CommandResponse;
   if (!response.isOk) throw new CommandError(response.text);
   return response.text;
@@ -140,5 +140,5 @@ function socketPath(dataDirectory: string): string {
   const short = relative(process.cwd(), absolute);
   const path = short.length < absolute.length ? short : absolute;
   if (Buffer.byteLength(path) <= MAX_PATH_BYTES) return path;
-  throw new CommandError(`the path of ${path} is too long for a socket: choose a shorter --data`);
+  throw new CommandError(`the socket path ${path} is too long; use a shorter --data path`);
 }

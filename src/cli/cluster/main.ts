@@ -95,7 +95,7 @@ class ClusterRunner {
     } catch (error) {
       if (!(error instanceof NodeExitedError)) throw error;
       if (this.#stopping !== null) return;
-      process.stderr.write(`cluster: a node did not start: ${exitReason(error.output)}\n`);
+      process.stderr.write(`cluster: a node failed to start: ${exitReason(error.output)}\n`);
       await this.#stop(typeof error.code === "number" ? error.code : EXIT_CODES.failed);
       return;
     } finally {
@@ -106,8 +106,8 @@ class ClusterRunner {
       if (this.#stopping !== null) return;
       const isKilled = typeof code === "string";
       const reason = isKilled
-        ? `was ended by ${code}`
-        : `has ended by itself: ${exitReason(output)}`;
+        ? `was killed by ${code}`
+        : `exited unexpectedly: ${exitReason(output)}`;
       print(`node ${nodeId} ${reason}`);
     };
     const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
@@ -118,10 +118,10 @@ class ClusterRunner {
     );
     for (const warning of new Set(warnings)) print(`warning: ${warning}`);
     const { bootstrap } = this.#nodes;
-    print(`up in ${seconds} s; clients find it at ${bootstrap}`);
-    print(`next, in another terminal: node examples/acks.mjs --bootstrap ${bootstrap}`);
+    print(`Cluster started in ${seconds} s. Bootstrap servers: ${bootstrap}`);
+    print(`Try this in another terminal: node examples/acks.mjs --bootstrap ${bootstrap}`);
     print(
-      "and meanwhile here: status, kill 2, power all, start all, help (elsewhere: bin/cluster status)",
+      "Type commands here, for example: status, kill 2, power all, start all, help. Ctrl-C stops the cluster.",
     );
     const lines = createInterface({ input: process.stdin, terminal: false });
     lines.on("line", (line) => void this.#onLine(wordsOf(line)));
@@ -139,7 +139,7 @@ class ClusterRunner {
   async #run(words: readonly string[]): Promise<string> {
     if (words[0] !== "quit") return runCommand(this.#nodes, words);
     await this.#stop();
-    return "all nodes have ended";
+    return "all nodes stopped";
   }
 
   #reportSlowNodes(): void {
@@ -178,16 +178,18 @@ async function withDataDirectory<T>(run: () => T | Promise<T>): Promise<T> {
     return await run();
   } catch (error) {
     if (error instanceof CommandError) throw error;
-    throw new CommandError(`no place for data: ${errorMessage(error)}; choose another with --data`);
+    throw new CommandError(
+      `cannot use the data directory: ${errorMessage(error)}; choose another with --data`,
+    );
   }
 }
 
 async function checkPortsFree(ports: readonly number[]): Promise<void> {
   const problem = await firstPortInUse(ports).then(
-    (port) => port && `port ${port} is in use: stop the process that has it, or`,
+    (port) => port && `port ${port} is in use; stop the process that is using it, or`,
     (error: unknown) => `${errorMessage(error)}:`,
   );
-  if (problem !== null) throw new CommandError(`${problem} choose others with --base-port`);
+  if (problem !== null) throw new CommandError(`${problem} choose other ports with --base-port`);
 }
 
 async function anyPorts(nodeCount: number): Promise<[number, number, number][]> {

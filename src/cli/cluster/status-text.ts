@@ -4,7 +4,7 @@ import type { ClusterStatus, NodeStatus, PartitionStatus } from "../../cluster/s
 /** A topic with more partitions than this is shown as one summary line. */
 const MAX_ROWS_PER_TOPIC = 12;
 
-const HEADINGS = ["partition", "leader", "ISR", "ELR", "high watermark", "committed, not synced"];
+const HEADINGS = ["partition", "leader", "ISR", "ELR", "high watermark", "unsynced on leader"];
 
 /**
  * Formats the output of the `status` command: a table of nodes, the network partitions, and a table
@@ -33,7 +33,9 @@ export function statusText(
   }
   return [
     ...table(nodeRows),
-    ...blockedLinks.map(({ from, to }) => `cut: nothing that node ${from} says reaches node ${to}`),
+    ...blockedLinks.map(
+      ({ from, to }) => `network partition: traffic from node ${from} to node ${to} is blocked`,
+    ),
     ...(rows.length > 0 ? ["", ...table([HEADINGS, ...rows])] : []),
     ...(summaries.length > 0 ? ["", ...summaries] : []),
   ].join("\n");
@@ -72,8 +74,8 @@ function summaryText(topic: string, partitions: readonly PartitionStatus[]): str
   ).length;
   const unsynced = partitions.reduce((sum, { unsyncedBytes }) => sum + (unsyncedBytes ?? 0), 0);
   return (
-    `${topic}: ${partitions.length} partitions, ${leaderless} without a leader, ${underReplicated} with replicas ` +
-    `out of sync, ${unsynced} bytes committed and not synced`
+    `${topic}: ${partitions.length} partitions, ${leaderless} offline, ${underReplicated} under-replicated, ` +
+    `${unsynced} committed bytes not yet fsynced`
   );
 }
 

@@ -108,12 +108,12 @@ function explains({ cases, part }: KnownDifference, { name, kafka, holdfast }: D
   return part === undefined || kafka.replace(part, "") === holdfast.replace(part, "");
 }
 
-test("every method of the AdminClient is called", () => {
+test("the probe calls every AdminClient method", () => {
   expect(kafka.uncalled).toEqual(NOT_REQUESTS);
   expect(kafka.cases.size).toBeGreaterThan(800);
 });
 
-test("every case answers as Kafka does, but for the known differences", () => {
+test("every case gets the same response as from Kafka, except for the known differences", () => {
   const known = [...DELIBERATE, ...PENDING];
   const unknown = differences.filter((found) => !known.some((each) => explains(each, found)));
   expect(unknown, JSON.stringify(unknown)).toEqual([]);
@@ -129,11 +129,14 @@ test("every known difference is one, and docs/reference/differences.md lists it"
   for (const known of [...DELIBERATE, ...PENDING]) {
     expect(rows, "docs/reference/differences.md").toContain(known.row);
     const stillDiffers = differences.some((found) => explains(known, found));
-    expect(stillDiffers, `it still differs: ${known.row}`).toBe(true);
+    expect(stillDiffers, `must still differ: ${known.row}`).toBe(true);
   }
   for (const each of PENDING) {
-    expect(text.indexOf(`| ${each.row} |`), `not built yet: ${each.row}`).toBeLessThan(built);
+    expect(
+      text.indexOf(`| ${each.row} |`),
+      `must be listed as not implemented: ${each.row}`,
+    ).toBeLessThan(built);
     const names = differences.filter((found) => explains(each, found)).map(({ name }) => name);
-    console.log(`pending, as ${each.row} are not built yet: ${names.join(", ")}`);
+    console.log(`Not implemented yet (${each.row}): ${names.join(", ")}`);
   }
 });

@@ -46,7 +46,7 @@ describe("kafka-configs", () => {
     }
   };
 
-  test("a logger's level changes what the broker logs", async () => {
+  test("changing the root logger's level changes what the broker logs", async () => {
     const logger = ["--entity-type", "broker-loggers", "--entity-name", "1"];
     const debugged = () => broker.output.includes('"level":"debug"');
     expect([...(await describeConfigs(...logger))]).toEqual([["root", "INFO ()"]]);
@@ -68,10 +68,10 @@ describe("kafka-configs", () => {
       topic: "logged",
       partitions: [{ partition: 0, offset: "1" }],
     });
-    await until(debugged, "the broker logs what is for debugging");
+    await until(debugged, "the broker logs a debug message");
   });
 
-  test("a topic's max.message.bytes refuses what is larger until it is taken back", async () => {
+  test("a topic's max.message.bytes rejects larger records until the config is deleted", async () => {
     const entity = ["--entity-type", "topics", "--entity-name", "limited"];
     await client.admin.createTopics({ topics: [{ topic: "limited", numPartitions: 1 }] });
     const output = await configs("--alter", ...entity, "--add-config", "max.message.bytes=2000");
@@ -108,7 +108,7 @@ describe("kafka-configs", () => {
     ]);
   });
 
-  test("what a topic does not have, or not in this form, is refused and changes nothing", async () => {
+  test("rejects an unknown or malformed topic config and applies none of the changes", async () => {
     const entity = ["--entity-type", "topics", "--entity-name", "strict"];
     await client.admin.createTopics({ topics: [{ topic: "strict", numPartitions: 1 }] });
     const alter = (...change: string[]) =>
@@ -123,7 +123,7 @@ describe("kafka-configs", () => {
     expect([...(await describeConfigs(...entity))]).toEqual([]);
   });
 
-  test("a topic's retention.ms takes away what is older, and nothing of another topic", async () => {
+  test("a topic's retention.ms deletes its old records and does not affect other topics", async () => {
     const topics = ["aged", "kept"].map((topic) => ({ topic, numPartitions: 1 }));
     await client.admin.createTopics({ topics });
     for (const { topic } of topics) {
@@ -137,7 +137,7 @@ describe("kafka-configs", () => {
     );
     await until(
       async () => (await client.admin.fetchTopicOffsets("aged")).every(({ low }) => low === "3"),
-      "retention has taken the old records away",
+      "retention has deleted the old records",
     );
     const earliest = await tools.run("kafka-get-offsets", [
       ...["--topic", "aged|kept", "--time", "earliest"],
@@ -147,7 +147,7 @@ describe("kafka-configs", () => {
     expect((await readTopic(client.kafka, "aged")).map(({ value }) => value)).toEqual(["young"]);
   });
 
-  test("a broker's own setting goes before all brokers' default, and both hold at once", async () => {
+  test("a per-broker config overrides the cluster default, and both take effect immediately", async () => {
     const all = ["--entity-type", "brokers", "--entity-default"];
     const one = ["--entity-type", "brokers", "--entity-name", "1"];
     await client.admin.createTopics({ topics: [{ topic: "inheriting", numPartitions: 1 }] });

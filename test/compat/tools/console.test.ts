@@ -23,7 +23,7 @@ describe("kafka-console-producer and kafka-console-consumer", () => {
     return output.trimEnd().split("\n");
   };
 
-  test("pass on keys and values in every compression", async () => {
+  test("round-trip keys and values with every compression codec", async () => {
     const sent = CODECS.map((codec) =>
       Array.from({ length: 50 }, (_, n) => `key-${n}\t${codec} says ${n} ✓`),
     );
@@ -41,7 +41,7 @@ describe("kafka-console-producer and kafka-console-consumer", () => {
     expect(received).toHaveLength(250);
   });
 
-  test("pass on headers, missing keys and deletions, from the beginning, from an offset and for a group", async () => {
+  test("round-trip headers, null keys and tombstones, reading from the beginning, from an offset and in a group", async () => {
     const sent = [
       "one:1,two:2\tk0\tv0",
       "one:1,one:again\tk1\tv1",

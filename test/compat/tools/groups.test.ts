@@ -49,7 +49,7 @@ describe("kafka-consumer-groups and kafka-groups", () => {
 
   const listed = async () => (await groups("--list")).trimEnd().split("\n");
 
-  test("a group that consumes is told with its members, and is neither reset nor deleted", async () => {
+  test("describes an active group and its members, and cannot reset or delete it", async () => {
     const consumers = ["a", "b"].map(() =>
       tools.start("kafka-verifiable-consumer", [...ofTopic, "--group-id", "busy"], broker.folder),
     );
@@ -57,7 +57,10 @@ describe("kafka-consumer-groups and kafka-groups", () => {
       consumer.named("partitions_assigned").at(-1)?.partitions ?? [];
     // Poll both consumers: either may be the last to get its assignment, and prints nothing
     // afterwards.
-    await until(() => consumers.every((each) => assignmentOf(each).length === 1), "an equal share");
+    await until(
+      () => consumers.every((each) => assignmentOf(each).length === 1),
+      "each consumer owns one partition",
+    );
     await until(async () => (await committed("busy")).every((offset) => offset === 10), "commits");
 
     const describe = (...options: string[]) => groups("--describe", "--group", "busy", ...options);
@@ -126,7 +129,7 @@ describe("kafka-consumer-groups and kafka-groups", () => {
     ]);
   });
 
-  test("offsets go where they are reset to, a rehearsal moves none, and a consumer reads on from there", async () => {
+  test("resets offsets except in a dry run, and a consumer resumes from them", async () => {
     const reset = async (topic: string, ...options: string[]) =>
       tableRows(
         await groups("--reset-offsets", "--group", "moved", "--topic", topic, ...options),
@@ -173,7 +176,7 @@ describe("kafka-consumer-groups and kafka-groups", () => {
     expect(await committed("moved")).toEqual([10, 10]);
   });
 
-  test("offsets are deleted one by one, groups whole, and others stay", async () => {
+  test("deletes single offsets and whole groups without affecting others", async () => {
     await commit("left", [1, 2]);
     await commit("gone", [3, 4]);
     const [one, whole] = await Promise.all([

@@ -5,11 +5,11 @@ import { sharedBroker } from "../../support/shared-broker.ts";
 
 const CODECS = ["none", "gzip", "snappy", "lz4", "zstd"] as const;
 
-describe("Kafka's tools that produce and consume in bulk", () => {
+describe("Kafka's load generation tools", () => {
   const broker = sharedBroker({ "num.partitions": 3 });
   const tools = new KafkaTools(broker);
 
-  test("kafka-producer-perf-test and kafka-consumer-perf-test move every record in every compression", async () => {
+  test("kafka-producer-perf-test and kafka-consumer-perf-test transfer every record with every codec", async () => {
     const produce = async (codec: string) => {
       const output = await tools.run("kafka-producer-perf-test", [
         ...["--topic", "perf", "--num-records", "20000", "--record-size", "200"],
@@ -32,7 +32,7 @@ describe("Kafka's tools that produce and consume in bulk", () => {
     expect(Number(megabytes)).toBeCloseTo((count * 200) / 1024 ** 2, 2);
   });
 
-  test("what kafka-verifiable-producer has acknowledged kafka-verifiable-consumer receives, once and as it was sent", async () => {
+  test("kafka-verifiable-consumer receives every record acked to kafka-verifiable-producer, once and unchanged", async () => {
     const topic = "verified";
     const count = 5000;
     const admin = kafkaClient(broker.bootstrap).admin();

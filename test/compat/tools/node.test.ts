@@ -27,7 +27,7 @@ interface LogDirectories {
   }[];
 }
 
-describe("Kafka's tools for logs and the node", () => {
+describe("Kafka's log and broker tools", () => {
   const broker = sharedBroker();
   const client = sharedClient(broker);
   const tools = new KafkaTools(broker);
@@ -53,7 +53,7 @@ describe("Kafka's tools for logs and the node", () => {
     return output.trimEnd().split("\n");
   };
 
-  test("kafka-get-offsets finds ends and times; kafka-delete-records moves the start, and refuses the rest", async () => {
+  test("kafka-get-offsets looks up offsets, and kafka-delete-records advances the log start offset or reports an error", async () => {
     await fill("cut", [[1000, 5000, 2000, 3000, 4000], [1000, 2000, 3000], [7000]]);
     const [latest, newest] = await Promise.all([
       offsets("cut", "latest"),
@@ -87,7 +87,7 @@ describe("Kafka's tools for logs and the node", () => {
     expect(read.trimEnd().split("\n").sort()).toEqual(["0-2", "0-3", "0-4", "2-0"]);
   });
 
-  test("kafka-log-dirs tells each partition once, in the directory where it lies and as large as its files", async () => {
+  test("kafka-log-dirs lists each partition once, with its directory and size", async () => {
     const now = Date.now();
     await fill(
       "sized",
@@ -130,7 +130,7 @@ describe("Kafka's tools for logs and the node", () => {
     expect(most).toBeGreaterThan(more!);
   });
 
-  test("kafka-cluster and kafka-broker-api-versions tell who the node is and what it speaks", async () => {
+  test("kafka-cluster and kafka-broker-api-versions report the node's identity and API versions", async () => {
     const [id, endpoints] = await Promise.all([
       tools.run("kafka-cluster", ["cluster-id"]),
       tools.run("kafka-cluster", ["list-endpoints"]),

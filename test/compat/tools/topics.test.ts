@@ -15,7 +15,7 @@ describe("kafka-topics", () => {
       }),
     );
 
-  test("makes a topic as it was asked to, tells it, widens it, and deletes it", async () => {
+  test("creates, describes, expands and deletes a topic", async () => {
     const create = [
       ...["--create", "--topic", "made", "--partitions", "3", "--replication-factor", "1"],
       ...["--config", "retention.ms=3600000", "--config", "cleanup.policy=compact"],

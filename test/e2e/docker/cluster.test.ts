@@ -12,7 +12,7 @@ async function expectOrders(output: Promise<string>): Promise<void> {
 }
 
 describe.skipIf(inject("dockerProblem") !== "")("docker/compose.yaml", () => {
-  test("the example runs from this machine and from a container of the network", async () => {
+  test("runs the example from the host and from a container on the same network", async () => {
     await Containers.with({}, async (containers) => {
       await containers.start();
       const { name, bootstrap } = containers;
@@ -31,7 +31,7 @@ describe.skipIf(inject("dockerProblem") !== "")("docker/compose.yaml", () => {
     });
   });
 
-  test("leaders are killed, paused and cut off: no acked record is lost or doubled, all replicas are equal", async () => {
+  test("loses and duplicates no acked record, and replicas converge, when leaders are killed, paused and disconnected", async () => {
     await Containers.with({}, async (containers) => {
       const { pause, disconnect } = containers;
       const rounds: readonly Round[] = [
@@ -48,7 +48,7 @@ describe.skipIf(inject("dockerProblem") !== "")("docker/compose.yaml", () => {
     });
   });
 
-  test("a kill is a power cut, every ack waits for the disk: the same (R4, R5)", async () => {
+  test("loses no acked record in power losses with flush.messages=1", async () => {
     const environment = {
       KAFKA_HOLDFAST_DISK_PAGE_CACHE: "process",
       KAFKA_LOG_FLUSH_INTERVAL_MESSAGES: 1,
@@ -56,7 +56,7 @@ describe.skipIf(inject("dockerProblem") !== "")("docker/compose.yaml", () => {
     await Containers.with(environment, async (containers) => {
       const rounds: readonly Round[] = [{ victim: "leader" }, { victim: "all" }];
       const report = await killClusterRounds(containers, { ...PLAN, rounds });
-      printReport("containers whose power is cut", report);
+      printReport("containers with power loss", report);
       expectNothingLost(report, rounds.length);
     });
   });

@@ -29,7 +29,7 @@ export async function untilServing(port: number): Promise<void> {
     } finally {
       client?.close();
     }
-  }, `a broker answers at ${port}`);
+  }, `a broker responds on port ${port}`);
 }
 
 /**

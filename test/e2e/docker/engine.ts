@@ -23,7 +23,7 @@ export async function setup({ provide }: TestProject): Promise<(() => Promise<vo
   const problem = await problemOf(wasRunning);
   provide("dockerProblem", problem);
   if (problem !== "") {
-    console.warn(`skipped, as there is no Docker here: ${problem}`);
+    console.warn(`Skipping the Docker tests: ${problem}`);
     return undefined;
   }
   await outputOf("docker", ["compose", "-f", "docker/compose.yaml", "build", "--quiet", "node-1"]);
@@ -32,10 +32,10 @@ export async function setup({ provide }: TestProject): Promise<(() => Promise<vo
 
 async function problemOf(wasRunning: boolean): Promise<string> {
   if (process.getuid?.() !== 0 || !existsSync("/usr/bin/apt-get")) {
-    return wasRunning ? "" : "no engine answers, and only root on a Debian can install one";
+    return wasRunning ? "" : "no Docker engine is running, and installing one needs root on Debian";
   }
   const { exitCode, stderr } = await runProgram("bash", ["docker/docker-up.sh"]);
-  return exitCode === 0 ? "" : `docker/docker-up.sh ended with ${exitCode}: ${stderr.trim()}`;
+  return exitCode === 0 ? "" : `docker/docker-up.sh exited with ${exitCode}: ${stderr.trim()}`;
 }
 
 async function isRunning(): Promise<boolean> {
@@ -49,5 +49,5 @@ async function isRunning(): Promise<boolean> {
 
 async function stopEngine(): Promise<void> {
   process.kill(Number(await readFile(ENGINE_PID, "utf8")), "SIGTERM");
-  await until(() => !existsSync(ENGINE_PID), "the engine has ended");
+  await until(() => !existsSync(ENGINE_PID), "dockerd has exited");
 }

@@ -35,8 +35,8 @@ function inspect(container: string, format: string): Promise<string> {
   return docker("inspect", "--format", format, container).then((text) => text.trim());
 }
 
-describe.skipIf(inject("dockerProblem") !== "")("the image", () => {
-  test("needs no settings, is healthy, runs as nobody special, and keeps its data over a kill", async () => {
+describe.skipIf(inject("dockerProblem") !== "")("Docker image", () => {
+  test("runs without config as a non-root user, becomes healthy, and keeps its data after a kill", async () => {
     await withContainer([], async (container, bootstrap) => {
       const kafka = kafkaClient(bootstrap);
       const producer = kafka.producer();
@@ -45,7 +45,7 @@ describe.skipIf(inject("dockerProblem") !== "")("the image", () => {
       await producer.disconnect();
       await until(
         async () => (await inspect(container, "{{.State.Health.Status}}")) === "healthy",
-        "it is healthy",
+        "the container is healthy",
       );
       expect(await docker("exec", container, "id", "-u")).toBe("1000\n");
       await docker("kill", "--signal", "KILL", container);
@@ -57,7 +57,7 @@ describe.skipIf(inject("dockerProblem") !== "")("the image", () => {
     });
   });
 
-  test("takes a mounted server.properties, and the environment over it", async () => {
+  test("reads a mounted server.properties, and environment variables override it", async () => {
     await withTemporaryFolder(async (folder) => {
       const file = join(folder, "server.properties");
       const properties = ["node.id=7", "offsets.topic.replication.factor=1", "num.partitions=3"];
@@ -78,7 +78,7 @@ describe.skipIf(inject("dockerProblem") !== "")("the image", () => {
     });
   });
 
-  test("a volume that runs full refuses acks, goes on when there is room, and loses nothing", async () => {
+  test("stops acknowledging on a full volume, resumes when space is freed, and loses nothing", async () => {
     const small = `type=tmpfs,destination=${DATA},tmpfs-size=33554432,tmpfs-mode=1777`;
     await withContainer(["--mount", small], async (container, bootstrap) => {
       const producer = spawnPython("test/e2e/kill/producer.py", bootstrap, TOPIC, "500");
@@ -89,7 +89,7 @@ describe.skipIf(inject("dockerProblem") !== "")("the image", () => {
         await docker("exec", container, "sh", "-c", `cat /dev/zero > ${filler} || true`);
         await until(
           async () => (await docker("logs", container)).includes("full"),
-          "the broker says that the disk is full",
+          "the broker logs that the disk is full",
         );
         const ackedWhileFull = acks.count;
         await docker("exec", container, "rm", filler);

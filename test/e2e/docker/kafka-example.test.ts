@@ -18,7 +18,7 @@ function compose(ports: readonly number[], ...args: readonly string[]): Promise<
 }
 
 test.skipIf(inject("dockerProblem") !== "")(
-  "the compose file of Apache Kafka's own three-node example runs with the image changed",
+  "runs Apache Kafka's three-node compose example with only the image changed",
   async () => {
     const ports = await freePorts(NODES);
     try {
@@ -29,7 +29,7 @@ test.skipIf(inject("dockerProblem") !== "")(
       await admin.connect();
       // A node serves once it is unfenced; the others learn of that slightly later.
       const isWhole = async () => (await admin.describeCluster()).brokers.length === NODES;
-      await until(isWhole, "all know each other");
+      await until(isWhole, "the metadata lists all brokers");
       const { clusterId, brokers } = await admin.describeCluster();
       expect(clusterId).toBe("4L6g3nShT-eMCtK--X86sw");
       expect(new Set(brokers.map(({ port }) => port))).toEqual(new Set(ports));

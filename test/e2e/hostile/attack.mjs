@@ -104,7 +104,7 @@ function act(socket, ofItsMoment) {
       ofItsMoment.set(socket, DEAF[kind]);
       break;
     default:
-      throw new Error(`no such attack: ${kind}`);
+      throw new Error(`Unknown attack kind: ${kind}`);
   }
 }
 

@@ -17,11 +17,11 @@ describe.runIf(canOpenFiles(2 * ATTACKERS)).each([
   // At capacity, only connections that have not sent a valid request are evicted, so leave slots
   // for the clients.
   { kind: "known-trickle", count: ATTACKERS - 100 },
-])("$count connections that nobody asked for: $kind", ({ kind, count }) => {
+])("$count hostile connections: $kind", ({ kind, count }) => {
   // A new broker per attack: memory left over from the previous one would hide the growth.
   const target = new Target({ "num.partitions": 4 });
 
-  test("bounded memory, and a stock client beside them loses nothing", async () => {
+  test("memory stays bounded and a well-behaved client loses nothing", async () => {
     const before = target.residentBytes();
     await target.underAttack(kind, count, async () => {
       await target.produceAndConsume(`beside-${kind}`);
@@ -30,11 +30,14 @@ describe.runIf(canOpenFiles(2 * ATTACKERS)).each([
       expect(growth).toBeLessThan(ATTACKERS * MAX_BYTES_EACH);
       if (kind !== "garbage") expect(await target.connections()).toBeGreaterThan(ATTACKERS / 2);
       if (kind === "trickle")
-        await until(() => target.output.includes(SLOWLORIS_REASON), "one is told of");
+        await until(
+          () => target.output.includes(SLOWLORIS_REASON),
+          "the broker logs a slow request",
+        );
     });
   });
 
-  test("a flood of refusals is no flood of log lines", () => {
+  test("rate-limits the log messages about rejected connections", () => {
     const perSecond = new Map<string, number>();
     for (const [, second] of target.output.matchAll(/"level":"warn","time":"([^.]+)/g)) {
       perSecond.set(second!, (perSecond.get(second!) ?? 0) + 1);

@@ -35,27 +35,32 @@ async function createLargeTopics(kafka: Kafka): Promise<void> {
   await Promise.all([admin.disconnect(), producer.disconnect()]);
 }
 
-describe(`${ATTACKERS} clients that ask and ask, and read no answer`, () => {
+describe(`${ATTACKERS} clients that send requests and never read the responses`, () => {
   const target = new Target({ "queued.max.request.bytes": BUDGET_BYTES }, createLargeTopics);
   const hasDisconnectedSince = (position: number) =>
     target.output.includes("held memory for too long", position);
 
   test.each(["deaf-fetch", "deaf-metadata"])(
-    "%s: memory is bounded, they are cut off, and stock clients beside them go on",
+    "%s: memory stays bounded, they are disconnected, and well-behaved clients keep working",
     async (kind) => {
       const before = target.residentBytes();
       const outputStart = target.output.length;
       target.resetPeakMemory();
       await target.underAttack(kind, ATTACKERS, async () => {
         const isBudgetHalfUsed = async () => (await target.usedBytes()) > BUDGET_BYTES / 2;
-        await until(isBudgetHalfUsed, "they are at it");
+        await until(isBudgetHalfUsed, "the attackers hold half of the memory budget");
         const startMs = performance.now();
         await target.produceAndConsume(`beside-${kind}`);
         const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
         const growth = target.residentBytes("VmHWM") - before;
-        console.log(`${kind}: at most ${(growth / MIB).toFixed(1)} MiB more; ${seconds} s beside`);
+        console.log(
+          `${kind}: peak growth ${(growth / MIB).toFixed(1)} MiB; well-behaved client took ${seconds} s`,
+        );
         expect(growth).toBeLessThan(BUDGET_BYTES + MAX_OVERHEAD_BYTES);
-        await until(() => hasDisconnectedSince(outputStart), "some are cut off");
+        await until(
+          () => hasDisconnectedSince(outputStart),
+          "the broker has disconnected an attacker",
+        );
       });
     },
   );

@@ -27,7 +27,7 @@ export function canOpenFiles(count: number): boolean {
   // Node raises the soft limit to the hard limit at startup.
   const limit = /^Max open files\s+\d+\s+(\d+|unlimited)/m.exec(limits)![1]!;
   const isEnough = limit === "unlimited" || Number(limit) >= count;
-  if (!isEnough) console.warn(`SKIPPED: it needs ${count} open files, ulimit -Hn says ${limit}`);
+  if (!isEnough) console.warn(`SKIPPED: needs ${count} open files, but ulimit -Hn is ${limit}`);
   return isEnough;
 }
 
@@ -97,8 +97,8 @@ export class Target {
       child.stdin.end();
       await exited;
     }
-    await until(async () => (await this.connections()) === 0, "their places are free");
-    await until(async () => (await this.usedBytes()) === 0, "nothing is held for them");
+    await until(async () => (await this.connections()) === 0, "all connections are closed");
+    await until(async () => (await this.usedBytes()) === 0, "the memory budget is fully released");
   }
 
   /**
@@ -106,7 +106,7 @@ export class Target {
    * once and in order.
    */
   async produceAndConsume(topic: string): Promise<void> {
-    const kafka = must(this.#kafka, "made before the tests");
+    const kafka = must(this.#kafka, "the client is created in beforeAll");
     const producer = kafka.producer({ idempotent: true });
     const consumer = kafka.consumer({ groupId: `of-${topic}` });
     const found = new Map<string, string[]>();
@@ -128,7 +128,7 @@ export class Target {
       await producer.send({ topic, acks: -1, messages });
     }
     const count = () => [...found.values()].reduce((sum, values) => sum + values.length, 0);
-    await until(() => count() >= ROUNDS * PER_ROUND + 1, "all that was produced is consumed");
+    await until(() => count() >= ROUNDS * PER_ROUND + 1, "all produced records are consumed");
     const inOrder = Array.from({ length: ROUNDS }, (_, round) => String(round));
     for (let index = 1; index <= PER_ROUND; index += 1) {
       expect(found.get(String(index))).toEqual(inOrder);
@@ -139,7 +139,7 @@ export class Target {
   /** Returns the value of a metric, summed over all labels. */
   async #metric(name: string): Promise<number> {
     const port = (): string | undefined => /"adminPort":(\d+)/.exec(this.#broker.output)?.[1];
-    await until(() => port() !== undefined, "its admin port is open");
+    await until(() => port() !== undefined, "the broker has logged its admin port");
     const text = await readMetrics(`127.0.0.1:${port()!}`);
     return text
       .split("\n")

@@ -50,15 +50,15 @@ function messages({ lines }: ExitResult, level: string): string[] {
     .map(({ msg }) => msg);
 }
 
-describe("the command line", () => {
-  test("--help says what the arguments and the exit codes are", async () => {
+describe("bin/broker command line", () => {
+  test("--help lists the arguments and exit codes", async () => {
     const { code, output } = await run("--help");
     expect(code).toBe(0);
     expect(output).toContain("usage: broker [FILE.properties] [--override KEY=VALUE]...");
     expect(output).toContain("78 bad configuration");
   });
 
-  test("--version prints the package's version", async () => {
+  test("--version prints the package version", async () => {
     const manifest = JSON.parse(await readFile("package.json", "utf8")) as { version: string };
     expect(await run("--version")).toMatchObject({
       code: 0,
@@ -70,14 +70,14 @@ describe("the command line", () => {
     [["--port", "9092"], "--port"],
     [["a.properties", "b.properties"], "one file at most"],
     [["--override", "num.partitions"], "KEY=VALUE"],
-  ])("%j is wrong usage: 2", async (args, mentioned) => {
+  ])("exits with 2 on the usage error %j", async (args, mentioned) => {
     const { code, output } = await run(...args);
     expect(code).toBe(2);
     expect(output).toContain(mentioned);
     expect(output).toContain("broker --help");
   });
 
-  test("a setting that cannot be taken is one line with file and line number: 78", async () => {
+  test("reports an invalid config value with its file and line, and exits with 78", async () => {
     await withTemporaryFolder(async (folder) => {
       const file = join(folder, "server.properties");
       await writeFile(file, "node.id=1\n\nlog.segment.bytes=tiny\n");
@@ -91,15 +91,15 @@ describe("the command line", () => {
     });
   });
 
-  test("a file that is not there: 78", async () => {
+  test("exits with 78 if the properties file does not exist", async () => {
     const { code, output } = await run("no-such.properties");
     expect(code).toBe(78);
     expect(output).toContain("no-such.properties: cannot be read (ENOENT)");
   });
 });
 
-describe("the settings", () => {
-  test("--help-config tells of them", async () => {
+describe("bin/broker configuration", () => {
+  test("--help-config describes a config key", async () => {
     const { code, output } = await run("--help-config", "log.flush.interval.messages");
     expect(code).toBe(0);
     expect(output).toMatch(
@@ -107,7 +107,7 @@ describe("the settings", () => {
     );
   });
 
-  test("come from KAFKA_ variables, too, as in Kafka's docker image", async () => {
+  test("reads KAFKA_* environment variables, like Kafka's Docker image", async () => {
     expect(await runWith({ KAFKA_LOG_SEGMENT_BYTES: "tiny" })).toEqual({
       code: 78,
       output:
@@ -125,7 +125,7 @@ describe("the settings", () => {
       { "group.min.session.timeout.ms": 2, "group.max.session.timeout.ms": 1 },
       "group.min.session.timeout.ms=2 must not be above group.max.session.timeout.ms=1",
     ],
-  ])("that cannot be, %j, are one line: 78", async (values, mentioned) => {
+  ])("rejects %j with a one-line error and exit code 78", async (values, mentioned) => {
     const { code, lines } = await run(...overrides(values));
     expect(code).toBe(78);
     expect(lines).toHaveLength(1);
@@ -134,14 +134,14 @@ describe("the settings", () => {
   });
 });
 
-describe("a start that fails", () => {
+describe("bin/broker startup failures", () => {
   test.each([
     ["PLAINTEXT", "PLAINTEXT://127.0.0.1:PORT", []],
     [
       ...(["CONTROLLER", "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:PORT"] as const),
       ["config/node-1.properties"],
     ],
-  ])("for a port in use (%s) names it, and leaves with 1", async (name, listeners, file) => {
+  ])("reports a %s port that is in use, and exits with 1", async (name, listeners, file) => {
     const server = createServer();
     server.listen(0, "127.0.0.1");
     await once(server, "listening");
@@ -163,7 +163,7 @@ describe("a start that fails", () => {
     }
   });
 
-  test("for an address that is not of this host names it, and leaves with 78", async () => {
+  test("reports a listener address that is not local, and exits with 78", async () => {
     await withTemporaryFolder(async (folder) => {
       // An address from TEST-NET-1 (RFC 5737), which is never assigned to a host.
       const listeners = "PLAINTEXT://192.0.2.1:0";
@@ -175,7 +175,7 @@ describe("a start that fails", () => {
     });
   });
 
-  test("for a directory that another process holds names it, and leaves with 1", async () => {
+  test("reports a log directory locked by another process, and exits with 1", async () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const broker = await BrokerProcess.start({ dataDirectory });
       try {
@@ -192,7 +192,7 @@ describe("a start that fails", () => {
     });
   });
 
-  test("for the directory of another node names both, and leaves with 78", async () => {
+  test("reports a log directory that belongs to another node.id, and exits with 78", async () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const broker = await BrokerProcess.start({ dataDirectory });
       await broker.stop();
@@ -212,11 +212,11 @@ describe("a start that fails", () => {
   });
 });
 
-describe("a directory that cannot be used is named with the way out, and nothing in it is touched", () => {
+describe("bin/broker reports an unusable log directory and leaves it unchanged", () => {
   const start = (directories: string): Promise<ExitResult> =>
     run(...overrides({ listeners: "PLAINTEXT://127.0.0.1:0", "log.dirs": directories }));
 
-  test("below /proc, where nothing can be made", async () => {
+  test("directory that cannot be created", async () => {
     const result = await start("/proc/holdfast");
     expect(result.code).toBe(78);
     const fatal = messages(result, "fatal");
@@ -226,7 +226,7 @@ describe("a directory that cannot be used is named with the way out, and nothing
     );
   });
 
-  test("that is a file", async () => {
+  test("path that is a regular file", async () => {
     await withTemporaryFolder(async (folder) => {
       const file = join(folder, "file");
       await writeFile(file, "precious");
@@ -237,7 +237,7 @@ describe("a directory that cannot be used is named with the way out, and nothing
     });
   });
 
-  test("that is named twice, under two names", async () => {
+  test("directory listed twice through a symlink", async () => {
     await withTemporaryFolder(async (folder) => {
       await mkdir(join(folder, "data"));
       await symlink(join(folder, "data"), join(folder, "link"));
@@ -249,7 +249,7 @@ describe("a directory that cannot be used is named with the way out, and nothing
     });
   });
 
-  test("whose meta.properties is damaged", async () => {
+  test("directory with a corrupt meta.properties", async () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const broker = await BrokerProcess.start({ dataDirectory });
       await broker.stop();
@@ -265,8 +265,8 @@ describe("a directory that cannot be used is named with the way out, and nothing
   });
 });
 
-describe("a broker", () => {
-  test("names a place in its sources, not in the program", async () => {
+describe("bin/broker process", () => {
+  test("maps stack traces from the bundle to the sources", async () => {
     const script = `
       const { run } = require("./bin/program.js").loadProgram();
       process.on = () => {
@@ -281,7 +281,7 @@ describe("a broker", () => {
     );
   });
 
-  test("runs without its code cache where V8 does not take it", async () => {
+  test("runs without the code cache if V8 rejects it", async () => {
     const script = `
       const { CODE_CACHE, compileProgram, loadProgram } = require("./bin/program.js");
       console.log(compileProgram(fs.readFileSync(CODE_CACHE)).cachedDataRejected);
@@ -291,7 +291,7 @@ describe("a broker", () => {
     expect(Buffer.concat(chunks).toString()).toMatch(/^true\n.*--override/s);
   });
 
-  test("says when the address that clients are told cannot be reached, and goes on", async () => {
+  test("warns about an unreachable advertised listener and keeps running", async () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const broker = await BrokerProcess.start({
         dataDirectory,
@@ -307,7 +307,7 @@ describe("a broker", () => {
     });
   });
 
-  test("says what a lone node cannot do with replicas that are asked for", async () => {
+  test("warns if a single-node cluster cannot meet default.replication.factor", async () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const overrides = { "default.replication.factor": 3 };
       const broker = await BrokerProcess.start({ dataDirectory, overrides });
@@ -316,7 +316,7 @@ describe("a broker", () => {
     });
   });
 
-  test("says where it listens, what an ack is worth, and what to do next; SIGTERM ends it with 0", async () => {
+  test("logs its listeners, durability and next steps, and exits with 0 on SIGTERM", async () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const broker = await BrokerProcess.start({ dataDirectory });
       expect(await broker.stop()).toBe(0);
@@ -331,7 +331,7 @@ describe("a broker", () => {
     });
   });
 
-  test("takes a signal that comes twice at once, as from npm, for one", async () => {
+  test("treats two simultaneous signals, as sent under npm, as one", async () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const broker = await BrokerProcess.start({ dataDirectory });
       process.kill(broker.pid, "SIGINT");
@@ -341,7 +341,7 @@ describe("a broker", () => {
     });
   });
 
-  test("ends in order at SIGHUP", async () => {
+  test("shuts down cleanly on SIGHUP", async () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const broker = await BrokerProcess.start({ dataDirectory });
       process.kill(broker.pid, "SIGHUP");
@@ -350,7 +350,7 @@ describe("a broker", () => {
     });
   });
 
-  test("whose terminal is closed ends in order, though SIGHUP has it read a file of faults", async () => {
+  test("shuts down cleanly when its terminal closes, even though SIGHUP normally reloads the fault file", async () => {
     await withTemporaryFolder(async (folder) => {
       const faults = join(folder, "faults.json");
       await writeFile(faults, "[]");
@@ -363,15 +363,15 @@ describe("a broker", () => {
       registerProcess(terminal, folder);
       let output = "";
       terminal.stdout.on("data", (part) => (output += String(part)));
-      await until(() => output.includes("next: point"), "it listens");
+      await until(() => output.includes("next: point"), "the broker is listening");
       const pid = Number(/pid (\d+)/.exec(output)![1]);
       terminal.kill("SIGKILL");
-      await until(() => !isAlive(pid), "it has ended");
+      await until(() => !isAlive(pid), "the broker has exited");
       expect(await readdir(join(folder, "data"))).toContain(".kafka_cleanshutdown");
     });
   });
 
-  test("whose directory is gone, with its page cache in the process, ends when it is told to", async () => {
+  test("exits on SIGTERM even if the emulated page cache cannot be written to a deleted directory", async () => {
     await withTemporaryFolder(async (folder) => {
       const dataDirectory = join(folder, "data");
       const overrides = { "holdfast.disk.page.cache": "process" };
@@ -382,7 +382,7 @@ describe("a broker", () => {
     });
   });
 
-  test("that is killed on a full disk leaves nothing that takes room there", async () => {
+  test("removes the partial page cache file when it is killed on a full disk", async () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const overrides = { "holdfast.disk.page.cache": "process" };
       const broker = await BrokerProcess.start({ dataDirectory, overrides });
@@ -394,7 +394,7 @@ describe("a broker", () => {
     });
   });
 
-  test("names unknown settings and goes on", async () => {
+  test("warns about unknown config keys and keeps running", async () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const broker = await BrokerProcess.start({
         dataDirectory,

@@ -19,14 +19,12 @@ async function startAll(folder: string): Promise<void> {
   await clusterCommand(folder, "start", "all");
   await until(async () => {
     const { text } = await clusterCommand(folder, "status");
-    return (
-      text.includes("t-0") && !/ (starting|crashed|none)\b|[1-9]\d* without a leader/.test(text)
-    );
-  }, "each partition has a leader");
+    return text.includes("t-0") && !/ (starting|crashed|none)\b|[1-9]\d* offline/.test(text);
+  }, "every partition has a leader");
 }
 
 describe("bin/cluster", () => {
-  test("as it comes, a power cut of all loses nothing, and the next start goes on with what is there", async () => {
+  test("loses nothing in a full power loss by default, and resumes from existing data", async () => {
     await withTemporaryFolder(async (folder) => {
       const first = await start(folder);
       await write(first.kafka, "t", ["1", "2"]);
@@ -42,7 +40,7 @@ describe("bin/cluster", () => {
     });
   });
 
-  test("has a status of all topics, however many partitions there are", async () => {
+  test("lists all topics in the status, even beyond 2,000 partitions", async () => {
     await withTemporaryFolder(async (folder) => {
       const { child, kafka } = await start(folder, "--nodes", "1");
       const admin = kafka.admin();
@@ -58,14 +56,14 @@ describe("bin/cluster", () => {
       await until(async () => {
         ({ text } = await clusterCommand(folder, "status"));
         return /^last-0 +1 /m.test(text);
-      }, "it tells of the last topic");
-      expect(text).toMatch(/^first: 2000 partitions, 0 without a leader/m);
+      }, "the status lists the last topic");
+      expect(text).toMatch(/^first: 2000 partitions, 0 offline/m);
       child.kill("SIGTERM");
       expect(await waitForExit(child)).toMatchObject({ code: 0 });
     });
   });
 
-  test("tells of a setting with a slip in it, which no node has taken", async () => {
+  test("prints the nodes' warning about a misspelled config key", async () => {
     await withTemporaryFolder(async (folder) => {
       const misspelled = "log.flush.interval.message=1";
       const run = clusterCommand(
@@ -79,7 +77,7 @@ describe("bin/cluster", () => {
       );
       await until(
         async () => (await clusterCommand(folder, "status")).text.includes(" up"),
-        "it is up",
+        "the node is up",
       );
       await clusterCommand(folder, "quit");
       const warnings = (await run).text.split("\n").filter((line) => line.startsWith("warning"));
@@ -89,31 +87,31 @@ describe("bin/cluster", () => {
     });
   });
 
-  test("that is told to quit has ended when that is answered", async () => {
+  test("responds to quit only after all nodes have stopped", async () => {
     await withTemporaryFolder(async (folder) => {
       await start(folder, "--nodes", "1");
       expect(await clusterCommand(folder, "quit")).toEqual({
         code: 0,
-        text: "all nodes have ended",
+        text: "all nodes stopped",
       });
       expect(await readdir(join(folder, "node-1"))).toContain(".kafka_cleanshutdown");
-      expect((await clusterCommand(folder, "status")).text).toContain("no cluster runs");
+      expect((await clusterCommand(folder, "status")).text).toContain("no cluster is running");
     });
   });
 
-  test("goes on when the disk takes no more of what its nodes print", async () => {
+  test("keeps running when a node's log file is on a full disk", async () => {
     await withTemporaryFolder(async (folder) => {
       await symlink("/dev/full", join(folder, "node-1.log"));
       await start(folder, "--nodes", "1");
       expect(await clusterCommand(folder, "restart", "1")).toEqual({
         code: 0,
-        text: "node 1: up again",
+        text: "node 1: restarted",
       });
       expect(await clusterCommand(folder, "quit")).toMatchObject({ code: 0 });
     });
   });
 
-  test("comes up however little its nodes log", async () => {
+  test("detects that nodes are up at any log level", async () => {
     await withTemporaryFolder(async (folder) => {
       const { child } = await start(
         folder,
@@ -129,49 +127,51 @@ describe("bin/cluster", () => {
   });
 });
 
-describe("what goes wrong is one line with the way out", () => {
-  test("a port in use", async () => {
+describe("bin/cluster reports an error in one line, with a remedy", () => {
+  test("port in use", async () => {
     await withTemporaryFolder(async (folder) => {
       const other = createServer().listen(0, "127.0.0.1");
       await once(other, "listening");
       const { port } = other.address() as { port: number };
       expect(await clusterCommand(folder, "--base-port", String(port))).toEqual({
         code: 1,
-        text: `cluster: port ${port} is in use: stop the process that has it, or choose others with --base-port`,
+        text: `cluster: port ${port} is in use; stop the process that is using it, or choose other ports with --base-port`,
       });
       other.close();
     });
   });
 
-  test("a directory that takes no files", async () => {
+  test("unwritable data directory", async () => {
     await withTemporaryFolder(async (folder) => {
       await mkdir(join(folder, "peer-faults.json"));
       const { code, text } = await clusterCommand(folder, "--base-port", "0");
       expect(code).toBe(1);
-      expect(text).toMatch(/^cluster: no place for data: EISDIR.*; choose another with --data$/);
+      expect(text).toMatch(
+        /^cluster: cannot use the data directory: EISDIR.*; choose another with --data$/,
+      );
     });
   });
 
-  test("a command with a slip in it", async () => {
+  test("misspelled command", async () => {
     await withTemporaryFolder(async (folder) => {
       expect(await clusterCommand(folder, "stauts")).toEqual({
         code: 2,
-        text: "cluster: stauts is no command, and no file of settings\ntry: cluster --help",
+        text: 'cluster: "stauts" is neither a command nor an existing properties file\nRun "bin/cluster --help" for usage.',
       });
     });
   });
 
-  test("no cluster, no such node, a setting that is bin/cluster's own, one that no node takes", async () => {
+  test("no running cluster, a per-node config key, and an invalid config value", async () => {
     await withTemporaryFolder(async (folder) => {
       expect(await clusterCommand(folder, "kill", "2")).toEqual({
         code: 1,
-        text: `cluster: no cluster runs on ${folder}: start one with bin/cluster, or name its --data`,
+        text: `cluster: no cluster is running in ${folder}; start one with bin/cluster, or pass its directory with --data`,
       });
       expect(await clusterCommand(folder, "--override", "log.dirs=/x")).toMatchObject({
         code: 2,
         text:
-          "cluster: log.dirs (--override): each node gets its own; use --data\n" +
-          "try: cluster --help",
+          "cluster: log.dirs (--override) is set per node and cannot be overridden; use --data\\n" +
+          'Run "bin/cluster --help" for usage.',
       });
       const rejected = await clusterCommand(
         folder,
@@ -181,7 +181,7 @@ describe("what goes wrong is one line with the way out", () => {
         "num.partitions=many",
       );
       expect(rejected.code).toBe(78);
-      expect(rejected.text).toMatch(/^cluster: a node did not start: .*num\.partitions=many/m);
+      expect(rejected.text).toMatch(/^cluster: a node failed to start: .*num\.partitions=many/m);
     });
   });
 });

@@ -20,10 +20,13 @@ function numbered(prefix: string): string[] {
   return Array.from({ length: 5 }, (_, index) => `${prefix}-${index}`);
 }
 
-describe("a flush policy that is set while the broker runs is kept by every later acknowledgement", () => {
+describe("a dynamically configured flush policy applies to every later acknowledgement", () => {
   test.each([
-    ["of a topic", { type: TOPIC, name: "t", key: "flush.messages" }],
-    ["of a broker, inherited", { type: BROKER, name: "1", key: "log.flush.interval.messages" }],
+    ["topic config", { type: TOPIC, name: "t", key: "flush.messages" }],
+    [
+      "broker config inherited by the topic",
+      { type: BROKER, name: "1", key: "log.flush.interval.messages" },
+    ],
   ])("%s", async (_name, { type, name, key }) => {
     await withTemporaryFolder(async (dataDirectory) => {
       let broker = await BrokerProcess.start({ dataDirectory, overrides: OVERRIDES });

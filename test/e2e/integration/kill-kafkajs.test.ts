@@ -6,7 +6,7 @@ import { kafkaClient, readTopic } from "../../support/kafkajs-log.ts";
 const ROUNDS = 5;
 const ACKED_PER_ROUND = 200;
 
-test("kill -9 in the middle of a kafkajs producer's work loses and doubles nothing (R1)", async () => {
+test("kill -9 under a running kafkajs producer loses and duplicates no acked record", async () => {
   await withTemporaryFolder(async (dataDirectory) => {
     let broker = await BrokerProcess.start({ dataDirectory });
     const kafka = kafkaClient(broker.bootstrap);

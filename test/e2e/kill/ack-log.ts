@@ -63,7 +63,7 @@ export class AckLog {
       producer.stderr.on("data", (text: string) => (stderr += text));
       producer.on("close", (exitCode, signal) => {
         if (exitCode !== 0 && signal !== "SIGKILL") {
-          console.error(`a producer has ended with ${exitCode ?? signal}:\n${stderr}`);
+          console.error(`A producer exited with ${exitCode ?? signal}:\n${stderr}`);
         }
         resolve({ sent: this.count, failed: 0, isCrashed: true });
       });

@@ -17,7 +17,7 @@ function anomaliesIn(
   );
 }
 
-test("the history of producers and readers tells what is lost, doubled or out of order", () => {
+test("historyAnomalies reports lost, duplicated and reordered records", () => {
   const next = { first: 3, last: 3, offset: 3, endedMs: 2 };
   expect(anomaliesIn(logOf(0, 1, 2, 3), next)).toEqual([]);
   expect(anomaliesIn(logOf(0, 1, 3), { ...next, offset: 2 })).toContain("inconsistent-offsets");

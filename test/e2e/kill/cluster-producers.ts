@@ -34,7 +34,7 @@ export async function waitForProgress(
   await Promise.all(
     producers.map(async (producer) => {
       const before = producer.count;
-      await until(() => producer.count > before, `records ${producer.topic} are acked ${when}`);
+      await until(() => producer.count > before, `records in ${producer.topic} are acked ${when}`);
     }),
   );
 }

@@ -14,7 +14,7 @@ export function printReport(name: string, report: ClusterKillReport): void {
   );
   console.log(
     `${name}: ${report.rounds} rounds; ${topics.join("; ")}; ${report.commits.acked} commits, ` +
-      `${report.commits.wrong.length} wrong; the longest time without an ack (ms): ${gaps}`,
+      `${report.commits.wrong.length} wrong; longest gap between acks (ms): ${gaps}`,
   );
 }
 

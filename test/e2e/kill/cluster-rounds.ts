@@ -144,7 +144,7 @@ async function runRounds(
   const [{ acks }] = producers;
   const gapsMs: Gap[] = [];
   let [ackAgeMs, ackedAtFault] = [0, 0];
-  await waitForProgress(producers, "before the first strike");
+  await waitForProgress(producers, "before the first fault");
   for (const { victim, fault } of plan.rounds) {
     const strike = `${fault?.name ?? "kill"} ${victim}`;
     // Resolve the targets first, so that nothing is awaited between the ack and the fault.
@@ -164,7 +164,7 @@ async function runRounds(
       // Some acks were already in flight at the fault. A full round of acks shows that another node
       // is the leader.
       const wanted = ackedAtFault + plan.ackedPerRound;
-      await until(() => acks.count >= wanted, `acks go on while there is a ${strike}`);
+      await until(() => acks.count >= wanted, `acks continue during ${strike}`);
       await fault.end(targets);
     }
     await waitForFullIsr(nodes);
@@ -189,7 +189,7 @@ async function createTopics(nodes: Cluster): Promise<void> {
       () => true,
       () => false,
     );
-  await until(tryCreate, "the topics are made");
+  await until(tryCreate, "the topics are created");
   await admin.disconnect();
 }
 
@@ -252,7 +252,7 @@ async function describeOutOfSync(nodes: Cluster, nodeId: number): Promise<string
       (each) =>
         `${each.topic}-${each.partitionIndex} (leader ${each.leaderId}, ISR ${each.isrNodes.join()})`,
     );
-  return `node ${nodeId}: ${behind.length} of ${partitions.length} are not: ${behind.slice(0, 6).join(", ")}`;
+  return `node ${nodeId}: ${behind.length} of ${partitions.length} partitions are out of sync: ${behind.slice(0, 6).join(", ")}`;
 }
 
 async function targetsOf(nodes: Cluster, victim: Victim): Promise<readonly number[]> {

@@ -9,7 +9,8 @@ import { type Fault, killClusterRounds, type Round } from "./cluster-rounds.ts";
 import { buildOf, earlierCommit } from "./earlier-build.ts";
 
 const commit = earlierCommit();
-if (commit === null) console.log("no rolling upgrade: the commit to begin with is not here");
+if (commit === null)
+  console.log("Skipping the rolling upgrade test: the earlier commit is not in this checkout");
 
 /**
  * A fault that shuts a node down cleanly and, once the others have taken over, brings it back with
@@ -31,8 +32,8 @@ async function runRollingFaults(nodes: LocalNodes, ...faults: readonly Fault[]):
   expectNothingLost(report, rounds.length);
 }
 
-describe("one of three processes after the other, under stock producers and a group that commits", () => {
-  test("is restarted: nothing is lost or doubled, all replicas are equal", async () => {
+describe("rolling faults on three nodes, under producers and a committing group", () => {
+  test("a rolling restart loses and duplicates nothing, and replicas are identical", async () => {
     await withTemporaryFolder(async (folder) => {
       const nodes = await threeNodes(folder, DURABLE_CONFIG);
       await runRollingFaults(
@@ -42,25 +43,28 @@ describe("one of three processes after the other, under stock producers and a gr
     });
   });
 
-  test.skipIf(commit === null)("goes from the previous build to this one, and back", async () => {
-    await withTemporaryFolder(async (folder) => {
-      const sources = join(folder, "earlier");
-      await mkdir(sources);
-      const earlier = await buildOf(commit!, sources);
-      const nodes = await threeNodes(folder, DURABLE_CONFIG);
-      for (const nodeId of nodes.ids) nodes.spawn(nodeId, {}, earlier);
-      await runRollingFaults(
-        nodes,
-        stop(nodes, "upgrade", (nodeId) => nodes.start([nodeId])),
-        stop(nodes, "downgrade", (nodeId) => {
-          nodes.spawn(nodeId, {}, earlier);
-          return nodes.start([nodeId]);
-        }),
-      );
-    });
-  });
+  test.skipIf(commit === null)(
+    "a rolling upgrade from the previous build and a downgrade lose nothing",
+    async () => {
+      await withTemporaryFolder(async (folder) => {
+        const sources = join(folder, "earlier");
+        await mkdir(sources);
+        const earlier = await buildOf(commit!, sources);
+        const nodes = await threeNodes(folder, DURABLE_CONFIG);
+        for (const nodeId of nodes.ids) nodes.spawn(nodeId, {}, earlier);
+        await runRollingFaults(
+          nodes,
+          stop(nodes, "upgrade", (nodeId) => nodes.start([nodeId])),
+          stop(nodes, "downgrade", (nodeId) => {
+            nodes.spawn(nodeId, {}, earlier);
+            return nodes.start([nodeId]);
+          }),
+        );
+      });
+    },
+  );
 
-  test("loses its disk, and has it all again from the others, byte for byte (R14)", async () => {
+  test("a node that loses its disk replicates everything back, byte for byte", async () => {
     await withTemporaryFolder(async (folder) => {
       const nodes = await threeNodes(folder, {
         ...DURABLE_CONFIG,

@@ -224,7 +224,7 @@ class AttemptLog {
         else if (line.startsWith("end ")) this.#deletions.push(this.#delete(line.slice(4)));
         else this.#read(line.split(" "));
       });
-      child.on("exit", () => reject(new Error(`a client ended: ${stderr.join("")}`)));
+      child.on("exit", () => reject(new Error(`A client exited: ${stderr.join("")}`)));
     });
     // `finish()` reports the rejection. A client that exits early also shows as missing work in the
     // report.

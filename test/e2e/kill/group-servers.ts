@@ -43,7 +43,7 @@ export async function threeBrokers(nodes: LocalNodes): Promise<GroupServers> {
     next: async () => {
       const coordinator = async () =>
         (await fetchLeaders(nodes.portOf(1))).get("__consumer_offsets") ?? -1;
-      await until(async () => (await coordinator()) !== -1, "groups have a coordinator");
+      await until(async () => (await coordinator()) !== -1, "the groups have a coordinator");
       await waitForFullIsr(nodes);
       target = await coordinator();
       return { kill9: () => nodes.kill9([target]) };

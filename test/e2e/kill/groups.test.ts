@@ -40,7 +40,7 @@ function printReport(name: string, report: GroupKillReport): void {
   console.log(
     `${name}: ${report.rounds} rounds (and ${report.lateRounds} with a late kill), ` +
       `${report.acked} commits acked, ${report.memberCommits} of them by ${report.members} members, ` +
-      `${report.rejected} refused, ${report.deleted} group deletions; ${report.observations} looks: ` +
+      `${report.rejected} rejected, ${report.deleted} group deletions; ${report.observations} observations: ` +
       `${report.lost.length} lost, ${report.revived.length} revived; ` +
       `ack to kill at most ${worst(report.ackToKillMs)} ms, restart at most ${worst(report.restartMs)} ms`,
   );
@@ -57,7 +57,7 @@ function expectNothingLost(report: GroupKillReport, plan: GroupKillPlan): void {
   expect(report.deleted).toBeGreaterThan(1);
 }
 
-describe("the audit sees", () => {
+describe("auditGroups", () => {
   const attempt = (id: string, triedNs: bigint, outcome: Attempt["outcome"]): Attempt => ({
     id,
     groupId: "group",
@@ -79,40 +79,55 @@ describe("the audit sees", () => {
   const deleted = [...acked, attempt("delete", 30n, "acked")];
 
   test.each([
-    ["nothing wrong in the last commit", acked, observe("b", 20), "0 lost, 0 revived"],
-    ["an older one", acked, observe("a", 10), "1 lost, 0 revived"],
+    ["accepts the last acked commit", acked, observe("b", 20), "0 lost, 0 revived"],
+    ["reports an older commit as lost", acked, observe("a", 10), "1 lost, 0 revived"],
     ["none", acked, observe(null, -1), "1 lost, 0 revived"],
-    ["another offset than was committed", acked, observe("b", 10), "0 lost, 1 revived"],
-    ["one that nobody committed", acked, observe("c", 10), "0 lost, 1 revived"],
-    ["what was refused", [attempt("r", 5n, "refused")], observe("r", 5), "0 lost, 1 revived"],
-    ["what may have come in", [attempt("u", 5n, "unknown")], observe("u", 5), "0 lost, 0 revived"],
     [
-      "one later than the look",
+      "reports an offset that differs from the commit",
+      acked,
+      observe("b", 10),
+      "0 lost, 1 revived",
+    ],
+    ["reports a commit that was never made", acked, observe("c", 10), "0 lost, 1 revived"],
+    [
+      "reports a rejected commit",
+      [attempt("r", 5n, "refused")],
+      observe("r", 5),
+      "0 lost, 1 revived",
+    ],
+    [
+      "accepts a commit with unknown outcome",
+      [attempt("u", 5n, "unknown")],
+      observe("u", 5),
+      "0 lost, 0 revived",
+    ],
+    [
+      "reports a commit made after the observation",
       [attempt("u", 115n, "acked")],
       observe("u", 115),
       "0 lost, 1 revived",
     ],
-    ["that a deleted group has nothing", deleted, observe(null, -1), "0 lost, 0 revived"],
-    ["that a deleted group is back", deleted, observe("b", 20), "0 lost, 1 revived"],
+    ["accepts no offset for a deleted group", deleted, observe(null, -1), "0 lost, 0 revived"],
+    ["reports a deleted group's commit", deleted, observe("b", 20), "0 lost, 1 revived"],
   ])("%s", (_name, attempts, seen, expected) => {
     expect(audit(attempts, seen)).toBe(expected);
   });
 });
 
-describe("kill -9 under librdkafka consumers of groups that commit", () => {
+describe("kill -9 of the coordinator under committing librdkafka consumers", () => {
   test(
-    "loses no commit that was acknowledged and revives none, with no fsync at all (G3, G4)",
+    "loses no acked commit and revives none, without any fsync",
     async () => {
       await withTemporaryFolder(async (dataDirectory) => {
         const report = await killBroker({ dataDirectory }, MANY);
-        printReport("kill -9, page cache of the system", report);
+        printReport("kill -9, OS page cache", report);
         expectNothingLost(report, MANY);
       });
     },
     MANY_TIMEOUT_MS,
   );
 
-  test("of the coordinator's broker, one of three: another goes on, also with a kafkajs consumer (G3, G8)", async () => {
+  test("fails over to another of three brokers without loss, also for a kafkajs consumer", async () => {
     await withTemporaryFolder(async (folder) => {
       const nodes = await threeNodes(folder, {
         ...{ ...BUSY_GROUPS, "default.replication.factor": 3, "min.insync.replicas": 2 },
@@ -147,20 +162,20 @@ describe("kill -9 under librdkafka consumers of groups that commit", () => {
     });
   });
 
-  test("loses none when it is a power cut and each ack waits for its fsync (E20)", async () => {
+  test("loses no acked commit in a power loss with flush.messages=1", async () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const overrides = { "holdfast.disk.page.cache": "process", "log.flush.interval.messages": 1 };
       const report = await killBroker({ dataDirectory, overrides }, FULL);
-      printReport("power cut, flush 1", report);
+      printReport("power loss, flush.messages=1", report);
       expectNothingLost(report, FULL);
     });
   });
 
-  test("is seen to lose when it is a power cut and acks do not wait: this suite can fail", async () => {
+  test("detects lost commits in a power loss without flushing (negative control)", async () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const overrides = { "holdfast.disk.page.cache": "process" };
       const report = await killBroker({ dataDirectory, overrides }, SHORT);
-      printReport("power cut, flush off", report);
+      printReport("power loss, no flush", report);
       expect(report.lost.length).toBeGreaterThan(0);
     });
   });

@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { withTemporaryFolder } from "../../support/broker-process.ts";
 import { registerProcess } from "../../support/child-processes.ts";
 
-test("trials that are stopped with Ctrl-C look at the rounds that they have done, and find nothing wrong", async () => {
+test("trials interrupted with Ctrl-C still check and report the completed rounds", async () => {
   await withTemporaryFolder(async (folder) => {
     const trials = [
       "--import",

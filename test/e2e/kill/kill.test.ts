@@ -17,8 +17,8 @@ function printReport(name: string, report: KillReport): void {
   console.log(
     `${name}: ${report.rounds} rounds (and ${report.lateRounds} with a late kill), ${report.sent} sent, ` +
       `${plain.acked} + ${keyed.acked} acked, ${lost} lost, ${duplicated} duplicated, ` +
-      `${keyed.revived.length} revived; ${deletions.completed} DeleteRecords answered, retention seen ` +
-      `${deletions.byRetention} times, ${keyed.found} records kept of the compacted; ` +
+      `${keyed.revived.length} revived; ${deletions.completed} DeleteRecords completed, retention observed ` +
+      `${deletions.byRetention} times, ${keyed.found} records left in the compacted topic; ` +
       `ack to kill at most ${worst(report.ackToKillMs)} ms, restart at most ${worst(report.restartMs)} ms`,
   );
 }
@@ -44,11 +44,11 @@ function expectNothingLost(report: KillReport, plan: KillPlan): void {
   expect(keyed.found).toBeLessThan(keyed.acked / 2);
 }
 
-describe("kill -9 under idempotent librdkafka producers, acks=all, while segments roll and go", () => {
-  test("loses and doubles nothing, with no fsync at all (R1), and leaves files that kafka-dump-log finds sound", async () => {
+describe("kill -9 under idempotent acks=all librdkafka producers, while segments are rolled and deleted", () => {
+  test("loses and duplicates nothing without any fsync, and leaves files that pass kafka-dump-log", async () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const report = await killRounds({ dataDirectory }, MANY);
-      printReport("kill -9, page cache of the system", report);
+      printReport("kill -9, OS page cache", report);
       expectNothingLost(report, MANY);
       await expectValidFiles(dataDirectory);
       // Negative control: kafka-dump-log detects a single flipped bit.
@@ -56,20 +56,20 @@ describe("kill -9 under idempotent librdkafka producers, acks=all, while segment
     });
   });
 
-  test("loses nothing when it is a power cut and each ack waits for its fsync (S5)", async () => {
+  test("loses no acked record in a power loss with flush.messages=1", async () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const overrides = { "holdfast.disk.page.cache": "process", "log.flush.interval.messages": 1 };
       const report = await killRounds({ dataDirectory, overrides }, FULL);
-      printReport("power cut, flush 1", report);
+      printReport("power loss, flush.messages=1", report);
       expectNothingLost(report, FULL);
     });
   });
 
-  test("is seen to lose when it is a power cut and acks do not wait: this suite can fail", async () => {
+  test("detects lost records in a power loss without flushing (negative control)", async () => {
     await withTemporaryFolder(async (dataDirectory) => {
       const overrides = { "holdfast.disk.page.cache": "process" };
       const report = await killRounds({ dataDirectory, overrides }, SHORT);
-      printReport("power cut, flush off", report);
+      printReport("power loss, no flush", report);
       expect(report.plain.lost.length).toBeGreaterThan(0);
     });
   });

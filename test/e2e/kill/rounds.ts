@@ -130,7 +130,7 @@ export async function killRounds(options: BrokerOptions, plan: KillPlan): Promis
       keyed = await readLog(bootstrap, KEYED);
       return !plan.isCleaned || keyed.length < keyedAcks.count / 2;
     };
-    await until(isRead, "half of the compacted topic is gone");
+    await until(isRead, "compaction has removed half of the records");
     return {
       rounds: ackToKillMs.filter((ageMs) => ageMs < CLOSE_MS).length,
       lateRounds: ackToKillMs.filter((ageMs) => ageMs >= CLOSE_MS).length,

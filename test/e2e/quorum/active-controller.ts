@@ -21,8 +21,8 @@ export async function activeControllerOf(cluster: Members): Promise<number> {
     const leaderId = await majorityLeader(cluster);
     if (leaderId !== null) found.push(leaderId);
     return leaderId !== null;
-  }, "most nodes know one active controller that runs");
-  return must(found[0], "there is one");
+  }, "a majority agrees on a running active controller");
+  return must(found[0], "a leader must have been found");
 }
 
 async function majorityLeader(cluster: Members): Promise<number | null> {

@@ -26,11 +26,14 @@ export async function auditChanges(nodes: LocalNodes, changes: Changes): Promise
   const admin = new WireAdmin(nodes, 0);
   const outcome = await admin.create(marker, 1);
   await admin.close();
-  if (outcome.kind === "unknown") return [`no marker: ${outcome.error}`];
+  if (outcome.kind === "unknown") return [`failed to create the marker topic: ${outcome.error}`];
   const violations: string[] = [];
   const ids = new Map<string, string>();
   for (const nodeId of nodes.ids) {
-    await until(async () => (await served(nodes, nodeId)).has(marker), `node ${nodeId} has it all`);
+    await until(
+      async () => (await served(nodes, nodeId)).has(marker),
+      `node ${nodeId} has applied all changes`,
+    );
     const found = await served(nodes, nodeId);
     const report = (violation: string) => violations.push(`node ${nodeId}: ${violation}`);
     for (const [topic, history] of changes.topics) {
@@ -39,12 +42,13 @@ export async function auditChanges(nodes: LocalNodes, changes: Changes): Promise
     }
     for (const [topic, { topicId }] of found) {
       if (!changes.topics.has(topic) && !topic.startsWith("marker-"))
-        report(`nobody asked for ${topic}`);
-      if ((ids.get(topic) ?? topicId) !== topicId) report(`${topic} has another id than elsewhere`);
+        report(`${topic} exists but was never created`);
+      if ((ids.get(topic) ?? topicId) !== topicId)
+        report(`${topic} has a different id than on other nodes`);
       ids.set(topic, topicId);
     }
   }
-  if (new Set(ids.values()).size !== ids.size) violations.push("two topics have one id");
+  if (new Set(ids.values()).size !== ids.size) violations.push("two topics have the same id");
   return violations;
 }
 
@@ -56,7 +60,7 @@ function* violationsOf(
     if (isCreated && !isDeleteAttempted) yield "is lost";
     return;
   }
-  if (isDeleted) yield "was deleted, and is there";
+  if (isDeleted) yield "was deleted but still exists";
   if (topicId !== null && topicId !== found.topicId) yield "was created twice";
   const isRight =
     found.retentionMs === retentionMs || maybeRetentionMs.has(found.retentionMs ?? "");

@@ -118,7 +118,7 @@ export class Changes {
     }
     const changed = await admin.setRetention(topic, "-5");
     if (this.#note(`-5 for ${topic}`, changed, ["INVALID_CONFIG"]).kind === "done") {
-      this.wrong.push(`${topic} took a wrong value`);
+      this.wrong.push(`${topic} accepted an invalid retention.ms`);
     }
   }
 

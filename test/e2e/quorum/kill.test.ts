@@ -14,9 +14,9 @@ function printReport(name: string, report: RoundsReport): void {
     return `${kind}: ${each.length} kills, p50 ${at(0.5)}, p99 ${at(0.99)}, at most ${at(1)} ms`;
   });
   console.log(
-    `${name}: ${rounds} rounds, ${responseCount} changes answered, ${unknown.length} unknown, ` +
-      `${made} topics made, ${kept} kept, ${violations.length} faults; longest time without an answer by ` +
-      `whom was killed: ${gaps.join("; ")}`,
+    `${name}: ${rounds} rounds, ${responseCount} responses, ${unknown.length} unknown, ` +
+      `${made} topics created, ${kept} kept, ${violations.length} violations; longest gap between responses by ` +
+      `kill target: ${gaps.join("; ")}`,
   );
 }
 
@@ -31,8 +31,8 @@ function mixed(activeCount: number): KillKind[] {
   ).flat();
 }
 
-describe("three processes, while six clients make topics, change them and delete them over all nodes", () => {
-  test("kill -9 of the active controller, again and again: each answered change is there, none twice", async () => {
+describe("controller quorum while six clients create, alter and delete topics", () => {
+  test("keeps every acknowledged change exactly once across repeated kills of the active controller", async () => {
     await withTemporaryFolder(async (folder) => {
       const nodes = await threeNodes(folder);
       const report = await killRounds(nodes, mixed(ROUNDS));
@@ -44,11 +44,11 @@ describe("three processes, while six clients make topics, change them and delete
     });
   });
 
-  test("power cut of all three at one moment, again and again: no answered change is lost (R12)", async () => {
+  test("loses no acknowledged change across repeated power losses of all nodes", async () => {
     await withTemporaryFolder(async (folder) => {
       const nodes = await threeNodes(folder, { "holdfast.disk.page.cache": "process" });
       const report = await killRounds(nodes, Array<KillKind>(ROUNDS).fill("all"));
-      printReport("power cut of all controllers", report);
+      printReport("power loss of all controllers", report);
       expect(report.violations).toEqual([]);
       expect(report.unknown).toEqual([]);
       expect(report.gapsMs.get("all")).toHaveLength(ROUNDS);

@@ -22,11 +22,11 @@ async function startAll(nodes: LocalNodes): Promise<void> {
   await until(async () => {
     const { partitions } = await fetchClusterStatus(nodes);
     return partitions.length > 0 && partitions.every(({ leaderId }) => leaderId !== -1);
-  }, "each partition has a leader");
+  }, "every partition has a leader");
 }
 
-describe("what can be done to nodes", () => {
-  test("without syncs a kill of all loses nothing that was acknowledged, and a power cut does (R1, A8)", async () => {
+describe("fault injection in a local cluster", () => {
+  test("without flushing, killing all nodes loses no acked record but a power loss does", async () => {
     await withTemporaryFolder(async (folder) => {
       const nodes = await threeNodes(folder, {
         ...{ "default.replication.factor": 3, "min.insync.replicas": 2 },
@@ -48,7 +48,7 @@ describe("what can be done to nodes", () => {
     });
   });
 
-  test("a node that is cut off leaves the ISR, and is back when the cut is healed; the status tells", async () => {
+  test("a partitioned node leaves the ISR and rejoins after heal, as the status shows", async () => {
     await withTemporaryFolder(async (folder) => {
       const { child, kafka } = await start(
         ...([folder, "--override", "broker.session.timeout.ms=3000"] as const),
@@ -62,24 +62,30 @@ describe("what can be done to nodes", () => {
       await until(async () => {
         leaderId = /^t-0 +(\d) +\d,\d,\d +- +1 +0 bytes$/m.exec(await status())?.[1] ?? "";
         return leaderId !== "";
-      }, "in sync");
+      }, "the ISR is full");
       const isolated = ["1", "2", "3"].find((nodeId) => nodeId !== leaderId)!;
       await clusterCommand(folder, "cut", isolated);
-      await until(async () => /^t-0 +\d +\d,\d +/m.test(await status()), "it has left the ISR");
+      await until(
+        async () => /^t-0 +\d +\d,\d +/m.test(await status()),
+        "the node has left the ISR",
+      );
       expect(await status()).toContain(
-        `cut: nothing that node ${isolated} says reaches node ${leaderId}`,
+        `network partition: traffic from node ${isolated} to node ${leaderId} is blocked`,
       );
       // Two replicas satisfy min.insync.replicas.
       await write(kafka, "t", ["2"]);
       await clusterCommand(folder, "heal");
-      await until(async () => /^t-0 +\d +\d,\d,\d +- +2 /m.test(await status()), "all are back");
+      await until(
+        async () => /^t-0 +\d +\d,\d,\d +- +2 /m.test(await status()),
+        "the ISR is full again",
+      );
       expect(await status()).not.toContain("cut");
       child.kill("SIGINT");
       await waitForExit(child);
     });
   });
 
-  test("a node that is still stopping is started when it has ended, and the end of all waits for it", async () => {
+  test("start and close wait for a node that is still shutting down", async () => {
     await withTemporaryFolder(async (folder) => {
       const nodes = await threeNodes(folder);
       await nodes.start();
@@ -93,7 +99,7 @@ describe("what can be done to nodes", () => {
     });
   });
 
-  test("who is killed while all are started keeps nobody from coming up", async () => {
+  test("killing one node during startup does not keep the others from starting", async () => {
     await withTemporaryFolder(async (folder) => {
       const nodes = await threeNodes(folder);
       await nodes.start();
@@ -106,7 +112,7 @@ describe("what can be done to nodes", () => {
     });
   });
 
-  test("whatever ends it, no node stays behind: kill -9, with a node that is paused", async () => {
+  test("all nodes exit, even a paused one, when bin/cluster is killed", async () => {
     await withTemporaryFolder(async (folder) => {
       const { child } = await start(folder);
       const { text } = await clusterCommand(folder, "status");
@@ -115,7 +121,7 @@ describe("what can be done to nodes", () => {
       expect(pids.every(isAlive)).toBe(true);
       await clusterCommand(folder, "pause", "2");
       child.kill("SIGKILL");
-      await until(() => !pids.some(isAlive), "all nodes have ended");
+      await until(() => !pids.some(isAlive), "all nodes have exited");
       // The nodes must also have shut down cleanly.
       expect(existsSync(join(folder, "node-2", ".kafka_cleanshutdown"))).toBe(true);
     });

@@ -50,7 +50,7 @@ export function metadataDumps(lines: readonly string[]): ReadonlyMap<string, Met
     const [, offset, text] = RECORD.exec(line) ?? [];
     if (offset === undefined || text === undefined) continue;
     const record = { offset: Number(offset), leaderEpoch, ...contentOf(text), text };
-    must(records, "records are in a file").push(record);
+    must(records, "a record must follow a file header").push(record);
   }
   return dumps;
 }
@@ -96,14 +96,14 @@ export function replayTopics(
         topics.set(String(name), { partitionCount: 0, retentionMs: null });
         break;
       case "REMOVE_TOPIC_RECORD":
-        topics.delete(must(names.get(topicId), "what is removed was there"));
+        topics.delete(must(names.get(topicId), "a removed topic must exist"));
         break;
       case "PARTITION_RECORD":
-        must(known, "a partition is of a topic that is there").partitionCount += 1;
+        must(known, "a partition's topic must exist").partitionCount += 1;
         break;
       case "CONFIG_RECORD":
         if (resourceType !== TOPIC_RESOURCE || name !== "retention.ms") break;
-        must(known, "a topic that is configured is there").retentionMs = value as string | null;
+        must(known, "a configured topic must exist").retentionMs = value as string | null;
         break;
       default:
       // Other record types do not affect the set of topics.

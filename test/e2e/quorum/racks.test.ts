@@ -73,7 +73,7 @@ function librdkafkaReader({ nodes, rack, folder }: ReaderOptions): Reader {
     },
     close: async () => {
       child.stdin.end();
-      await until(() => child.exitCode !== null, "librdkafka ends");
+      await until(() => child.exitCode !== null, "the librdkafka consumer has exited");
     },
   };
 }
@@ -111,7 +111,7 @@ async function bytesOut(nodes: LocalNodes, nodeId: number): Promise<number> {
 
 const REPLICATED = { "default.replication.factor": 3, "min.insync.replicas": 2 };
 
-test("KIP-392: consumers read in their rack, and go on with the leader when that replica is killed", async () => {
+test("consumers fetch from the replica in their rack and fall back to the leader when it is killed (KIP-392)", async () => {
   await withTemporaryFolder(async (folder) => {
     const nodes = await threeNodes(folder, {
       ...{ ...REPLICATED, "offsets.topic.replication.factor": 3 },
@@ -136,14 +136,14 @@ test("KIP-392: consumers read in their rack, and go on with the leader when that
     await until(async () => {
       leaders = await fetchLeaders(nodes.portOf(1));
       return [TOPIC, GROUP_METADATA_TOPIC].every((topic) => leaders.has(topic));
-    }, "the first node has heard of both topics");
-    const leader = must(leaders.get(TOPIC), "it is led");
+    }, "node 1 knows both topics");
+    const leader = must(leaders.get(TOPIC), "the topic must have a leader");
     // Spare the coordinator: if it were killed, the groups would resume from their commits and
     // reread records.
     const others = [leader, leaders.get(GROUP_METADATA_TOPIC)];
     const follower = must(
       nodes.ids.find((nodeId) => !others.includes(nodeId)),
-      "one is left",
+      "one node must be neither leader nor coordinator",
     );
     const options = { nodes, folder, rack: `rack-${follower}` };
     const readers = [
@@ -167,7 +167,9 @@ test("KIP-392: consumers read in their rack, and go on with the leader when that
     await start(follower);
     await send(50);
     await allRead(200);
-    console.log(`read in the rack, and on: ${readers.map(({ name }) => name).join(", ")}`);
+    console.log(
+      `Consumers tested with follower fetching: ${readers.map(({ name }) => name).join(", ")}`,
+    );
     await Promise.all(readers.map((each) => each.close()));
     await Promise.all([admin.disconnect(), producer.disconnect()]);
   });

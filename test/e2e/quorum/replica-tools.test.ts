@@ -14,14 +14,14 @@ import { until } from "../../support/until.ts";
 import { threeNodes } from "./nodes.ts";
 
 const whyNot = whyNoKafkaTools();
-if (whyNot !== null) console.log(`Kafka's tools are not pointed at replicas: ${whyNot}`);
+if (whyNot !== null) console.log(`Skipping the replica tool tests: ${whyNot}`);
 
 const VALUE_BYTES = 250_000;
 const VALUE = Buffer.alloc(VALUE_BYTES, "x");
 const KIND = ["--election-type"] as const;
 
 /** The tests share one cluster; each uses its own topics. */
-describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes", () => {
+describe.skipIf(whyNot !== null)("Kafka's replica tools against three nodes", () => {
   let folder: string;
   let nodes: LocalNodes;
   let tools: KafkaTools;
@@ -71,7 +71,7 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
     const lines = parseTopicDescription(output);
     return must(
       lines.find((line) => line["Partition"] === String(partition)),
-      "it is told",
+      "the partition must be described",
     );
   };
 
@@ -91,10 +91,10 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
   const allInSync = () =>
     until(
       async () => (await listed("--under-replicated-partitions")).length === 0,
-      "no partition is told to lack replicas",
+      "no partition is under-replicated",
     );
 
-  test("kafka-replica-verification finds replicas equal, and one that is not", async () => {
+  test("kafka-replica-verification accepts identical replicas and detects a divergent one", async () => {
     await createTopic("verified", [
       [1, 2, 3],
       [2, 3, 1],
@@ -128,7 +128,7 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
     );
   });
 
-  test("kafka-reassign-partitions plans, moves with a throttle, tells how it stands, and cancels", async () => {
+  test("kafka-reassign-partitions generates, throttles, verifies and cancels a reassignment", async () => {
     await createTopic("moving", [
       [1, 2],
       [1, 2],
@@ -203,7 +203,7 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
     await until(async () => {
       verified = await reassign("--verify", ...planArgs);
       return !verified.includes("still in progress");
-    }, "the replicas are where they should be");
+    }, "the reassignment has completed");
     expect(verified).toContain("Reassignment of partition moving-0 is completed.");
     expect(verified).toContain("Clearing broker-level throttles on brokers 1,2,3");
     expect(verified).toContain("Clearing topic-level throttles on topic moving");
@@ -212,7 +212,7 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
     expect(entries).toHaveLength(83);
   });
 
-  test("kafka-topics names what is under-replicated, below min ISR and eligible; kafka-leader-election gives leadership back, and elects whoever is left", async () => {
+  test("kafka-topics lists under-replicated, under-min-ISR and ELR partitions; kafka-leader-election runs unclean and preferred elections", async () => {
     await createTopic("kept", [[3, 1]], 2);
     await createTopic("risked", [[3, 1]]);
     await send("kept", 0, 2);
@@ -221,7 +221,7 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
     await nodes.kill9([3]);
     await until(
       async () => (await described("kept"))["Isr"] === "1",
-      "the ISR has shrunk to who is left",
+      "the ISR has shrunk to the surviving replica",
     );
     expect(await described("kept")).toMatchObject({ Leader: "1", Replicas: "3,1", Elr: "3" });
     expect(await listed("--under-replicated-partitions")).toEqual(
@@ -236,7 +236,7 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
     await nodes.start([3]);
     await until(
       async () => (await listed("--unavailable-partitions")).includes("risked-0"),
-      "nobody leads",
+      "the partition is offline",
     );
     const elect = (kind: string, topic: string) =>
       tools.run("kafka-leader-election", [...KIND, kind, "--topic", topic, "--partition", "0"]);
@@ -250,13 +250,13 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
     await nodes.start([1]);
     await until(
       async () => (await described("kept"))["Isr"]!.split(",").length === 2,
-      "both are in sync",
+      "both replicas are in sync",
     );
     await nodes.stop(3);
     await nodes.start([3]);
     await until(
       async () => (await described("kept"))["Isr"]!.split(",").length === 2,
-      "both are in sync again",
+      "both replicas are in sync again",
     );
     expect(await described("kept")).toMatchObject({ Leader: "1" });
     expect(await elect("preferred", "kept")).toContain(
@@ -275,7 +275,7 @@ describe.skipIf(whyNot !== null)("Kafka's tools and replicas on three processes"
 async function changeFirstRecord(directory: string): Promise<void> {
   const segment = must(
     (await readdir(directory)).sort().find((name) => name.endsWith(".log")),
-    "there is a segment",
+    "the log must have a segment",
   );
   const file = await open(join(directory, segment), "r+");
   try {

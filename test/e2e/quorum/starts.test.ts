@@ -50,8 +50,8 @@ async function createTopicVia(nodes: LocalNodes, nodeId: number, topic: string):
   await admin.close();
 }
 
-describe("nodes that find each other", () => {
-  test("one of three waits, and says for whom, until the others are there (R14)", async () => {
+describe("quorum formation", () => {
+  test("a node waits for the other voters and logs which are missing", async () => {
     await withNodes(three, async (nodes) => {
       const first = nodes.spawn(1);
       await first.waitForOutput('"waitsFor":[2,3]');
@@ -61,7 +61,7 @@ describe("nodes that find each other", () => {
     });
   });
 
-  test("a directory of another cluster ends the process with 78 and one line", async () => {
+  test("exits with 78 and one log line if the directory belongs to another cluster", async () => {
     await withNodes(three, async (nodes) => {
       await nodes.start();
       await nodes.stop(2);
@@ -74,7 +74,7 @@ describe("nodes that find each other", () => {
     });
   });
 
-  test("a second process with a node's id is let in nowhere, and disturbs nobody", async () => {
+  test("a second process with the same node.id is not admitted and does not disturb the cluster", async () => {
     await withNodes(three, async (nodes, folder) => {
       await nodes.start();
       const [port, controllerPort] = await freePorts(2);
@@ -104,7 +104,7 @@ describe("nodes that find each other", () => {
     });
   });
 
-  test("a wiped node comes back as an observer, and says so; the others go on without its vote (R14)", async () => {
+  test("a wiped node returns as an observer, and the quorum continues without its vote", async () => {
     await withNodes(three, async (nodes) => {
       await nodes.start();
       await createTopics(nodes.bootstrap, ["kept-1", "kept-2", "kept-3"]);
@@ -116,7 +116,7 @@ describe("nodes that find each other", () => {
       await until(async () => {
         const { observers } = await describeQuorum(nodes.portOf(1));
         return observers.some(({ replicaId }) => replicaId === 3);
-      }, "the leader sees it as an observer");
+      }, "the leader lists the node as an observer");
       const after = await describeQuorum(nodes.portOf(1));
       expect(after.voters).toEqual(voters);
       // It still works as a broker, with the full metadata.
@@ -127,7 +127,7 @@ describe("nodes that find each other", () => {
     });
   });
 
-  test("nodes that are wiped one after the other get their votes back where they may ask for them (R14)", async () => {
+  test("nodes wiped one after another become voters again with auto-join", async () => {
     const joining = (folder: string) =>
       threeNodes(folder, { "controller.quorum.auto.join.enable": "true" });
     await withNodes(joining, async (nodes) => {
@@ -143,7 +143,7 @@ describe("nodes that find each other", () => {
           const isNew = ({ replicaDirectoryId: id }: (typeof voters)[number]) =>
             !before.some(({ replicaDirectoryId }) => replicaDirectoryId === id);
           return voters.length === 3 && voters.filter(isNew).length === 1;
-        }, `node ${nodeId} votes with its new directory`);
+        }, `node ${nodeId} is a voter with its new directory id`);
       }
       // The new voters must be able to form a majority.
       await nodes.kill9([1]);
@@ -152,21 +152,21 @@ describe("nodes that find each other", () => {
   });
 });
 
-describe("nodes that stop and come back", () => {
-  test("a start that is given up before others are there does not make the next one unclean (R5)", async () => {
+describe("node restarts", () => {
+  test("a startup aborted while waiting for the quorum keeps the clean shutdown marker", async () => {
     await withNodes(three, async (nodes) => {
       await nodes.start();
       await Promise.all(nodes.ids.map((nodeId) => nodes.stop(nodeId)));
       const marker = join(nodes.dataDirectoryOf(1), ".kafka_cleanshutdown");
       const content = await readFile(marker, "utf8");
       nodes.spawn(1);
-      await until(() => !existsSync(marker), "it has begun");
+      await until(() => !existsSync(marker), "the node has removed its clean shutdown marker");
       expect(await nodes.stop(1)).toBe(0);
       expect(await readFile(marker, "utf8")).toBe(content);
     });
   });
 
-  test("SIGTERM to each in turn: it ends with 0, its partitions are offline, and come back with it", async () => {
+  test("on SIGTERM a node exits with 0, and its partitions are offline until it returns", async () => {
     await withNodes(three, async (nodes) => {
       await nodes.start();
       const kafka = kafkaClient(...nodes.bootstrap.split(","));
@@ -188,7 +188,10 @@ describe("nodes that stop and come back", () => {
       }
       await producer.disconnect();
       for (const nodeId of nodes.ids) {
-        const other = must(nodes.ids.find((each) => each !== nodeId) ?? null, "there is one");
+        const other = must(
+          nodes.ids.find((each) => each !== nodeId) ?? null,
+          "another node must exist",
+        );
         const leader = async () => (await fetchLeaders(nodes.portOf(other))).get(topicOf(nodeId));
         expect(await nodes.stop(nodeId)).toBe(0);
         await until(async () => (await leader()) === -1, `${topicOf(nodeId)} is offline`);
@@ -208,7 +211,7 @@ describe("nodes that stop and come back", () => {
   });
 });
 
-test("a node whose metadata log has failed for good ends: it would not hear that others lead (R9)", async () => {
+test("a node exits if its metadata log directory fails", async () => {
   await withNodes(three, async (nodes, folder) => {
     const directories = ["a", "b"].map((name) => join(nodes.dataDirectoryOf(2), name));
     for (const directory of directories) await mkdir(directory, { recursive: true });
@@ -261,7 +264,7 @@ async function dedicatedRoles(folder: string): Promise<LocalNodes> {
   );
 }
 
-test("three controllers and two brokers, each in a process of its own, are one cluster", async () => {
+test("three dedicated controllers and two dedicated brokers form a cluster", async () => {
   await withNodes(dedicatedRoles, async (nodes) => {
     // Controllers have no client listener, so do not wait for one.
     for (const nodeId of [1, 2, 3]) nodes.spawn(nodeId);
@@ -274,7 +277,7 @@ test("three controllers and two brokers, each in a process of its own, are one c
     await createTopics(`127.0.0.1:${nodes.portOf(5)}`, ["three"]);
     for (const broker of [4, 5]) {
       const leaders = () => fetchLeaders(nodes.portOf(broker));
-      await until(async () => (await leaders()).size === 3, `${broker} has heard of it`);
+      await until(async () => (await leaders()).size === 3, `broker ${broker} knows the new topic`);
       expect([...(await leaders()).keys()].sort()).toEqual(["one", "three", "two"]);
       for (const leader of (await leaders()).values()) expect([4, 5]).toContain(leader);
     }
@@ -284,6 +287,6 @@ test("three controllers and two brokers, each in a process of its own, are one c
     await until(async () => {
       const { endOffsets } = await describeQuorum(nodes.portOf(4));
       return new Set(endOffsets).size === 1;
-    }, "the controller that was killed has all that was decided without it");
+    }, "the restarted controller has caught up");
   });
 });

@@ -16,12 +16,12 @@ import { threeNodes } from "./nodes.ts";
 import { fetchLeaders, describeQuorum } from "./views.ts";
 
 const whyNot = whyNoKafkaTools();
-if (whyNot !== null) console.log(`Kafka's tools are not pointed at three nodes: ${whyNot}`);
+if (whyNot !== null) console.log(`Skipping the quorum tool tests: ${whyNot}`);
 
 /** A low threshold, so that snapshots are taken during the tests. */
 const SNAPSHOT_BYTES = 16_384;
 
-describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => {
+describe.skipIf(whyNot !== null)("Kafka's admin tools against three nodes", () => {
   let folder: string;
   let nodes: LocalNodes;
   let admin: WireAdmin;
@@ -46,20 +46,24 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
   const created = async (topic: string, numPartitions = 1) => {
     expect(await admin.create(topic, numPartitions)).toMatchObject({ kind: "done" });
   };
-  const quorum = () => describeQuorum(nodes.portOf(must(nodes.runningIds[0], "one of them runs")));
+  const quorum = () =>
+    describeQuorum(nodes.portOf(must(nodes.runningIds[0], "a node must be running")));
   /** Waits until all voters have the same metadata log end offset. */
   const caughtUp = async () => {
     await until(async () => {
       const { endOffsets, voters } = await quorum();
       return voters.length === nodes.ids.length && new Set(endOffsets).size === 1;
-    }, "all have the whole log");
+    }, "all voters have caught up");
   };
   const directoryIdOf = async (nodeId: number) => {
     const path = join(nodes.optionsOf(nodeId).dataDirectory, "meta.properties");
-    return must(/^directory\.id=(.*)$/m.exec(await readFile(path, "utf8"))?.[1], "it has one");
+    return must(
+      /^directory\.id=(.*)$/m.exec(await readFile(path, "utf8"))?.[1],
+      "meta.properties must have a directory.id",
+    );
   };
 
-  test("kafka-topics makes, widens, tells and deletes topics, each through another node", async () => {
+  test("kafka-topics creates, expands, describes and deletes topics through different nodes", async () => {
     await Promise.all(
       nodes.ids.map(async (nodeId) => {
         const [second, third] = nodes.ids.filter((each) => each !== nodeId) as [number, number];
@@ -77,7 +81,7 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
             await via(third).run("kafka-topics", ["--describe", ...topic]),
           );
           return described.length === 4;
-        }, "the third node has heard of all three partitions");
+        }, "the third node knows all three partitions");
         const [head, ...partitions] = described;
         expect(head).toMatchObject({ Topic: `via-${nodeId}`, PartitionCount: "3" });
         expect(head!["Configs"]!.split(",")).toContain("retention.ms=3600000");
@@ -88,11 +92,11 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
     );
     for (const nodeId of nodes.ids) {
       const isEmpty = async () => (await fetchLeaders(nodes.portOf(nodeId))).size === 0;
-      await until(isEmpty, `${nodeId} has heard that they are gone`);
+      await until(isEmpty, `node ${nodeId} has applied the deletions`);
     }
   });
 
-  test("kafka-features tells the levels, moves one down and up, and is refused what nobody supports", async () => {
+  test("kafka-features describes, downgrades and upgrades a feature, and is rejected for an unsupported level", async () => {
     const ELR = "eligible.leader.replicas.version";
     const level = async (nodeId: number) => {
       const output = await via(nodeId).run("kafka-features", ["describe"]);
@@ -142,7 +146,7 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
     };
   };
 
-  test("kafka-metadata-quorum describes one quorum, whichever node is asked", async () => {
+  test("kafka-metadata-quorum describes the same quorum on every node", async () => {
     await caughtUp();
     const { leaderId, leaderEpoch, endOffsets } = await quorum();
     const endOffset = String(endOffsets[0]);
@@ -204,18 +208,18 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
     await nodes.start([nodeId]);
   };
 
-  test("remove-controller and add-controller take a vote away and give it back: a wiped follower's, and the leader's", async () => {
+  test("remove-controller and add-controller replace a wiped follower and re-add the leader", async () => {
     const { leaderId } = await quorum();
     const follower = must(
       nodes.ids.find((each) => each !== leaderId),
-      "there are two",
+      "a follower must exist",
     );
     for (const nodeId of [follower, leaderId]) {
       const oldDirectoryId = await directoryIdOf(nodeId);
       if (nodeId === follower) await wipe(nodeId);
       const directoryId = await directoryIdOf(nodeId);
       const others = nodes.ids.filter((each) => each !== nodeId);
-      const tools = via(must(others[0], "there are two"));
+      const tools = via(must(others[0], "another node must exist"));
       const quorumTool = (...args: string[]) => tools.run("kafka-metadata-quorum", args);
       const removed = await quorumTool(
         ...["remove-controller", "--controller-id", String(nodeId)],
@@ -225,7 +229,7 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
       await until(async () => {
         const { observers } = await quorum();
         return observers.some(({ replicaDirectoryId }) => replicaDirectoryId === directoryId);
-      }, `${nodeId} follows on as an observer`);
+      }, `node ${nodeId} is an observer`);
       const without = await status(nodeId);
       expect(without.voterIds).toEqual(others);
       // As in Kafka, the old directory id stays in the observer list for five minutes.
@@ -259,11 +263,11 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
       .filter((name) => name.endsWith(".checkpoint"))
       .sort();
 
-  test("kafka-dump-log decodes every record of three logs and their snapshots, and they agree, after kills of one, the leader and all", async () => {
+  test("kafka-dump-log decodes consistent logs and snapshots on all nodes after kills of a follower, the leader and all", async () => {
     const { leaderId } = await quorum();
     const follower = must(
       nodes.ids.find((each) => each !== leaderId),
-      "there are two",
+      "a follower must exist",
     );
     await nodes.kill9([follower]);
     await created("kept", 4);
@@ -316,7 +320,7 @@ describe.skipIf(whyNot !== null)("Kafka's own tools and three processes", () => 
       const all = [log, ...snapshots.map(({ records }) => records)];
       expect(all.flatMap((records) => records.filter(({ type }) => type === null))).toEqual([]);
       for (const records of all) {
-        const first = must(records[0], "it has records").offset;
+        const first = must(records[0], "the file must have records").offset;
         expect(records.map(({ offset }) => offset)).toEqual(records.map((_, n) => first + n));
       }
       // Epochs increase, and each one starts with a LeaderChange record.

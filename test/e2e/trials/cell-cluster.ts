@@ -68,7 +68,7 @@ export class CellCluster {
     const nodes = testNodes(
       [...Object.values(NODE_OF), CONTROLLER].map((nodeId) => {
         const isController = nodeId === CONTROLLER;
-        const address = `127.0.0.1:${must(ports[nodeId - 1], "one for each")}`;
+        const address = `127.0.0.1:${must(ports[nodeId - 1], "each node must have a port")}`;
         return {
           nodeId,
           file: "config/node-1.properties",
@@ -78,7 +78,7 @@ export class CellCluster {
             ...BROKER_CONFIG,
             "process.roles": isController ? "controller" : "broker",
             listeners: isController ? `CONTROLLER://${address}` : `PLAINTEXT://${address}`,
-            "controller.quorum.voters": `${CONTROLLER}@127.0.0.1:${must(ports[3], "the last")}`,
+            "controller.quorum.voters": `${CONTROLLER}@127.0.0.1:${must(ports[3], "the controller must have a port")}`,
             "holdfast.peer.faults": join(folder, "peer-faults.json"),
           },
         };
@@ -110,7 +110,7 @@ export class CellCluster {
     const running = FOLLOWERS.filter((nodeId) => this.nodes.runningIds.includes(nodeId));
     for (const partition of await fetchPartitions(this.nodes, running)) {
       const { leaderId, leaderEpoch } = partition;
-      const topic = must(partition.topic, "it was asked for by no id");
+      const topic = must(partition.topic, "a topic must have a name");
       const known = this.#partitions.get(topic);
       if (known !== undefined && known.leaderEpoch > leaderEpoch) continue;
       this.#partitions.set(topic, partition);
@@ -173,7 +173,7 @@ export class CellCluster {
   async createTopics(topics: ReadonlyMap<string, DurabilitySettings>): Promise<void> {
     // List F2 before F1, so that an unclean election picks the most outdated replica.
     const assignments = [{ partitionIndex: 0, brokerIds: [NODE_OF.L, NODE_OF.F2, NODE_OF.F1] }];
-    await this.#retry("the topics are there", async (client) => {
+    await this.#retry("the topics are created", async (client) => {
       await client.request(APIS.createTopics, 7, {
         ...{ timeoutMs: 10_000, validateOnly: false },
         topics: [...topics].map(([name, settings]) => ({

@@ -77,7 +77,7 @@ export async function runFault(folder: string, plan: FaultPlan): Promise<readonl
     }
     await until(
       () => topics.every(({ writer }) => writer.acked.length >= FIRST_ACKS),
-      "all are written to",
+      "every topic has acked records",
     );
     await cluster.untilIsr("all replicas are in sync", (isr) => isr.length === 3);
     await reachStartState(cluster, plan.startIsr);
@@ -116,7 +116,10 @@ async function reachStartState(cluster: CellCluster, startIsr: StartIsr): Promis
   for (const replica of (["F2", "F1"] as const).slice(0, 3 - startIsr)) {
     blocked.push(replica);
     cluster.blockReplicationTo(blocked);
-    await cluster.untilIsr(`${replica} is in no ISR`, (isr) => !isr.includes(NODE_OF[replica]));
+    await cluster.untilIsr(
+      `${replica} has left every ISR`,
+      (isr) => !isr.includes(NODE_OF[replica]),
+    );
   }
 }
 

@@ -69,9 +69,14 @@ export class CellWriter {
         messages: [{ partition: 0, value }],
       });
       const ackedMs = performance.now();
-      const offset = Number(must(sent?.baseOffset, "one partition was written to"));
+      const offset = Number(must(sent?.baseOffset, "the response must have one partition"));
       const ackedBy = REPLICAS[this.#addresses.indexOf(this.#client.lastResponder)];
-      this.acked.push({ value, offset, ackedMs, ackedBy: must(ackedBy, "one of three") });
+      this.acked.push({
+        value,
+        offset,
+        ackedMs,
+        ackedBy: must(ackedBy, "the ack must come from a known broker"),
+      });
       this.#client.lastAckMs = ackedMs;
       return true;
     } catch {
@@ -85,7 +90,10 @@ export class CellWriter {
   }
 
   async #connect(): Promise<Client> {
-    const first = must(this.#addresses[this.#clientCount++ % this.#addresses.length], "a broker");
+    const first = must(
+      this.#addresses[this.#clientCount++ % this.#addresses.length],
+      "a broker address must exist",
+    );
     const kafka = new kafkajs.Kafka({
       ...{ brokers: [first], logLevel: kafkajs.logLevel.NOTHING },
       ...{ requestTimeout: TIMEOUT_MS, connectionTimeout: TIMEOUT_MS },

@@ -101,7 +101,10 @@ function isWanted(
 async function runColumn(column: RealColumn, attempt: number): Promise<readonly CellTrial[]> {
   const { kind, startIsr, isElrEnabled, rows } = column;
   const courses = COURSES[kind];
-  const fault = { kind, course: must(courses[attempt % courses.length], "a fault has a course") };
+  const fault = {
+    kind,
+    course: must(courses[attempt % courses.length], "a fault must have a variant"),
+  };
   const plans = rows.map((row) => ({ row, settings: settingsFor(column, row, fault, attempt) }));
   const { trials, folder } = await withKeptFolder(async (own) => {
     const outcomes = await runFault(own, { startIsr, isElrEnabled, fault, plans }).catch(
@@ -111,7 +114,7 @@ async function runColumn(column: RealColumn, attempt: number): Promise<readonly 
     const found = plans.map(({ row, settings }, index) => ({
       ...{ cell: cellName({ row, kind }), isElrEnabled, course: fault.course, settings },
       allowed: expect(settings, startIsr, fault).allowed,
-      ...must(outcomes[index], "one for each"),
+      ...must(outcomes[index], "each plan must have an outcome"),
     }));
     return { trials: found, violations: found.flatMap(({ violations }) => violations) };
   });
@@ -130,7 +133,7 @@ function settingsFor(
   const possible = settings.filter((each) => each.isElrEnabled === isElrEnabled);
   const losing = possible.filter((each) => expect(each, startIsr, fault).allowed.length > 0);
   const among = losing.length > 0 ? losing : possible;
-  return must(among[attempt % among.length], "a row has settings");
+  return must(among[attempt % among.length], "a row must have a configuration");
 }
 
 function textOf({
@@ -146,7 +149,7 @@ function textOf({
   const losses = Object.entries(lost).map(([loss, count]) => `${count} ${loss}`);
   const may = allowed.length === 0 ? "nothing" : allowed.join("+");
   const wrong = violations.map((each) => `\n  VIOLATION: ${each}`).join("");
-  const left = folder === undefined ? "" : `\n  what the nodes left: ${folder}`;
+  const left = folder === undefined ? "" : `\n  node data and logs: ${folder}`;
   return (
     `${cell}, ${course}: ${acked} acked, lost ${losses.join(", ") || "nothing"} (may lose ${may}), ` +
     `${gapMs} ms without an ack${wrong}${left}`

@@ -18,7 +18,7 @@ const stopping = new AbortController();
 const stop = stopping.signal;
 for (const signal of ["SIGINT", "SIGTERM"] as const) {
   process.once(signal, () => {
-    console.log("it stops after this round, and looks at what was acked so far");
+    console.log("Stopping after this round; the records acked so far will still be checked");
     stopping.abort();
   });
 }
@@ -67,6 +67,6 @@ async function runOrReportComplete(
   if (entries.length > knownCount || stop.aborted) return;
   const commits = [...new Set(entries.map(({ commit }) => commit))].join(", ");
   console.log(
-    `nothing was left to run: ${folder} has it all, of ${commits}; to run it anew: --results FOLDER`,
+    `Nothing to run: ${folder} already has these results, from commits ${commits}. To run again, pass --results NEW_FOLDER.`,
   );
 }

@@ -33,7 +33,7 @@ export function parseOptions(args: readonly string[]): TrialOptions {
     power: countOf("--power", values.power),
   };
   if (rounds.kill + rounds.power === 0 && values.cells === undefined) {
-    throw new TypeError("what shall run? For example: --kill 500 --power 200 --cells all");
+    throw new TypeError("nothing to run; for example: --kill 500 --power 200 --cells all");
   }
   const cells =
     values.cells === undefined ? null : { names: values.cells, cells: cellsOf(values.cells) };
@@ -50,7 +50,7 @@ function cellsOf(names: string): readonly Cell[] {
     );
     if (cells.length > 0) return cells;
     throw new TypeError(
-      `--cells ${name}: there is none on real processes; all, or rows such as A8, faults ` +
+      `--cells ${name}: no such cell runs on real processes; use all, a row such as A8, a fault ` +
         `(${KINDS.join(", ")}), or both: A8/power-all`,
     );
   });
@@ -58,5 +58,5 @@ function cellsOf(names: string): readonly Cell[] {
 
 function countOf(option: string, text: string): number {
   if (/^\d+$/.test(text)) return Number(text);
-  throw new TypeError(`${option} ${text}: must be a number of rounds`);
+  throw new TypeError(`${option} ${text}: expected a number of rounds`);
 }

@@ -7,7 +7,7 @@ function summaryOf(entries: readonly { readonly rounds: number }[]): { readonly 
   return { rounds: entries.reduce((sum, { rounds }) => sum + rounds, 0) };
 }
 
-test("trials that were stopped go on from what their results say, with the commit of each", async () => {
+test("resumes from saved results and stamps each entry with its commit", async () => {
   await withTemporaryFolder(async (folder) => {
     const first = new Results(folder, { name: "kill", wanted: "28 rounds" }, summaryOf);
     expect(first.summary).toEqual({ rounds: 0 });

@@ -112,7 +112,7 @@ async function runBatch(
       "holdfast.disk.page.cache": crashKind === "kill" ? "os" : "process",
     });
     const crashes: string[] = [];
-    nodes.onCrash = (nodeId, code) => crashes.push(`node ${nodeId} ended by itself: ${code}`);
+    nodes.onCrash = (nodeId, code) => crashes.push(`node ${nodeId} exited unexpectedly: ${code}`);
     try {
       const report = await killClusterRounds(nodes, { ...LOAD, rounds: rounds(), onRound });
       return batchOf(report, crashes);
@@ -159,8 +159,8 @@ function violationsOf(report: ClusterKillReport): readonly string[] {
     ...(lost.length > 0 ? [`${topic}: lost ${some(lost)}`] : []),
     ...(duplicated.length > 0 ? [`${topic}: duplicated ${some(duplicated)}`] : []),
   ]);
-  if (failed > 0) wrong.push(`${failed} records were given up by their producer`);
-  if (crashedProducers > 0) wrong.push("a producer broke down");
+  if (failed > 0) wrong.push(`producers failed to deliver ${failed} records`);
+  if (crashedProducers > 0) wrong.push("a producer crashed");
   wrong.push(...wrongHistory.slice(0, 10));
   return [...wrong, ...commits.wrong, ...divergent.map((each) => `replicas differ: ${each}`)];
 }
@@ -176,8 +176,8 @@ function textOf(
 ): string {
   const byTopic = Object.entries(batch.ackedByTopic ?? {});
   const perTopic = byTopic.map(([topic, count]) => `, ${count} ${topic}`).join("");
-  const counts = `${acked} acked${perTopic}, ${lost} lost, ${duplicated} duplicated, ${batch.refusedStarts} refused starts`;
+  const counts = `${acked} acked${perTopic}, ${lost} lost, ${duplicated} duplicated, ${batch.refusedStarts} failed starts`;
   const violations = batch.violations.map((each) => `\n  VIOLATION: ${each}`).join("");
-  const folder = batch.folder === undefined ? "" : `\n  what the nodes left: ${batch.folder}`;
+  const folder = batch.folder === undefined ? "" : `\n  node data and logs: ${batch.folder}`;
   return `${crashKind}: ${rounds} rounds, ${counts}, ${batch.divergentReplicas} divergent replicas${violations}${folder}`;
 }

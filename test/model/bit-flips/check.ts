@@ -13,7 +13,7 @@ import { appendMore, type Observation, observe } from "./observation.ts";
  * - "logged": the corruption was detected, logged and repaired, with no effect on clients.
  * - "silent": nothing was logged, and there is no effect on clients.
  */
-export type Outcome = "start refused" | "read refused" | "said" | "silent";
+export type Outcome = "start fails" | "read fails" | "said" | "silent";
 
 /** Everything observed during one start of the storage layer, and the files that it left. */
 export interface Start {
@@ -98,7 +98,7 @@ export async function check(
   } catch (error) {
     const isStartError = error instanceof DirectoryError || error instanceof QuorumStateError;
     if (!isStartError || !mayFailStart(flipped.path)) throw error;
-    return "start refused";
+    return "start fails";
   }
   const outcome = compare(found, expected, flipped, files);
   if (isRestarted) {
@@ -114,7 +114,7 @@ export async function check(
         );
       }
       const isNew = later?.rejected.find((offset) => !rejected.includes(offset));
-      if (isNew !== undefined) throw new Error(`offset ${isNew} is refused after a restart`);
+      if (isNew !== undefined) throw new Error(`offset ${isNew} is rejected after a restart`);
     }
   }
   return outcome;
@@ -136,24 +136,24 @@ function mayFailStart(path: string): boolean {
 function compare(found: Start, expected: Start, flipped: Flip, files: Files): Outcome {
   let isRejected = false;
   for (const [name, seen] of found.logs) {
-    const wanted = must(expected.logs.get(name), "the partition was there");
+    const wanted = must(expected.logs.get(name), "the partition must exist in the original");
     const allowed = corruptOffsets(flipped, name, files);
     const hasRejection = compareLogs(name, seen, wanted, allowed);
     // If the corrupt batch was the producer's last, its retry is not recognized, so skip this
     // comparison.
     if (!hasRejection)
-      same(`what was appended to ${name}`, found.after.get(name), expected.after.get(name));
+      same(`the result of appending to ${name}`, found.after.get(name), expected.after.get(name));
     isRejected ||= hasRejection;
   }
   // A corrupt clean shutdown marker only makes the shutdown count as unclean (rule
   // `restart-fencing`).
   if (!flipped.path.endsWith("/.kafka_cleanshutdown")) {
-    same("who it is", found.identity, expected.identity);
+    same("the node's identity", found.identity, expected.identity);
   }
   if (found.metadata !== null) {
     same("the metadata", found.metadata.join(), expected.metadata?.join());
   }
-  if (isRejected) return "read refused";
+  if (isRejected) return "read fails";
   return found.logged.length > 0 ? "said" : "silent";
 }
 
@@ -171,7 +171,7 @@ function compareLogs(
   same(`the end of ${name}`, seen.logEndOffset, wanted.logEndOffset);
   for (const offset of seen.rejected) {
     const isAllowed = allowed !== null && offset >= allowed.from && offset < allowed.to;
-    if (!isAllowed) throw new Error(`the good offset ${offset} of ${name} is refused`);
+    if (!isAllowed) throw new Error(`the intact offset ${offset} of ${name} is rejected`);
   }
   for (const [offset, bytes] of seen.batches) {
     same(`the batch at ${offset} of ${name}`, bytes, wanted.batches.get(offset));

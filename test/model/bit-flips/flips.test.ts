@@ -4,13 +4,13 @@ import { run } from "./run.ts";
 
 vi.mock("../../../src/protocol/records/batch.ts", { spy: true });
 
-describe("one flipped bit in a closed directory", () => {
-  test("is found before a client sees it, or harmless, in every kind of file", async () => {
+describe("one flipped bit in a cleanly closed log directory", () => {
+  test("is detected or harmless in every kind of file", async () => {
     const { violations } = await run({ flips: 140, seed: 3 });
     expect(violations).toEqual([]);
   });
 
-  test("is served to clients where no checksum is looked at: the check can fail", async () => {
+  test("reaches clients if CRC checks are disabled (negative control)", async () => {
     vi.mocked(batch.isBatchCrcValid).mockReturnValue(true);
     const { violations } = await run({ flips: 40, seed: 3, kinds: [".log"] });
     vi.mocked(batch.isBatchCrcValid).mockRestore();

@@ -10,7 +10,7 @@ const KINDS: readonly {
   {
     name: "deleted files",
     pattern: /\.deleted$/,
-    harmless: "nobody opens it any more, the next start removes it",
+    harmless: "the file is never opened, and the next start removes it",
   },
   {
     name: "metadata log",
@@ -18,40 +18,40 @@ const KINDS: readonly {
     harmless: null,
   },
   {
-    name: "metadata log, beside it",
+    name: "other metadata log files",
     pattern: /__cluster_metadata-0\/(?!quorum-state|\d{20}\.log)/,
-    harmless: "derived from the log, which is checked whole at every start",
+    harmless: "derived from the log, which is fully validated at every start",
   },
   {
     name: "quorum-state",
     pattern: /quorum-state$/,
-    harmless: "the name of the checksum's own field: the others are as they were",
+    harmless: "a flip in the checksum field's name leaves the other fields intact",
   },
   { name: ".log", pattern: /\.log$/, harmless: null },
   {
     name: ".index",
     pattern: /\.index$/,
-    harmless: "an entry is believed only where the batch that it leads to bears it out",
+    harmless: "an entry is used only if the batch that it points to confirms it",
   },
   {
     name: ".timeindex",
     pattern: /\.timeindex$/,
-    harmless: "an entry is believed only where the batch that it names bears it out",
+    harmless: "an entry is used only if the batch that it points to confirms it",
   },
   {
     name: ".txnindex",
     pattern: /\.txnindex$/,
-    harmless: "its entries are derived from the batches; the file only says that there are some",
+    harmless: "its entries are rebuilt from the batches; only the file's existence matters",
   },
   {
     name: ".snapshot",
     pattern: /\.snapshot$/,
-    harmless: "it has a checksum: an older one and the batches say the same (S11)",
+    harmless: "it has a checksum, and can be rebuilt from an older snapshot and the batches",
   },
   {
     name: "leader-epoch-checkpoint",
     pattern: /leader-epoch-checkpoint$/,
-    harmless: "it has a checksum, and is derived from the batches",
+    harmless: "it has a checksum, and can be rebuilt from the batches",
   },
   { name: "partition.metadata", pattern: /partition\.metadata$/, harmless: null },
   {
@@ -62,18 +62,18 @@ const KINDS: readonly {
   {
     name: "meta.properties",
     pattern: /meta\.properties$/,
-    harmless: "the comment that holds the checksum, before it: the properties are as they were",
+    harmless: "a flip in the prefix of the checksum comment leaves the properties intact",
   },
   {
-    name: "clean-shutdown mark",
+    name: "clean shutdown marker",
     pattern: /\.kafka_cleanshutdown$/,
-    harmless: "another epoch, or none, makes the registration an unclean one, the safe side (R5)",
+    harmless: "a wrong or missing epoch makes the shutdown count as unclean, which is safe",
   },
 ];
 
 export function kindOf(path: string): string {
   const kind = KINDS.find(({ pattern }) => pattern.test(path));
-  if (kind === undefined) throw new Error(`no kind of file for ${path}`);
+  if (kind === undefined) throw new Error(`Unknown kind of file: ${path}`);
   return kind.name;
 }
 

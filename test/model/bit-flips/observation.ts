@@ -41,17 +41,18 @@ export async function observe(log: Log): Promise<Observation> {
     const read = { offset, endOffset: log.logEndOffset, maxBytes: MAX_BYTES, minOneBatch: true };
     try {
       const { records, nextOffset } = await log.read(read);
-      if (records.length === 0) throw new Error(`nothing at offset ${offset}`);
+      if (records.length === 0) throw new Error(`a read at offset ${offset} returned nothing`);
       for (let at = 0; at < records.length; at += batchSizeBytes(records, at)) {
         const bytes = records.subarray(at, at + batchSizeBytes(records, at));
         batches.set(batchBaseOffset(bytes), bytes.toString("hex"));
         // There must be no gap between batches, or a consumer would miss records.
         if (batchBaseOffset(bytes) > offset) {
-          throw new Error(`offsets ${offset} to ${batchBaseOffset(bytes)} were passed over`);
+          throw new Error(`offsets ${offset} to ${batchBaseOffset(bytes)} were skipped`);
         }
         offset = batchNextOffset(bytes);
       }
-      if (offset !== nextOffset) throw new Error(`a read to ${offset} says ${nextOffset}`);
+      if (offset !== nextOffset)
+        throw new Error(`a read ended at ${offset} but reported ${nextOffset}`);
     } catch (error) {
       if (!isCorruptionError(error)) throw error;
       rejected.push(offset);
@@ -74,7 +75,7 @@ export async function observe(log: Log): Promise<Observation> {
       log.findByTimestamp(timestampMs, end, offload),
     );
   }
-  await runQuery("greatest timestamp", () => log.findMaxTimestamp(end, offload));
+  await runQuery("max timestamp", () => log.findMaxTimestamp(end, offload));
   await runQuery("aborted", async () => {
     const aborted = await log.abortedTransactions(log.logStartOffset, end);
     return aborted.map(({ producerId, firstOffset }) => [producerId, firstOffset]);

@@ -9,7 +9,7 @@ export interface FlipRun {
   readonly seconds: number;
 }
 
-const OUTCOMES: readonly Outcome[] = ["start refused", "read refused", "said", "silent"];
+const OUTCOMES: readonly Outcome[] = ["start fails", "read fails", "said", "silent"];
 /** Every Nth flip is checked again after a second start. */
 const RESTART_EVERY = 4;
 /**
@@ -40,7 +40,7 @@ export async function run(options: {
   for (let index = 0; index < options.flips; index += 1) {
     const kind = kinds[index % kinds.length] ?? "";
     const flipped = choose(closed, byKind.get(kind) ?? [], random);
-    const isKilled = index % UNCLEAN_EVERY === 0 && kind !== "clean-shutdown mark";
+    const isKilled = index % UNCLEAN_EVERY === 0 && kind !== "clean shutdown marker";
     if (options.only !== undefined && options.only !== null && options.only !== index) continue;
     try {
       const outcome = await inTime(
@@ -52,7 +52,9 @@ export async function run(options: {
         ),
       );
       if (outcome === "silent" && harmlessReason(kind) === null) {
-        throw new Error("nobody has noticed it, and there is no proof that it is harmless");
+        throw new Error(
+          "the flip went undetected in a kind of file that is not known to be harmless",
+        );
       }
       count(counts, `${kind}|${outcome}`);
     } catch (error) {
@@ -85,7 +87,7 @@ function choose(files: Files, paths: readonly string[], random: SeededRandom): F
     if (bit < bitsOf(path)) return { path, bit };
     bit -= bitsOf(path);
   }
-  throw new Error("the files have no bits");
+  throw new Error("the files are empty");
 }
 
 function count(counts: Map<string, number>, key: string): void {
@@ -105,7 +107,7 @@ async function inTime<T>(promise: Promise<T>): Promise<T> {
   for (let tick = 0; tick < MAX_TICKS && !state.isDone; tick += 1) {
     await new Promise((resolve) => setImmediate(resolve));
   }
-  if (!state.isDone) throw new Error("it hangs");
+  if (!state.isDone) throw new Error("the start hangs");
   return await done;
 }
 

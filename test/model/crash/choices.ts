@@ -144,7 +144,7 @@ function contentsOf(pending: Pending, newest: number | null): (index: number) =>
 }
 
 function contentsOfFile(pending: Pending, index: number, newest: number | null): Contents {
-  const file = must(pending.files[index], "the index is in range");
+  const file = must(pending.files[index], "the file index must be in range");
   const versions = [file.lengths, ...file.pages.map((page) => page.versions)];
   const whole = new Map<number, Content>();
   const torn = new Map<number, Content>();
@@ -252,7 +252,7 @@ function rowCountOf(pending: Pending, units: readonly Unit[], limit: number): nu
   let rowCount = 0;
   for (const names of nameSetsOf(pending.names)) {
     const named = namedUnits(pending, units, names);
-    rowCount += sizeOf(named.map((at) => must(units[at], "it was found")));
+    rowCount += sizeOf(named.map((at) => must(units[at], "the unit index must be in range")));
     if (rowCount > limit) break;
   }
   return rowCount;
@@ -276,7 +276,8 @@ function* nameSetsOf(
   }
   yield* nameSetsOf(names, [...chosen, false]);
   const lacksOne = chosen.some(
-    (isKept, at) => !isKept && dependsOn(change, must(names[at], "it is an earlier one")),
+    (isKept, at) =>
+      !isKept && dependsOn(change, must(names[at], "an earlier name change must exist")),
   );
   if (!lacksOne) yield* nameSetsOf(names, [...chosen, true]);
 }
@@ -287,7 +288,7 @@ function maxTearCount({ files }: Pending): number {
   for (const { pages } of files) {
     for (const { versions } of pages) {
       const counts = versions.slice(1).map(({ value }, index) => {
-        const older = must(versions[index], "an older version").value;
+        const older = must(versions[index], "the previous version must exist").value;
         return 2 * tornBytesOf(older, value).length;
       });
       count += Math.max(0, ...counts);
@@ -331,26 +332,33 @@ function sample(pending: Pending, units: readonly Unit[], random: Random): Choic
   const choice = choiceOf(pending, units, row);
   const tears = randomBelow(random, 4) === 0 ? [...tearsOf(pending, choice)] : [];
   if (tears.length === 0) return choice;
-  return { ...choice, tear: must(tears[randomBelow(random, tears.length)], "in range") };
+  return {
+    ...choice,
+    tear: must(tears[randomBelow(random, tears.length)], "the tear index must be in range"),
+  };
 }
 
 function percent(random: Random): number {
-  return must([0, 10, 50, 90, 100][randomBelow(random, 5)], "one of five");
+  return must([0, 10, 50, 90, 100][randomBelow(random, 5)], "the index must be below 5");
 }
 
 /** Yields the ways in which one of the chosen page versions can be torn. */
 function* tearsOf({ files }: Pending, choice: Choice): Generator<Tear> {
   for (const [index, chosen] of choice.files.entries()) {
-    yield* tearsOfFile(must(files[index], "a choice is of its files"), index, chosen);
+    yield* tearsOfFile(
+      must(files[index], "the choice must refer to a pending file"),
+      index,
+      chosen,
+    );
   }
 }
 
 function* tearsOfFile({ pages }: PendingFile, index: number, choice: FileChoice): Generator<Tear> {
   for (const [page, chosen] of choice.pages.entries()) {
     if (chosen === 0) continue;
-    const { versions } = must(pages[page], "a choice is of the file's pages");
-    const older = must(versions[chosen - 1], "an older version").value;
-    const newer = must(versions[chosen], "the chosen version").value;
+    const { versions } = must(pages[page], "the choice must refer to a pending page");
+    const older = must(versions[chosen - 1], "the previous version must exist").value;
+    const newer = must(versions[chosen], "the chosen version must exist").value;
     for (const byte of tornBytesOf(older, newer)) {
       yield { file: index, page, byte, isGarbled: false };
       yield { file: index, page, byte, isGarbled: true };

@@ -32,7 +32,7 @@ async function recorded(script: (disk: RecordingDisk) => Promise<void>): Promise
 
 async function one(name: string, seed: number): Promise<Recording> {
   for await (const recording of record(name, seed)) return recording;
-  throw new Error(`there is no recording ${name}`);
+  throw new Error(`Unknown recording ${name}`);
 }
 
 function proberOf(name: string): Prober {
@@ -55,8 +55,8 @@ function contentsOf(images: readonly Image[], path: string): string[] {
   ].sort();
 }
 
-describe("what a power cut may leave", () => {
-  test("bytes, length and name of a new file survive apart from each other", async () => {
+describe("power loss model", () => {
+  test("a new file's data, length and name survive independently", async () => {
     const events = await recorded(async (disk) => {
       const file = await disk.open("/file", { create: true });
       await file.writev([Buffer.from("ab")], 0);
@@ -65,7 +65,7 @@ describe("what a power cut may leave", () => {
     expect(found).toEqual(expect.arrayContaining(["none", "", "\0\0", "ab", "a\0"]));
   });
 
-  test("after both syncs there is one state", async () => {
+  test("leaves one state after the file and its directory are fsynced", async () => {
     const events = await recorded(async (disk) => {
       const file = await disk.open("/file", { create: true });
       await file.writev([Buffer.from("ab")], 0);
@@ -75,7 +75,7 @@ describe("what a power cut may leave", () => {
     expect(contentsOf(imagesAfter(events), "/file")).toEqual(["ab"]);
   });
 
-  test("a sync covers what came before its call only", async () => {
+  test("an fsync covers only the writes before it was called", async () => {
     const events = await recorded(async (disk) => {
       const file = await disk.open("/file", { create: true });
       await disk.syncDir("/");
@@ -86,7 +86,7 @@ describe("what a power cut may leave", () => {
     expect(contentsOf(imagesAfter(events), "/file")).toContain("");
   });
 
-  test("a truncation that was not synced may be lost while what was written after it is not", async () => {
+  test("an unsynced truncation can be lost while a later write survives", async () => {
     const events = await recorded(async (disk) => {
       const file = await disk.open("/file", { create: true });
       await file.writev([Buffer.alloc(8192, "o")], 0);
@@ -100,7 +100,7 @@ describe("what a power cut may leave", () => {
     expect(found).toContain("o".repeat(4096));
   });
 
-  test("names of one directory survive in any order, those of one file in theirs", async () => {
+  test("directory entries survive in any order, but those of one file in order", async () => {
     const events = await recorded(async (disk) => {
       await disk.open("/first", { create: true });
       await disk.open("/second", { create: true });
@@ -111,7 +111,7 @@ describe("what a power cut may leave", () => {
     expect([...found].sort()).toEqual(all.sort());
   });
 
-  test("what a failed sync was to keep is not kept by the next", async () => {
+  test("a second fsync does not persist the data of a failed one", async () => {
     const events = await recorded(async (disk) => {
       const file = await disk.open("/file", { create: true });
       await disk.syncDir("/");
@@ -125,7 +125,7 @@ describe("what a power cut may leave", () => {
     expect(facts).toEqual(["retried"]);
   });
 
-  test("a rename leaves the old name or the new one, and a directory without a name takes all along", async () => {
+  test("a rename is atomic, and a lost directory entry loses the directory's contents", async () => {
     const events = await recorded(async (disk) => {
       await disk.open("/old", { create: true });
       await disk.syncDir("/");
@@ -141,8 +141,8 @@ describe("what a power cut may leave", () => {
   });
 });
 
-describe("the explorer", () => {
-  test("the same name and seed give the same trace", async () => {
+describe("crash explorer", () => {
+  test("produces the same trace for the same name and seed", async () => {
     const hashes: string[] = [];
     for (let run = 0; run < 2; run += 1) {
       const { world } = await one("roll/crash", 3);
@@ -151,14 +151,14 @@ describe("the explorer", () => {
     expect(hashes[0]).toBe(hashes[1]);
   });
 
-  test.each(["append", "group-commit"])("nothing is lost in %s", async (name) => {
+  test.each(["append", "group-commit"])("finds no violation in the %s workload", async (name) => {
     const recording = await one(name, 0);
     const found = await explore(recording, { limit: 10, maxViolations: 1, prober: proberOf(name) });
     expect(found.violations).toEqual([]);
     expect(found.hashes.size).toBeGreaterThan(50);
   });
 
-  test("every state of a short trace is looked at, and every one of each recovery from those", async () => {
+  test("explores every state of a short trace and of the recoveries from it", async () => {
     const prober = proberOf("short-truncate");
     for (const name of ["short-truncate", "short-truncate/recovery"]) {
       const findings = noFindings();
@@ -171,14 +171,14 @@ describe("the explorer", () => {
     }
   });
 
-  test("syncs that are turned off are looked for in recordings that there are", () => {
+  test("found-by.json refers only to existing recordings", () => {
     const text = readFileSync(new URL("found-by.json", import.meta.url), "utf8");
     const recordings = Object.values(JSON.parse(text) as Record<string, string>);
     const known = new Set(recordingNames());
     expect(recordings.filter((recording) => !known.has(recording.replace(/@.*/, "")))).toEqual([]);
   });
 
-  test("a sync that is left out is missed, and the state can be told by its id", async () => {
+  test("detects a missing fsync and reproduces the state from its id", async () => {
     const recording = await one("append", 0);
     const { events } = recording.world.disk;
     // Remove the log's fsyncs from the trace, while the broker still believes that they happened.
@@ -189,7 +189,7 @@ describe("the explorer", () => {
     const options = { limit: 20, prober: proberOf("append") };
     const found = await explore(recording, { ...options, maxViolations: 1 });
     const [violation] = found.violations;
-    expect(violation?.texts.join()).toMatch(/S4/);
+    expect(violation?.texts.join()).toMatch(/recovery-keeps-fsynced/);
     const again = await explore(recording, {
       ...options,
       maxViolations: 1,

@@ -37,7 +37,7 @@ function failing(
         world.append(other, { valueBytes: 150 });
       }
       await expectStorageError(world.flush(id));
-      assert(world.disk.faultCount === 1, "the call has failed");
+      assert(world.disk.faultCount === 1, "exactly one disk call must have failed");
       await world.flush(other);
       await expectStorageError(appended(world, id));
       world.append(other);
@@ -95,5 +95,5 @@ async function expectStorageError(promise: Promise<void>): Promise<void> {
     if (error instanceof KafkaError && error.errorName === "KAFKA_STORAGE_ERROR") return;
     throw error;
   }
-  throw new Error("S8: a call has failed, and nobody was refused");
+  throw new Error("no-ack-after-io-error: a disk call failed, but the operation succeeded");
 }

@@ -41,23 +41,24 @@ export async function checkFiles(image: Image, before: Outcome): Promise<string[
   for (const { key, compacts, startOffset } of before.logs.values()) {
     const directory = must(
       image.directories.find((path) => path.endsWith(`/${key}`)),
-      "an open log has its directory",
+      "an open log must have a directory",
     );
     const report = (id: string, text: string): unknown => violations.push(`${id}: ${key}: ${text}`);
     for (const name of await disk.list(directory)) {
-      if (!KNOWN_NAMES.test(name)) report("S15", `${name} was left behind`);
+      if (!KNOWN_NAMES.test(name)) report("atomic-segment-changes", `${name} was left behind`);
     }
-    const files = must(await listLogFiles(disk, directory), "the directory is there");
+    const files = must(await listLogFiles(disk, directory), "the partition directory must exist");
     for (const [index, base] of files.segmentBases.entries()) {
       // Skip segments below the log start offset: they are never read, and retention will remove
       // them.
       if ((files.segmentBases[index + 1] ?? Infinity) <= startOffset) continue;
       if (!(await areIndexesRight(disk, directory, base, compacts)))
-        report("S9", `the indexes of ${base}`);
+        report("indexes-match-log", `the indexes of segment ${base} are wrong`);
     }
     for (const text of await epochViolations(disk, directory, files.segmentBases))
-      report("S10", text);
-    for (const text of await producerViolations(disk, directory, files)) report("S11", text);
+      report("epoch-cache-matches-log", text);
+    for (const text of await producerViolations(disk, directory, files))
+      report("producer-state-matches-log", text);
   }
   violations.push(...checkpointViolations(image, before, 1));
   return violations;
@@ -85,7 +86,7 @@ export async function checkFlushedFiles(image: Image, found: Outcome): Promise<s
         violations.push(`${id}: ${directory} below its recovery point ${offset}: ${text}`);
       const hasBatches = (bases[0] ?? Infinity) < offset;
       if (hasBatches && (await loadLeaderEpochs(disk, directory)) === null) {
-        report("S10", "the leader epochs");
+        report("epoch-cache-matches-log", "the leader epoch checkpoint is unreadable");
       }
       for (const [index, base] of bases.entries()) {
         const next = bases[index + 1];
@@ -94,10 +95,14 @@ export async function checkFlushedFiles(image: Image, found: Outcome): Promise<s
         // lost its indexes already.
         const isBeingRemoved = index === 0 && !hasIndexes(image, directory, base);
         if (!isBeingRemoved && !(await areIndexesRight(disk, directory, base, compacts))) {
-          report("S9", `the indexes of ${base}`);
+          report("indexes-match-log", `the indexes of segment ${base} are wrong`);
         }
         const snapshot = image.files.get(`${directory}/${offsetFileName(next, ".snapshot")}`);
-        if (!isValidSnapshot(snapshot)) report("S11", `the snapshot of ${next}`);
+        if (!isValidSnapshot(snapshot))
+          report(
+            "producer-state-matches-log",
+            `the producer snapshot at ${next} is missing or corrupt`,
+          );
       }
     }
   }
@@ -123,7 +128,7 @@ export function strayViolations({ files }: Image, known: readonly PartitionId[])
     .filter(
       (path) => !isDecodable(files.get(`${path}/${PARTITION_METADATA}`), decodePartitionMetadata),
     )
-    .map((path) => `S15: ${path} holds a segment, and cannot say whose it is`);
+    .map((path) => `atomic-segment-changes: ${path} has a segment but no valid partition.metadata`);
 }
 
 /**
@@ -141,8 +146,11 @@ export function cleanEndViolations({ files }: Image): string[] {
       if (isPartition && name !== "__cluster_metadata-0") lastPaths.set(name, path);
     }
     return [...lastPaths.values()]
-      .filter((path) => !endsWithBatch(must(files.get(path), "it was listed")))
-      .map((path) => `S15: the stop was orderly, and ${path} does not end with a batch`);
+      .filter((path) => !endsWithBatch(must(files.get(path), "a listed file must exist")))
+      .map(
+        (path) =>
+          `atomic-segment-changes: ${path} does not end at a batch boundary after a clean shutdown`,
+      );
   });
 }
 
@@ -213,10 +221,10 @@ function isTxnIndexRight(
   const producers =
     base === 0
       ? new ProducerState()
-      : ProducerState.restore(decodeProducerSnapshot(must(before, "it is whole")), 0);
+      : ProducerState.restore(decodeProducerSnapshot(must(before, "the snapshot must exist")), 0);
   const aborted: AbortedTransaction[] = [];
   const markers = new Set<number>();
-  const bytes = must(stored.get(path(".log")), "it was listed");
+  const bytes = must(stored.get(path(".log")), "a listed segment must exist");
   for (let at = 0; at < bytes.length; at += batchSizeBytes(bytes, at)) {
     const completed = producers.update(bytes, at, 0);
     if (isControl(bytes, at)) markers.add(batchBaseOffset(bytes, at));
@@ -237,7 +245,7 @@ async function epochViolations(
   segmentBases: readonly number[],
 ): Promise<string[]> {
   const stored = await loadLeaderEpochs(disk, directory);
-  if (stored === null) return ["the leader epochs cannot be read"];
+  if (stored === null) return ["the leader epoch checkpoint is unreadable"];
   const { epochs } = stored;
   const violations: string[] = [];
   let endOffset = 0;
@@ -247,12 +255,12 @@ async function epochViolations(
     endOffset = offset;
     if (epochs.epochAt(offset) !== epoch) {
       violations.push(
-        `offset ${offset} is of epoch ${epoch}, the file says ${epochs.epochAt(offset)}`,
+        `offset ${offset} has epoch ${epoch}, but the checkpoint says ${epochs.epochAt(offset)}`,
       );
     }
   });
   if ((epochs.entries.at(-1)?.startOffset ?? 0) > endOffset)
-    violations.push("an epoch is past the end");
+    violations.push("an epoch starts past the log end");
   return violations;
 }
 
@@ -266,11 +274,13 @@ async function producerViolations(
   files: { readonly segmentBases: readonly number[]; readonly snapshotOffsets: readonly number[] },
 ): Promise<string[]> {
   const [newest] = files.snapshotOffsets;
-  if (newest === undefined) return ["there is no snapshot after an orderly stop"];
+  if (newest === undefined) return ["no producer snapshot exists after a clean shutdown"];
   const stored = disk.files().get(`${directory}/${offsetFileName(newest, ".snapshot")}`);
   const replayed = new ProducerState();
   forEachBatch(disk, directory, files.segmentBases, (bytes, at) => replayed.update(bytes, at, 0));
-  const known = new Set(decodeProducerSnapshot(must(stored, "it was listed")).map(textOf));
+  const known = new Set(
+    decodeProducerSnapshot(must(stored, "a listed snapshot must exist")).map(textOf),
+  );
   const lacking = replayed.snapshot().find((entry) => !known.has(textOf(entry)));
   await Promise.resolve();
   return lacking === undefined ? [] : [`the snapshot lacks ${textOf(lacking)}`];
@@ -312,7 +322,9 @@ function checkpointViolations(image: Image, { logs }: Outcome, appendedCount: nu
     return decodeOrNothing(content).flatMap(({ topic, partitionIndex, offset }) => {
       const log = byKey.get(`${topic}-${partitionIndex}`);
       if (log === undefined || offset <= log.endOffset + appendedCount) return [];
-      return [`S12: ${name} says ${offset} of ${log.key}, which ends at ${log.endOffset}`];
+      return [
+        `log-offsets-ordered: ${name} has offset ${offset} for ${log.key}, which ends at ${log.endOffset}`,
+      ];
     });
   });
 }
@@ -335,7 +347,10 @@ function forEachBatch(
 ): void {
   const files = disk.files();
   for (const base of segmentBases) {
-    const bytes = must(files.get(`${directory}/${offsetFileName(base, ".log")}`), "it was listed");
+    const bytes = must(
+      files.get(`${directory}/${offsetFileName(base, ".log")}`),
+      "a listed segment must exist",
+    );
     for (let at = 0; at < bytes.length; at += batchSizeBytes(bytes, at)) visit(bytes, at);
   }
 }

@@ -206,7 +206,7 @@ export class History {
         this.metadataNotedEnd = fact.endOffset;
         return;
       default:
-        applyToLog(must(this.logs.get(fact.topicId), "a fact is about a known log"), fact);
+        applyToLog(must(this.logs.get(fact.topicId), "a fact must refer to a known log"), fact);
     }
   }
 

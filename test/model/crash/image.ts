@@ -75,7 +75,9 @@ export function keyOf(nameSet: number, contents: readonly number[]): string {
 
 export function imageKey({ files, directories }: Image): string {
   const paths = [...files.keys()].sort();
-  const contents = paths.map((path) => contentNumber(must(files.get(path), "it is one of them")));
+  const contents = paths.map((path) =>
+    contentNumber(must(files.get(path), "a listed file must exist")),
+  );
   return keyOf(nameSetNumber(directories, paths), contents);
 }
 
@@ -89,7 +91,7 @@ export function hashOfKey(key: string): string {
 }
 
 function hashNumbered(number: string): string {
-  return must(contentHashes.texts[Number(number)], "it was numbered");
+  return must(contentHashes.texts[Number(number)], "the content number must be known");
 }
 
 /** Describes the differences between two images. */
@@ -101,10 +103,10 @@ export function imageDifferences(one: Image, other: Image): string[] {
     if (before === undefined) return [`${path} is new`];
     if (after === undefined) return [`${path} is gone`];
     if (before.equals(after)) return [];
-    return [`${path} has other content (${before.length} and ${after.length} bytes)`];
+    return [`${path} has different content (${before.length} and ${after.length} bytes)`];
   });
   const directories = [...new Set([...one.directories, ...other.directories])]
     .filter((path) => one.directories.includes(path) !== other.directories.includes(path))
-    .map((path) => `the directory ${path} is in one of them`);
+    .map((path) => `directory ${path} exists in only one image`);
   return [...files, ...directories];
 }

@@ -15,7 +15,9 @@ export function violationsOf(
 ): string[] {
   return [
     ...outcome.violations,
-    ...history.retries.map((what) => `S8: it had failed, and was made again: ${what}`),
+    ...history.retries.map(
+      (what) => `no-ack-after-io-error: a failed disk call was retried: ${what}`,
+    ),
     ...[...history.logs.values()].flatMap((log) => logViolations(log, outcome, crash)),
     ...unknownLogs(history, outcome),
     ...cleanStopViolations(history, outcome),
@@ -28,32 +30,50 @@ function logViolations(log: ExpectedLog, outcome: Outcome, crash: "process" | "p
   // Written data must be in the page cache, not in a buffer of the crashed process.
   const { id, surviving, safeLoss } =
     crash === "process"
-      ? { id: "S7", surviving: log.writtenEnd, safeLoss: 0 }
-      : { id: "S4", surviving: log.durableEnd, safeLoss: log.flushMessages - 1 };
+      ? { id: "acked-is-written", surviving: log.writtenEnd, safeLoss: 0 }
+      : {
+          id: "recovery-keeps-fsynced",
+          surviving: log.durableEnd,
+          safeLoss: log.flushMessages - 1,
+        };
   const withLogKey = (text: string): string => `${text} (${log.key})`;
   if (log.life === "deleted") {
-    return found === undefined ? [] : [withLogKey("S15: a deleted topic is back")];
+    return found === undefined
+      ? []
+      : [withLogKey("atomic-segment-changes: a deleted topic has reappeared")];
   }
   if (found === undefined) {
     const isMissed = log.life === "live" && surviving > log.startMust;
-    return isMissed ? [withLogKey(`${id}: the log is gone, and ${surviving} had to survive`)] : [];
+    return isMissed
+      ? [withLogKey(`${id}: the log is gone, but offsets below ${surviving} had to survive`)]
+      : [];
   }
   if (log.life === "deleting") return contentViolations(log, found).map(withLogKey);
   const violations: string[] = [];
   if (found.endOffset < surviving) {
-    violations.push(`${id}: it ends at ${found.endOffset}, and ${surviving} had to survive`);
+    violations.push(
+      `${id}: the log ends at ${found.endOffset}, but offsets below ${surviving} had to survive`,
+    );
   }
   if (found.endOffset + safeLoss < log.safeEnd) {
-    violations.push(`S5: it ends at ${found.endOffset}, and ${log.safeEnd} counted as safe`);
+    violations.push(
+      `acked-is-fsynced: the log ends at ${found.endOffset}, but offsets below ${log.safeEnd} could be acknowledged`,
+    );
   }
   if (found.flushedEnd !== found.endOffset) {
-    violations.push(`S5: it ends at ${found.endOffset}, flushed up to ${found.flushedEnd}`);
+    violations.push(
+      `acked-is-fsynced: the log ends at ${found.endOffset}, but is flushed only up to ${found.flushedEnd}`,
+    );
   }
   if (found.startOffset < log.startMust) {
-    violations.push(`S15: records from ${found.startOffset} to ${log.startMust} are back`);
+    violations.push(
+      `atomic-segment-changes: deleted records from ${found.startOffset} to ${log.startMust} have reappeared`,
+    );
   }
   if (found.startOffset > log.startMay && found.startOffset !== log.restartOffset) {
-    violations.push(`S13: it starts at ${found.startOffset}, at most ${log.startMay} was allowed`);
+    violations.push(
+      `delete-only-committed: the log starts at ${found.startOffset}, but at most ${log.startMay} was allowed`,
+    );
   }
   return [
     ...violations,
@@ -73,10 +93,12 @@ function moveViolations(
 ): string[] {
   const violations: string[] = [];
   if (movedTo !== null && found.path !== movedTo) {
-    violations.push(`S15: it was moved to ${movedTo}, and lies in ${found.path}`);
+    violations.push(
+      `atomic-segment-changes: the log was moved to ${movedTo}, but is in ${found.path}`,
+    );
   }
   if (movingTo !== null && !moves.some(({ path }) => path === movingTo)) {
-    violations.push(`S15: the move to ${movingTo} had begun, and is forgotten`);
+    violations.push(`atomic-segment-changes: the move to ${movingTo} had begun, but was forgotten`);
   }
   return violations;
 }
@@ -89,7 +111,8 @@ function contentViolations(log: ExpectedLog, found: FoundLog): string[] {
   const violations: string[] = [];
   let endOffset = -1;
   for (const batch of found.batches) {
-    if (batch.offset < endOffset) violations.push(`S1: offset ${batch.offset} comes twice`);
+    if (batch.offset < endOffset)
+      violations.push(`offsets-increase: offset ${batch.offset} appears twice`);
     endOffset = batch.endOffset;
   }
   const isRejected = ({ offset }: KnownBatch): boolean =>
@@ -100,14 +123,17 @@ function contentViolations(log: ExpectedLog, found: FoundLog): string[] {
     isFullyTruncated ||
     found.endOffset === found.startOffset ||
     log.batches.some((batch) => batch.endOffset === found.endOffset);
-  if (!isBoundary) violations.push(`S3: no batch ends at ${found.endOffset}, where the log does`);
+  if (!isBoundary)
+    violations.push(
+      `recovery-yields-prefix: the log ends at ${found.endOffset}, which is not a batch boundary`,
+    );
   if (isFullyTruncated) return violations;
   if (log.compacts) return [...violations, ...compactionViolations(expected, found)];
   const count = Math.max(expected.length, found.batches.length);
   for (let index = 0; index < count; index += 1) {
     if (expected[index]?.digest === found.batches[index]?.digest) continue;
     const offset = expected[index]?.offset ?? found.batches[index]?.offset;
-    violations.push(`S3: offset ${offset} does not hold what was appended there`);
+    violations.push(`recovery-yields-prefix: offset ${offset} differs from what was appended`);
     break;
   }
   return violations;
@@ -132,16 +158,21 @@ function compactionViolations(expected: readonly KnownBatch[], found: FoundLog):
       const isOld = lastOffsets.get(record.key) !== record.offset || record.value === null;
       const isBelow = record.offset < found.startOffset;
       if (other === undefined && !isOld && !isBelow) {
-        violations.push(`S14: offset ${record.offset}, the last of key ${record.key}, is gone`);
+        violations.push(
+          `compaction-keeps-latest: offset ${record.offset}, the latest record of key ${record.key}, is gone`,
+        );
       }
       if (other !== undefined && (other.key !== record.key || other.value !== record.value)) {
-        violations.push(`S14: offset ${record.offset} holds another record`);
+        violations.push(
+          `compaction-keeps-latest: offset ${record.offset} holds a different record`,
+        );
       }
     }
   }
   const known = new Set(expected.flatMap(({ records }) => records.map(({ offset }) => offset)));
   for (const offset of stored.keys()) {
-    if (!known.has(offset)) violations.push(`S14: nobody has appended offset ${offset}`);
+    if (!known.has(offset))
+      violations.push(`compaction-keeps-latest: offset ${offset} was never appended`);
   }
   return violations;
 }
@@ -153,7 +184,7 @@ function isWithin(batch: KnownBatch, found: FoundLog): boolean {
 function unknownLogs({ logs }: History, outcome: Outcome): string[] {
   return [...outcome.logs]
     .filter(([topicId]) => !logs.has(topicId))
-    .map(([, { key }]) => `S15: nobody has made the log ${key}`);
+    .map(([, { key }]) => `atomic-segment-changes: the log ${key} was never created`);
 }
 
 /**
@@ -162,7 +193,9 @@ function unknownLogs({ logs }: History, outcome: Outcome): string[] {
  */
 function cleanStopViolations({ cleanEpochs }: History, { cleanEpoch }: Outcome): string[] {
   if (cleanEpochs.includes(cleanEpoch)) return [];
-  return [`R5: the stop before was ${cleanEpochs.join(" or ")}, and is taken for ${cleanEpoch}`];
+  return [
+    `restart-fencing: expected the clean shutdown epoch ${cleanEpochs.join(" or ")}, but found ${cleanEpoch}`,
+  ];
 }
 
 /**
@@ -173,11 +206,11 @@ function metadataViolations(history: History, { metadata }: Outcome): string[] {
   if (metadata === null) return [];
   const violations: string[] = [];
   if (metadata.leaderEpoch <= history.ledEpoch) {
-    violations.push(`K7: epoch ${metadata.leaderEpoch} is led in again`);
+    violations.push(`epoch-monotonic: leader epoch ${metadata.leaderEpoch} is reused`);
   }
   if (metadata.notedEnd < history.metadataNotedEnd) {
     violations.push(
-      `R10: ${metadata.notedEnd} is noted as durable, ${history.metadataNotedEnd} was`,
+      `repair-from-replica: the recorded durable offset is ${metadata.notedEnd}, but was ${history.metadataNotedEnd}`,
     );
   }
   const { batches } = metadata;
@@ -185,16 +218,18 @@ function metadataViolations(history: History, { metadata }: Outcome): string[] {
     const found = batches[index];
     if (found === undefined) {
       if (known.baseOffset < history.committedEnd) {
-        violations.push(`R12: what was committed at ${known.baseOffset} is gone`);
+        violations.push(
+          `metadata-always-fsynced: the committed batch at ${known.baseOffset} is gone`,
+        );
       }
       break;
     }
     if (found.baseOffset !== known.baseOffset || found.values.join() !== known.values.join()) {
-      violations.push(`K5: offset ${known.baseOffset} holds something else`);
+      violations.push(`state-machine-safety: offset ${known.baseOffset} holds a different batch`);
       break;
     }
   }
   if (batches.length > history.metadata.length)
-    violations.push("K5: there is more than was proposed");
+    violations.push("state-machine-safety: the log has more batches than were proposed");
   return violations;
 }

@@ -91,7 +91,7 @@ async function run(wantedStates: number): Promise<number> {
       `${seconds} s (${cpuSeconds} s of CPU)`,
   );
   const unexhausted = [...rows].filter(([name, row]) => isToBeExhausted(name) && !isExhausted(row));
-  for (const [name] of unexhausted) console.error(`${name} is too long for every state of it`);
+  for (const [name] of unexhausted) console.error(`${name} is too long to explore exhaustively`);
   return violations.length === 0 && unexhausted.length === 0 ? 0 : 1;
 }
 
@@ -108,7 +108,7 @@ function textOf(row: Row): string {
   const { recordingCount, stateCount, crashPointCount, exhaustedCount, violationCount } = row;
   const coverage = isExhausted(row)
     ? "exhaustive"
-    : `sampled (${crashPointCount - exhaustedCount} of ${crashPointCount} moments)`;
+    : `sampled (${crashPointCount - exhaustedCount} of ${crashPointCount} crash points)`;
   return (
     `${coverage}, ${recordingCount} traces, ${stateCount} states, ${row.hashes.size} distinct, ` +
     `${violationCount} violations`

@@ -94,7 +94,7 @@ export class Node {
       {
         logDirectory: first.path,
         nodeId: NODE_ID,
-        directoryId: must(first.directoryId, "the first directory is usable"),
+        directoryId: must(first.directoryId, "the first log directory must be usable"),
       },
     );
     const node = new Node(setup, manager, raft);

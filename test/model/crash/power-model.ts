@@ -135,8 +135,11 @@ export class PowerModel {
     for (const { path, node, content } of nodesOf(base)) {
       nodeOfPath.set(path, node);
       const at = path.lastIndexOf("/");
-      const parent = must(nodeOfPath.get(path.slice(0, at)), "a parent comes first");
-      must(this.#directories.get(parent), "it is a directory").set(path.slice(at + 1), node);
+      const parent = must(nodeOfPath.get(path.slice(0, at)), "a parent must precede its children");
+      must(this.#directories.get(parent), "the parent must be a directory").set(
+        path.slice(at + 1),
+        node,
+      );
       if (content === null) this.#directories.set(node, new Map());
       else this.#files.set(node, durableFile(content));
     }
@@ -193,7 +196,7 @@ export class PowerModel {
     const { files, nameSet } = pending.treeOf(names);
     const numbers = new Map<NodeId, number>();
     for (const [index, file] of pending.files.entries()) {
-      const choice = must(choices[index], "there is a choice for each file");
+      const choice = must(choices[index], "each pending file must have a choice");
       const ownTear = tear?.file === index ? tear : null;
       numbers.set(file.node, this.#contentOf(file, choice, ownTear));
     }
@@ -210,8 +213,8 @@ export class PowerModel {
     const contentOf = (node: NodeId): Buffer => {
       const index = indexes.get(node);
       if (index === undefined) return this.#durableContent(node);
-      const file = must(pending.files[index], "it was found");
-      const chosen = must(choice.files[index], "there is a choice for each file");
+      const file = must(pending.files[index], "the file index must be in range");
+      const chosen = must(choice.files[index], "each pending file must have a choice");
       return this.#content(file, chosen, choice.tear?.file === index ? choice.tear : null);
     };
     const contents = files.map(({ path, node }) => [path, contentOf(node)] as const);
@@ -235,10 +238,14 @@ export class PowerModel {
   #change(change: Change, at: number): void {
     switch (change.kind) {
       case "write":
-        this.#write(must(this.#files.get(change.node), "a file is written"), change, at);
+        this.#write(must(this.#files.get(change.node), "a write must target a file"), change, at);
         return;
       case "truncate":
-        this.#truncate(must(this.#files.get(change.node), "a file is cut"), change.length, at);
+        this.#truncate(
+          must(this.#files.get(change.node), "a truncation must target a file"),
+          change.length,
+          at,
+        );
         return;
       case "link": {
         const { node, to } = change;
@@ -293,7 +300,7 @@ export class PowerModel {
   }
 
   #datasync({ node, coveredEvents }: Sync): void {
-    const file = must(this.#files.get(node), "a file is synced");
+    const file = must(this.#files.get(node), "a datasync must target a file");
     file.syncCount += 1;
     const lostBefore = this.#failed.get(node) ?? 0;
     settle(file.lengths, coveredEvents, lostBefore);
@@ -395,7 +402,7 @@ export class PowerModel {
   }
 
   #state(node: NodeId): FileState {
-    return must(this.#files.get(node), "a name leads to a file");
+    return must(this.#files.get(node), "the node must be a file");
   }
 
   /** Returns a cache key that identifies the chosen versions of a file. */
@@ -409,7 +416,7 @@ export class PowerModel {
 }
 
 function contentAt(state: FileState, length: number, versionOf: (page: number) => number): Buffer {
-  const { value } = must(state.lengths[length], "the length is one of those it had");
+  const { value } = must(state.lengths[length], "the length version must exist");
   const content = Buffer.alloc(value);
   for (const [page, versions] of state.pages) {
     versions[versionOf(page)]?.value.copy(content, page * PAGE_BYTES);
@@ -448,11 +455,11 @@ export function dependsOn(later: NameChange, earlier: NameChange): boolean {
 }
 
 function tearPage(content: Buffer, file: PendingFile, chosen: FileChoice, tear: Tear): void {
-  const versions = must(file.pages[tear.page], "a dirty page is torn");
+  const versions = must(file.pages[tear.page], "a torn page must be dirty");
   const index = chosen.pages[tear.page] ?? 0;
-  assert(index > 0, "a page is torn while it is written");
-  const older = must(versions.versions[index - 1], "there is an older one").value;
-  const newer = must(versions.versions[index], "there is a newer one").value;
+  assert(index > 0, "a torn page must have an older version");
+  const older = must(versions.versions[index - 1], "the older version must exist").value;
+  const newer = must(versions.versions[index], "the newer version must exist").value;
   const start = versions.page * PAGE_BYTES;
   const sectorEnd = (Math.floor(tear.byte / SECTOR_BYTES) + 1) * SECTOR_BYTES;
   for (let at = tear.byte; at < PAGE_BYTES && start + at < content.length; at += 1) {
@@ -482,7 +489,7 @@ function versionsOf(file: FileState, page: number): Versions<Buffer> {
 }
 
 function latest<T>(versions: Versions<T>): T {
-  return must(versions.at(-1), "there is a version").value;
+  return must(versions.at(-1), "at least one version must exist").value;
 }
 
 /**
@@ -497,7 +504,7 @@ function settle<T>(versions: Versions<T>, coveredEvents: number, lostBefore = 0)
 
 function applyTo(directories: Map<NodeId, Map<string, NodeId>>, { sets }: NameChange): void {
   for (const { slot, node } of sets) {
-    const names = must(directories.get(slot.directory), "a name is in a directory");
+    const names = must(directories.get(slot.directory), "a slot must be in a known directory");
     if (node === null) names.delete(slot.name);
     else names.set(slot.name, node);
   }

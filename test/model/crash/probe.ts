@@ -125,7 +125,10 @@ export class Prober {
       ];
       return { ...found, violations };
     } catch (error) {
-      return { ...NOTHING, violations: [`S6: the node did not start: ${textOf(error)}`] };
+      return {
+        ...NOTHING,
+        violations: [`recovery-is-idempotent: the node failed to start: ${textOf(error)}`],
+      };
     }
   }
 
@@ -135,7 +138,7 @@ export class Prober {
     const violations = [...found.violations, ...fileDifferences(image, second.image)];
     if (found.violations.length > 0) return { found, violations };
     for (const [topicId, { log }] of second.logs) {
-      const { key, batches } = must(found.logs.get(topicId), "all were read");
+      const { key, batches } = must(found.logs.get(topicId), "every log must have been read");
       for (const text of await readViolations(log, batches)) violations.push(`${text} (${key})`);
     }
     if (violations.length > 0) return { found, violations };
@@ -201,7 +204,9 @@ async function readAll(logs: Logs): Promise<Pick<Outcome, "violations" | "logs">
   for (const [topicId, { id, log }] of logs) {
     const key = `${id.topic}-${id.partitionIndex}`;
     if (log.failure !== null) {
-      violations.push(`S16: ${key} is offline after a power cut: ${log.failure.message}`);
+      violations.push(
+        `corruption-is-not-torn-tail: ${key} is offline after a power loss: ${log.failure.message}`,
+      );
       continue;
     }
     const { compacts } = log.config.cleanupPolicy;
@@ -227,7 +232,7 @@ async function readAll(logs: Logs): Promise<Pick<Outcome, "violations" | "logs">
 function fileDifferences(first: Image, second: Image): string[] {
   return imageDifferences(first, second)
     .filter((text) => !/quorum-state|__cluster_metadata-0/.test(text))
-    .map((text) => `S6: after a second recovery ${text}`);
+    .map((text) => `recovery-is-idempotent: after a second recovery, ${text}`);
 }
 
 /**
@@ -242,7 +247,10 @@ function differences(first: Outcome, second: Outcome): string[] {
       again.endOffset === log.endOffset &&
       again.batches.length === log.batches.length &&
       again.batches.every(({ digest }, index) => digest === log.batches[index]?.digest);
-    if (!isSame) violations.push(`S6: after a second recovery ${log.key} holds something else`);
+    if (!isSame)
+      violations.push(
+        `recovery-is-idempotent: ${log.key} has different contents after a second recovery`,
+      );
   }
   return violations;
 }
@@ -262,7 +270,9 @@ async function appendAndRestart(
     appended.push(knownBatch(batch, false));
     await log.flush();
     if (before.logs.get(topicId)?.endOffset !== appended.at(-1)?.offset) {
-      return [`S3: ${topicId} goes on at offset ${appended.at(-1)?.offset}`];
+      return [
+        `recovery-yields-prefix: ${topicId} continues at offset ${appended.at(-1)?.offset} instead of its log end offset`,
+      ];
     }
   }
   await node.close(7);
@@ -274,13 +284,15 @@ async function appendAndRestart(
   // recovery.
   const isAllOpened = partitionDirectoriesOf(image, setup).length === logs.size;
   if (isAllOpened && last.cleanEpoch !== 7)
-    violations.push("R5: an orderly stop is not found clean");
+    violations.push("restart-fencing: a clean shutdown is not recognized as clean");
   for (const [index, [topicId, { id }]] of [...logs].entries()) {
     const { batches = [] } = before.logs.get(topicId) ?? {};
     const expected = [...batches, appended[index]].map((batch) => batch?.digest).join(" ");
     const found = last.logs.get(topicId)?.batches.map(({ digest }) => digest);
     if (found?.join(" ") !== expected) {
-      violations.push(`S3: ${id.topic}-${id.partitionIndex} changed over an orderly stop`);
+      violations.push(
+        `recovery-yields-prefix: ${id.topic}-${id.partitionIndex} changed across a clean shutdown`,
+      );
     }
   }
   return violations;

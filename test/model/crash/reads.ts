@@ -35,17 +35,22 @@ export async function readViolations(log: Log, batches: readonly KnownBatch[]): 
     for await (const bytes of batchesBelow(log, endOffset)) found.push(bytes);
     if (found.length !== expected) {
       violations.push(
-        `S18: below ${endOffset} are ${expected} batches, and ${found.length} are read`,
+        `read-only-committed: expected ${expected} batches below ${endOffset}, but read ${found.length}`,
       );
     }
   }
   const { logEndOffset: offset } = log;
   const options = { endOffset: Infinity, maxBytes: 1 << 16, minOneBatch: true };
   const { records } = await log.read({ ...options, offset });
-  if (records.length > 0) violations.push(`S18: ${records.length} bytes are read beyond ${offset}`);
+  if (records.length > 0)
+    violations.push(
+      `read-only-committed: read ${records.length} bytes past the log end offset ${offset}`,
+    );
   try {
     await log.read({ ...options, offset: offset + 1 });
-    violations.push(`S18: a read at ${offset + 1} is answered, beyond the end`);
+    violations.push(
+      `read-only-committed: a read at ${offset + 1}, past the log end offset, succeeded`,
+    );
   } catch (error) {
     if (!(error instanceof KafkaError) || error.errorName !== "OFFSET_OUT_OF_RANGE") throw error;
   }

@@ -71,7 +71,7 @@ export class RecordingDisk implements Disk {
     const nodes = nodesOf(base);
     for (const { path, node, content } of nodes) {
       const { parent, name } = this.#locate(path);
-      must(parent.entries, "a parent is a directory").set(name, {
+      must(parent.entries, "a parent must be a directory").set(name, {
         node,
         entries: content === null ? new Map() : null,
       });
@@ -129,7 +129,7 @@ export class RecordingDisk implements Disk {
       await this.#inner.rename(from, to);
       const source = this.#locate(from);
       const target = this.#locate(to);
-      const moved = must(source.parent.entries?.get(source.name), "what was renamed was known");
+      const moved = must(source.parent.entries?.get(source.name), "the renamed entry must exist");
       source.parent.entries?.delete(source.name);
       target.parent.entries?.set(target.name, moved);
       const slots = { from: slotOf(source), to: slotOf(target) };
@@ -146,7 +146,7 @@ export class RecordingDisk implements Disk {
     return this.#later(async () => {
       await this.#inner.remove(path);
       const { parent, name } = this.#locate(path);
-      const removed = must(parent.entries?.get(name), "what was removed was known");
+      const removed = must(parent.entries?.get(name), "the removed entry must exist");
       this.#unlink(removed, parent, name, where);
     });
   }
@@ -159,7 +159,7 @@ export class RecordingDisk implements Disk {
       for (const name of namesOf(path)) {
         const found = parent.entries?.get(name);
         if (found === undefined) this.#link(parent, name, true, where);
-        parent = must(parent.entries?.get(name), "the directory was made");
+        parent = must(parent.entries?.get(name), "the directory must have been created");
       }
     });
   }
@@ -170,7 +170,7 @@ export class RecordingDisk implements Disk {
 
   syncDir(path: string): Promise<void> {
     const where = caller(`syncDir ${path}`);
-    const find = (): NodeId => must(this.#find(path), "the directory exists").node;
+    const find = (): NodeId => must(this.#find(path), "the directory must exist").node;
     return this.#sync("syncDir", path, find, where);
   }
 
@@ -187,7 +187,7 @@ export class RecordingDisk implements Disk {
     const { parent, name } = this.#locate(path);
     const isNew = parent.entries?.has(name) !== true;
     if (isNew) this.#link(parent, name, false, where);
-    const { node } = must(this.#find(path), "an open file has a name");
+    const { node } = must(this.#find(path), "an open file must have a name");
     if (options.truncate === true && !isNew) {
       this.events.push({ kind: "truncate", node, length: 0, where });
     }
@@ -306,7 +306,7 @@ export class RecordingDisk implements Disk {
 
   #locate(path: string): { parent: Name; name: string } {
     const at = path.lastIndexOf("/");
-    const parent = must(this.#find(path.slice(0, at)), "the parent is known");
+    const parent = must(this.#find(path.slice(0, at)), "the parent directory must exist");
     return { parent, name: path.slice(at + 1) };
   }
 }

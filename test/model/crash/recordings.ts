@@ -37,7 +37,7 @@ export function recordingNames(): string[] {
 export function workloadOf(recordingName: string): Workload {
   const name = recordingName.replace(/\/.*/, "");
   const workload = WORKLOADS.find((each) => each.name === name);
-  if (workload === undefined) throw new Error(`there is no workload ${name}`);
+  if (workload === undefined) throw new Error(`Unknown workload ${name}`);
   return workload;
 }
 
@@ -176,7 +176,7 @@ async function runWithCrashes(
   const random = new SeededRandom(`${workload.name} ${seed}`);
   let world = await firstRun(workload, seed, Infinity);
   let firstEvent = 0;
-  const crashCount = must([1, 1, 1, 2, 2, 3][randomBelow(random, 6)], "one of six");
+  const crashCount = must([1, 1, 1, 2, 2, 3][randomBelow(random, 6)], "the index must be below 6");
   for (let crash = 0; crash < crashCount; crash += 1) {
     const eventCount = world.trace.events.length - firstEvent;
     const at = firstEvent + randomBelow(random, eventCount + 1);
@@ -206,7 +206,10 @@ function afterPowerLoss(
   const model = modelAfter(world.base, events);
   const { pending } = model;
   const choices = [...choicesOf(pending, { limit: 60, random, newest: null }).choices];
-  const choice = must(choices[randomBelow(random, choices.length)], "there is a choice");
+  const choice = must(
+    choices[randomBelow(random, choices.length)],
+    "at least one choice must exist",
+  );
   const crash: Fact = { kind: "crash", of: "power" };
   const image = model.image(pending, choice);
   return new World(workload.setup, {

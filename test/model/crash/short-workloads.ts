@@ -51,7 +51,7 @@ const FIRST_PARTITION: PartitionId = {
  */
 function withFlippedMetadata(image: Image): Image {
   const path = "/data/t-0/partition.metadata";
-  const content = Buffer.from(must(image.files.get(path), "the partition was made"));
+  const content = Buffer.from(must(image.files.get(path), "partition.metadata must exist"));
   content.writeUInt8(content.readUInt8(content.length - 2) ^ 1, content.length - 2);
   return { ...image, files: new Map(image.files).set(path, content) };
 }
@@ -62,7 +62,7 @@ function withFlippedMetadata(image: Image): Image {
  */
 function withCorruptBatch(image: Image): Image {
   const path = "/data/t-0/00000000000000000000.log";
-  const content = Buffer.from(must(image.files.get(path), "there is a segment"));
+  const content = Buffer.from(must(image.files.get(path), "the segment must exist"));
   const at = batchSizeBytes(content) + BATCH_OVERHEAD + 5;
   content.writeUInt8(content.readUInt8(at) ^ 1, at);
   return { ...image, files: new Map(image.files).set(path, content) };

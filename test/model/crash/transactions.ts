@@ -44,11 +44,16 @@ export class Transactions {
       ? this.#aborted.every((text) => found.includes(text))
       : found.join() === this.#aborted.join();
     if (!isRight) {
-      violations.push(`X6: aborted were ${this.#aborted.join()}, listed are ${found.join()}`);
+      violations.push(
+        `no-aborted-reads: expected the aborted transactions ${this.#aborted.join()}, but the log lists ${found.join()}`,
+      );
     }
     const oldest = this.#open.size === 0 ? null : Math.min(...this.#open.values());
     const unstable = log.firstUnstableOffset(logEndOffset);
-    if (unstable !== oldest) violations.push(`X7: ${unstable} counts as unstable, ${oldest} is`);
+    if (unstable !== oldest)
+      violations.push(
+        `last-stable-offset-valid: the first unstable offset is ${unstable}, but should be ${oldest}`,
+      );
     return violations;
   }
 }

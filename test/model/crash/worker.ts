@@ -159,7 +159,7 @@ async function mutateOne(
       ({ result: next, reached } = await recordingWith(site, () => recordings.next()));
     } catch (error) {
       // A failed restart during recording also detects the mutation.
-      const texts = [`the workload cannot go on: ${String(error)}`];
+      const texts = [`the workload failed: ${String(error)}`];
       return { recording: `${id.name}@${id.seed}`, state: "-", event: "a crash", texts };
     }
     if (next.done === true) return null;

@@ -46,7 +46,7 @@ export class Workers {
 function runTask(child: ChildProcess, task: Task): Promise<Report> {
   return new Promise((resolve, reject) => {
     const onExit = (code: number | null): void =>
-      reject(new Error(`a worker has ended (${code}) with ${JSON.stringify(task)}`));
+      reject(new Error(`A worker exited with ${code} during ${JSON.stringify(task)}`));
     child.once("exit", onExit);
     child.once("message", (report: Report) => {
       child.off("exit", onExit);

@@ -128,7 +128,7 @@ export class World {
   }
 
   get node(): Node {
-    return must(this.#node, "the process runs");
+    return must(this.#node, "the node must be running");
   }
 
   get logs(): readonly { readonly id: PartitionId; readonly log: Log }[] {
@@ -136,7 +136,7 @@ export class World {
   }
 
   log(id: PartitionId): Log {
-    return must(this.#logs.get(id.topicId), "the log is open").log;
+    return must(this.#logs.get(id.topicId), "the log must be open").log;
   }
 
   /** Starts the node and opens the logs of all topics that have not been deleted. */
@@ -215,7 +215,7 @@ export class World {
   async delete(id: PartitionId): Promise<void> {
     must(
       this.#topics.find((topic) => topic.id.topicId === id.topicId),
-      "the topic is known",
+      "the topic must exist",
     ).isDeleting = true;
     this.#note({ kind: "deleting", topicId: id.topicId });
     this.#logs.delete(id.topicId);
@@ -280,7 +280,7 @@ export class World {
       this.append(id, { isIdempotent: true });
       await this.settle();
     }
-    assert(this.disk.heldCount === 2, "two syncs of the log are under way");
+    assert(this.disk.heldCount === 2, "two fsyncs of the log must be in progress");
   }
 
   /** Starts a new leader epoch for the following batches. */
@@ -289,7 +289,7 @@ export class World {
   }
 
   propose(values: readonly Buffer[]): void {
-    const raft = must(this.node.raft, "the machine has a metadata log");
+    const raft = must(this.node.raft, "the setup must have a metadata log");
     const { baseOffset } = raft.append(raft.leader.leaderEpoch, values);
     this.#note({ kind: "proposed", baseOffset, values });
   }
@@ -360,20 +360,20 @@ export class World {
     );
     const records = must(
       batches.find((batch) => batchBaseOffset(batch) === offset),
-      "it was appended",
+      "the batch must have been appended",
     );
     const reading = log.read({ offset, endOffset: Infinity, maxBytes: 1, minOneBatch: true });
     await this.run(reading.catch(() => undefined));
-    assert(log.corruptRanges[0]?.offset === offset, "the reader has found it");
+    assert(log.corruptRanges[0]?.offset === offset, "the read must have detected the corruption");
     const fetch = () => Promise.resolve({ records, nextOffset: batchNextOffset(records) });
     await this.run(repairLog({ disk: this.disk, clock: this.#clock }, log, fetch));
-    assert(log.corruptRanges.length === 0, "it is repaired");
+    assert(log.corruptRanges.length === 0, "the corruption must be repaired");
     this.#note({ kind: "repaired", topicId, offset });
   }
 
   /** Records that the metadata log must by now have persisted its durable offset. */
   noteDurablePoint(): void {
-    const { highWatermark } = must(this.node.raft, "the machine has a metadata log");
+    const { highWatermark } = must(this.node.raft, "the setup must have a metadata log");
     this.#note({ kind: "metadata-noted", endOffset: highWatermark });
   }
 
@@ -385,12 +385,12 @@ export class World {
     };
     promise.then(settle, settle);
     for (let steps = 0; ; steps += 1) {
-      if (steps > MAX_STEPS) throw new Error("the machine goes round for ever");
+      if (steps > MAX_STEPS) throw new Error("The operation did not finish within MAX_STEPS");
       const isBusy = await this.step();
       // `isSettled` is set asynchronously during the step.
       // oxlint-disable-next-line typescript/no-unnecessary-condition
       if (isSettled) return await promise;
-      if (!isBusy) throw new Error("the machine waits for something that never comes");
+      if (!isBusy) throw new Error("The operation is stuck: no disk call or callback is pending");
     }
   }
 

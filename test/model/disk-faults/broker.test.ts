@@ -56,7 +56,7 @@ async function world(folder: string) {
     writeFaults(rules);
     process.kill(target.pid, "SIGHUP");
     const hasLogged = (): boolean => linesAbout(target, "faults of the disk are active") > count;
-    await until(hasLogged, "the new rules hold");
+    await until(hasLogged, "the new rules are active");
   };
   const inB = existsSync(join(b, `${TOPIC}-0`)) ? 0 : 1;
   const client = await connect(broker);
@@ -75,10 +75,10 @@ function linesAbout(broker: BrokerProcess, text: string): number {
  * happens.
  */
 function waitForRecovery(send: () => Promise<string>): Promise<void> {
-  return until(async () => (await send()) === "acked", "room has healed the directory");
+  return until(async () => (await send()) === "acked", "the directory has recovered");
 }
 
-test("a full directory refuses, the other serves, and room heals it", async () => {
+test("a full log directory rejects writes while the other serves, and recovers when space is freed", async () => {
   await withTemporaryFolder(async (folder) => {
     const { broker, producer, acked, send, setFaults, b, inA, inB } = await world(folder);
     expect([await send(inA), await send(inB)]).toEqual(["acked", "acked"]);
@@ -98,7 +98,7 @@ test("a full directory refuses, the other serves, and room heals it", async () =
   });
 });
 
-test("a failed sync takes its directory offline, not the process; a restart has all that was acked", async () => {
+test("a failed fsync takes its directory offline but not the process, and a restart has all acked records", async () => {
   await withTemporaryFolder(async (folder) => {
     const { broker, start, producer, acked, send, setFaults, a, b, inA, inB } = await world(folder);
     expect([await send(inA), await send(inB)]).toEqual(["acked", "acked"]);
@@ -127,7 +127,7 @@ test("a failed sync takes its directory offline, not the process; a restart has 
   });
 });
 
-test("a directory that had no room for the start is served when there is some", async () => {
+test("a directory that was full at startup comes online when space is freed", async () => {
   await withTemporaryFolder(async (folder) => {
     const at = await world(folder);
     const { inA, inB, b } = at;
@@ -152,7 +152,7 @@ test("a directory that had no room for the start is served when there is some", 
   });
 });
 
-test("a start without room for the metadata waits until there is some", async () => {
+test("startup waits for space in the metadata log's directory", async () => {
   await withTemporaryFolder(async (folder) => {
     const at = await world(folder);
     expect([await at.send(at.inA), await at.send(at.inB)]).toEqual(["acked", "acked"]);
@@ -172,7 +172,7 @@ test("a start without room for the metadata waits until there is some", async ()
   });
 });
 
-test("a file of faults that is wrong ends the start with the place and the way out", async () => {
+test("an invalid fault file fails startup with the rule number and the valid values", async () => {
   await withTemporaryFolder(async (folder) => {
     const path = join(folder, "faults.json");
     writeFileSync(path, '[{"operation":"fsync","fault":{"kind":"error"}}]');
@@ -181,7 +181,7 @@ test("a file of faults that is wrong ends the start with the place and the way o
       overrides: { "holdfast.disk.faults": path },
     });
     await expect(starting).rejects.toThrow(
-      /ended with 78.*rule 1: operation is \\"fsync\\", must be one/s,
+      /exited with 78.*rule 1: operation is \\"fsync\\", must be one/s,
     );
   });
 });

@@ -24,7 +24,13 @@ export interface Target {
   readonly after: number;
 }
 
-export const FAULTS = ["EIO once", "EIO always", "ENOSPC", "short write", "room taken"] as const;
+export const FAULTS = [
+  "EIO once",
+  "EIO always",
+  "ENOSPC",
+  "short write",
+  "ENOSPC at writeback",
+] as const;
 export type FaultName = (typeof FAULTS)[number];
 
 /**
@@ -78,7 +84,7 @@ export class FaultRun {
 
   async run(): Promise<RunResult> {
     const onRejection = (reason: unknown): void => {
-      this.#violations.push(`the process died: ${String(reason)}`);
+      this.#violations.push(`the process crashed: ${String(reason)}`);
     };
     process.on("unhandledRejection", onRejection);
     try {
@@ -93,7 +99,7 @@ export class FaultRun {
     } finally {
       process.off("unhandledRejection", onRejection);
     }
-    if (this.#firedCount === 0) this.#violations.push("the fault never happened");
+    if (this.#firedCount === 0) this.#violations.push("the fault was never injected");
     return { outcome: this.#outcome, violations: this.#violations };
   }
 
@@ -105,7 +111,7 @@ export class FaultRun {
 
   #rule(): FaultRule {
     const { site, operation, path, after } = this.#target;
-    const isOnce = this.#fault === "EIO once" || this.#fault === "room taken";
+    const isOnce = this.#fault === "EIO once" || this.#fault === "ENOSPC at writeback";
     return {
       name: this.#fault,
       at: "call",
@@ -122,13 +128,13 @@ export class FaultRun {
     const key = `${this.#machine.processCount} ${call.path}`;
     const isSync = call.operation === "datasync" || call.operation === "syncDir";
     if (isSync && this.#failedSyncs.has(key)) {
-      this.#violations.push(`a failed sync was tried again: ${call.path} by ${call.callSite}`);
+      this.#violations.push(`a failed fsync was retried: ${call.path} by ${call.callSite}`);
     }
   }
 
   #onFault({ operation, path }: DiskCall): void {
     this.#firedCount += 1;
-    if (this.#fault === "room taken") {
+    if (this.#fault === "ENOSPC at writeback") {
       this.#machine.faultyDevice.setRules(DEVICE_FULL);
     } else if (operation === "datasync" || operation === "syncDir") {
       this.#failedSyncs.add(`${this.#machine.processCount} ${path}`);
@@ -148,7 +154,7 @@ export class FaultRun {
    * whatever its error (rule `fsync-failure-is-final`).
    */
   #isRecoverable(): boolean {
-    if (this.#fault === "room taken") return true;
+    if (this.#fault === "ENOSPC at writeback") return true;
     const { fault } = this.#rule();
     const code = fault.kind === "error" || fault.kind === "shortWrite" ? fault.code : "";
     return isOutOfSpace(new DiskError(code, "", this.#target.operation));
@@ -171,7 +177,7 @@ export class FaultRun {
     if (running === null) {
       if (this.#workload.failedStartCount === 0) return;
       // The metadata log's directory failed at startup. Restart, as a process supervisor would.
-      this.#outcome = "start refused";
+      this.#outcome = "start failed";
       this.#machine.disk.setRules([]);
       await this.#workload.start();
       return;
@@ -195,22 +201,23 @@ export class FaultRun {
   async #checkRecovery(): Promise<void> {
     const machine = this.#machine;
     if (this.#spaceFreedMs === null) await machine.pass(SPACE_FREED_AFTER_MS);
-    const spaceFreedMs = must(this.#spaceFreedMs, "room has come");
+    const spaceFreedMs = must(this.#spaceFreedMs, "space must have been freed");
     if (this.#workload.failedStartCount > 0) {
-      this.#violations.push("no room refused the start");
+      this.#violations.push("a full disk made the start fail");
       return;
     }
     // If the fault hit a shutdown, no process is running.
     if (this.#workload.running === null) return;
     await machine.pass(Math.max(0, spaceFreedMs + RECOVERS_WITHIN_MS - machine.clock.nowMs()));
     const offline = this.#workload.running.manager.directories.filter(({ isOnline }) => !isOnline);
-    for (const { path } of offline) this.#violations.push(`no room keeps ${path} offline`);
+    for (const { path } of offline)
+      this.#violations.push(`${path} is still offline after space was freed`);
     const problem = await this.#workload.serves();
     if (problem !== null)
-      this.#violations.push(`not healed within ${RECOVERS_WITHIN_MS} ms: ${problem}`);
+      this.#violations.push(`not recovered within ${RECOVERS_WITHIN_MS} ms: ${problem}`);
     const tookMs = machine.clock.nowMs() - spaceFreedMs;
     if (tookMs > RECOVERS_WITHIN_MS + SERVES_WITHIN_MS) {
-      this.#violations.push(`healed only ${tookMs} ms after there was room`);
+      this.#violations.push(`recovered only ${tookMs} ms after space was freed`);
     }
     this.#outcome = "healed";
   }
@@ -224,7 +231,7 @@ export class FaultRun {
     const state = running.manager.directories.find((each) => each.path === other);
     if (state?.isOnline !== true) this.#violations.push(`${other} is offline as well`);
     const problem = await this.#workload.serves(other);
-    if (problem !== null) this.#violations.push(`the other directory does not serve: ${problem}`);
+    if (problem !== null) this.#violations.push(`the other directory is not served: ${problem}`);
   }
 
   /**
@@ -241,9 +248,9 @@ export class FaultRun {
     await workload.start();
     for (const partition of workload.partitions) await workload.open(partition);
     const missing = await workload.missing();
-    if (missing.length > 0) this.#violations.push(`acknowledged and lost: ${missing.join(", ")}`);
+    if (missing.length > 0) this.#violations.push(`acknowledged but lost: ${missing.join(", ")}`);
     const problem = await workload.serves();
-    if (problem !== null) this.#violations.push(`not well after a restart: ${problem}`);
+    if (problem !== null) this.#violations.push(`not served after a restart: ${problem}`);
   }
 }
 
@@ -256,7 +263,7 @@ function faultOf(name: FaultName): FaultRule["fault"] {
       return { kind: "error", code: "ENOSPC" };
     case "short write":
       return { kind: "shortWrite", bytes: 10, code: "ENOSPC" };
-    case "room taken":
+    case "ENOSPC at writeback":
       // A no-op that only triggers #onFault, which then injects the errors below the page cache.
       return { kind: "delay", ms: 0 };
   }

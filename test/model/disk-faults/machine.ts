@@ -93,7 +93,7 @@ export class Machine {
         () => this.#start(new TimerQueue(clock)),
       ),
     );
-    return must(running, "it is wanted");
+    return must(running, "the start must not be cancelled");
   }
 
   /** Shuts the process down cleanly. */
@@ -143,7 +143,7 @@ export class Machine {
       }
       await this.clock.advance(20);
     }
-    throw new StuckError("a promise did not settle", { cause: new Error().stack });
+    throw new StuckError("An operation did not complete", { cause: new Error().stack });
   }
 
   async #start(timers: TimerQueue): Promise<StorageProcess> {
@@ -163,7 +163,10 @@ export class Machine {
         {
           logDirectory: DIRECTORIES[0],
           nodeId: 1,
-          directoryId: must(manager.directories[0]?.directoryId, "the first one is open"),
+          directoryId: must(
+            manager.directories[0]?.directoryId,
+            "the first directory must be open",
+          ),
           onDiskFailure: (error) => manager.onDiskFailure(DIRECTORIES[0], error),
         },
       );

@@ -1,4 +1,4 @@
 import { describe } from "vitest";
 import { describeMatrix } from "./matrix.ts";
 
-describe("every call that changes the disk may fail (R9, S8)", () => describeMatrix(0));
+describe("disk fault matrix, part 1: every modifying disk call can fail", () => describeMatrix(0));

@@ -1,4 +1,4 @@
 import { describe } from "vitest";
 import { describeMatrix } from "./matrix.ts";
 
-describe("every call that changes the disk may fail (R9, S8)", () => describeMatrix(1));
+describe("disk fault matrix, part 2: every modifying disk call can fail", () => describeMatrix(1));

@@ -106,7 +106,7 @@ function linesOf(targets: readonly Target[]): Line[] {
 function canHave({ operation }: Target, fault: FaultName): boolean {
   const isSync = operation === "datasync" || operation === "syncDir";
   if (fault === "short write") return operation === "writev";
-  return fault !== "room taken" || isSync;
+  return fault !== "ENOSPC at writeback" || isSync;
 }
 
 /** Declares the tests of one part of the matrix. `part` counts from 0. */
@@ -114,7 +114,7 @@ export async function describeMatrix(part: number): Promise<void> {
   const calls = await recordCalls();
   const targets = targetsOf(calls);
 
-  test("the workload reaches every call in the sources, and the sources have every call it makes", () => {
+  test("the workload reaches exactly the modifying disk calls found in the sources", () => {
     const reached = new Set(calls.map(({ callSite, operation }) => `${callSite} ${operation}`));
     const sites = findSourceSites(process.cwd());
     const known = new Set(sites.map(({ id }) => id));
@@ -137,12 +137,12 @@ export async function describeMatrix(part: number): Promise<void> {
     });
   }
 
-  test("the list is not empty, and ends in a summary", () => {
+  test("the matrix is not empty", () => {
     const counts = [...outcomes].map(([outcome, count]) => `${count} ${outcome}`);
     process.stdout.write(
-      `part ${part + 1} of ${PART_COUNT}: ${lines.length} runs: ${counts.join(", ")}; the whole list: ` +
+      `part ${part + 1} of ${PART_COUNT}: ${lines.length} runs: ${counts.join(", ")}; whole matrix: ` +
         `${new Set(targets.map(({ site, operation }) => `${site} ${operation}`)).size} call sites, ` +
-        `${targets.length} with their kinds of file and stages, ${linesOf(targets).length} runs\n`,
+        `${targets.length} targets, ${linesOf(targets).length} runs\n`,
     );
     expect(targets.length).toBeGreaterThan(80);
   });

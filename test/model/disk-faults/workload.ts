@@ -132,7 +132,7 @@ export class Workload {
         try {
           await this.append(partition);
         } catch (error) {
-          return `${name} takes nothing: ${String(error)}`;
+          return `${name} rejects appends: ${String(error)}`;
         }
       }
     }
@@ -309,7 +309,7 @@ export class Workload {
     const found = await machine.run(log.read(options));
     const { records, nextOffset: endOffset } = found;
     const range = { position: 0, endPosition: records.length, offset, endOffset };
-    segment.corruptRanges.add({ ...range, reason: "a bit has rotten" });
+    segment.corruptRanges.add({ ...range, reason: "flipped bit" });
     const { clock, disk } = machine;
     await machine.run(repairLog({ clock, disk }, log, () => Promise.resolve(found)));
   }
@@ -330,10 +330,12 @@ export class Workload {
     const { log, id } = partition;
     if (log === null || running === null) return;
     const other = DIRECTORIES.find((each) => !log.directory.startsWith(`${each}/`));
-    const move = await machine.run(running.manager.beginMove(id, must(other, "there are two")));
+    const move = await machine.run(
+      running.manager.beginMove(id, must(other, "a second directory must exist")),
+    );
     try {
       await machine.run(move.copy());
-      const second = must(log.segments.list[1], "it has several segments").baseOffset;
+      const second = must(log.segments.list[1], "the log must have several segments").baseOffset;
       await machine.run(log.advanceLogStartOffset(second));
       await machine.run(log.removeSegmentsBelow(second, "retention"));
       partition.log = null;

@@ -92,7 +92,7 @@ export async function fuzzBatches(
       );
     }
     if (heapBytes() - before > MAX_ALLOCATED_BYTES) {
-      tally.violation(`batch ${index} made its reader allocate too much`);
+      tally.violation(`reading batch ${index} allocated too much memory`);
     }
   }
 }
@@ -102,10 +102,10 @@ async function tryBatch(bytes: Buffer, offload: Offload, tally: Tally): Promise<
     validateClientBatch(bytes, LIMITS);
     tally.outcome("batch: accepted from a client");
     if (!isBatchCrcValid(bytes) || completeBatchesBytes(bytes) !== bytes.length) {
-      throw new Error("a batch was accepted that is not one whole sound batch");
+      throw new Error("the validator accepted something other than one complete, valid batch");
     }
   } catch (error) {
-    tally.outcome(outcomeOfError(error, "batch refused"));
+    tally.outcome(outcomeOfError(error, "batch rejected"));
   }
   const wholeBytes = completeBatchesBytes(bytes);
   for (let position = 0; position < wholeBytes; position += batchSizeBytes(bytes, position)) {

@@ -98,10 +98,10 @@ export async function fuzzBroker(
     await fuzzer.settle();
     const after = await heldMemory();
     const held = [before, after].map(({ totalBytes }) => mib(totalBytes));
-    console.log(`broker: held ${held[0]} after one half, ${held[1]} after both`);
+    console.log(`broker: retained ${held[0]} after the first half, ${held[1]} after the second`);
     const grown = growth(before, after);
     if (grown !== null) {
-      tally.violation(`what the broker holds grew by more than a tenth: ${grown}`);
+      tally.violation(`the broker's retained memory grew by more than 10%: ${grown}`);
     }
   } finally {
     await broker.close();
@@ -178,8 +178,9 @@ class BrokerFuzzer {
       topics: [{ name: TOPIC, topicId: ZERO_UUID }],
       includeTopicAuthorizedOperations: false,
     });
-    const topic = must(topics[0], "it was asked for");
-    if (topic.errorCode !== 0) throw new Error(`no topic: ${errorName(topic.errorCode)}`);
+    const topic = must(topics[0], "the response must list the topic");
+    if (topic.errorCode !== 0)
+      throw new Error(`Failed to look up the test topic: ${errorName(topic.errorCode)}`);
     this.#world.topicId = topic.topicId;
   }
 
@@ -197,7 +198,7 @@ class BrokerFuzzer {
       this.#tally.outcome(reply.kind);
       if (reply.kind === "closed" && request.isValid && request.group.api.key !== PRODUCE_KEY) {
         const hex = request.frame.toString("hex");
-        this.#tally.violation(`request ${index}: a sound ${name} closed the connection\n  ${hex}`);
+        this.#tally.violation(`request ${index}: a valid ${name} closed the connection\n  ${hex}`);
       }
       return false;
     }
@@ -207,7 +208,7 @@ class BrokerFuzzer {
       this.#learn(request, reply.frame);
     } catch (error) {
       this.#tally.violation(
-        `request ${index}: the answer to ${name} cannot be read: ${String(error)}\n  ` +
+        `request ${index}: the response to ${name} cannot be decoded: ${String(error)}\n  ` +
           `${request.frame.toString("hex")}\n  ${reply.frame.toString("hex")}`,
       );
     }
@@ -216,7 +217,7 @@ class BrokerFuzzer {
 
   #makeRequest(index: number): FuzzRequest {
     const random = new SeededRandom(`${this.#seed}/broker/${index}`);
-    const group = must(this.#groups[index % this.#groups.length], "in range");
+    const group = must(this.#groups[index % this.#groups.length], "the index must be in range");
     const vector = this.#makeVector(random, group, index);
     const isValid = vector.isGrounded && randomBelow(random, VALID_SHARE) === 0;
     const isHeaderHit = !isValid && randomBelow(random, HEADER_SHARE) === 0;
@@ -293,7 +294,8 @@ class BrokerFuzzer {
    */
   #learn({ group: { api, version }, correlationId }: FuzzRequest, frame: Buffer): void {
     const header = decodeResponseHeader(frame, api, version);
-    if (header.correlationId !== correlationId) throw new Error("it answers another request");
+    if (header.correlationId !== correlationId)
+      throw new Error("the response has the wrong correlation id");
     const value = codecFor(api.response, version).decode(frame, header.bodyOffset) as Fields;
     for (const code of errorCodes(value)) this.#tally.outcome(errorName(code));
     if (api.key === APIS.joinGroup.key && typeof value["memberId"] === "string") {
@@ -374,7 +376,7 @@ async function servedGroups(
       // Produce is advertised from version 0 but served only from version 3 (KAFKA-18659).
       if (!isDecodable && apiKey === PRODUCE_KEY && version < 3) continue;
       if (!served.some((group) => group.api.key === apiKey && group.version === version)) {
-        throw new Error(`no vectors for API ${apiKey} version ${version}, which is served`);
+        throw new Error(`No vectors for the advertised API ${apiKey} version ${version}`);
       }
     }
   }
@@ -394,8 +396,12 @@ async function checkHealth(broker: LiveBroker, world: World): Promise<void> {
     timeoutMs: 10_000,
     topicData,
   });
-  const ack = must(produced.responses[0]?.partitionResponses[0], "it was produced");
-  if (ack.errorCode !== 0) throw new Error(`no ack: ${errorName(ack.errorCode)}`);
+  const ack = must(
+    produced.responses[0]?.partitionResponses[0],
+    "the response must list the partition",
+  );
+  if (ack.errorCode !== 0)
+    throw new Error(`The health check's produce failed: ${errorName(ack.errorCode)}`);
   const partition = {
     partition: 1,
     fetchOffset: ack.baseOffset,
@@ -409,7 +415,7 @@ async function checkHealth(broker: LiveBroker, world: World): Promise<void> {
   });
   const found = fetched.responses[0]?.partitions[0]?.records;
   if (found === undefined || found === null || !found.includes(value)) {
-    throw new Error("what was acked is not there");
+    throw new Error("The health check's acked record was not fetched");
   }
 }
 

@@ -36,7 +36,7 @@ export function fuzzCodecs(
 ): void {
   for (let index = options.start; index < options.start + options.count; index += 1) {
     const random = new SeededRandom(`${options.seed}/codecs/${index}`);
-    const group = must(groups[index % groups.length], "in range");
+    const group = must(groups[index % groups.length], "the index must be in range");
     const mutated = mutateFrame(random, group);
     tally.frame(groupName(group), mutated.kinds);
     const before = mutated.isBomb ? heapBytes() : 0;
@@ -108,7 +108,8 @@ function decodeInChunks(random: Random, frame: Buffer): Buffer[] | string {
   } catch (error) {
     return outcomeOfError(error, "framing");
   }
-  if (decoder.pendingBytes > stream.length) throw new Error("the frame cutter holds too much");
+  if (decoder.pendingBytes > stream.length)
+    throw new Error("the frame decoder buffers more bytes than it was given");
   return frames;
 }
 
@@ -148,13 +149,15 @@ function tryBody(
     // in a different order.
     const areBothRejected = decoded.kind !== "value" && other.kind !== "value";
     if (!areBothRejected && !isDeepStrictEqual(decoded, other)) {
-      throw new Error(`compiled and interpreted differ: ${summary(decoded)}, ${summary(other)}`);
+      throw new Error(
+        `the compiled and interpreted codecs differ: ${summary(decoded)}, ${summary(other)}`,
+      );
     }
   }
   if (decoded.kind !== "value") return `body: ${decoded.kind}`;
   const limitBytes = 2 * 1024 * 1024 + 32 * frame.length;
   if (valueBytes(decoded.value) > limitBytes)
-    throw new Error("the value is larger than its budget");
+    throw new Error("the decoded value exceeds its memory budget");
   if (!usesOracle) return "body: value";
   try {
     codec.encode(decoded.value as never);

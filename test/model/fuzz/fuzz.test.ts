@@ -18,8 +18,8 @@ beforeAll(async () => {
   offload = await InlineOffload.open();
 });
 
-describe("the fuzzer", () => {
-  test("finds nothing in a short run, and most of its frames reach the body", () => {
+describe("fuzzer", () => {
+  test("finds no violation in a short run, in which most frames reach the body", () => {
     const tally = new Tally();
     fuzzCodecs(groups, tally, { seed: "short", start: 0, count: 6000 });
     expect(tally.violations).toEqual([]);
@@ -29,20 +29,25 @@ describe("the fuzzer", () => {
     expect(tally.outcomes.get("body: truncated")).toBeGreaterThan(600);
   });
 
-  test("finds nothing in a short run over record batches", async () => {
+  test("finds no violation in a short run over record batches", async () => {
     const tally = new Tally();
-    await fuzzBatches(loadBatches(), tally, must(offload, "opened before"), {
-      seed: "short",
-      start: 0,
-      count: 1000,
-    });
+    await fuzzBatches(
+      loadBatches(),
+      tally,
+      must(offload, "beforeAll must have opened the offload"),
+      {
+        seed: "short",
+        start: 0,
+        count: 1000,
+      },
+    );
     expect(tally.violations).toEqual([]);
     expect(tally.outcomes.get("batch: accepted from a client")).toBeGreaterThan(50);
     expect(tally.outcomes.get("records: read")).toBeGreaterThan(100);
   });
 
-  test("reports a codec that throws anything but a typed error", () => {
-    const group = must(groups[0], "there are groups");
+  test("reports a codec that throws an unexpected error type", () => {
+    const group = must(groups[0], "vector groups must exist");
     const broken = {
       ...group.api.request,
       get fields(): never {
@@ -56,9 +61,9 @@ describe("the fuzzer", () => {
     expect(tally.violations[0]).toContain("RangeError: planted");
   });
 
-  test("makes the same frame from the same seed and index", () => {
-    const { vectors } = must(groups[5], "there are groups");
-    const { bytes, bodySites } = must(vectors[0], "there are vectors");
+  test("generates the same frame from the same seed and index", () => {
+    const { vectors } = must(groups[5], "vector groups must exist");
+    const { bytes, bodySites } = must(vectors[0], "the group must have vectors");
     const source = { bytes, sites: bodySites };
     const make = (seed: string): string =>
       mutate(new SeededRandom(seed), source, source).bytes.toString("hex");
@@ -67,7 +72,7 @@ describe("the fuzzer", () => {
     expect(new Set(frames).size).toBeGreaterThan(20);
   });
 
-  test("tells what is held more than before, and does not count compiled code", async () => {
+  test("reports heap growth by object type and ignores compiled code", async () => {
     class Kept {
       readonly next: Kept | null;
       constructor(next: Kept | null) {
@@ -85,10 +90,10 @@ describe("the fuzzer", () => {
     expect([...after.bytesByKind.keys()]).not.toContain("code");
   }, 120_000);
 
-  test("weighs what was decoded", () => {
+  test("estimates the memory size of a decoded value", () => {
     const group = must(
       groups.find(({ api, isRequest }) => isRequest && api.name === "Metadata"),
-      "Metadata is known",
+      "Metadata must have vectors",
     );
     const codec = codecFor(group.api.request, group.version);
     const value = (topics: number): number =>

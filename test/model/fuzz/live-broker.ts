@@ -42,7 +42,7 @@ export async function startBroker(onBug: (text: string) => void): Promise<LiveBr
   const broker: Broker = await createBroker(ports, config);
   await broker.start();
   return {
-    port: must(broker.listeners[0], "it listens").port,
+    port: must(broker.listeners[0], "the broker must be listening").port,
     close: async () => {
       await broker.close();
       await rm(directory, { recursive: true, force: true });

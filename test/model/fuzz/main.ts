@@ -41,9 +41,7 @@ async function run(frames: number, seed: string, start: number): Promise<number>
   const groups = loadGroups();
   const offload = await InlineOffload.open();
   const batches = loadBatches();
-  console.log(
-    `seed ${seed}: ${groups.length} messages in their versions, ${batches.length} batches`,
-  );
+  console.log(`seed ${seed}: ${groups.length} message versions, ${batches.length} batches`);
   const isRerun = start > 0;
   if (!isRerun) {
     const warming = new Tally();
@@ -79,7 +77,7 @@ async function run(frames: number, seed: string, start: number): Promise<number>
   }
   const violations = [...codecs.violations, ...records.violations, ...live.violations];
   if (!isRerun) violations.push(...shortfalls(codecs, frames, before, after));
-  console.log(`held: ${mib(before.totalBytes)} before, ${mib(after.totalBytes)} after`);
+  console.log(`retained memory: ${mib(before.totalBytes)} before, ${mib(after.totalBytes)} after`);
   console.log(`${((performance.now() - startedMs) / 1000).toFixed(1)} s`);
   for (const text of violations.slice(0, 20)) console.error(`VIOLATION ${text}`);
   console.log(violations.length === 0 ? "no violation" : `${violations.length} violations`);
@@ -90,7 +88,7 @@ function report(name: string, tally: Tally): void {
   const share = ((100 * tally.pastHeader) / Math.max(1, tally.frames)).toFixed(1);
   const min = [...tally.framesByGroup].reduce((a, b) => (b[1] < a[1] ? b : a), ["-", Infinity]);
   console.log(`${name}: ${tally.frames} frames, ${tally.pastHeader} past the header (${share} %)`);
-  console.log(`  least: ${min[0]}, ${min[1]} frames; ${tally.framesByGroup.size} versions`);
+  console.log(`  least covered: ${min[0]}, ${min[1]} frames; ${tally.framesByGroup.size} versions`);
   console.log(`  outcomes: ${formatCounts(tally.outcomes)}`);
   console.log(`  mutations: ${formatCounts(tally.mutations)}`);
 }
@@ -104,8 +102,9 @@ function shortfalls(
 ): string[] {
   const found: string[] = [];
   const grown = growth(before, after);
-  if (grown !== null) found.push(`the heap grew by more than a tenth: ${grown}`);
-  if (codecs.pastHeader * 2 < codecs.frames) found.push("less than half went past the header");
+  if (grown !== null) found.push(`the heap grew by more than 10%: ${grown}`);
+  if (codecs.pastHeader * 2 < codecs.frames)
+    found.push("fewer than half of the frames got past the header");
   const min = Math.floor((frames / 1_000_000) * MIN_FRAMES_PER_MILLION);
   for (const [group, count] of codecs.framesByGroup) {
     if (count < min) found.push(`${group} got ${count} frames, fewer than ${min}`);

@@ -57,7 +57,7 @@ export function mutate(random: Random, source: Source, donor: Source): Mutated {
     bytes = applyEdits(bytes, edits);
   }
   if (style >= 12) {
-    const blind = must(BLIND[randomBelow(random, BLIND.length)], "in range");
+    const blind = must(BLIND[randomBelow(random, BLIND.length)], "the index must be in range");
     kinds.push(blind.name);
     bytes = blind.apply(random, bytes, donor);
   }
@@ -70,7 +70,7 @@ function pickSites(random: Random, sites: readonly Site[]): Site[] {
   const picked = new Set<Site>();
   const wanted = 1 + (randomBelow(random, 4) === 0 ? randomBelow(random, 3) : 0);
   for (let i = 0; i < wanted; i += 1) {
-    picked.add(must(sites[randomBelow(random, sites.length)], "in range"));
+    picked.add(must(sites[randomBelow(random, sites.length)], "the index must be in range"));
   }
   return [...picked];
 }
@@ -82,7 +82,10 @@ function everyCount(sites: readonly Site[]): readonly Site[] {
 }
 
 function bombCount(random: Random, site: Site): SiteEdit {
-  const count = must(HUGE_COUNTS[randomBelow(random, HUGE_COUNTS.length)], "in range");
+  const count = must(
+    HUGE_COUNTS[randomBelow(random, HUGE_COUNTS.length)],
+    "the index must be in range",
+  );
   const isVarint = site.end - site.start !== 4 || site.kind === "countVarint";
   return replace(site, isVarint ? uvarint(count) : int32(count), "nested-count-bomb", true);
 }
@@ -229,7 +232,9 @@ function randomNumber(random: Random, old: Buffer): Buffer {
       bytes[0] = pick(random, [0x00, 0x7f, 0x80, 0xff]);
       return bytes;
     default:
-      bytes[bytes.length - 1] = must(bytes[bytes.length - 1], "not empty") + pick(random, [1, 255]);
+      bytes[bytes.length - 1] =
+        must(bytes[bytes.length - 1], "a number must have at least one byte") +
+        pick(random, [1, 255]);
       return bytes;
   }
 }

@@ -102,7 +102,7 @@ class Walker {
       const start = this.#position;
       this.#value(element);
       if (i === 0) {
-        const site = must(this.#sites[siteIndex], "the count's site was added");
+        const site = must(this.#sites[siteIndex], "the array count must have a site");
         const element = { start: small(start), end: small(this.#position) };
         this.#sites[siteIndex] = { ...site, element };
       }
@@ -144,7 +144,7 @@ class Walker {
 
   #add(kind: SiteKind, sizeBytes: number, value = 0): void {
     const end = this.#position + sizeBytes;
-    if (end > this.#bytes.length) throw new Error("the vector ends before its schema does");
+    if (end > this.#bytes.length) throw new Error("The vector is shorter than its schema requires");
     const [start, smallValue] = [small(this.#position), small(value)];
     this.#sites.push({ kind, start, end: small(end), value: smallValue, element: null });
     this.#position = end;

@@ -62,7 +62,7 @@ export function loadGroups(): readonly Group[] {
     const api = apiByKey(line.key);
     const header = headers.get(groupKey(line));
     if (api === undefined || !includesVersion(api.request.versions, line.version)) continue;
-    if (header === undefined) throw new Error(`no golden frame for ${groupKey(line)}`);
+    if (header === undefined) throw new Error(`No golden frame for ${groupKey(line)}`);
     const isRequest = line.type === "request";
     let group = groups.get(groupKey(line));
     if (group === undefined) {
@@ -90,7 +90,9 @@ function makeVector(group: Omit<Group, "vectors">, header: Buffer, body: Buffer)
   const bodyPlan = planMessage(isRequest ? api.request : api.response, version, "shipped");
   const end = findSites(bytes, bodyPlan, bodyOffset, bodySites);
   if (bodyOffset !== header.length || end !== bytes.length) {
-    throw new Error(`the walk of ${api.name} v${version} does not end where the vector does`);
+    throw new Error(
+      `The schema walk of ${api.name} v${version} does not end at the end of the vector`,
+    );
   }
   return { bytes, bodyOffset, headerSites, bodySites };
 }

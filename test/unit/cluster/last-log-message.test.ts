@@ -3,18 +3,18 @@ import { warningsIn, exitReason } from "../../../src/cluster/last-log-message.ts
 
 const line = (level: string, msg: string, more = {}) => JSON.stringify({ level, ...more, msg });
 const OUTPUT = [
-  line("warn", "a slip"),
+  line("warn", "unknown config key"),
   line("info", "registered"),
   line("fatal", "exiting", { error: { message: "EIO" } }),
-  line("error", "nothing is decided"),
+  line("error", "request failed"),
 ].join("\n");
 
-test("a node that has ended is told of by what it called fatal, or else by its last line", () => {
+test("exitReason returns the fatal message, or the last line if there is none", () => {
   expect(exitReason(OUTPUT)).toBe("exiting: EIO");
   expect(exitReason("broker: bad configuration: x\n")).toBe("broker: bad configuration: x");
-  expect(exitReason("")).toBe("it has said nothing");
+  expect(exitReason("")).toBe("no log output");
 });
 
-test("what a node complains of is told, and nothing else", () => {
-  expect(warningsIn(OUTPUT)).toEqual(["a slip", "nothing is decided"]);
+test("warningsIn returns only warnings and errors", () => {
+  expect(warningsIn(OUTPUT)).toEqual(["unknown config key", "request failed"]);
 });

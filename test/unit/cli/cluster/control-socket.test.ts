@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { sendCommand } from "../../../../src/cli/cluster/control-socket.ts";
 import { withTemporaryFolder } from "../../../support/broker-process.ts";
 
-test("a cluster that is suspended is named as such, rather than waited for", async () => {
+test("reports a suspended cluster instead of waiting for it", async () => {
   await withTemporaryFolder(async (folder) => {
     // The kernel still accepts connections for a suspended process.
     const suspended = createServer({ pauseOnConnect: true }).listen(join(folder, "cluster.sock"));
