@@ -7,7 +7,7 @@ import { CASES } from "./kafka-configs/cases.ts";
 import { comparable, ConfigNode } from "./kafka-configs/config-node.ts";
 import type { RecordedAnswer } from "./kafka-configs/record.ts";
 
-/** In the order of the cases. */
+/** Kafka's recorded responses, in the order of CASES. */
 const RECORDED = gunzipSync(
   readFileSync("test/unit/server/admin/kafka-configs/kafka-4.3.1.jsonl.gz"),
 )
@@ -18,13 +18,13 @@ const RECORDED = gunzipSync(
 
 interface Difference {
   readonly why: string;
-  /** What has to be in our answer, or why the two are the same but for this. */
+  /** Transforms Kafka's response into the one expected from Holdfast. */
   readonly ours: (theirs: unknown) => unknown;
 }
 
 const INVALID_REQUEST = 42;
 
-/** All of Kafka's answer but for what is said of this resource. */
+/** Expects Kafka's response with the given error fields replaced. */
 function answer(over: { readonly errorCode?: number; readonly errorMessage: string | null }) {
   return (theirs: unknown) => {
     const { responses } = theirs as { readonly responses: readonly object[] };
@@ -41,7 +41,7 @@ function threads(message: string): Difference {
 
 type Configs = Record<string, object | undefined>;
 
-/** The keys of the first result, changed. */
+/** Expects Kafka's response with the configs of the first result transformed. */
 function firstConfigs(change: (configs: Configs) => Configs) {
   return (theirs: unknown) => {
     const { results } = theirs as { readonly results: readonly { readonly configs: Configs }[] };
@@ -61,7 +61,7 @@ function reporter(value: string) {
 
 const queued = "268435456";
 
-/** What every broker of ours tells besides Kafka's, and where its default is another. */
+/** Kafka's broker description, with the one default that Holdfast changes. */
 const OWN_BROKER = firstConfigs((configs) => ({
   ...configs,
   "queued.max.request.bytes": {
@@ -71,7 +71,7 @@ const OWN_BROKER = firstConfigs((configs) => ({
   },
 }));
 
-/** Meant; docs/differences.md says so, too. */
+/** Intentional differences from Kafka, by case name (see docs/reference/differences.md). */
 const DIFFERENCES: Readonly<Record<string, Difference>> = {
   "describe a broker": { why: "a default that bounds memory", ours: OWN_BROKER },
   "describe a broker, whole, after all that": {
@@ -168,7 +168,7 @@ const DIFFERENCES: Readonly<Record<string, Difference>> = {
   },
 };
 
-/** Every broker of ours has these besides. */
+/** Removes the `holdfast.*` configs, which Kafka does not have. */
 function withoutOwnKeys(response: unknown): unknown {
   return JSON.parse(JSON.stringify(response), (key, value: unknown) =>
     key.startsWith("holdfast.") ? undefined : value,
@@ -178,7 +178,7 @@ function withoutOwnKeys(response: unknown): unknown {
 describe("what Kafka 4.3.1 was asked and answered", () => {
   test("is answered so here, case by case, but for what is meant", async () => {
     const node = await ConfigNode.start();
-    // Kafka's format command sets it; here the properties hold until somebody does.
+    // Kafka's storage format tool sets this cluster-wide default; Holdfast does not.
     await node.set([4, ""], { "min.insync.replicas": "1" });
     expect(RECORDED.map(({ name }) => name)).toEqual(CASES.map(({ name }) => name));
     for (const [index, each] of CASES.entries()) {

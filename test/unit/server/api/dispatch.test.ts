@@ -54,7 +54,7 @@ function setUp(heartbeatFunction: HeartbeatFunction = () => ({ errorCode: 0 })) 
   return { logger, start };
 }
 
-/** A request frame as the connection cuts it: without the size. */
+/** Encodes a request as the connection delivers it, without the size prefix. */
 function requestFrame(...args: Parameters<typeof encodeRequestFrame>): Buffer {
   return joined(encodeRequestFrame(...args)).subarray(4);
 }
@@ -68,7 +68,7 @@ function heartbeatFrame(version = 4): Buffer {
   });
 }
 
-/** Header and rest of an ApiVersions request, as any client of any time might send them. */
+/** Builds an ApiVersions request of any version, including unknown ones. */
 function rawApiVersions(version: number, rest = Buffer.alloc(0)): Buffer {
   const header = Buffer.alloc(8);
   header.writeInt16BE(apiVersions.key, 0);
@@ -93,7 +93,7 @@ function versionsIn(
 ) {
   const bytes = bytesOf(outcome);
   expect(bytes.readInt32BE(0)).toBe(bytes.length - 4);
-  // Header 0 in every version: correlation id, then the body at once.
+  // ApiVersions always uses response header v0: the body directly follows the correlation id.
   expect(bytes.readInt32BE(4)).toBe(correlationId);
   return codecFor(apiVersions.response, version).decode(bytes, 8);
 }

@@ -4,7 +4,7 @@ import { rackAwareSelector } from "../../../../src/server/api/read-replicas.ts";
 
 const RACKS = { 1: "a", 2: "b", 3: "b", 4: "b", 5: "b" };
 
-/** Broker 4 is fenced, and 5 cannot be reached by clients of PLAINTEXT. */
+/** Broker 4 is fenced, and broker 5 has no PLAINTEXT listener. */
 const image = {
   brokers: new Map(
     Object.entries(RACKS).map(([id, rack]) => {

@@ -26,12 +26,12 @@ function settings(values: Readonly<Record<string, string | number>>): readonly S
   }));
 }
 
-/** Resolves these settings on top of a node id. */
+/** Resolves the given configs together with a node id. */
 function resolve(values: Readonly<Record<string, string | number>>) {
   return resolveConfig(settings({ "node.id": 1, ...values }), "host.example");
 }
 
-/** What is said about these settings on a node whose groups work. */
+/** Returns the startup notices for the given configs, without the one about the offsets topic. */
 function noticesOf(values: Readonly<Record<string, string | number>>) {
   return resolve({ "offsets.topic.replication.factor": 1, ...values }).notices;
 }
@@ -366,7 +366,7 @@ describe("the table", () => {
 });
 
 describe("the examples in config/", () => {
-  /** A profile is laid over the settings of a node, as bin/cluster does. */
+  /** Applies a profile on top of a node's config, as the local cluster does. */
   function ofNode(settings: readonly Setting[]): readonly Setting[] {
     const isWhole = settings.some(({ key }) => key === "node.id");
     return isWhole ? settings : [...readPropertiesFile("config/node-1.properties"), ...settings];
@@ -500,7 +500,7 @@ function helpOf(args: readonly string[]): string {
   return command.kind === "exit" ? command.text : "";
 }
 
-/** The settings of a file with this text. */
+/** Writes `text` to a properties file and reads it back. */
 function fromFile(text: string): readonly Setting[] {
   const folder = mkdtempSync(join(tmpdir(), "holdfast-"));
   try {

@@ -59,7 +59,7 @@ function get(path: string): Promise<{ status: number; type: string; body: string
   });
 }
 
-/** The samples of `/metrics`, by name and labels. */
+/** Scrapes `/metrics` and returns the samples, keyed by name and labels. */
 async function samples(): Promise<ReadonlyMap<string, number>> {
   const { body } = await get("/metrics");
   const lines = body.split("\n").filter((line) => line !== "" && !line.startsWith("#"));
@@ -87,7 +87,7 @@ async function createTopic(name: string, configs: Readonly<Record<string, string
   expect(topics[0]!.errorCode).toBe(0);
 }
 
-/** Three records; returns the size of their batch. */
+/** Produces three records and returns the size of their batch. */
 async function produce(topic: string): Promise<number> {
   const value = Buffer.alloc(100);
   const records = buildBatch({

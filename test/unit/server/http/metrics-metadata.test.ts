@@ -15,7 +15,10 @@ import {
   withTopics,
 } from "../controller/cluster-image.ts";
 
-/** Brokers 1 and 2 serve, 3 is fenced; of the four partitions 1 leads one, 2 two, nobody one. */
+/**
+ * Brokers 1 and 2 are active and 3 is fenced. Of four partitions, broker 1 leads one, broker 2
+ * leads two, and one has no leader.
+ */
 const IMAGE = (() => {
   const replicas = [
     [1, 2],

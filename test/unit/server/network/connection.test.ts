@@ -19,7 +19,7 @@ const answer = (text: string): RequestOutcome => ({
   chunks: [Buffer.from(text)],
 });
 
-/** A connection whose requests are answered when the test says so. */
+/** Creates a connection whose requests complete when the test calls `respond`. */
 function setUp(
   options: {
     budget?: MemoryBudget;
@@ -381,13 +381,13 @@ describe("a connection is closed", () => {
   });
 });
 
-/** The first `byteCount` bytes of a frame of `sizeBytes`. */
-/** Others hold all of it, and somebody waits. */
+/** Exhausts the memory budget and adds a waiter. */
 function makeShort(budget: MemoryBudget): void {
   budget.take(budget.availableBytes);
   budget.whenAvailable(() => true);
 }
 
+/** Returns the first `byteCount` bytes of a frame of `sizeBytes`. */
 function partOf(sizeBytes: number, byteCount: number, begin = "part"): Buffer {
   const part = Buffer.alloc(4 + byteCount, begin);
   part.writeInt32BE(sizeBytes);
@@ -456,7 +456,7 @@ describe("memory", () => {
     expect(idle.connection.isDestroyed).toBe(false);
   });
 
-  /** A client that takes nothing of an answer of a thousand bytes. */
+  /** Creates a client that does not read its 1000-byte response. */
   function deaf() {
     const all = setUp({ budgetBytes: MIB });
     all.connection.takesMore = false;
@@ -568,7 +568,10 @@ describe("a peer that is not known yet", () => {
   });
 
   describe("and sends the rest of a frame in pieces", () => {
-    /** Each so many ms after the one before; returns how many were sent before he was an offender. */
+    /**
+     * Sends each piece after its delay. `count` is how many were sent when the connection was
+     * flagged, or null if it never was.
+     */
     async function offendsAfter(
       pieces: readonly (readonly [ms: number, bytes: number])[],
       first = "",

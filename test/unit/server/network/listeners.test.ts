@@ -102,7 +102,8 @@ describe("over real sockets", () => {
       receivedBytes += chunk.length;
       if (receivedBytes === 200 * answerBytes) socket.end();
     });
-    // One chunk: without back-pressure all 50 MiB would be made before the first of them leaves.
+    // One chunk: without backpressure, all 50 MiB of responses would be built before the first is
+    // sent.
     socket.write(Buffer.concat(Array.from({ length: 200 }, () => frame("give"))));
     await once(socket, "close");
     expect(receivedBytes).toBe(200 * answerBytes);
@@ -236,7 +237,8 @@ describe("over real sockets", () => {
         }),
       );
     await flood(TARPIT_BURST);
-    // The last to come is answered when all before it were accepted.
+    // Connections are accepted in order, so this response proves that the earlier ones were
+    // accepted.
     const known = await client(port);
     known.write(frame("a"));
     await readBytes(known, 5);

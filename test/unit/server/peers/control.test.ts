@@ -20,7 +20,7 @@ function addressOf(id: number) {
   return { host: `node-${id}`, port: PORT };
 }
 
-/** Its answer is the request turned round, unless a test says otherwise. */
+/** The default handler: responds with the request body reversed. */
 function answered({ body }: ControllerRequest): Promise<ControllerResponse> {
   return Promise.resolve({ lastOffset: body.length, body: Buffer.from(body).reverse() });
 }
@@ -31,7 +31,7 @@ function request(text: string): ControllerRequest {
 
 describe("the control stream", () => {
   let nodes: SimNodes;
-  /** Who leads, as brokers and controllers know it. */
+  /** The quorum leader as all nodes know it. */
   let leader: LeaderAndEpoch;
 
   beforeEach(() => {
@@ -87,7 +87,7 @@ describe("the control stream", () => {
     return { client, rpc, port, kill };
   }
 
-  /** What comes of a promise, while the world goes on. */
+  /** Runs the simulation until the promise settles, and returns its value or error. */
   async function outcomeOf<T>(promise: Promise<T>): Promise<T | KafkaError> {
     let outcome: T | KafkaError | undefined;
     promise.then(
@@ -183,7 +183,7 @@ describe("the control stream", () => {
     await nodes.runFor(100);
     await outcomeOf(client.request(request("y"), 5_000));
     expect([one.requests, two.requests]).toEqual([[[9, "x"]], [[9, "y"]]]);
-    // The process is alive, and its stream was only moved.
+    // The broker is alive and has only moved its stream.
     expect(one.lost).toEqual([]);
   });
 
@@ -324,7 +324,7 @@ describe("the control stream", () => {
       one.server.expect([
         { brokerId: 9, brokerEpoch: 40, address: addressOf(9) },
         { brokerId: 8, brokerEpoch: 30, address: addressOf(8) },
-        // It has not come, and can be reached.
+        // Has not connected, but its port is reachable.
         { brokerId: 7, brokerEpoch: 20, address: addressOf(7) },
       ]);
       await outcomeOf(nine.client.request(request("x"), 5_000));

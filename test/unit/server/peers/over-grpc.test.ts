@@ -26,7 +26,7 @@ function helloOf(nodeId: number, address: RpcAddress | null = null): Hello {
   return { clusterId: "4L6g3nShT-eMCtK--X86sw", nodeId, directoryId, brokerEpoch: 7, address };
 }
 
-/** The rest is proven in virtual time; here is what only the real network can show. */
+/** Covers only what needs a real network. Everything else is tested in simulated time. */
 describe("nodes that talk over gRPC", () => {
   const closers: (() => unknown)[] = [];
   const ways = proxies();
@@ -69,7 +69,7 @@ describe("nodes that talk over gRPC", () => {
     await spinUntil(() => got[0]!.length === 1);
     one!.send(2, { kind: "refusal", epoch: 4, leaderId: 2 });
     await spinUntil(() => got[1]!.length === 1);
-    // Compared as bytes: an equality of values takes seconds for so many.
+    // Compare with Buffer.equals: a deep equality check of 2 MiB takes seconds.
     const [chunk] = got[0]!;
     expect(chunk?.kind === "snapshotChunk" && chunk.bytes.equals(bytes)).toBe(true);
     expect(got[1]).toEqual([{ kind: "refusal", epoch: 4, leaderId: 2 }]);
@@ -106,7 +106,7 @@ describe("nodes that talk over gRPC", () => {
     );
     const request = { apiKey: 63, apiVersion: 1, body: Buffer.from("beat") };
     expect(await client.request(request, 60_000)).toEqual({ lastOffset: 4, body: request.body });
-    // As when the process dies: its port and its connections go, and it opens no others.
+    // Simulate a crash: the port closes, the connections break, and no new ones are opened.
     await brokersPort.close();
     client.close();
     way.break();

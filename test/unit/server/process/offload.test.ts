@@ -30,7 +30,7 @@ describe.each(COMPRESSION_TYPES)("inflating %s", (type) => {
   });
 
   test("both forms reject damage, never throw it", async () => {
-    // Larger than what NodeOffload does inline.
+    // Large enough for NodeOffload to use the thread pool.
     const bytes = Buffer.alloc(20_000, 0xee);
     for (const offload of offloads()) {
       const result = offload.decompress(type, bytes, 10_000);

@@ -2,7 +2,10 @@ import { readFileSync } from "node:fs";
 import { dirname, join, normalize } from "node:path";
 import { expect, test } from "vitest";
 
-/** What a module loads with it: not what it imports when it is wanted, and not types. */
+/**
+ * Returns the modules that `path` imports statically, transitively. Dynamic and type-only imports
+ * are excluded.
+ */
 function loadedWith(path: string, seen = new Set<string>()): ReadonlySet<string> {
   if (seen.has(path)) return seen;
   seen.add(path);
@@ -30,7 +33,7 @@ test("a lone node loads nothing of gRPC", () => {
     expect(loaded.length).toBeGreaterThan(10);
     expect(loaded.filter((path) => /grpc|http2/.test(path))).toEqual([]);
   }
-  // The way of looking would find it.
+  // Check that this method does find static imports.
   expect([...loadedWith("src/rpc/grpc-rpc.ts")]).toContain("@grpc/grpc-js");
   expect([...loadedWith("src/server/process/main.ts")]).toContain("src/server/broker.ts");
 });

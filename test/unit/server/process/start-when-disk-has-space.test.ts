@@ -4,7 +4,7 @@ import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { startWhenDiskHasSpace } from "../../../../src/server/process/start-when-disk-has-space.ts";
 import { logWorld } from "../../storage/support/log-world.ts";
 
-/** A start that finds no room until there is some. */
+/** Creates a startup that fails until the disk has free space. */
 function world() {
   const { clock, dependencies, logged } = logWorld();
   const state = { usableBytes: 0, isWanted: true, attemptCount: 0 };
@@ -29,7 +29,7 @@ test("a start without room says what it waits for, and goes on within a second o
   const { clock, logged, state, begin } = world();
   const starting = begin(new KafkaError("KAFKA_STORAGE_ERROR", "refused", { cause: NO_ROOM }));
   for (let seconds = 0; seconds < 15; seconds += 1) await clock.jump(1_000);
-  // It does not try while the disk says itself that there is no room.
+  // No retry is attempted while statfs reports a full disk.
   expect(state.attemptCount).toBe(1);
   expect(logged.map(({ message }) => message)).toEqual([
     expect.stringContaining("log directory /a"),

@@ -3,7 +3,7 @@ import type {
   ListenerLimits,
 } from "../../../../src/server/network/connection-limits.ts";
 
-/** No limits but those. */
+/** Builds connection limits that are unlimited except for the given ones. */
 export function limitsOf(
   limits: Partial<Omit<ConnectionLimits, "forListener">> & {
     readonly listeners?: Readonly<Record<string, Partial<ListenerLimits>>>;

@@ -1,7 +1,7 @@
 import { SeededRandom } from "../../../../src/base/random.ts";
 import { FetchSessions } from "../../../../src/replica/fetch/sessions.ts";
 
-/** Sessions as a broker has them, on a clock of the test's. */
+/** Creates a fetch session cache with the broker's default limits and a test clock. */
 export function newFetchSessions(
   options: {
     readonly clock?: { nowMs(): number };

@@ -1,19 +1,19 @@
 import type { Connection, ConnectionListener, OnSent } from "../../../../src/base/net.ts";
 
-/** The broker's end of a connection whose client is the test. */
+/** An in-memory Connection whose client side is driven by the test. */
 export class MemoryConnection implements Connection {
   readonly remoteAddress = "10.0.0.7";
   readonly remotePort = 50_000;
   readonly localAddress = "10.0.0.1";
   readonly localPort = 9092;
-  /** What the broker has written, as one string of bytes per write. */
+  /** The bytes that the broker has written, one buffer per write. */
   readonly written: Buffer[] = [];
   isPaused = false;
   isEnded = false;
   isDestroyed = false;
-  /** What `write` answers: false plays a client that does not read. */
+  /** The result of `write`. Set it to false to simulate a client that does not read. */
   takesMore = true;
-  /** Of what was written, what the client's system has not taken. */
+  /** The written bytes that have not been sent yet. */
   queuedBytes = 0;
   #listener: ConnectionListener | null = null;
   #unsent: OnSent[] = [];
@@ -48,7 +48,7 @@ export class MemoryConnection implements Connection {
     this.#listener!.onClose(null);
   }
 
-  /** The client sends. */
+  /** Simulates the client sending data. */
   send(...chunks: readonly Buffer[]): void {
     for (const chunk of chunks) {
       for (let at = 0; at < chunk.length;) {
@@ -60,14 +60,14 @@ export class MemoryConnection implements Connection {
     }
   }
 
-  /** The client reads again. */
+  /** Simulates the client reading all pending data. */
   drain(): void {
     this.takesMore = true;
     this.#haveSent();
     this.#listener!.onDrain();
   }
 
-  /** The client sends no more. */
+  /** Simulates the client closing its side. */
   endInput(): void {
     this.#listener!.onEnd();
   }
@@ -76,13 +76,13 @@ export class MemoryConnection implements Connection {
     for (const onSent of this.#unsent.splice(0)) onSent(error);
   }
 
-  /** All that was written, as text. */
+  /** Everything written so far, as text. */
   get text(): string {
     return Buffer.concat(this.written).toString();
   }
 }
 
-/** A frame with its size prefix. */
+/** Adds the size prefix to a frame's content. */
 export function frame(content: string | Buffer): Buffer {
   const body = Buffer.from(content);
   const size = Buffer.alloc(4);

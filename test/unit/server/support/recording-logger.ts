@@ -6,7 +6,7 @@ export interface LogLine {
   readonly message: string;
 }
 
-/** Keeps what was logged. */
+/** A logger that records every message for assertions. */
 export class RecordingLogger implements Logger {
   readonly lines: LogLine[] = [];
   readonly debug = this.#at("debug");

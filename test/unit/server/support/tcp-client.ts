@@ -1,2 +1,2 @@
-/** The one that `bin/cluster` asks its nodes with. */
+/** The minimal Kafka client that the local cluster also uses. */
 export { TcpClient } from "../../../../src/cluster/tcp-client.ts";

@@ -1,6 +1,7 @@
-// Asks a fresh Apache Kafka node (test/bench/kafka/single.sh start) all the cases, in order, and writes
-// what it answered: npx tsx test/unit/server/admin/kafka-configs/capture.mts [PORT]. Not the documentation of its keys:
-// those are Kafka's own words.
+// Sends every case, in order, to a fresh Apache Kafka node (test/bench/kafka/single.sh start) and
+// records the responses. Kafka's config documentation is not requested.
+//
+// Usage: npx tsx test/unit/server/admin/kafka-configs/capture.mts [PORT]
 import { writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { setTimeout } from "node:timers/promises";
@@ -16,11 +17,11 @@ const PORT = Number(process.argv[2] ?? 19092);
 const answers: RecordedAnswer[] = [];
 for (const each of CASES) {
   answers.push({ name: each.name, response: await ask(each) });
-  // Kafka answers before the broker has taken the change over; nothing tells when it has.
+  // Kafka responds before the broker has applied the change, and gives no signal when it has.
   if (each.api !== "describeConfigs") await setTimeout(500);
 }
 const lines = answers.map((answer) => JSON.stringify(answer)).join("\n");
-// Where it has its data is of no interest.
+// Normalize the data directory, which differs between runs.
 const logDirs = /"name":"log\.dirs","value":"([^"]+)"/.exec(lines)?.[1] ?? "/data/kafka";
 writeFileSync(
   "test/unit/server/admin/kafka-configs/kafka-4.3.1.jsonl.gz",
@@ -44,7 +45,10 @@ async function ask({ api, version, request }: Case): Promise<unknown> {
   return codecFor(response as Message, version).decode(frame, bodyOffset);
 }
 
-/** One request on a connection of its own; null: it was closed without an answer. */
+/**
+ * Sends one request on a new connection. Resolves to null if the broker closes it without
+ * responding.
+ */
 function exchange(bytes: Buffer): Promise<Buffer | null> {
   return new Promise((resolve, reject) => {
     const socket = connect(PORT, "127.0.0.1", () => socket.write(bytes));

@@ -1,6 +1,9 @@
 import type { ApiName } from "./record.ts";
 
-/** One request of the sequence; what it changes holds for those after it. */
+/**
+ * One request in the sequence. Its changes affect the later cases. The name must match the
+ * recording.
+ */
 export interface Case {
   readonly name: string;
   readonly api: ApiName;
@@ -60,7 +63,7 @@ function alter(
   };
 }
 
-/** One resource. */
+/** Builds an IncrementalAlterConfigs case for a single resource. */
 function set(name: string, [type, resource]: Resource, ...ops: readonly Op[]): Case {
   return alter(name, [[type, resource, ops]]);
 }

@@ -19,7 +19,7 @@ import { RecordingLogger } from "../../support/recording-logger.ts";
 import type { Case } from "./cases.ts";
 import type { ApiName } from "./record.ts";
 
-/** The properties of the node that was recorded (test/bench/kafka/node.sh). */
+/** The config of the Kafka node that was recorded (test/bench/kafka/node.sh). */
 const PROPERTIES = {
   "process.roles": "broker,controller",
   "node.id": "1",
@@ -46,7 +46,9 @@ const PROPERTIES = {
   "share.coordinator.state.topic.min.isr": "1",
 };
 
-/** The metadata and settings of a node, on a simulated machine, asked through the bytes of requests. */
+/**
+ * A simulated node with only the metadata and config components, driven through encoded requests.
+ */
 export class ConfigNode {
   readonly world: SimWorld;
   readonly live: LiveConfig;
@@ -80,7 +82,7 @@ export class ConfigNode {
     };
   }
 
-  /** A node as the one that was recorded; `over` are more properties. */
+  /** Starts a node configured like the recorded one, plus the properties in `over`. */
   static async start(
     world = new SimWorld(1),
     over: Readonly<Record<string, string>> = {},
@@ -101,13 +103,13 @@ export class ConfigNode {
     return new ConfigNode(world, live, started);
   }
 
-  /** What the node answers, from its bytes. */
+  /** Sends a request and returns the decoded response. */
   async ask({ api, version, request }: Omit<Case, "name">): Promise<unknown> {
     const context = new FakeContext(version);
     return this.world.run(call(this.#handlers[api], context, request as Encodable<Message>));
   }
 
-  /** Sets keys of one resource; gives the errors' messages. */
+  /** Sets configs on one resource and returns the error messages. */
   async set(
     [resourceType, resourceName]: readonly [number, string],
     values: Readonly<Record<string, string>>,
@@ -123,7 +125,10 @@ export class ConfigNode {
   }
 }
 
-/** What can be compared: without ids that are drawn, and in one order. */
+/**
+ * Normalizes a response for comparison: drops random ids and throttle times, and keys configs by
+ * name.
+ */
 export function comparable(response: unknown): unknown {
   const copy: unknown = JSON.parse(JSON.stringify(response ?? null), (key, value: unknown) => {
     if (key === "topicId" || key === "throttleTimeMs") return undefined;

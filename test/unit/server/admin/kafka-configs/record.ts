@@ -1,6 +1,6 @@
 import { APIS } from "../../../../../src/protocol/apis.ts";
 
-/** The APIs whose answers are compared. */
+/** The APIs whose responses are compared with Kafka's. */
 export const RECORDED_APIS = {
   createTopics: APIS.createTopics,
   describeConfigs: APIS.describeConfigs,
@@ -11,9 +11,9 @@ export const RECORDED_APIS = {
 
 export type ApiName = keyof typeof RECORDED_APIS;
 
-/** What a node answered to one case. */
+/** Kafka's recorded response to one case. */
 export interface RecordedAnswer {
   readonly name: string;
-  /** null: it closed the connection. */
+  /** The decoded response, or null if Kafka closed the connection. */
   readonly response: unknown;
 }

@@ -39,7 +39,7 @@ interface Options {
 
 type Sent = Promise<symbol | ProduceResponse>;
 
-/** Sends one batch to each partition, in order; null: no records. */
+/** Sends a Produce request with one batch per entry, in order. Null means no records. */
 function send(
   node: Node,
   batches: readonly (readonly [topic: string, index: number, records: Buffer | null])[],
@@ -355,7 +355,7 @@ test("records are appended as the slice of the frame that they are, without a co
 describe("batches that must be opened", () => {
   const GZIP = { config: { ...LOG_CONFIG, compressionType: "gzip" } } as const;
 
-  /** A node whose packing waits until the test lets it go on. */
+  /** Creates a leader whose compression blocks until `resume` is called. */
   async function leadPacking(): Promise<{ node: Node; goOn: () => void }> {
     const node = await lead();
     await node.lead(GZIP);

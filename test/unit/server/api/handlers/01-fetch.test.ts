@@ -107,7 +107,7 @@ async function errorsOf(fetched: Fetched): Promise<string[]> {
   return (await partitionsOf(fetched)).map((each) => errorName(each.errorCode));
 }
 
-/** Appends batches of one record and makes them safe. */
+/** Appends `count` single-record batches and makes them durable. */
 function write(node: Node, count: number, index = 0): void {
   append(node, count, index);
   node.log("t", index).makeSafe();

@@ -47,7 +47,10 @@ async function list(
 
 const NOT_FOUND = { error: "NONE", offset: -1, timestamp: -1n, leaderEpoch: -1 };
 
-/** Three committed records of the times 100, 300 and 200, and one of 400 that is not committed. */
+/**
+ * Creates a leader with committed records at timestamps 100, 300 and 200, and an uncommitted one at
+ * 400.
+ */
 async function lead(): Promise<Node> {
   const node = new Node();
   const partition = await node.lead();

@@ -32,7 +32,7 @@ interface Options {
   readonly listenerName?: string;
   readonly isAutoCreationEnabled?: boolean;
   readonly latelyFenced?: readonly number[];
-  /** What became of those that are to be made; a name without an error is there. */
+  /** The auto-creation errors by topic name. Topics that are not listed are created. */
   readonly creationErrors?: ReadonlyMap<string, ErrorName>;
 }
 

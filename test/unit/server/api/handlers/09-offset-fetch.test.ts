@@ -94,7 +94,7 @@ test("null topics are all that the group has, from version 2 on", async () => {
   });
   for (const version of versionsOf(handler).slice(1)) {
     const [group] = await call(version, { groupId: "group", topics: null });
-    // A topic that is gone has no id to be told by.
+    // From v10 the deleted topic is omitted, because it has no id.
     expect(group!.topics).toHaveLength(version >= 10 ? 1 : 2);
     const [none] = await call(version, { groupId: "nobody", topics: null });
     expect(none).toMatchObject({ topics: [], errorCode: 0 });

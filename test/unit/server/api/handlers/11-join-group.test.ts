@@ -8,7 +8,7 @@ import { GroupWorld, RANGE } from "../../coordinator/support/group-world.ts";
 import { callBytes, versionsOf } from "../../coordinator/support/handler-calls.ts";
 import { FakeContext } from "./support.ts";
 
-/** What a SyncGroup carries from version 5 on. */
+/** The fields that SyncGroup requires from v5. */
 const NAMED = { protocolType: "consumer", protocolName: "range" };
 
 async function openHandlers() {

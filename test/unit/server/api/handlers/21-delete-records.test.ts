@@ -9,7 +9,7 @@ import { call, FakeContext } from "./support.ts";
 
 type Answer = [error: string, lowWatermark: number];
 
-/** Deletes below these offsets of partitions 0, 1, …; all of one topic. */
+/** Deletes the records below `offsets[i]` in partition i of one topic. */
 async function remove(
   node: Node,
   offsets: readonly number[],
@@ -31,7 +31,7 @@ async function remove(
   ]);
 }
 
-/** Ten records, of which eight are committed. */
+/** Creates a leader with ten records, eight of them committed. */
 async function lead(partitionIndex = 0, node = new Node()): Promise<Node> {
   const partition = await node.lead({ partitionIndex });
   partition.append(batch(8), { requiredAcks: 1, origin: "client" });
@@ -79,7 +79,7 @@ describe("DeleteRecords", () => {
   });
 
   describe("of a partition with several replicas", () => {
-    /** Broker 2 follows and is up, broker 3 is not. */
+    /** Creates a leader with a live follower (broker 2) and an offline one (broker 3). */
     async function leadTwo() {
       const active = new Set([2]);
       const brokers = { brokerEpoch: () => 20, isActive: (id: number) => active.has(id) };

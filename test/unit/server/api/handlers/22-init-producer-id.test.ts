@@ -25,7 +25,7 @@ function handlerOver(allocate: () => Promise<{ firstProducerId: number; count: n
   };
 }
 
-/** Blocks of three, and how many there were. */
+/** Creates a handler that allocates blocks of three ids, and a counter of the blocks. */
 function blocks() {
   let count = 0;
   const init = handlerOver(() => {

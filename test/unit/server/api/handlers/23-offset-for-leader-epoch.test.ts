@@ -24,7 +24,10 @@ async function ask(
 
 const APPEND = { requiredAcks: 1, origin: "client" } as const;
 
-/** Epoch 3 wrote offsets 0 to 4, 5 wrote 5 to 7, and 8 leads without having written anything. */
+/**
+ * Creates a leader in epoch 8, which has no records yet. Epoch 3 wrote offsets 0-4 and epoch 5
+ * wrote 5-7.
+ */
 async function lead(): Promise<Node> {
   const node = new Node();
   const partition = await node.lead({ leaderEpoch: 3 });

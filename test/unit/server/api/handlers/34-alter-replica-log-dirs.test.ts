@@ -33,7 +33,7 @@ test.each([1, 2])(
             { name: "y", partitions: [0] },
           ],
         },
-        // As DescribeLogDirs names it.
+        // The absolute path, as DescribeLogDirs reports it.
         { path: resolve("relative/b"), topics: [{ name: "x", partitions: [2] }] },
         { path: "relative/b", topics: [{ name: "x", partitions: [3] }] },
       ],

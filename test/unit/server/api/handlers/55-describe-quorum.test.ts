@@ -13,7 +13,7 @@ import { call, FakeContext } from "./support.ts";
 
 const [ONE, TWO, THREE, OBSERVER] = [uuid(), uuid(), uuid(), uuid()];
 const endpoints = (port: number) => [{ name: "CONTROLLER", host: "127.0.0.1", port }];
-/** The leader's clock began with the process, long after 1970. */
+/** The leader's monotonic clock counts from process start, so it differs from the wall clock. */
 const CONTROLLER = {
   nodeId: 2,
   nowMs: () => 5000,
@@ -35,7 +35,7 @@ const CONTROLLER = {
         ...{ nodeId: 3, directoryId: THREE, endOffset: 0 },
         ...{ fetchedAtMs: 3000, caughtUpAtMs: -Infinity },
       },
-      // It has lost its disk, and does not vote by the new one.
+      // Node 3 with a replaced disk: under its new directory id it is only an observer.
       {
         ...{ nodeId: 3, directoryId: OBSERVER, endOffset: 7 },
         ...{ fetchedAtMs: 5000, caughtUpAtMs: 5000 },

@@ -9,7 +9,7 @@ import { registerBroker } from "../../../../../src/server/controller/broker-regi
 import { clusterOf, runOperations, registration } from "../../controller/cluster-image.ts";
 import { call, FakeContext } from "./support.ts";
 
-/** Brokers 2 and 1 serve, 3 is fenced. */
+/** Brokers 1 and 2 are active, and broker 3 is fenced. */
 const IMAGE = runOperations(clusterOf(2, 1), (image) =>
   registerBroker(image, registration(3, { rack: "r" }), image.offset + 1),
 );

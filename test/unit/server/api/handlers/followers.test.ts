@@ -13,7 +13,7 @@ import { call, FakeContext, NO_OFFLOAD } from "./support.ts";
 
 const EPOCH = 5;
 
-/** A node that follows t-0, and its leader's words. */
+/** A node that follows t-0, with the test acting as its leader. */
 class Following {
   readonly clock = new ManualClock();
   readonly logs = new FakeLogStore();
@@ -31,7 +31,7 @@ class Following {
     await this.replicas.becomeFollower({ ...assignmentOf({ leaderEpoch }), leaderId: 2, isInSync });
   }
 
-  /** The leader sends so many records, and says how many are committed. */
+  /** Replicates `count` records and a high watermark from the leader. */
   take(count: number, highWatermark: number): void {
     const log = this.followed.at(-1)!;
     const records = Array.from({ length: count }, (_, index) => {

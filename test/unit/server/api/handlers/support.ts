@@ -5,7 +5,7 @@ import { decodeResponseHeader } from "../../../../../src/protocol/header.ts";
 import type { Encodable, Infer, Message } from "../../../../../src/protocol/codec/schema.ts";
 import type { RequestContext, TypedApiHandler } from "../../../../../src/server/api/api-handler.ts";
 
-/** A connection as a handler sees it, that the test can close. */
+/** A request context whose connection the test can close. */
 export class FakeContext implements RequestContext {
   readonly apiVersion: number;
   readonly correlationId = 1;
@@ -33,15 +33,15 @@ export class FakeContext implements RequestContext {
     this.#sentCallbacks.push(callback);
   }
 
-  /** The answer has left. */
+  /** Simulates that the response has been sent. */
   sent(): void {
     for (const callback of this.#sentCallbacks.splice(0)) callback();
   }
 }
 
 /**
- * Sends the request through its bytes and gives the response back from its bytes, so that every answer
- * of a test is one that the version can carry. A symbol is what the handler answers instead.
+ * Calls a handler with an encoded request and decodes its response, which checks that both fit the
+ * API version. Returns the symbol if the handler returns one.
  */
 export async function call<Req extends Message, Res extends Message>(
   handler: TypedApiHandler<Req, Res>,
@@ -57,7 +57,7 @@ export async function call<Req extends Message, Res extends Message>(
   return codecFor(handler.api.response as Res, apiVersion).decode(frame, bodyOffset);
 }
 
-/** For batches that are not compressed. */
+/** An Offload for tests that use only uncompressed batches. */
 export const NO_OFFLOAD: Offload = {
   decompress: () => Promise.reject(new Error("nothing is compressed here")),
   compress: () => Promise.reject(new Error("nothing is compressed here")),
