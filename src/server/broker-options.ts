@@ -71,7 +71,7 @@ export function groupOptionsOf(config: BrokerConfig): GroupCoordinatorOptions {
     },
     compression: must(
       COMPRESSION_TYPES[config["offsets.topic.compression.codec"]],
-      "the codec is within its range",
+      "offsets.topic.compression.codec must have been validated",
     ),
     writeTimeoutMs: config["offsets.commit.timeout.ms"],
   };
@@ -166,7 +166,7 @@ function quorumOptionsOf(peers: PeerOptions, config: BrokerConfig): QuorumOption
     tls: peerTlsOf(config),
     controllerListenerName: must(
       config["controller.listener.names"][0],
-      "was checked",
+      "controller.listener.names must have been validated",
     ).toUpperCase(),
   };
 }

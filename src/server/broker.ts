@@ -149,7 +149,7 @@ class NodeBroker implements Broker {
   }
 
   get clusterId(): string {
-    return must(this.#clusterId, "the broker has started");
+    return must(this.#clusterId, "clusterId is available only after the broker has started");
   }
 
   health(): readonly HealthCheck[] {
@@ -178,7 +178,10 @@ class NodeBroker implements Broker {
       await this.#starting;
     } catch (error) {
       await this.close().catch((failure: unknown) => {
-        this.#ports.logger.error({ error: failure }, "closing after a failed start");
+        this.#ports.logger.error(
+          { error: failure },
+          "Failed to close the broker after a failed startup",
+        );
       });
       throw error;
     }
@@ -188,7 +191,7 @@ class NodeBroker implements Broker {
     // Abort any wait for other nodes. A single-node cluster never waits, so its startup is left to
     // finish.
     if (peerOptionsOf(this.#config) !== null) {
-      this.#stop.abort(new KafkaError("NOT_CONTROLLER", "the node is shutting down"));
+      this.#stop.abort(new KafkaError("NOT_CONTROLLER", "The node is shutting down"));
     }
     this.#closing ??= this.#close();
     return this.#closing;
@@ -449,7 +452,7 @@ class NodeBroker implements Broker {
       await close().catch((error: unknown) => failures.push(error));
     }
     if (failures.length > 0)
-      throw new AggregateError(failures, "parts did not close as they should");
+      throw new AggregateError(failures, "Some broker components failed to close");
   }
 
   #onClose(close: () => Promise<void> | void): void {

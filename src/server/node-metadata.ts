@@ -99,7 +99,10 @@ export async function openNodeMetadata(
   onClose(() => metadata.close());
   if (peers !== null && options.quorum?.autoJoin === true) {
     const { controllerListenerName: name, nodeId } = options.quorum;
-    const endpoint = { name, ...must(peers.hello().address, "it listens for others") };
+    const endpoint = {
+      name,
+      ...must(peers.hello().address, "the peer listener must have an address"),
+    };
     const self = {
       nodeId,
       directoryId: metadataDirectory(logs).directoryId,
@@ -157,7 +160,7 @@ async function openPeers(
         // finished.
         serve: (request) =>
           node.metadata?.serve(request) ??
-          Promise.reject(new KafkaError("NOT_CONTROLLER", "this node is starting")),
+          Promise.reject(new KafkaError("NOT_CONTROLLER", "The node is starting")),
         brokerGone: (session) => node.metadata?.brokerGone(session),
       },
     },
@@ -219,8 +222,14 @@ async function openRaft(
 }
 
 function metadataDirectory(logs: LogManager) {
-  const { path, directoryId } = must(logs.directories[0], "there is a log directory");
-  return { path, directoryId: must(directoryId, "the first directory is usable") };
+  const { path, directoryId } = must(
+    logs.directories[0],
+    "at least one log directory must be configured",
+  );
+  return {
+    path,
+    directoryId: must(directoryId, "the first log directory must have a directory id"),
+  };
 }
 
 /** Returns a voter's address from the current voter set, or null if it is unknown. */

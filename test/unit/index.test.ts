@@ -10,7 +10,7 @@ function settings(folder: string, listeners = "PLAINTEXT://127.0.0.1:0") {
   return { "log.dirs": folder, listeners, "offsets.topic.num.partitions": 1 };
 }
 
-test("a broker runs inside another program, stops twice, and starts again on what it left", async () => {
+test("an embedded broker can be closed twice and restarted on the same data", async () => {
   await withTemporaryFolder(async (folder) => {
     for (const expected of [["mine"], ["mine"]]) {
       const broker = await createBroker({ settings: settings(folder) });
@@ -26,14 +26,14 @@ test("a broker runs inside another program, stops twice, and starts again on wha
   });
 });
 
-test("a start that fails says why and leaves the directory free", async () => {
+test("a failed startup reports the cause and releases the log directory", async () => {
   const taken = createServer().listen(0, "127.0.0.1");
   await once(taken, "listening");
   const { port } = taken.address() as AddressInfo;
   try {
     await withTemporaryFolder(async (folder) => {
       const failed = createBroker({ settings: settings(folder, `PLAINTEXT://127.0.0.1:${port}`) });
-      await expect(failed).rejects.toThrow(`127.0.0.1:${port} is in use`);
+      await expect(failed).rejects.toThrow(`127.0.0.1:${port}: the address is already in use`);
       const broker = await createBroker({ settings: settings(folder) });
       await broker.close();
     });
@@ -42,9 +42,9 @@ test("a start that fails says why and leaves the directory free", async () => {
   }
 });
 
-test("settings that cannot be taken are refused with key and range", async () => {
+test("an invalid config is rejected with its key and valid range", async () => {
   await expect(createBroker({ settings: { "num.partitions": 0 } })).rejects.toThrow(
-    "num.partitions=0 (createBroker): must be a whole number from 1 to 2147483647",
+    "num.partitions=0 (createBroker): must be an integer from 1 to 2147483647",
   );
   expect(new KafkaError("NOT_LEADER_OR_FOLLOWER").retriable).toBe(true);
 });

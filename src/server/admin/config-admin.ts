@@ -164,7 +164,11 @@ export class ConfigAdmin {
     const results = committed.values();
     return resources.map(({ resourceType, resourceName }, index) => {
       const item = prepared[index];
-      if (item?.kind !== "answered") return must(results.next().value, "each has its answer");
+      if (item?.kind !== "answered")
+        return must(
+          results.next().value,
+          "the controller must return one result per forwarded resource",
+        );
       return {
         resourceType,
         resourceName,
@@ -197,7 +201,7 @@ export class ConfigAdmin {
       const options = { nodeId: this.#nodeId, validateOnly };
       const error = alterLoggers(logLevels, resource, options);
       if (error === null && !validateOnly) {
-        logger.warn({ levels: Object.fromEntries(logLevels?.all() ?? []) }, "log levels changed");
+        logger.warn({ levels: Object.fromEntries(logLevels?.all() ?? []) }, "Log levels changed");
       }
       return { kind: "answered", error };
     }
@@ -253,7 +257,7 @@ export class ConfigAdmin {
     const { logger } = this.#dependencies;
     for (const { resourceType, resourceName, configs } of resources) {
       const keys = configs.map(({ name }) => name);
-      logger.info({ resourceType, resourceName, keys }, "settings were changed by a client");
+      logger.info({ resourceType, resourceName, keys }, "Config altered by a client");
       if (resourceType !== BROKER_RESOURCE) continue;
       for (const key of keys) {
         const { doc = "" } = specOf(key) ?? {};

@@ -107,7 +107,7 @@ function checkKeysAreSupported(settings: LayeredConfig, next: ConfigLayer): stri
     (key) => next.has(key) && next.get(key) !== settings.text(key),
   );
   if (moved === undefined) return null;
-  return `${moved} cannot be changed while this broker runs: change its properties and restart it`;
+  return `Cannot update ${moved} dynamically: change it in the properties file and restart the broker`;
 }
 
 /** Checks constraints that involve several keys, with Kafka's messages. */

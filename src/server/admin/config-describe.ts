@@ -156,7 +156,7 @@ export function resourceLimiter(
     const isTopic = resource.resourceType === TOPIC_RESOURCE;
     if (!isTopic) nonTopicCount += 1;
     if (!isTopic && nonTopicCount > MAX_NON_TOPIC_RESOURCES) {
-      const message = `At most ${MAX_NON_TOPIC_RESOURCES} resources besides topics in one request.`;
+      const message = `A request may contain at most ${MAX_NON_TOPIC_RESOURCES} resources other than topics.`;
       return errorResult(resource, invalidRequest(message));
     }
     return first.get(keyOf(resource)) === index

@@ -93,14 +93,14 @@ export class Dispatcher {
     const { apiKey, apiVersion } = header;
     const served = this.#handlers.get(apiKey);
     if (served === undefined) {
-      throw new ProtocolError("unsupported-version", `API key ${apiKey} is not served`);
+      throw new ProtocolError("unsupported-version", `Unsupported API key ${apiKey}`);
     }
     const { handler, stats } = served;
     if (apiVersion < handler.minVersion || apiVersion > handler.maxVersion) {
       if (apiKey === APIS.apiVersions.key) return unsupportedApiVersions(handler, header);
       throw new ProtocolError(
         "unsupported-version",
-        `${handler.api.name} version ${apiVersion} is not served`,
+        `Unsupported ${handler.api.name} version ${apiVersion}`,
       );
     }
     stats.countRequest(apiVersion);
@@ -120,9 +120,15 @@ export class Dispatcher {
     const { apiKey, apiVersion, clientId } = header ?? {};
     const fields = { connectionId, clientHost, listenerName, apiKey, apiVersion, clientId };
     if (error instanceof ProtocolError && error.kind !== "not-encodable") {
-      this.#quietLogger.warn(fields, `closing a connection for a bad request: ${error.message}`);
+      this.#quietLogger.warn(
+        fields,
+        `Closing connection after an invalid request: ${error.message}`,
+      );
     } else {
-      this.#logger.error({ ...fields, error }, "closing a connection: its request failed");
+      this.#logger.error(
+        { ...fields, error },
+        "Closing connection after an unexpected error while handling a request",
+      );
     }
     return CLOSE;
   }

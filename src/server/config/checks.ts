@@ -25,7 +25,7 @@ export function validateValues(values: BrokerValues): BrokerValues {
   checkNotGreater(values, "log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms");
   for (const key of RETENTION_TIMES) {
     if (numberOf(values[key]) !== 0) continue;
-    throw new ConfigError(`${key}=0: must be 1 or more, or below 0 to keep records for ever`);
+    throw new ConfigError(`${key}=0: must be at least 1, or negative to retain records forever`);
   }
   parseIpOverrides(values["max.connections.per.ip.overrides"]);
   const checked = { ...values, "log.dirs": directoriesOf(values) };
@@ -41,14 +41,14 @@ export function checkDirectoriesNotEmpty(given: ReadonlyMap<string, Setting>): v
   const setting = given.get("log.dirs") ?? given.get("log.dir");
   if (setting === undefined || splitList(setting.value).length > 0) return;
   throw new ConfigError(
-    `${setting.key} (${setting.where}) is empty: name a directory for data, or take it out`,
+    `${setting.key} (${setting.where}) is empty. Set it to a data directory, or remove it to use the default.`,
   );
 }
 
 function checkNotGreater(values: BrokerValues, lower: ConfigKey, upper: ConfigKey): void {
   if ((numberOf(values[lower]) ?? 0) <= (numberOf(values[upper]) ?? 0)) return;
   throw new ConfigError(
-    `${lower}=${textOf(values, lower)} must not be above ${upper}=${textOf(values, upper)}`,
+    `${lower}=${textOf(values, lower)} must not be greater than ${upper}=${textOf(values, upper)}`,
   );
 }
 
@@ -70,10 +70,12 @@ function directoriesOf(values: BrokerValues): readonly string[] {
   const first = paths.indexOf(paths[second] ?? "");
   if (second >= 0) {
     const names = [...new Set([directories[first], directories[second]])].join(" and ");
-    throw new ConfigError(`log.dirs names ${names}, one directory twice: take one of them out`);
+    throw new ConfigError(
+      `log.dirs lists the same directory twice (${names}). Remove one of the entries.`,
+    );
   }
   if (directories.length === 0) {
-    throw new ConfigError("log.dirs is empty: name a directory for data");
+    throw new ConfigError("log.dirs is empty. Set it to a data directory.");
   }
   return directories;
 }
@@ -82,7 +84,7 @@ function checkMetadataDirectory(values: BrokerValues): void {
   const directory = values["metadata.log.dir"];
   if (directory === null || directory === values["log.dirs"][0]) return;
   throw new ConfigError(
-    `metadata.log.dir=${directory}: metadata lies in the first of log.dirs; ` +
-      `take it out, or put ${directory} first there`,
+    `metadata.log.dir=${directory}: the metadata log must be in the first directory of log.dirs. ` +
+      `Remove metadata.log.dir, or list ${directory} first in log.dirs.`,
   );
 }

@@ -32,7 +32,7 @@ export const BUILT_IN_CONFIG: readonly Setting[] = Object.entries({
   listeners: "PLAINTEXT://127.0.0.1:9092",
   "log.dirs": "./data/lone",
   "offsets.topic.replication.factor": "1",
-}).map(([key, value]) => ({ key, value, where: "built in" }));
+}).map(([key, value]) => ({ key, value, where: "built-in default" }));
 
 /** Reads a `.properties` file. Throws ConfigError if it cannot be read or parsed. */
 export function readPropertiesFile(path: string): readonly Setting[] {
@@ -48,7 +48,7 @@ export function readPropertiesFile(path: string): readonly Setting[] {
     }
     const code = error instanceof Error && "code" in error ? String(error.code) : "unreadable";
     throw new ConfigError(
-      `${path}: cannot be read (${code}); name a .properties file, or none for the built-in settings`,
+      `Cannot read ${path} (${code}). Pass the path of a .properties file, or no path to use the built-in defaults.`,
       { cause: error },
     );
   }
@@ -63,7 +63,9 @@ export function resolveConfig(settings: readonly Setting[], hostName = "localhos
   const given = collect(settings, notices);
   const nodeId = given.get("node.id");
   if (nodeId === undefined) {
-    throw new ConfigError("node.id is missing: add a line like node.id=1, unique for each node");
+    throw new ConfigError(
+      "node.id is required. Set it to a number that is unique in the cluster, for example node.id=1.",
+    );
   }
   checkDirectoriesNotEmpty(given);
   const values = Object.fromEntries(
@@ -137,8 +139,8 @@ function unifyNodeId(given: Map<string, Setting>): void {
   if (nodeId === undefined) given.set("node.id", brokerId);
   else if (nodeId.value !== brokerId.value) {
     throw new ConfigError(
-      `node.id=${nodeId.value} (${nodeId.where}) and broker.id=${brokerId.value} (${brokerId.where}) name ` +
-        "the same node: take broker.id out, or make them equal",
+      `node.id=${nodeId.value} (${nodeId.where}) conflicts with broker.id=${brokerId.value} (${brokerId.where}). ` +
+        "Remove broker.id, or set both to the same value.",
     );
   }
 }
@@ -147,7 +149,7 @@ function valueOf<T>(spec: ConfigSpec<T>, setting: Setting | undefined): T | null
   const text = setting?.value ?? spec.defaultText ?? spec.fallbackText;
   if (text === undefined) return null;
   try {
-    return spec.type.parse(setting?.key ?? "a default", text);
+    return spec.type.parse(setting?.key ?? "default value", text);
   } catch (error) {
     if (!(error instanceof ConfigValueError) || setting === undefined) throw error;
     throw new ConfigError(
@@ -160,7 +162,7 @@ function valueOf<T>(spec: ConfigSpec<T>, setting: Setting | undefined): T | null
 function rejectUnlessDisabled({ key, value, where }: Setting, spec?: ConfigSpec<unknown>): void {
   if (["", "false", "0", spec?.defaultText].includes(value)) return;
   throw new ConfigError(
-    `${key} (${where}) is not supported: take it out. It is refused rather than ignored because ` +
-      "it would change who may do what, or where data goes",
+    `${key} (${where}) is not supported. Remove it. The broker does not ignore this key, because ` +
+      "it affects security or where data is stored.",
   );
 }

@@ -38,8 +38,8 @@ export function parseIpOverrides(text: string): ReadonlyMap<string, number> {
       const count = item.slice(end + 1);
       if (address === null || !/^\d{1,9}$/.test(count)) {
         throw new ConfigError(
-          `${OVERRIDES_KEY}=${text}: must be addresses with counts, like 10.0.0.7:100,::1:20; ` +
-            `${item} is not one`,
+          `${OVERRIDES_KEY}=${text}: must be a list of address:count pairs, such as 10.0.0.7:100,::1:20; ` +
+            `"${item}" is invalid`,
         );
       }
       return [address, Number(count)];

@@ -30,27 +30,27 @@ export function describeDurability(settings: DurabilityConfig): string {
   const { flushMessages, flushMs, minInsyncReplicas, isPageCacheEmulated } = settings;
   const replicas =
     minInsyncReplicas === 1
-      ? "acks=all needs 1 replica"
-      : `acks=all needs ${minInsyncReplicas} replicas (all of them where a topic has fewer)`;
+      ? "acks=all requires 1 in-sync replica"
+      : `acks=all requires ${minInsyncReplicas} in-sync replicas (or all replicas, if a topic has fewer)`;
   const parts = [replicas, describeFlushMessages(flushMessages)];
   if (flushMs !== Infinity && flushMessages !== 1) {
-    parts.push(`what is acknowledged is synced within ${flushMs} ms (log.flush.interval.ms)`);
+    parts.push(`acknowledged records are fsynced within ${flushMs} ms (log.flush.interval.ms)`);
   }
   if (isPageCacheEmulated) {
     parts.push(
-      "kill -9 is a power cut: it loses what was not synced (holdfast.disk.page.cache=process)",
+      "kill -9 loses unsynced writes, like a power loss (holdfast.disk.page.cache=process)",
     );
   }
-  return `durability: ${parts.join("; ")}`;
+  return `Durability: ${parts.join("; ")}`;
 }
 
 function describeFlushMessages(flushMessages: number): string {
   if (flushMessages === Infinity) {
-    return "an ack does not wait for fsync (log.flush.interval.messages is off)";
+    return "acks do not wait for fsync (log.flush.interval.messages is not set)";
   }
   if (flushMessages === 1) return "every ack waits for fsync (log.flush.interval.messages=1)";
   return (
-    `at most ${flushMessages - 1} acknowledged records of a partition are not yet synced ` +
+    `up to ${flushMessages - 1} acknowledged records per partition may not be fsynced yet ` +
     `(log.flush.interval.messages=${flushMessages})`
   );
 }

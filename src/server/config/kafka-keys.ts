@@ -20,7 +20,7 @@ import {
  * it to a keys-*.ts file and document it.
  */
 
-const THREADS = keys("one event loop does what Kafka has threads for", {
+const THREADS = keys("Holdfast uses one event loop instead of Kafka's thread pools", {
   "background.threads": clusterWide(int(10, { min: 1 })),
   "group.coordinator.background.threads": int(2, { min: 1 }),
   "group.coordinator.threads": int(4, { min: 1 }),
@@ -35,7 +35,7 @@ const THREADS = keys("one event loop does what Kafka has threads for", {
 });
 
 const REQUEST_QUEUES = keys(
-  "requests wait without a purgatory, and are bounded by queued.max.request.bytes",
+  "Holdfast has no request queue or purgatory to tune; see queued.max.request.bytes",
   {
     "delete.records.purgatory.purge.interval.requests": int(1, {}),
     "fetch.purgatory.purge.interval.requests": int(1000, {}),
@@ -46,7 +46,7 @@ const REQUEST_QUEUES = keys(
   },
 );
 
-const QUORUM = keys("nodes talk to each other on streams of their own", {
+const QUORUM = keys("nodes communicate over gRPC streams, which do not use this config", {
   "controller.performance.always.log.threshold.ms": internal(long(2000, { min: 0 })),
   "controller.performance.sample.period.ms": internal(long(60000, { min: 100 })),
   "controller.quorum.append.linger.ms": int(25, { min: 0 }),
@@ -60,22 +60,25 @@ const QUORUM = keys("nodes talk to each other on streams of their own", {
   "socket.connection.setup.timeout.ms": long(10000, {}),
 });
 
-const REPLICATION = keys("followers are sent records as they come, on streams", {
-  "alter.log.dirs.replication.quota.window.num": int(11, { min: 1 }),
-  "alter.log.dirs.replication.quota.window.size.seconds": int(1, { min: 1 }),
-  "replica.fetch.backoff.ms": int(1000, { min: 0 }),
-  "replica.fetch.max.bytes": int(1048576, { min: 0 }),
-  "replica.fetch.min.bytes": int(1, {}),
-  "replica.fetch.response.max.bytes": int(10485760, { min: 0 }),
-  "replica.fetch.wait.max.ms": int(500, {}),
-  "replica.socket.receive.buffer.bytes": int(65536, {}),
-  "replica.socket.timeout.ms": int(30000, {}),
-  "replication.quota.window.num": int(11, { min: 1 }),
-  "replication.quota.window.size.seconds": int(1, { min: 1 }),
-});
+const REPLICATION = keys(
+  "leaders push records to followers over gRPC streams, so there are no replica fetchers",
+  {
+    "alter.log.dirs.replication.quota.window.num": int(11, { min: 1 }),
+    "alter.log.dirs.replication.quota.window.size.seconds": int(1, { min: 1 }),
+    "replica.fetch.backoff.ms": int(1000, { min: 0 }),
+    "replica.fetch.max.bytes": int(1048576, { min: 0 }),
+    "replica.fetch.min.bytes": int(1, {}),
+    "replica.fetch.response.max.bytes": int(10485760, { min: 0 }),
+    "replica.fetch.wait.max.ms": int(500, {}),
+    "replica.socket.receive.buffer.bytes": int(65536, {}),
+    "replica.socket.timeout.ms": int(30000, {}),
+    "replication.quota.window.num": int(11, { min: 1 }),
+    "replication.quota.window.size.seconds": int(1, { min: 1 }),
+  },
+);
 
 const METADATA_LOG = keys(
-  "metadata.log.max.record.bytes.between.snapshots says when the metadata log is cut",
+  "the metadata log is trimmed after each snapshot; see metadata.log.max.record.bytes.between.snapshots",
   {
     "internal.metadata.delete.delay.millis": internal(long(60000, {})),
     "internal.metadata.log.segment.bytes": internal(optionalInt({})),
@@ -87,7 +90,7 @@ const METADATA_LOG = keys(
   },
 );
 
-const METRICS = keys("metrics are not read this way", {
+const METRICS = keys("metrics are served in Prometheus format at holdfast.admin.address", {
   "kafka.metrics.polling.interval.secs": int(10, { min: 1 }),
   "kafka.metrics.reporters": list(""),
   "metric.reporters": clusterWide(list("org.apache.kafka.common.metrics.JmxReporter")),
@@ -97,7 +100,7 @@ const METRICS = keys("metrics are not read this way", {
   "telemetry.max.bytes": int(1048576, { min: 1 }),
 });
 
-const QUOTAS = keys("there are no quotas yet", {
+const QUOTAS = keys("quotas are not supported yet", {
   "controller.quota.window.num": int(11, { min: 1 }),
   "controller.quota.window.size.seconds": int(1, { min: 1 }),
   "quota.window.num": int(11, { min: 1 }),
@@ -108,7 +111,7 @@ const QUOTAS = keys("there are no quotas yet", {
   "remote.log.manager.fetch.quota.window.size.seconds": int(1, { min: 1 }),
 });
 
-const TRANSACTIONS = keys("transactions are not built yet", {
+const TRANSACTIONS = keys("transactions are not supported yet", {
   "add.partitions.to.txn.retry.backoff.max.ms": int(100, { min: 0 }),
   "add.partitions.to.txn.retry.backoff.ms": int(20, { min: 1 }),
   "transaction.abort.timed.out.transaction.cleanup.interval.ms": int(10000, { min: 1 }),
@@ -123,7 +126,7 @@ const TRANSACTIONS = keys("transactions are not built yet", {
   "transactional.id.expiration.ms": int(604800000, { min: 1 }),
 });
 
-const CONSUMER_GROUPS = keys("the new group protocol is not built yet", {
+const CONSUMER_GROUPS = keys("the KIP-848 consumer group protocol is not supported yet", {
   "group.consumer.assignment.interval.ms": clusterWide(int(1000, { min: 0 })),
   "group.consumer.assignors": list("uniform,range"),
   "group.consumer.heartbeat.interval.ms": int(5000, { min: 1 }),
@@ -150,7 +153,7 @@ const CONSUMER_GROUPS = keys("the new group protocol is not built yet", {
   ]),
 });
 
-const STREAMS_GROUPS = keys("streams groups are not built yet", {
+const STREAMS_GROUPS = keys("streams groups are not supported yet", {
   "group.streams.assignment.interval.ms": clusterWide(int(1000, { min: 0 })),
   "group.streams.heartbeat.interval.ms": int(5000, { min: 1 }),
   "group.streams.initial.rebalance.delay.ms": int(3000, { min: 0 }),
@@ -166,7 +169,7 @@ const STREAMS_GROUPS = keys("streams groups are not built yet", {
   "group.streams.session.timeout.ms": int(45000, { min: 1 }),
 });
 
-const SHARE_GROUPS = keys("share groups are not built yet", {
+const SHARE_GROUPS = keys("share groups are not supported yet", {
   "group.share.assignment.interval.ms": clusterWide(int(1000, { min: 0 })),
   "group.share.assignors": list("simple"),
   "group.share.delivery.count.limit": int(5, { min: 2, max: 10 }),
@@ -206,13 +209,13 @@ const SHARE_GROUPS = keys("share groups are not built yet", {
   "share.coordinator.write.timeout.ms": int(5000, { min: 1 }),
 });
 
-const TOKENS = keys("delegation tokens are not built yet", {
+const TOKENS = keys("delegation tokens are not supported yet", {
   "delegation.token.expiry.check.interval.ms": long(3600000, { min: 1 }),
   "delegation.token.expiry.time.ms": long(86400000, { min: 1 }),
   "delegation.token.max.lifetime.ms": long(604800000, { min: 1 }),
 });
 
-const REMOTE = keys("tiered storage is not built yet", {
+const REMOTE = keys("tiered storage is not supported yet", {
   "follower.fetch.last.tiered.offset.enable": clusterWide(boolean(false)),
   "log.local.retention.bytes": clusterWide(long(-2, { min: -2 })),
   "log.local.retention.ms": clusterWide(long(-2, { min: -2 })),
@@ -247,20 +250,20 @@ const REMOTE = keys("tiered storage is not built yet", {
   "remote.log.storage.manager.impl.prefix": string("rsm.config."),
 });
 
-const SOCKETS = keys("the operating system and Node decide", {
+const SOCKETS = keys("sockets use the defaults of Node.js and the operating system", {
   "connection.failed.authentication.delay.ms": int(100, { min: 0 }),
   "socket.listen.backlog.size": int(50, { min: 1 }),
   "socket.receive.buffer.bytes": int(102400, {}),
   "socket.send.buffer.bytes": int(102400, {}),
 });
 
-const COORDINATOR = keys("the group coordinator batches and reads by itself", {
+const COORDINATOR = keys("the group coordinator sizes its own batches and buffers", {
   "group.coordinator.append.linger.ms": int(-1, { min: -1 }),
   "group.coordinator.cached.buffer.max.bytes": clusterWide(int(1048588, { min: 524288 })),
   "offsets.load.buffer.size": int(5242880, { min: 1 }),
 });
 
-const LOG = keys("the log does it another way", {
+const LOG = keys("Holdfast's storage engine does not need this config", {
   "log.cleaner.io.buffer.load.factor": clusterWide(double(0.9, {})),
   "log.cleaner.io.buffer.size": clusterWide(int(524288, { min: 0 })),
   "log.dir.failure.timeout.ms": long(30000, { min: 1 }),
@@ -268,12 +271,12 @@ const LOG = keys("the log does it another way", {
   "producer.id.expiration.check.interval.ms": internal(int(600000, { min: 1 })),
 });
 
-const UNSTABLE = keys("there are no unstable versions here", {
+const UNSTABLE = keys("Holdfast has no unstable API or feature versions", {
   "unstable.api.versions.enable": internal(boolean(false)),
   "unstable.feature.versions.enable": internal(boolean(false)),
 });
 
-const OTHER_TUNING = keys("there is nothing here that it tunes", {});
+const OTHER_TUNING = keys("Holdfast has nothing that this config would tune", {});
 
 /** Every Kafka config that is accepted but has no effect, by key. */
 export const KEYS_WITHOUT_EFFECT: Readonly<Record<string, ConfigSpec<unknown>>> = {

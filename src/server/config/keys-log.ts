@@ -16,105 +16,157 @@ import { LONG_MAX_TEXT } from "./types.ts";
 // topic-config-keys.ts.
 
 export const TOPIC_KEYS = {
-  "auto.create.topics.enable": boolean(true, "Whether asking for a topic may create it."),
-  "delete.topic.enable": boolean(true, "Whether topics can be deleted."),
-  "num.partitions": int(1, { min: 1 }, "Partitions of a topic that does not say."),
-  "default.replication.factor": int(1, { min: 1, max: 32767 }, "Replicas of such a topic."),
+  "auto.create.topics.enable": boolean(
+    true,
+    "Whether a Metadata request for an unknown topic may create it.",
+  ),
+  "delete.topic.enable": boolean(true, "Whether clients may delete topics."),
+  "num.partitions": int(1, { min: 1 }, "The default number of partitions for a new topic."),
+  "default.replication.factor": int(
+    1,
+    { min: 1, max: 32767 },
+    "The default replication factor for a new topic.",
+  ),
   "min.insync.replicas": clusterWide(
-    int(1, { min: 1 }, "In-sync replicas without which acks=all is refused."),
+    int(
+      1,
+      { min: 1 },
+      "The minimum number of in-sync replicas required to accept a write with acks=all.",
+    ),
   ),
   "unclean.leader.election.enable": clusterWide(
     boolean(
       false,
-      "Whether a replica that lags may lead when no other is left, which loses acknowledged data.",
+      "Whether an out-of-sync replica may become leader when no in-sync replica is available. This can lose acknowledged records.",
     ),
   ),
   "message.max.bytes": clusterWide(
-    int(1048588, { min: 0 }, "The largest record batch that is taken."),
+    int(1048588, { min: 0 }, "The maximum size of a record batch, after compression."),
   ),
   "compression.type": clusterWide(
     oneOf(
       "producer",
       ["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"],
-      "How batches are kept: as they were sent (producer), or all in one way.",
+      "The codec with which batches are stored. The value producer keeps the codec that the producer used.",
     ),
   ),
   "compression.gzip.level": clusterWide(
-    int(-1, { min: 1, max: 9, or: -1 }, "Then: how hard gzip tries."),
+    int(
+      -1,
+      { min: 1, max: 9, or: -1 },
+      "The compression level used when compression.type is gzip.",
+    ),
   ),
   "compression.lz4.level": clusterWide(
-    int(9, { min: 1, max: 17 }, "Read, for Kafka's sake: there is one level of lz4 here."),
+    int(
+      9,
+      { min: 1, max: 17 },
+      "Accepted for compatibility with Kafka, but ignored: Holdfast's lz4 has a single level.",
+    ),
   ),
   "compression.zstd.level": clusterWide(
-    int(3, { min: -131072, max: 22 }, "Then: how hard zstd tries."),
+    int(3, { min: -131072, max: 22 }, "The compression level used when compression.type is zstd."),
   ),
-  "fetch.max.bytes": int(57671680, { min: 1024 }, "The most that one Fetch answers."),
+  "fetch.max.bytes": int(
+    57671680,
+    { min: 1024 },
+    "The maximum number of bytes returned for one Fetch request, whatever the client asks for.",
+  ),
   "producer.id.expiration.ms": clusterWide(
-    int(86400000, { min: 1 }, "How long an idle idempotent producer is remembered."),
+    int(
+      86400000,
+      { min: 1 },
+      "How long a partition keeps the state of an idempotent producer after its last write.",
+    ),
   ),
 } as const;
 
 export const LOG_KEYS = {
-  "log.segment.bytes": clusterWide(int(1073741824, { min: 1048576 }, "A segment file's size.")),
-  "log.roll.ms": clusterWide(optionalLong({ min: 1 }, "A segment's age; default: log.roll.hours.")),
-  "log.roll.hours": int(168, { min: 1 }, "The same in hours."),
+  "log.segment.bytes": clusterWide(
+    int(1073741824, { min: 1048576 }, "The maximum size of a log segment file."),
+  ),
+  "log.roll.ms": clusterWide(
+    optionalLong(
+      { min: 1 },
+      "The maximum age of the active segment before a new one is rolled. If not set, log.roll.hours is used.",
+    ),
+  ),
+  "log.roll.hours": int(
+    168,
+    { min: 1 },
+    "The maximum age of the active segment, in hours. Used if log.roll.ms is not set.",
+  ),
   "log.roll.jitter.ms": clusterWide(
     optionalLong(
       { min: 0 },
-      "Each segment's age is shortened by a random part of this; default: log.roll.jitter.hours.",
+      "The maximum random jitter subtracted from the segment roll time. If not set, log.roll.jitter.hours is used.",
     ),
   ),
-  "log.roll.jitter.hours": int(0, { min: 0 }, "The same in hours."),
-  "log.index.interval.bytes": clusterWide(
-    int(4096, { min: 0 }, "Bytes of log for each index entry."),
+  "log.roll.jitter.hours": int(
+    0,
+    { min: 0 },
+    "The maximum segment roll jitter, in hours. Used if log.roll.jitter.ms is not set.",
   ),
-  "log.index.size.max.bytes": clusterWide(int(10485760, { min: 4 }, "An index file's size.")),
+  "log.index.interval.bytes": clusterWide(
+    int(4096, { min: 0 }, "The number of log bytes between entries in the offset index."),
+  ),
+  "log.index.size.max.bytes": clusterWide(
+    int(10485760, { min: 4 }, "The maximum size of a segment's index file."),
+  ),
   "log.flush.interval.messages": clusterWide(
     long(
       LONG_MAX_TEXT,
       { min: 1 },
-      "Sync after so many records. 1: every acknowledgement waits for the disk.",
+      "The number of records after which a partition is fsynced. With 1, every acknowledgement waits for an fsync.",
     ),
   ),
   "log.flush.interval.ms": clusterWide(
     optionalLong(
       { min: 0 },
-      "Sync so long after the first unsynced byte; default: log.flush.scheduler.interval.ms.",
+      "The maximum time that a record stays in a log before it is fsynced. If not set, log.flush.scheduler.interval.ms is used.",
     ),
   ),
   "log.flush.scheduler.interval.ms": long(
     LONG_MAX_TEXT,
     { min: 0 },
-    "Only the default of log.flush.interval.ms: a timer of its own replaces Kafka's scheduler.",
+    "The default for log.flush.interval.ms. It has no other effect, because each log has its own flush timer.",
   ),
   "log.preallocate": clusterWide(
     boolean(
       false,
-      "Where a count asks for syncs: write zeros ahead of the log's end, so that small batches sync faster.",
+      "Whether to write zeros ahead of the log end when log.flush.interval.messages is set, which can speed up the fsync of small batches.",
     ),
   ),
   "log.flush.offset.checkpoint.interval.ms": int(
     60000,
     { min: 0 },
-    "How often it is noted how far logs are synced, which a recovery starts from.",
+    "How often each log's recovery point is checkpointed. Recovery after a crash starts from that offset.",
   ),
   "replica.high.watermark.checkpoint.interval.ms": long(
     5000,
     { min: 1 },
-    "How often high watermarks and recovery points are noted.",
+    "How often high watermarks and recovery points are checkpointed to disk.",
   ),
   "log.message.timestamp.type": clusterWide(
     oneOf(
       "CreateTime",
       ["CreateTime", "LogAppendTime"],
-      "Whose clock stamps records: the producer's or the broker's.",
+      "Whether a record's timestamp is set by the producer (CreateTime) or by the broker (LogAppendTime).",
     ),
   ),
   "log.message.timestamp.before.max.ms": clusterWide(
-    long(LONG_MAX_TEXT, { min: 0 }, "How far a record's time may lie in the past."),
+    long(
+      LONG_MAX_TEXT,
+      { min: 0 },
+      "How far a CreateTime timestamp may be behind the broker's clock before the record is rejected.",
+    ),
   ),
   "log.message.timestamp.after.max.ms": clusterWide(
-    long(3600000, { min: 0 }, "How far a record's time may lie in the future."),
+    long(
+      3600000,
+      { min: 0 },
+      "How far a CreateTime timestamp may be ahead of the broker's clock before the record is rejected.",
+    ),
   ),
 } as const;
 
@@ -122,64 +174,90 @@ export const RETENTION_KEYS = {
   "log.cleanup.policy": clusterWide(
     list(
       "delete",
-      "delete: old segments go; compact: the newest record of each key stays; or both.",
+      "The default cleanup policy: delete removes segments past the retention limits, and compact keeps the latest record for each key. Both may be listed.",
       ["compact", "delete"],
     ),
   ),
   "log.retention.ms": clusterWide(
     optionalLong(
       { min: -1 },
-      "How long records are kept, by the newest time in a segment; -1: for ever.",
+      "How long a segment is retained after its newest timestamp, or -1 for no limit. If not set, log.retention.minutes is used.",
     ),
   ),
-  "log.retention.minutes": optionalInt({}, "The same in minutes."),
-  "log.retention.hours": int(168, {}, "The same in hours."),
+  "log.retention.minutes": optionalInt(
+    {},
+    "The retention time in minutes. Used if log.retention.ms is not set.",
+  ),
+  "log.retention.hours": int(
+    168,
+    {},
+    "The retention time in hours. Used if neither log.retention.ms nor log.retention.minutes is set.",
+  ),
   "log.retention.bytes": clusterWide(
-    long(-1, { min: -1 }, "How much of a partition is kept; -1: all."),
+    long(
+      -1,
+      { min: -1 },
+      "The maximum size of a partition before its oldest segments are deleted, or -1 for no limit.",
+    ),
   ),
   "log.retention.check.interval.ms": long(
     300000,
     { min: 1 },
-    "How often it is looked for segments that may go.",
+    "How often logs are checked for segments that are past the retention limits.",
   ),
   "log.initial.task.delay.ms": internal(
-    long(30000, { min: 0 }, "How long after the start that, and compaction, begin."),
+    long(30000, { min: 0 }, "The delay after startup before retention and compaction first run."),
   ),
   "log.segment.delete.delay.ms": clusterWide(
     long(
       60000,
       { min: 0 },
-      "How long the files of a segment that went stay, renamed, for those who still read them.",
+      "How long the files of a deleted segment stay on disk, so that reads in progress can finish.",
     ),
   ),
-  "log.cleaner.enable": boolean(true, "Whether compacted topics are compacted."),
+  "log.cleaner.enable": boolean(
+    true,
+    "Whether the log cleaner runs. If false, topics with cleanup.policy=compact are never compacted.",
+  ),
   "log.cleaner.backoff.ms": clusterWide(
-    long(15000, { min: 0 }, "How long compaction rests with nothing to do."),
+    long(15000, { min: 0 }, "How long the log cleaner sleeps when no log needs compaction."),
   ),
   "log.cleaner.dedupe.buffer.size": clusterWide(
-    long(134217728, { min: 1048576 }, "Memory for the keys of one round of compaction."),
+    long(
+      134217728,
+      { min: 1048576 },
+      "The memory available for the key-to-offset map of one compaction pass.",
+    ),
   ),
   "log.cleaner.io.max.bytes.per.second": clusterWide(
-    double(Number.MAX_VALUE, { min: 0 }, "How much compaction reads and writes."),
+    double(
+      Number.MAX_VALUE,
+      { min: 0 },
+      "The limit on the log cleaner's combined read and write rate, in bytes per second.",
+    ),
   ),
   "log.cleaner.min.cleanable.ratio": clusterWide(
     double(
       0.5,
       { min: 0, max: 1 },
-      "The part of a log that is not compacted yet from which on it is.",
+      "The minimum fraction of a log that must be uncompacted before the log is compacted.",
     ),
   ),
   "log.cleaner.delete.retention.ms": clusterWide(
     long(
       86400000,
       { min: 0 },
-      "How long a deletion (a null value) can still be read after compaction.",
+      "How long a tombstone (a record with a null value) stays readable after compaction.",
     ),
   ),
   "log.cleaner.min.compaction.lag.ms": clusterWide(
-    long(0, { min: 0 }, "Younger records are not compacted."),
+    long(0, { min: 0 }, "The minimum age of a record before it may be compacted."),
   ),
   "log.cleaner.max.compaction.lag.ms": clusterWide(
-    long(LONG_MAX_TEXT, { min: 1 }, "Older records are, whatever the ratio."),
+    long(
+      LONG_MAX_TEXT,
+      { min: 1 },
+      "The maximum time that a record stays uncompacted, regardless of log.cleaner.min.cleanable.ratio.",
+    ),
   ),
 } as const;

@@ -24,100 +24,151 @@ export const RACK_AWARE_SELECTOR = "org.apache.kafka.common.replica.RackAwareRep
 
 export const NODE_KEYS = {
   "node.id": withoutDefault(
-    int(1, { min: 0 }, "This node's number, unique in the cluster and never changed."),
+    int(
+      1,
+      { min: 0 },
+      "The id of this node. Required. It must be unique in the cluster and must never change.",
+    ),
   ),
-  "broker.id": int(-1, {}, "Kafka's older name of node.id; where both are set they must agree."),
+  "broker.id": int(-1, {}, "The older name of node.id. If both are set, they must be equal."),
   "process.roles": withoutDefault(
-    list("broker,controller", "What this process is.", ["broker", "controller"]),
+    list(
+      "broker,controller",
+      "The roles of this node: broker, controller, or both. If not set, the node has both.",
+      ["broker", "controller"],
+    ),
   ),
-  "log.dir": list("/tmp/kafka-logs", "Where data lies, unless log.dirs is set."),
+  "log.dir": list("/tmp/kafka-logs", "The data directory. Used if log.dirs is not set."),
   "log.dirs": withoutDefault(
-    list("", "Directories for data, over which partitions are spread; default: log.dir."),
+    list(
+      "",
+      "The data directories, across which partitions are spread. If not set, log.dir is used.",
+    ),
   ),
   "broker.heartbeat.interval.ms": int(
     2000,
     { min: 1 },
-    "How often this broker tells the controller that it is alive.",
+    "How often the broker sends a heartbeat to the active controller.",
   ),
   "broker.session.timeout.ms": int(
     9000,
     { min: 1 },
-    "A broker that the controller has not heard of for so long is fenced. Among several nodes at least 2000 more than " +
-      "the interval.",
+    "How long the controller waits for a heartbeat before it fences a broker. In a multi-node cluster it must exceed " +
+      "broker.heartbeat.interval.ms by at least 2000.",
   ),
   "controlled.shutdown.enable": boolean(
     true,
-    "Whether a broker that stops first lets others lead what it leads.",
+    "Whether the broker moves its partition leaderships to other brokers before it shuts down.",
   ),
   "auto.leader.rebalance.enable": boolean(
     true,
-    "Whether the controller gives partitions back to their first replicas.",
+    "Whether the controller periodically moves leadership back to each partition's preferred replica.",
   ),
-  "leader.imbalance.check.interval.seconds": long(300, { min: 1 }, "How often it looks for that."),
+  "leader.imbalance.check.interval.seconds": long(
+    300,
+    { min: 1 },
+    "How often the controller checks for partitions that are not led by their preferred replica.",
+  ),
   "unclean.leader.election.interval.ms": internal(
-    long(300000, { min: 1 }, "How often it looks for unclean elections that are allowed."),
+    long(
+      300000,
+      { min: 1 },
+      "How often the controller attempts unclean elections for leaderless partitions that allow them.",
+    ),
   ),
-  "broker.rack": optionalString("The rack or zone of this node, told to clients."),
+  "broker.rack": optionalString(
+    "The rack or availability zone of this broker, as reported to clients.",
+  ),
   "replica.selector.class": optionalOneOf(
     [RACK_AWARE_SELECTOR],
-    "Where consumers read that name their client.rack: from a follower in their rack that is in sync (KIP-392), " +
-      "if there is one. Left out: from leaders.",
+    "Set this to let a consumer with client.rack fetch from an in-sync follower in the same rack (KIP-392). " +
+      "If not set, consumers always fetch from the leader.",
   ),
-  "metadata.log.dir": optionalString("Where the metadata log lies: the first of log.dirs."),
+  "metadata.log.dir": optionalString(
+    "The directory of the metadata log. If set, it must be the first directory in log.dirs.",
+  ),
 } as const;
 
 export const LISTENER_KEYS = {
   listeners: perBroker(
-    list("PLAINTEXT://:9092", "NAME://host:port to listen on; no host: every address."),
+    list(
+      "PLAINTEXT://:9092",
+      "The addresses to listen on, as NAME://host:port. An empty host binds all interfaces.",
+    ),
   ),
   "advertised.listeners": withoutDefault(
-    list("", "The same as clients shall reach them; default: listeners."),
+    list(
+      "",
+      "The addresses that clients and other nodes use to reach this node, as NAME://host:port. If not set, listeners is used.",
+    ),
   ),
   "listener.security.protocol.map": perBroker(
     string(
       "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT",
-      "The security protocol of each listener name: PLAINTEXT, or for controllers SSL.",
+      "The security protocol of each listener, as NAME:PROTOCOL. Client listeners must use PLAINTEXT; the controller listener may also use SSL.",
     ),
   ),
-  "inter.broker.listener.name": optionalString("The listener that other brokers use."),
+  "inter.broker.listener.name": optionalString(
+    "The listener whose host a broker-only node uses for traffic between nodes, unless holdfast.peer.listener is set. If not set, the first client listener is used.",
+  ),
   "security.inter.broker.protocol": oneOf(
     "PLAINTEXT",
     ["PLAINTEXT"],
-    "The protocol that other brokers use.",
+    "The security protocol of the inter-broker listener. To encrypt traffic between nodes, use SSL on the controller listener instead.",
   ),
   "controller.listener.names": withoutDefault(
-    list("", "Listeners for controllers. A lone node opens none."),
+    list(
+      "",
+      "The names of the controller listeners. All traffic between nodes uses the first. A single-node cluster does not open them.",
+    ),
   ),
 } as const;
 
 export const CONNECTION_KEYS = {
-  "socket.request.max.bytes": int(104857600, { min: 1 }, "The largest request that is read."),
+  "socket.request.max.bytes": int(
+    104857600,
+    { min: 1 },
+    "The maximum size of a request. A larger request closes the connection.",
+  ),
   "max.connections": clusterWide(
     int(
       2147483647,
       { min: 0 },
-      "Connections at a time; never more than half of the files that the process may open.",
+      "The maximum number of client connections. It is also capped at half of the process's open-file limit.",
     ),
   ),
-  "max.connections.per.ip": clusterWide(int(2147483647, { min: 0 }, "The same from one address.")),
+  "max.connections.per.ip": clusterWide(
+    int(2147483647, { min: 0 }, "The maximum number of connections from one IP address."),
+  ),
   "max.connections.per.ip.overrides": clusterWide(
-    string("", "The same for single addresses: address:count, between commas."),
+    string(
+      "",
+      "Overrides of max.connections.per.ip for individual IP addresses, as a comma-separated list of address:count.",
+    ),
   ),
   "max.connection.creation.rate": clusterWide(
-    int(2147483647, { min: 0 }, "New connections a second; those above wait, or are refused."),
+    int(
+      2147483647,
+      { min: 0 },
+      "The maximum number of new connections per second. Excess connections are delayed for up to 5 seconds, and rejected beyond that.",
+    ),
   ),
-  "connections.max.idle.ms": long(600000, {}, "A connection that is silent for longer is closed."),
+  "connections.max.idle.ms": long(
+    600000,
+    {},
+    "How long a connection may be idle before the broker closes it.",
+  ),
   "max.incremental.fetch.session.cache.slots": int(
     1000,
     { min: 0 },
-    "Fetch sessions that are kept (KIP-227); without one, each Fetch names all its partitions.",
+    "The maximum number of incremental fetch sessions (KIP-227). A consumer without a session lists all of its partitions in every Fetch request.",
   ),
   "queued.max.request.bytes": withKafkaDefault(
     "-1",
     long(
       268435456,
       { min: -1 },
-      "Bytes of requests in work on this node before it stops reading. -1: no limit, as in Kafka.",
+      "The memory budget for in-flight requests and unsent responses. The broker stops reading requests while it is exceeded. Use -1 for no limit.",
     ),
   ),
 } as const;
@@ -125,26 +176,38 @@ export const CONNECTION_KEYS = {
 export const HOLDFAST_KEYS = {
   "holdfast.admin.address": string(
     "127.0.0.1:9644",
-    "host:port for /livez, /readyz and /metrics, open to all who reach it; empty: none.",
+    "The host:port of the HTTP server for /livez, /readyz and /metrics. It has no authentication. An empty value disables it.",
   ),
   "holdfast.disk.page.cache": oneOf(
     "os",
     ["os", "process"],
-    "process: unsynced writes live in this process, so that kill -9 loses them as a power cut does; SIGUSR2 " +
-      "kills it as on a machine that goes on.",
+    "Where unsynced writes are cached. With process, the broker emulates the page cache for fault testing: kill -9 then loses " +
+      "unsynced writes like a power loss, and SIGUSR2 simulates a process crash that keeps them.",
   ),
-  "holdfast.disk.page.cache.age.ms": long(30000, { min: 1 }, "Then: when they are written back."),
-  "holdfast.disk.page.cache.bytes": long(268435456, { min: 1048576 }, "Then: at most so many."),
+  "holdfast.disk.page.cache.age.ms": long(
+    30000,
+    { min: 1 },
+    "How long the emulated page cache holds unsynced data before writing it back. Applies if holdfast.disk.page.cache is process.",
+  ),
+  "holdfast.disk.page.cache.bytes": long(
+    268435456,
+    { min: 1048576 },
+    "The maximum size of the emulated page cache. Applies if holdfast.disk.page.cache is process.",
+  ),
   "holdfast.tail.cache.bytes": long(
     67108864,
     { min: 0 },
-    "Memory for the newest batches: consumers at the end of a log are served without a read.",
+    "The memory used to cache recently appended batches, so that reads near the log end do not touch the disk.",
   ),
   "holdfast.disk.faults": optionalString(
-    "A file of rules by which calls of the disk fail, for tests; read again at SIGHUP.",
+    "The path of a JSON file of disk faults to inject, for testing. The file is reloaded on SIGHUP.",
   ),
   "holdfast.peer.faults": optionalString(
-    "A file of nodes that do not hear each other, for tests; read again at SIGHUP.",
+    "The path of a JSON file of network partitions to inject between nodes, for testing. The file is reloaded on SIGHUP.",
   ),
-  "holdfast.log.level": oneOf("info", ["debug", "info", "warn", "error"], "What is logged."),
+  "holdfast.log.level": oneOf(
+    "info",
+    ["debug", "info", "warn", "error"],
+    "The minimum level of the messages that the broker logs.",
+  ),
 } as const;

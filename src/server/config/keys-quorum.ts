@@ -18,81 +18,84 @@ import { LONG_MAX_TEXT, type LongSetting } from "./types.ts";
 // Configs for the controller quorum, replication, and TLS between nodes.
 
 export const QUORUM_KEYS = {
-  "controller.quorum.voters": list("", "The controllers as id@host:port. A lone node needs none."),
+  "controller.quorum.voters": list(
+    "",
+    "The voters of the controller quorum, as id@host:port. Not needed for a single-node cluster.",
+  ),
   "controller.quorum.bootstrap.servers": list(
     "",
-    "Where all controllers are found, for a node that joins a cluster and is not told their ids.",
+    "The controller addresses, as host:port, through which this node discovers the quorum if controller.quorum.voters is not set.",
   ),
   "controller.quorum.election.timeout.ms": int(
     1000,
     { min: 1 },
-    "A voter that has asked for votes waits so long, and up to as much again.",
+    "How long a candidate waits for votes before the election fails. The actual wait is randomized up to twice this value.",
   ),
   "controller.quorum.election.backoff.max.ms": int(
     1000,
     { min: 0 },
-    "At most so long it then waits before it asks again.",
+    "The maximum delay between a failed election and the next attempt.",
   ),
   "controller.quorum.fetch.timeout.ms": int(
     2000,
     { min: 1 },
-    "Without an answer of the leader for so long a voter stands for election.",
+    "How long a voter waits for a fetch response from the quorum leader before it starts an election.",
   ),
   "controller.quorum.request.timeout.ms": int(
     2000,
     { min: 1 },
-    "A request between controllers that has no answer by then is sent again.",
+    "How long a node waits for the response to a quorum request before it retries.",
   ),
   "holdfast.recovery.wait.ms": long(
     30000,
     { min: -1 },
-    "Where all who were in sync came back from a crash, their logs are compared when all are there, or after so " +
-      "long (-1: never) among those that are.",
+    "After every in-sync replica of a partition has crashed, how long the controller waits for all of them to return before it " +
+      "elects the one with the most complete log among those available. Use -1 to wait indefinitely.",
   ),
   // In Kafka these three are dynamic-only, and DescribeConfigs lists them only when they are set.
   "leader.replication.throttled.rate": throttle(
-    "Bytes a second to followers that catch up, of the replicas in leader.replication.throttled.replicas (KIP-73).",
+    "The maximum rate, in bytes per second, at which this broker sends the replicas in leader.replication.throttled.replicas to followers that are catching up (KIP-73).",
   ),
   "follower.replication.throttled.rate": throttle(
-    "Bytes a second by which this node catches up, of the replicas in follower.replication.throttled.replicas.",
+    "The maximum rate, in bytes per second, at which this broker catches up on the replicas in follower.replication.throttled.replicas (KIP-73).",
   ),
   "replica.alter.log.dirs.io.max.bytes.per.second": throttle(
-    "Bytes a second that replicas take which move between log directories of this node, all together.",
+    "The maximum total rate, in bytes per second, at which replicas are moved between this broker's log directories.",
   ),
   "replica.lag.time.max.ms": long(
     30000,
     { min: 1 },
-    "A follower that has not had all that its leader had for so long leaves the ISR.",
+    "How long a follower may go without catching up to the leader's log end before it is removed from the ISR.",
   ),
   "controller.quorum.fetch.max.bytes": int(
     1048576,
     { min: 1 },
-    "So many bytes of the metadata log go in one message, one batch at least.",
+    "The maximum size of the metadata log records in one fetch response. At least one batch is always sent.",
   ),
   "controller.quorum.fetch.snapshot.max.bytes": int(
     1048576,
     { min: 1 },
-    "So many bytes of a snapshot go in one message.",
+    "The maximum size of one chunk of a metadata snapshot sent to another node.",
   ),
   "metadata.log.max.record.bytes.between.snapshots": long(
     20971520,
     { min: 1 },
-    "After so many bytes of the metadata log a snapshot is taken, and the log before it goes.",
+    "The number of bytes appended to the metadata log after which a snapshot is taken and older segments are deleted.",
   ),
   "metadata.log.max.snapshot.interval.ms": long(
     3600000,
     { min: 0 },
-    "The same after so long, if there is anything new; 0: time alone makes none.",
+    "The maximum time between metadata snapshots if the log has new records, or 0 to disable time-based snapshots.",
   ),
   "controller.quorum.auto.join.enable": boolean(
     false,
-    "Whether a controller that is no voter asks to become one.",
+    "Whether a controller that is not a voter automatically asks to join the voter set (KIP-853).",
   ),
   "holdfast.cluster.id": optionalString(
-    "The cluster's id, the same on each node; several voters need it. A directory keeps what it has.",
+    "The cluster id, with which empty log directories are formatted. It must be the same on every node, and is required to form a quorum of several voters.",
   ),
   "holdfast.peer.listener": optionalString(
-    "host:port for other nodes where this one is no controller; default: the inter-broker host, a free port.",
+    "The host:port on which a broker-only node accepts connections from other nodes. If not set, it uses the inter-broker listener's host and a free port.",
   ),
 } as const;
 
@@ -102,21 +105,41 @@ export const TLS_KEYS = {
     oneOf(
       "none",
       ["required", "requested", "none"],
-      "Nodes always ask each other for a certificate; clients have no TLS yet.",
+      "Accepted for compatibility with Kafka. With TLS, nodes always require each other's certificates; TLS for clients is not supported yet.",
     ),
   ),
-  "ssl.keystore.type": perBroker(string("JKS", "Between nodes: PEM.")),
+  "ssl.keystore.type": perBroker(
+    string(
+      "JKS",
+      "The format of ssl.keystore.location. It must be set to PEM, the only supported format.",
+    ),
+  ),
   "ssl.keystore.location": perBroker(
-    optionalString("A PEM file with this node's key and its chain of certificates."),
+    optionalString("The path of a PEM file with this node's private key and certificate chain."),
   ),
-  "ssl.keystore.key": perBroker(password("The key itself, in PEM form.")),
-  "ssl.keystore.certificate.chain": perBroker(password("Its certificates, in PEM form.")),
-  "ssl.key.password": perBroker(password("Opens the key, where it is encrypted.")),
-  "ssl.truststore.type": perBroker(string("JKS", "Between nodes: PEM.")),
+  "ssl.keystore.key": perBroker(
+    password("This node's private key in PEM format, as an alternative to ssl.keystore.location."),
+  ),
+  "ssl.keystore.certificate.chain": perBroker(
+    password(
+      "This node's certificate chain in PEM format, as an alternative to ssl.keystore.location.",
+    ),
+  ),
+  "ssl.key.password": perBroker(password("The password of the private key, if it is encrypted.")),
+  "ssl.truststore.type": perBroker(
+    string(
+      "JKS",
+      "The format of ssl.truststore.location. It must be set to PEM, the only supported format.",
+    ),
+  ),
   "ssl.truststore.location": perBroker(
-    optionalString("A PEM file with the authorities whose certificates are taken."),
+    optionalString("The path of a PEM file with the trusted CA certificates."),
   ),
-  "ssl.truststore.certificates": perBroker(password("The authorities themselves, in PEM form.")),
+  "ssl.truststore.certificates": perBroker(
+    password(
+      "The trusted CA certificates in PEM format, as an alternative to ssl.truststore.location.",
+    ),
+  ),
 } as const;
 
 /** Defines a dynamic rate limit in bytes per second, unlimited by default. */

@@ -59,8 +59,8 @@ export function resolveListeners(
     if (raw.controllerNames.includes(name)) continue;
     if (endPoints.some((endPoint) => endPoint.name === name)) continue;
     throw new ConfigError(
-      `advertised.listeners names ${name}, which is not among listeners: ` +
-        "give it a listener of the same name or take it out",
+      `advertised.listeners contains ${name}, which is not defined in listeners. ` +
+        "Add it to listeners, or remove it from advertised.listeners.",
     );
   }
   return endPoints.map((endPoint) => {
@@ -106,21 +106,21 @@ function clientEndPoints(raw: RawListenerConfig): readonly EndPoint[] {
   if (!raw.hasClients) return endPoints;
   if (endPoints.length === 0) {
     throw new ConfigError(
-      "listeners has none for clients: add one, as listeners=PLAINTEXT://127.0.0.1:9092",
+      "listeners contains no client listener. Add one, for example listeners=PLAINTEXT://127.0.0.1:9092.",
     );
   }
   for (const { name } of endPoints) {
     const protocol = protocols.get(name);
     if (protocol === undefined) {
       throw new ConfigError(
-        `listeners names ${name}, which has no security protocol: ` +
-          `add ${name}:PLAINTEXT to listener.security.protocol.map`,
+        `No security protocol is defined for listener ${name}. ` +
+          `Add ${name}:PLAINTEXT to listener.security.protocol.map.`,
       );
     }
     if (protocol !== "PLAINTEXT") {
       throw new ConfigError(
-        `listener ${name} asks for ${protocol}, which is not supported yet: ` +
-          `use PLAINTEXT (listener.security.protocol.map has ${name}:${protocol})`,
+        `Listener ${name} uses ${protocol}, which is not supported for clients yet. ` +
+          `Replace ${name}:${protocol} with ${name}:PLAINTEXT in listener.security.protocol.map.`,
       );
     }
   }
@@ -136,8 +136,8 @@ function parseProtocolMap(text: string): ReadonlyMap<string, string> {
       const protocol = match?.[2]?.toUpperCase();
       if (name === undefined || protocol === undefined || !known.includes(protocol)) {
         throw new ConfigError(
-          `listener.security.protocol.map has "${item}": ` +
-            `must be NAME:PROTOCOL with one of ${known.join(", ")}`,
+          `Invalid entry "${item}" in listener.security.protocol.map: ` +
+            `must be NAME:PROTOCOL, where PROTOCOL is one of ${known.join(", ")}`,
         );
       }
       return [name, protocol];
@@ -151,7 +151,7 @@ function parse(key: string, text: string): EndPoint {
   const port = Number(match?.[4]);
   if (name === undefined || !(port <= 65535)) {
     throw new ConfigError(
-      `${key} has "${text}": must be NAME://host:port, as PLAINTEXT://127.0.0.1:9092`,
+      `Invalid entry "${text}" in ${key}: must be NAME://host:port, for example PLAINTEXT://127.0.0.1:9092`,
     );
   }
   return { name: name.toUpperCase(), host: match?.[2] ?? match?.[3] ?? "", port };
@@ -160,21 +160,23 @@ function parse(key: string, text: string): EndPoint {
 function rejectDuplicates(key: string, endPoints: readonly EndPoint[], withPorts: boolean): void {
   const names = endPoints.map(({ name }) => name);
   const name = names.find((item, index) => names.indexOf(item) !== index);
-  if (name !== undefined) throw new ConfigError(`${key} has the name ${name} twice`);
+  if (name !== undefined)
+    throw new ConfigError(`${key} contains the listener name ${name} more than once`);
   if (!withPorts) return;
   const addresses = endPoints
     .filter(({ port }) => port !== 0)
     .map(({ host, port }) => `${host}:${port}`);
   const address = addresses.find((item, index) => addresses.indexOf(item) !== index);
-  if (address !== undefined) throw new ConfigError(`${key} has ${address} twice`);
+  if (address !== undefined)
+    throw new ConfigError(`${key} contains the address ${address} more than once`);
 }
 
 function notRoutable(endPoint: EndPoint, isBindAddress: boolean): ConfigError {
-  const remedy = `advertised.listeners=${endPoint.name}://<a name that clients can reach>:${endPoint.port}`;
+  const remedy = `advertised.listeners=${endPoint.name}://<reachable host>:${endPoint.port}`;
   return new ConfigError(
     isBindAddress
-      ? `listeners has ${endPoint.name}://${endPoint.host}:${endPoint.port}, and clients cannot be ` +
-          `told ${endPoint.host}: set ${remedy}`
-      : `advertised.listeners has ${endPoint.host}, which clients cannot reach: set ${remedy}`,
+      ? `Listener ${endPoint.name}://${endPoint.host}:${endPoint.port} needs an advertised address, because ` +
+          `clients cannot connect to ${endPoint.host}. Set ${remedy}.`
+      : `advertised.listeners contains ${endPoint.host}, which clients cannot connect to. Set ${remedy}.`,
   );
 }

@@ -38,14 +38,12 @@ export function overriddenConfigNotice(settings: LayeredConfig): string | null {
     const staticValue = others.find(({ source }) => source === CONFIG_SOURCES.staticBroker);
     if (effective === undefined || staticValue === undefined) return [];
     if (staticValue.name === key && staticValue.value === effective.value) return [];
-    return [
-      `${key}=${effective.value} overrules ${staticValue.name}=${staticValue.value} of the properties`,
-    ];
+    return [`${key}=${effective.value} overrides ${staticValue.name}=${staticValue.value}`];
   });
   if (overridden.length === 0) return null;
   return (
-    `set in the cluster's metadata: ${overridden.join("; ")} ` +
-    "(kafka-configs --entity-type brokers --alter changes it)"
+    `Dynamic configs take precedence over the static configuration: ${overridden.join("; ")}. ` +
+    "Use kafka-configs --entity-type brokers --alter to change them."
   );
 }
 
@@ -53,7 +51,7 @@ export function overriddenConfigNotice(settings: LayeredConfig): string | null {
 export function unknownKeyMessage({ key, where }: Setting): string {
   const nearest = nearestKey(key);
   const hint = nearest === null ? "" : `; did you mean ${nearest}?`;
-  return `${key} (${where}) is not a setting that this broker knows${hint}`;
+  return `Ignoring unknown config ${key} (${where})${hint}`;
 }
 
 /** Returns the known key with the most similar spelling, or null if none is close. */
@@ -84,7 +82,7 @@ function withoutEffect(given: ReadonlyMap<string, Setting>): readonly Notice[] {
 function unusedControllerListeners(values: BrokerValues): readonly Notice[] {
   return controllerEndPoints(rawListenerConfig(values)).map(({ name, host, port }) => ({
     level: "info",
-    message: `listener ${name}://${host}:${port} is not opened: a lone node needs no controller port`,
+    message: `Not opening controller listener ${name}://${host}:${port}: a single-node cluster does not need it`,
   }));
 }
 
@@ -99,8 +97,8 @@ function replicationFactors(values: BrokerValues): readonly Notice[] {
     notices.push({
       level: "warn",
       message:
-        `default.replication.factor=${topics}, and this is a lone node: a topic that does not name ` +
-        "its replicas is refused; set default.replication.factor=1",
+        `default.replication.factor=${topics} cannot be met by a single-node cluster, so creating a topic ` +
+        "without an explicit replication factor will fail. Set default.replication.factor=1.",
     });
   }
   const offsets = values["offsets.topic.replication.factor"];
@@ -108,8 +106,8 @@ function replicationFactors(values: BrokerValues): readonly Notice[] {
     notices.push({
       level: "warn",
       message:
-        `offsets.topic.replication.factor=${offsets}, and this is a lone node: consumer groups find ` +
-        "no coordinator unless __consumer_offsets is there; set offsets.topic.replication.factor=1",
+        `offsets.topic.replication.factor=${offsets} cannot be met by a single-node cluster, so consumer groups ` +
+        "will not work unless __consumer_offsets already exists. Set offsets.topic.replication.factor=1.",
     });
   }
   return notices;

@@ -82,9 +82,9 @@ export function configurationHelp(text = ""): string {
   const broker = [...allKeys()].filter(isPublic).map(([key, { updateMode, ...spec }]) => {
     return help(key, spec, updateMode === "read-only" ? "" : `, ${updateMode}`);
   });
-  const topics = TOPIC_CONFIG_KEYS.map((key) => help(key, TOPIC_CONFIGS[key], ", of a topic"));
+  const topics = TOPIC_CONFIG_KEYS.map((key) => help(key, TOPIC_CONFIGS[key], ", topic config"));
   const found = [...broker, ...topics].filter((lines) => lines.includes(text));
-  return found.length === 0 ? `no setting has "${text}" in its lines` : found.join("\n");
+  return found.length === 0 ? `No config matches "${text}"` : found.join("\n");
 }
 
 function help(

@@ -86,7 +86,8 @@ const ESCAPES: Readonly<Record<string, string>> = { t: "\t", n: "\n", r: "\r", f
 function unescape(text: string, line: number): string {
   return text.replace(/\\(u[0-9a-fA-F]{4}|.|$)/gs, (_all, code: string) => {
     if (code.length === 5) return String.fromCharCode(parseInt(code.slice(1), 16));
-    if (code === "u") throw new PropertiesError(line, "\\u needs four hexadecimal digits");
+    if (code === "u")
+      throw new PropertiesError(line, "\\u must be followed by four hexadecimal digits");
     return ESCAPES[code] ?? code;
   });
 }

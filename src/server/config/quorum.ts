@@ -38,13 +38,16 @@ export function votersOf(values: BrokerValues): readonly VoterAddress[] {
     const [, id = "", hostAndPort = ""] = /^(\d{1,10})@(.*)$/.exec(text) ?? [];
     const address = parseAddress(hostAndPort);
     if (id === "" || address === null) {
-      throw new ConfigError(`${key} has "${text}": must be id@host:port, as 1@localhost:9093`);
+      throw new ConfigError(
+        `Invalid entry "${text}" in ${key}: must be id@host:port, for example 1@localhost:9093`,
+      );
     }
     return { nodeId: Number(id), ...address };
   });
   const ids = voters.map(({ nodeId }) => nodeId);
   const repeated = ids.find((id, index) => ids.indexOf(id) !== index);
-  if (repeated !== undefined) throw new ConfigError(`${key} has the id ${repeated} twice`);
+  if (repeated !== undefined)
+    throw new ConfigError(`${key} contains node id ${repeated} more than once`);
   return voters;
 }
 
@@ -54,7 +57,9 @@ export function bootstrapOf(values: BrokerValues): readonly Address[] {
   return values[key].map((text) => {
     const address = parseAddress(text);
     if (address !== null) return address;
-    throw new ConfigError(`${key} has "${text}": must be host:port, as localhost:9093`);
+    throw new ConfigError(
+      `Invalid entry "${text}" in ${key}: must be host:port, for example localhost:9093`,
+    );
   });
 }
 
@@ -93,7 +98,9 @@ export function peerListenerOf(values: BrokerValues, hostName: string): Listener
   if (text === null) return { name: "PEER", host, port: 0, advertisedHost, advertisedPort: 0 };
   const address = parseAddress(text, true);
   if (address === null) {
-    throw new ConfigError(`holdfast.peer.listener=${text}: must be host:port, as 10.0.0.7:9094`);
+    throw new ConfigError(
+      `holdfast.peer.listener=${text}: must be host:port, for example 10.0.0.7:9094`,
+    );
   }
   const isWildcard = address.host === "" || WILDCARD_HOSTS.has(address.host);
   return {
@@ -126,8 +133,8 @@ export function checkQuorum(
   if (isSingleNodeCluster(values, hostName)) return;
   if (voters.length + bootstrap.length === 0) {
     throw new ConfigError(
-      `process.roles=${values["process.roles"].join(",")}: other nodes are needed, so say where ` +
-        "controllers are: controller.quorum.voters=1@host:9093,… or controller.quorum.bootstrap.servers",
+      `A node with process.roles=${values["process.roles"].join(",")} needs the addresses of the controllers. ` +
+        "Set controller.quorum.voters or controller.quorum.bootstrap.servers.",
     );
   }
   checkRoles(values, voters);
@@ -143,20 +150,20 @@ function checkRoles(values: BrokerValues, voters: readonly VoterAddress[]): void
   const [name] = raw.controllerNames;
   if (name === undefined) {
     throw new ConfigError(
-      "controller.listener.names is empty: name the listener by which controllers are reached, " +
-        "as controller.listener.names=CONTROLLER",
+      "controller.listener.names is required in a multi-node cluster. Set it to the name of the controller listener, " +
+        "for example controller.listener.names=CONTROLLER.",
     );
   }
   checkProtocol(raw.protocolMap, name);
   if (isController(values) && voters.length > 0 && !isVoter) {
     throw new ConfigError(
-      `process.roles=${roles}: node.id=${nodeId} must be among controller.quorum.voters=` +
+      `With process.roles=${roles}, node.id=${nodeId} must be listed in controller.quorum.voters=` +
         values["controller.quorum.voters"].join(","),
     );
   }
   if (!isController(values) && isVoter) {
     throw new ConfigError(
-      `process.roles=${roles}: node.id=${nodeId} must not be among controller.quorum.voters=` +
+      `With process.roles=${roles}, node.id=${nodeId} must not be listed in controller.quorum.voters=` +
         values["controller.quorum.voters"].join(","),
     );
   }
@@ -166,10 +173,11 @@ function checkRoles(values: BrokerValues, voters: readonly VoterAddress[]): void
 function checkProtocol(protocolMap: string, name: string): void {
   const protocol = protocolOf(protocolMap, name);
   if (protocol === "PLAINTEXT" || protocol === "SSL") return;
-  const problem = protocol === null ? "has no security protocol" : `asks for ${protocol}`;
+  const problem =
+    protocol === null ? "has no security protocol" : `uses ${protocol}, which is not supported`;
   throw new ConfigError(
-    `listener ${name} for controllers ${problem}: ` +
-      `add ${name}:PLAINTEXT or ${name}:SSL to listener.security.protocol.map`,
+    `Controller listener ${name} ${problem}. ` +
+      `Set ${name}:PLAINTEXT or ${name}:SSL in listener.security.protocol.map.`,
   );
 }
 
@@ -182,24 +190,24 @@ function checkListeners(values: BrokerValues): void {
   const text = endPoints.map(({ name }) => name).join(",");
   if (!isController(values) && controllerListeners.length > 0) {
     throw new ConfigError(
-      `process.roles=${roles}: listeners (${text}) must have none of controller.listener.names`,
+      `With process.roles=${roles}, listeners (${text}) must not contain a listener from controller.listener.names`,
     );
   }
   if (isController(values) && controllerListeners.length === 0) {
     throw new ConfigError(
-      `process.roles=${roles}: listeners (${text}) must have one of ` +
+      `With process.roles=${roles}, listeners (${text}) must contain a listener from ` +
         `controller.listener.names=${controllerNames.join(",")}`,
     );
   }
   if (!isBroker(values) && controllerListeners.length < endPoints.length) {
     throw new ConfigError(
-      `process.roles=${roles}: listeners (${text}) must have none but those of controller.listener.names`,
+      `With process.roles=${roles}, listeners (${text}) must contain only listeners from controller.listener.names`,
     );
   }
   if (isController(values) && values["holdfast.peer.listener"] !== null) {
     throw new ConfigError(
-      "holdfast.peer.listener is for nodes that are no controllers: take it out, as others reach " +
-        "this one by its listener for controllers",
+      "holdfast.peer.listener applies only to broker-only nodes. Remove it: other nodes reach " +
+        "a controller through its controller listener.",
     );
   }
 }
@@ -210,8 +218,8 @@ function checkHeartbeatInterval(values: BrokerValues): void {
   const sessionMs = values["broker.session.timeout.ms"];
   if (heartbeatMs <= sessionMs - LEASE_MARGIN_MS) return;
   throw new ConfigError(
-    `broker.heartbeat.interval.ms=${heartbeatMs} must be at least ${LEASE_MARGIN_MS} below ` +
-      `broker.session.timeout.ms=${sessionMs}: so long before its session ends a leader stops giving acks`,
+    `broker.heartbeat.interval.ms=${heartbeatMs} must be at least ${LEASE_MARGIN_MS} ms less than ` +
+      `broker.session.timeout.ms=${sessionMs}, or leaders would stop acknowledging writes between heartbeats`,
   );
 }
 
@@ -225,8 +233,8 @@ function rejectUnusedTls(values: BrokerValues, given: ReadonlyMap<string, Settin
     const setting = given.get(key);
     if (setting === undefined || isOff(setting.value, spec.defaultText)) continue;
     throw new ConfigError(
-      `${key} (${setting.where}) is supported only between nodes so far: take it out, or make the ` +
-        "listener for controllers SSL",
+      `${key} (${setting.where}) is set, but TLS is supported only on the controller listener. ` +
+        "Remove it, or map the controller listener to SSL in listener.security.protocol.map.",
     );
   }
 }
@@ -237,15 +245,18 @@ function isOff(text: string, defaultText: string | null): boolean {
 
 function controllerListener(values: BrokerValues, hostName: string): ListenerConfig {
   const raw = rawListenerConfig(values);
-  const listener = must(controllerEndPoints(raw)[0], "a controller listens for others");
+  const listener = must(
+    controllerEndPoints(raw)[0],
+    "a controller must have a controller listener",
+  );
   const advertisedAs =
     advertisedEndPoints(raw).find(({ name }) => name === listener.name) ??
     votersOf(values).find(({ nodeId }) => nodeId === values["node.id"]) ??
     listener;
   if (WILDCARD_HOSTS.has(advertisedAs.host)) {
     throw new ConfigError(
-      `listener ${listener.name} is open at every address, and other nodes cannot be told ` +
-        `${advertisedAs.host}: set advertised.listeners=${listener.name}://<a name that they can reach>:${advertisedAs.port}`,
+      `Controller listener ${listener.name} needs an advertised address, because other nodes cannot connect to ` +
+        `${advertisedAs.host}. Set advertised.listeners=${listener.name}://<reachable host>:${advertisedAs.port}.`,
     );
   }
   const advertisedHost = advertisedAs.host === "" ? hostName : advertisedAs.host;
@@ -258,7 +269,7 @@ function interBrokerListener(values: BrokerValues, hostName: string): ListenerCo
   const found = listeners.find(({ name }) => wanted === undefined || name === wanted);
   if (found !== undefined) return found;
   throw new ConfigError(
-    `inter.broker.listener.name=${wanted ?? ""} must be among listeners, and not for controllers`,
+    `inter.broker.listener.name=${wanted ?? ""} must name a listener in listeners that is not a controller listener`,
   );
 }
 

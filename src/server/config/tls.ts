@@ -22,14 +22,14 @@ export function peerTlsOf(values: BrokerValues): RpcTls | null {
   const authorities = trusted ?? certificates(readStore(values, "ssl.truststore.location"));
   if (key === undefined || chain === "") {
     throw new ConfigError(
-      "the listener for controllers is SSL, and this node has no certificate: set ssl.keystore.type=PEM " +
-        "and ssl.keystore.location, or ssl.keystore.key and ssl.keystore.certificate.chain",
+      "The controller listener uses SSL but no private key and certificate are configured. Set ssl.keystore.type=PEM " +
+        "and ssl.keystore.location, or set ssl.keystore.key and ssl.keystore.certificate.chain.",
     );
   }
   if (authorities === "") {
     throw new ConfigError(
-      "the listener for controllers is SSL, and this node trusts nobody: set ssl.truststore.type=PEM " +
-        "and ssl.truststore.location, or ssl.truststore.certificates",
+      "The controller listener uses SSL but no truststore is configured. Set ssl.truststore.type=PEM " +
+        "and ssl.truststore.location, or set ssl.truststore.certificates.",
     );
   }
   return { authorities, certificateChain: chain, privateKey: decryptKey(key, values) };
@@ -43,13 +43,15 @@ function readStore(
   const typeKey = key === "ssl.keystore.location" ? "ssl.keystore.type" : "ssl.truststore.type";
   if (path === null) return "";
   if (values[typeKey].toUpperCase() !== "PEM") {
-    throw new ConfigError(`${typeKey}=${values[typeKey]}: must be PEM, and ${key} such a file`);
+    throw new ConfigError(
+      `${typeKey}=${values[typeKey]} is not supported. Set it to PEM and point ${key} to a PEM file.`,
+    );
   }
   try {
     return readFileSync(path, "utf8");
   } catch (error) {
     const code = error instanceof Error && "code" in error ? String(error.code) : "unreadable";
-    throw new ConfigError(`${key}=${path} cannot be read (${code})`, { cause: error });
+    throw new ConfigError(`Cannot read ${key}=${path} (${code})`, { cause: error });
   }
 }
 
@@ -67,7 +69,7 @@ function decryptKey(key: string, values: BrokerValues): string {
     return createPrivateKey(options).export({ type: "pkcs8", format: "pem" }).toString();
   } catch (error) {
     throw new ConfigError(
-      "the key of ssl.keystore cannot be read: must be PEM, opened by ssl.key.password",
+      "Cannot load the private key from the keystore. It must be in PEM format and, if it is encrypted, ssl.key.password must be its password.",
       { cause: error },
     );
   }

@@ -87,7 +87,7 @@ export function doubleType(bounds: Bounds): ConfigType<number> {
       min === -Infinity
         ? "a number"
         : max === Infinity
-          ? `a number from ${min}`
+          ? `a number of at least ${min}`
           : `a number from ${min} to ${max}`,
     parse: (name, text) => {
       // Java's Double.parseDouble accepts a type suffix.
@@ -102,13 +102,13 @@ export function doubleType(bounds: Bounds): ConfigType<number> {
 }
 
 /** The config type for arbitrary strings. */
-export const STRING: ConfigType<string> = textType("string", "a text");
+export const STRING: ConfigType<string> = textType("string", "a string");
 
 /** The config type for Java class names. */
-export const CLASS: ConfigType<string> = textType("class", "the name of a class");
+export const CLASS: ConfigType<string> = textType("class", "a class name");
 
 /** The config type for secrets, whose values DescribeConfigs never returns. */
-export const PASSWORD: ConfigType<string> = textType("password", "a text");
+export const PASSWORD: ConfigType<string> = textType("password", "a string");
 
 export function oneOfType<const T extends string>(values: readonly T[]): ConfigType<T> {
   return {
@@ -145,8 +145,8 @@ export function listType<const T extends string = string>(
     kind: "list",
     allowed:
       values === undefined
-        ? "a list: items between commas, none empty"
-        : `a list of ${values.join(", ")}`,
+        ? "a comma-separated list without empty items"
+        : `a comma-separated list of ${values.join(", ")}`,
     parse: (name, text) => {
       const items = javaSplit(text);
       if (items.includes("")) {
@@ -209,7 +209,7 @@ function integerType(
   const extraValue = bounds.or === undefined ? "" : `, or ${bounds.or}`;
   return {
     kind,
-    allowed: `a whole number from ${bottom} to ${top}${extraValue}`,
+    allowed: `an integer from ${bottom} to ${top}${extraValue}`,
     parse: (name, text) => {
       const digits = text.trim();
       const exact = /^[+-]?\d+$/.test(digits) ? BigInt(digits.replace(/^\+/, "")) : null;

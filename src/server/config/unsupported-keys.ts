@@ -26,24 +26,27 @@ import {
  * or 0 is rejected.
  */
 
-const TLS = keys("between nodes it is as it is, and clients have no TLS yet", {
-  "ssl.allow.dn.changes": boolean(false),
-  "ssl.allow.san.changes": boolean(false),
-  "ssl.cipher.suites": perBroker(list("")),
-  "ssl.enabled.protocols": perBroker(list("TLSv1.2,TLSv1.3")),
-  "ssl.endpoint.identification.algorithm": perBroker(string("https")),
-  "ssl.engine.factory.class": perBroker(optionalClass()),
-  "ssl.keymanager.algorithm": perBroker(string("SunX509")),
-  "ssl.keystore.password": perBroker(password()),
-  "ssl.principal.mapping.rules": string("DEFAULT"),
-  "ssl.protocol": perBroker(string("TLSv1.3")),
-  "ssl.provider": perBroker(optionalString()),
-  "ssl.secure.random.implementation": perBroker(optionalString()),
-  "ssl.trustmanager.algorithm": perBroker(string("PKIX")),
-  "ssl.truststore.password": perBroker(password()),
-});
+const TLS = keys(
+  "TLS between nodes cannot be customized, and TLS for clients is not supported yet",
+  {
+    "ssl.allow.dn.changes": boolean(false),
+    "ssl.allow.san.changes": boolean(false),
+    "ssl.cipher.suites": perBroker(list("")),
+    "ssl.enabled.protocols": perBroker(list("TLSv1.2,TLSv1.3")),
+    "ssl.endpoint.identification.algorithm": perBroker(string("https")),
+    "ssl.engine.factory.class": perBroker(optionalClass()),
+    "ssl.keymanager.algorithm": perBroker(string("SunX509")),
+    "ssl.keystore.password": perBroker(password()),
+    "ssl.principal.mapping.rules": string("DEFAULT"),
+    "ssl.protocol": perBroker(string("TLSv1.3")),
+    "ssl.provider": perBroker(optionalString()),
+    "ssl.secure.random.implementation": perBroker(optionalString()),
+    "ssl.trustmanager.algorithm": perBroker(string("PKIX")),
+    "ssl.truststore.password": perBroker(password()),
+  },
+);
 
-const SASL = keys("SASL is not built yet", {
+const SASL = keys("SASL is not supported yet", {
   "connections.max.reauth.ms": long(0, {}),
   "sasl.client.callback.handler.class": optionalClass(),
   "sasl.enabled.mechanisms": perBroker(list("GSSAPI")),
@@ -100,22 +103,25 @@ const SASL = keys("SASL is not built yet", {
   "sasl.server.max.receive.size": int(524288, {}),
 });
 
-const OTHERS = keys("it is not built yet, and would change who may do what or where data goes", {
-  "alter.config.policy.class.name": optionalClass(),
-  "authorizer.class.name": string(""),
-  "client.quota.callback.class": optionalClass(),
-  "config.providers": clusterWide(list("")),
-  "cordoned.log.dirs": perBroker(list("")),
-  "create.topic.policy.class.name": optionalClass(),
-  "delegation.token.secret.key": password(),
-  "early.start.listeners": withoutDefault(list("")),
-  "principal.builder.class": perBroker(
-    className("org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"),
-  ),
-  "remote.log.storage.system.enable": boolean(false),
-  "security.providers": optionalString(),
-  "transaction.two.phase.commit.enable": boolean(false),
-});
+const OTHERS = keys(
+  "this feature is not supported yet, and it affects security or where data is stored",
+  {
+    "alter.config.policy.class.name": optionalClass(),
+    "authorizer.class.name": string(""),
+    "client.quota.callback.class": optionalClass(),
+    "config.providers": clusterWide(list("")),
+    "cordoned.log.dirs": perBroker(list("")),
+    "create.topic.policy.class.name": optionalClass(),
+    "delegation.token.secret.key": password(),
+    "early.start.listeners": withoutDefault(list("")),
+    "principal.builder.class": perBroker(
+      className("org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"),
+    ),
+    "remote.log.storage.system.enable": boolean(false),
+    "security.providers": optionalString(),
+    "transaction.two.phase.commit.enable": boolean(false),
+  },
+);
 
 const UNSUPPORTED_PREFIXES = ["ssl.", "sasl.", "listener.name."];
 
@@ -145,7 +151,7 @@ function keys(
   return Object.fromEntries(
     Object.entries(table).map(([key, spec]) => [
       key,
-      { ...spec, doc: `Refused unless it is left at its default: ${reason}.` },
+      { ...spec, doc: `Must keep its default: ${reason}.` },
     ]),
   );
 }

@@ -83,7 +83,10 @@ export class AdminHttp {
       throw error;
     }
     const bound = server.server.address();
-    assert(bound !== null && typeof bound === "object", "it listens on a port");
+    assert(
+      bound !== null && typeof bound === "object",
+      "the admin server must be bound to a TCP port",
+    );
     return new AdminHttp(server, bound.port);
   }
 
@@ -125,7 +128,12 @@ async function openProcessMetrics(clock: Clock): Promise<ProcessMetrics> {
         "kafka_network_socketserver_networkprocessoravgidle_percent",
         "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
       ]) {
-        text.single(name, "gauge", "Share of the time in which the event loop was idle.", idle);
+        text.single(
+          name,
+          "gauge",
+          "Fraction of time the event loop was idle since the previous scrape, from 0 to 1.",
+          idle,
+        );
       }
       return text.toString();
     },

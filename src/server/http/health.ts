@@ -30,9 +30,9 @@ export function healthChecks(parts: {
       name: "listeners",
       isHealthy: isServing && !isStopping,
       detail: isStopping
-        ? "The broker is stopping."
+        ? "The broker is shutting down."
         : isServing
-          ? "Requests are answered."
+          ? "The broker is serving requests."
           : "The broker is starting.",
     },
     parts.isBroker ? registrationCheck(parts.image, parts.nodeId) : quorumCheck(parts.controllerId),
@@ -42,8 +42,8 @@ export function healthChecks(parts: {
       isHealthy: offline.length < directories.length,
       detail:
         offline.length === 0
-          ? "All log directories take batches."
-          : `These log directories take no batches: ${offline.join(", ")}.`,
+          ? "All log directories are online."
+          : `Offline log directories: ${offline.join(", ")}.`,
     },
   ];
 }
@@ -55,10 +55,10 @@ function registrationCheck(image: MetadataImage | null, nodeId: number): HealthC
     isHealthy: registration?.isFenced === false,
     detail:
       registration === undefined
-        ? "The controller does not know this broker yet."
+        ? "The broker has not registered with the controller yet."
         : registration.isFenced
           ? "The broker is fenced."
-          : `The broker is registered in epoch ${registration.brokerEpoch}.`,
+          : `The broker is registered with broker epoch ${registration.brokerEpoch}.`,
   };
 }
 
@@ -69,7 +69,7 @@ function quorumCheck(controllerId: number | null): HealthCheck {
     isHealthy: controllerId !== null,
     detail:
       controllerId === null
-        ? "No active controller is known here."
+        ? "No active controller is known."
         : `Node ${controllerId} is the active controller.`,
   };
 }

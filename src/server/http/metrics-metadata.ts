@@ -27,11 +27,17 @@ export function metadataMetrics(text: MetricsText, parts: MetadataMetricsParts):
   if (parts.isController) controllerGauges(text, parts, image);
   if (!parts.isBroker) return;
   const prefix = "kafka_server_brokermetadatametrics_last_applied_record_";
-  text.single(`${prefix}offset`, "gauge", "Last record that is served here.", image.offset);
+  text.single(
+    `${prefix}offset`,
+    "gauge",
+    "Offset of the last metadata record applied on this broker.",
+    image.offset,
+  );
   text.single(`${prefix}lag_ms`, "gauge", LAG_HELP, lagMs(parts, image));
 }
 
-const LAG_HELP = "Age of the newest record that is committed, while it is not served here.";
+const LAG_HELP =
+  "Age in milliseconds of the newest committed metadata record, or 0 if this node has applied it.";
 
 function lagMs({ metadata, clock }: MetadataMetricsParts, image: MetadataImage): number {
   const { offset, timestampMs } = metadata.committed;
@@ -48,15 +54,27 @@ function controllerGauges(
   const fencedCount = [...image.brokers.values()].filter(({ isFenced }) => isFenced).length;
   const isActive = metadata.controllerId === nodeId ? 1 : 0;
   const gauges: readonly (readonly [string, string, number])[] = [
-    ["activecontrollercount", "Whether this node is the active controller.", isActive],
-    ["globaltopiccount", "Topics of the cluster.", image.topicsById.size],
-    ["globalpartitioncount", "Partitions of the cluster.", partitionCount],
-    ["offlinepartitionscount", "Partitions that nobody serves.", offlineCount],
-    ["preferredreplicaimbalancecount", "Not led by the first replica.", imbalancedCount],
+    ["activecontrollercount", "1 if this node is the active controller, otherwise 0.", isActive],
+    ["globaltopiccount", "Number of topics in the cluster.", image.topicsById.size],
+    ["globalpartitioncount", "Number of partitions in the cluster.", partitionCount],
+    ["offlinepartitionscount", "Number of partitions without an active leader.", offlineCount],
+    [
+      "preferredreplicaimbalancecount",
+      "Number of partitions whose leader is not the preferred replica.",
+      imbalancedCount,
+    ],
     ["activebrokercount", "Brokers.", image.brokers.size - fencedCount],
-    ["fencedbrokercount", "Fenced brokers.", fencedCount],
-    ["lastcommittedrecordoffset", "Last record that is committed.", metadata.committed.offset],
-    ["lastappliedrecordoffset", "Last record that is served here.", image.offset],
+    ["fencedbrokercount", "Number of fenced brokers.", fencedCount],
+    [
+      "lastcommittedrecordoffset",
+      "Offset of the last committed metadata record.",
+      metadata.committed.offset,
+    ],
+    [
+      "lastappliedrecordoffset",
+      "Offset of the last metadata record applied on this node.",
+      image.offset,
+    ],
     ["lastappliedrecordlagms", LAG_HELP, lagMs(parts, image)],
   ];
   for (const [name, help, value] of gauges) {
@@ -65,7 +83,7 @@ function controllerGauges(
   text.single(
     "kafka_controller_controllerstats_uncleanleaderelections_total",
     "counter",
-    "Elections of a leader that may lack what was committed.",
+    "Number of elections of a leader that may be missing committed records.",
     parts.uncleanLeaderElections(),
   );
 }

@@ -35,13 +35,25 @@ const QUANTILES = ["0.50", "0.75", "0.95", "0.98", "0.99", "0.999"] as const;
 
 /** Kafka's BrokerTopicMetrics, as [name, traffic counter, help text]. */
 const TOPIC_METRICS: readonly (readonly [string, keyof Traffic, string])[] = [
-  ["messagesin", "messagesIn", "Records that were appended."],
-  ["bytesin", "bytesIn", "Bytes of record batches that were appended."],
-  ["bytesout", "bytesOut", "Bytes of record batches that were fetched."],
-  ["totalproducerequests", "produceRequests", "Parts of Produce requests, one for each partition."],
-  ["failedproducerequests", "failedProduceRequests", "Those of them that were refused."],
-  ["totalfetchrequests", "fetchRequests", "Parts of Fetch requests, one for each partition."],
-  ["failedfetchrequests", "failedFetchRequests", "Those of them that were answered with an error."],
+  ["messagesin", "messagesIn", "Number of records appended by producers."],
+  ["bytesin", "bytesIn", "Bytes of record batches appended by producers."],
+  ["bytesout", "bytesOut", "Bytes of record batches fetched by consumers."],
+  [
+    "totalproducerequests",
+    "produceRequests",
+    "Number of Produce requests, counted once per partition.",
+  ],
+  [
+    "failedproducerequests",
+    "failedProduceRequests",
+    "Number of failed Produce requests, counted once per partition.",
+  ],
+  ["totalfetchrequests", "fetchRequests", "Number of Fetch requests, counted once per partition."],
+  [
+    "failedfetchrequests",
+    "failedFetchRequests",
+    "Number of failed Fetch requests, counted once per partition.",
+  ],
 ];
 
 /** The per-partition gauges, as [name, help text, value function]. */
@@ -50,18 +62,30 @@ const PARTITION_METRICS: readonly (readonly [
   string,
   (log: Log, partition: Partition) => number,
 ])[] = [
-  ["kafka_log_log_size", "Bytes of all segments.", (log) => log.sizeBytes],
+  [
+    "kafka_log_log_size",
+    "Total size of the partition's log segments, in bytes.",
+    (log) => log.sizeBytes,
+  ],
   ["kafka_log_log_numlogsegments", "Segments.", (log) => log.segmentBaseOffsets.length],
-  ["kafka_log_log_logstartoffset", "First offset.", (log) => log.logStartOffset],
-  ["kafka_log_log_logendoffset", "Next offset.", (log) => log.logEndOffset],
+  [
+    "kafka_log_log_logstartoffset",
+    "Offset of the first record in the log.",
+    (log) => log.logStartOffset,
+  ],
+  [
+    "kafka_log_log_logendoffset",
+    "Offset that the next appended record will get.",
+    (log) => log.logEndOffset,
+  ],
   [
     "holdfast_partition_high_watermark",
-    "End of what is committed.",
+    "High watermark: the offset after the last committed record.",
     (_log, partition) => partition.highWatermark,
   ],
   [
     "holdfast_partition_acked_unsynced_bytes",
-    "Bytes that were committed and that no sync has covered here: a power cut would take them.",
+    "Committed bytes that this broker has not fsynced yet and would lose in a power loss.",
     (_log, partition) => partition.ackedUnsyncedBytes,
   ],
 ];
@@ -148,13 +172,21 @@ export class BrokerMetrics {
         text.sample(`${prefix}requests_total`, count, { request, version });
       }
     }
-    text.family(`${prefix}errors_total`, "counter", "Error codes that were answered, NONE too.");
+    text.family(
+      `${prefix}errors_total`,
+      "counter",
+      "Number of error codes in responses, including NONE.",
+    );
     for (const { request, handler } of served) {
       for (const [code, count] of handler.errorCounts) {
         text.sample(`${prefix}errors_total`, count, { request, error: errorName(code) });
       }
     }
-    text.family(`${prefix}totaltimems`, "gauge", "Milliseconds to an answer, of the last minutes.");
+    text.family(
+      `${prefix}totaltimems`,
+      "gauge",
+      "Request processing time in milliseconds, over the last one to two minutes.",
+    );
     const nowMs = this.#parts.clock.nowMs();
     for (const { request, stats } of served) {
       if (stats.times.count === 0) continue;
@@ -163,7 +195,7 @@ export class BrokerMetrics {
         text.sample(`${prefix}totaltimems`, value, { request, quantile });
       }
     }
-    text.family(`${prefix}totaltimems_count`, "counter", "Requests that were answered.");
+    text.family(`${prefix}totaltimems_count`, "counter", "Number of completed requests.");
     for (const { request, stats } of served) {
       if (stats.times.count === 0) continue;
       text.sample(`${prefix}totaltimems_count`, stats.times.count, { request });
@@ -175,31 +207,40 @@ export class BrokerMetrics {
     text.single(
       "kafka_log_logmanager_offlinelogdirectorycount",
       "gauge",
-      "Log directories that take no batches.",
+      "Number of offline log directories.",
       logs.directories.filter(({ isOnline }) => !isOnline).length,
     );
-    text.family("kafka_log_logmanager_logdirectoryoffline", "gauge", "1: it takes no batches.");
+    text.family(
+      "kafka_log_logmanager_logdirectoryoffline",
+      "gauge",
+      "1 if the log directory is offline, otherwise 0.",
+    );
     for (const { path, isOnline } of logs.directories) {
       const labels = { logDirectory: path };
       text.sample("kafka_log_logmanager_logdirectoryoffline", isOnline ? 0 : 1, labels);
     }
     const purgatory = "kafka_server_delayedoperationpurgatory_purgatorysize";
-    text.family(purgatory, "gauge", "Requests that wait.");
+    text.family(purgatory, "gauge", "Number of delayed requests waiting to complete.");
     text.sample(purgatory, replicas.parkedCounts.produce, { delayedOperation: "Produce" });
     text.sample(purgatory, replicas.parkedCounts.fetch, { delayedOperation: "Fetch" });
     const sessions = "kafka_server_fetchsessioncache_";
     const { sessionCount, partitionCount, evictionCount } = fetchSessions;
-    text.single(`${sessions}numincrementalfetchsessions`, "gauge", "Fetch sessions.", sessionCount);
+    text.single(
+      `${sessions}numincrementalfetchsessions`,
+      "gauge",
+      "Number of incremental fetch sessions.",
+      sessionCount,
+    );
     text.single(
       `${sessions}numincrementalfetchpartitionscached`,
       "gauge",
-      "Their partitions.",
+      "Number of partitions in incremental fetch sessions.",
       partitionCount,
     );
     text.single(
       `${sessions}incrementalfetchsessionevictions_total`,
       "counter",
-      "Fetch sessions that gave way to others.",
+      "Number of fetch sessions evicted from the cache.",
       evictionCount,
     );
     const connections = "kafka_server_socket_server_metrics_connection_count";
@@ -210,13 +251,13 @@ export class BrokerMetrics {
     text.single(
       "holdfast_connections_refused_total",
       "counter",
-      "Connections that a limit refused.",
+      "Number of connections rejected by a connection limit or during shutdown.",
       listeners.rejectedCount,
     );
     text.single(
       "holdfast_memory_budget_used_bytes",
       "gauge",
-      "Bytes that clients make this node hold (queued.max.request.bytes).",
+      "Bytes of in-flight requests and unsent responses, which queued.max.request.bytes limits.",
       listeners.budget.usedBytes,
     );
   }
@@ -272,12 +313,32 @@ function countPartitions(topics: Iterable<HostedTopic>): PartitionCounts {
 
 function writeCounts(text: MetricsText, counts: PartitionCounts): void {
   const gauges: readonly (readonly [string, string, number])[] = [
-    ["partitioncount", "Partitions here.", counts.led + counts.followed + counts.offline],
-    ["leadercount", "Partitions that are led here.", counts.led],
-    ["offlinereplicacount", "Partitions whose log cannot be used.", counts.offline],
-    ["underreplicatedpartitions", "Some replica is not in sync.", counts.underReplicated],
-    ["underminisrpartitioncount", "Fewer in sync than min.insync.replicas.", counts.underMinIsr],
-    ["atminisrpartitioncount", "As many in sync as min.insync.replicas.", counts.atMinIsr],
+    [
+      "partitioncount",
+      "Number of partitions on this broker.",
+      counts.led + counts.followed + counts.offline,
+    ],
+    ["leadercount", "Number of partitions that this broker leads.", counts.led],
+    [
+      "offlinereplicacount",
+      "Number of replicas on this broker whose log is offline.",
+      counts.offline,
+    ],
+    [
+      "underreplicatedpartitions",
+      "Number of partitions led by this broker whose ISR is smaller than the replica set.",
+      counts.underReplicated,
+    ],
+    [
+      "underminisrpartitioncount",
+      "Number of partitions led by this broker whose ISR is smaller than min.insync.replicas.",
+      counts.underMinIsr,
+    ],
+    [
+      "atminisrpartitioncount",
+      "Number of partitions led by this broker whose ISR size equals min.insync.replicas.",
+      counts.atMinIsr,
+    ],
   ];
   for (const [name, help, value] of gauges) {
     text.single(`kafka_server_replicamanager_${name}`, "gauge", help, value);

@@ -62,19 +62,25 @@ export class ConnectionQuotas {
     const { maxConnections, maxConnectionsPerIp, maxConnectionsPerIpOverrides } = this.#limits;
     const perIp = maxConnectionsPerIpOverrides.get(host) ?? maxConnectionsPerIp;
     if ((this.#countByHost.get(host) ?? 0) >= perIp) {
-      const reason = `there are ${perIp} from this address (max.connections.per.ip)`;
+      const reason = `the limit of ${perIp} connections from this address has been reached (max.connections.per.ip)`;
       return { kind: "too-many", reason };
     }
     const own = this.#limits.forListener(listenerName).maxConnections;
     if (this.countOf(listenerName) >= own) {
-      const reason = `there are ${own} on this listener (listener.name.….max.connections)`;
+      const reason = `the listener's limit of ${own} connections has been reached (listener.name.<name>.max.connections)`;
       return { kind: "full", reason };
     }
     if (this.#count >= maxConnections) {
-      return { kind: "full", reason: `there are ${maxConnections} (max.connections)` };
+      return {
+        kind: "full",
+        reason: `the limit of ${maxConnections} connections has been reached (max.connections)`,
+      };
     }
     return this.#throttleMs(listenerName) > MAX_THROTTLE_MS
-      ? { kind: "too-fast", reason: "they come too fast (max.connection.creation.rate)" }
+      ? {
+          kind: "too-fast",
+          reason: "connections are being created too fast (max.connection.creation.rate)",
+        }
       : null;
   }
 

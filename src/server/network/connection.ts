@@ -225,7 +225,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     if (!isSlowWriter && !isSlowReader) return;
     logger.warn(
       { connectionId: this.connectionId, clientHost: this.clientHost },
-      "closing a connection that has held memory for too long: others need it",
+      "Closing a slow connection that holds memory needed by other clients",
     );
     this.destroy();
   }
@@ -502,7 +502,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   #rejectStream(reason: string): void {
     this.#dependencies.logger.warn(
       { connectionId: this.connectionId, clientHost: this.clientHost },
-      `closing a connection that does not speak Kafka's protocol: ${reason}`,
+      `Closing a connection that does not speak the Kafka protocol: ${reason}`,
     );
     this.#decoder.close();
     this.#trackPartialFrame(0);

@@ -4,9 +4,9 @@
  */
 export function guessProtocol(chunk: Buffer): string {
   if (chunk[0] === 0x16 && chunk[1] === 0x03) {
-    return "; it looks like TLS, which this listener does not speak";
+    return "; the client seems to use TLS, but this listener is PLAINTEXT";
   }
   return /^(GET|POST|PUT|HEAD|OPTIONS) /.test(chunk.toString("latin1", 0, 8))
-    ? "; it looks like HTTP, which this port does not speak"
+    ? "; the client seems to use HTTP, but this is a Kafka listener"
     : "";
 }

@@ -203,7 +203,7 @@ export class Listeners {
     if (rejection !== null) {
       this.#rejectedCount += 1;
       const fields = { clientHost: host, listenerName };
-      this.#logger.warn(fields, `refusing a connection: ${rejection}`);
+      this.#logger.warn(fields, `Rejected a connection: ${rejection}`);
       connection.destroy();
       return;
     }
@@ -237,7 +237,7 @@ export class Listeners {
   }
 
   #rejection(host: string, listenerName: string): string | null {
-    if (this.#isDraining) return "the broker is stopping";
+    if (this.#isDraining) return "the broker is shutting down";
     const rejection = this.#quotas.rejection(host, listenerName);
     if (rejection === null) return null;
     const evicted = this.#evictionCandidate(rejection, host, listenerName);
@@ -335,14 +335,18 @@ export function listenError(
   const code = error instanceof Error && "code" in error ? String(error.code) : "unknown";
   const address = `${host === "" ? "*" : host}:${port}`;
   const reasons: Readonly<Record<string, string>> = {
-    EADDRINUSE: `is in use: stop the other process, or choose another port in ${key}`,
-    EACCES: `may not be bound by this user: choose a port from 1024 up in ${key}`,
-    EADDRNOTAVAIL: `is not an address of this host: name one in ${key}`,
-    ENOTFOUND: `does not resolve to an address: name one in ${key}`,
+    EADDRINUSE: `the address is already in use. Stop the other process, or choose another port in ${key}.`,
+    EACCES: `permission denied. Choose a port of 1024 or higher in ${key}.`,
+    EADDRNOTAVAIL: `the address does not belong to this host. Use a local address in ${key}.`,
+    ENOTFOUND: `the host name cannot be resolved. Correct it in ${key}.`,
   };
-  const reason = reasons[code] ?? `cannot be bound (${code})`;
+  const reason = reasons[code] ?? `error ${code}`;
   const isBadConfiguration = code in reasons && code !== "EADDRINUSE";
-  return new ListenError(`listener ${name}: ${address} ${reason}`, isBadConfiguration, {
-    cause: error,
-  });
+  return new ListenError(
+    `Cannot bind listener ${name} to ${address}: ${reason}`,
+    isBadConfiguration,
+    {
+      cause: error,
+    },
+  );
 }

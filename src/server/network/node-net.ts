@@ -46,7 +46,7 @@ class NodeListener implements Listener {
 
   constructor(server: Server) {
     const address = server.address();
-    assert(address !== null && typeof address === "object", "a TCP server has an address");
+    assert(address !== null && typeof address === "object", "a TCP server must have an address");
     this.host = address.address;
     this.port = address.port;
     this.#server = server;
@@ -102,7 +102,7 @@ class NodeConnection implements Connection {
   }
 
   write(buffers: readonly Uint8Array[], onSent?: OnSent): boolean {
-    return must(this.#writer, "a connection is listened to first").write(buffers, onSent);
+    return must(this.#writer, "listen() must be called before write()").write(buffers, onSent);
   }
 
   pause(): void {

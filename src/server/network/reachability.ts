@@ -17,8 +17,8 @@ export async function reachabilityWarning(
   const failure = await connectionFailure(clock, host, port);
   if (failure === null) return null;
   return (
-    `clients are told to connect to ${host}:${port} (${name}), and from here that fails (${failure}): ` +
-    `if it fails for them, too, set advertised.listeners=${name}://<a name that they can reach>:${port}`
+    `Cannot connect to ${host}:${port}, the advertised address of listener ${name}, from this host (${failure}). ` +
+    `If clients cannot connect either, set advertised.listeners=${name}://<reachable host>:${port}.`
   );
 }
 
@@ -26,7 +26,7 @@ export async function reachabilityWarning(
 function connectionFailure(clock: Clock, host: string, port: number): Promise<string | null> {
   return new Promise((resolve) => {
     const socket = connect({ host, port });
-    const timer = clock.after(TIMEOUT_MS, () => done("no answer"));
+    const timer = clock.after(TIMEOUT_MS, () => done("timed out"));
     const done = (failure: string | null): void => {
       timer.cancel();
       socket.destroy();

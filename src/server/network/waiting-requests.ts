@@ -33,7 +33,7 @@ export class WaitingRequests {
    * Removes and returns the next frame. The caller must release its bytes from the memory budget.
    */
   take(): Buffer {
-    const frame = must(this.next, "a request waits");
+    const frame = must(this.next, "the request queue must not be empty");
     this.#takenCount += 1;
     if (this.#takenCount * 2 >= this.#frames.length) {
       this.#frames = this.#frames.slice(this.#takenCount);

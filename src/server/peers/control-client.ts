@@ -73,7 +73,8 @@ export class ControlClient implements ControllerChannel {
   follow(): void {
     if (this.#isClosed) return;
     const leaderId = this.#leaderId();
-    if (leaderId === this.#options.hello().nodeId) this.#disconnect("this node leads now");
+    if (leaderId === this.#options.hello().nodeId)
+      this.#disconnect("This node has become the active controller");
     else this.#connectTo(leaderId);
   }
 
@@ -84,7 +85,7 @@ export class ControlClient implements ControllerChannel {
     const isSameAddress =
       current !== null && addressText(current.link.address) === addressText(address);
     if (isSameAddress && current.leaderId === leaderId) return;
-    this.#disconnect("another controller has taken over");
+    this.#disconnect("The active controller has changed");
     this.#link = { leaderId, link: this.#open(leaderId, address) };
     this.#link.link.start();
   }
@@ -95,14 +96,21 @@ export class ControlClient implements ControllerChannel {
     const link = this.#link?.link;
     const problem = this.#unavailableReason();
     if (problem !== null || link === undefined) {
-      return Promise.reject(new KafkaError("NOT_CONTROLLER", problem ?? "no controller is known"));
+      return Promise.reject(
+        new KafkaError("NOT_CONTROLLER", problem ?? "No active controller is known"),
+      );
     }
     const correlationId = this.#nextCorrelationId;
     this.#nextCorrelationId += 1;
     return new Promise((resolve, reject) => {
       const timer = this.#dependencies.timers.after(timeoutMs, () => {
         this.#pending.delete(correlationId);
-        reject(new KafkaError("REQUEST_TIMED_OUT", `no answer in ${timeoutMs} ms`));
+        reject(
+          new KafkaError(
+            "REQUEST_TIMED_OUT",
+            `The controller did not respond within ${timeoutMs} ms`,
+          ),
+        );
       });
       this.#pending.set(correlationId, { resolve, reject, timer });
       const { brokerEpoch } = hello();
@@ -113,7 +121,7 @@ export class ControlClient implements ControllerChannel {
   /** Closes the stream and rejects pending requests with NETWORK_EXCEPTION. Idempotent. */
   close(): void {
     this.#isClosed = true;
-    this.#disconnect("this node is stopping");
+    this.#disconnect("The node is shutting down");
   }
 
   #disconnect(reason: string): void {
@@ -123,10 +131,12 @@ export class ControlClient implements ControllerChannel {
   }
 
   #unavailableReason(): string | null {
-    if (this.#isClosed) return "this node is stopping";
-    if (this.#leaderId() === null || this.#link === null) return "no controller is known";
-    if (!this.#link.link.isConnecting) return "the controller is not reached";
-    return this.#pending.size < MAX_PENDING ? null : `${MAX_PENDING} requests wait for an answer`;
+    if (this.#isClosed) return "The node is shutting down";
+    if (this.#leaderId() === null || this.#link === null) return "No active controller is known";
+    if (!this.#link.link.isConnecting) return "Not connected to the active controller";
+    return this.#pending.size < MAX_PENDING
+      ? null
+      : `Too many pending controller requests (${MAX_PENDING})`;
   }
 
   #leaderId(): number | null {
@@ -152,7 +162,7 @@ export class ControlClient implements ControllerChannel {
       response = decodeControlResponse(bytes);
     } catch (error) {
       if (!(error instanceof ProtobufError)) throw error;
-      link.reject(`a damaged answer of the controller: ${error.message}`);
+      link.reject(`Malformed response from the controller: ${error.message}`);
       return;
     }
     const { correlationId, outcome } = response;

@@ -131,14 +131,14 @@ export class ControlServer {
   }
 
   #admit({ bytes, remote }: RpcOpening): RpcAdmission {
-    if (this.#isClosed) return { kind: "rejected", message: "this node is stopping" };
+    if (this.#isClosed) return { kind: "rejected", message: "The node is shutting down" };
     const self = this.#options.hello();
     const result = checkHello(bytes, self);
     if (result.kind === "rejected") {
       const { message } = result;
       if (message !== this.#lastRejection) {
         this.#lastRejection = message;
-        this.#dependencies.logger.warn({ remote }, `a stream was refused: ${message}`);
+        this.#dependencies.logger.warn({ remote }, `Rejected a control stream: ${message}`);
       }
       return { kind: "rejected", message };
     }
@@ -171,11 +171,11 @@ export class ControlServer {
       request = decodeControlRequest(bytes);
     } catch (error) {
       if (!(error instanceof ProtobufError)) throw error;
-      this.#closeSession(session, `a damaged request: ${error.message}`);
+      this.#closeSession(session, `malformed request: ${error.message}`);
       return;
     }
     if (session.requestCount === MAX_REQUESTS) {
-      this.#closeSession(session, `more than ${MAX_REQUESTS} requests at a time`);
+      this.#closeSession(session, `more than ${MAX_REQUESTS} requests in flight`);
       return;
     }
     if (request.brokerEpoch !== null) session.brokerEpoch = request.brokerEpoch;
@@ -203,14 +203,20 @@ export class ControlServer {
   #errorOf(error: unknown): { readonly error: ErrorName; readonly message: string } {
     if (error instanceof KafkaError) return { error: error.errorName, message: error.message };
     if (error instanceof ProtocolError) return { error: "INVALID_REQUEST", message: error.message };
-    this.#dependencies.logger.error({ error }, "a request of another node failed");
-    return { error: "UNKNOWN_SERVER_ERROR", message: "the controller failed" };
+    this.#dependencies.logger.error(
+      { error },
+      "Unexpected error while handling a request from another node",
+    );
+    return { error: "UNKNOWN_SERVER_ERROR", message: "Unexpected error on the controller" };
   }
 
   /** Closes the stream of a node that violated the protocol. */
   #closeSession(session: Session, message: string): void {
     const { nodeId } = session.hello;
-    this.#dependencies.logger.warn({ nodeId }, `the stream of node ${nodeId} has ${message}`);
+    this.#dependencies.logger.warn(
+      { nodeId },
+      `Closing the control stream of node ${nodeId}: ${message}`,
+    );
     session.stream.destroy();
     if (this.#sessions.get(nodeId) === session) this.#sessions.delete(nodeId);
   }

@@ -180,7 +180,7 @@ export class NodePeers {
   }
 
   readonly #replicate: RpcService = (opening) =>
-    this.#replication?.(opening) ?? { kind: "rejected", message: "this node is starting" };
+    this.#replication?.(opening) ?? { kind: "rejected", message: "The node is starting" };
 
   /** Starts responding to the controller's requests for log end offsets. */
   serveLogEnds(source: LogEndsSource): void {

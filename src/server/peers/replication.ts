@@ -160,7 +160,8 @@ function replicationOf(
   };
   const alterIsr: AlterIsr = async (changes) => {
     const { brokerEpoch } = lifecycle;
-    if (brokerEpoch === null) throw new KafkaError("STALE_BROKER_EPOCH", "not registered yet");
+    if (brokerEpoch === null)
+      throw new KafkaError("STALE_BROKER_EPOCH", "The broker has not registered yet");
     const request = requestOf({ nodeId, brokerEpoch }, changes);
     const response = await metadata.submit(ALTER_PARTITION, request, ALTER_PARTITION_TIMEOUT_MS);
     if (response.errorCode !== 0) throw new KafkaError(errorName(response.errorCode));

@@ -21,18 +21,25 @@ export async function openAdminPort(
   if (address === "") return;
   const bindAddress = parseAdminAddress(address);
   if (bindAddress === null) {
-    logger.error({}, `holdfast.admin.address=${address} is no host:port: there is no admin port`);
+    logger.error(
+      {},
+      `Admin server not started: holdfast.admin.address=${address} must be host:port`,
+    );
     return;
   }
   await delay(clock, LOADING_DELAY_MS);
   try {
     const { port } = await AdminHttp.open(broker, bindAddress, clock);
     const url = `http://${bindAddress.host.includes(":") ? `[${bindAddress.host}]` : bindAddress.host}:${port}`;
-    logger.info({ adminPort: port }, `health and metrics: ${url}/readyz and ${url}/metrics`);
+    logger.info(
+      { adminPort: port },
+      `Admin server listening on ${url} (/livez, /readyz, /metrics)`,
+    );
   } catch (error) {
     const code = error instanceof Error && "code" in error ? String(error.code) : String(error);
-    const remedy = "choose another in holdfast.admin.address, or leave that empty for none";
-    const cause = code === "EADDRINUSE" ? "is in use" : `cannot be bound (${code})`;
-    logger.warn({}, `there is no admin port: ${address} ${cause}; ${remedy}`);
+    const remedy =
+      "Set holdfast.admin.address to another address, or leave it empty to disable the admin server.";
+    const cause = code === "EADDRINUSE" ? "is already in use" : `cannot be bound (${code})`;
+    logger.warn({}, `Admin server not started: ${address} ${cause}. ${remedy}`);
   }
 }

@@ -59,7 +59,8 @@ export function readCommandLine(
   const { values, positionals } = parsed;
   const text = informationalOutput(values, positionals);
   if (text !== null) return { kind: "exit", code: EXIT_CODES.clean, text };
-  if (positionals.length > 1) return usageError(`one file at most, not ${positionals.join(" ")}`);
+  if (positionals.length > 1)
+    return usageError(`expected at most one properties file, but got: ${positionals.join(" ")}`);
   const overrides = (values.override ?? []).map(overrideOf);
   const bad = overrides.find((override) => typeof override === "string");
   if (bad !== undefined) return usageError(bad);
@@ -71,7 +72,7 @@ export function readCommandLine(
     return {
       kind: "exit",
       code: EXIT_CODES.badConfiguration,
-      text: `broker: bad configuration: ${error.message}`,
+      text: `broker: invalid configuration: ${error.message}`,
     };
   }
 }
@@ -109,7 +110,7 @@ function usageError(reason: string): CommandLine {
   return {
     kind: "exit",
     code: EXIT_CODES.usage,
-    text: `broker: ${reason}\ntry: broker --help`,
+    text: `broker: ${reason}\nRun 'broker --help' for usage.`,
   };
 }
 

@@ -55,7 +55,10 @@ export class DiskFaults {
       this.#rules = this.#read();
     } catch (error) {
       if (!(error instanceof FaultRuleError)) throw error;
-      this.#dependencies.logger.error({}, `${error.message}; the rules stay as they were`);
+      this.#dependencies.logger.error(
+        {},
+        `Keeping the current disk faults, because the file is invalid: ${error.message}`,
+      );
       return;
     }
     for (const { at, disk } of this.#disks) disk.setRules(this.#rulesAt(at));
@@ -69,8 +72,8 @@ export class DiskFaults {
       const index = rules.findIndex(({ at }) => at === "platter");
       if (index >= 0 && !isPageCacheEmulated) {
         throw new FaultRuleError(
-          `rule ${index + 1}: at "platter" needs holdfast.disk.page.cache=process: the platter of ` +
-            "the system's own cache is out of reach",
+          `rule ${index + 1}: "at": "platter" requires holdfast.disk.page.cache=process, because faults cannot ` +
+            "be injected below the operating system's page cache",
         );
       }
       return rules;
@@ -89,8 +92,8 @@ export class DiskFaults {
     this.#dependencies.logger.warn(
       { file: this.#options.path, rules },
       rules.length === 0
-        ? "no faults of the disk are active"
-        : "faults of the disk are active, for tests: this broker will fail on purpose",
+        ? "No disk faults are active"
+        : "Disk fault injection is active: this broker will fail on purpose",
     );
   }
 
@@ -98,7 +101,7 @@ export class DiskFaults {
     const { operation, path, callSite } = call;
     this.#dependencies.logger.warn(
       { rule: rule.name, operation, path, callSite },
-      "injected a fault",
+      "Injected a disk fault",
     );
   }
 }
@@ -108,6 +111,6 @@ function readText(path: string): string {
     return readFileSync(path, "utf8");
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    throw new FaultRuleError(`cannot be read (${reason})`, { cause: error });
+    throw new FaultRuleError(`cannot read the file (${reason})`, { cause: error });
   }
 }

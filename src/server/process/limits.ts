@@ -19,8 +19,8 @@ export function openFilesLimit(limits: string | null = readLimits()): number | n
 export function openFilesWarning(limit: number | null): string | null {
   if (limit === null || limit >= RECOMMENDED_OPEN_FILES) return null;
   return (
-    `this process may open only ${limit} files, for partitions and connections together: ` +
-    `raise the hard limit (ulimit -Hn) to ${RECOMMENDED_OPEN_FILES} or more`
+    `The open-file limit is only ${limit}, which restricts the number of partitions and connections. ` +
+    `Raise the hard limit (ulimit -Hn) to at least ${RECOMMENDED_OPEN_FILES}.`
   );
 }
 

@@ -113,7 +113,7 @@ function logStarted(
   const addresses = listeners.map(({ name, host, port }) => `${host}:${port} (${name})`).join(", ");
   logger.info(
     { listeners, version, clusterId, nodeId: config["node.id"], directories: config["log.dirs"] },
-    `listening on ${addresses}`,
+    `Listening on ${addresses}`,
   );
   notifyParent({ kind: "listening", listeners });
   logger.info({}, describeDurability(durabilityOf(broker.config)));
@@ -122,7 +122,7 @@ function logStarted(
   const bootstrap = `${first.host}:${first.port}`;
   logger.info(
     {},
-    `next: point a Kafka client at ${bootstrap}, or run: node examples/orders.mjs --bootstrap ${bootstrap}`,
+    `Connect a Kafka client to ${bootstrap}, or try: node examples/orders.mjs --bootstrap ${bootstrap}`,
   );
 }
 
@@ -169,7 +169,7 @@ class ProcessLifecycle {
     process.on("SIGUSR2", () => crashKeepingPageCache(volatileDisk, logger));
     // Shut down when a parent with an IPC channel exits, so that the broker is not left running as
     // an orphan.
-    const onOrphaned = (): void => void this.#onSignal("the end of whoever started this process");
+    const onOrphaned = (): void => void this.#onSignal("parent process disconnect");
     // Despite its type, `connected` is undefined if there is no IPC channel.
     if ((process.connected as boolean | undefined) === false) onOrphaned();
     else process.on("disconnect", onOrphaned);
@@ -194,7 +194,7 @@ class ProcessLifecycle {
       error instanceof QuorumStateError ||
       error instanceof ListenError;
     if (isSelfExplanatory) logger.fatal({}, error.message);
-    else logger.fatal({ error }, "the broker cannot start");
+    else logger.fatal({ error }, "Failed to start the broker");
     await this.#exit(isBadConfiguration(error) ? EXIT_CODES.badConfiguration : EXIT_CODES.fatal);
   }
 
@@ -205,8 +205,8 @@ class ProcessLifecycle {
   async metadataLost(error: DiskError): Promise<void> {
     this.#dependencies.logger.fatal(
       { error },
-      "the log directory with the metadata has failed, and this node does not hear any more what the " +
-        "others decide: exiting; check the disk, then restart",
+      "Exiting: the log directory that holds the metadata log has failed, so this node can no longer " +
+        "follow the cluster metadata. Check the disk, then restart the node.",
     );
     await this.#exit(EXIT_CODES.fatal);
   }
@@ -215,20 +215,20 @@ class ProcessLifecycle {
     const { clock, logger } = this.#dependencies;
     if (this.#stoppingSinceMs !== null) {
       if (clock.nowMs() - this.#stoppingSinceMs < SAME_SIGNAL_MS) return;
-      logger.warn({}, `${signal} again: exiting without waiting`);
+      logger.warn({}, `Received ${signal} during shutdown; exiting immediately`);
       await this.#exit(EXIT_CODES.fatal);
       return;
     }
     this.#stoppingSinceMs = clock.nowMs();
-    logger.info({}, `${signal}: stopping`);
+    logger.info({}, `Received ${signal}; shutting down`);
     clock.after(STOP_TIMEOUT_MS, () => {
-      logger.error({}, `the stop took more than ${STOP_TIMEOUT_MS} ms: exiting without it`);
+      logger.error({}, `Shutdown did not finish within ${STOP_TIMEOUT_MS} ms; exiting immediately`);
       void this.#exit(EXIT_CODES.fatal);
     });
     try {
       await this.#broker?.close();
     } catch (error) {
-      logger.fatal({ error }, "the stop failed; the next start recovers");
+      logger.fatal({ error }, "Shutdown failed; the logs will be recovered at the next startup");
       await this.#exit(EXIT_CODES.fatal);
       return;
     }
@@ -237,7 +237,10 @@ class ProcessLifecycle {
   }
 
   async #onFatal(error: unknown): Promise<void> {
-    this.#dependencies.logger.fatal({ error }, "a bug: exiting; the next start recovers");
+    this.#dependencies.logger.fatal(
+      { error },
+      "Exiting after an unexpected error; the logs will be recovered at the next startup",
+    );
     await this.#exit(EXIT_CODES.fatal);
   }
 
@@ -251,7 +254,7 @@ class ProcessLifecycle {
         // Do not rethrow: #onFatal would call this method again, forever.
         logger.fatal(
           { error },
-          "the page cache cannot be written back: what was not synced is lost",
+          "Failed to write back the emulated page cache; unsynced writes are lost",
         );
         process.exit(EXIT_CODES.fatal);
       }

@@ -48,7 +48,7 @@ export async function nodePorts(
   const nodeDisk = new NodeDisk({ clock, random });
   for (const directory of config["log.dirs"]) {
     if (await restorePageCache(nodeDisk, directory)) {
-      logger.info({ directory }, "the page cache of the process before was brought to the files");
+      logger.info({ directory }, "Restored the emulated page cache saved by the previous process");
     }
   }
   const device = diskFaults?.over(nodeDisk, "platter") ?? nodeDisk;

@@ -48,7 +48,10 @@ export class PeerFaults {
       this.#blockedLinks = this.#read();
     } catch (error) {
       if (!(error instanceof FaultRuleError)) throw error;
-      this.#dependencies.logger.error({}, `${error.message}; the cuts stay as they were`);
+      this.#dependencies.logger.error(
+        {},
+        `Keeping the current network faults, because the file is invalid: ${error.message}`,
+      );
       return;
     }
     for (const rpc of this.#rpcs) rpc.setBlockedLinks(this.#blockedLinks);
@@ -68,11 +71,11 @@ export class PeerFaults {
     const { logger } = this.#dependencies;
     const cuts = this.#blockedLinks.map(({ from, to }) => `${from ?? "*"} to ${to ?? "*"}`);
     const fields = { file: this.#path, cuts };
-    if (cuts.length === 0) logger.info(fields, "no cuts between nodes are active");
+    if (cuts.length === 0) logger.info(fields, "No network faults are active");
     else {
       logger.warn(
         fields,
-        "cuts between nodes are active, for tests: this node will not hear, or not be heard",
+        "Network fault injection is active: traffic between some nodes is blocked on purpose",
       );
     }
   }
@@ -81,13 +84,15 @@ export class PeerFaults {
 /** Validates the parsed JSON of a peer faults file. Throws FaultRuleError. */
 export function parseBlockedLinks(value: unknown): readonly BlockedLink[] {
   if (!Array.isArray(value)) {
-    throw new FaultRuleError('it must be a list of cuts, such as [{"from": 1, "to": 2}]');
+    throw new FaultRuleError(
+      'must be a JSON list of blocked links, such as [{"from": 1, "to": 2}]',
+    );
   }
   return value.map((item: unknown, index) => {
-    const where = `cut ${index + 1}`;
+    const where = `entry ${index + 1}`;
     const given = new Map<string, unknown>(Object.entries(new Object(item)));
     const unknown = [...given.keys()].find((key) => key !== "from" && key !== "to");
-    if (unknown !== undefined) throw new FaultRuleError(`${where}: ${unknown} is not known`);
+    if (unknown !== undefined) throw new FaultRuleError(`${where}: unknown field ${unknown}`);
     return { from: nodeOf(given, "from", where), to: nodeOf(given, "to", where) };
   });
 }
@@ -97,5 +102,5 @@ function nodeOf(given: ReadonlyMap<string, unknown>, key: string, where: string)
   if (value === "*") return null;
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value;
   const text = (JSON.stringify(value) as string | undefined) ?? "missing";
-  throw new FaultRuleError(`${where}: ${key} is ${text}, must be a node's id or "*"`);
+  throw new FaultRuleError(`${where}: ${key} must be a node id or "*", but is ${text}`);
 }

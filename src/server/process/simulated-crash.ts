@@ -21,7 +21,10 @@ export function crashKeepingPageCache(volatileDisk: VolatileDisk | null, logger:
       if (image.length > 0) writeAtomically(`${root.path}/${PAGE_CACHE_FILE}`, image);
     }
   } catch (error) {
-    logger.fatal({ error }, "the page cache could not be left: this death was a power cut");
+    logger.fatal(
+      { error },
+      "Failed to save the emulated page cache; unsynced writes are lost, as in a power loss",
+    );
     process.exit(EXIT_CODES.fatal);
   }
   process.kill(process.pid, "SIGKILL");

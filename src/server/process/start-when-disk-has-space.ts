@@ -37,8 +37,8 @@ export async function startWhenDiskHasSpace<T>(
           lastLoggedMs = clock.nowMs();
           logger.error(
             { directory, error: diskError },
-            `the start waits for room in log directory ${directory}, which holds the metadata: make ` +
-              "room, it goes on by itself",
+            `Startup is waiting for disk space in log directory ${directory}, which holds the metadata log. ` +
+              "It will continue automatically once space is freed.",
           );
         }
         await delay(clock, PROBE_INTERVAL_MS);

@@ -276,7 +276,7 @@ class ProduceAppend {
 
   #checkTopic(name: string): void {
     if (isInternalTopic(name) && this.#context.clientId !== ADMIN_CLIENT_ID) {
-      throw new KafkaError("INVALID_TOPIC_EXCEPTION", `${name} is written by the broker alone`);
+      throw new KafkaError("INVALID_TOPIC_EXCEPTION", `Cannot append to internal topic ${name}`);
     }
   }
 
@@ -284,14 +284,14 @@ class ProduceAppend {
     if (this.#request.transactionalId !== null || isTransactional(records)) {
       throw new KafkaError(
         "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
-        "this broker does not serve transactions yet",
+        "Transactions are not supported by this broker yet",
       );
     }
     const { apiVersion } = this.#context;
     if (apiVersion < FIRST_VERSION_WITH_ZSTD && batchCompression(records) === "zstd") {
       throw new KafkaError(
         "UNSUPPORTED_COMPRESSION_TYPE",
-        `Produce version ${apiVersion} does not know zstd, ${FIRST_VERSION_WITH_ZSTD} does`,
+        `zstd compression requires Produce version ${FIRST_VERSION_WITH_ZSTD} or later, but the request has version ${apiVersion}`,
       );
     }
   }
@@ -321,5 +321,5 @@ class ProduceAppend {
 
 function requiredAcksOf(acks: number): RequiredAcks {
   if (acks === -1 || acks === 0 || acks === 1) return acks;
-  throw new KafkaError("INVALID_REQUIRED_ACKS", `acks must be -1, 0 or 1, not ${acks}`);
+  throw new KafkaError("INVALID_REQUIRED_ACKS", `Invalid acks value ${acks}: must be -1, 0 or 1`);
 }

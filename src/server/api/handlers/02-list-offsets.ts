@@ -84,7 +84,10 @@ export function listOffsetsHandler(
       for (const partition of partitions) {
         try {
           if (duplicates.has(`${name}-${partition.partitionIndex}`)) {
-            throw new KafkaError("INVALID_REQUEST", "the partition is asked for twice");
+            throw new KafkaError(
+              "INVALID_REQUEST",
+              "The partition appears more than once in the request",
+            );
           }
           // Look the topic up again each time: it may be deleted while an earlier partition is
           // searched.

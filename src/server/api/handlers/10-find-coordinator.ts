@@ -93,10 +93,10 @@ async function prepare(
     return { name: "TRANSACTIONAL_ID_AUTHORIZATION_FAILED", message: NO_TRANSACTIONS };
   }
   if (keyType !== GROUP_KEY_TYPE) {
-    return { name: "INVALID_REQUEST", message: `There is no coordinator for key type ${keyType}.` };
+    return { name: "INVALID_REQUEST", message: `Unsupported coordinator key type ${keyType}.` };
   }
   if (keys.length > MAX_KEYS) {
-    return { name: "INVALID_REQUEST", message: `More than ${MAX_KEYS} keys in one request.` };
+    return { name: "INVALID_REQUEST", message: `A request may contain at most ${MAX_KEYS} keys.` };
   }
   if (keys.length === 0) return null;
   try {

@@ -26,7 +26,7 @@ export function initProducerIdHandler(dependencies: {
     if (transactionalId !== null && transactionalId !== "") {
       dependencies.logger.warn(
         { transactionalId, clientId },
-        "refused a transactional producer: transactions are not supported yet",
+        "Rejected a transactional producer: transactions are not supported yet",
       );
       return errorResponse("TRANSACTIONAL_ID_AUTHORIZATION_FAILED");
     }

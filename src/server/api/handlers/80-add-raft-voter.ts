@@ -17,7 +17,10 @@ export function addRaftVoterHandler(dependencies: {
     const problem = validateVoterRequest(request, dependencies.clusterId);
     if (problem !== null) return problem;
     if (listeners.length === 0 || voterDirectoryId === ZERO_UUID) {
-      return voterErrorResponse("INVALID_REQUEST", "A voter has a directory id and an endpoint");
+      return voterErrorResponse(
+        "INVALID_REQUEST",
+        "The new voter must have a directory id and at least one endpoint",
+      );
     }
     return dependencies.metadata.execute(ADD_RAFT_VOTER, request, timeoutMs);
   });

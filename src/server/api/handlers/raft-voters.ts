@@ -24,7 +24,7 @@ export function validateVoterRequest(
     return voterErrorResponse("INCONSISTENT_CLUSTER_ID");
   }
   return request.voterId < 0
-    ? voterErrorResponse("INVALID_REQUEST", "A voter's id is not negative")
+    ? voterErrorResponse("INVALID_REQUEST", "The voter id must not be negative")
     : null;
 }
 

@@ -34,7 +34,7 @@ function answer(over: { readonly errorCode?: number; readonly errorMessage: stri
 
 function threads(message: string): Difference {
   return {
-    why: "Kafka's sentence is about its exceptions",
+    why: "Kafka's message includes Java exception names",
     ours: answer({ errorMessage: `Dynamic thread count update validation failed for ${message}` }),
   };
 }
@@ -73,9 +73,9 @@ const OWN_BROKER = firstConfigs((configs) => ({
 
 /** Intentional differences from Kafka, by case name (see docs/reference/differences.md). */
 const DIFFERENCES: Readonly<Record<string, Difference>> = {
-  "describe a broker": { why: "a default that bounds memory", ours: OWN_BROKER },
+  "describe a broker": { why: "queued.max.request.bytes is bounded by default", ours: OWN_BROKER },
   "describe a broker, whole, after all that": {
-    why: "the same, and what was taken besides",
+    why: "the same default, plus the metric reporter that was accepted",
     ours: (theirs) =>
       firstConfigs((configs) => ({
         ...configs,
@@ -93,14 +93,14 @@ const DIFFERENCES: Readonly<Record<string, Difference>> = {
       }))(OWN_BROKER(theirs)),
   },
   "describe the cluster's default after all that": {
-    why: "the reporter that was taken",
+    why: "the metric reporter was accepted",
     ours: firstConfigs((configs) => ({
       ...configs,
       "metric.reporters": reporter("no.such.Class"),
     })),
   },
   "describe one topic twice": {
-    why: "an answer that grows with what there is, not with how often it is asked for",
+    why: "duplicates are rejected to bound the response size",
     ours: (theirs) => {
       const { results } = theirs as { readonly results: readonly object[] };
       const errorMessage = "Each resource must appear at most once.";
@@ -109,11 +109,11 @@ const DIFFERENCES: Readonly<Record<string, Difference>> = {
     },
   },
   "an unknown operation": {
-    why: "the client's slip, not ours",
+    why: "it is a client error, not a server error",
     ours: answer({ errorCode: INVALID_REQUEST, errorMessage: "Unknown operations type 9" }),
   },
   "an unknown operation on a logger": {
-    why: "the client's slip, not ours",
+    why: "it is a client error, not a server error",
     ours: answer({
       errorCode: INVALID_REQUEST,
       errorMessage: "Unknown operation type 9 is not allowed for the BROKER_LOGGER resource",
@@ -135,14 +135,14 @@ const DIFFERENCES: Readonly<Record<string, Difference>> = {
     }),
   },
   "an unknown key of a broker": {
-    why: "a durability key with a slip in it must not be taken",
+    why: "a misspelled durability config must not be accepted",
     ours: answer({
       errorCode: INVALID_REQUEST,
       errorMessage: "Unknown broker config name: foo.bar",
     }),
   },
   "describe an unknown key of a broker": {
-    why: "it was not taken",
+    why: "the key was rejected",
     ours: firstConfigs(() => ({})),
   },
   "too few threads": threads("num.io.threads=3, value should be at least half the current value 8"),
@@ -156,14 +156,14 @@ const DIFFERENCES: Readonly<Record<string, Difference>> = {
     "log.cleaner.threads=50, value should not be greater than double the current value 2",
   ),
   "append to a rate": {
-    why: "one sentence for all keys that are no lists",
+    why: "all non-list keys share one message",
     ours: answer({
       errorMessage:
         "Can't APPEND to key leader.replication.throttled.rate because its type is not LIST.",
     }),
   },
   "a bad reporter": {
-    why: "nothing here loads a class, so none is looked for",
+    why: "Holdfast loads no Java classes, so it does not check the name",
     ours: answer({ errorCode: 0, errorMessage: null }),
   },
 };
@@ -175,8 +175,8 @@ function withoutOwnKeys(response: unknown): unknown {
   );
 }
 
-describe("what Kafka 4.3.1 was asked and answered", () => {
-  test("is answered so here, case by case, but for what is meant", async () => {
+describe("config APIs compared with responses recorded from Kafka 4.3.1", () => {
+  test("return the same responses, apart from the intentional differences", async () => {
     const node = await ConfigNode.start();
     // Kafka's storage format tool sets this cluster-wide default; Holdfast does not.
     await node.set([4, ""], { "min.insync.replicas": "1" });
@@ -190,7 +190,7 @@ describe("what Kafka 4.3.1 was asked and answered", () => {
     }
   });
 
-  test("has every key of our table, with its kind, its default and whether it can be changed", () => {
+  test("describe the same broker keys, and only one default differs", () => {
     const recorded = RECORDED.find(({ name }) => name === "describe a broker");
     const { results } = comparable(recorded?.response) as {
       readonly results: { configs: Configs }[];
@@ -205,7 +205,7 @@ describe("what Kafka 4.3.1 was asked and answered", () => {
   });
 });
 
-test("an answer does not grow with names that a client makes up", async () => {
+test("DescribeConfigs limits the number of non-topic resources per request", async () => {
   const node = await ConfigNode.start();
   const resources = Array.from({ length: 1002 }, (_, index) => ({
     ...{ resourceType: 32, resourceName: `g${index}`, configurationKeys: null },
@@ -216,13 +216,13 @@ test("an answer does not grow with names that a client makes up", async () => {
   });
   const { results } = answer as { readonly results: { errorMessage: string }[] };
   expect(results.map(({ errorMessage }) => errorMessage).filter((text) => text !== "")).toEqual([
-    "At most 1000 resources besides topics in one request.",
-    "At most 1000 resources besides topics in one request.",
+    "A request may contain at most 1000 resources other than topics.",
+    "A request may contain at most 1000 resources other than topics.",
   ]);
 });
 
-describe("a changed setting", () => {
-  test("holds when it is answered, for topics that are there and for new ones", async () => {
+describe("ConfigAdmin", () => {
+  test("applies a change before it responds", async () => {
     const node = await ConfigNode.start();
     await node.ask({
       api: "createTopics",
@@ -247,7 +247,7 @@ describe("a changed setting", () => {
     expect(node.live.view["num.partitions"]).toBe(1);
   });
 
-  test("outlives a power cut, and its removal does, too", async () => {
+  test("keeps a change, and its deletion, across a power loss", async () => {
     const world = new SimWorld(7);
     const before = await ConfigNode.start(world);
     await before.set([4, ""], { "max.connections": "7", "log.retention.ms": "1000" });
@@ -277,7 +277,7 @@ describe("a changed setting", () => {
     expect(last.live.view["log.retention.ms"]?.value).toBe(1000);
   });
 
-  test("of one broker goes before that of all, and both before its properties", async () => {
+  test("prefers per-broker config to cluster-wide config, and both to static config", async () => {
     const node = await ConfigNode.start(undefined, { "max.connections.per.ip": "5" });
     expect(node.live.view["max.connections.per.ip"]).toBe(5);
     await node.set([4, ""], { "max.connections.per.ip": "6" });
@@ -290,13 +290,13 @@ describe("a changed setting", () => {
     );
   });
 
-  test("that would change who may do what, or where clients go, is refused", async () => {
+  test("rejects unsupported, listener and misspelled keys", async () => {
     const node = await ConfigNode.start();
     expect(await node.set([4, "1"], { "sasl.enabled.mechanisms": "PLAIN" })).toEqual([
       "sasl.enabled.mechanisms is not supported by this broker",
     ]);
     expect(await node.set([4, "1"], { listeners: "PLAINTEXT://:1" })).toEqual([
-      "listeners cannot be changed while this broker runs: change its properties and restart it",
+      "Cannot update listeners dynamically: change it in the properties file and restart the broker",
     ]);
     expect(await node.set([4, "1"], { "log.flush.intervall.messages": "1" })).toEqual([
       "Unknown broker config name: log.flush.intervall.messages; did you mean " +
@@ -304,11 +304,11 @@ describe("a changed setting", () => {
     ]);
   });
 
-  test("that would only be found wrong when it is used is refused", async () => {
+  test("validates per-IP overrides when they are set rather than when they are used", async () => {
     const node = await ConfigNode.start();
     const key = "max.connections.per.ip.overrides";
     const [problem] = await node.set([4, "1"], { [key]: "host:5" });
-    expect(problem).toContain(`${key}=host:5: must be addresses with counts`);
+    expect(problem).toContain(`${key}=host:5: must be a list of address:count pairs`);
     const both = { [key]: "10.0.0.1:5", "max.connections.per.ip": "0" };
     expect(await node.set([4, "1"], both)).toEqual([null]);
     const ofListener = { "listener.name.plaintext.max.connections": "7" };
@@ -316,7 +316,7 @@ describe("a changed setting", () => {
     expect(node.live.view.given.get("listener.name.plaintext.max.connections")).toBe("7");
   });
 
-  test("comes with its request whole or not at all, however large that is", async () => {
+  test("rejects a request that is too large to commit atomically", async () => {
     const node = await ConfigNode.start();
     const resources = Array.from({ length: 10_001 }, (_, index) => ({
       resourceType: 16,
@@ -334,15 +334,15 @@ describe("a changed setting", () => {
     expect(node.node.manager.image.configs.size).toBe(0);
   });
 
-  test("without effect is said so in the log", async () => {
+  test("logs a warning when a config without effect is set", async () => {
     const node = await ConfigNode.start();
     await node.set([4, ""], { "num.io.threads": "9" });
     expect(node.logger.lines.map(({ message }) => message)).toContain(
-      "num.io.threads: no effect: one event loop does what Kafka has threads for.",
+      "num.io.threads: no effect: Holdfast uses one event loop instead of Kafka's thread pools.",
     );
   });
 
-  test("of the root logger holds at once; only validated, it does not", async () => {
+  test("changes the root log level immediately, unless validateOnly is set", async () => {
     const node = await ConfigNode.start();
     expect(await node.set([8, "1"], { root: "TRACE" }, true)).toEqual([null]);
     expect(node.levels.all().get("root")).toBe("WARN");

@@ -99,12 +99,13 @@ function versionsIn(
 }
 
 function bytesOf(outcome: RequestOutcome | Promise<RequestOutcome>): Buffer {
-  if (outcome instanceof Promise || outcome.kind !== "response") throw new Error("no answer");
+  if (outcome instanceof Promise || outcome.kind !== "response")
+    throw new Error("expected a synchronous response");
   return Buffer.concat(outcome.chunks);
 }
 
 describe("ApiVersions", () => {
-  test("advertises what is served, and Produce from 0 on for old librdkafka (KAFKA-18659)", () => {
+  test("advertises the supported APIs, with Produce from v0 for old librdkafka (KAFKA-18659)", () => {
     const { start } = setUp();
     for (const version of [0, 1, 2, 3, 4, 5]) {
       const answer = askVersions(start, version, version >= 3 ? software : {});
@@ -118,7 +119,7 @@ describe("ApiVersions", () => {
     }
   });
 
-  test("tells features from version 3 on, those from level 0 up only from version 4 on", () => {
+  test("lists features from v3, and those with min level 0 only from v4", () => {
     const { start } = setUp();
     expect(askVersions(start, 2, {}).supportedFeatures).toEqual([]);
     const third = askVersions(start, 3, software);
@@ -135,7 +136,7 @@ describe("ApiVersions", () => {
   });
 
   test.each([6, 99, 32767, -1])(
-    "of version %i gets the one entry it needs, in version 0, and its body is not looked at",
+    "responds to unsupported version %i in v0 without reading the body",
     (version) => {
       const { start, logger } = setUp();
       const answer = versionsIn(start(rawApiVersions(version, Buffer.alloc(3, 0xff))), 0, 77);
@@ -151,7 +152,7 @@ describe("ApiVersions", () => {
     ["-me", "1.0"],
     ["me", "1.0-"],
     ["my client", "1.0"],
-  ])("refuses the software name %j, version %j", (clientSoftwareName, clientSoftwareVersion) => {
+  ])("rejects software name %j with version %j", (clientSoftwareName, clientSoftwareVersion) => {
     const { start } = setUp();
     const answer = askVersions(start, 3, { clientSoftwareName, clientSoftwareVersion });
     expect(answer.errorCode).toBe(errorCode("INVALID_REQUEST"));
@@ -163,15 +164,15 @@ describe("ApiVersions", () => {
     [{ clusterId: null, nodeId: -1 }, "NONE"],
     [{ clusterId: "other", nodeId: -1 }, "REBOOTSTRAP_REQUIRED"],
     [{ clusterId: "this-cluster", nodeId: 4 }, "REBOOTSTRAP_REQUIRED"],
-  ] as const)("of version 5 for %j answers %s (KIP-1242)", (meant, error) => {
+  ] as const)("v5 with expected target %j returns %s (KIP-1242)", (meant, error) => {
     const { start } = setUp();
     const answer = askVersions(start, 5, { ...software, ...meant });
     expect(answer.errorCode).toBe(errorCode(error));
   });
 });
 
-describe("a request", () => {
-  test("is answered under its correlation id, with what its context says", () => {
+describe("Dispatcher", () => {
+  test("passes the request context to the handler and echoes the correlation id", () => {
     const seen: RequestContext[] = [];
     const { start } = setUp((_request, context) => {
       seen.push(context);
@@ -185,12 +186,12 @@ describe("a request", () => {
     expect(seen[0]).toMatchObject({ ...CONNECTION, apiVersion: 4, clientId: "me" });
   });
 
-  test("that takes longer is answered when it is done", async () => {
+  test("waits for an asynchronous handler", async () => {
     const { start } = setUp(() => Promise.resolve({ errorCode: 0 }));
     expect((await start(heartbeatFrame())).kind).toBe("response");
   });
 
-  test("may want no answer, or the end of the connection", () => {
+  test("lets a handler send no response or close the connection", () => {
     const { start } = setUp();
     const client = { correlationId: 1, clientId: null };
     const produced = requestFrame(produce, 9, client, {
@@ -208,14 +209,14 @@ describe("a request", () => {
   });
 });
 
-test("bytes behind the body are ignored, as librdkafka leaves some and Kafka reads on", () => {
+test("Dispatcher ignores trailing bytes after the body, as Kafka does (librdkafka sends some)", () => {
   const { start, logger } = setUp();
   const trailing = Buffer.concat([heartbeatFrame(), Buffer.from([1, 0, 0])]);
   expect(start(trailing)).toEqual(start(heartbeatFrame()));
   expect(logger.lines).toEqual([]);
 });
 
-describe("a connection is closed with one line", () => {
+describe("Dispatcher closes the connection and logs once", () => {
   const unknownApi = rawApiVersions(0);
   unknownApi.writeInt16BE(999, 0);
   const noClientNoTags = Buffer.from([0xff, 0xff, 0]);
@@ -228,13 +229,13 @@ describe("a connection is closed with one line", () => {
   const truncated = heartbeatFrame().subarray(0, -3);
 
   test.each([
-    ["an unknown API", unknownApi, "API key 999 is not served"],
-    ["an API that is known but not served", unservedApi, "API key 36 is not served"],
-    ["Produce below 3, though 0 is advertised", oldProduce, "Produce version 2 is not served"],
-    ["an unstable version", unstable, "InitProducerId version 6 is not served"],
-    ["a body that ends too early", truncated, "Heartbeat"],
-    ["half a header", Buffer.from([0, 18, 0]), "header"],
-    ["nothing at all", Buffer.alloc(0), "header"],
+    ["an unknown API", unknownApi, "Unsupported API key 999"],
+    ["a known but unsupported API", unservedApi, "Unsupported API key 36"],
+    ["Produce below v3, although v0 is advertised", oldProduce, "Unsupported Produce version 2"],
+    ["an unstable version", unstable, "Unsupported InitProducerId version 6"],
+    ["a truncated body", truncated, "Heartbeat"],
+    ["a truncated header", Buffer.from([0, 18, 0]), "header"],
+    ["an empty frame", Buffer.alloc(0), "header"],
   ])("for %s", (_name, frame, mentioned) => {
     const { start, logger } = setUp();
     expect(start(frame)).toEqual({ kind: "close" });
@@ -251,9 +252,12 @@ describe("a connection is closed with one line", () => {
       },
     ],
     ["rejects", () => Promise.reject(new RangeError("a bug"))],
-    ["answers what cannot be encoded", () => ({ errorCode: "x" }) as never],
-    ["later answers what cannot be encoded", () => Promise.resolve({ errorCode: "x" } as never)],
-  ])("for a handler that %s, and the process goes on", async (_name, heartbeatFunction) => {
+    ["returns a response that cannot be encoded", () => ({ errorCode: "x" }) as never],
+    [
+      "resolves to a response that cannot be encoded",
+      () => Promise.resolve({ errorCode: "x" } as never),
+    ],
+  ])("for a handler that %s, and keeps serving", async (_name, heartbeatFunction) => {
     const { start, logger } = setUp(heartbeatFunction);
     expect(await start(heartbeatFrame())).toEqual({ kind: "close" });
     expect(logger.lines).toHaveLength(1);

@@ -22,19 +22,19 @@ function chosenFor(rackId: string, followers: readonly { brokerId: number }[], l
   return choice?.(followers.map((each) => ({ receivedOffset: 10, ...each }))) ?? null;
 }
 
-describe("the choice of a follower by rack (KIP-392)", () => {
+describe("rackAwareSelector (KIP-392)", () => {
   test.each([
-    ["the one in the consumer's rack", "b", [at(2)], 2],
-    ["the furthest of several", "b", [at(2, 12), at(3, 11)], 2],
-    ["the later id of two that are as far", "b", [at(2), at(3)], 3],
-    ["nobody, where the consumer has said no rack", "", [at(2)], null],
-    ["nobody in another rack", "c", [at(2), at(3)], null],
-    ["nobody who is fenced, or whom the consumer cannot reach", "b", [at(4), at(5)], null],
+    ["picks the follower in the consumer's rack", "b", [at(2)], 2],
+    ["picks the most caught-up follower", "b", [at(2, 12), at(3, 11)], 2],
+    ["breaks a tie by the higher broker id", "b", [at(2), at(3)], 3],
+    ["picks none if the consumer has no rack", "", [at(2)], null],
+    ["picks none from another rack", "c", [at(2), at(3)], null],
+    ["skips fenced and unreachable followers", "b", [at(4), at(5)], null],
   ])("%s", (_name, rackId, followers, chosen) => {
     expect(chosenFor(rackId, followers)).toBe(chosen);
   });
 
-  test("the leader serves its own rack", () => {
+  test("keeps the consumer on the leader if the leader is in its rack", () => {
     expect(chosenFor("b", [at(2)], 3)).toBeNull();
   });
 });

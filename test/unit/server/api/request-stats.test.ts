@@ -4,7 +4,7 @@ import { TimeHistogram } from "../../../../src/server/api/request-stats.ts";
 import { errorCodesOf } from "../../../../src/server/api/response-errors.ts";
 
 describe("times", () => {
-  test("quantiles lie within a fifth of what was recorded", () => {
+  test("estimates quantiles to within 20%", () => {
     const times = new TimeHistogram();
     for (let i = 1; i <= 1_000; i += 1) times.record(i / 10, 0);
     for (const fraction of [0.5, 0.95, 0.99]) {
@@ -15,7 +15,7 @@ describe("times", () => {
     expect(times.count).toBe(1_000);
   });
 
-  test("quantiles are of the last minutes, the count is of all", () => {
+  test("drops old samples from the quantiles but not from the count", () => {
     const times = new TimeHistogram();
     times.record(500, 0);
     expect(times.quantile(0.5, 59_999)).toBeGreaterThan(400);
@@ -27,7 +27,7 @@ describe("times", () => {
     expect(times.count).toBe(3);
   });
 
-  test("a time of an hour, of nothing, and of a clock that went back have their place", () => {
+  test("accepts huge, zero and negative durations", () => {
     const times = new TimeHistogram();
     for (const tookMs of [1e9, 0, -5]) times.record(tookMs, 0);
     expect(times.quantile(0.5, 0)).toBeLessThan(0.01);
@@ -35,25 +35,25 @@ describe("times", () => {
   });
 });
 
-describe("error codes of an answer", () => {
+describe("errorCodesOf", () => {
   const codesOf = (find: ReturnType<typeof errorCodesOf>, value: object): number[] => {
     const codes: number[] = [];
     find(value, (code) => codes.push(code));
     return codes;
   };
 
-  test("those of all its parts, and its own", () => {
+  test("finds top-level and nested error codes", () => {
     const find = errorCodesOf(APIS.fetch.response);
     const partitions = [{ errorCode: 0 }, { errorCode: 6 }];
     const responses = [{ partitions }, { partitions: [{ errorCode: 3 }] }, { partitions: [] }];
     expect(codesOf(find, { errorCode: 0, responses })).toEqual([0, 0, 6, 3]);
   });
 
-  test("one that is left out is none", () => {
+  test("treats an omitted error code as NONE", () => {
     expect(codesOf(errorCodesOf(APIS.fetch.response), { responses: [] })).toEqual([0]);
   });
 
-  test("every response that has one is gone through", () => {
+  test("handles the response schema of every API", () => {
     for (const { response, name } of Object.values(APIS)) {
       expect(() => errorCodesOf(response)({}, () => undefined), name).not.toThrow();
     }

@@ -43,10 +43,10 @@ function messageOf(run: () => unknown): string {
     expect(error).toBeInstanceOf(ConfigError);
     return (error as ConfigError).message;
   }
-  throw new Error("nothing was thrown");
+  throw new Error("expected a ConfigError");
 }
 
-describe("a properties file is read as Java reads it", () => {
+describe("parseProperties", () => {
   test.each([
     ["a=1", "a", "1"],
     ["  a = 1  ", "a", "1"],
@@ -72,19 +72,19 @@ describe("a properties file is read as Java reads it", () => {
     expect(parseProperties(text)[0]).toMatchObject({ key, value });
   });
 
-  test("and each setting knows its line, also after a continued one", () => {
+  test("reports the line on which each entry starts", () => {
     const lines = parseProperties("# first\na=1\\\n  2\\\n  3\n\nb=4").map(({ line }) => line);
     expect(lines).toEqual([2, 6]);
   });
 
-  test("and half an escape is refused with its line", () => {
+  test("rejects an incomplete unicode escape with its line number", () => {
     expect(() => parseProperties("a=1\nb=\\u12")).toThrow(PropertiesError);
     expect(messageOf(() => fromFile("a=1\nb=\\u12"))).toMatch(/x\.properties:2: .*hexadecimal/);
   });
 });
 
 describe("values", () => {
-  test("come from the defaults, then the file, then --override", () => {
+  test("applies defaults, then the file, then --override", () => {
     const file = fromFile("node.id=7\nnum.partitions=3\nmessage.max.bytes=2000");
     const { config } = resolveConfig([...file, ...settings({ "num.partitions": 5 })]);
     expect(config["node.id"]).toBe(7);
@@ -93,12 +93,12 @@ describe("values", () => {
     expect(config["log.segment.bytes"]).toBe(1073741824);
   });
 
-  test("of a key that stands twice: the last one counts", () => {
+  test("uses the last value of a repeated key", () => {
     const { config } = resolveConfig(fromFile("node.id=1\nnum.partitions=3\nnum.partitions=4"));
     expect(config["num.partitions"]).toBe(4);
   });
 
-  test("of 64 bits keep their text beside a number that can hold them", () => {
+  test("keeps the exact text of a 64-bit value next to the clamped number", () => {
     const { config } = resolve({ "log.flush.interval.ms": "9223372036854775806" });
     expect(config["log.flush.interval.messages"].text).toBe("9223372036854775807");
     expect(config["log.flush.interval.messages"].value).toBe(Number.MAX_SAFE_INTEGER);
@@ -109,28 +109,28 @@ describe("values", () => {
   });
 
   test.each([
-    ["num.partitions", "0", "a whole number from 1 to 2147483647"],
-    ["num.partitions", "2147483648", "a whole number from 1 to 2147483647"],
-    ["num.partitions", "3.5", "a whole number from 1 to 2147483647"],
-    ["num.partitions", "", "a whole number from 1 to 2147483647"],
-    ["log.segment.bytes", "14", "a whole number from 1048576 to 2147483647"],
-    ["offsets.topic.replication.factor", "40000", "a whole number from 1 to 32767"],
-    ["log.flush.interval.messages", "0", "a whole number from 1 to 9223372036854775807"],
+    ["num.partitions", "0", "an integer from 1 to 2147483647"],
+    ["num.partitions", "2147483648", "an integer from 1 to 2147483647"],
+    ["num.partitions", "3.5", "an integer from 1 to 2147483647"],
+    ["num.partitions", "", "an integer from 1 to 2147483647"],
+    ["log.segment.bytes", "14", "an integer from 1048576 to 2147483647"],
+    ["offsets.topic.replication.factor", "40000", "an integer from 1 to 32767"],
+    ["log.flush.interval.messages", "0", "an integer from 1 to 9223372036854775807"],
     ["log.flush.interval.messages", "9223372036854775808", "to 9223372036854775807"],
     ["auto.create.topics.enable", "yes", "true or false"],
     ["log.message.timestamp.type", "createtime", "one of CreateTime, LogAppendTime"],
     ["holdfast.disk.page.cache", "none", "one of os, process"],
     ["compression.type", "brotli", "one of producer, uncompressed, gzip, snappy, lz4, zstd"],
-    ["log.cleanup.policy", "delete,nothing", "a list of compact, delete"],
-    ["process.roles", "broker,zookeeper", "a list of broker, controller"],
-  ])("%s=%s is refused with key, value, place and range", (key, value, allowed) => {
+    ["log.cleanup.policy", "delete,nothing", "a comma-separated list of compact, delete"],
+    ["process.roles", "broker,zookeeper", "a comma-separated list of broker, controller"],
+  ])("rejects %s=%s with the key, value, origin and valid range", (key, value, allowed) => {
     const message = messageOf(() => resolve({ [key]: value }));
     expect(message).toContain(`${key}=${value} (test:${key.length}): must be `);
     expect(message).toContain(allowed);
     expect(message).not.toContain("\n");
   });
 
-  test("are kept as they were written, too, for clients that ask where they come from", () => {
+  test("keeps the raw text of every key for DescribeConfigs", () => {
     const { config } = resolve({ "log.dirs": "/a, /b", "num.io.threads": 5, "no.such": "x" });
     expect([...config.given]).toEqual([
       ["node.id", "1"],
@@ -141,7 +141,7 @@ describe("values", () => {
     ]);
   });
 
-  test("the embedded settings are one node on this machine, with its own replication factors", () => {
+  test("defaults to a single-node cluster on localhost, without warnings", () => {
     const { config, notices } = resolveConfig(BUILT_IN_CONFIG);
     expect(config["node.id"]).toBe(1);
     expect(config["log.dirs"]).toEqual(["./data/lone"]);
@@ -158,40 +158,40 @@ describe("values", () => {
     expect(notices).toEqual([]);
   });
 
-  test("of log.dirs are log.dir's when there are none, and never the same twice", () => {
+  test("falls back from log.dirs to log.dir, and rejects duplicate directories", () => {
     expect(resolve({}).config["log.dirs"]).toEqual(["/tmp/kafka-logs"]);
     expect(resolve({ "log.dir": "/a, /b/" }).config["log.dirs"]).toEqual(["/a", "/b"]);
     expect(resolve({ "log.dir": "/a", "log.dirs": "/c" }).config["log.dirs"]).toEqual(["/c"]);
     expect(messageOf(() => resolve({ "log.dirs": "/a,/a/" }))).toContain(
-      "log.dirs names /a, one directory twice: take one of them out",
+      "log.dirs lists the same directory twice (/a). Remove one of the entries.",
     );
     expect(messageOf(() => resolve({ "log.dirs": "/b,/a,/a/c/.." }))).toContain(
-      "names /a and /a/c/.., one directory twice",
+      "the same directory twice (/a and /a/c/..)",
     );
   });
 
-  test("node.id must be there in a file, under this name or the older one", () => {
+  test("requires node.id or broker.id, and rejects a conflict between them", () => {
     expect(messageOf(() => resolveConfig(fromFile("num.partitions=1")))).toContain("node.id=1");
     expect(resolveConfig(fromFile("broker.id=5")).config["node.id"]).toBe(5);
     expect(resolveConfig(fromFile("broker.id=5\nnode.id=5")).config["node.id"]).toBe(5);
     expect(resolveConfig(fromFile("broker.id=-1\nnode.id=5")).config["node.id"]).toBe(5);
     expect(messageOf(() => resolveConfig(fromFile("broker.id=6\nnode.id=5")))).toMatch(
-      /^node\.id=5 \(.*:2\) and broker\.id=6 \(.*:1\) name the same node/,
+      /^node\.id=5 \(.*:2\) conflicts with broker\.id=6 \(.*:1\)/,
     );
   });
 });
 
-describe("the environment, by the rule of Kafka's docker image", () => {
+describe("config from environment variables", () => {
   test.each([
     ["KAFKA_LOG_DIRS", "log.dirs"],
     ["KAFKA_NODE_ID", "node.id"],
     ["KAFKA_A__B_C___D", "a_b.c-d"],
     ["KAFKA_HOLDFAST_DISK_PAGE_CACHE", "holdfast.disk.page.cache"],
-  ])("%s is %s", (name, key) => {
+  ])("maps %s to %s", (name, key) => {
     expect(configFromEnvironment({ [name]: " x " })).toEqual([{ key, value: "x", where: name }]);
   });
 
-  test("has variables that are no settings", () => {
+  test("ignores variables that are not broker configs", () => {
     const environment = {
       KAFKA_OPTS: "-x",
       KAFKA_HEAP_OPTS: "-y",
@@ -201,7 +201,7 @@ describe("the environment, by the rule of Kafka's docker image", () => {
     expect(configFromEnvironment(environment)).toEqual([]);
   });
 
-  test("goes before the file, and --override before both", () => {
+  test("overrides the file, and is overridden by --override", () => {
     const environment = { KAFKA_NUM_PARTITIONS: "2", KAFKA_MESSAGE_MAX_BYTES: "2000" };
     const args = ["--override", "num.partitions=3", "config/server.properties"];
     const command = readCommandLine(args, environment);
@@ -213,78 +213,79 @@ describe("the environment, by the rule of Kafka's docker image", () => {
     expect(loadedBy(without).config["num.partitions"]).toBe(2);
   });
 
-  test("is named when it is wrong, and when it is not known", () => {
+  test("names the variable in errors and warnings", () => {
     expect(readCommandLine([], { KAFKA_NUM_PARTITIONS: "x" })).toEqual({
       kind: "exit",
       code: 78,
       text:
-        "broker: bad configuration: num.partitions=x (KAFKA_NUM_PARTITIONS): must be a whole number " +
+        "broker: invalid configuration: num.partitions=x (KAFKA_NUM_PARTITIONS): must be an integer " +
         "from 1 to 2147483647",
     });
     expect(loadedBy(readCommandLine([], { KAFKA_LOG_DIRZ: "x" })).notices).toEqual([
       {
         level: "warn",
-        message:
-          "log.dirz (KAFKA_LOG_DIRZ) is not a setting that this broker knows; did you mean log.dir?",
+        message: "Ignoring unknown config log.dirz (KAFKA_LOG_DIRZ); did you mean log.dir?",
       },
     ]);
   });
 });
 
 describe("--help-config", () => {
-  test("tells of every setting that is not internal", () => {
+  test("lists every config that is not internal", () => {
     const text = helpOf([]);
     for (const [key, { isInternal }] of allKeys()) {
       expect(new RegExp(`^${key.replaceAll(".", "\\.")}$`, "m").test(text)).toBe(!isInternal);
     }
   });
 
-  test("or of those whose line has a text", () => {
+  test("filters by a search text", () => {
     expect(helpOf(["log.flush.interval.messages"])).toBe(
       "log.flush.interval.messages\n" +
-        "    long, default 9223372036854775807, cluster-wide: Sync after so many records. 1: every " +
-        "acknowledgement waits for the disk.",
+        "    long, default 9223372036854775807, cluster-wide: The number of records after which a partition is fsynced. With 1, every " +
+        "acknowledgement waits for an fsync.",
     );
-    expect(helpOf(["flush.ms"])).toContain("long, default 9223372036854775807, of a topic: Sync");
-    expect(helpOf(["banana"])).toBe('no setting has "banana" in its lines');
+    expect(helpOf(["flush.ms"])).toContain(
+      "long, default 9223372036854775807, topic config: The maximum time",
+    );
+    expect(helpOf(["banana"])).toBe('No config matches "banana"');
   });
 });
 
-describe("a key that is not acted on", () => {
-  test("and unknown is warned of, with the nearest known one", () => {
+describe("unknown, ignored and unsupported keys", () => {
+  test("warns about an unknown key and suggests the closest known one", () => {
     expect(noticesOf({ "log.segment.byte": 5, "banana.split": 1 })).toEqual([
       {
         level: "warn",
         message:
-          "log.segment.byte (test:16) is not a setting that this broker knows; did you mean log.segment.bytes?",
+          "Ignoring unknown config log.segment.byte (test:16); did you mean log.segment.bytes?",
       },
-      { level: "warn", message: "banana.split (test:12) is not a setting that this broker knows" },
+      { level: "warn", message: "Ignoring unknown config banana.split (test:12)" },
     ]);
   });
 
-  test("but Kafka's is named with what happens, one line for a reason", () => {
+  test("logs Kafka keys without effect, one message per reason", () => {
     const tuned = { "num.io.threads": 8, "replica.fetch.max.bytes": 1, "num.network.threads": 3 };
     expect(noticesOf(tuned)).toEqual([
       {
         level: "info",
         message:
-          "num.io.threads, num.network.threads: no effect: one event loop does what Kafka has threads for",
+          "num.io.threads, num.network.threads: no effect: Holdfast uses one event loop instead of Kafka's thread pools",
       },
       {
         level: "info",
         message:
-          "replica.fetch.max.bytes: no effect: followers are sent records as they come, on streams",
+          "replica.fetch.max.bytes: no effect: leaders push records to followers over gRPC streams, so there are no replica fetchers",
       },
     ]);
   });
 
-  test("is checked all the same", () => {
+  test("validates a key without effect", () => {
     expect(messageOf(() => resolve({ "num.io.threads": 0 }))).toContain(
-      "num.io.threads=0 (test:14): must be a whole number from 1 to 2147483647",
+      "num.io.threads=0 (test:14): must be an integer from 1 to 2147483647",
     );
   });
 
-  test("and would change who may do what is taken at Kafka's own default", () => {
+  test("accepts an unsupported security key at Kafka's default", () => {
     expect(noticesOf({ "sasl.enabled.mechanisms": "GSSAPI", "ssl.client.auth": "none" })).toEqual(
       [],
     );
@@ -296,13 +297,13 @@ describe("a key that is not acted on", () => {
     "authorizer.class.name",
     "listener.name.plaintext.ssl.keystore.location",
     "remote.log.storage.system.enable",
-  ])("but would change who may do what is refused: %s", (key) => {
+  ])("rejects the unsupported key %s unless it is disabled", (key) => {
     expect(messageOf(() => resolve({ [key]: "x" }))).toContain(`${key} (test:`);
     expect(() => resolve({ [key]: "" })).not.toThrow();
     expect(() => resolve({ [key]: "false" })).not.toThrow();
   });
 
-  test("is never a durability key of Kafka's", () => {
+  test("ignores none of Kafka's durability keys", () => {
     const durability = [
       "log.flush.interval.messages",
       "log.flush.interval.ms",
@@ -316,34 +317,34 @@ describe("a key that is not acted on", () => {
     expect(durability.filter((key) => !(key in CONFIG_KEYS))).toEqual([]);
   });
 
-  test("stands in no list twice", () => {
+  test("defines each key in only one table", () => {
     const keys = [CONFIG_KEYS, KEYS_WITHOUT_EFFECT, UNSUPPORTED_KEYS].flatMap(Object.keys);
     expect(keys.filter((key, index) => keys.indexOf(key) !== index)).toEqual([]);
   });
 });
 
-describe("settings that contradict each other", () => {
+describe("config validation", () => {
   test.each([
     [
       { "group.min.session.timeout.ms": 7000, "group.max.session.timeout.ms": 6000 },
-      "group.min.session.timeout.ms=7000 must not be above group.max.session.timeout.ms=6000",
+      "group.min.session.timeout.ms=7000 must not be greater than group.max.session.timeout.ms=6000",
     ],
     [
       { "log.cleaner.min.compaction.lag.ms": 2, "log.cleaner.max.compaction.lag.ms": 1 },
-      "log.cleaner.min.compaction.lag.ms=2 must not be above log.cleaner.max.compaction.lag.ms=1",
+      "log.cleaner.min.compaction.lag.ms=2 must not be greater than log.cleaner.max.compaction.lag.ms=1",
     ],
-    [{ "log.dirs": "" }, "log.dirs (test:8) is empty: name a directory for data, or take it out"],
+    [{ "log.dirs": "" }, "log.dirs (test:8) is empty. Set it to a data directory"],
     [{ "log.dirs": " , " }, "log.dirs (test:8) is empty"],
     [{ "log.dir": "" }, "log.dir (test:7) is empty"],
-    [{ "log.retention.ms": 0 }, "log.retention.ms=0: must be 1 or more, or below 0"],
-    [{ "log.retention.hours": 0 }, "log.retention.hours=0: must be 1 or more, or below 0"],
-    [{ "compression.gzip.level": 0 }, "must be a whole number from 1 to 9, or -1"],
+    [{ "log.retention.ms": 0 }, "log.retention.ms=0: must be at least 1, or negative"],
+    [{ "log.retention.hours": 0 }, "log.retention.hours=0: must be at least 1, or negative"],
+    [{ "compression.gzip.level": 0 }, "must be an integer from 1 to 9, or -1"],
     [{ "log.cleaner.min.cleanable.ratio": 1.5 }, "must be a number from 0 to 1"],
-  ])("are refused: %j", (settings, message) => {
+  ])("rejects %j", (settings, message) => {
     expect(messageOf(() => resolve(settings))).toContain(message);
   });
 
-  test("what only looks like a contradiction is taken", () => {
+  test("accepts special values such as -1 and exponent notation", () => {
     const { config } = resolve({
       "log.retention.ms": -1,
       "log.retention.minutes": -1,
@@ -355,8 +356,8 @@ describe("settings that contradict each other", () => {
   });
 });
 
-describe("the table", () => {
-  test("has a sentence for every key, and defaults that are allowed", () => {
+describe("config definitions", () => {
+  test("have documentation and a valid default for every key", () => {
     for (const [key, spec] of allKeys()) {
       expect(spec.doc).toMatch(/^[A-Za-z].*\.$/);
       const text = spec.defaultText ?? spec.fallbackText;
@@ -372,32 +373,41 @@ describe("the examples in config/", () => {
     return isWhole ? settings : [...readPropertiesFile("config/node-1.properties"), ...settings];
   }
 
-  test.each(readdirSync("config"))("%s says nothing that is unknown or without effect", (name) => {
+  test.each(readdirSync("config"))("%s sets no key that is unknown or without effect", (name) => {
     const { notices } = resolveConfig(ofNode(readPropertiesFile(join("config", name))));
     expect(notices).toEqual([]);
   });
 
-  test.each(readdirSync("config"))("%s is right in what it has commented out, too", (name) => {
-    const text = readFileSync(join("config", name), "utf8");
-    const { notices } = resolveConfig(ofNode(fromFile(text.replace(/^#(?=[a-z.]+=)/gm, ""))));
-    expect(notices).toEqual([]);
-  });
+  test.each(readdirSync("config"))(
+    "%s is also valid with its commented-out lines enabled",
+    (name) => {
+      const text = readFileSync(join("config", name), "utf8");
+      const { notices } = resolveConfig(ofNode(fromFile(text.replace(/^#(?=[a-z.]+=)/gm, ""))));
+      expect(notices).toEqual([]);
+    },
+  );
 });
 
-describe("one node", () => {
+describe("a single-node cluster", () => {
   test.each([
-    ["default.replication.factor", 3, "a topic that does not name its replicas is refused"],
-    ["offsets.topic.replication.factor", 3, "consumer groups find no coordinator"],
-  ])("cannot meet %s=%s: it is kept, and said with the way out", (key, value, consequence) => {
+    [
+      "default.replication.factor",
+      3,
+      "creating a topic without an explicit replication factor will fail",
+    ],
+    ["offsets.topic.replication.factor", 3, "consumer groups will not work"],
+  ])("keeps %s=%s but warns that it cannot be met", (key, value, consequence) => {
     const notices = noticesOf({ [key]: value });
     expect(notices.map(({ level }) => level)).toEqual(["warn"]);
-    expect(notices[0]?.message).toMatch(new RegExp(`^${key}=3, and this is a lone node: `));
+    expect(notices[0]?.message).toMatch(
+      new RegExp(`^${key}=3 cannot be met by a single-node cluster`),
+    );
     expect(notices[0]?.message).toContain(consequence);
-    expect(notices[0]?.message).toContain(`set ${key}=1`);
+    expect(notices[0]?.message).toContain(`Set ${key}=1`);
     expect(resolve({ [key]: value }).config.given.get(key)).toBe("3");
   });
 
-  test("opens no controller port: a controller listener is accepted and left out", () => {
+  test("accepts a controller listener but does not open it", () => {
     const { config, notices } = resolve({
       "process.roles": "broker,controller",
       "offsets.topic.replication.factor": 1,
@@ -412,12 +422,13 @@ describe("one node", () => {
     expect(notices).toEqual([
       {
         level: "info",
-        message: "listener CONTROLLER://:9093 is not opened: a lone node needs no controller port",
+        message:
+          "Not opening controller listener CONTROLLER://:9093: a single-node cluster does not need it",
       },
     ]);
   });
 
-  test("keeps its metadata in the first directory: another one is refused", () => {
+  test("rejects a metadata.log.dir that is not the first log directory", () => {
     expect(messageOf(() => resolve({ "metadata.log.dir": "/elsewhere" }))).toContain(
       "metadata.log.dir",
     );
@@ -425,7 +436,7 @@ describe("one node", () => {
 });
 
 describe("listeners", () => {
-  test("without a host listen everywhere, and clients are told this host's name", () => {
+  test("bind all interfaces and advertise the host name if they have no host", () => {
     expect(listenersOf(resolve({}).config)).toEqual([
       {
         name: "PLAINTEXT",
@@ -437,7 +448,7 @@ describe("listeners", () => {
     ]);
   });
 
-  test("may listen on 0.0.0.0 when clients are told another address", () => {
+  test("may bind 0.0.0.0 if another address is advertised", () => {
     const { config } = resolve({
       listeners: "PLAINTEXT://0.0.0.0:9092,INSIDE://[::]:29092",
       "advertised.listeners": "PLAINTEXT://broker.example:19092,INSIDE://[fd00::1]:29092",
@@ -456,34 +467,43 @@ describe("listeners", () => {
   });
 
   test.each([
-    [{ listeners: "PLAINTEXT://0.0.0.0:9092" }, "set advertised.listeners=PLAINTEXT://"],
-    [{ "advertised.listeners": "PLAINTEXT://0.0.0.0:9092" }, "advertised.listeners has 0.0.0.0"],
-    [{ "advertised.listeners": "OTHER://a:9092" }, "names OTHER, which is not among listeners"],
-    [{ listeners: "SSL://:9092" }, "listener SSL asks for SSL, which is not supported yet"],
-    [{ listeners: "SASL_PLAINTEXT://:9092" }, "asks for SASL_PLAINTEXT"],
-    [{ listeners: "MINE://:9092" }, "add MINE:PLAINTEXT to listener.security.protocol.map"],
-    [{ listeners: "PLAINTEXT://:9092,PLAINTEXT://:9093" }, "has the name PLAINTEXT twice"],
+    [{ listeners: "PLAINTEXT://0.0.0.0:9092" }, "Set advertised.listeners=PLAINTEXT://"],
+    [
+      { "advertised.listeners": "PLAINTEXT://0.0.0.0:9092" },
+      "advertised.listeners contains 0.0.0.0",
+    ],
+    [
+      { "advertised.listeners": "OTHER://a:9092" },
+      "contains OTHER, which is not defined in listeners",
+    ],
+    [{ listeners: "SSL://:9092" }, "Listener SSL uses SSL, which is not supported for clients yet"],
+    [{ listeners: "SASL_PLAINTEXT://:9092" }, "uses SASL_PLAINTEXT"],
+    [{ listeners: "MINE://:9092" }, "Add MINE:PLAINTEXT to listener.security.protocol.map"],
+    [
+      { listeners: "PLAINTEXT://:9092,PLAINTEXT://:9093" },
+      "contains the listener name PLAINTEXT more than once",
+    ],
     [
       {
         listeners: "PLAINTEXT://:9092,A://:9092",
         "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,A:PLAINTEXT",
       },
-      "has :9092 twice",
+      "contains the address :9092 more than once",
     ],
     [{ listeners: "PLAINTEXT://host" }, "must be NAME://host:port"],
     [{ listeners: "PLAINTEXT://:99999" }, "must be NAME://host:port"],
-    [{ listeners: "" }, "has none for clients"],
+    [{ listeners: "" }, "contains no client listener"],
     [
       { listeners: "CONTROLLER://:9093", "controller.listener.names": "CONTROLLER" },
-      "has none for clients",
+      "contains no client listener",
     ],
     [{ "listener.security.protocol.map": "PLAINTEXT=PLAINTEXT" }, "must be NAME:PROTOCOL"],
     [{ "listener.security.protocol.map": "PLAINTEXT:TLS" }, "must be NAME:PROTOCOL"],
-  ])("%j is refused with the way out", (values, mentioned) => {
+  ])("are rejected with an explanation: %j", (values, mentioned) => {
     expect(messageOf(() => resolve(values))).toContain(mentioned);
   });
 
-  test("on port 0 are advertised with the port that is bound", () => {
+  test("advertise the bound port if configured with port 0", () => {
     const [listener] = listenersOf(resolve({ listeners: "PLAINTEXT://localhost:0" }).config);
     expect(listener).toMatchObject({ port: 0, advertisedHost: "localhost", advertisedPort: 0 });
   });

@@ -13,7 +13,7 @@ function limitsFor(settings: Readonly<Record<string, string>>, maxOpenFiles?: nu
 }
 
 describe("max.connections.per.ip.overrides", () => {
-  test("are addresses with counts, in the system's own spelling", () => {
+  test("is parsed into normalized addresses and counts", () => {
     expect(parseIpOverrides("10.0.0.7:100, ::1:20,[0:0::1]:7,2001:DB8::0:5:0")).toEqual(
       new Map([
         ["10.0.0.7", 100],
@@ -25,18 +25,18 @@ describe("max.connections.per.ip.overrides", () => {
   });
 
   test.each(["host:5", "10.0.0.7", "10.0.0.7:x", "300.0.0.1:5", ":5", "::g:5", "1:5"])(
-    "%s is refused, with the way out",
+    "rejects %s with an example of the format",
     (text) => {
       expect(() => parseIpOverrides(text)).toThrow(
-        "must be addresses with counts, like 10.0.0.7:100",
+        "must be a list of address:count pairs, such as 10.0.0.7:100",
       );
       expect(() => limitsFor({ "max.connections.per.ip.overrides": text })).toThrow(text);
     },
   );
 });
 
-describe("limits of connections, from settings", () => {
-  test("are Kafka's by default, and half of the files that the process may open", () => {
+describe("connection limits from the config", () => {
+  test("use Kafka's defaults, capped at half of the open-file limit", () => {
     const limits = limitsFor({}, 20_001);
     expect(limits.maxConnections).toBe(10_000);
     expect(limits.maxConnectionsPerIp).toBe(2_147_483_647);
@@ -47,7 +47,7 @@ describe("limits of connections, from settings", () => {
     });
   });
 
-  test("a listener has those of its own name", () => {
+  test("include listener-prefixed overrides", () => {
     const limits = limitsFor({
       "listener.name.plaintext.max.connections": "7",
       "listener.name.plaintext.max.connection.creation.rate": "3",
@@ -56,7 +56,7 @@ describe("limits of connections, from settings", () => {
     expect(limits.forListener("PLAINTEXT")).toEqual({ maxConnections: 7, maxCreationRate: 3 });
     expect(limits.maxCreationRate).toBe(50);
     expect(() => limitsFor({ "listener.name.plaintext.max.connections": "many" })).toThrow(
-      "must be a whole number",
+      "must be an integer",
     );
     expect(listenerLimitOf("listener.name.plaintext.ssl.protocol")).toBeNull();
   });

@@ -49,15 +49,15 @@ function messageOf(run: () => unknown): string {
     if (error instanceof ConfigError) return error.message;
     throw error;
   }
-  throw new Error("nothing was refused");
+  throw new Error("expected a ConfigError");
 }
 
 function without(values: Values, key: string): Values {
   return Object.fromEntries(Object.entries(values).filter(([name]) => name !== key));
 }
 
-describe("a node of several", () => {
-  test("of the three of config/ knows itself, the others, and one cluster", () => {
+describe("multi-node config", () => {
+  test("the three example nodes in config/ form one cluster with distinct ports and directories", () => {
     const options = [1, 2, 3].map((id) => {
       const { config } = resolveConfig(readPropertiesFile(`config/node-${id}.properties`), "host");
       return { config, peers: peerOptionsOf(config)! };
@@ -80,7 +80,7 @@ describe("a node of several", () => {
     expect(new Set(options.map(({ config }) => config["holdfast.admin.address"])).size).toBe(3);
   });
 
-  test("has Kafka's times unless it is told others", () => {
+  test("uses Kafka's default quorum timeouts unless they are configured", () => {
     expect(peerOptionsOf(configOf(THREE))).toMatchObject({
       timing: {
         electionTimeoutMs: 1000,
@@ -118,7 +118,7 @@ describe("a node of several", () => {
     });
   });
 
-  test("may be a controller only, and has no listener for clients then", () => {
+  test("allows a controller-only node, which has no client listener", () => {
     const config = configOf(CONTROLLER);
     expect(listenersOf(config)).toEqual([]);
     expect(peerOptionsOf(config)).toMatchObject({
@@ -128,7 +128,7 @@ describe("a node of several", () => {
     });
   });
 
-  test("may be a broker only, and opens a free port for others on its own host", () => {
+  test("allows a broker-only node, whose peer listener defaults to a free port", () => {
     expect(peerOptionsOf(configOf(BROKER))).toMatchObject({
       isBroker: true,
       isController: false,
@@ -141,12 +141,12 @@ describe("a node of several", () => {
     [":9500", { host: "", port: 9500, advertisedHost: "host.example" }],
     ["0.0.0.0:9500", { host: "0.0.0.0", port: 9500, advertisedHost: "host.example" }],
     ["[fd00::1]:0", { host: "fd00::1", port: 0, advertisedHost: "fd00::1" }],
-  ])("that is a broker only may say where: holdfast.peer.listener=%s", (text, listener) => {
+  ])("applies holdfast.peer.listener=%s on a broker-only node", (text, listener) => {
     const config = configOf({ ...BROKER, "holdfast.peer.listener": text });
     expect(peerOptionsOf(config)?.listener).toMatchObject(listener);
   });
 
-  test("finds controllers by bootstrap servers alone", () => {
+  test("accepts bootstrap servers instead of voters", () => {
     const values = { ...without(THREE, "controller.quorum.voters") };
     const config = configOf({
       ...values,
@@ -161,7 +161,7 @@ describe("a node of several", () => {
     });
   });
 
-  test("tells others the advertised address, its own among the voters, its listener's, its host's name", () => {
+  test("advertises advertised.listeners, else its voter address, else its listener, else its host name", () => {
     const everywhere = { ...THREE, listeners: "PLAINTEXT://:9092,CONTROLLER://0.0.0.0:9093" };
     const advertised = "PLAINTEXT://a.example:9092,CONTROLLER://b.example:19093";
     const bootstrap = {
@@ -187,7 +187,7 @@ describe("a node of several", () => {
     expect(messageOf(() => configOf(nowhere))).toContain("advertised.listeners=CONTROLLER://");
   });
 
-  test("gets its cluster's id from the variable that Kafka's image formats directories with", () => {
+  test("reads the cluster id from CLUSTER_ID, like Kafka's Docker image", () => {
     const command = readCommandLine(["--override", "node.id=1", "config/server.properties"], {
       CLUSTER_ID: "from-the-environment",
     });
@@ -197,34 +197,46 @@ describe("a node of several", () => {
   });
 
   test.each([
-    [{ ...THREE, "controller.quorum.voters": "1@a" }, 'has "1@a": must be id@host:port'],
+    [
+      { ...THREE, "controller.quorum.voters": "1@a" },
+      '"1@a" in controller.quorum.voters: must be id@host:port',
+    ],
     [{ ...THREE, "controller.quorum.voters": "a:1" }, "must be id@host:port"],
-    [{ ...THREE, "controller.quorum.voters": "1@a:1,1@b:1" }, "has the id 1 twice"],
+    [{ ...THREE, "controller.quorum.voters": "1@a:1,1@b:1" }, "contains node id 1 more than once"],
     [{ ...THREE, "controller.quorum.voters": "1@a:0,2@b:1" }, "must be id@host:port"],
     [{ ...THREE, "controller.quorum.bootstrap.servers": "a" }, "must be host:port"],
-    [{ ...THREE, "node.id": 9 }, "node.id=9 must be among controller.quorum.voters"],
-    [{ ...BROKER, "node.id": 2 }, "node.id=2 must not be among controller.quorum.voters"],
-    [without(THREE, "controller.listener.names"), "controller.listener.names is empty"],
-    [without(BROKER, "controller.listener.names"), "controller.listener.names is empty"],
-    [without(BROKER, "controller.quorum.voters"), "say where controllers are"],
-    [without(CONTROLLER, "controller.quorum.voters"), "say where controllers are"],
-    [{ ...THREE, listeners: "PLAINTEXT://:9092" }, "must have one of controller.listener.names"],
-    [{ ...BROKER, listeners: "PLAINTEXT://:9092,CONTROLLER://:9093" }, "must have none of"],
-    [{ ...CONTROLLER, listeners: THREE["listeners"]! }, "must have none but those of"],
+    [{ ...THREE, "node.id": 9 }, "node.id=9 must be listed in controller.quorum.voters"],
+    [{ ...BROKER, "node.id": 2 }, "node.id=2 must not be listed in controller.quorum.voters"],
+    [without(THREE, "controller.listener.names"), "controller.listener.names is required"],
+    [without(BROKER, "controller.listener.names"), "controller.listener.names is required"],
+    [without(BROKER, "controller.quorum.voters"), "needs the addresses of the controllers"],
+    [without(CONTROLLER, "controller.quorum.voters"), "needs the addresses of the controllers"],
+    [
+      { ...THREE, listeners: "PLAINTEXT://:9092" },
+      "must contain a listener from controller.listener.names",
+    ],
+    [
+      { ...BROKER, listeners: "PLAINTEXT://:9092,CONTROLLER://:9093" },
+      "must not contain a listener from",
+    ],
+    [{ ...CONTROLLER, listeners: THREE["listeners"]! }, "must contain only listeners from"],
     [
       { ...THREE, "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT" },
       "has no security protocol",
     ],
     [
       { ...THREE, "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SSL" },
-      "asks for SASL_SSL",
+      "uses SASL_SSL",
     ],
-    [{ ...THREE, "holdfast.peer.listener": "a:1" }, "is for nodes that are no controllers"],
+    [{ ...THREE, "holdfast.peer.listener": "a:1" }, "applies only to broker-only nodes"],
     [{ ...BROKER, "holdfast.peer.listener": "a" }, "must be host:port"],
-    [{ ...BROKER, "inter.broker.listener.name": "INSIDE" }, "must be among listeners"],
-    [{ ...THREE, "broker.heartbeat.interval.ms": 7001 }, "below broker.session.timeout.ms=9000"],
-    [{ ...THREE, "broker.session.timeout.ms": 2000 }, "a leader stops giving acks"],
-  ])("%j is refused with the reason", (values, mentioned) => {
+    [{ ...BROKER, "inter.broker.listener.name": "INSIDE" }, "must name a listener in listeners"],
+    [
+      { ...THREE, "broker.heartbeat.interval.ms": 7001 },
+      "less than broker.session.timeout.ms=9000",
+    ],
+    [{ ...THREE, "broker.session.timeout.ms": 2000 }, "leaders would stop acknowledging writes"],
+  ])("rejects %j with an explanation", (values, mentioned) => {
     expect(messageOf(() => configOf(values))).toContain(mentioned);
   });
 
@@ -238,18 +250,18 @@ describe("a node of several", () => {
       },
     ],
     [{ "node.id": 1 }],
-  ])("is not one that has no other: %j is a lone node", (values) => {
+  ])("treats %j as a single-node cluster", (values) => {
     expect(peerOptionsOf(configOf(values))).toBeNull();
   });
 
-  test("is one whose only bootstrap server is another node, so that it founds no cluster of its own", () => {
+  test("does not treat a node as a single-node cluster if its only bootstrap server is another node", () => {
     const alone = without(THREE, "controller.quorum.voters");
     const bootstrap = { ...alone, "controller.quorum.bootstrap.servers": "10.0.0.2:9093" };
     expect(peerOptionsOf(configOf(bootstrap))).not.toBeNull();
   });
 });
 
-describe("certificates between nodes", () => {
+describe("TLS between nodes", () => {
   const directory = "test/support/certificates";
   const key = readFileSync(join(directory, "cluster-node.key"), "utf8");
   const chain = readFileSync(join(directory, "cluster-node.pem"), "utf8");
@@ -267,11 +279,11 @@ describe("certificates between nodes", () => {
     "ssl.truststore.certificates": authorities,
   };
 
-  test("are none where the listener for controllers is PLAINTEXT", () => {
+  test("is off if the controller listener is PLAINTEXT", () => {
     expect(peerTlsOf(configOf(THREE))).toBeNull();
   });
 
-  test("come from the settings themselves, or from files, as Kafka has them for PEM", () => {
+  test("loads PEM keys and certificates from the config or from files", () => {
     const folder = mkdtempSync(join(tmpdir(), "holdfast-"));
     try {
       const keystore = join(folder, "keystore.pem");
@@ -293,7 +305,7 @@ describe("certificates between nodes", () => {
     }
   });
 
-  test("may have a key that a password opens", () => {
+  test("decrypts the private key with ssl.key.password", () => {
     const { privateKey } = generateKeyPairSync("ec", {
       namedCurve: "prime256v1",
       publicKeyEncoding: { type: "spki", format: "pem" },
@@ -309,25 +321,30 @@ describe("certificates between nodes", () => {
     expect(tls?.privateKey).toContain("BEGIN PRIVATE KEY");
     for (const password of [{}, { "ssl.key.password": "wrong" }]) {
       expect(messageOf(() => peerTlsOf(configOf({ ...locked, ...password })))).toContain(
-        "opened by ssl.key.password",
+        "ssl.key.password must be its password",
       );
     }
   });
 
   test.each([
-    [SSL, "this node has no certificate"],
-    [without(IN_PLACE, "ssl.keystore.key"), "this node has no certificate"],
-    [without(IN_PLACE, "ssl.truststore.certificates"), "this node trusts nobody"],
-    [{ ...SSL, "ssl.keystore.location": "/nowhere/at/all" }, "cannot be read (ENOENT)"],
-    [{ ...SSL, "ssl.keystore.type": "JKS", "ssl.keystore.location": "x" }, "must be PEM"],
-  ])("that are not whole are refused: %#", (values, mentioned) => {
+    [SSL, "no private key and certificate are configured"],
+    [without(IN_PLACE, "ssl.keystore.key"), "no private key and certificate are configured"],
+    [without(IN_PLACE, "ssl.truststore.certificates"), "no truststore is configured"],
+    [
+      { ...SSL, "ssl.keystore.location": "/nowhere/at/all" },
+      "Cannot read ssl.keystore.location=/nowhere/at/all (ENOENT)",
+    ],
+    [{ ...SSL, "ssl.keystore.type": "JKS", "ssl.keystore.location": "x" }, "Set it to PEM"],
+  ])("rejects an incomplete config: %#", (values, mentioned) => {
     expect(messageOf(() => peerTlsOf(configOf(values)))).toContain(mentioned);
   });
 
   test.each([
     ["ssl.keystore.location", "x.pem"],
     ["ssl.client.auth", "required"],
-  ])("%s is refused where nothing would come of it", (name, value) => {
-    expect(messageOf(() => configOf({ ...THREE, [name]: value }))).toContain("only between nodes");
+  ])("rejects %s if the controller listener is PLAINTEXT", (name, value) => {
+    expect(messageOf(() => configOf({ ...THREE, [name]: value }))).toContain(
+      "only on the controller listener",
+    );
   });
 });

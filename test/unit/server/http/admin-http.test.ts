@@ -104,8 +104,8 @@ async function produce(topic: string): Promise<number> {
   return records.length;
 }
 
-describe("the admin port", () => {
-  test("says that the process lives, and which checks make the broker ready", async () => {
+describe("the admin HTTP server", () => {
+  test("reports liveness and the readiness checks", async () => {
     expect(await get("/livez")).toMatchObject({ status: 200, body: '{"status":"alive"}' });
     const ready = await get("/readyz");
     expect(ready.status).toBe(200);
@@ -122,7 +122,7 @@ describe("the admin port", () => {
     expect((await get("/else")).status).toBe(404);
   });
 
-  test("counts what goes in and out, under Kafka's names", async () => {
+  test("counts traffic and requests under Kafka's metric names", async () => {
     await createTopic("traffic", {});
     const sizeBytes = await produce("traffic");
     await client.request(APIS.fetch, 12, {
@@ -163,7 +163,7 @@ describe("the admin port", () => {
     );
   });
 
-  test("knows what was acknowledged and not synced: nothing where every ack waits for the disk", async () => {
+  test("reports acknowledged but unsynced bytes, which are zero with flush.messages=1", async () => {
     await createTopic("unsynced", {});
     await createTopic("synced", { "flush.messages": "1" });
     const sizeBytes = await produce("unsynced");
@@ -175,7 +175,7 @@ describe("the admin port", () => {
     expect(found.get('kafka_log_log_size{topic="synced",partition="0"}')).toBe(sizeBytes);
   });
 
-  test("has what the usual alerts read", async () => {
+  test("exposes the metrics that common Kafka alerts use", async () => {
     const found = await samples();
     const expected = {
       kafka_server_replicamanager_underreplicatedpartitions: 0,
@@ -201,7 +201,7 @@ describe("the admin port", () => {
     }
   });
 
-  test("totals do not fall when a topic goes", async () => {
+  test("does not decrease the totals when a topic is deleted", async () => {
     await createTopic("short-lived", {});
     await produce("short-lived");
     const name = "kafka_server_brokertopicmetrics_messagesin_total";
@@ -223,6 +223,6 @@ test.each([
   ["9644", null],
   [":9644", null],
   ["host:70000", null],
-])("an admin address of %s", (text, expected) => {
+])("parseAdminAddress parses %s", (text, expected) => {
   expect(parseAdminAddress(text)).toEqual(expected);
 });

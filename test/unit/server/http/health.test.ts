@@ -26,18 +26,18 @@ function unhealthy(parts: Partial<Parameters<typeof healthChecks>[0]>): string[]
     .map(({ name, detail }) => `${name}: ${detail}`);
 }
 
-test("a broker that starts, or stops, is not ready", () => {
+test("a broker is not ready while starting or shutting down", () => {
   expect(unhealthy({ isServing: false })).toContain("listeners: The broker is starting.");
-  expect(unhealthy({ isStopping: true })).toContain("listeners: The broker is stopping.");
+  expect(unhealthy({ isStopping: true })).toContain("listeners: The broker is shutting down.");
 });
 
-test("a broker that the controller does not know is not ready", () => {
+test("an unregistered broker is not ready", () => {
   expect(unhealthy({ image: EMPTY_IMAGE })).toEqual([
-    "registration: The controller does not know this broker yet.",
+    "registration: The broker has not registered with the controller yet.",
   ]);
 });
 
-test("a fenced broker is not ready, whoever is the active controller", () => {
+test("a fenced broker is not ready", () => {
   const fenced = runOperations(EMPTY_IMAGE, bootstrapCluster, (image) =>
     registerBroker(image, registration(1), image.offset + 1),
   );
@@ -45,17 +45,15 @@ test("a fenced broker is not ready, whoever is the active controller", () => {
   expect(unhealthy({ image: clusterOf(1) })).toEqual([]);
 });
 
-test("a node that is no broker is ready while it knows the active controller", () => {
+test("a controller-only node is ready while it knows the active controller", () => {
   const quorum = (controllerId: number | null) => unhealthy({ isBroker: false, controllerId });
   expect(quorum(2)).toEqual([]);
-  expect(quorum(null)).toEqual(["quorum: No active controller is known here."]);
+  expect(quorum(null)).toEqual(["quorum: No active controller is known."]);
 });
 
-test("a broker is ready as long as one log directory takes batches, and names the others", () => {
+test("a broker is ready while at least one log directory is online", () => {
   const names = (directories: readonly (typeof ONLINE)[]) =>
     unhealthy({ directories }).filter((text) => text.startsWith("log-directories"));
   expect(names([ONLINE, OFFLINE])).toEqual([]);
-  expect(names([OFFLINE])).toEqual([
-    "log-directories: These log directories take no batches: /data/b.",
-  ]);
+  expect(names([OFFLINE])).toEqual(["log-directories: Offline log directories: /data/b."]);
 });

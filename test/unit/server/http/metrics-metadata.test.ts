@@ -67,7 +67,7 @@ function metrics(over: Partial<MetadataMetricsParts> = {}, committedOffset = IMA
   );
 }
 
-test("each node of the quorum tells of the cluster, and whether it is the active controller", () => {
+test("every controller reports the cluster metrics and whether it is active", () => {
   expect(metrics()).toMatchObject({
     ...{ activecontrollercount: 1, activebrokercount: 2, fencedbrokercount: 1 },
     ...{ globaltopiccount: 1, globalpartitioncount: 4 },
@@ -77,13 +77,13 @@ test("each node of the quorum tells of the cluster, and whether it is the active
   expect(metrics({ nodeId: 2 })).toMatchObject({ activecontrollercount: 0 });
 });
 
-test("what this node leads and does not serve is offline; of others' it cannot know", () => {
+test("counts a partition as offline if this node should lead it but is not serving it", () => {
   const isServed = () => false;
   expect(metrics({ isServed })).toMatchObject({ offlinepartitionscount: 2 });
   expect(metrics({ isServed, nodeId: 2 })).toMatchObject({ offlinepartitionscount: 3 });
 });
 
-test("a broker says how far it is behind what is committed", () => {
+test("reports the lag behind the committed metadata", () => {
   const lag = "kafka_server_brokermetadatametrics_last_applied_record_lag_ms";
   const offset = "kafka_server_brokermetadatametrics_last_applied_record_offset";
   expect(metrics({ isController: false })).toEqual({ [offset]: IMAGE.offset, [lag]: 0 });

@@ -12,8 +12,8 @@ function counts(limits: Parameters<typeof limitsOf>[0]) {
   return { clock, counts: new ConnectionQuotas(clock, limitsOf(limits)) };
 }
 
-describe("how many connections there may be", () => {
-  test("in all: full, until one goes", () => {
+describe("connection count limits", () => {
+  test("rejects connections above max.connections until one closes", () => {
     const { counts: all } = counts({ maxConnections: 2 });
     all.add(HOST, "A");
     all.add("10.0.0.8", "B");
@@ -22,7 +22,7 @@ describe("how many connections there may be", () => {
     expect(all.rejection("10.0.0.9", "A")).toBeNull();
   });
 
-  test("from an address, and another number from one that has its own", () => {
+  test("enforces the per-IP limit and its overrides", () => {
     const { counts: all } = counts({
       maxConnectionsPerIp: 1,
       maxConnectionsPerIpOverrides: new Map([
@@ -39,7 +39,7 @@ describe("how many connections there may be", () => {
     expect(all.rejection(HOST, "A")).toBeNull();
   });
 
-  test("on a listener that has a limit of its own; others go on", () => {
+  test("enforces a listener's limit on that listener only", () => {
     const { counts: all } = counts({ listeners: { A: { maxConnections: 1 } } });
     all.add(HOST, "A");
     expect(all.rejection(HOST, "A")).toMatchObject({ kind: "full" });
@@ -48,14 +48,14 @@ describe("how many connections there may be", () => {
   });
 });
 
-describe("how fast connections may come", () => {
-  test("as many as in a second at once, the next ones wait at the limit's pace", () => {
+describe("connection creation rate", () => {
+  test("allows a burst of one second's worth, then delays connections", () => {
     const { counts: all } = counts({ maxCreationRate: 10 });
     const holds = Array.from({ length: 13 }, () => all.add(HOST, "A"));
     expect(holds).toEqual([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 100, 200]);
   });
 
-  test("nobody waits who comes at the limit's pace", () => {
+  test("does not delay connections that arrive at the limit", () => {
     const { clock, counts: all } = counts({ maxCreationRate: 10 });
     for (let i = 0; i < 100; i += 1) {
       expect(all.add(HOST, "A")).toBe(0);
@@ -63,7 +63,7 @@ describe("how fast connections may come", () => {
     }
   });
 
-  test("whoever would wait for too long is refused, until time has passed", () => {
+  test("rejects a connection that would be delayed too long", () => {
     const { clock, counts: all } = counts({ maxCreationRate: 10 });
     while (all.rejection(HOST, "A") === null) all.add(HOST, "A");
     expect(all.rejection(HOST, "A")).toMatchObject({ kind: "too-fast" });
@@ -72,7 +72,7 @@ describe("how fast connections may come", () => {
     expect(all.rejection(HOST, "A")).toBeNull();
   });
 
-  test("a listener's own pace holds on it alone", () => {
+  test("enforces a listener's rate on that listener only", () => {
     const { counts: all } = counts({ listeners: { A: { maxCreationRate: 1 } } });
     expect([all.add(HOST, "A"), all.add(HOST, "A"), all.add(HOST, "A")]).toEqual([0, 0, 1_000]);
     expect([all.add(HOST, "B"), all.add(HOST, "B"), all.add(HOST, "B")]).toEqual([0, 0, 0]);

@@ -60,7 +60,7 @@ function setUp(
       partialFrames: options.turns ?? new PartialFrameQueue(),
       tickBudget: options.turnTime ?? new TickBudget(clock),
       mayOverlap: (bytes) => !bytes.toString("latin1").startsWith("alone"),
-      bypassesMemoryBudget: (bytes) => !bytes.toString("latin1").includes("large answer"),
+      bypassesMemoryBudget: (bytes) => !bytes.toString("latin1").includes("large response"),
       admitsLarge: (head) => head.toString("latin1", 0, 4) !== "junk",
       onVerified: () => (knownCount += 1),
       onMisbehavior: options.onOffence ?? ((): void => client.drain()),
@@ -94,7 +94,7 @@ function setUp(
 }
 
 describe("answers", () => {
-  test("leave in the order of the requests, however they finish", async () => {
+  test("are sent in request order, whatever order they complete in", async () => {
     const { connection, started, answer } = setUp();
     connection.send(Buffer.concat([frame("a"), frame("b"), frame("c")]));
     expect(started).toEqual(["a", "b", "c"]);
@@ -106,7 +106,7 @@ describe("answers", () => {
     expect(connection.written).toHaveLength(1);
   });
 
-  test("that may be large are made one at a time, in the order of all requests", async () => {
+  test("to non-overlapping requests are produced one at a time", async () => {
     const { connection, started, answer } = setUp();
     connection.send(Buffer.concat(["a", "alone1", "alone2", "b", "c"].map((name) => frame(name))));
     expect(started).toEqual(["a"]);
@@ -121,7 +121,7 @@ describe("answers", () => {
     expect(connection.text).toBe("<a><alone1><alone2><b><c>");
   });
 
-  test("are left out for a request without a response, and later ones go on", async () => {
+  test("are skipped for a request that has none", async () => {
     const { connection, answer } = setUp();
     connection.send(frame("a"), frame("silent"), frame("b"));
     await answer("b");
@@ -129,7 +129,7 @@ describe("answers", () => {
     expect(connection.text).toBe("<a><b>");
   });
 
-  test("of earlier requests leave before a connection is closed by a later one", async () => {
+  test("to earlier requests are sent before a later request closes the connection", async () => {
     const { connection, started, answer } = setUp();
     connection.send(Buffer.concat([frame("a"), frame("close"), frame("b")]));
     expect(started).toEqual(["a", "close"]);
@@ -139,7 +139,7 @@ describe("answers", () => {
     expect(connection.isEnded).toBe(true);
   });
 
-  test("of thousands of small requests in one chunk neither recurse nor pile up", () => {
+  test("to thousands of pipelined requests are sent without recursion", () => {
     const { connection, started } = setUp();
     connection.send(Buffer.concat(Array.from({ length: 20_000 }, () => frame("now"))));
     expect(started).toHaveLength(20_000);
@@ -147,7 +147,7 @@ describe("answers", () => {
     expect(connection.isPaused).toBe(false);
   });
 
-  test("to many requests in one chunk leave the event loop a turn after 5 ms of work", async () => {
+  test("to pipelined requests yield to the event loop after 5 ms of work", async () => {
     let nowMs = 0;
     const turns: (() => void)[] = [];
     const busy = { nowMs: () => (nowMs += 2), afterPoll: (turn: () => void) => turns.push(turn) };
@@ -159,7 +159,7 @@ describe("answers", () => {
     expect(own.started.length).toBe(8);
   });
 
-  test("of a closed connection are dropped", async () => {
+  test("are dropped once the connection has closed", async () => {
     const { connection, answer, closedCount, budget } = setUp();
     connection.send(frame("a"));
     connection.destroy();
@@ -170,8 +170,8 @@ describe("answers", () => {
   });
 });
 
-describe("reading stops", () => {
-  test("at the limit of requests in work, and goes on as they finish", async () => {
+describe("reading pauses", () => {
+  test("at the limit of in-flight requests, and resumes as they complete", async () => {
     const { connection, started, answer } = setUp();
     const names = Array.from({ length: MAX_IN_FLIGHT_REQUESTS + 2 }, (_, index) => `r${index}`);
     connection.send(Buffer.concat(names.map((name) => frame(name))));
@@ -186,7 +186,7 @@ describe("reading stops", () => {
     expect(connection.isPaused).toBe(false);
   });
 
-  test("at the limit of bytes in work, but a larger request still gets in alone", async () => {
+  test("at the limit of in-flight bytes, although one larger request is allowed", async () => {
     const { connection, started, answer } = setUp();
     const large = Buffer.alloc(MAX_IN_FLIGHT_REQUEST_BYTES + 1, "x");
     connection.send(frame(large), frame("next"));
@@ -197,7 +197,7 @@ describe("reading stops", () => {
     expect(connection.isPaused).toBe(false);
   });
 
-  test("while the client does not read its answers", () => {
+  test("while the client does not read its responses", () => {
     const { connection, started } = setUp();
     connection.takesMore = false;
     connection.send(frame("now-1"), frame("now-2"));
@@ -208,7 +208,7 @@ describe("reading stops", () => {
     expect(connection.isPaused).toBe(false);
   });
 
-  test("while the node's budget is used up by others, except for one request", () => {
+  test("while the memory budget is exhausted, although one request is allowed", () => {
     const { connection, started, budget } = setUp({ budgetBytes: 1000 });
     budget.take(1000);
     connection.send(frame("a"), frame("b"));
@@ -219,7 +219,7 @@ describe("reading stops", () => {
     expect(connection.isPaused).toBe(false);
   });
 
-  test("for good when the broker drains, which ends after the last answer", async () => {
+  test("permanently on drain, and the connection closes after the last response", async () => {
     const { connection, client, started, answer } = setUp();
     connection.send(frame("a"));
     client.drain();
@@ -232,8 +232,8 @@ describe("reading stops", () => {
   });
 });
 
-describe("answers that the client has not taken", () => {
-  test("count as the node's memory until they have left", async () => {
+describe("unsent responses", () => {
+  test("count against the memory budget until they are sent", async () => {
     const { connection, budget, answer } = setUp();
     connection.send(frame("a"));
     connection.takesMore = false;
@@ -243,7 +243,7 @@ describe("answers that the client has not taken", () => {
     expect(budget.usedBytes).toBe(0);
   });
 
-  test("keep others from being read, but not from one request at a time", async () => {
+  test("pause reading until they are sent", async () => {
     const slow = setUp({ budgetBytes: 1000 });
     slow.connection.send(frame("a"));
     slow.connection.takesMore = false;
@@ -253,7 +253,7 @@ describe("answers that the client has not taken", () => {
     expect(slow.connection.isPaused).toBe(false);
   });
 
-  test("keep what was lent to them until they have left", async () => {
+  test("keep their borrowed buffers until they are sent", async () => {
     const { connection, hooks, answer } = setUp();
     const back: string[] = [];
     connection.send(frame("a"), frame("silent"));
@@ -266,7 +266,7 @@ describe("answers that the client has not taken", () => {
     expect(back).toEqual(["a", "silent"]);
   });
 
-  test("give back what was lent to them when the connection closes", async () => {
+  test("release their borrowed buffers when the connection closes", async () => {
     const { connection, hooks, answer } = setUp();
     const back: string[] = [];
     connection.send(frame("a"), frame("b"), frame("c"));
@@ -281,8 +281,8 @@ describe("answers that the client has not taken", () => {
   });
 });
 
-describe("the memory of a frame", () => {
-  test("is used again when its request may overlap and is done, and not before", async () => {
+describe("a request's buffer", () => {
+  test("returns to the pool when an overlapping request completes, and not before", async () => {
     const { connection, pool, answer } = setUp();
     connection.send(frame(`a${" ".repeat(16_000)}`));
     expect(pool.freeBytes).toBe(0);
@@ -290,14 +290,14 @@ describe("the memory of a frame", () => {
     expect(pool.freeBytes).toBeGreaterThan(16_000);
   });
 
-  test("is left to those who may have kept a part of it", async () => {
+  test("is not reused for a non-overlapping request, whose handler may keep a reference", async () => {
     const { connection, pool, answer } = setUp();
     connection.send(frame(`alone${" ".repeat(16_000)}`));
     await answer(`alone${" ".repeat(15)}`);
     expect(pool.freeBytes).toBe(0);
   });
 
-  test("is given back when the connection closes before it is complete", () => {
+  test("returns to the pool if the connection closes mid-frame", () => {
     const { connection, pool } = setUp();
     connection.send(frame(Buffer.alloc(100_000)).subarray(0, 50_000));
     connection.destroy();
@@ -305,7 +305,7 @@ describe("the memory of a frame", () => {
   });
 });
 
-test("a drain lets go of what is parked and may go unanswered", async () => {
+test("drain cancels delayed requests and completes the others", async () => {
   const { connection, client, hooks, answer } = setUp();
   connection.send(frame("fetch"), frame("produce"));
   hooks.get("fetch")!.onClose(() => void answer("fetch", { kind: "none" }));
@@ -319,9 +319,9 @@ describe("a connection is closed", () => {
   test.each([
     ["a frame above socket.request.max.bytes", frame(Buffer.alloc(101)), "101 bytes"],
     ["a negative size", Buffer.from([0xff, 0xff, 0xff, 0xff]), "-1 bytes"],
-    ["HTTP", Buffer.from("GET / HTTP/1.1\r\n"), "looks like HTTP"],
-    ["TLS", Buffer.from([0x16, 0x03, 0x01, 0x02, 0x00]), "looks like TLS"],
-  ])("for %s, with one line that says why", (_name, bytes, why) => {
+    ["HTTP", Buffer.from("GET / HTTP/1.1\r\n"), "seems to use HTTP"],
+    ["TLS", Buffer.from([0x16, 0x03, 0x01, 0x02, 0x00]), "seems to use TLS"],
+  ])("for %s, with one log message that gives the reason", (_name, bytes, why) => {
     const { connection, logger } = setUp({ maxRequestBytes: 100 });
     connection.send(bytes);
     expect(connection.isEnded).toBe(true);
@@ -330,9 +330,9 @@ describe("a connection is closed", () => {
   });
 
   test.each([
-    ["a refused request", frame("close")],
-    ["a stream that is not Kafka's", Buffer.from("GET / HTTP/1.1\r\n")],
-  ])("after %s it reads on, to see the peer's end behind what still comes", (_name, bytes) => {
+    ["a rejected request", frame("close")],
+    ["a non-Kafka stream", Buffer.from("GET / HTTP/1.1\r\n")],
+  ])("after %s, discarding further input until the client closes", (_name, bytes) => {
     const { connection, started, closedCount } = setUp({ maxRequestBytes: 100 });
     connection.send(bytes);
     expect(connection.isEnded).toBe(true);
@@ -344,7 +344,7 @@ describe("a connection is closed", () => {
     expect(closedCount()).toBe(1);
   });
 
-  test("when the client has ended its half, and what is parked learns of it", () => {
+  test("when the client half-closes, which cancels its delayed requests", () => {
     const { connection, hooks } = setUp();
     connection.send(frame("a"));
     const freed: string[] = [];
@@ -356,7 +356,7 @@ describe("a connection is closed", () => {
     expect(freed).toEqual(["a", "late"]);
   });
 
-  test("what was answered before the close is not told of it", async () => {
+  test("without cancelling requests that have already completed", async () => {
     const { connection, hooks, answer } = setUp();
     connection.send(frame("a"));
     const freed: string[] = [];
@@ -366,7 +366,7 @@ describe("a connection is closed", () => {
     expect(freed).toEqual([]);
   });
 
-  test("after connections.max.idle.ms of silence, but not while a request is parked", async () => {
+  test("after connections.max.idle.ms, unless a request is in flight", async () => {
     const { connection, clock, answer } = setUp({ maxIdleMs: 1000 });
     await clock.advance(900);
     connection.send(frame("a"));
@@ -397,7 +397,7 @@ function partOf(sizeBytes: number, byteCount: number, begin = "part"): Buffer {
 describe("memory", () => {
   const MIB = 1024 * 1024;
 
-  test("what is half read, waits or was not taken yet counts, and comes back in the end", async () => {
+  test("charges partial frames, queued requests and unsent responses, and releases them on close", async () => {
     const budget = new MemoryBudget(100 * MIB);
     const { connection, answer } = setUp({ budget });
     connection.send(frame("alone"));
@@ -412,7 +412,7 @@ describe("memory", () => {
     expect(budget.usedBytes).toBe(0);
   });
 
-  test("without room only the first that is in the middle of a frame reads on", () => {
+  test("lets only the oldest partial frame keep reading when the budget is exhausted", () => {
     const budget = new MemoryBudget(MIB);
     const turns = new PartialFrameQueue();
     const [first, second] = [setUp({ budget, turns }), setUp({ budget, turns })];
@@ -426,20 +426,20 @@ describe("memory", () => {
     expect(budget.usedBytes).toBe(0);
   });
 
-  test("a request whose answer is large waits for room, others begin", () => {
+  test("delays a request with a large response until memory is available, but starts others", () => {
     const budget = new MemoryBudget(1_000);
     budget.take(1_000);
     const large = setUp({ budget });
-    large.connection.send(frame("now large answer"));
+    large.connection.send(frame("now large response"));
     expect(large.started).toEqual([]);
     const small = setUp({ budget });
     small.connection.send(frame("now"));
     expect(small.started).toEqual(["now"]);
     budget.release(1_000);
-    expect(large.started).toEqual(["now large answer"]);
+    expect(large.started).toEqual(["now large response"]);
   });
 
-  test("a shortage cuts off who has been writing one frame for too long, and nobody else", async () => {
+  test("closes a connection that sends a frame too slowly, only while others wait for memory", async () => {
     const budget = new MemoryBudget(MIB);
     const slow = setUp({ budget });
     slow.connection.send(partOf(MIB, 40_000));
@@ -466,7 +466,7 @@ describe("memory", () => {
   }
   const THOUSAND: RequestOutcome = { kind: "response", chunks: [Buffer.alloc(1_000)] };
 
-  test("a shortage cuts off who takes nothing of an answer for two seconds", async () => {
+  test("closes a connection that reads nothing for two seconds while others wait for memory", async () => {
     const { connection, client, clock, budget, answer } = deaf();
     await answer("first", THOUSAND);
     makeShort(budget);
@@ -479,7 +479,7 @@ describe("memory", () => {
     expect(budget.usedBytes).toBe(MIB - 1_000);
   });
 
-  test("a shortage cuts off who goes on taking one answer for ten seconds, and not sooner", async () => {
+  test("closes a connection that takes ten seconds to read a response while others wait for memory", async () => {
     const { connection, client, clock, budget, answer } = deaf();
     await answer("first", THOUSAND);
     makeShort(budget);
@@ -495,7 +495,7 @@ describe("memory", () => {
     expect(connection.isDestroyed).toBe(true);
   });
 
-  test("while memory is tight and nobody waits, ten seconds without a byte are too long", async () => {
+  test("closes a connection that reads nothing for ten seconds while memory is tight", async () => {
     const { connection, client, clock, budget, answer } = deaf();
     await answer("first", THOUSAND);
     budget.take(MIB / 2);
@@ -511,7 +511,7 @@ describe("memory", () => {
     expect(connection.isDestroyed).toBe(true);
   });
 
-  test("while memory is tight nobody gets an answer who has not taken the one before", async () => {
+  test("starts no request for a client with unsent responses while memory is tight", async () => {
     const { connection, started, budget, answer } = deaf();
     budget.take(MIB / 2);
     await answer("first", THOUSAND);
@@ -521,7 +521,7 @@ describe("memory", () => {
     expect(started).toEqual(["first", "second"]);
   });
 
-  test("of who is cut off nothing more is started", async () => {
+  test("starts no queued request after the connection is destroyed", async () => {
     const { connection, client, started, budget, answer } = deaf();
     budget.take(MIB / 2);
     await answer("first", THOUSAND);
@@ -532,8 +532,8 @@ describe("memory", () => {
   });
 });
 
-describe("a peer that is not known yet", () => {
-  test("is refused a large frame by its first bytes", () => {
+describe("an unverified connection", () => {
+  test("is closed if a large frame starts with an invalid header", () => {
     const { connection, logger } = setUp();
     connection.send(partOf(50_000, 3, "junk"));
     expect(connection.isEnded).toBe(false);
@@ -542,7 +542,7 @@ describe("a peer that is not known yet", () => {
     expect(logger.lines[0]!.message).toContain("Frame of 50000 bytes is not a valid request");
   });
 
-  test("and sends garbage is not served while he waits for his end, nor read twice", () => {
+  test("is neither served nor read after it sends invalid data", () => {
     let garbageCount = 0;
     const { connection, client, started } = setUp({ onOffence: () => (garbageCount += 1) });
     connection.send(partOf(-1, 0));
@@ -553,7 +553,7 @@ describe("a peer that is not known yet", () => {
     expect([connection.isEnded, connection.isPaused]).toEqual([true, false]);
   });
 
-  test("and has offended is read to his end when his turn is next, but not served", () => {
+  test("is read but not served when it is next in the tarpit", () => {
     const { connection, client, started } = setUp({ onOffence: () => undefined });
     connection.send(partOf(-1, 0), frame("now"));
     client.listenForEnd();
@@ -561,13 +561,13 @@ describe("a peer that is not known yet", () => {
     expect([started, connection.isPaused, connection.isEnded]).toEqual([[], false, false]);
   });
 
-  test("is the only one to wait: a client is told of his garbage at once", () => {
+  test("is the only kind to be tarpitted: a verified connection is closed immediately", () => {
     const { connection } = setUp({ onOffence: () => expect.unreachable() });
     connection.send(frame("now"), partOf(-1, 0));
     expect(connection.isEnded).toBe(true);
   });
 
-  describe("and sends the rest of a frame in pieces", () => {
+  describe("that sends a frame in pieces", () => {
     /**
      * Sends each piece after its delay. `count` is how many were sent when the connection was
      * flagged, or null if it never was.
@@ -591,38 +591,35 @@ describe("a peer that is not known yet", () => {
     }
     const drop = [1_000, 1] as const;
 
-    test("is a trickler at the second drop: nothing is held for him, and he is not read on", async () => {
+    test("is flagged on the second tiny, delayed read, and its memory is released", async () => {
       const { count, connection, logger, budget } = await offendsAfter([drop, drop, drop]);
       expect([count, budget.usedBytes]).toEqual([2, 0]);
-      expect(logger.lines[0]!.message).toContain("by fewer than 16 bytes in 500 ms");
+      expect(logger.lines[0]!.message).toContain("fewer than 16 bytes per 500 ms");
       connection.send(Buffer.alloc(1));
       expect(connection.isPaused).toBe(true);
     });
 
     test.each([
-      ["byte by byte, but without long waits", Array.from({ length: 50 }, () => [500, 1] as const)],
-      [
-        "after long waits, but not by drops",
-        Array.from({ length: 50 }, () => [9_000, 16] as const),
-      ],
-      ["with a drop now and then", [drop, [0, 100], drop, [0, 100], drop] as const],
-      ["of which the second drop is the last", [[0, 988], drop, drop] as const],
-    ])("%s is none", async (_, pieces) => {
+      ["tiny reads without long delays", Array.from({ length: 50 }, () => [500, 1] as const)],
+      ["long delays without tiny reads", Array.from({ length: 50 }, () => [9_000, 16] as const)],
+      ["an occasional tiny, delayed read", [drop, [0, 100], drop, [0, 100], drop] as const],
+      ["a second tiny read that completes the frame", [[0, 988], drop, drop] as const],
+    ])("is not flagged for %s", async (_, pieces) => {
       expect((await offendsAfter(pieces)).count).toBeNull();
     });
 
-    test("is the only one to be a trickler: a client may take his time, as with Kafka", async () => {
+    test("is not flagged once verified, so a real client may be slow, as with Kafka", async () => {
       expect((await offendsAfter([drop, drop, drop], "now")).count).toBeNull();
     });
   });
 
-  test("may send 32 KiB of anything", () => {
+  test("may send any frame of up to 32 KiB", () => {
     const { connection, started } = setUp();
     connection.send(frame(Buffer.alloc(32 * 1024, "junk")));
     expect(started).toHaveLength(1);
   });
 
-  test("is known when a request of it was answered, once", async () => {
+  test("becomes verified on its first response, once", async () => {
     const { connection, answer, knownCount } = setUp();
     connection.send(frame("silent"));
     connection.send(frame("a"));
@@ -632,7 +629,7 @@ describe("a peer that is not known yet", () => {
     expect(knownCount()).toBe(1);
   });
 
-  test("that was told of the end and does not end is cut off soon", async () => {
+  test("is destroyed after five seconds if the client does not close its side", async () => {
     const { connection, clock, closedCount } = setUp();
     connection.send(partOf(-1, 0));
     expect(connection.isEnded).toBe(true);

@@ -64,8 +64,8 @@ async function readBytes(socket: Socket, count: number): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-describe("over real sockets", () => {
-  test("a port of 0 is advertised as the one that was bound", async () => {
+describe("Listeners over real sockets", () => {
+  test("advertises the bound port for port 0", async () => {
     const { listeners } = listenersOn();
     await listeners.bindFreePorts();
     const [bound] = listeners.bound;
@@ -73,7 +73,7 @@ describe("over real sockets", () => {
     expect(bound!.port).toBeGreaterThan(0);
   });
 
-  test("requests that come before the broker serves are answered once it does", async () => {
+  test("holds requests that arrive before serve()", async () => {
     const { listeners } = listenersOn();
     await listeners.bindFreePorts();
     const socket = await client(listeners.bound[0]!.port);
@@ -83,7 +83,7 @@ describe("over real sockets", () => {
     expect(await readBytes(socket, answer.length)).toEqual(answer);
   });
 
-  test("large answers are made as the client reads them, not all at once", async () => {
+  test("builds large responses only as fast as the client reads them", async () => {
     const { listeners } = listenersOn();
     await listeners.bindFreePorts();
     const answerBytes = 256 * 1024;
@@ -111,14 +111,14 @@ describe("over real sockets", () => {
     expect(maxAheadBytes).toBeLessThan(25 * 1024 * 1024);
   });
 
-  test("who reads slowly is told from who does not read at all", async () => {
+  test("distinguishes a slow reader from a stalled one", async () => {
     const connections: Connection[] = [];
     const listener = await new NodeNet().listen({ host: "127.0.0.1", port: 0 }, (connection) => {
       connections.push(connection);
     });
     toClose.push(() => listener.close());
     const socket = await client(listener.port);
-    await until(() => connections.length === 1, "it is accepted");
+    await until(() => connections.length === 1, "the connection is accepted");
     const [connection] = connections;
     connection!.listen({
       onData: () => undefined,
@@ -136,25 +136,25 @@ describe("over real sockets", () => {
       readBytes += chunk.length;
       if (readBytes >= answer.length / 2 && readBytes < answer.length * 0.6) socket.pause();
     });
-    await until(() => socket.isPaused(), "it has read a half");
+    await until(() => socket.isPaused(), "the client has read half");
     expect(hasLeft).toBe(false);
     expect(connection!.queuedBytes).toBeLessThan(queuedBytes);
     socket.removeAllListeners("data").resume();
-    await until(() => hasLeft, "it has read all");
+    await until(() => hasLeft, "the client has read everything");
     expect(connection!.queuedBytes).toBe(0);
   });
 
-  test("a port in use is named, with what to do", async () => {
+  test("reports a port in use with a remedy", async () => {
     const { listeners } = listenersOn();
     await listeners.bindFreePorts();
     const { port } = listeners.bound[0]!;
     const second = listenersOn({ listeners: [{ ...LOOPBACK, port }] });
     await expect(second.listeners.serve(echo)).rejects.toThrow(
-      `listener PLAINTEXT: 127.0.0.1:${port} is in use: stop the other process, or choose another port`,
+      `Cannot bind listener PLAINTEXT to 127.0.0.1:${port}: the address is already in use. Stop the other process, or choose another port`,
     );
   });
 
-  test("connections above max.connections.per.ip are refused, and a place that is free again is given", async () => {
+  test("rejects connections above max.connections.per.ip until one closes", async () => {
     const { listeners, logger } = listenersOn({ limits: limitsOf({ maxConnectionsPerIp: 1 }) });
     await listeners.bindFreePorts();
     await listeners.serve(echo);
@@ -177,7 +177,7 @@ describe("over real sockets", () => {
     }
   });
 
-  test("a stop answers what is in work, then closes; whoever is never answered is cut off in time", async () => {
+  test("completes in-flight requests on close, and drops stuck connections after the timeout", async () => {
     const { listeners } = listenersOn();
     await listeners.bindFreePorts();
     let answer: ((outcome: RequestOutcome) => void) | null = null;
@@ -202,7 +202,7 @@ describe("over real sockets", () => {
     await expect(client(port)).rejects.toThrow("ECONNREFUSED");
   });
 
-  test("a full node drops whoever has said nothing yet for one that comes, the oldest first", async () => {
+  test("evicts the oldest unverified connection at max.connections", async () => {
     const { listeners } = listenersOn({ limits: limitsOf({ maxConnections: 3 }) });
     await listeners.bindFreePorts();
     await listeners.serve(echo);
@@ -220,7 +220,7 @@ describe("over real sockets", () => {
     expect(listeners.connectionCounts).toEqual(new Map([["PLAINTEXT", 3]]));
   });
 
-  test("a flood of garbage is kept waiting, and makes room for a client of its address", async () => {
+  test("tarpits a flood of invalid connections, and evicts one for a real client from the same address", async () => {
     const clock = new ManualClock();
     const limits = limitsOf({ maxConnectionsPerIp: TARPIT_BURST + 1 });
     const { listeners } = listenersOn({ limits }, clock);
@@ -242,17 +242,17 @@ describe("over real sockets", () => {
     const known = await client(port);
     known.write(frame("a"));
     await readBytes(known, 5);
-    await until(() => connectionCount() === 1, "the first burst is thrown out");
+    await until(() => connectionCount() === 1, "the first burst is closed");
     await flood(TARPIT_BURST);
-    await until(() => clock.pendingCount === 1, "the second one waits for its end");
-    await until(() => connectionCount() === TARPIT_BURST + 1, "all of it is there");
+    await until(() => clock.pendingCount === 1, "the second burst is tarpitted");
+    await until(() => connectionCount() === TARPIT_BURST + 1, "the whole second burst is accepted");
     const newcomer = await client(port);
     newcomer.write(frame("b"));
     expect(await readBytes(newcomer, 5)).toEqual(frame("b"));
     expect([connectionCount(), listeners.rejectedCount]).toEqual([TARPIT_BURST + 1, 0]);
   });
 
-  test("a full node of clients refuses who comes", async () => {
+  test("rejects a new connection at max.connections if all others are verified", async () => {
     const { listeners, logger } = listenersOn({ limits: limitsOf({ maxConnections: 1 }) });
     await listeners.bindFreePorts();
     await listeners.serve(echo);
@@ -262,10 +262,12 @@ describe("over real sockets", () => {
     await readBytes(known, 5);
     await once(await client(port), "close");
     expect(listeners.rejectedCount).toBe(1);
-    expect(logger.lines[0]!.message).toContain("there are 1 (max.connections)");
+    expect(logger.lines[0]!.message).toContain(
+      "the limit of 1 connections has been reached (max.connections)",
+    );
   });
 
-  test("connections that come too fast are served all the same, later", async () => {
+  test("delays connections above the creation rate instead of rejecting them", async () => {
     const { listeners } = listenersOn({ limits: limitsOf({ maxCreationRate: 20 }) });
     await listeners.bindFreePorts();
     await listeners.serve(echo);

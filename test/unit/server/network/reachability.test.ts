@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { SystemClock } from "../../../../src/base/clock.ts";
 import { reachabilityWarning } from "../../../../src/server/network/reachability.ts";
 
-test("an advertised address is warned of where nobody listens, with the way out", async () => {
+test("warns, with a remedy, if nothing listens at the advertised address", async () => {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   const { port } = server.address() as AddressInfo;
@@ -14,15 +14,15 @@ test("an advertised address is warned of where nobody listens, with the way out"
   server.close();
   await once(server, "close");
   expect(await reachabilityWarning(clock, listener)).toBe(
-    `clients are told to connect to 127.0.0.1:${port} (PLAINTEXT), and from here that fails ` +
-      "(ECONNREFUSED): if it fails for them, too, set " +
-      `advertised.listeners=PLAINTEXT://<a name that they can reach>:${port}`,
+    `Cannot connect to 127.0.0.1:${port}, the advertised address of listener PLAINTEXT, from this host ` +
+      "(ECONNREFUSED). If clients cannot connect either, set " +
+      `advertised.listeners=PLAINTEXT://<reachable host>:${port}.`,
   );
 });
 
-test("and where its name is nobody's", async () => {
+test("warns if the advertised host does not resolve", async () => {
   const listener = { name: "A", host: "no-such-host.invalid", port: 9092 };
   expect(await reachabilityWarning(new SystemClock(), listener)).toMatch(
-    /no-such-host\.invalid:9092 \(A\), and from here that fails \((ENOTFOUND|EAI_AGAIN)\)/,
+    /no-such-host\.invalid:9092, .* listener A, from this host \((ENOTFOUND|EAI_AGAIN)\)/,
   );
 });

@@ -29,7 +29,7 @@ function setUp() {
   return { clock, tarpit, gone, listenedTo, add, flood };
 }
 
-test("beyond a burst they are let go at the pace, the oldest first", async () => {
+test("releases connections beyond the burst at a fixed rate, oldest first", async () => {
   const { clock, gone, add, flood } = setUp();
   flood();
   for (const name of ["1", "2", "3"]) add("a", name);
@@ -41,7 +41,7 @@ test("beyond a burst they are let go at the pace, the oldest first", async () =>
   expect(clock.pendingCount).toBe(0);
 });
 
-test("an address that floods does not keep another waiting", async () => {
+test("does not let a flood from one address delay another", async () => {
   const { clock, gone, add, flood } = setUp();
   flood();
   for (let count = 0; count < 1_000; count += 1) add("flood");
@@ -50,7 +50,7 @@ test("an address that floods does not keep another waiting", async () => {
   expect(gone).toEqual(["flood", "mistaken", "flood"]);
 });
 
-test("who has left by himself takes no turn, and leaves no timer", async () => {
+test("skips a connection that closed on its own, and leaves no timer", async () => {
   const { clock, tarpit, gone, add, flood } = setUp();
   flood();
   const [first, second, third] = [add("a", "1"), add("a", "2"), add("b")];
@@ -62,7 +62,7 @@ test("who has left by himself takes no turn, and leaves no timer", async () => {
   expect(clock.pendingCount).toBe(0);
 });
 
-test("only who is next is listened to: those who have gone are found one by one, without a wait", () => {
+test("watches only the next connection for a close", () => {
   const { tarpit, gone, listenedTo, add, flood } = setUp();
   flood();
   const [first] = [add("a", "1"), add("a", "2"), add("a", "3")];
@@ -71,7 +71,7 @@ test("only who is next is listened to: those who have gone are found one by one,
   expect([[...listenedTo], gone]).toEqual([["a1", "a2"], []]);
 });
 
-test("when it is full, who comes is let go at once", async () => {
+test("releases new connections immediately when full", async () => {
   const { clock, tarpit, gone, add, flood } = setUp();
   flood();
   const kept = Array.from({ length: TARPIT_CAPACITY }, () => add("flood"));
@@ -83,7 +83,7 @@ test("when it is full, who comes is let go at once", async () => {
   expect(gone).toEqual(["a", "flood", "d"]);
 });
 
-test("a quiet time, however long, earns one burst", async () => {
+test("allows only one burst, however long it was idle", async () => {
   const { clock, gone, add, flood } = setUp();
   flood();
   await clock.advance(3_600_000);

@@ -98,7 +98,7 @@ describe("the control stream", () => {
     return outcome!;
   }
 
-  test("each request gets its own answer, in whatever order they come", async () => {
+  test("matches responses to requests in any order", async () => {
     const { state } = await controller(1);
     const waiting: (() => void)[] = [];
     state.serve = (asked) => new Promise((resolve) => waiting.push(() => resolve(answered(asked))));
@@ -114,7 +114,7 @@ describe("the control stream", () => {
     ]);
   });
 
-  test("an answer that changed nothing says so", async () => {
+  test("returns a null offset for a request that wrote no records", async () => {
     const { state } = await controller(1);
     state.serve = () => Promise.resolve({ lastOffset: null, body: Buffer.from("x") });
     const { client } = await broker(9);
@@ -123,13 +123,13 @@ describe("the control stream", () => {
 
   test.each([
     [
-      new KafkaError("BROKER_ID_NOT_REGISTERED", "who are you?"),
+      new KafkaError("BROKER_ID_NOT_REGISTERED", "Unknown broker"),
       "BROKER_ID_NOT_REGISTERED",
-      "who are you?",
+      "Unknown broker",
     ],
     [new ProtocolError("truncated", "too short"), "INVALID_REQUEST", "too short"],
-    [new Error("a bug"), "UNKNOWN_SERVER_ERROR", "the controller failed"],
-  ])("a refusal comes with its name and its words: %s", async (error, name, message) => {
+    [new Error("a bug"), "UNKNOWN_SERVER_ERROR", "Unexpected error on the controller"],
+  ])("returns the error name and message of %s", async (error, name, message) => {
     const { state } = await controller(1);
     state.serve = () => Promise.reject(error);
     const { client } = await broker(9);
@@ -138,7 +138,7 @@ describe("the control stream", () => {
     expect(outcome).toMatchObject({ errorName: name, message });
   });
 
-  test("a request that is not answered in its time is given up, and its late answer is nobody's", async () => {
+  test("times out a request and ignores its late response", async () => {
     const { state } = await controller(1);
     let answer = (): void => undefined;
     state.serve = (asked) => new Promise((resolve) => (answer = () => resolve(answered(asked))));
@@ -150,7 +150,7 @@ describe("the control stream", () => {
     expect(await outcomeOf(client.request(request("ab"), 500))).toMatchObject({ lastOffset: 2 });
   });
 
-  test("where no leader is known nothing is asked", async () => {
+  test("rejects a request if no leader is known", async () => {
     leader = { leaderId: null, leaderEpoch: 5 };
     const { client } = await broker(9);
     await expect(client.request(request("x"), 5_000)).rejects.toMatchObject({
@@ -158,13 +158,13 @@ describe("the control stream", () => {
     });
   });
 
-  test("a controller that is not there has done nothing: NOT_CONTROLLER", async () => {
+  test("returns NOT_CONTROLLER if the controller is down, because nothing was executed", async () => {
     const { client } = await broker(9);
     const outcome = await outcomeOf(client.request(request("x"), 5_000));
     expect(outcome).toMatchObject({ errorName: "NOT_CONTROLLER" });
   });
 
-  test("a request whose answer is lost with the controller may have been done: NETWORK_EXCEPTION", async () => {
+  test("returns NETWORK_EXCEPTION if the controller crashes, because the request may have been executed", async () => {
     const one = await controller(1);
     one.state.serve = () => new Promise(() => undefined);
     const { client } = await broker(9);
@@ -174,7 +174,7 @@ describe("the control stream", () => {
     expect(await outcome).toMatchObject({ errorName: "NETWORK_EXCEPTION" });
   });
 
-  test("a new leader is followed as soon as it is known, without a request", async () => {
+  test("moves to a new leader without waiting for a request", async () => {
     const [one, two] = [await controller(1), await controller(2)];
     const { client } = await broker(9);
     await outcomeOf(client.request(request("x"), 5_000));
@@ -187,7 +187,7 @@ describe("the control stream", () => {
     expect(one.lost).toEqual([]);
   });
 
-  test("a node that leads now needs no stream, and leaves that to the leader before it", async () => {
+  test("disconnects when this node becomes the leader", async () => {
     const { requests } = await controller(1);
     const nine = await broker(9);
     await outcomeOf(nine.client.request(request("x"), 5_000));
@@ -200,7 +200,7 @@ describe("the control stream", () => {
     expect(requests).toEqual([[9, "x"]]);
   });
 
-  test("a controller that does not lead says who does, and the next request goes there", async () => {
+  test("follows the leader hint in a NOT_CONTROLLER response", async () => {
     const one = await controller(1, () => ({ leaderId: 2, leaderEpoch: 6 }));
     one.state.serve = () => Promise.reject(new KafkaError("NOT_CONTROLLER"));
     const two = await controller(2);
@@ -212,7 +212,7 @@ describe("the control stream", () => {
     expect(two.requests).toEqual([[9, "y"]]);
   });
 
-  test("an old hint does not go before what the quorum here knows", async () => {
+  test("ignores a leader hint from an older epoch", async () => {
     const one = await controller(1, () => ({ leaderId: 2, leaderEpoch: 4 }));
     one.state.serve = () => Promise.reject(new KafkaError("NOT_CONTROLLER"));
     const { client } = await broker(9);
@@ -221,7 +221,7 @@ describe("the control stream", () => {
     expect(await outcomeOf(client.request(request("y"), 5_000))).toMatchObject({ lastOffset: 1 });
   });
 
-  test("the stream is there again after the controller's restart, without a request", async () => {
+  test("reconnects after the controller restarts, without waiting for a request", async () => {
     const one = await controller(1);
     const { client } = await broker(9);
     await outcomeOf(client.request(request("x"), 5_000));
@@ -233,7 +233,7 @@ describe("the control stream", () => {
     expect(again.requests).toEqual([[9, "yy"]]);
   });
 
-  test("after close what waits is rejected, and so is what comes", async () => {
+  test("rejects pending and new requests after close", async () => {
     const { state } = await controller(1);
     state.serve = () => new Promise(() => undefined);
     const { client } = await broker(9);
@@ -246,7 +246,7 @@ describe("the control stream", () => {
     });
   });
 
-  test("requests beyond a thousand that wait are refused", async () => {
+  test("rejects requests beyond 1000 pending", async () => {
     const { state, requests } = await controller(1);
     state.serve = () => new Promise(() => undefined);
     const { client } = await broker(9);
@@ -259,8 +259,8 @@ describe("the control stream", () => {
     expect(refusals[0]).toMatchObject({ errorName: "NOT_CONTROLLER" });
   });
 
-  describe("a session that is lost (R16)", () => {
-    test("a process that is gone is reported within 300 ms, with the epoch of its last request", async () => {
+  describe("fast failure detection", () => {
+    test("reports a crashed broker within 300 ms, with its latest broker epoch", async () => {
       const one = await controller(1);
       let brokerEpoch: number | null = null;
       const nine = await broker(9, () => brokerEpoch);
@@ -272,7 +272,7 @@ describe("the control stream", () => {
       expect(one.lost).toEqual([{ brokerId: 9, brokerEpoch: 41, how: "lost" }]);
     });
 
-    test("a broker that closes its stream and its port is gone, too", async () => {
+    test("reports a broker that closed its stream and its port", async () => {
       const one = await controller(1);
       const nine = await broker(9);
       await outcomeOf(nine.client.request(request("x"), 5_000));
@@ -282,7 +282,7 @@ describe("the control stream", () => {
       expect(one.lost).toMatchObject([{ brokerId: 9, how: "ended" }]);
     });
 
-    test("a connection that breaks while the process lives is no loss, and the stream comes back", async () => {
+    test("does not report a live broker whose connection broke, and the stream reconnects", async () => {
       const one = await controller(1);
       const nine = await broker(9);
       await outcomeOf(nine.client.request(request("x"), 5_000));
@@ -294,7 +294,7 @@ describe("the control stream", () => {
       });
     });
 
-    test("silence is no loss: a cut network and a power cut wait for the session", async () => {
+    test("does not report a network partition or a power loss, which the session timeout handles", async () => {
       const one = await controller(1);
       const nine = await broker(9);
       const eight = await broker(8);
@@ -306,7 +306,7 @@ describe("the control stream", () => {
       expect(one.lost).toEqual([]);
     });
 
-    test("a process that is there again between the two looks is not reported", async () => {
+    test("does not report a broker that restarts between the two probes", async () => {
       const one = await controller(1);
       const nine = await broker(9);
       await outcomeOf(nine.client.request(request("x"), 5_000));
@@ -317,7 +317,7 @@ describe("the control stream", () => {
       expect(one.lost).toEqual([]);
     });
 
-    test("a broker that died with the controller before is missed by the next one; others are not", async () => {
+    test("reports a broker that crashed together with the previous controller", async () => {
       const one = await controller(1);
       const nine = await broker(9);
       await broker(7);
@@ -332,7 +332,7 @@ describe("the control stream", () => {
       expect(one.lost).toEqual([{ brokerId: 8, brokerEpoch: 30, how: "absent" }]);
     });
 
-    test("a node that has never been registered is nobody's loss", async () => {
+    test("does not report a node that never registered", async () => {
       const one = await controller(1);
       const nine = await broker(9, () => null);
       await outcomeOf(nine.client.request(request("x"), 5_000));
@@ -342,7 +342,7 @@ describe("the control stream", () => {
     });
   });
 
-  test("a node that sends what is no request, or too much, is cut off, and asks nobody anything", async () => {
+  test("closes the stream of a node that sends a malformed request or too many requests", async () => {
     const one = await controller(1);
     const { rpc } = nodes.process("node-7");
     const ends: string[] = [];
@@ -362,7 +362,7 @@ describe("the control stream", () => {
     expect(one.requests).toHaveLength(2_000);
   });
 
-  test("a node of another cluster is turned away with a sentence that names both", async () => {
+  test("rejects a node from another cluster with a message that names both clusters", async () => {
     await controller(1);
     const { rpc } = nodes.process("node-7");
     const told: string[] = [];

@@ -27,7 +27,7 @@ function helloOf(nodeId: number, address: RpcAddress | null = null): Hello {
 }
 
 /** Covers only what needs a real network. Everything else is tested in simulated time. */
-describe("nodes that talk over gRPC", () => {
+describe("nodes connected over real gRPC", () => {
   const closers: (() => unknown)[] = [];
   const ways = proxies();
 
@@ -36,7 +36,7 @@ describe("nodes that talk over gRPC", () => {
     await ways.close();
   });
 
-  test("carry the messages of the quorum both ways, and notice a node that is gone (R16)", async () => {
+  test("exchange Raft messages in both directions and detect a node that has exited", async () => {
     const got: RaftMessage[][] = [[], []];
     const unreachable: number[] = [];
     const ports: Listener[] = [];
@@ -78,7 +78,7 @@ describe("nodes that talk over gRPC", () => {
     expect(new Set(unreachable)).toEqual(new Set([1]));
   });
 
-  test("ask the active controller, and are missed by it when their process is gone (R16)", async () => {
+  test("send requests to the active controller, which detects when their process exits", async () => {
     const lost: LostSession[] = [];
     const server = new ControlServer(dependencies, {
       hello: () => helloOf(1),

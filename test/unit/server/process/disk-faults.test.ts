@@ -33,7 +33,7 @@ function world() {
 
 const EIO_SYNC = { operation: "datasync", path: ".log", fault: { kind: "error", code: "EIO" } };
 
-test("the file's rules are active, are told, and change when it is read again", async () => {
+test("applies and logs the file's rules, and replaces them on reload", async () => {
   const { path, said, write, load } = world();
   write([EIO_SYNC]);
   const faults = load();
@@ -43,15 +43,18 @@ test("the file's rules are active, are told, and change when it is read again", 
   await expect(file.datasync()).rejects.toMatchObject({ code: "EIO" });
   expect(said).toMatchObject([
     { facts: { file: path, rules: ["EIO once: datasync of .log"] } },
-    { facts: { rule: "EIO", operation: "datasync", path: "/0.log" }, message: "injected a fault" },
+    {
+      facts: { rule: "EIO", operation: "datasync", path: "/0.log" },
+      message: "Injected a disk fault",
+    },
   ]);
   write([]);
   faults.reload();
-  expect(said.at(-1)?.message).toBe("no faults of the disk are active");
+  expect(said.at(-1)?.message).toBe("No disk faults are active");
   await file.datasync();
 });
 
-test("what cannot be read again changes nothing, and is said", async () => {
+test("keeps the current rules and logs an error if the reloaded file is invalid", async () => {
   const { path, said, write, load } = world();
   write([{ ...EIO_SYNC, sticky: true }]);
   const faults = load();
@@ -59,24 +62,24 @@ test("what cannot be read again changes nothing, and is said", async () => {
   write("[{}]");
   faults.reload();
   expect(said.at(-1)?.message).toBe(
-    `holdfast.disk.faults=${path}: rule 1: fault must be an object; the rules stay as they were`,
+    `Keeping the current disk faults, because the file is invalid: holdfast.disk.faults=${path}: rule 1: fault must be an object`,
   );
   await expect(file.datasync()).rejects.toMatchObject({ code: "EIO" });
 });
 
-test("a missing file is named", () => {
+test("names a missing file in the error", () => {
   const { path, load } = world();
-  expect(load).toThrow(`holdfast.disk.faults=${path}: cannot be read (ENOENT`);
+  expect(load).toThrow(`holdfast.disk.faults=${path}: cannot read the file (ENOENT`);
 });
 
-test("a rule for the platter needs a page cache of our own", () => {
+test("rejects a rule below the page cache unless the cache is emulated", () => {
   const { write, load } = world();
   write([{ ...EIO_SYNC, at: "platter" }]);
-  expect(() => load(false)).toThrow(/rule 1: at "platter" needs holdfast.disk.page.cache=process/);
+  expect(() => load(false)).toThrow(/rule 1: .* requires holdfast.disk.page.cache=process/);
   load(true);
 });
 
-test("an error of the platter reaches the sync through the page cache, and no later one succeeds", async () => {
+test("reports a writeback error on fsync, and on every later fsync", async () => {
   const { clock, write, load } = world();
   write([{ operation: "writev", at: "platter", fault: { kind: "error", code: "EIO" } }]);
   const faults = load(true);

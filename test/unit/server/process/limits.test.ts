@@ -6,15 +6,17 @@ Max processes             127000               127000               processes
 Max open files            ${soft}                 1024                 files
 `;
 
-test("a low limit of open files is warned of, with the way out", () => {
-  expect(openFilesWarning(openFilesLimit(limits("1024")))).toContain("may open only 1024 files");
+test("warns about a low open-file limit, with a remedy", () => {
+  expect(openFilesWarning(openFilesLimit(limits("1024")))).toContain(
+    "open-file limit is only 1024",
+  );
   expect(openFilesWarning(openFilesLimit(limits("1024")))).toContain("ulimit -Hn");
 });
 
-test.each(["4096", "1048576", "unlimited"])("a limit of %s is not", (soft) => {
+test.each(["4096", "1048576", "unlimited"])("does not warn about a limit of %s", (soft) => {
   expect(openFilesWarning(openFilesLimit(limits(soft)))).toBeNull();
 });
 
-test("a system that does not say is not warned about", () => {
+test("does not warn if the limit is unknown", () => {
   expect(openFilesWarning(openFilesLimit(null))).toBeNull();
 });

@@ -13,23 +13,26 @@ beforeAll(async () => {
   inline = await InlineOffload.open();
 });
 
-describe.each(COMPRESSION_TYPES)("inflating %s", (type) => {
+describe.each(COMPRESSION_TYPES)("decompressing %s", (type) => {
   const sizes = [10, 100_000];
 
   function offloads(): Offload[] {
-    return [new NodeOffload(), must(inline, "opened before")];
+    return [new NodeOffload(), must(inline, "the inline offload must be open")];
   }
 
-  test.each(sizes)("both forms give the same %d bytes, and both keep the bound", async (size) => {
-    const bytes = Buffer.alloc(size, "record");
-    const packed = compressSync(type, bytes);
-    for (const offload of offloads()) {
-      expect((await offload.decompress(type, packed, size)).equals(bytes)).toBe(true);
-      await expect(offload.decompress(type, packed, size - 1)).rejects.toThrow(CORRUPT);
-    }
-  });
+  test.each(sizes)(
+    "both implementations return the same %d bytes and enforce the size limit",
+    async (size) => {
+      const bytes = Buffer.alloc(size, "record");
+      const packed = compressSync(type, bytes);
+      for (const offload of offloads()) {
+        expect((await offload.decompress(type, packed, size)).equals(bytes)).toBe(true);
+        await expect(offload.decompress(type, packed, size - 1)).rejects.toThrow(CORRUPT);
+      }
+    },
+  );
 
-  test("both forms reject damage, never throw it", async () => {
+  test("both implementations reject corrupt input instead of throwing", async () => {
     // Large enough for NodeOffload to use the thread pool.
     const bytes = Buffer.alloc(20_000, 0xee);
     for (const offload of offloads()) {
@@ -38,10 +41,10 @@ describe.each(COMPRESSION_TYPES)("inflating %s", (type) => {
     }
   });
 
-  test("the inline form settles without waiting for anything", async () => {
+  test("the inline implementation settles within a few microtasks", async () => {
     const order: string[] = [];
     const packed = compressSync(type, Buffer.from("abc"));
-    const inflated = must(inline, "opened before")
+    const inflated = must(inline, "the inline offload must be open")
       .decompress(type, packed, 10)
       .then(() => order.push("inflated"));
     for (let turn = 0; turn < 3; turn += 1) await Promise.resolve();

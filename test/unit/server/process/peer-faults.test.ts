@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { parseBlockedLinks } from "../../../../src/server/process/peer-faults.ts";
 
-test("a file of cuts names nodes, or any", () => {
+test("parses node ids and wildcards", () => {
   expect(
     parseBlockedLinks([
       { from: 1, to: 2 },
@@ -14,16 +14,16 @@ test("a file of cuts names nodes, or any", () => {
 });
 
 test.each([
-  [{}, "it must be a list of cuts"],
-  [[{ from: 1 }], 'cut 1: to is missing, must be a node\'s id or "*"'],
+  [{}, "must be a JSON list of blocked links"],
+  [[{ from: 1 }], 'entry 1: to must be a node id or "*", but is missing'],
   [
     [
       { from: 1, to: 2 },
       { from: "two", to: 1 },
     ],
-    'cut 2: from is "two"',
+    'entry 2: from must be a node id or "*", but is "two"',
   ],
-  [[{ from: 1, to: 2, dealy: 5 }], "cut 1: dealy is not known"],
-])("%j is refused with what is wrong", (value, message) => {
+  [[{ from: 1, to: 2, dealy: 5 }], "entry 1: unknown field dealy"],
+])("rejects %j with an explanation", (value, message) => {
   expect(() => parseBlockedLinks(value)).toThrow(message);
 });

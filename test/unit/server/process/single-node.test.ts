@@ -27,7 +27,7 @@ function loadedWith(path: string, seen = new Set<string>()): ReadonlySet<string>
   return seen;
 }
 
-test("a lone node loads nothing of gRPC", () => {
+test("a single-node cluster does not load gRPC", () => {
   for (const entry of ["src/server/process/main.ts", "src/server/process/command-line.ts"]) {
     const loaded = [...loadedWith(entry)];
     expect(loaded.length).toBeGreaterThan(10);

@@ -25,7 +25,7 @@ function world() {
 
 const NO_ROOM = new DiskError("ENOSPC", "/a/x", "writev");
 
-test("a start without room says what it waits for, and goes on within a second of room", async () => {
+test("logs that it is waiting for disk space, and starts within a second of getting it", async () => {
   const { clock, logged, state, begin } = world();
   const starting = begin(new KafkaError("KAFKA_STORAGE_ERROR", "refused", { cause: NO_ROOM }));
   for (let seconds = 0; seconds < 15; seconds += 1) await clock.jump(1_000);
@@ -41,16 +41,16 @@ test("a start without room says what it waits for, and goes on within a second o
 });
 
 test.each([
-  ["a sync that fails, whatever its reason (R9)", new DiskError("ENOSPC", "/a/x", "datasync")],
-  ["a broken disk", new DiskError("EIO", "/a/x", "writev")],
+  ["a failed fsync, even with ENOSPC", new DiskError("ENOSPC", "/a/x", "datasync")],
+  ["an I/O error", new DiskError("EIO", "/a/x", "writev")],
   ["a bug", new Error("bug")],
-])("a start does not outlive %s", async (_name, refusal) => {
+])("does not retry after %s", async (_name, refusal) => {
   const { begin, state } = world();
   await expect(begin(refusal)).rejects.toBe(refusal);
   expect(state.attemptCount).toBe(1);
 });
 
-test("a start that waits ends when nobody wants it any more", async () => {
+test("stops waiting when startup is no longer wanted", async () => {
   const { clock, begin, state } = world();
   const starting = begin(NO_ROOM);
   await clock.jump(1_000);

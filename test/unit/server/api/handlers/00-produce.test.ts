@@ -70,7 +70,7 @@ async function partitionsOf(sent: Sent): Promise<
   }[]
 > {
   const response = await sent;
-  if (typeof response === "symbol") throw new Error("there is no response");
+  if (typeof response === "symbol") throw new Error("expected a response");
   return response.responses.flatMap(({ partitionResponses }) =>
     partitionResponses.map((each) => ({
       error: errorName(each.errorCode),
@@ -96,7 +96,7 @@ async function lead(): Promise<Node> {
 
 describe("Produce", () => {
   test.each([3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13])(
-    "version %i answers where the records lie, once they are safe (R4)",
+    "v%i returns the base offset once the records are durable",
     async (version) => {
       const node = await lead();
       const sent = send(node, [["t", 0, batch(3)]], { version });
@@ -114,7 +114,7 @@ describe("Produce", () => {
     },
   );
 
-  test("acks=1 waits for the safe position, too (R4)", async () => {
+  test("acks=1 also waits for the flush policy", async () => {
     const node = await lead();
     const sent = send(node, [["t", 0, batch()]], { acks: 1 });
     expect(await stateOf(sent)).toBe("pending");
@@ -122,7 +122,7 @@ describe("Produce", () => {
     expect(await partitionsOf(sent)).toMatchObject([{ error: "NONE", baseOffset: 0 }]);
   });
 
-  test("all partitions are appended before the handler first waits, in the request's order", async () => {
+  test("appends to all partitions synchronously, in request order", async () => {
     const node = await lead();
     await node.lead({ partitionIndex: 1 });
     const handler = produceHandler(node);
@@ -143,7 +143,7 @@ describe("Produce", () => {
     await node.replicas.close();
   });
 
-  test("each partition fails alone, with a message from version 8 on", async () => {
+  test("fails each partition independently, with an error message from v8", async () => {
     const node = await lead();
     const sent = send(node, [
       ["t", 7, batch()],
@@ -166,7 +166,7 @@ describe("Produce", () => {
     expect(old).toMatchObject({ error: "INVALID_RECORD", message: null });
   });
 
-  test("a topic is named by its id from version 13 on", async () => {
+  test("identifies topics by id from v13", async () => {
     const node = await lead();
     const options = { version: 13, topicId: OTHER_TOPIC_ID };
     expect(await refusalOf(send(node, [["t", 0, batch()]], options))).toBe("UNKNOWN_TOPIC_ID");
@@ -175,14 +175,14 @@ describe("Produce", () => {
     expect(await partitionsOf(sent)).toMatchObject([{ error: "NONE" }]);
   });
 
-  test.each([2, -2, 127])("acks=%i is refused before anything is appended", async (acks) => {
+  test.each([2, -2, 127])("rejects acks=%i without appending", async (acks) => {
     const node = await lead();
     const refusal = await refusalOf(send(node, [["t", 0, batch()]], { acks }));
     expect(refusal).toBe("INVALID_REQUIRED_ACKS");
     expect(node.log().logEndOffset).toBe(0);
   });
 
-  test("a partition that is not safe in time answers REQUEST_TIMED_OUT, the others their offsets", async () => {
+  test("returns REQUEST_TIMED_OUT only for the partitions that are not acknowledged in time", async () => {
     const node = await lead();
     await node.lead({ partitionIndex: 1 });
     const sent = send(
@@ -204,7 +204,7 @@ describe("Produce", () => {
     ]);
   });
 
-  test("a repeat answers the old offset, but waits for the high watermark as the first did (X2)", async () => {
+  test("returns the original offset for a duplicate batch, after the same wait for the high watermark", async () => {
     const node = await lead();
     const first = send(node, [["t", 0, batch(2, IDEMPOTENT)]]);
     const repeat = send(node, [["t", 0, batch(2, IDEMPOTENT)]]);
@@ -217,14 +217,14 @@ describe("Produce", () => {
     expect(node.log().logEndOffset).toBe(2);
   });
 
-  test("the end of leadership is told to those who wait", async () => {
+  test("fails waiting requests when leadership is lost", async () => {
     const node = await lead();
     const sent = send(node, [["t", 0, batch()]]);
     node.replicas.partition("t", 0)!.resign();
     expect(await refusalOf(sent)).toBe("NOT_LEADER_OR_FOLLOWER");
   });
 
-  test("a failing disk is told to those who wait and to all after them (R9)", async () => {
+  test("fails waiting and later requests after a disk failure", async () => {
     const node = await lead();
     const sent = send(node, [["t", 0, batch()]]);
     node.log().fail();
@@ -232,14 +232,14 @@ describe("Produce", () => {
     expect(await refusalOf(send(node, [["t", 0, batch()]]))).toBe("KAFKA_STORAGE_ERROR");
   });
 
-  test("a batch above the topic's max.message.bytes is refused", async () => {
+  test("rejects a batch larger than max.message.bytes", async () => {
     const node = new Node();
     await node.lead({ config: { ...LOG_CONFIG, maxMessageBytes: 100 } });
     const big = batch(1, { valueBytes: 200 });
     expect(await refusalOf(send(node, [["t", 0, big]]))).toBe("MESSAGE_TOO_LARGE");
   });
 
-  test("damaged bytes are refused before they reach the log (S2)", async () => {
+  test("rejects a corrupt batch before it reaches the log", async () => {
     const node = await lead();
     const records = batch();
     records[records.length - 1]! ^= 1;
@@ -247,7 +247,7 @@ describe("Produce", () => {
     expect(node.log().logEndOffset).toBe(0);
   });
 
-  test("too small an ISR refuses acks=all and lets acks=1 pass (R6)", async () => {
+  test("rejects acks=all below min ISR but accepts acks=1", async () => {
     const node = new Node();
     await node.lead({ replicas: [1, 2], minInsyncReplicas: 2 });
     expect(await refusalOf(send(node, [["t", 0, batch()]]))).toBe("NOT_ENOUGH_REPLICAS");
@@ -256,7 +256,7 @@ describe("Produce", () => {
     expect(await partitionsOf(sent)).toMatchObject([{ error: "NONE" }]);
   });
 
-  test("zstd is refused below version 7", async () => {
+  test("rejects zstd below v7", async () => {
     await loadCodec("zstd");
     const node = await lead();
     const records = (): Buffer => batch(1, { compression: "zstd" });
@@ -267,7 +267,7 @@ describe("Produce", () => {
     expect(await partitionsOf(sent)).toMatchObject([{ error: "NONE" }]);
   });
 
-  test("internal topics are closed to clients, the admin client excepted", async () => {
+  test("rejects writes to internal topics, except from the admin client", async () => {
     const node = new Node();
     await node.lead({ topic: "__consumer_offsets" });
     const refusal = await refusalOf(send(node, [["__consumer_offsets", 0, batch()]]));
@@ -280,7 +280,7 @@ describe("Produce", () => {
     expect(await partitionsOf(sent)).toMatchObject([{ error: "NONE" }]);
   });
 
-  test("transactions are refused with a message, by batch and by id", async () => {
+  test("rejects a transactional batch or transactional id with an error message", async () => {
     const node = await lead();
     const transactional = batch(1, { ...IDEMPOTENT, isTransactional: true });
     const byBatch = await partitionsOf(send(node, [["t", 0, transactional]]));
@@ -288,13 +288,13 @@ describe("Produce", () => {
     for (const [partition] of [byBatch, byId]) {
       expect(partition).toMatchObject({
         error: "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
-        message: "this broker does not serve transactions yet",
+        message: "Transactions are not supported by this broker yet",
       });
     }
     expect(node.log().logEndOffset).toBe(0);
   });
 
-  test("is refused when its time is over, but not before its batch has left the memory", async () => {
+  test("does not time out until the batch has been written, because its buffer is still in use", async () => {
     const node = await lead();
     node.log().writeLimit = 0;
     const sent = send(node, [["t", 0, batch()]], { acks: 1, timeoutMs: 100 });
@@ -305,13 +305,13 @@ describe("Produce", () => {
     expect(await refusalOf(sent)).toBe("REQUEST_TIMED_OUT");
   });
 
-  test("a request of no partitions is answered", async () => {
+  test("responds to a request without partitions", async () => {
     expect(await partitionsOf(send(await lead(), []))).toEqual([]);
   });
 });
 
 describe("Produce with acks=0", () => {
-  test("is never answered, and counts as in work until its bytes are safe", async () => {
+  test("sends no response, and stays in flight until the records are durable", async () => {
     const node = await lead();
     const sent = send(node, [["t", 0, batch()]], { acks: 0 });
     expect(node.log().logEndOffset).toBe(1);
@@ -320,7 +320,7 @@ describe("Produce with acks=0", () => {
     expect(await sent).toBe(NO_RESPONSE);
   });
 
-  test("is not cut short by its timeout, which would be an error to a client that asked for none", async () => {
+  test("ignores the request timeout", async () => {
     const node = await lead();
     const sent = send(node, [["t", 0, batch()]], { acks: 0, timeoutMs: 100 });
     node.clock.advanceSync(10_000);
@@ -329,7 +329,7 @@ describe("Produce with acks=0", () => {
     expect(await sent).toBe(NO_RESPONSE);
   });
 
-  test("closes the connection on an error, at the append or after it", async () => {
+  test("closes the connection on an error during or after the append", async () => {
     const node = await lead();
     expect(await send(node, [["unknown", 0, batch()]], { acks: 0 })).toBe(CLOSE_CONNECTION);
     const sent = send(node, [["t", 0, batch()]], { acks: 0 });
@@ -338,7 +338,7 @@ describe("Produce with acks=0", () => {
   });
 });
 
-test("records are appended as the slice of the frame that they are, without a copy", async () => {
+test("Produce appends a slice of the request frame without copying it", async () => {
   const node = await lead();
   const frame = codecFor(produceRequest, 9).encode({
     acks: 1,
@@ -352,7 +352,7 @@ test("records are appended as the slice of the frame that they are, without a co
   await reply;
 });
 
-describe("batches that must be opened", () => {
+describe("Produce with batches that must be recompressed", () => {
   const GZIP = { config: { ...LOG_CONFIG, compressionType: "gzip" } } as const;
 
   /** Creates a leader whose compression blocks until `resume` is called. */
@@ -364,7 +364,7 @@ describe("batches that must be opened", () => {
       goOn = resolve;
     });
     const offload: Offload = {
-      decompress: () => Promise.reject(new Error("nothing is packed here")),
+      decompress: () => Promise.reject(new Error("unexpected decompression")),
       compress: async (type, bytes, level) => {
         await gate;
         return compressSync(type, bytes, level);
@@ -374,7 +374,7 @@ describe("batches that must be opened", () => {
     return { node: Object.assign(node, { clientBatches }), goOn };
   }
 
-  test("are answered when they are appended and safe, in the order of arrival", async () => {
+  test("appends in arrival order and responds once the batches are durable", async () => {
     const { node, goOn } = await leadPacking();
     const first = send(node, [["t", 0, batch(3)]]);
     await node.lead();
@@ -388,7 +388,7 @@ describe("batches that must be opened", () => {
     expect(await partitionsOf(second)).toMatchObject([{ error: "NONE", baseOffset: 3 }]);
   });
 
-  test("are not answered before, not even when the time is over: the bytes are in use", async () => {
+  test("does not time out while a batch is being compressed, because its buffer is still in use", async () => {
     const { node, goOn } = await leadPacking();
     const sent = send(node, [["t", 0, batch(3)]], { timeoutMs: 10 });
     await settle();
@@ -400,7 +400,7 @@ describe("batches that must be opened", () => {
     expect(await refusalOf(sent)).toBe("REQUEST_TIMED_OUT");
   });
 
-  test("with acks=0 close the connection when they turn out to be wrong", async () => {
+  test("closes an acks=0 connection if the batch turns out to be invalid", async () => {
     const { node, goOn } = await leadPacking();
     goOn();
     const bad = batch(2);
@@ -414,46 +414,49 @@ describe("batches that must be opened", () => {
   });
 });
 
-describe("records against the topic's rules", () => {
+describe("Produce with invalid records", () => {
   const COMPACTED = {
     config: { ...LOG_CONFIG, cleanupPolicy: { compacts: true, deletes: false } },
   } as const;
 
-  test.each([3, 7, 8, 9, 13])("are named from version 8 on (KIP-467): %i", async (version) => {
-    const node = new Node();
-    await node.lead(COMPACTED);
-    const response = await send(node, [["t", 0, batch(2)]], { version });
-    if (typeof response === "symbol") throw new Error("there is no response");
-    const [partition] = must(response.responses[0], "one topic").partitionResponses;
-    expect(errorName(must(partition, "one partition").errorCode)).toBe("INVALID_RECORD");
-    const message = "Compacted topic cannot accept a record without a key";
-    expect(partition).toMatchObject(
-      version < 8
-        ? { recordErrors: [], errorMessage: null }
-        : {
-            recordErrors: [0, 1].map((batchIndex) => ({
-              batchIndex,
-              batchIndexErrorMessage: message,
-            })),
-            errorMessage: expect.stringContaining(`record 0: ${message}`) as string,
-          },
-    );
-    expect(node.log().batches).toEqual([]);
-  });
+  test.each([3, 7, 8, 9, 13])(
+    "v%i reports per-record errors only from v8 (KIP-467)",
+    async (version) => {
+      const node = new Node();
+      await node.lead(COMPACTED);
+      const response = await send(node, [["t", 0, batch(2)]], { version });
+      if (typeof response === "symbol") throw new Error("expected a response");
+      const [partition] = must(response.responses[0], "one topic").partitionResponses;
+      expect(errorName(must(partition, "one partition").errorCode)).toBe("INVALID_RECORD");
+      const message = "Compacted topic cannot accept a record without a key";
+      expect(partition).toMatchObject(
+        version < 8
+          ? { recordErrors: [], errorMessage: null }
+          : {
+              recordErrors: [0, 1].map((batchIndex) => ({
+                batchIndex,
+                batchIndexErrorMessage: message,
+              })),
+              errorMessage: expect.stringContaining(`record 0: ${message}`) as string,
+            },
+      );
+      expect(node.log().batches).toEqual([]);
+    },
+  );
 });
 
 function fixCrc(bytes: Buffer): void {
   bytes.writeUInt32BE(crc32c(bytes, 21), 17);
 }
 
-describe("a cluster of several nodes", () => {
+describe("Produce in a multi-node cluster", () => {
   const topic = { name: "t", topicId: TOPIC_ID, partitions: [{}, {}] };
   const CLUSTER = {
     topicsByName: new Map([["t", topic]]),
     topicsById: new Map([[TOPIC_ID, topic]]),
   };
 
-  test.each([0, 1, -1])("acks=%i: a follower takes nothing", async (acks) => {
+  test.each([0, 1, -1])("rejects acks=%i on a follower", async (acks) => {
     const node = new Node();
     node.replicas.setClusterTopics(CLUSTER);
     await node.replicas.becomeFollower({ ...assignmentOf(), leaderId: 2, isInSync: true });
@@ -468,7 +471,7 @@ describe("a cluster of several nodes", () => {
   });
 
   test.each([9, 10, 12, 13])(
-    "version %i: a partition of another node is named with its leader",
+    "v%i includes the current leader in NOT_LEADER_OR_FOLLOWER only from v10",
     async (version) => {
       const node = new Node();
       node.replicas.setClusterTopics(CLUSTER);
@@ -496,7 +499,7 @@ describe("a cluster of several nodes", () => {
           },
         ],
       });
-      if (typeof answer === "symbol") throw new Error("there is no response");
+      if (typeof answer === "symbol") throw new Error("expected a response");
       const [elsewhere, unknown] = answer.responses[0]!.partitionResponses;
       expect(errorName(elsewhere!.errorCode)).toBe("NOT_LEADER_OR_FOLLOWER");
       expect(errorName(unknown!.errorCode)).toBe("UNKNOWN_TOPIC_OR_PARTITION");

@@ -91,7 +91,7 @@ type PartitionData = FetchResponse["responses"][number]["partitions"][number];
 
 async function responseOf(fetched: Fetched): Promise<FetchResponse> {
   const response = await fetched;
-  if (typeof response === "symbol") throw new Error("there is no response");
+  if (typeof response === "symbol") throw new Error("expected a response");
   return response;
 }
 
@@ -129,14 +129,14 @@ async function lead(partitionCount = 1): Promise<Node> {
 }
 
 describe("Fetch", () => {
-  test("KIP-392: a consumer is sent at once to the follower that is chosen, if one has the offset", async () => {
+  test("redirects a consumer immediately to a preferred read replica that has the offset (KIP-392)", async () => {
     const node = new Node();
     const partition = await node.lead({ replicas: [1, 2], isr: [1, 2] });
     append(node, 3);
     const at = { fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, leaderEpoch: 3 };
     const watcher = { onUpdate: () => undefined, onEnd: () => undefined };
     const session = partition.follow({ brokerId: 2, brokerEpoch: 20 }, at, watcher);
-    if ("kind" in session) throw new Error("there is no session");
+    if ("kind" in session) throw new Error("expected a follower session");
     node.log().makeSafe();
     session.reportProgress(2, 2);
     const followerChoice = () => 2;
@@ -149,7 +149,7 @@ describe("Fetch", () => {
   });
 
   test.each([4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18])(
-    "version %i gives the committed records from the offset on",
+    "v%i returns the committed records from the fetch offset",
     async (version) => {
       const node = await lead();
       write(node, 3);
@@ -170,7 +170,7 @@ describe("Fetch", () => {
     },
   );
 
-  test("never shows a byte beyond the high watermark, whatever replica id is claimed (S18)", async () => {
+  test("returns nothing beyond the high watermark, whatever the replica id", async () => {
     const node = await lead();
     write(node, 2);
     append(node, 1);
@@ -181,7 +181,7 @@ describe("Fetch", () => {
     }
   });
 
-  test("read_committed ends at the last stable offset, and knows what was aborted (X6, X7)", async () => {
+  test("read_committed stops at the last stable offset and lists aborted transactions", async () => {
     const node = new Node();
     const partition = await node.lead();
     for (let i = 0; i < 4; i += 1) partition.append(batch(), { requiredAcks: 1, origin: "client" });
@@ -202,7 +202,7 @@ describe("Fetch", () => {
     expect(all!.records).toHaveLength(4 * ONE);
   });
 
-  test("read_committed has a list of aborted transactions, read_uncommitted none", async () => {
+  test("returns an aborted transaction list for read_committed and null for read_uncommitted", async () => {
     const node = await lead();
     write(node, 1);
     const committed = await partitionsOf(fetch(node, [{}], { isolationLevel: 1 }));
@@ -212,21 +212,21 @@ describe("Fetch", () => {
     expect(uncommitted[0]!.abortedTransactions).toBeNull();
   });
 
-  test("an empty answer is an empty byte string, not null", async () => {
+  test("returns empty records, not null, when there is no data", async () => {
     const [partition] = await partitionsOf(fetch(await lead(), [{}], { maxWaitMs: 0 }));
     expect(partition!.records).toEqual(Buffer.alloc(0));
   });
 });
 
-describe("limits of a fetch", () => {
-  test("the first batch is given whole, even above every limit", async () => {
+describe("Fetch size limits", () => {
+  test("returns the first batch even if it exceeds every limit", async () => {
     const node = await lead();
     write(node, 2);
     expect(await sizesOf(fetch(node, [{ maxBytes: 1 }], { maxBytes: 1 }))).toEqual([ONE]);
     expect(await sizesOf(fetch(node, [{ maxBytes: 0 }]))).toEqual([ONE]);
   });
 
-  test("partitions are filled in the request's order, the later ones are cut", async () => {
+  test("fills partitions in request order until maxBytes is reached", async () => {
     const node = await lead(3);
     for (const index of [0, 1, 2]) write(node, 4, index);
     const order = [{ index: 2 }, { index: 0 }, { index: 1 }];
@@ -235,14 +235,14 @@ describe("limits of a fetch", () => {
     expect(response.map(({ records }) => records!.length)).toEqual([4 * ONE, 2 * ONE, 0]);
   });
 
-  test("an empty partition in front does not use the promise of one whole batch up", async () => {
+  test("returns an oversized first batch even after an empty partition", async () => {
     const node = await lead(2);
     write(node, 1, 1);
     const fetched = fetch(node, [{ index: 0 }, { index: 1, maxBytes: 1 }]);
     expect(await sizesOf(fetched)).toEqual([0, ONE]);
   });
 
-  test("a partition's own limit holds after the first batch of all", async () => {
+  test("enforces the partition limit for all but the first batch of the response", async () => {
     const node = await lead(2);
     write(node, 4, 0);
     write(node, 4, 1);
@@ -253,15 +253,15 @@ describe("limits of a fetch", () => {
     expect(await sizesOf(fetched)).toEqual([2 * ONE, 0]);
   });
 
-  test("fetch.max.bytes bounds what a client may ask for", async () => {
+  test("caps the response at fetch.max.bytes", async () => {
     const node = await lead();
     write(node, 4);
     expect(await sizesOf(fetch(node, [{}], { fetchMaxBytes: 2 * ONE }))).toEqual([2 * ONE]);
   });
 });
 
-describe("a fetch that waits", () => {
-  test("is woken by the very advance of the high watermark, not by the append", async () => {
+describe("delayed Fetch", () => {
+  test("completes when the high watermark advances, not on append", async () => {
     const node = await lead(2);
     const fetched = fetch(node, [{ index: 0 }, { index: 1 }]);
     append(node, 1, 1);
@@ -273,7 +273,7 @@ describe("a fetch that waits", () => {
     expect(node.log("t", 1).readCount).toBe(1);
   });
 
-  test("answers empty when its time is over, and reads nothing for it", async () => {
+  test("returns empty after maxWaitMs without reading the log", async () => {
     const node = await lead();
     write(node, 1);
     const fetched = fetch(node, [{ offset: 1 }], { maxWaitMs: 500 });
@@ -286,7 +286,7 @@ describe("a fetch that waits", () => {
     expect(node.log().readCount).toBe(0);
   });
 
-  test("waits for minBytes over all partitions, and does not read for every record", async () => {
+  test("waits for minBytes across all partitions without reading on every append", async () => {
     const node = await lead(2);
     write(node, 1, 0);
     const fetched = fetch(node, [{ index: 0 }, { index: 1 }], { minBytes: 4 * ONE });
@@ -301,7 +301,7 @@ describe("a fetch that waits", () => {
     expect(node.log("t", 0).readCount).toBe(2);
   });
 
-  test("gives what there is below minBytes when its time is over", async () => {
+  test("returns less than minBytes after maxWaitMs", async () => {
     const node = await lead();
     const fetched = fetch(node, [{}], { minBytes: 10 * ONE });
     await settle();
@@ -310,7 +310,7 @@ describe("a fetch that waits", () => {
     expect(await sizesOf(fetched)).toEqual([2 * ONE]);
   });
 
-  test("counts what was exposed while it was reading", async () => {
+  test("counts records that were committed during a read", async () => {
     const node = await lead();
     write(node, 1);
     let isFirst = true;
@@ -321,20 +321,20 @@ describe("a fetch that waits", () => {
     expect(await sizesOf(fetch(node, [{}], { minBytes: 2 * ONE }))).toEqual([2 * ONE]);
   });
 
-  test("does not wait for bytes that its limits would not let it have", async () => {
+  test("does not wait for more bytes than its limits allow", async () => {
     const node = await lead();
     write(node, 3);
     const fetched = fetch(node, [{ maxBytes: ONE }], { minBytes: 2 * ONE });
     expect(await sizesOf(fetched)).toEqual([ONE]);
   });
 
-  test("with minBytes 0 or maxWaitMs 0 does not wait", async () => {
+  test("does not wait if minBytes or maxWaitMs is 0", async () => {
     const node = await lead();
     expect(await sizesOf(fetch(node, [{}], { minBytes: 0 }))).toEqual([0]);
     expect(await sizesOf(fetch(node, [{}], { maxWaitMs: 0 }))).toEqual([0]);
   });
 
-  test("waits between high watermark and log end without an error", async () => {
+  test("waits without an error at an offset between the high watermark and the log end", async () => {
     const node = await lead();
     append(node, 2);
     const fetched = fetch(node, [{ offset: 1 }]);
@@ -343,7 +343,7 @@ describe("a fetch that waits", () => {
     expect(await sizesOf(fetched)).toEqual([ONE]);
   });
 
-  test("is dropped when its connection closes, at once or parked", async () => {
+  test("is cancelled when its connection closes, whether reading or waiting", async () => {
     const node = await lead();
     const context = new FakeContext(12);
     const fetched = fetch(node, [{}], { context });
@@ -358,7 +358,7 @@ describe("a fetch that waits", () => {
     expect(await fetch(node, [{}], { context: reading })).toBe(NO_RESPONSE);
   });
 
-  test("is woken when its topic is deleted, and told so", async () => {
+  test("completes with an error when its topic is deleted", async () => {
     const node = await lead(2);
     const byName = fetch(node, [{ index: 0 }, { index: 1 }]);
     const byId = fetch(node, [{ index: 0 }], { version: 13 });
@@ -369,7 +369,7 @@ describe("a fetch that waits", () => {
     expect(node.clock.nowMs()).toBe(0);
   });
 
-  test("is woken by a failing disk (R9) and by the end of the broker", async () => {
+  test("completes with an error on disk failure or shutdown", async () => {
     const node = await lead(2);
     const failing = fetch(node, [{ index: 0 }]);
     const closing = fetch(node, [{ index: 1 }]);
@@ -380,7 +380,7 @@ describe("a fetch that waits", () => {
     expect(await errorsOf(closing)).toEqual(["NOT_LEADER_OR_FOLLOWER"]);
   });
 
-  test("leaves nothing behind once it is answered", async () => {
+  test("leaves no watchers or timers behind", async () => {
     const node = await lead();
     const fetched = fetch(node, [{}]);
     await settle();
@@ -393,8 +393,8 @@ describe("a fetch that waits", () => {
   });
 });
 
-describe("a fetch that is refused", () => {
-  test("for an offset out of range learns it at once", async () => {
+describe("Fetch errors", () => {
+  test("returns OFFSET_OUT_OF_RANGE immediately", async () => {
     const node = await lead();
     write(node, 2);
     node.log().logStartOffset = 1;
@@ -405,7 +405,7 @@ describe("a fetch that is refused", () => {
     }
   });
 
-  test("for its leader epoch learns whether it is behind or ahead (KIP-320)", async () => {
+  test("distinguishes a fenced leader epoch from an unknown one (KIP-320)", async () => {
     const node = await lead();
     expect(await errorsOf(fetch(node, [{ epoch: 2 }]))).toEqual(["FENCED_LEADER_EPOCH"]);
     expect(await errorsOf(fetch(node, [{ epoch: 4 }]))).toEqual(["UNKNOWN_LEADER_EPOCH"]);
@@ -413,7 +413,7 @@ describe("a fetch that is refused", () => {
     expect(await sizesOf(fetch(node, [{ epoch: 3 }]))).toEqual([ONE]);
   });
 
-  test("for a topic that is unknown, by name or id, is told so without waiting", async () => {
+  test("reports an unknown topic name or id immediately", async () => {
     const node = await lead();
     expect(await errorsOf(fetch(node, [{ topic: "u" }]))).toEqual(["UNKNOWN_TOPIC_OR_PARTITION"]);
     const unknownId = { topicId: OTHER_TOPIC_ID };
@@ -423,7 +423,7 @@ describe("a fetch that is refused", () => {
     ]);
   });
 
-  test("one that another node leads is told at once, with whoever does, and not waited beside", async () => {
+  test("responds immediately, with the current leader, if one partition is led elsewhere", async () => {
     const node = await lead();
     const topic = { name: "t", topicId: TOPIC_ID, partitions: [{}, {}] };
     node.replicas.setClusterTopics({
@@ -442,7 +442,7 @@ describe("a fetch that is refused", () => {
     expect(nodeEndpoints).toMatchObject([{ nodeId: 2, host: "plaintext" }]);
   });
 
-  test("for one unknown partition among others still waits for those, or the client would spin", async () => {
+  test("still waits if only one partition is unknown, so that the client does not spin", async () => {
     const node = await lead();
     const fetched = fetch(node, [{ topic: "u" }, {}]);
     expect(await stateOf(fetched)).toBe("pending");
@@ -450,7 +450,7 @@ describe("a fetch that is refused", () => {
     expect(await errorsOf(fetched)).toEqual(["UNKNOWN_TOPIC_OR_PARTITION", "NONE"]);
   });
 
-  test("for a read that fails answers for that partition alone", async () => {
+  test("reports a read error only for the affected partition", async () => {
     const node = await lead(2);
     write(node, 1, 0);
     write(node, 1, 1);
@@ -463,7 +463,7 @@ describe("a fetch that is refused", () => {
     expect(partitions[1]!.records).toHaveLength(ONE);
   });
 
-  test("a log that ends under the reader is the end of leadership", async () => {
+  test("returns NOT_LEADER_OR_FOLLOWER if the log closes during the read", async () => {
     const node = await lead();
     write(node, 1);
     node.log().duringRead = () => node.replicas.partition("t", 0)!.resign();
@@ -471,7 +471,7 @@ describe("a fetch that is refused", () => {
     expect(await errorsOf(fetch(node, [{}]))).toEqual(["NOT_LEADER_OR_FOLLOWER"]);
   });
 
-  test("whose log has diverged learns where to cut (KIP-595)", async () => {
+  test("returns the diverging epoch to a client whose log has diverged (KIP-595)", async () => {
     const node = await lead();
     write(node, 2);
     await node.lead({ leaderEpoch: 6 });
@@ -486,11 +486,11 @@ describe("a fetch that is refused", () => {
   });
 });
 
-describe("who leads instead (KIP-951)", () => {
+describe("Fetch current leader hints (KIP-951)", () => {
   test.each([
     ["an older leader epoch", { epoch: 2 }, "FENCED_LEADER_EPOCH"],
-    ["a replica that does not lead any more", {}, "NOT_LEADER_OR_FOLLOWER"],
-  ])("from version 16 on: %s", async (_what, partition, error) => {
+    ["a former leader", {}, "NOT_LEADER_OR_FOLLOWER"],
+  ])("are included from v16 for %s", async (_what, partition, error) => {
     for (const version of [15, 16, 18]) {
       const node = await lead();
       if (error === "NOT_LEADER_OR_FOLLOWER") node.replicas.partition("t", 0)!.resign();
@@ -507,7 +507,7 @@ describe("who leads instead (KIP-951)", () => {
     }
   });
 
-  test("is not this node for who was just refused by it, but for who knows an older epoch", async () => {
+  test("name this broker for a fenced epoch, but not for NOT_LEADER_OR_FOLLOWER", async () => {
     const node = await lead();
     await node.lead({ partitionIndex: 8 });
     const ask = async (epoch: number) => {
@@ -519,7 +519,7 @@ describe("who leads instead (KIP-951)", () => {
     expect(await ask(3)).toEqual({ leaderId: -1, leaderEpoch: -1 });
   });
 
-  test("is not said of other errors, nor of a partition that nobody leads", async () => {
+  test("are omitted for other errors and for leaderless partitions", async () => {
     const node = await lead();
     await node.lead({ partitionIndex: 9 });
     const wanted = [{ epoch: 4 }, { index: 9, epoch: 2 }];

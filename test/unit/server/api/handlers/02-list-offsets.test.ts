@@ -34,7 +34,7 @@ async function list(
       partitions: [{ partitionIndex: index, currentLeaderEpoch: epoch, timestamp }],
     })),
   });
-  if (typeof response === "symbol") throw new Error("there is no response");
+  if (typeof response === "symbol") throw new Error("expected a response");
   return response.topics.flatMap(({ partitions }) =>
     partitions.map(({ errorCode, offset, timestamp, leaderEpoch }) => ({
       error: errorName(errorCode),
@@ -65,7 +65,7 @@ async function lead(): Promise<Node> {
 
 describe("ListOffsets", () => {
   test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11])(
-    "version %i knows the latest and the earliest offset, without a time",
+    "v%i returns the latest and earliest offsets without a timestamp",
     async (version) => {
       const node = await lead();
       const leaderEpoch = version >= 4 ? 3 : -1;
@@ -78,7 +78,7 @@ describe("ListOffsets", () => {
     },
   );
 
-  test("the latest offset is the high watermark for everybody but a debugger, which is told the log's end", async () => {
+  test("returns the high watermark as the latest offset, or the log end offset to replica id -2", async () => {
     const node = await lead();
     const [debugged] = await list(node, [{}], { replicaId: -2 });
     expect(debugged!.offset).toBe(4);
@@ -88,14 +88,14 @@ describe("ListOffsets", () => {
     }
   });
 
-  test("the earliest offset follows the log start", async () => {
+  test("returns the log start offset as the earliest offset", async () => {
     const node = await lead();
     node.log().logStartOffset = 2;
     expect(await list(node, [{ timestamp: -2n }])).toMatchObject([{ offset: 2 }]);
     expect(await list(node, [{ timestamp: -4n }])).toMatchObject([{ offset: 2 }]);
   });
 
-  test("a time finds the first committed record at or after it", async () => {
+  test("finds the first committed record at or after a timestamp", async () => {
     const node = await lead();
     const at = async (timestamp: bigint): Promise<Found> => (await list(node, [{ timestamp }]))[0]!;
     expect(await at(0n)).toEqual({
@@ -108,14 +108,14 @@ describe("ListOffsets", () => {
     expect(await at(300n)).toMatchObject({ offset: 1, timestamp: 300n });
   });
 
-  test("a time after all committed records finds nothing, without an error", async () => {
+  test("returns offset -1 for a timestamp after all committed records", async () => {
     const node = await lead();
     for (const timestamp of [301n, 400n, 2n ** 63n - 1n]) {
       expect(await list(node, [{ timestamp }])).toEqual([NOT_FOUND]);
     }
   });
 
-  test("-3 finds the record of the greatest time among the committed (KIP-734)", async () => {
+  test("-3 finds the committed record with the max timestamp (KIP-734)", async () => {
     const node = await lead();
     expect(await list(node, [{ timestamp: -3n }])).toMatchObject([{ offset: 1, timestamp: 300n }]);
     const empty = new Node();
@@ -123,7 +123,7 @@ describe("ListOffsets", () => {
     expect(await list(empty, [{ timestamp: -3n }])).toEqual([NOT_FOUND]);
   });
 
-  test("-5 and -6 find nothing where no storage is tiered", async () => {
+  test("-5 and -6 find nothing, because there is no tiered storage", async () => {
     const node = await lead();
     expect(await list(node, [{ timestamp: -5n }])).toEqual([NOT_FOUND]);
     expect(await list(node, [{ timestamp: -6n }])).toEqual([NOT_FOUND]);
@@ -134,7 +134,7 @@ describe("ListOffsets", () => {
     [-4n, 8],
     [-5n, 9],
     [-6n, 11],
-  ])("%i is refused below version %i", async (timestamp, firstVersion) => {
+  ])("rejects timestamp %i below v%i", async (timestamp, firstVersion) => {
     const node = await lead();
     const [below] = await list(node, [{ timestamp }], { version: firstVersion - 1 });
     expect(below!.error).toBe("UNSUPPORTED_VERSION");
@@ -142,12 +142,12 @@ describe("ListOffsets", () => {
     expect(from!.error).toBe("NONE");
   });
 
-  test("a negative time that means nothing is refused", async () => {
+  test("rejects an unknown negative timestamp", async () => {
     const [found] = await list(await lead(), [{ timestamp: -7n }]);
     expect(found).toMatchObject({ error: "UNSUPPORTED_VERSION", offset: -1 });
   });
 
-  test("each partition is refused alone", async () => {
+  test("fails each partition independently", async () => {
     const node = await lead();
     const found = await list(node, [{ topic: "u" }, {}, { index: 4 }]);
     expect(found.map(({ error }) => error)).toEqual([
@@ -157,7 +157,7 @@ describe("ListOffsets", () => {
     ]);
   });
 
-  test("a partition that is asked for twice is refused both times", async () => {
+  test("rejects every occurrence of a duplicate partition", async () => {
     const node = await lead();
     const found = await list(node, [{}, { timestamp: -2n }, { topic: "u" }]);
     expect(found.map(({ error }) => error)).toEqual([
@@ -167,7 +167,7 @@ describe("ListOffsets", () => {
     ]);
   });
 
-  test("leader epochs are checked (KIP-320)", async () => {
+  test("validates the current leader epoch (KIP-320)", async () => {
     const node = await lead();
     const errorAt = async (epoch: number): Promise<string> =>
       (await list(node, [{ epoch }]))[0]!.error;
@@ -176,7 +176,7 @@ describe("ListOffsets", () => {
     expect(await errorAt(4)).toBe("UNKNOWN_LEADER_EPOCH");
   });
 
-  test("an empty partition's offsets are in the epoch that its first batch will have", async () => {
+  test("returns the current leader epoch for an empty partition", async () => {
     const node = new Node();
     await node.lead();
     const expected = [{ error: "NONE", offset: 0, timestamp: -1n, leaderEpoch: 3 }];
@@ -184,7 +184,7 @@ describe("ListOffsets", () => {
     expect(await list(node, [{ timestamp: -1n }])).toEqual(expected);
   });
 
-  test("the latest offset is not given before the new leader knows it (KIP-207)", async () => {
+  test("withholds the latest offset until a new leader's high watermark has caught up (KIP-207)", async () => {
     const node = new Node();
     const log = new FakeLog();
     log.append(batch(5, { timestampMs: 100 }), { leaderEpoch: 0, origin: "client" });
@@ -201,14 +201,14 @@ describe("ListOffsets", () => {
     expect(await list(node, [{}])).toMatchObject([{ error: "NONE", offset: 5 }]);
   });
 
-  test("a search that fails answers for its partition", async () => {
+  test("reports a disk error during the search for that partition", async () => {
     const node = await lead();
     node.log().findByTimestamp = () =>
       Promise.reject(new DiskError("EIO", "/data/t-0/0.log", "read"));
     expect(await list(node, [{ timestamp: 5n }])).toMatchObject([{ error: "KAFKA_STORAGE_ERROR" }]);
   });
 
-  test("what was found in a log that is not ours any more is nobody's answer", async () => {
+  test("discards the result if leadership is lost during the search", async () => {
     const node = await lead();
     node.log().findMaxTimestamp = () => {
       node.replicas.partition("t", 0)!.resign();

@@ -73,42 +73,48 @@ const outcome = ({ topics }: MetadataResponse) =>
   topics.map(({ name, errorCode }) => [name, errorName(errorCode)]);
 
 describe("Metadata", () => {
-  test.each(VERSIONS)("%i: all topics by name, each partition with its leader", async (version) => {
-    const { answer } = await ask(version, { topics: version === 0 ? [] : null });
-    expect(answer.topics.map(({ name }) => name)).toEqual(["__consumer_offsets", "a", "b"]);
-    const b = answer.topics[2]!;
-    expect(b.partitions).toMatchObject([
-      { errorCode: 0, partitionIndex: 0, leaderId: 1, replicaNodes: [1, 2], isrNodes: [1, 2] },
-      { errorCode: 0, partitionIndex: 1, leaderId: 2, replicaNodes: [2, 1], isrNodes: [2, 1] },
-    ]);
-    expect(answer.topics.map(({ isInternal }) => isInternal)).toEqual(
-      version >= 1 ? [true, false, false] : [false, false, false],
-    );
-    expect(b.topicId).toBe(version >= 10 ? idOf("b") : ZERO_UUID);
-    expect(b.partitions[0]!.leaderEpoch).toBe(version >= 7 ? 0 : -1);
-    expect(answer.clusterId).toBe(version >= 2 ? "cluster" : null);
-    expect(answer.controllerId).toBe(version >= 1 ? 1 : -1);
-    expect(answer.brokers.map(({ nodeId, host }) => [nodeId, host])).toEqual([
-      [1, "host1"],
-      [2, "host2"],
-    ]);
-  });
+  test.each(VERSIONS)(
+    "v%i lists all topics sorted by name, with partition leaders",
+    async (version) => {
+      const { answer } = await ask(version, { topics: version === 0 ? [] : null });
+      expect(answer.topics.map(({ name }) => name)).toEqual(["__consumer_offsets", "a", "b"]);
+      const b = answer.topics[2]!;
+      expect(b.partitions).toMatchObject([
+        { errorCode: 0, partitionIndex: 0, leaderId: 1, replicaNodes: [1, 2], isrNodes: [1, 2] },
+        { errorCode: 0, partitionIndex: 1, leaderId: 2, replicaNodes: [2, 1], isrNodes: [2, 1] },
+      ]);
+      expect(answer.topics.map(({ isInternal }) => isInternal)).toEqual(
+        version >= 1 ? [true, false, false] : [false, false, false],
+      );
+      expect(b.topicId).toBe(version >= 10 ? idOf("b") : ZERO_UUID);
+      expect(b.partitions[0]!.leaderEpoch).toBe(version >= 7 ? 0 : -1);
+      expect(answer.clusterId).toBe(version >= 2 ? "cluster" : null);
+      expect(answer.controllerId).toBe(version >= 1 ? 1 : -1);
+      expect(answer.brokers.map(({ nodeId, host }) => [nodeId, host])).toEqual([
+        [1, "host1"],
+        [2, "host2"],
+      ]);
+    },
+  );
 
-  test.each(VERSIONS.slice(1))("%i: no topics are none", async (version) => {
+  test.each(VERSIONS.slice(1))("v%i lists no topics for an empty request", async (version) => {
     const { answer } = await ask(version, { topics: [] });
     expect(answer.topics).toEqual([]);
     expect(answer.brokers).toHaveLength(2);
   });
 
-  test.each(VERSIONS)("%i: topics by name, in the request's order, each once", async (version) => {
-    const { answer } = await ask(version, { topics: named("b", "a", "b") });
-    expect(outcome(answer)).toEqual([
-      ["b", "NONE"],
-      ["a", "NONE"],
-    ]);
-  });
+  test.each(VERSIONS)(
+    "v%i lists the requested topics in request order, without duplicates",
+    async (version) => {
+      const { answer } = await ask(version, { topics: named("b", "a", "b") });
+      expect(outcome(answer)).toEqual([
+        ["b", "NONE"],
+        ["a", "NONE"],
+      ]);
+    },
+  );
 
-  test("clients are sent where they can go: the addresses of the listener that they came by", async () => {
+  test("returns the broker addresses of the listener that the client used", async () => {
     const { answer } = await ask(9, { topics: named("a") }, { listenerName: "OUTSIDE" });
     expect(answer.brokers).toMatchObject([
       { nodeId: 1, host: "example.com", port: 19091 },
@@ -117,8 +123,8 @@ describe("Metadata", () => {
   });
 });
 
-describe("Metadata by id", () => {
-  test.each([12, 13])("%i: finds a topic, and says so of an unknown id", async (version) => {
+describe("Metadata by topic id", () => {
+  test.each([12, 13])("v%i finds a topic by id and reports an unknown id", async (version) => {
     const unknown = uuid();
     const { answer, ensured } = await ask(version, {
       topics: [
@@ -137,7 +143,7 @@ describe("Metadata by id", () => {
     expect(ensured).toEqual([]);
   });
 
-  test.each([10, 11])("%i: ignores the id", async (version) => {
+  test.each([10, 11])("v%i ignores the topic id", async (version) => {
     const { answer } = await ask(version, {
       topics: [
         { name: "a", topicId: idOf("b") },
@@ -151,8 +157,8 @@ describe("Metadata by id", () => {
   });
 });
 
-describe("a topic that is missing", () => {
-  test.each(VERSIONS)("%i: is made, and led when the answer comes", async (version) => {
+describe("Metadata topic auto-creation", () => {
+  test.each(VERSIONS)("v%i creates a missing topic and returns its leader", async (version) => {
     const { answer, ensured } = await ask(version, { topics: named("a", "new") });
     expect(ensured).toEqual(["new"]);
     expect(outcome(answer)).toEqual([
@@ -164,15 +170,15 @@ describe("a topic that is missing", () => {
   });
 
   test.each<[string, Partial<MetadataRequest>, Options]>([
-    ["the client forbids it", { allowAutoTopicCreation: false }, {}],
-    ["the broker forbids it", {}, { isAutoCreationEnabled: false }],
-  ])("is not made when %s", async (_why, request, options) => {
+    ["the client disallows it", { allowAutoTopicCreation: false }, {}],
+    ["the broker disables it", {}, { isAutoCreationEnabled: false }],
+  ])("creates nothing when %s", async (_why, request, options) => {
     const { answer, ensured } = await ask(9, { topics: named("new"), ...request }, options);
     expect(ensured).toEqual([]);
     expect(outcome(answer)).toEqual([["new", "UNKNOWN_TOPIC_OR_PARTITION"]]);
   });
 
-  test("is not made by a name that no topic may have, nor when it is internal and unused", async () => {
+  test("does not create a topic with an invalid name or an unused internal topic", async () => {
     const { answer, ensured } = await ask(9, { topics: named("a b", "", "__transaction_state") });
     expect(ensured).toEqual([]);
     expect(outcome(answer)).toEqual([
@@ -182,7 +188,7 @@ describe("a topic that is missing", () => {
     ]);
   });
 
-  test("that is not there after all is answered with what became of it", async () => {
+  test("returns the creation error of a topic that could not be created", async () => {
     const { answer } = await ask(
       9,
       { topics: named("x", "y") },
@@ -195,14 +201,14 @@ describe("a topic that is missing", () => {
   });
 });
 
-describe("what is not available", () => {
+describe("Metadata with unavailable brokers", () => {
   const { brokerEpoch } = IMAGE.brokers.get(2)!;
   const fenced = apply(IMAGE, [
     metadataRecord("fenceBroker", { id: 2, epoch: brokerEpoch }),
     metadataRecord("partitionChange", { partitionId: 1, topicId: idOf("b"), leader: -1 }),
   ]);
 
-  test("a partition without a leader says so, and a fenced broker is not named", async () => {
+  test("reports a leaderless partition and omits the fenced broker", async () => {
     const { answer } = await ask(9, { topics: named("b") }, { image: fenced });
     expect(answer.brokers.map(({ nodeId }) => nodeId)).toEqual([1]);
     expect(answer.topics[0]!.partitions).toMatchObject([
@@ -212,7 +218,7 @@ describe("what is not available", () => {
     expect(errorName(answer.topics[0]!.partitions[1]!.errorCode)).toBe("LEADER_NOT_AVAILABLE");
   });
 
-  test("a broker is still named a moment after it was fenced, and leads nothing", async () => {
+  test("still lists a recently fenced broker, but not as a leader", async () => {
     const options = { image: fenced, latelyFenced: [2] };
     const { answer } = await ask(9, { topics: named("b") }, options);
     expect(answer.brokers.map(({ nodeId }) => nodeId)).toEqual([1, 2]);
@@ -222,16 +228,16 @@ describe("what is not available", () => {
   test.each([
     [5, "LEADER_NOT_AVAILABLE"],
     [6, "LISTENER_NOT_FOUND"],
-  ])("%i: a leader without the client's listener is %s", async (version, error) => {
+  ])("v%i reports a leader without the client's listener as %s", async (version, error) => {
     const { answer } = await ask(version, { topics: named("a") }, { listenerName: "OTHER" });
     expect(answer.brokers).toEqual([]);
     expect(errorName(answer.topics[0]!.partitions[0]!.errorCode)).toBe(error);
   });
 });
 
-describe("authorized operations", () => {
+describe("Metadata authorized operations", () => {
   test.each([8, 9, 10])(
-    "%i: are told when asked for, as Kafka does without an authorizer",
+    "v%i returns them on request, like Kafka without an authorizer",
     async (v) => {
       const asked = await ask(v, {
         topics: named("a"),
@@ -246,7 +252,7 @@ describe("authorized operations", () => {
     },
   );
 
-  test("13: only the topic's are left", async () => {
+  test("v13 returns them only for topics", async () => {
     const { answer } = await ask(13, { topics: null, includeTopicAuthorizedOperations: true });
     expect(answer.topics.map((each) => each.topicAuthorizedOperations)).toEqual([3576, 3576, 3576]);
   });

@@ -50,7 +50,7 @@ async function openHandler() {
   return { world, handler, call };
 }
 
-test("every version from 2 to 10 commits", async () => {
+test("commits offsets in versions 2 to 10", async () => {
   const { world, handler, call } = await openHandler();
   expect(versionsOf(handler)).toEqual([2, 3, 4, 5, 6, 7, 8, 9, 10]);
   for (const version of versionsOf(handler)) {
@@ -59,7 +59,7 @@ test("every version from 2 to 10 commits", async () => {
   expect(await world.fetchAll()).toEqual(["topic-0=10", "topic-1=11"]);
 });
 
-test("partitions and topics that do not exist are refused one by one, in the request's order", async () => {
+test("rejects unknown topics and partitions individually, in request order", async () => {
   const { world, call } = await openHandler();
   const unknown = "UNKNOWN_TOPIC_OR_PARTITION";
   expect(await call(9, request(9, 7, 1, -1))).toEqual([[unknown, "NONE", unknown]]);
@@ -70,7 +70,7 @@ test("partitions and topics that do not exist are refused one by one, in the req
   expect(await world.fetchAll()).toEqual(["topic-1=11"]);
 });
 
-test("a refusal of the whole is the error of every partition that exists", async () => {
+test("reports a group-level error on every partition that exists", async () => {
   const { call } = await openHandler();
   const body = { ...request(9, 0, 7), generationIdOrMemberEpoch: 3, memberId: "stranger" };
   expect(await call(9, body)).toEqual([["GROUP_ID_NOT_FOUND", "UNKNOWN_TOPIC_OR_PARTITION"]]);
@@ -79,7 +79,7 @@ test("a refusal of the whole is the error of every partition that exists", async
   ]);
 });
 
-test("versions 2 to 4 may ask for a retention of their own", async () => {
+test("honors the request's retention time in versions 2 to 4", async () => {
   const { world, call } = await openHandler();
   await call(4, { ...request(4, 0), retentionTimeMs: 1_000n });
   await call(4, request(4, 1));

@@ -56,7 +56,7 @@ async function openHandler() {
 
 const ASKED = [{ name: "topic", topicId: TOPIC_ID }];
 
-test("every version from 1 to 10 answers, with offset -1 and no error for what is not there", async () => {
+test("returns committed offsets in versions 1 to 10, and -1 without an error if there is none", async () => {
   const { handler, call } = await openHandler();
   expect(versionsOf(handler)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
   for (const version of versionsOf(handler)) {
@@ -78,7 +78,7 @@ test("every version from 1 to 10 answers, with offset -1 and no error for what i
   }
 });
 
-test("null topics are all that the group has, from version 2 on", async () => {
+test("returns all of the group's offsets for null topics, from v2", async () => {
   const { world, handler, call } = await openHandler();
   await world.commit(0, {
     offsets: [
@@ -101,7 +101,7 @@ test("null topics are all that the group has, from version 2 on", async () => {
   }
 });
 
-test("G3: a topic does not get what was committed for a deleted one of its name", async () => {
+test("does not return offsets committed for a deleted topic of the same name", async () => {
   const { world, handler, call } = await openHandler();
   const partition = { topic: "topic", partitionIndex: 0, leaderEpoch: -1, metadata: "" };
   await world.commit(0, { offsets: [{ ...partition, topicId: OTHER_ID, offset: 1_000 }] });
@@ -111,7 +111,7 @@ test("G3: a topic does not get what was committed for a deleted one of its name"
   }
 });
 
-test("many groups are answered in one response, in order", async () => {
+test("returns several groups in request order", async () => {
   const { call } = await openHandler();
   const groups = await call(
     8,
@@ -122,7 +122,7 @@ test("many groups are answered in one response, in order", async () => {
   expect(groups.map(({ topics }) => topics[0]!.partitions[0]!.committedOffset)).toEqual([-1, 42]);
 });
 
-test("an unknown topic id is refused for its partitions alone", async () => {
+test("fails only the partitions of an unknown topic id", async () => {
   const { call } = await openHandler();
   const [group] = await call(10, {
     groupId: "group",
@@ -143,7 +143,7 @@ test("an unknown topic id is refused for its partitions alone", async () => {
   });
 });
 
-test("elsewhere the error is the group's; version 1 has it in every partition", async () => {
+test("returns NOT_COORDINATOR for the group, or for each partition in v1", async () => {
   const { world, handler, call } = await openHandler();
   world.coordinator.onResignation(0);
   const code = errorCode("NOT_COORDINATOR");

@@ -37,7 +37,7 @@ function openHandler(overrides: Partial<FindCoordinatorDeps> = {}) {
   return { world, handler, call, created };
 }
 
-test("every version from 0 to 6 finds the leader of the group's partition", async () => {
+test("returns the leader of the group's offsets partition in versions 0 to 6", async () => {
   const { handler, call } = openHandler();
   expect(versionsOf(handler)).toEqual([0, 1, 2, 3, 4, 5, 6]);
   for (const version of versionsOf(handler)) {
@@ -53,14 +53,14 @@ test("every version from 0 to 6 finds the leader of the group's partition", asyn
   }
 });
 
-test("the first group creates __consumer_offsets, once", async () => {
+test("creates __consumer_offsets on the first lookup only", async () => {
   const { call, created } = openHandler();
   await call(4, 0, "a");
   await call(4, 0, "b");
   expect(created).toEqual(["__consumer_offsets"]);
 });
 
-test("many keys are found in one request", async () => {
+test("looks up several keys in one request", async () => {
   const { call } = openHandler();
   const found = await call(4, 0, "a", "b", "c");
   expect(found.map(({ key, errorCode }) => [key, errorCode])).toEqual([
@@ -70,7 +70,7 @@ test("many keys are found in one request", async () => {
   ]);
 });
 
-test("without a leader, or when the topic cannot be made, clients ask again", async () => {
+test("returns a retriable error if there is no leader or the topic cannot be created", async () => {
   const noLeader = openHandler({ leaderEndpoint: () => null });
   const refused = openHandler({
     ensureInternalTopic: () =>
@@ -87,7 +87,7 @@ test("without a leader, or when the topic cannot be made, clients ask again", as
   expect(found!.errorMessage).toBe("3 replicas, 1 broker");
 });
 
-test("a transactional id is refused for good, with a message that says why", async () => {
+test("rejects a transactional id with a fatal error and an explanation", async () => {
   const { call, created } = openHandler();
   for (const version of [0, 1, 3, 4, 6]) {
     const [found] = await call(version, version === 0 ? 0 : 1, "payments");
@@ -99,7 +99,7 @@ test("a transactional id is refused for good, with a message that says why", asy
   expect(created).toEqual(["__consumer_offsets"]);
 });
 
-test("share groups and unknown key types are invalid requests", async () => {
+test("rejects share groups and unknown key types as invalid", async () => {
   const { call } = openHandler();
   for (const keyType of [2, 9, -1]) {
     const [found] = await call(6, keyType, "group:topic:0");

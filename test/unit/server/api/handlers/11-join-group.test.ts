@@ -36,7 +36,7 @@ async function openHandlers() {
   return { world, join, sync, heartbeat, leave, settle, joinAs };
 }
 
-test("every version of JoinGroup, SyncGroup, Heartbeat and LeaveGroup serves a member's whole life", async () => {
+test("a member can join, sync, heartbeat and leave in every version", async () => {
   const { join, sync, heartbeat, leave, settle, joinAs } = await openHandlers();
   expect(versionsOf(join)).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
   expect([sync, heartbeat, leave].map((handler) => versionsOf(handler).length)).toEqual([6, 5, 6]);
@@ -88,7 +88,7 @@ test("every version of JoinGroup, SyncGroup, Heartbeat and LeaveGroup serves a m
   }
 });
 
-test("every refusal fits every version", async () => {
+test("error responses can be encoded in every version", async () => {
   const { join, sync, heartbeat, leave, settle, joinAs } = await openHandlers();
   for (const version of versionsOf(join)) {
     expect(errorName((await joinAs(version, "", "")).errorCode)).toBe("INVALID_GROUP_ID");
@@ -115,7 +115,7 @@ test("every refusal fits every version", async () => {
   }
 });
 
-test("a client without an id of its own can join", async () => {
+test("a client without a client id can join", async () => {
   const { world, join } = await openHandlers();
   const response = join.handle(
     {
@@ -136,7 +136,7 @@ test("a client without an id of its own can join", async () => {
   });
 });
 
-test("a SyncGroup from version 5 on names its protocol, or is inconsistent", async () => {
+test("SyncGroup requires the protocol type and name from v5", async () => {
   const { sync, settle, joinAs } = await openHandlers();
   const { memberId, generationId } = await joinAs(3, "group", "");
   const member = { groupId: "group", memberId, generationId, assignments: [] };

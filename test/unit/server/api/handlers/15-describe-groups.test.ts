@@ -6,7 +6,7 @@ import { callBytes, versionsOf } from "../../coordinator/support/handler-calls.t
 
 const NOT_ASKED = -(2 ** 31);
 
-test("every version describes a group, and one that is not there as Dead", async () => {
+test("describes a group in every version, and reports an unknown group as Dead", async () => {
   const world = await GroupWorld.open();
   const [leader] = await world.stableGroup(1);
   const handler = describeGroupsHandler({ coordinator: world.coordinator });
@@ -37,7 +37,7 @@ test("every version describes a group, and one that is not there as Dead", async
   }
 });
 
-test("operations are told from version 3 on when asked for, of groups that are there", async () => {
+test("returns authorized operations on request, for existing groups only", async () => {
   const world = await GroupWorld.open();
   await world.commit(1);
   const handler = describeGroupsHandler({ coordinator: world.coordinator });
@@ -48,7 +48,7 @@ test("operations are told from version 3 on when asked for, of groups that are t
   expect(groups.map((group) => group.authorizedOperations)).toEqual([all, NOT_ASKED]);
 });
 
-test("elsewhere, and before there is a coordinator, each group says so", async () => {
+test("returns NOT_COORDINATOR after resigning and before __consumer_offsets exists", async () => {
   const world = await GroupWorld.open();
   const handler = describeGroupsHandler({ coordinator: world.coordinator });
   const ask = async () => {

@@ -7,7 +7,7 @@ import { callBytes, versionsOf } from "../../coordinator/support/handler-calls.t
 
 const ALL = { statesFilter: [], typesFilter: [] };
 
-test("every version lists the groups; 4 their states, 5 their types", async () => {
+test("lists groups in every version, with states from v4 and types from v5", async () => {
   const world = await GroupWorld.open();
   await world.stableGroup(1);
   await world.commit(1, { groupId: "simple" });
@@ -30,7 +30,7 @@ test("every version lists the groups; 4 their states, 5 their types", async () =
   expect(filtered.groups.map(({ groupId }) => groupId)).toEqual(["simple"]);
 });
 
-test("a broker without groups has an empty list, one that loads says so", async () => {
+test("returns an empty list without groups, and an error while a shard is loading", async () => {
   const world = new GroupWorld();
   const handler = listGroupsHandler({ coordinator: world.coordinator });
   expect(await callBytes(handler, 5, ALL)).toMatchObject({ errorCode: 0, groups: [] });

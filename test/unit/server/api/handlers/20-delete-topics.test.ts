@@ -35,14 +35,14 @@ async function remove(
 }
 
 describe("DeleteTopics", () => {
-  test.each([1, 2, 3, 4, 5])("%i: by name", async (version) => {
+  test.each([1, 2, 3, 4, 5])("v%i deletes topics by name", async (version) => {
     expect(await remove(version, { topicNames: ["x", "nope"] })).toEqual([
       { name: "x", topicId: ZERO_UUID, error: "NONE" },
       { name: "nope", topicId: ZERO_UUID, error: "UNKNOWN_TOPIC_OR_PARTITION" },
     ]);
   });
 
-  test("6: by name or by id, answered with both", async () => {
+  test("v6 deletes by name or id and returns both", async () => {
     const found = { name: "x", topicId: TOPIC_ID, error: "NONE" };
     expect(await remove(6, { topics: [{ name: "x", topicId: ZERO_UUID }] })).toEqual([found]);
     expect(await remove(6, { topics: [{ name: null, topicId: TOPIC_ID }] })).toEqual([found]);
@@ -53,7 +53,7 @@ describe("DeleteTopics", () => {
     [2, "INVALID_REQUEST"],
     [3, "TOPIC_DELETION_DISABLED"],
     [5, "TOPIC_DELETION_DISABLED"],
-  ])("%i: with delete.topic.enable=false every topic is refused (%s)", async (version, error) => {
+  ])("v%i returns %s for every topic if delete.topic.enable=false", async (version, error) => {
     const answers = await remove(version, { topicNames: ["x", "nope"] }, false);
     expect(answers.map((answer) => answer.error)).toEqual([error, error]);
   });

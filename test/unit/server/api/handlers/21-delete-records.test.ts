@@ -24,7 +24,7 @@ async function remove(
     ],
     timeoutMs: 30_000,
   });
-  if (typeof response === "symbol") throw new Error("there is no response");
+  if (typeof response === "symbol") throw new Error("expected a response");
   return must(response.topics[0], "one topic").partitions.map((each) => [
     errorName(each.errorCode),
     each.lowWatermark,
@@ -41,29 +41,29 @@ async function lead(partitionIndex = 0, node = new Node()): Promise<Node> {
 }
 
 describe("DeleteRecords", () => {
-  test.each([0, 1, 2])("version %i moves the log's start and says where it is", async (version) => {
+  test.each([0, 1, 2])("v%i advances the log start offset and returns it", async (version) => {
     const node = await lead();
     expect(await remove(node, [5], { version })).toEqual([["NONE", 5]]);
     expect(node.log().logStartOffset).toBe(5);
   });
 
-  test("-1 is the high watermark: all that anybody has seen (S13)", async () => {
+  test("treats offset -1 as the high watermark", async () => {
     expect(await remove(await lead(), [-1])).toEqual([["NONE", 8]]);
   });
 
-  test.each([9, 10, 11, -2])("%i is beyond the high watermark or no offset", async (offset) => {
+  test.each([9, 10, 11, -2])("rejects offset %i as out of range", async (offset) => {
     const node = await lead();
     expect(await remove(node, [offset])).toEqual([["OFFSET_OUT_OF_RANGE", -1]]);
     expect(node.log().logStartOffset).toBe(0);
   });
 
-  test("an offset below the start changes nothing, and is told the start", async () => {
+  test("returns the current log start offset for a lower offset", async () => {
     const node = await lead();
     await remove(node, [5]);
     expect(await remove(node, [3])).toEqual([["NONE", 5]]);
   });
 
-  test("is answered when no crash brings the records back, though they are gone at once", async () => {
+  test("hides the records immediately, but responds only after the checkpoint", async () => {
     const node = await lead();
     let note: () => void = () => undefined;
     node.logs.checkpointGate = new Promise((resolve) => {
@@ -78,7 +78,7 @@ describe("DeleteRecords", () => {
     expect(node.logs.checkpointedStarts).toEqual([5]);
   });
 
-  describe("of a partition with several replicas", () => {
+  describe("with several replicas", () => {
     /** Creates a leader with a live follower (broker 2) and an offline one (broker 3). */
     async function leadTwo() {
       const active = new Set([2]);
@@ -94,7 +94,7 @@ describe("DeleteRecords", () => {
       return { node, active, partition, session, watcher };
     }
 
-    test("waits until they are gone on all that are up", async () => {
+    test("waits until every live replica has deleted the records", async () => {
       const { node, session, watcher } = await leadTwo();
       const answer = remove(node, [5]);
       await settle();
@@ -105,7 +105,7 @@ describe("DeleteRecords", () => {
       expect(await answer).toEqual([["NONE", 5]]);
     });
 
-    test("waits for nobody who goes meanwhile", async () => {
+    test("stops waiting for a replica that goes offline", async () => {
       const { node, active } = await leadTwo();
       const answer = remove(node, [5]);
       expect(await stateOf(answer)).toBe("pending");
@@ -114,7 +114,7 @@ describe("DeleteRecords", () => {
       expect(await answer).toEqual([["NONE", 5]]);
     });
 
-    test("waits no longer than it is told to", async () => {
+    test("times out", async () => {
       const { node } = await leadTwo();
       const answer = remove(node, [5]);
       await settle();
@@ -123,7 +123,7 @@ describe("DeleteRecords", () => {
       expect(node.log().logStartOffset).toBe(5);
     });
 
-    test("is refused when another leads before that", async () => {
+    test("fails if leadership is lost while waiting", async () => {
       const { node, partition } = await leadTwo();
       const answer = remove(node, [5]);
       await settle();
@@ -136,13 +136,13 @@ describe("DeleteRecords", () => {
     [true, false, "POLICY_VIOLATION", -1],
     [false, false, "POLICY_VIOLATION", -1],
     [true, true, "NONE", 1],
-  ])("compact %s, delete %s: %s", async (compacts, deletes, error, lowWatermark) => {
+  ])("compact=%s, delete=%s returns %s", async (compacts, deletes, error, lowWatermark) => {
     const node = await lead();
     await node.lead({ config: { ...LOG_CONFIG, cleanupPolicy: { compacts, deletes } } });
     expect(await remove(node, [1])).toEqual([[error, lowWatermark]]);
   });
 
-  test("each partition fails or succeeds alone", async () => {
+  test("fails each partition independently", async () => {
     const node = await lead(1, await lead());
     node.log("t", 0).fail();
     expect(await remove(node, [1, 2, 3])).toEqual([
@@ -152,7 +152,10 @@ describe("DeleteRecords", () => {
     ]);
   });
 
-  test.each(["__consumer_offsets", "__transaction_state"])("never of %s", async (topic) => {
-    expect(await remove(await lead(), [1], { topic })).toEqual([["INVALID_TOPIC_EXCEPTION", -1]]);
-  });
+  test.each(["__consumer_offsets", "__transaction_state"])(
+    "rejects the internal topic %s",
+    async (topic) => {
+      expect(await remove(await lead(), [1], { topic })).toEqual([["INVALID_TOPIC_EXCEPTION", -1]]);
+    },
+  );
 });

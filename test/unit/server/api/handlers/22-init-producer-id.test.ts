@@ -36,11 +36,14 @@ function blocks() {
 }
 
 describe("InitProducerId", () => {
-  test.each([0, 1, 2, 3, 4, 5])("%i: an idempotent producer gets an id and epoch 0", async (v) => {
-    expect(await blocks().init(v)).toEqual({ error: "NONE", producerId: 100, producerEpoch: 0 });
-  });
+  test.each([0, 1, 2, 3, 4, 5])(
+    "v%i gives an idempotent producer an id with epoch 0",
+    async (v) => {
+      expect(await blocks().init(v)).toEqual({ error: "NONE", producerId: 100, producerEpoch: 0 });
+    },
+  );
 
-  test("X4: ids asked for at the same time are all different, from block to block", async () => {
+  test("gives concurrent requests unique ids across blocks", async () => {
     const { init, blockCount } = blocks();
     const answers = await Promise.all(Array.from({ length: 7 }, () => init(5)));
     expect(answers.map(({ producerId }) => producerId)).toEqual([
@@ -49,21 +52,24 @@ describe("InitProducerId", () => {
     expect(blockCount()).toBe(3);
   });
 
-  test.each([3, 4, 5])("%i, KIP-360: who has an id gets a fresh one", async (version) => {
-    const { init } = blocks();
-    await init(version);
-    expect(await init(version, { producerId: 100, producerEpoch: 7 })).toEqual({
-      error: "NONE",
-      producerId: 101,
-      producerEpoch: 0,
-    });
-  });
+  test.each([3, 4, 5])(
+    "v%i gives a new id to a producer that already has one (KIP-360)",
+    async (version) => {
+      const { init } = blocks();
+      await init(version);
+      expect(await init(version, { producerId: 100, producerEpoch: 7 })).toEqual({
+        error: "NONE",
+        producerId: 101,
+        producerEpoch: 0,
+      });
+    },
+  );
 
   test.each<[string, Partial<InitProducerIdRequest>]>([
     ["an id without an epoch", { producerId: 100 }],
     ["an epoch without an id", { producerEpoch: 1 }],
     ["an empty transactional id", { transactionalId: "" }],
-  ])("refuses %s, and takes no id for it", async (_what, request) => {
+  ])("rejects %s without allocating an id", async (_what, request) => {
     const { init, blockCount } = blocks();
     expect(await init(5, request)).toEqual({
       error: "INVALID_REQUEST",
@@ -73,14 +79,17 @@ describe("InitProducerId", () => {
     expect(blockCount()).toBe(0);
   });
 
-  test.each([0, 1, 2, 3, 4, 5])("%i: a transactional id is refused for good", async (version) => {
-    const { error, producerId } = await blocks().init(version, { transactionalId: "t" });
-    expect(producerId).toBe(-1);
-    expect(error).toBe("TRANSACTIONAL_ID_AUTHORIZATION_FAILED");
-    expect(new KafkaError(error).retriable).toBe(false);
-  });
+  test.each([0, 1, 2, 3, 4, 5])(
+    "v%i rejects a transactional id with a fatal error",
+    async (version) => {
+      const { error, producerId } = await blocks().init(version, { transactionalId: "t" });
+      expect(producerId).toBe(-1);
+      expect(error).toBe("TRANSACTIONAL_ID_AUTHORIZATION_FAILED");
+      expect(new KafkaError(error).retriable).toBe(false);
+    },
+  );
 
-  test("when no block can be had the client is told to ask again, and then gets one", async () => {
+  test("returns a retriable error while no block can be allocated", async () => {
     let isAvailable = false;
     const init = handlerOver(() =>
       isAvailable

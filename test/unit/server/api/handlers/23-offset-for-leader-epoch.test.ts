@@ -16,7 +16,7 @@ async function ask(
   const response = await call(handler, new FakeContext(version), {
     topics: [{ topic, partitions: [{ partition, currentLeaderEpoch, leaderEpoch }] }],
   });
-  if (typeof response === "symbol") throw new Error("there is no response");
+  if (typeof response === "symbol") throw new Error("expected a response");
   const answer = must(response.topics[0]?.partitions[0], "one partition");
   expect(answer.partition).toBe(partition);
   return [errorName(answer.errorCode), answer.leaderEpoch, answer.endOffset];
@@ -39,22 +39,22 @@ async function lead(): Promise<Node> {
 }
 
 describe("OffsetForLeaderEpoch", () => {
-  test.each([2, 3, 4])("%i: says where the epoch ended", async (version) => {
+  test.each([2, 3, 4])("v%i returns the end offset of an epoch", async (version) => {
     expect(await ask(await lead(), 3, { version })).toEqual(["NONE", 3, 5]);
   });
 
   test.each<[number, string, number, number]>([
-    [5, "the last that wrote ends where the log does", 5, 8],
-    [4, "one that wrote nothing is the one before it", 3, 5],
-    [7, "so is one between the last that wrote and the one that leads", 5, 8],
-    [8, "the one that leads ends at the log's end, also before its first batch", 8, 8],
-    [9, "one that is yet to come is not known", -1, -1],
-    [-1, "no epoch is none", -1, -1],
-  ])("%i: %s", async (epoch, _what, leaderEpoch, endOffset) => {
+    [5, "the last epoch with records ends at the log end", 5, 8],
+    [4, "an epoch without records resolves to the previous one", 3, 5],
+    [7, "an epoch between the last written and the current one resolves to the last written", 5, 8],
+    [8, "the current epoch ends at the log end, even before its first batch", 8, 8],
+    [9, "a future epoch is undefined", -1, -1],
+    [-1, "epoch -1 is undefined", -1, -1],
+  ])("epoch %i: %s", async (epoch, _what, leaderEpoch, endOffset) => {
     expect(await ask(await lead(), epoch)).toEqual(["NONE", leaderEpoch, endOffset]);
   });
 
-  test("of a log that never held anything, whoever led it, there is nothing to cut", async () => {
+  test("returns offset 0 for the current and earlier epochs of an empty log", async () => {
     const node = new Node();
     await node.lead({ leaderEpoch: 3 });
     expect(await ask(node, 2)).toEqual(["NONE", 2, 0]);
@@ -65,12 +65,12 @@ describe("OffsetForLeaderEpoch", () => {
     [7, "FENCED_LEADER_EPOCH"],
     [9, "UNKNOWN_LEADER_EPOCH"],
     [8, "NONE"],
-  ])("KIP-320: a client that believes in leader epoch %i gets %s", async (current, error) => {
+  ])("current leader epoch %i returns %s (KIP-320)", async (current, error) => {
     const [answered] = await ask(await lead(), 3, { currentLeaderEpoch: current });
     expect(answered).toBe(error);
   });
 
-  test("of what is not here, or has failed, nothing is said", async () => {
+  test("returns an error for an unknown or failed partition", async () => {
     const node = await lead();
     expect(await ask(node, 3, { topic: "nope" })).toEqual(["UNKNOWN_TOPIC_OR_PARTITION", -1, -1]);
     expect(await ask(node, 3, { partition: 1 })).toEqual(["UNKNOWN_TOPIC_OR_PARTITION", -1, -1]);

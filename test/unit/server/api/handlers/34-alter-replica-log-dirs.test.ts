@@ -6,7 +6,7 @@ import { uuid } from "../../controller/cluster-image.ts";
 import { call, FakeContext } from "./support.ts";
 
 test.each([1, 2])(
-  "AlterReplicaLogDirs %i: each partition goes where it is told",
+  "AlterReplicaLogDirs v%i moves each partition to the requested directory",
   async (version) => {
     const asked: string[] = [];
     const handler = alterReplicaLogDirsHandler({
@@ -38,7 +38,7 @@ test.each([1, 2])(
         { path: "relative/b", topics: [{ name: "x", partitions: [3] }] },
       ],
     });
-    if (typeof answer === "symbol") throw new Error("there is no answer");
+    if (typeof answer === "symbol") throw new Error("expected a response");
     expect(asked).toEqual(["x-0 /a", "x-1 /a", "y-0 /a", "x-2 relative/b"]);
     const told = answer.results.flatMap(({ topicName, partitions }) =>
       partitions.map((each) => [`${topicName}-${each.partitionIndex}`, errorName(each.errorCode)]),

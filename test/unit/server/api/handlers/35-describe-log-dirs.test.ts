@@ -37,36 +37,39 @@ async function ask(topics: DescribeLogDirsRequest["topics"], version = 5) {
     },
   });
   const response = await call(handler, new FakeContext(version), { topics });
-  if (typeof response === "symbol") throw new Error("there is no response");
+  if (typeof response === "symbol") throw new Error("expected a response");
   return response;
 }
 
 describe("DescribeLogDirs", () => {
-  test.each([1, 2, 3, 4, 5])("%i: tells what lies where, and how large it is", async (version) => {
-    const { results } = await ask(null, version);
-    expect(results[0]).toMatchObject({
-      errorCode: 0,
-      logDir: "/a",
-      topics: [
-        {
-          name: "x",
-          partitions: [
-            { partitionIndex: 0, partitionSize: 10, offsetLag: 0, isFutureKey: false },
-            { partitionIndex: 2, partitionSize: 12, offsetLag: 0, isFutureKey: false },
-          ],
-        },
-        { name: "y", partitions: [{ partitionIndex: 0, partitionSize: 30 }] },
-      ],
-      totalBytes: version >= 4 ? 1000 : -1,
-      usableBytes: version >= 4 ? 400 : -1,
-    });
-    expect(results[1]!.topics[1]).toEqual({
-      name: "y",
-      partitions: [{ partitionIndex: 0, partitionSize: 20, offsetLag: 5, isFutureKey: true }],
-    });
-  });
+  test.each([1, 2, 3, 4, 5])(
+    "v%i lists the replicas in each directory with their sizes",
+    async (version) => {
+      const { results } = await ask(null, version);
+      expect(results[0]).toMatchObject({
+        errorCode: 0,
+        logDir: "/a",
+        topics: [
+          {
+            name: "x",
+            partitions: [
+              { partitionIndex: 0, partitionSize: 10, offsetLag: 0, isFutureKey: false },
+              { partitionIndex: 2, partitionSize: 12, offsetLag: 0, isFutureKey: false },
+            ],
+          },
+          { name: "y", partitions: [{ partitionIndex: 0, partitionSize: 30 }] },
+        ],
+        totalBytes: version >= 4 ? 1000 : -1,
+        usableBytes: version >= 4 ? 400 : -1,
+      });
+      expect(results[1]!.topics[1]).toEqual({
+        name: "y",
+        partitions: [{ partitionIndex: 0, partitionSize: 20, offsetLag: 5, isFutureKey: true }],
+      });
+    },
+  );
 
-  test("a directory that is offline, or whose disk does not answer, is told as such", async () => {
+  test("reports a storage error for a directory that is offline or fails statfs", async () => {
     const { results } = await ask(null);
     expect(results.map(({ logDir, errorCode }) => [logDir, errorCode])).toEqual([
       ["/a", 0],
@@ -77,7 +80,7 @@ describe("DescribeLogDirs", () => {
     expect(results[2]).toMatchObject({ topics: [], totalBytes: -1, usableBytes: -1 });
   });
 
-  test("only the partitions that were asked for are told", async () => {
+  test("lists only the requested partitions", async () => {
     const { results } = await ask([
       { topic: "x", partitions: [1, 2] },
       { topic: "nope", partitions: [0] },

@@ -4,7 +4,7 @@ import { deleteGroupsHandler } from "../../../../../src/server/api/handlers/42-d
 import { GroupWorld } from "../../coordinator/support/group-world.ts";
 import { callBytes, versionsOf } from "../../coordinator/support/handler-calls.ts";
 
-test("every version deletes what has no members, each group with its own error", async () => {
+test("deletes empty groups in every version, with an error code per group", async () => {
   const world = await GroupWorld.open();
   await world.stableGroup(1, { groupId: "busy" });
   const handler = deleteGroupsHandler({ coordinator: world.coordinator });

@@ -34,7 +34,7 @@ async function openHandler() {
   return { world, handler, call };
 }
 
-test("each partition has its own answer, in the request's order", async () => {
+test("returns an error code per partition, in request order", async () => {
   const { world, handler, call } = await openHandler();
   expect(versionsOf(handler)).toEqual([0]);
   const [leader] = await world.stableGroup(1, { protocols: subscription("read") });
@@ -53,7 +53,7 @@ test("each partition has its own answer, in the request's order", async () => {
   expect(await world.fetchAll()).toEqual(["read-0=1"]);
 });
 
-test("an error of the group stands alone", async () => {
+test("returns a group-level error without partitions", async () => {
   const { call } = await openHandler();
   expect(await call("nobody", "left")).toEqual({ error: "GROUP_ID_NOT_FOUND", topics: [] });
   expect(await call("", "left")).toEqual({ error: "INVALID_GROUP_ID", topics: [] });

@@ -54,46 +54,49 @@ const of = (topicName: string, ...indexes: number[]) => ({
   partitions: indexes.map((partitionIndex) => ({ partitionIndex })),
 });
 
-test.each([0, 1, 2])("%i: the leader knows how far the others are, and when", async (version) => {
-  const answer = await ask([of("__cluster_metadata", 0)], version);
-  const replica = (
-    replicaId: number,
-    directoryId: Uuid,
-    logEndOffset: number,
-    ...ago: number[]
-  ) => {
-    const [fetched, caughtUp] = ago.map((ms) => (ms < 0 ? -1 : 1_700_000_000_000 - ms));
-    return {
-      ...{ replicaId, logEndOffset },
-      replicaDirectoryId: version >= 2 ? directoryId : ZERO_UUID,
-      lastFetchTimestamp: version >= 1 ? fetched : -1,
-      lastCaughtUpTimestamp: version >= 1 ? caughtUp : -1,
+test.each([0, 1, 2])(
+  "v%i returns each replica's log end offset and timestamps",
+  async (version) => {
+    const answer = await ask([of("__cluster_metadata", 0)], version);
+    const replica = (
+      replicaId: number,
+      directoryId: Uuid,
+      logEndOffset: number,
+      ...ago: number[]
+    ) => {
+      const [fetched, caughtUp] = ago.map((ms) => (ms < 0 ? -1 : 1_700_000_000_000 - ms));
+      return {
+        ...{ replicaId, logEndOffset },
+        replicaDirectoryId: version >= 2 ? directoryId : ZERO_UUID,
+        lastFetchTimestamp: version >= 1 ? fetched : -1,
+        lastCaughtUpTimestamp: version >= 1 ? caughtUp : -1,
+      };
     };
-  };
-  expect(answer.errorCode).toBe(0);
-  expect(answer.topics).toEqual([
-    {
-      topicName: "__cluster_metadata",
-      partitions: [
-        {
-          ...{ partitionIndex: 0, errorCode: 0, errorMessage: version >= 2 ? null : "" },
-          ...{ leaderId: 2, leaderEpoch: 9, highWatermark: 118 },
-          currentVoters: [
-            replica(1, ONE, 118, 10, 100),
-            replica(2, TWO, 120, 0, 0),
-            replica(3, THREE, 0, 2000, -1),
-          ],
-          observers: [replica(3, OBSERVER, 7, 0, 0)],
-        },
-      ],
-    },
-  ]);
-  expect(answer.nodes).toEqual(
-    version >= 2
-      ? [1, 2, 3].map((nodeId) => ({ nodeId, listeners: endpoints(9090 + nodeId) }))
-      : [],
-  );
-});
+    expect(answer.errorCode).toBe(0);
+    expect(answer.topics).toEqual([
+      {
+        topicName: "__cluster_metadata",
+        partitions: [
+          {
+            ...{ partitionIndex: 0, errorCode: 0, errorMessage: version >= 2 ? null : "" },
+            ...{ leaderId: 2, leaderEpoch: 9, highWatermark: 118 },
+            currentVoters: [
+              replica(1, ONE, 118, 10, 100),
+              replica(2, TWO, 120, 0, 0),
+              replica(3, THREE, 0, 2000, -1),
+            ],
+            observers: [replica(3, OBSERVER, 7, 0, 0)],
+          },
+        ],
+      },
+    ]);
+    expect(answer.nodes).toEqual(
+      version >= 2
+        ? [1, 2, 3].map((nodeId) => ({ nodeId, listeners: endpoints(9090 + nodeId) }))
+        : [],
+    );
+  },
+);
 
 test.each([
   [[of("x", 0)], [["x", 0]]],
@@ -105,25 +108,28 @@ test.each([
       ["x", 3],
     ],
   ],
-])("%j: there is one log to describe, and it is asked for alone", async (topics, refused) => {
-  const answer = await ask(topics);
-  const told = answer.topics.flatMap(({ topicName, partitions }) =>
-    partitions.map(({ partitionIndex, errorCode, errorMessage }) => {
-      expect(errorName(errorCode)).toBe("UNKNOWN_TOPIC_OR_PARTITION");
-      expect(errorMessage).not.toBe("");
-      return [topicName, partitionIndex];
-    }),
-  );
-  expect(told).toEqual(refused);
-});
+])(
+  "rejects %j, because only the metadata partition alone can be described",
+  async (topics, refused) => {
+    const answer = await ask(topics);
+    const told = answer.topics.flatMap(({ topicName, partitions }) =>
+      partitions.map(({ partitionIndex, errorCode, errorMessage }) => {
+        expect(errorName(errorCode)).toBe("UNKNOWN_TOPIC_OR_PARTITION");
+        expect(errorMessage).not.toBe("");
+        return [topicName, partitionIndex];
+      }),
+    );
+    expect(told).toEqual(refused);
+  },
+);
 
-test("without a leader the whole request is refused", async () => {
-  const error = { name: "NOT_CONTROLLER", message: "nobody leads" } as const;
+test("returns a top-level error if there is no active controller", async () => {
+  const error = { name: "NOT_CONTROLLER", message: "No active controller" } as const;
   const metadata = {
     execute: (_command: unknown, request: DescribeQuorumRequest) =>
       Promise.resolve(DESCRIBE_QUORUM.errorResponse(request, null, error)),
   } as unknown as Parameters<typeof describeQuorumHandler>[0]["metadata"];
   const topics = [of("__cluster_metadata", 0)];
   const answer = await call(describeQuorumHandler({ metadata }), new FakeContext(2), { topics });
-  expect(answer).toMatchObject({ errorCode: 41, errorMessage: "nobody leads", topics: [] });
+  expect(answer).toMatchObject({ errorCode: 41, errorMessage: "No active controller", topics: [] });
 });

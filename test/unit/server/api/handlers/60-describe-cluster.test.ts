@@ -36,7 +36,7 @@ async function ask(
 
 describe("DescribeCluster", () => {
   test.each([0, 1, 2])(
-    "%i: tells of the brokers that serve, at the client's listener",
+    "v%i lists the unfenced brokers with their addresses on the client's listener",
     async (version) => {
       const answer = await ask(version, {}, "OUTSIDE");
       expect(answer).toMatchObject({
@@ -53,13 +53,13 @@ describe("DescribeCluster", () => {
     },
   );
 
-  test("the controller is a broker that the client can reach, this one if it can be", async () => {
+  test("reports a reachable broker as the controller, preferring this one", async () => {
     expect((await ask(2, {}, "PLAINTEXT", 2)).controllerId).toBe(2);
     expect([1, 2]).toContain((await ask(2, {}, "PLAINTEXT", 3)).controllerId);
     expect((await ask(2, {}, "ABSENT")).controllerId).toBe(-1);
   });
 
-  test("KIP-1073: of fenced ones only when it is asked", async () => {
+  test("includes fenced brokers on request (KIP-1073)", async () => {
     const { brokers } = await ask(2, { includeFencedBrokers: true });
     expect(brokers.map(({ brokerId, isFenced, rack }) => [brokerId, isFenced, rack])).toEqual([
       [1, false, null],
@@ -68,7 +68,7 @@ describe("DescribeCluster", () => {
     ]);
   });
 
-  test("tells what the client may do when it is asked", async () => {
+  test("returns authorized operations on request", async () => {
     const answer = await ask(1, { includeClusterAuthorizedOperations: true });
     expect(answer.clusterAuthorizedOperations).toBe(0b1_1111_1010_0000);
   });
@@ -76,12 +76,9 @@ describe("DescribeCluster", () => {
   test.each([
     [1, 2, "MISMATCHED_ENDPOINT_TYPE"],
     [2, 7, "UNSUPPORTED_ENDPOINT_TYPE"],
-  ])(
-    "%i: a client that looks for endpoints of type %i gets %s",
-    async (version, endpointType, error) => {
-      const answer = await ask(version, { endpointType });
-      expect(errorName(answer.errorCode)).toBe(error);
-      expect(answer.brokers).toEqual([]);
-    },
-  );
+  ])("v%i rejects endpoint type %i with %s", async (version, endpointType, error) => {
+    const answer = await ask(version, { endpointType });
+    expect(errorName(answer.errorCode)).toBe(error);
+    expect(answer.brokers).toEqual([]);
+  });
 });

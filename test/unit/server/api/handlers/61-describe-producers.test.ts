@@ -24,11 +24,11 @@ const entry = (
 async function ask(node: Node, topics: readonly { name: string; partitionIndexes: number[] }[]) {
   const handler = describeProducersHandler(node);
   const response = await call(handler, new FakeContext(0), { topics: [...topics] });
-  if (typeof response === "symbol") throw new Error("there is no response");
+  if (typeof response === "symbol") throw new Error("expected a response");
   return response.topics.flatMap(({ partitions }) => partitions);
 }
 
-test("each producer is told once, with its newest batch and its open transaction", async () => {
+test("describes each producer once, with its latest batch and open transaction", async () => {
   const node = new Node();
   await node.lead();
   node.log().producers = [
@@ -63,7 +63,7 @@ test("each producer is told once, with its newest batch and its open transaction
   });
 });
 
-test("each partition is refused by itself", async () => {
+test("fails each partition independently", async () => {
   const node = new Node();
   await node.lead();
   await node.lead({ partitionIndex: 1 });

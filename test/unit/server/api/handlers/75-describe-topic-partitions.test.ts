@@ -36,7 +36,7 @@ const shown = ({ topics, nextCursor }: DescribeTopicPartitionsResponse) => ({
 });
 
 describe("DescribeTopicPartitions", () => {
-  test("no names are all topics, by name", async () => {
+  test("lists all topics sorted by name for an empty request", async () => {
     const answer = await ask({});
     expect(answer.topics.map(({ name, isInternal }) => [name, isInternal])).toEqual([
       ["__consumer_offsets", true],
@@ -67,7 +67,7 @@ describe("DescribeTopicPartitions", () => {
     });
   });
 
-  test("pages follow each other without a gap, whatever their size", async () => {
+  test("paginates without gaps for every page size", async () => {
     const all = shown(await ask({})).partitions;
     for (let limit = 1; limit <= all.length + 1; limit += 1) {
       const seen: string[] = [];
@@ -84,7 +84,7 @@ describe("DescribeTopicPartitions", () => {
     }
   });
 
-  test("topics come by name, each once, whatever the order of the request", async () => {
+  test("sorts and deduplicates the requested topics", async () => {
     const request = { topics: named("c", "a", "c"), responsePartitionLimit: 4 };
     expect(shown(await ask(request))).toEqual({
       partitions: ["a-0", "a-1", "a-2", "c-0"],
@@ -94,13 +94,13 @@ describe("DescribeTopicPartitions", () => {
     expect(shown(await ask({ ...request, cursor }))).toEqual({ partitions: ["c-1"], next: null });
   });
 
-  test("the broker's limit holds over the client's, and one partition is told at least", async () => {
+  test("applies the broker's partition limit, and always returns at least one partition", async () => {
     expect(shown(await ask({}, { maxPartitions: 2 })).partitions).toHaveLength(2);
     expect(shown(await ask({ responsePartitionLimit: 0 })).partitions).toHaveLength(1);
     expect(shown(await ask({ responsePartitionLimit: -5 })).partitions).toHaveLength(1);
   });
 
-  test("a topic that is gone since the page before is passed over", async () => {
+  test("skips a cursor topic that has been deleted", async () => {
     const cursor = { topicName: "aa", partitionIndex: 3 };
     expect(shown(await ask({ cursor, responsePartitionLimit: 2 }))).toEqual({
       partitions: ["b-0", "b-1"],
@@ -108,7 +108,7 @@ describe("DescribeTopicPartitions", () => {
     });
   });
 
-  test("what is not there is refused by itself, when it was asked for", async () => {
+  test("returns an error for each unknown or invalid topic", async () => {
     const answer = await ask({ topics: named("nope", "a b", "a") });
     expect(
       answer.topics.map(({ name, errorCode, topicId }) => [
@@ -126,14 +126,14 @@ describe("DescribeTopicPartitions", () => {
   test.each([
     { topics: named("a"), cursor: { topicName: "b", partitionIndex: 0 } },
     { topics: named("a"), cursor: { topicName: "a", partitionIndex: -1 } },
-  ])("%j is refused", async (request) => {
+  ])("rejects the invalid cursor in %j", async (request) => {
     const answer = await ask(request);
     expect(answer.topics.map(({ name, errorCode }) => [name, errorName(errorCode)])).toEqual([
       ["a", "INVALID_REQUEST"],
     ]);
   });
 
-  test("KIP-966: eligible leaders, last known ones, and replicas whose directory is gone", async () => {
+  test("returns the ELR, the last known ELR and offline replicas (KIP-966)", async () => {
     const { topicId } = IMAGE.topicsByName.get("b")!;
     const image = apply(IMAGE, [
       metadataRecord("partitionChange", {

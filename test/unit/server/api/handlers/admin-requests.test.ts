@@ -15,24 +15,27 @@ import { clusterOf, topic, withTopics } from "../../controller/cluster-image.ts"
 import { stubController, dryRunController } from "../../controller/fake-controller.ts";
 import { call, FakeContext } from "./support.ts";
 
-test.each([0, 1, 2, 3])("CreatePartitions %i: passes on what the client wants", async (version) => {
-  const results = [{ name: "x", errorCode: 37, errorMessage: "why" }];
-  const metadata = stubController({ throttleTimeMs: 0, results });
-  const handler = createPartitionsHandler({ metadata });
-  const topics = [{ name: "x", count: 5, assignments: [{ brokerIds: [1] }] }];
-  const answer = await call(handler, new FakeContext(version), {
-    topics,
-    timeoutMs: 12,
-    validateOnly: true,
-  });
-  expect(metadata.requests).toEqual([
-    { request: { topics, validateOnly: true, timeoutMs: 12 }, timeoutMs: 12 },
-  ]);
-  expect(answer).toMatchObject({ results });
-});
+test.each([0, 1, 2, 3])(
+  "CreatePartitions v%i forwards the request to the controller",
+  async (version) => {
+    const results = [{ name: "x", errorCode: 37, errorMessage: "why" }];
+    const metadata = stubController({ throttleTimeMs: 0, results });
+    const handler = createPartitionsHandler({ metadata });
+    const topics = [{ name: "x", count: 5, assignments: [{ brokerIds: [1] }] }];
+    const answer = await call(handler, new FakeContext(version), {
+      topics,
+      timeoutMs: 12,
+      validateOnly: true,
+    });
+    expect(metadata.requests).toEqual([
+      { request: { topics, validateOnly: true, timeoutMs: 12 }, timeoutMs: 12 },
+    ]);
+    expect(answer).toMatchObject({ results });
+  },
+);
 
 test.each([0, 1])(
-  "reassignments %i: what the client wants comes to be, is told, and is called off",
+  "AlterPartitionReassignments v%i and ListPartitionReassignments are forwarded with their timeouts",
   async (version) => {
     const image = withTopics(clusterOf(1, 2), topic("x", { replicationFactor: 1 }));
     const [before] = image.topicsByName.get("x")!.partitions;
@@ -59,7 +62,7 @@ test.each([0, 1])(
 test.each([
   [2, "NONE"],
   [9, "BROKER_ID_NOT_REGISTERED"],
-])("UnregisterBroker %i: %s", async (brokerId, error) => {
+])("UnregisterBroker for broker %i returns %s", async (brokerId, error) => {
   const metadata = dryRunController(clusterOf(1, 2));
   const answer = await call(unregisterBrokerHandler({ metadata }), new FakeContext(0), {
     brokerId,
@@ -82,7 +85,7 @@ describe("ElectLeaders", () => {
     [0, 0],
     [1, 0],
     [2, 1],
-  ])("%i: type %i is of Kafka", async (version, type) => {
+  ])("v%i accepts election type %i", async (version, type) => {
     const { errorCode, replicaElectionResults } = await ask(version, type);
     expect(errorCode).toBe(0);
     const errors = replicaElectionResults[0]!.partitionResult.map((each) =>
@@ -91,7 +94,7 @@ describe("ElectLeaders", () => {
     expect(errors).toEqual(["ELECTION_NOT_NEEDED", "ELECTION_NOT_NEEDED"]);
   });
 
-  test("an unknown type is refused, with every partition of the request", async () => {
+  test("rejects an unknown election type for every partition", async () => {
     const answer = await ask(2, 9);
     expect(errorName(answer.errorCode)).toBe("INVALID_REQUEST");
     expect(answer.replicaElectionResults[0]!.partitionResult).toEqual([
@@ -126,7 +129,7 @@ describe("UpdateFeatures", () => {
     [1, { upgradeType: 1 }, 1],
     [2, { upgradeType: 3 }, 3],
     [2, { upgradeType: 0 }, 0],
-  ])("%i: %j is type %i", async (version, update, upgradeType) => {
+  ])("v%i maps %j to upgrade type %i", async (version, update, upgradeType) => {
     const { asked } = await ask(version, update);
     const featureUpdates = [{ feature: "f", maxVersionLevel: 3, upgradeType }];
     expect(asked).toMatchObject([{ request: { featureUpdates } }]);
@@ -135,12 +138,12 @@ describe("UpdateFeatures", () => {
   test.each([
     [1, [{ feature: "f", errorCode: 0, errorMessage: null }]],
     [2, []],
-  ])("%i: what was done is told per feature before version 2", async (version, results) => {
+  ])("v%i returns per-feature results only before v2", async (version, results) => {
     const { answer } = await ask(version, {});
     expect(answer).toMatchObject({ errorCode: 0, errorMessage: null, results });
   });
 
-  test.each([0, 1, 2])("%i: a refusal is of the whole request", async (version) => {
+  test.each([0, 1, 2])("v%i fails the whole request if one feature fails", async (version) => {
     const { answer } = await ask(version, {}, apiError("INVALID_UPDATE_VERSION", "because"));
     expect(errorName(answer.errorCode)).toBe("INVALID_UPDATE_VERSION");
     expect(answer.errorMessage).toBe(

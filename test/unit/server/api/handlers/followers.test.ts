@@ -70,7 +70,7 @@ class Following {
         },
       ],
     });
-    if (typeof response === "symbol") throw new Error("there is no response");
+    if (typeof response === "symbol") throw new Error("expected a response");
     const answer = response.responses[0]!.partitions[0]!;
     const recordCount = answer.records!.length / batch().length;
     const { highWatermark, lastStableOffset, abortedTransactions } = answer;
@@ -86,7 +86,7 @@ interface Asked {
   readonly isolationLevel: number;
 }
 
-describe("a replica that follows, as clients read it (KIP-392)", () => {
+describe("fetching from a follower (KIP-392)", () => {
   let node: Following;
 
   beforeEach(async () => {
@@ -95,18 +95,18 @@ describe("a replica that follows, as clients read it (KIP-392)", () => {
     node.take(5, 3);
   });
 
-  test("S18, R-14: serves what its leader has told to be committed, and no more", async () => {
+  test("returns only records below the high watermark that the leader has sent", async () => {
     expect(await node.fetch(1)).toMatchObject({ error: "NONE", recordCount: 2, highWatermark: 3 });
   });
 
-  test("a consumer waits, and is woken by the news of the very record", async () => {
+  test("completes a delayed fetch when the high watermark advances", async () => {
     const fetched = node.fetch(3);
     expect(await stateOf(fetched)).toBe("pending");
     node.take(0, 4);
     expect(await fetched).toMatchObject({ error: "NONE", recordCount: 1, highWatermark: 4 });
   });
 
-  test("read_committed: up to the last stable offset, with the aborted transactions of its own log", async () => {
+  test("read_committed stops at the last stable offset and lists the follower's aborted transactions", async () => {
     const log = node.logs.log("t", 0);
     log.unstableOffset = 2;
     log.aborted = [{ producerId: 7, firstOffset: 0, lastOffset: 1, lastStableOffset: 2 }];
@@ -117,20 +117,20 @@ describe("a replica that follows, as clients read it (KIP-392)", () => {
   });
 
   test.each([
-    ["the leader may have what lies above its end", 6, {}, "OFFSET_NOT_AVAILABLE"],
-    ["an older epoch", 0, { epoch: EPOCH - 1 }, "FENCED_LEADER_EPOCH"],
-    ["an epoch that it has not heard of", 0, { epoch: EPOCH + 1 }, "UNKNOWN_LEADER_EPOCH"],
-    ["a client that knows of leaders only", 0, { version: 10 }, "NOT_LEADER_OR_FOLLOWER"],
-  ])("%s: it says so", async (_name, offset, asked, error) => {
+    ["an offset beyond the follower's log end", 6, {}, "OFFSET_NOT_AVAILABLE"],
+    ["an older leader epoch", 0, { epoch: EPOCH - 1 }, "FENCED_LEADER_EPOCH"],
+    ["a newer leader epoch", 0, { epoch: EPOCH + 1 }, "UNKNOWN_LEADER_EPOCH"],
+    ["a version without follower fetching", 0, { version: 10 }, "NOT_LEADER_OR_FOLLOWER"],
+  ])("returns an error for %s", async (_name, offset, asked, error) => {
     expect(await node.fetch(offset, asked)).toMatchObject({ error, recordCount: 0 });
   });
 
-  test("below the log's start: out of range", async () => {
+  test("returns OFFSET_OUT_OF_RANGE below the log start offset", async () => {
     await node.logs.log("t", 0).advanceLogStartOffset(2);
     expect((await node.fetch(1)).error).toBe("OFFSET_OUT_OF_RANGE");
   });
 
-  test("out of sync it sends consumers back to the leader, and tells a debugger what it has", async () => {
+  test("rejects consumers while out of sync, but still serves replica id -2", async () => {
     await node.follow({ isInSync: false });
     expect((await node.fetch(0)).error).toBe("OFFSET_NOT_AVAILABLE");
     expect(await node.fetch(0, { replicaId: -2 })).toMatchObject({ error: "NONE", recordCount: 3 });
@@ -138,7 +138,7 @@ describe("a replica that follows, as clients read it (KIP-392)", () => {
     expect((await node.fetch(0)).error).toBe("NONE");
   });
 
-  test("whoever waits is told at once that another leads, or that the log has failed", async () => {
+  test("completes a delayed fetch on a leader change or a log failure", async () => {
     const first = node.fetch(3);
     await settle();
     await node.follow({ leaderEpoch: EPOCH + 1 });
@@ -149,7 +149,7 @@ describe("a replica that follows, as clients read it (KIP-392)", () => {
     expect((await second).error).toBe("KAFKA_STORAGE_ERROR");
   });
 
-  test("ListOffsets: leaders answer consumers; a debugger learns where this very log ends", async () => {
+  test("ListOffsets rejects consumers, but returns the local log end offset to replica id -2", async () => {
     const handler = listOffsetsHandler({ replicas: node.replicas, offload: NO_OFFLOAD });
     const latest = async (replicaId: number) => {
       const partition = { partitionIndex: 0, currentLeaderEpoch: -1, timestamp: -1n };
@@ -157,7 +157,7 @@ describe("a replica that follows, as clients read it (KIP-392)", () => {
       const response = await call(handler, new FakeContext(9), {
         ...{ replicaId, isolationLevel: 0, topics },
       });
-      if (typeof response === "symbol") throw new Error("there is no response");
+      if (typeof response === "symbol") throw new Error("expected a response");
       const { errorCode, offset } = response.topics[0]!.partitions[0]!;
       return { error: errorName(errorCode), offset };
     };

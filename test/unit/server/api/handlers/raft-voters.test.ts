@@ -29,18 +29,21 @@ describe("AddRaftVoter", () => {
   test.each([
     [0, "ours"],
     [1, null],
-  ])("%i: the active controller is asked, for as long as the client waits", async (version, id) => {
-    const { asked, errorCode } = await add({ clusterId: id } as Partial<typeof VOTER>, version);
-    expect(errorCode).toBe(0);
-    expect(asked).toMatchObject([{ request: { ...VOTER, clusterId: id }, timeoutMs: 700 }]);
-  });
+  ])(
+    "v%i forwards the request to the active controller with the client's timeout",
+    async (version, id) => {
+      const { asked, errorCode } = await add({ clusterId: id } as Partial<typeof VOTER>, version);
+      expect(errorCode).toBe(0);
+      expect(asked).toMatchObject([{ request: { ...VOTER, clusterId: id }, timeoutMs: 700 }]);
+    },
+  );
 
   test.each([
     [{ clusterId: "another" }, "INCONSISTENT_CLUSTER_ID"],
     [{ voterId: -1 }, "INVALID_REQUEST"],
     [{ voterDirectoryId: ZERO_UUID }, "INVALID_REQUEST"],
     [{ listeners: [] }, "INVALID_REQUEST"],
-  ])("%j is refused here: %s", async (over, error) => {
+  ])("rejects %j locally with %s", async (over, error) => {
     const { asked, errorCode } = await add(over);
     expect(errorName(errorCode)).toBe(error);
     expect(asked).toEqual([]);
@@ -52,7 +55,7 @@ test.each([
   [null, 4, "NONE"],
   ["another", 4, "INCONSISTENT_CLUSTER_ID"],
   ["ours", -4, "INVALID_REQUEST"],
-])("RemoveRaftVoter of cluster %s, voter %i: %s", async (clusterId, voterId, error) => {
+])("RemoveRaftVoter for cluster %s and voter %i returns %s", async (clusterId, voterId, error) => {
   const metadata = stubController(DONE);
   const handler = removeRaftVoterHandler({ metadata, clusterId: "ours" });
   const request = { clusterId, voterId, voterDirectoryId: uuid() };

@@ -59,6 +59,6 @@ export async function call<Req extends Message, Res extends Message>(
 
 /** An Offload for tests that use only uncompressed batches. */
 export const NO_OFFLOAD: Offload = {
-  decompress: () => Promise.reject(new Error("nothing is compressed here")),
-  compress: () => Promise.reject(new Error("nothing is compressed here")),
+  decompress: () => Promise.reject(new Error("unexpected decompression")),
+  compress: () => Promise.reject(new Error("unexpected compression")),
 };
