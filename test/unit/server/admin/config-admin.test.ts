@@ -5,7 +5,7 @@ import { allKeys } from "../../../../src/server/config/keys.ts";
 import { SimWorld } from "../../raft/sim-world.ts";
 import { CASES } from "./kafka-configs/cases.ts";
 import { comparable, ConfigNode } from "./kafka-configs/config-node.ts";
-import type { RecordedAnswer } from "./kafka-configs/record.ts";
+import type { RecordedResponse } from "./kafka-configs/record.ts";
 
 /** Kafka's recorded responses, in the order of CASES. */
 const RECORDED = gunzipSync(
@@ -14,7 +14,7 @@ const RECORDED = gunzipSync(
   .toString()
   .trim()
   .split("\n")
-  .map((line) => JSON.parse(line) as RecordedAnswer);
+  .map((line) => JSON.parse(line) as RecordedResponse);
 
 interface Difference {
   readonly why: string;
@@ -104,8 +104,8 @@ const DIFFERENCES: Readonly<Record<string, Difference>> = {
     ours: (theirs) => {
       const { results } = theirs as { readonly results: readonly object[] };
       const errorMessage = "Each resource must appear at most once.";
-      const refused = { ...results[1], errorCode: INVALID_REQUEST, errorMessage, configs: {} };
-      return { results: [results[0], refused] };
+      const rejected = { ...results[1], errorCode: INVALID_REQUEST, errorMessage, configs: {} };
+      return { results: [results[0], rejected] };
     },
   },
   "an unknown operation": {
@@ -183,7 +183,7 @@ describe("config APIs compared with responses recorded from Kafka 4.3.1", () => 
     expect(RECORDED.map(({ name }) => name)).toEqual(CASES.map(({ name }) => name));
     for (const [index, each] of CASES.entries()) {
       const theirs = comparable(RECORDED[index]?.response);
-      const ours = withoutOwnKeys(comparable(await node.ask(each)));
+      const ours = withoutOwnKeys(comparable(await node.send(each)));
       const difference = DIFFERENCES[each.name];
       expect(ours, each.name).toEqual(difference === undefined ? theirs : difference.ours(theirs));
       if (difference !== undefined) expect(ours, difference.why).not.toEqual(theirs);
@@ -195,11 +195,11 @@ describe("config APIs compared with responses recorded from Kafka 4.3.1", () => 
     const { results } = comparable(recorded?.response) as {
       readonly results: { configs: Configs }[];
     };
-    const told = new Set(Object.keys(results[0]!.configs));
+    const kafkaKeys = new Set(Object.keys(results[0]!.configs));
     const ours = [...allKeys()].filter(
       ([key, { isInternal }]) => !isInternal && !key.startsWith("holdfast."),
     );
-    expect(new Set(ours.map(([key]) => key))).toEqual(told);
+    expect(new Set(ours.map(([key]) => key))).toEqual(kafkaKeys);
     const unlike = ours.filter(([, { kafkaDefaultText }]) => kafkaDefaultText !== undefined);
     expect(unlike.map(([key]) => key)).toEqual(["queued.max.request.bytes"]);
   });
@@ -210,7 +210,7 @@ test("DescribeConfigs limits the number of non-topic resources per request", asy
   const resources = Array.from({ length: 1002 }, (_, index) => ({
     ...{ resourceType: 32, resourceName: `g${index}`, configurationKeys: null },
   }));
-  const answer = await node.ask({
+  const answer = await node.send({
     ...{ api: "describeConfigs", version: 4 },
     request: { resources, includeSynonyms: false },
   });
@@ -224,7 +224,7 @@ test("DescribeConfigs limits the number of non-topic resources per request", asy
 describe("ConfigAdmin", () => {
   test("applies a change before it responds", async () => {
     const node = await ConfigNode.start();
-    await node.ask({
+    await node.send({
       api: "createTopics",
       version: 7,
       request: {
@@ -256,7 +256,7 @@ describe("ConfigAdmin", () => {
     const after = await ConfigNode.start(world);
     expect(after.live.view["max.connections"]).toBe(7);
     expect(after.live.view["log.retention.ms"]?.value).toBe(1000);
-    await after.ask({
+    await after.send({
       api: "incrementalAlterConfigs",
       version: 1,
       request: {
@@ -311,8 +311,8 @@ describe("ConfigAdmin", () => {
     expect(problem).toContain(`${key}=host:5: must be a list of address:count pairs`);
     const both = { [key]: "10.0.0.1:5", "max.connections.per.ip": "0" };
     expect(await node.set([4, "1"], both)).toEqual([null]);
-    const ofListener = { "listener.name.plaintext.max.connections": "7" };
-    expect(await node.set([4, ""], ofListener)).toEqual([null]);
+    const listenerLimit = { "listener.name.plaintext.max.connections": "7" };
+    expect(await node.set([4, ""], listenerLimit)).toEqual([null]);
     expect(node.live.view.given.get("listener.name.plaintext.max.connections")).toBe("7");
   });
 
@@ -323,7 +323,7 @@ describe("ConfigAdmin", () => {
       resourceName: `m${index}`,
       configs: [{ name: "interval.ms", configOperation: 0, value: "1000" }],
     }));
-    const answer = await node.ask({
+    const answer = await node.send({
       ...{ api: "incrementalAlterConfigs", version: 1 },
       request: { resources, validateOnly: false },
     });

@@ -77,7 +77,7 @@ function rawApiVersions(version: number, rest = Buffer.alloc(0)): Buffer {
   return Buffer.concat([header, rest]);
 }
 
-function askVersions(
+function requestVersions(
   start: (frame: Buffer) => RequestOutcome | Promise<RequestOutcome>,
   version: number,
   body: Encodable<typeof apiVersions.request>,
@@ -108,9 +108,9 @@ describe("ApiVersions", () => {
   test("advertises the supported APIs, with Produce from v0 for old librdkafka (KAFKA-18659)", () => {
     const { start } = setUp();
     for (const version of [0, 1, 2, 3, 4, 5]) {
-      const answer = askVersions(start, version, version >= 3 ? software : {});
-      expect(answer.errorCode).toBe(0);
-      expect(answer.apiKeys).toEqual([
+      const response = requestVersions(start, version, version >= 3 ? software : {});
+      expect(response.errorCode).toBe(0);
+      expect(response.apiKeys).toEqual([
         { apiKey: 0, minVersion: 0, maxVersion: 13 },
         { apiKey: 12, minVersion: 0, maxVersion: 4 },
         { apiKey: 18, minVersion: 0, maxVersion: 5 },
@@ -121,14 +121,14 @@ describe("ApiVersions", () => {
 
   test("lists features from v3, and those with min level 0 only from v4", () => {
     const { start } = setUp();
-    expect(askVersions(start, 2, {}).supportedFeatures).toEqual([]);
-    const third = askVersions(start, 3, software);
+    expect(requestVersions(start, 2, {}).supportedFeatures).toEqual([]);
+    const third = requestVersions(start, 3, software);
     expect(third.supportedFeatures.map(({ name }) => name)).toEqual(["metadata.version"]);
     expect(third.finalizedFeaturesEpoch).toBe(42);
     expect(third.finalizedFeatures).toEqual([
       { name: "metadata.version", maxVersionLevel: 30, minVersionLevel: 30 },
     ]);
-    const fourth = askVersions(start, 4, software);
+    const fourth = requestVersions(start, 4, software);
     expect(fourth.supportedFeatures.map(({ name }) => name)).toEqual([
       "metadata.version",
       "group.version",
@@ -139,9 +139,9 @@ describe("ApiVersions", () => {
     "responds to unsupported version %i in v0 without reading the body",
     (version) => {
       const { start, logger } = setUp();
-      const answer = versionsIn(start(rawApiVersions(version, Buffer.alloc(3, 0xff))), 0, 77);
-      expect(answer.errorCode).toBe(errorCode("UNSUPPORTED_VERSION"));
-      expect(answer.apiKeys).toEqual([{ apiKey: 18, minVersion: 0, maxVersion: 5 }]);
+      const response = versionsIn(start(rawApiVersions(version, Buffer.alloc(3, 0xff))), 0, 77);
+      expect(response.errorCode).toBe(errorCode("UNSUPPORTED_VERSION"));
+      expect(response.apiKeys).toEqual([{ apiKey: 18, minVersion: 0, maxVersion: 5 }]);
       expect(logger.lines).toEqual([]);
     },
   );
@@ -154,9 +154,9 @@ describe("ApiVersions", () => {
     ["my client", "1.0"],
   ])("rejects software name %j with version %j", (clientSoftwareName, clientSoftwareVersion) => {
     const { start } = setUp();
-    const answer = askVersions(start, 3, { clientSoftwareName, clientSoftwareVersion });
-    expect(answer.errorCode).toBe(errorCode("INVALID_REQUEST"));
-    expect(answer.apiKeys).toEqual([]);
+    const response = requestVersions(start, 3, { clientSoftwareName, clientSoftwareVersion });
+    expect(response.errorCode).toBe(errorCode("INVALID_REQUEST"));
+    expect(response.apiKeys).toEqual([]);
   });
 
   test.each([
@@ -166,8 +166,8 @@ describe("ApiVersions", () => {
     [{ clusterId: "this-cluster", nodeId: 4 }, "REBOOTSTRAP_REQUIRED"],
   ] as const)("v5 with expected target %j returns %s (KIP-1242)", (meant, error) => {
     const { start } = setUp();
-    const answer = askVersions(start, 5, { ...software, ...meant });
-    expect(answer.errorCode).toBe(errorCode(error));
+    const response = requestVersions(start, 5, { ...software, ...meant });
+    expect(response.errorCode).toBe(errorCode(error));
   });
 });
 
@@ -240,7 +240,7 @@ describe("Dispatcher closes the connection and logs once", () => {
     const { start, logger } = setUp();
     expect(start(frame)).toEqual({ kind: "close" });
     expect(logger.lines).toHaveLength(1);
-    expect(logger.lines[0]).toMatchObject({ level: "warn", facts: CONNECTION });
+    expect(logger.lines[0]).toMatchObject({ level: "warn", fields: CONNECTION });
     expect(logger.lines[0]!.message).toContain(mentioned);
   });
 
@@ -263,7 +263,7 @@ describe("Dispatcher closes the connection and logs once", () => {
     expect(logger.lines).toHaveLength(1);
     expect(logger.lines[0]).toMatchObject({
       level: "error",
-      facts: { apiKey: 12, apiVersion: 4, clientId: "me" },
+      fields: { apiKey: 12, apiVersion: 4, clientId: "me" },
     });
     expect(
       (await start(requestFrame(apiVersions, 0, { correlationId: 1, clientId: null }, {}))).kind,

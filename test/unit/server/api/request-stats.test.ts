@@ -29,7 +29,7 @@ describe("times", () => {
 
   test("accepts huge, zero and negative durations", () => {
     const times = new TimeHistogram();
-    for (const tookMs of [1e9, 0, -5]) times.record(tookMs, 0);
+    for (const durationMs of [1e9, 0, -5]) times.record(durationMs, 0);
     expect(times.quantile(0.5, 0)).toBeLessThan(0.01);
     expect(times.quantile(1, 0)).toBeGreaterThan(1e6);
   });

@@ -368,13 +368,13 @@ describe("config definitions", () => {
 
 describe("the examples in config/", () => {
   /** Applies a profile on top of a node's config, as the local cluster does. */
-  function ofNode(settings: readonly Setting[]): readonly Setting[] {
-    const isWhole = settings.some(({ key }) => key === "node.id");
-    return isWhole ? settings : [...readPropertiesFile("config/node-1.properties"), ...settings];
+  function withNodeConfig(settings: readonly Setting[]): readonly Setting[] {
+    const isComplete = settings.some(({ key }) => key === "node.id");
+    return isComplete ? settings : [...readPropertiesFile("config/node-1.properties"), ...settings];
   }
 
   test.each(readdirSync("config"))("%s sets no key that is unknown or without effect", (name) => {
-    const { notices } = resolveConfig(ofNode(readPropertiesFile(join("config", name))));
+    const { notices } = resolveConfig(withNodeConfig(readPropertiesFile(join("config", name))));
     expect(notices).toEqual([]);
   });
 
@@ -382,7 +382,9 @@ describe("the examples in config/", () => {
     "%s is also valid with its commented-out lines enabled",
     (name) => {
       const text = readFileSync(join("config", name), "utf8");
-      const { notices } = resolveConfig(ofNode(fromFile(text.replace(/^#(?=[a-z.]+=)/gm, ""))));
+      const { notices } = resolveConfig(
+        withNodeConfig(fromFile(text.replace(/^#(?=[a-z.]+=)/gm, ""))),
+      );
       expect(notices).toEqual([]);
     },
   );

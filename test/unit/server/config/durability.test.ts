@@ -38,10 +38,10 @@ test.each([
     `acks=all requires 1 in-sync replica; ${OFF}; kill -9 loses unsynced writes, like a power loss ` +
       "(holdfast.disk.page.cache=process)",
   ],
-])("describes the durability of %j", (values, said) => {
+])("describes the durability of %j", (values, expected) => {
   const settings = Object.entries({ "node.id": 1, ...values });
   const { config } = resolveConfig(
     settings.map(([key, value]) => ({ key, value: String(value), where: "test" })),
   );
-  expect(describeDurability(durabilityOf(config))).toBe(`Durability: ${said}`);
+  expect(describeDurability(durabilityOf(config))).toBe(`Durability: ${expected}`);
 });

@@ -168,7 +168,7 @@ describe("multi-node config", () => {
       ...without(THREE, "controller.quorum.voters"),
       "controller.quorum.bootstrap.servers": "other:9093",
     };
-    const told = [
+    const addresses = [
       { ...everywhere, "advertised.listeners": advertised },
       everywhere,
       bootstrap,
@@ -177,7 +177,7 @@ describe("multi-node config", () => {
       const { advertisedHost, advertisedPort } = peerOptionsOf(configOf(values))!.listener;
       return `${advertisedHost}:${advertisedPort}`;
     });
-    expect(told).toEqual([
+    expect(addresses).toEqual([
       "b.example:19093",
       "10.0.0.1:9093",
       "10.0.0.1:9093",
@@ -272,7 +272,7 @@ describe("TLS between nodes", () => {
     "ssl.keystore.type": "PEM",
     "ssl.truststore.type": "PEM",
   };
-  const IN_PLACE = {
+  const INLINE = {
     ...SSL,
     "ssl.keystore.key": key,
     "ssl.keystore.certificate.chain": chain,
@@ -294,7 +294,7 @@ describe("TLS between nodes", () => {
         "ssl.truststore.location": join(directory, "cluster-authority.pem"),
         "ssl.client.auth": "required",
       };
-      for (const values of [IN_PLACE, inFiles]) {
+      for (const values of [INLINE, inFiles]) {
         const tls = peerTlsOf(configOf(values))!;
         expect(tls.privateKey.trim()).toBe(key.trim());
         expect(tls.certificateChain.trim()).toBe(chain.trim());
@@ -316,7 +316,7 @@ describe("TLS between nodes", () => {
         passphrase: "secret",
       },
     });
-    const locked = { ...IN_PLACE, "ssl.keystore.key": privateKey };
+    const locked = { ...INLINE, "ssl.keystore.key": privateKey };
     const tls = peerTlsOf(configOf({ ...locked, "ssl.key.password": "secret" }));
     expect(tls?.privateKey).toContain("BEGIN PRIVATE KEY");
     for (const password of [{}, { "ssl.key.password": "wrong" }]) {
@@ -328,8 +328,8 @@ describe("TLS between nodes", () => {
 
   test.each([
     [SSL, "no private key and certificate are configured"],
-    [without(IN_PLACE, "ssl.keystore.key"), "no private key and certificate are configured"],
-    [without(IN_PLACE, "ssl.truststore.certificates"), "no truststore is configured"],
+    [without(INLINE, "ssl.keystore.key"), "no private key and certificate are configured"],
+    [without(INLINE, "ssl.truststore.certificates"), "no truststore is configured"],
     [
       { ...SSL, "ssl.keystore.location": "/nowhere/at/all" },
       "Cannot read ssl.keystore.location=/nowhere/at/all (ENOENT)",

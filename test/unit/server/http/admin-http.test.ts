@@ -46,14 +46,17 @@ afterAll(async () => {
 
 function get(path: string): Promise<{ status: number; type: string; body: string }> {
   return new Promise((resolve, reject) => {
-    const sent = request({ host: "127.0.0.1", port: admin.port, path, agent: false }, (answer) => {
-      let body = "";
-      answer.setEncoding("utf8").on("data", (text: string) => (body += text));
-      answer.on("end", () => {
-        const type = answer.headers["content-type"] ?? "";
-        resolve({ status: answer.statusCode!, type, body });
-      });
-    });
+    const sent = request(
+      { host: "127.0.0.1", port: admin.port, path, agent: false },
+      (response) => {
+        let body = "";
+        response.setEncoding("utf8").on("data", (text: string) => (body += text));
+        response.on("end", () => {
+          const type = response.headers["content-type"] ?? "";
+          resolve({ status: response.statusCode!, type, body });
+        });
+      },
+    );
     sent.on("error", reject);
     sent.end();
   });

@@ -21,7 +21,7 @@ test.each<[ErrorName, ErrorName, boolean]>([
     logger,
   });
   expect([...(await creation.create(["x"]))]).toEqual([["x", clientError]]);
-  expect(logger.lines.map(({ facts }) => facts)).toEqual(isLogged ? [{ topic: "x", error }] : []);
+  expect(logger.lines.map(({ fields }) => fields)).toEqual(isLogged ? [{ topic: "x", error }] : []);
 });
 
 describe("a slow topic creation", () => {

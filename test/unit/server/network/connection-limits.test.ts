@@ -51,8 +51,8 @@ describe("connection count limits", () => {
 describe("connection creation rate", () => {
   test("allows a burst of one second's worth, then delays connections", () => {
     const { counts: all } = counts({ maxCreationRate: 10 });
-    const holds = Array.from({ length: 13 }, () => all.add(HOST, "A"));
-    expect(holds).toEqual([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 100, 200]);
+    const delays = Array.from({ length: 13 }, () => all.add(HOST, "A"));
+    expect(delays).toEqual([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 100, 200]);
   });
 
   test("does not delay connections that arrive at the limit", () => {

@@ -14,7 +14,7 @@ import { ManualClock } from "../../base/manual-clock.ts";
 import { frame, MemoryConnection } from "../support/memory-connection.ts";
 import { RecordingLogger } from "../support/recording-logger.ts";
 
-const answer = (text: string): RequestOutcome => ({
+const respond = (text: string): RequestOutcome => ({
   kind: "response",
   chunks: [Buffer.from(text)],
 });
@@ -24,11 +24,11 @@ function setUp(
   options: {
     budget?: MemoryBudget;
     budgetBytes?: number;
-    turns?: PartialFrameQueue;
-    turnTime?: TickBudget;
+    partialFrames?: PartialFrameQueue;
+    tickBudget?: TickBudget;
     maxRequestBytes?: number;
     maxIdleMs?: number;
-    onOffence?: () => void;
+    onMisbehavior?: () => void;
   } = {},
 ) {
   const connection = new MemoryConnection();
@@ -40,7 +40,7 @@ function setUp(
   const pool = new BufferPool({ maxFreeBytes: 1024 * 1024 });
   const hooks = new Map<string, RequestHooks>();
   let closedCount = 0;
-  let knownCount = 0;
+  let verifiedCount = 0;
   const client = new ClientConnection(
     {
       connection,
@@ -52,18 +52,18 @@ function setUp(
         const name = bytes.toString("latin1", 0, 20);
         started.push(name);
         hooks.set(name, registered);
-        if (name.startsWith("now")) return answer(`<${name}>`);
+        if (name.startsWith("now")) return respond(`<${name}>`);
         if (name.startsWith("silent")) return { kind: "none" };
         if (name.startsWith("close")) return { kind: "close" };
         return new Promise((resolve) => open.set(name, resolve));
       },
-      partialFrames: options.turns ?? new PartialFrameQueue(),
-      tickBudget: options.turnTime ?? new TickBudget(clock),
+      partialFrames: options.partialFrames ?? new PartialFrameQueue(),
+      tickBudget: options.tickBudget ?? new TickBudget(clock),
       mayOverlap: (bytes) => !bytes.toString("latin1").startsWith("alone"),
       bypassesMemoryBudget: (bytes) => !bytes.toString("latin1").includes("large response"),
       admitsLarge: (head) => head.toString("latin1", 0, 4) !== "junk",
-      onVerified: () => (knownCount += 1),
-      onMisbehavior: options.onOffence ?? ((): void => client.drain()),
+      onVerified: () => (verifiedCount += 1),
+      onMisbehavior: options.onMisbehavior ?? ((): void => client.drain()),
       onClosed: () => (closedCount += 1),
     },
     {
@@ -84,8 +84,8 @@ function setUp(
     started,
     hooks,
     closedCount: () => closedCount,
-    knownCount: () => knownCount,
-    answer: async (name: string, outcome: RequestOutcome = answer(`<${name}>`)) => {
+    knownCount: () => verifiedCount,
+    answer: async (name: string, outcome: RequestOutcome = respond(`<${name}>`)) => {
       open.get(name)!(outcome);
       await Promise.resolve();
       await Promise.resolve();
@@ -95,46 +95,46 @@ function setUp(
 
 describe("answers", () => {
   test("are sent in request order, whatever order they complete in", async () => {
-    const { connection, started, answer } = setUp();
+    const { connection, started, answer: respond } = setUp();
     connection.send(Buffer.concat([frame("a"), frame("b"), frame("c")]));
     expect(started).toEqual(["a", "b", "c"]);
-    await answer("c");
-    await answer("b");
+    await respond("c");
+    await respond("b");
     expect(connection.written).toEqual([]);
-    await answer("a");
+    await respond("a");
     expect(connection.text).toBe("<a><b><c>");
     expect(connection.written).toHaveLength(1);
   });
 
   test("to non-overlapping requests are produced one at a time", async () => {
-    const { connection, started, answer } = setUp();
+    const { connection, started, answer: respond } = setUp();
     connection.send(Buffer.concat(["a", "alone1", "alone2", "b", "c"].map((name) => frame(name))));
     expect(started).toEqual(["a"]);
-    await answer("a");
+    await respond("a");
     expect(started).toEqual(["a", "alone1"]);
-    await answer("alone1");
+    await respond("alone1");
     expect(started).toEqual(["a", "alone1", "alone2"]);
-    await answer("alone2");
+    await respond("alone2");
     expect(started).toEqual(["a", "alone1", "alone2", "b", "c"]);
-    await answer("c");
-    await answer("b");
+    await respond("c");
+    await respond("b");
     expect(connection.text).toBe("<a><alone1><alone2><b><c>");
   });
 
   test("are skipped for a request that has none", async () => {
-    const { connection, answer } = setUp();
+    const { connection, answer: respond } = setUp();
     connection.send(frame("a"), frame("silent"), frame("b"));
-    await answer("b");
-    await answer("a");
+    await respond("b");
+    await respond("a");
     expect(connection.text).toBe("<a><b>");
   });
 
   test("to earlier requests are sent before a later request closes the connection", async () => {
-    const { connection, started, answer } = setUp();
+    const { connection, started, answer: respond } = setUp();
     connection.send(Buffer.concat([frame("a"), frame("close"), frame("b")]));
     expect(started).toEqual(["a", "close"]);
     expect(connection.isEnded).toBe(false);
-    await answer("a");
+    await respond("a");
     expect(connection.text).toBe("<a>");
     expect(connection.isEnded).toBe(true);
   });
@@ -151,7 +151,7 @@ describe("answers", () => {
     let nowMs = 0;
     const turns: (() => void)[] = [];
     const busy = { nowMs: () => (nowMs += 2), afterPoll: (turn: () => void) => turns.push(turn) };
-    const own = setUp({ turnTime: new TickBudget(busy) });
+    const own = setUp({ tickBudget: new TickBudget(busy) });
     own.connection.send(Buffer.concat(Array.from({ length: 20 }, (_, n) => frame(`now ${n}`))));
     expect(own.started.length).toBe(4);
     for (const turn of turns.splice(0)) turn();
@@ -160,10 +160,10 @@ describe("answers", () => {
   });
 
   test("are dropped once the connection has closed", async () => {
-    const { connection, answer, closedCount, budget } = setUp();
+    const { connection, answer: respond, closedCount, budget } = setUp();
     connection.send(frame("a"));
     connection.destroy();
-    await answer("a");
+    await respond("a");
     expect(connection.written).toEqual([]);
     expect(closedCount()).toBe(1);
     expect(budget.usedBytes).toBe(0);
@@ -172,34 +172,34 @@ describe("answers", () => {
 
 describe("reading pauses", () => {
   test("at the limit of in-flight requests, and resumes as they complete", async () => {
-    const { connection, started, answer } = setUp();
+    const { connection, started, answer: respond } = setUp();
     const names = Array.from({ length: MAX_IN_FLIGHT_REQUESTS + 2 }, (_, index) => `r${index}`);
     connection.send(Buffer.concat(names.map((name) => frame(name))));
     expect(started).toHaveLength(MAX_IN_FLIGHT_REQUESTS);
     expect(connection.isPaused).toBe(true);
-    await answer("r0");
+    await respond("r0");
     expect(started).toHaveLength(MAX_IN_FLIGHT_REQUESTS + 1);
     expect(connection.isPaused).toBe(true);
-    await answer("r1");
-    await answer("r2");
+    await respond("r1");
+    await respond("r2");
     expect(started).toEqual(names);
     expect(connection.isPaused).toBe(false);
   });
 
   test("at the limit of in-flight bytes, although one larger request is allowed", async () => {
-    const { connection, started, answer } = setUp();
+    const { connection, started, answer: respond } = setUp();
     const large = Buffer.alloc(MAX_IN_FLIGHT_REQUEST_BYTES + 1, "x");
     connection.send(frame(large), frame("next"));
     expect(started).toEqual(["x".repeat(20)]);
     expect(connection.isPaused).toBe(true);
-    await answer("x".repeat(20));
+    await respond("x".repeat(20));
     expect(started).toEqual(["x".repeat(20), "next"]);
     expect(connection.isPaused).toBe(false);
   });
 
   test("while the client does not read its responses", () => {
     const { connection, started } = setUp();
-    connection.takesMore = false;
+    connection.isWritable = false;
     connection.send(frame("now-1"), frame("now-2"));
     expect(started).toEqual(["now-1"]);
     expect(connection.isPaused).toBe(true);
@@ -220,13 +220,13 @@ describe("reading pauses", () => {
   });
 
   test("permanently on drain, and the connection closes after the last response", async () => {
-    const { connection, client, started, answer } = setUp();
+    const { connection, client, started, answer: respond } = setUp();
     connection.send(frame("a"));
     client.drain();
     connection.send(frame("b"));
     expect(started).toEqual(["a"]);
     expect(connection.isEnded).toBe(false);
-    await answer("a");
+    await respond("a");
     expect(connection.text).toBe("<a>");
     expect(connection.isEnded).toBe(true);
   });
@@ -234,10 +234,10 @@ describe("reading pauses", () => {
 
 describe("unsent responses", () => {
   test("count against the memory budget until they are sent", async () => {
-    const { connection, budget, answer } = setUp();
+    const { connection, budget, answer: respond } = setUp();
     connection.send(frame("a"));
-    connection.takesMore = false;
-    await answer("a", { kind: "response", chunks: [Buffer.alloc(1000), Buffer.alloc(500)] });
+    connection.isWritable = false;
+    await respond("a", { kind: "response", chunks: [Buffer.alloc(1000), Buffer.alloc(500)] });
     expect(budget.usedBytes).toBe(1500);
     connection.drain();
     expect(budget.usedBytes).toBe(0);
@@ -246,7 +246,7 @@ describe("unsent responses", () => {
   test("pause reading until they are sent", async () => {
     const slow = setUp({ budgetBytes: 1000 });
     slow.connection.send(frame("a"));
-    slow.connection.takesMore = false;
+    slow.connection.isWritable = false;
     await slow.answer("a", { kind: "response", chunks: [Buffer.alloc(2000)] });
     expect(slow.connection.isPaused).toBe(true);
     slow.connection.drain();
@@ -254,46 +254,46 @@ describe("unsent responses", () => {
   });
 
   test("keep their borrowed buffers until they are sent", async () => {
-    const { connection, hooks, answer } = setUp();
-    const back: string[] = [];
+    const { connection, hooks, answer: respond } = setUp();
+    const released: string[] = [];
     connection.send(frame("a"), frame("silent"));
-    hooks.get("a")!.onSent(() => back.push("a"));
-    hooks.get("silent")!.onSent(() => back.push("silent"));
-    connection.takesMore = false;
-    await answer("a");
-    expect(back).toEqual([]);
+    hooks.get("a")!.onSent(() => released.push("a"));
+    hooks.get("silent")!.onSent(() => released.push("silent"));
+    connection.isWritable = false;
+    await respond("a");
+    expect(released).toEqual([]);
     connection.drain();
-    expect(back).toEqual(["a", "silent"]);
+    expect(released).toEqual(["a", "silent"]);
   });
 
   test("release their borrowed buffers when the connection closes", async () => {
-    const { connection, hooks, answer } = setUp();
-    const back: string[] = [];
+    const { connection, hooks, answer: respond } = setUp();
+    const released: string[] = [];
     connection.send(frame("a"), frame("b"), frame("c"));
-    for (const name of ["a", "b", "c"]) hooks.get(name)!.onSent(() => back.push(name));
-    connection.takesMore = false;
-    await answer("a");
-    await answer("c");
+    for (const name of ["a", "b", "c"]) hooks.get(name)!.onSent(() => released.push(name));
+    connection.isWritable = false;
+    await respond("a");
+    await respond("c");
     connection.destroy();
-    expect(back).toEqual(["a", "c"]);
-    await answer("b");
-    expect(back).toEqual(["a", "c", "b"]);
+    expect(released).toEqual(["a", "c"]);
+    await respond("b");
+    expect(released).toEqual(["a", "c", "b"]);
   });
 });
 
 describe("a request's buffer", () => {
   test("returns to the pool when an overlapping request completes, and not before", async () => {
-    const { connection, pool, answer } = setUp();
+    const { connection, pool, answer: respond } = setUp();
     connection.send(frame(`a${" ".repeat(16_000)}`));
     expect(pool.freeBytes).toBe(0);
-    await answer(`a${" ".repeat(19)}`);
+    await respond(`a${" ".repeat(19)}`);
     expect(pool.freeBytes).toBeGreaterThan(16_000);
   });
 
   test("is not reused for a non-overlapping request, whose handler may keep a reference", async () => {
-    const { connection, pool, answer } = setUp();
+    const { connection, pool, answer: respond } = setUp();
     connection.send(frame(`alone${" ".repeat(16_000)}`));
-    await answer(`alone${" ".repeat(15)}`);
+    await respond(`alone${" ".repeat(15)}`);
     expect(pool.freeBytes).toBe(0);
   });
 
@@ -306,11 +306,11 @@ describe("a request's buffer", () => {
 });
 
 test("drain cancels delayed requests and completes the others", async () => {
-  const { connection, client, hooks, answer } = setUp();
+  const { connection, client, hooks, answer: respond } = setUp();
   connection.send(frame("fetch"), frame("produce"));
-  hooks.get("fetch")!.onClose(() => void answer("fetch", { kind: "none" }));
+  hooks.get("fetch")!.onClose(() => void respond("fetch", { kind: "none" }));
   client.drain();
-  await answer("produce");
+  await respond("produce");
   expect(connection.text).toBe("<produce>");
   expect(connection.isEnded).toBe(true);
 });
@@ -357,22 +357,22 @@ describe("a connection is closed", () => {
   });
 
   test("without cancelling requests that have already completed", async () => {
-    const { connection, hooks, answer } = setUp();
+    const { connection, hooks, answer: respond } = setUp();
     connection.send(frame("a"));
     const freed: string[] = [];
     hooks.get("a")!.onClose(() => freed.push("a"));
-    await answer("a");
+    await respond("a");
     connection.destroy();
     expect(freed).toEqual([]);
   });
 
   test("after connections.max.idle.ms, unless a request is in flight", async () => {
-    const { connection, clock, answer } = setUp({ maxIdleMs: 1000 });
+    const { connection, clock, answer: respond } = setUp({ maxIdleMs: 1000 });
     await clock.advance(900);
     connection.send(frame("a"));
     await clock.advance(5000);
     expect(connection.isDestroyed).toBe(false);
-    await answer("a");
+    await respond("a");
     await clock.advance(999);
     expect(connection.isDestroyed).toBe(false);
     await clock.advance(1002);
@@ -382,7 +382,7 @@ describe("a connection is closed", () => {
 });
 
 /** Exhausts the memory budget and adds a waiter. */
-function makeShort(budget: MemoryBudget): void {
+function exhaustWithWaiter(budget: MemoryBudget): void {
   budget.take(budget.availableBytes);
   budget.whenAvailable(() => true);
 }
@@ -399,23 +399,26 @@ describe("memory", () => {
 
   test("charges partial frames, queued requests and unsent responses, and releases them on close", async () => {
     const budget = new MemoryBudget(100 * MIB);
-    const { connection, answer } = setUp({ budget });
+    const { connection, answer: respond } = setUp({ budget });
     connection.send(frame("alone"));
     connection.send(frame("waits"));
     connection.send(partOf(MIB, 5_000));
     expect(budget.usedBytes).toBeGreaterThanOrEqual(10 + 5_000);
-    connection.takesMore = false;
-    await answer("alone", { kind: "response", chunks: [Buffer.alloc(7_000)] });
+    connection.isWritable = false;
+    await respond("alone", { kind: "response", chunks: [Buffer.alloc(7_000)] });
     expect(budget.usedBytes).toBeGreaterThanOrEqual(5_000 + 7_000);
     connection.destroy();
-    await answer("waits").catch(() => undefined);
+    await respond("waits").catch(() => undefined);
     expect(budget.usedBytes).toBe(0);
   });
 
   test("lets only the oldest partial frame keep reading when the budget is exhausted", () => {
     const budget = new MemoryBudget(MIB);
     const turns = new PartialFrameQueue();
-    const [first, second] = [setUp({ budget, turns }), setUp({ budget, turns })];
+    const [first, second] = [
+      setUp({ budget, partialFrames: turns }),
+      setUp({ budget, partialFrames: turns }),
+    ];
     first.connection.send(partOf(2 * MIB, 60_000));
     second.connection.send(partOf(2 * MIB, 60_000));
     expect(budget.hasCapacity).toBe(false);
@@ -446,7 +449,7 @@ describe("memory", () => {
     await slow.clock.advance(20_000);
     slow.client.closeIfHoldingMemory();
     expect(slow.connection.isDestroyed).toBe(false);
-    makeShort(budget);
+    exhaustWithWaiter(budget);
     slow.client.closeIfHoldingMemory();
     expect(slow.connection.isDestroyed).toBe(true);
     const idle = setUp({ budget });
@@ -457,9 +460,9 @@ describe("memory", () => {
   });
 
   /** Creates a client that does not read its 1000-byte response. */
-  function deaf() {
+  function stalledReader() {
     const all = setUp({ budgetBytes: MIB });
-    all.connection.takesMore = false;
+    all.connection.isWritable = false;
     all.connection.queuedBytes = 1_000;
     all.connection.send(frame("first"));
     return all;
@@ -467,9 +470,9 @@ describe("memory", () => {
   const THOUSAND: RequestOutcome = { kind: "response", chunks: [Buffer.alloc(1_000)] };
 
   test("closes a connection that reads nothing for two seconds while others wait for memory", async () => {
-    const { connection, client, clock, budget, answer } = deaf();
-    await answer("first", THOUSAND);
-    makeShort(budget);
+    const { connection, client, clock, budget, answer: respond } = stalledReader();
+    await respond("first", THOUSAND);
+    exhaustWithWaiter(budget);
     await clock.advance(2_000);
     client.closeIfHoldingMemory();
     expect(connection.isDestroyed).toBe(false);
@@ -480,9 +483,9 @@ describe("memory", () => {
   });
 
   test("closes a connection that takes ten seconds to read a response while others wait for memory", async () => {
-    const { connection, client, clock, budget, answer } = deaf();
-    await answer("first", THOUSAND);
-    makeShort(budget);
+    const { connection, client, clock, budget, answer: respond } = stalledReader();
+    await respond("first", THOUSAND);
+    exhaustWithWaiter(budget);
     for (let second = 1; second <= 10; second += 1) {
       await clock.advance(1_000);
       connection.queuedBytes -= 1;
@@ -496,8 +499,8 @@ describe("memory", () => {
   });
 
   test("closes a connection that reads nothing for ten seconds while memory is tight", async () => {
-    const { connection, client, clock, budget, answer } = deaf();
-    await answer("first", THOUSAND);
+    const { connection, client, clock, budget, answer: respond } = stalledReader();
+    await respond("first", THOUSAND);
     budget.take(MIB / 2);
     for (let turn = 0; turn < 3; turn += 1) {
       connection.queuedBytes -= 1;
@@ -512,9 +515,9 @@ describe("memory", () => {
   });
 
   test("starts no request for a client with unsent responses while memory is tight", async () => {
-    const { connection, started, budget, answer } = deaf();
+    const { connection, started, budget, answer: respond } = stalledReader();
     budget.take(MIB / 2);
-    await answer("first", THOUSAND);
+    await respond("first", THOUSAND);
     connection.send(frame("second"));
     expect(started).toEqual(["first"]);
     connection.drain();
@@ -522,9 +525,9 @@ describe("memory", () => {
   });
 
   test("starts no queued request after the connection is destroyed", async () => {
-    const { connection, client, started, budget, answer } = deaf();
+    const { connection, client, started, budget, answer: respond } = stalledReader();
     budget.take(MIB / 2);
-    await answer("first", THOUSAND);
+    await respond("first", THOUSAND);
     connection.send(frame("second"));
     client.destroy();
     expect(started).toEqual(["first"]);
@@ -544,7 +547,7 @@ describe("an unverified connection", () => {
 
   test("is neither served nor read after it sends invalid data", () => {
     let garbageCount = 0;
-    const { connection, client, started } = setUp({ onOffence: () => (garbageCount += 1) });
+    const { connection, client, started } = setUp({ onMisbehavior: () => (garbageCount += 1) });
     connection.send(partOf(-1, 0));
     expect([garbageCount, connection.isEnded, connection.isPaused]).toEqual([1, false, false]);
     connection.send(frame("now"));
@@ -554,7 +557,7 @@ describe("an unverified connection", () => {
   });
 
   test("is read but not served when it is next in the tarpit", () => {
-    const { connection, client, started } = setUp({ onOffence: () => undefined });
+    const { connection, client, started } = setUp({ onMisbehavior: () => undefined });
     connection.send(partOf(-1, 0), frame("now"));
     client.listenForEnd();
     connection.send(frame("now"));
@@ -562,7 +565,7 @@ describe("an unverified connection", () => {
   });
 
   test("is the only kind to be tarpitted: a verified connection is closed immediately", () => {
-    const { connection } = setUp({ onOffence: () => expect.unreachable() });
+    const { connection } = setUp({ onMisbehavior: () => expect.unreachable() });
     connection.send(frame("now"), partOf(-1, 0));
     expect(connection.isEnded).toBe(true);
   });
@@ -572,12 +575,14 @@ describe("an unverified connection", () => {
      * Sends each piece after its delay. `count` is how many were sent when the connection was
      * flagged, or null if it never was.
      */
-    async function offendsAfter(
+    async function sendInPieces(
       pieces: readonly (readonly [ms: number, bytes: number])[],
       first = "",
     ) {
-      let offenceCount = 0;
-      const { connection, clock, logger, budget } = setUp({ onOffence: () => (offenceCount += 1) });
+      let flaggedCount = 0;
+      const { connection, clock, logger, budget } = setUp({
+        onMisbehavior: () => (flaggedCount += 1),
+      });
       if (first !== "") connection.send(frame(first));
       connection.send(partOf(1_000, 10));
       let count = 0;
@@ -585,14 +590,18 @@ describe("an unverified connection", () => {
         await clock.advance(ms);
         connection.send(Buffer.alloc(bytes));
         count += 1;
-        if (offenceCount > 0 || connection.isEnded) return { count, connection, logger, budget };
+        if (flaggedCount > 0 || connection.isEnded) return { count, connection, logger, budget };
       }
       return { count: null, connection, logger, budget };
     }
-    const drop = [1_000, 1] as const;
+    const tinyRead = [1_000, 1] as const;
 
     test("is flagged on the second tiny, delayed read, and its memory is released", async () => {
-      const { count, connection, logger, budget } = await offendsAfter([drop, drop, drop]);
+      const { count, connection, logger, budget } = await sendInPieces([
+        tinyRead,
+        tinyRead,
+        tinyRead,
+      ]);
       expect([count, budget.usedBytes]).toEqual([2, 0]);
       expect(logger.lines[0]!.message).toContain("fewer than 16 bytes per 500 ms");
       connection.send(Buffer.alloc(1));
@@ -602,14 +611,17 @@ describe("an unverified connection", () => {
     test.each([
       ["tiny reads without long delays", Array.from({ length: 50 }, () => [500, 1] as const)],
       ["long delays without tiny reads", Array.from({ length: 50 }, () => [9_000, 16] as const)],
-      ["an occasional tiny, delayed read", [drop, [0, 100], drop, [0, 100], drop] as const],
-      ["a second tiny read that completes the frame", [[0, 988], drop, drop] as const],
+      [
+        "an occasional tiny, delayed read",
+        [tinyRead, [0, 100], tinyRead, [0, 100], tinyRead] as const,
+      ],
+      ["a second tiny read that completes the frame", [[0, 988], tinyRead, tinyRead] as const],
     ])("is not flagged for %s", async (_, pieces) => {
-      expect((await offendsAfter(pieces)).count).toBeNull();
+      expect((await sendInPieces(pieces)).count).toBeNull();
     });
 
     test("is not flagged once verified, so a real client may be slow, as with Kafka", async () => {
-      expect((await offendsAfter([drop, drop, drop], "now")).count).toBeNull();
+      expect((await sendInPieces([tinyRead, tinyRead, tinyRead], "now")).count).toBeNull();
     });
   });
 
@@ -620,13 +632,13 @@ describe("an unverified connection", () => {
   });
 
   test("becomes verified on its first response, once", async () => {
-    const { connection, answer, knownCount } = setUp();
+    const { connection, answer: respond, knownCount: verifiedCount } = setUp();
     connection.send(frame("silent"));
     connection.send(frame("a"));
-    expect(knownCount()).toBe(0);
-    await answer("a");
+    expect(verifiedCount()).toBe(0);
+    await respond("a");
     connection.send(frame("now"));
-    expect(knownCount()).toBe(1);
+    expect(verifiedCount()).toBe(1);
   });
 
   test("is destroyed after five seconds if the client does not close its side", async () => {

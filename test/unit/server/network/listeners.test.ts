@@ -79,34 +79,34 @@ describe("Listeners over real sockets", () => {
     const socket = await client(listeners.bound[0]!.port);
     socket.write(Buffer.concat([frame("one"), frame("two")]));
     await listeners.serve(echo);
-    const answer = Buffer.concat([frame("one"), frame("two")]);
-    expect(await readBytes(socket, answer.length)).toEqual(answer);
+    const response = Buffer.concat([frame("one"), frame("two")]);
+    expect(await readBytes(socket, response.length)).toEqual(response);
   });
 
   test("builds large responses only as fast as the client reads them", async () => {
     const { listeners } = listenersOn();
     await listeners.bindFreePorts();
-    const answerBytes = 256 * 1024;
+    const responseBytes = 256 * 1024;
     let startedCount = 0;
     await listeners.serve(() => {
       startedCount += 1;
-      return { kind: "response", chunks: [Buffer.alloc(answerBytes, startedCount)] };
+      return { kind: "response", chunks: [Buffer.alloc(responseBytes, startedCount)] };
     });
     const socket = await client(listeners.bound[0]!.port);
     let receivedBytes = 0;
     let maxAheadBytes = 0;
     let isInOrder = true;
     socket.on("data", (chunk: Buffer) => {
-      maxAheadBytes = Math.max(maxAheadBytes, startedCount * answerBytes - receivedBytes);
-      isInOrder &&= chunk[0] === 1 + Math.floor(receivedBytes / answerBytes);
+      maxAheadBytes = Math.max(maxAheadBytes, startedCount * responseBytes - receivedBytes);
+      isInOrder &&= chunk[0] === 1 + Math.floor(receivedBytes / responseBytes);
       receivedBytes += chunk.length;
-      if (receivedBytes === 200 * answerBytes) socket.end();
+      if (receivedBytes === 200 * responseBytes) socket.end();
     });
     // One chunk: without backpressure, all 50 MiB of responses would be built before the first is
     // sent.
     socket.write(Buffer.concat(Array.from({ length: 200 }, () => frame("give"))));
     await once(socket, "close");
-    expect(receivedBytes).toBe(200 * answerBytes);
+    expect(receivedBytes).toBe(200 * responseBytes);
     expect(isInOrder).toBe(true);
     expect(maxAheadBytes).toBeLessThan(25 * 1024 * 1024);
   });
@@ -126,21 +126,21 @@ describe("Listeners over real sockets", () => {
       onEnd: () => undefined,
       onClose: () => undefined,
     });
-    const answer = Buffer.alloc(64 * 1024 * 1024);
-    let hasLeft = false;
-    connection!.write([answer], () => (hasLeft = true));
+    const response = Buffer.alloc(64 * 1024 * 1024);
+    let isSent = false;
+    connection!.write([response], () => (isSent = true));
     await once(socket, "readable");
     const queuedBytes = connection!.queuedBytes;
     let readBytes = 0;
     socket.on("data", (chunk: Buffer) => {
       readBytes += chunk.length;
-      if (readBytes >= answer.length / 2 && readBytes < answer.length * 0.6) socket.pause();
+      if (readBytes >= response.length / 2 && readBytes < response.length * 0.6) socket.pause();
     });
     await until(() => socket.isPaused(), "the client has read half");
-    expect(hasLeft).toBe(false);
+    expect(isSent).toBe(false);
     expect(connection!.queuedBytes).toBeLessThan(queuedBytes);
     socket.removeAllListeners("data").resume();
-    await until(() => hasLeft, "the client has read everything");
+    await until(() => isSent, "the client has read everything");
     expect(connection!.queuedBytes).toBe(0);
   });
 
@@ -180,24 +180,24 @@ describe("Listeners over real sockets", () => {
   test("completes in-flight requests on close, and drops stuck connections after the timeout", async () => {
     const { listeners } = listenersOn();
     await listeners.bindFreePorts();
-    let answer: ((outcome: RequestOutcome) => void) | null = null;
+    let response: ((outcome: RequestOutcome) => void) | null = null;
     const started = new Promise<void>((resolve) => {
       void listeners.serve((bytes) => {
         if (bytes.toString() === "never") return new Promise(() => undefined);
         resolve();
-        return new Promise((done) => (answer = done));
+        return new Promise((done) => (response = done));
       });
     });
     const { port } = listeners.bound[0]!;
-    const answered = await client(port);
+    const served = await client(port);
     const stuck = await client(port);
     stuck.write(frame("never"));
-    answered.write(frame("soon"));
+    served.write(frame("soon"));
     await started;
     const closed = listeners.close(50);
-    answer!({ kind: "response", chunks: [frame("done")] });
-    const ends = [once(answered, "close"), once(stuck, "close")];
-    expect(await readBytes(answered, 8)).toEqual(frame("done"));
+    response!({ kind: "response", chunks: [frame("done")] });
+    const ends = [once(served, "close"), once(stuck, "close")];
+    expect(await readBytes(served, 8)).toEqual(frame("done"));
     await Promise.all([closed, ...ends]);
     await expect(client(port)).rejects.toThrow("ECONNREFUSED");
   });
@@ -207,16 +207,16 @@ describe("Listeners over real sockets", () => {
     await listeners.bindFreePorts();
     await listeners.serve(echo);
     const { port } = listeners.bound[0]!;
-    const known = await client(port);
-    known.write(frame("a"));
-    await readBytes(known, 5);
+    const verified = await client(port);
+    verified.write(frame("a"));
+    await readBytes(verified, 5);
     const silent = [await client(port), await client(port)];
     const newcomer = await client(port);
     newcomer.write(frame("b"));
-    const [, answered] = await Promise.all([once(silent[0]!, "close"), readBytes(newcomer, 5)]);
-    expect(answered).toEqual(frame("b"));
-    known.write(frame("c"));
-    expect(await readBytes(known, 5)).toEqual(frame("c"));
+    const [, served] = await Promise.all([once(silent[0]!, "close"), readBytes(newcomer, 5)]);
+    expect(served).toEqual(frame("b"));
+    verified.write(frame("c"));
+    expect(await readBytes(verified, 5)).toEqual(frame("c"));
     expect(listeners.connectionCounts).toEqual(new Map([["PLAINTEXT", 3]]));
   });
 
@@ -239,9 +239,9 @@ describe("Listeners over real sockets", () => {
     await flood(TARPIT_BURST);
     // Connections are accepted in order, so this response proves that the earlier ones were
     // accepted.
-    const known = await client(port);
-    known.write(frame("a"));
-    await readBytes(known, 5);
+    const verified = await client(port);
+    verified.write(frame("a"));
+    await readBytes(verified, 5);
     await until(() => connectionCount() === 1, "the first burst is closed");
     await flood(TARPIT_BURST);
     await until(() => clock.pendingCount === 1, "the second burst is tarpitted");
@@ -257,9 +257,9 @@ describe("Listeners over real sockets", () => {
     await listeners.bindFreePorts();
     await listeners.serve(echo);
     const { port } = listeners.bound[0]!;
-    const known = await client(port);
-    known.write(frame("a"));
-    await readBytes(known, 5);
+    const verified = await client(port);
+    verified.write(frame("a"));
+    await readBytes(verified, 5);
     await once(await client(port), "close");
     expect(listeners.rejectedCount).toBe(1);
     expect(logger.lines[0]!.message).toContain(
@@ -273,11 +273,11 @@ describe("Listeners over real sockets", () => {
     await listeners.serve(echo);
     const { port } = listeners.bound[0]!;
     const sockets = await Promise.all(Array.from({ length: 24 }, () => client(port)));
-    const answers = sockets.map((socket) => {
+    const responses = sockets.map((socket) => {
       socket.write(frame("a"));
       return readBytes(socket, 5);
     });
-    expect(await Promise.all(answers)).toEqual(answers.map(() => frame("a")));
+    expect(await Promise.all(responses)).toEqual(responses.map(() => frame("a")));
     expect(listeners.rejectedCount).toBe(0);
   });
 });

@@ -21,7 +21,7 @@ function addressOf(id: number) {
 }
 
 /** The default handler: responds with the request body reversed. */
-function answered({ body }: ControllerRequest): Promise<ControllerResponse> {
+function reversed({ body }: ControllerRequest): Promise<ControllerResponse> {
   return Promise.resolve({ lastOffset: body.length, body: Buffer.from(body).reverse() });
 }
 
@@ -49,15 +49,15 @@ describe("the control stream", () => {
     const { rpc, clock } = nodes.process(`node-${nodeId}`);
     const requests: [from: number, body: string][] = [];
     const lost: LostSession[] = [];
-    const state = { serve: answered };
+    const state = { serve: reversed };
     const server = new ControlServer(
       { rpc, clock, logger: SILENT_LOGGER },
       {
         hello: () => helloOf(nodeId),
         leader: knownLeader,
-        serve: (asked, from) => {
-          requests.push([from.nodeId, asked.body.toString()]);
-          return state.serve(asked);
+        serve: (received, from) => {
+          requests.push([from.nodeId, received.body.toString()]);
+          return state.serve(received);
         },
         onSessionLost: (session) => void lost.push(session),
       },
@@ -101,12 +101,13 @@ describe("the control stream", () => {
   test("matches responses to requests in any order", async () => {
     const { state } = await controller(1);
     const waiting: (() => void)[] = [];
-    state.serve = (asked) => new Promise((resolve) => waiting.push(() => resolve(answered(asked))));
+    state.serve = (received) =>
+      new Promise((resolve) => waiting.push(() => resolve(reversed(received))));
     const { client } = await broker(9);
-    const answers = ["abc", "de", ""].map((text) => client.request(request(text), 5_000));
+    const responses = ["abc", "de", ""].map((text) => client.request(request(text), 5_000));
     await nodes.until(() => waiting.length === 3);
-    for (const answer of waiting.reverse()) answer();
-    const all = (await outcomeOf(Promise.all(answers))) as ControllerResponse[];
+    for (const respond of waiting.reverse()) respond();
+    const all = (await outcomeOf(Promise.all(responses))) as ControllerResponse[];
     expect(all.map(({ lastOffset, body }) => [lastOffset, body.toString()])).toEqual([
       [3, "cba"],
       [2, "ed"],
@@ -140,13 +141,14 @@ describe("the control stream", () => {
 
   test("times out a request and ignores its late response", async () => {
     const { state } = await controller(1);
-    let answer = (): void => undefined;
-    state.serve = (asked) => new Promise((resolve) => (answer = () => resolve(answered(asked))));
+    let respond = (): void => undefined;
+    state.serve = (received) =>
+      new Promise((resolve) => (respond = () => resolve(reversed(received))));
     const { client } = await broker(9);
     const outcome = await outcomeOf(client.request(request("x"), 500));
     expect(outcome).toMatchObject({ errorName: "REQUEST_TIMED_OUT" });
-    answer();
-    state.serve = answered;
+    respond();
+    state.serve = reversed;
     expect(await outcomeOf(client.request(request("ab"), 500))).toMatchObject({ lastOffset: 2 });
   });
 
@@ -217,7 +219,7 @@ describe("the control stream", () => {
     one.state.serve = () => Promise.reject(new KafkaError("NOT_CONTROLLER"));
     const { client } = await broker(9);
     await outcomeOf(client.request(request("x"), 5_000));
-    one.state.serve = answered;
+    one.state.serve = reversed;
     expect(await outcomeOf(client.request(request("y"), 5_000))).toMatchObject({ lastOffset: 1 });
   });
 
@@ -250,13 +252,13 @@ describe("the control stream", () => {
     const { state, requests } = await controller(1);
     state.serve = () => new Promise(() => undefined);
     const { client } = await broker(9);
-    const refusals: unknown[] = [];
+    const rejections: unknown[] = [];
     for (let count = 0; count < 1_010; count += 1) {
-      client.request(request("x"), 60_000).catch((error: unknown) => refusals.push(error));
+      client.request(request("x"), 60_000).catch((error: unknown) => rejections.push(error));
     }
     await nodes.until(() => requests.length === 1_000);
-    expect(refusals).toHaveLength(10);
-    expect(refusals[0]).toMatchObject({ errorName: "NOT_CONTROLLER" });
+    expect(rejections).toHaveLength(10);
+    expect(rejections[0]).toMatchObject({ errorName: "NOT_CONTROLLER" });
   });
 
   describe("fast failure detection", () => {
@@ -365,14 +367,14 @@ describe("the control stream", () => {
   test("rejects a node from another cluster with a message that names both clusters", async () => {
     await controller(1);
     const { rpc } = nodes.process("node-7");
-    const told: string[] = [];
+    const ends: string[] = [];
     const foreign = { ...helloOf(7), clusterId: "another-cluster-000000" };
     rpc.open(addressOf(1), CONTROL_SERVICE, encodeHello(foreign), {
       onMessage: () => undefined,
-      onEnd: ({ kind, message }) => void told.push(kind, message),
+      onEnd: ({ kind, message }) => void ends.push(kind, message),
     });
-    await nodes.until(() => told.length > 0);
-    expect(told).toEqual([
+    await nodes.until(() => ends.length > 0);
+    expect(ends).toEqual([
       "rejected",
       "node 7 belongs to cluster another-cluster-000000, node 1 to cluster 4L6g3nShT-eMCtK--X86sw",
     ]);

@@ -19,49 +19,49 @@ afterEach(() => {
 
 function world() {
   const path = join(folder, "faults.json");
-  const said: { facts: object; message: string }[] = [];
-  const say = (facts: object, message: string): void => void said.push({ facts, message });
-  const logger = { ...SILENT_LOGGER, warn: say, error: say };
+  const logged: { fields: object; message: string }[] = [];
+  const log = (fields: object, message: string): void => void logged.push({ fields, message });
+  const logger = { ...SILENT_LOGGER, warn: log, error: log };
   const clock = new ManualClock();
   const write = (content: unknown): void => {
     writeFileSync(path, typeof content === "string" ? content : JSON.stringify(content));
   };
-  const load = (hasPlatter = false): DiskFaults =>
-    DiskFaults.load({ clock, logger }, { path, isPageCacheEmulated: hasPlatter });
-  return { path, said, clock, write, load };
+  const load = (isPageCacheEmulated = false): DiskFaults =>
+    DiskFaults.load({ clock, logger }, { path, isPageCacheEmulated });
+  return { path, said: logged, clock, write, load };
 }
 
 const EIO_SYNC = { operation: "datasync", path: ".log", fault: { kind: "error", code: "EIO" } };
 
 test("applies and logs the file's rules, and replaces them on reload", async () => {
-  const { path, said, write, load } = world();
+  const { path, said: logged, write, load } = world();
   write([EIO_SYNC]);
   const faults = load();
   const memory = new MemoryDisk();
   const disk = faults.over(memory, "call");
   const file = await disk.open("/0.log", { create: true });
   await expect(file.datasync()).rejects.toMatchObject({ code: "EIO" });
-  expect(said).toMatchObject([
-    { facts: { file: path, rules: ["EIO once: datasync of .log"] } },
+  expect(logged).toMatchObject([
+    { fields: { file: path, rules: ["EIO once: datasync of .log"] } },
     {
-      facts: { rule: "EIO", operation: "datasync", path: "/0.log" },
+      fields: { rule: "EIO", operation: "datasync", path: "/0.log" },
       message: "Injected a disk fault",
     },
   ]);
   write([]);
   faults.reload();
-  expect(said.at(-1)?.message).toBe("No disk faults are active");
+  expect(logged.at(-1)?.message).toBe("No disk faults are active");
   await file.datasync();
 });
 
 test("keeps the current rules and logs an error if the reloaded file is invalid", async () => {
-  const { path, said, write, load } = world();
+  const { path, said: logged, write, load } = world();
   write([{ ...EIO_SYNC, sticky: true }]);
   const faults = load();
   const file = await faults.over(new MemoryDisk(), "call").open("/0.log", { create: true });
   write("[{}]");
   faults.reload();
-  expect(said.at(-1)?.message).toBe(
+  expect(logged.at(-1)?.message).toBe(
     `Keeping the current disk faults, because the file is invalid: holdfast.disk.faults=${path}: rule 1: fault must be an object`,
   );
   await expect(file.datasync()).rejects.toMatchObject({ code: "EIO" });

@@ -24,10 +24,10 @@ describe.each(COMPRESSION_TYPES)("decompressing %s", (type) => {
     "both implementations return the same %d bytes and enforce the size limit",
     async (size) => {
       const bytes = Buffer.alloc(size, "record");
-      const packed = compressSync(type, bytes);
+      const compressed = compressSync(type, bytes);
       for (const offload of offloads()) {
-        expect((await offload.decompress(type, packed, size)).equals(bytes)).toBe(true);
-        await expect(offload.decompress(type, packed, size - 1)).rejects.toThrow(CORRUPT);
+        expect((await offload.decompress(type, compressed, size)).equals(bytes)).toBe(true);
+        await expect(offload.decompress(type, compressed, size - 1)).rejects.toThrow(CORRUPT);
       }
     },
   );
@@ -43,13 +43,13 @@ describe.each(COMPRESSION_TYPES)("decompressing %s", (type) => {
 
   test("the inline implementation settles within a few microtasks", async () => {
     const order: string[] = [];
-    const packed = compressSync(type, Buffer.from("abc"));
-    const inflated = must(inline, "the inline offload must be open")
-      .decompress(type, packed, 10)
+    const compressed = compressSync(type, Buffer.from("abc"));
+    const decompressed = must(inline, "the inline offload must be open")
+      .decompress(type, compressed, 10)
       .then(() => order.push("inflated"));
-    for (let turn = 0; turn < 3; turn += 1) await Promise.resolve();
+    for (let tick = 0; tick < 3; tick += 1) await Promise.resolve();
     order.push("three microtasks later");
-    await inflated;
+    await decompressed;
     expect(order).toEqual(["inflated", "three microtasks later"]);
   });
 });

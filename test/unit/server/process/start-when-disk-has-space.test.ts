@@ -11,23 +11,23 @@ function world() {
   const disk = {
     statfs: () => Promise.resolve({ totalBytes: 1e9, usableBytes: state.usableBytes }),
   };
-  const begin = (refusal: Error) =>
+  const begin = (error: Error) =>
     startWhenDiskHasSpace(
       { clock, disk, logger: dependencies.logger },
       { directory: "/a", isWanted: () => state.isWanted },
       () => {
         state.attemptCount += 1;
-        return state.usableBytes === 0 ? Promise.reject(refusal) : Promise.resolve("started");
+        return state.usableBytes === 0 ? Promise.reject(error) : Promise.resolve("started");
       },
     );
   return { clock, logged, state, begin };
 }
 
-const NO_ROOM = new DiskError("ENOSPC", "/a/x", "writev");
+const DISK_FULL = new DiskError("ENOSPC", "/a/x", "writev");
 
 test("logs that it is waiting for disk space, and starts within a second of getting it", async () => {
   const { clock, logged, state, begin } = world();
-  const starting = begin(new KafkaError("KAFKA_STORAGE_ERROR", "refused", { cause: NO_ROOM }));
+  const starting = begin(new KafkaError("KAFKA_STORAGE_ERROR", "refused", { cause: DISK_FULL }));
   for (let seconds = 0; seconds < 15; seconds += 1) await clock.jump(1_000);
   // No retry is attempted while statfs reports a full disk.
   expect(state.attemptCount).toBe(1);
@@ -44,15 +44,15 @@ test.each([
   ["a failed fsync, even with ENOSPC", new DiskError("ENOSPC", "/a/x", "datasync")],
   ["an I/O error", new DiskError("EIO", "/a/x", "writev")],
   ["a bug", new Error("bug")],
-])("does not retry after %s", async (_name, refusal) => {
+])("does not retry after %s", async (_name, error) => {
   const { begin, state } = world();
-  await expect(begin(refusal)).rejects.toBe(refusal);
+  await expect(begin(error)).rejects.toBe(error);
   expect(state.attemptCount).toBe(1);
 });
 
 test("stops waiting when startup is no longer wanted", async () => {
   const { clock, begin, state } = world();
-  const starting = begin(NO_ROOM);
+  const starting = begin(DISK_FULL);
   await clock.jump(1_000);
   state.isWanted = false;
   state.usableBytes = 1e9;

@@ -12,7 +12,7 @@ export class MemoryConnection implements Connection {
   isEnded = false;
   isDestroyed = false;
   /** The result of `write`. Set it to false to simulate a client that does not read. */
-  takesMore = true;
+  isWritable = true;
   /** The written bytes that have not been sent yet. */
   queuedBytes = 0;
   #listener: ConnectionListener | null = null;
@@ -24,9 +24,9 @@ export class MemoryConnection implements Connection {
 
   write(buffers: readonly Uint8Array[], onSent: OnSent = () => undefined): boolean {
     this.written.push(Buffer.concat(buffers));
-    if (this.takesMore) onSent();
+    if (this.isWritable) onSent();
     else this.#unsent.push(onSent);
-    return this.takesMore;
+    return this.isWritable;
   }
 
   pause(): void {
@@ -62,7 +62,7 @@ export class MemoryConnection implements Connection {
 
   /** Simulates the client reading all pending data. */
   drain(): void {
-    this.takesMore = true;
+    this.isWritable = true;
     this.#haveSent();
     this.#listener!.onDrain();
   }

@@ -2,7 +2,7 @@ import type { Logger } from "../../../../src/base/logger.ts";
 
 export interface LogLine {
   readonly level: string;
-  readonly facts: object;
+  readonly fields: object;
   readonly message: string;
 }
 
@@ -20,8 +20,8 @@ export class RecordingLogger implements Logger {
   }
 
   #at(level: string) {
-    return (facts: object, message: string): void => {
-      this.lines.push({ level, facts, message });
+    return (fields: object, message: string): void => {
+      this.lines.push({ level, fields, message });
     };
   }
 }

@@ -10,17 +10,17 @@ import { codecFor } from "../../../../../src/protocol/codec/codec.ts";
 import { decodeResponseHeader, encodeRequestFrame } from "../../../../../src/protocol/header.ts";
 import type { Encodable, Message } from "../../../../../src/protocol/codec/schema.ts";
 import { CASES, type Case } from "./cases.ts";
-import { RECORDED_APIS, type RecordedAnswer } from "./record.ts";
+import { RECORDED_APIS, type RecordedResponse } from "./record.ts";
 
 const PORT = Number(process.argv[2] ?? 19092);
 
-const answers: RecordedAnswer[] = [];
+const responses: RecordedResponse[] = [];
 for (const each of CASES) {
-  answers.push({ name: each.name, response: await ask(each) });
+  responses.push({ name: each.name, response: await send(each) });
   // Kafka responds before the broker has applied the change, and gives no signal when it has.
   if (each.api !== "describeConfigs") await setTimeout(500);
 }
-const lines = answers.map((answer) => JSON.stringify(answer)).join("\n");
+const lines = responses.map((response) => JSON.stringify(response)).join("\n");
 // Normalize the data directory, which differs between runs.
 const logDirs = /"name":"log\.dirs","value":"([^"]+)"/.exec(lines)?.[1] ?? "/data/kafka";
 writeFileSync(
@@ -28,7 +28,7 @@ writeFileSync(
   gzipSync(`${lines.replaceAll(logDirs, "/data/kafka")}\n`),
 );
 
-async function ask({ api, version, request }: Case): Promise<unknown> {
+async function send({ api, version, request }: Case): Promise<unknown> {
   const { request: message, response } = RECORDED_APIS[api];
   const frame = await exchange(
     Buffer.concat(

@@ -104,7 +104,7 @@ export class ConfigNode {
   }
 
   /** Sends a request and returns the decoded response. */
-  async ask({ api, version, request }: Omit<Case, "name">): Promise<unknown> {
+  async send({ api, version, request }: Omit<Case, "name">): Promise<unknown> {
     const context = new FakeContext(version);
     return this.world.run(call(this.#handlers[api], context, request as Encodable<Message>));
   }
@@ -119,8 +119,8 @@ export class ConfigNode {
       ...{ name, value, configOperation: 0 },
     }));
     const request = { resources: [{ resourceType, resourceName, configs }], validateOnly };
-    const answer = await this.ask({ api: "incrementalAlterConfigs", version: 1, request });
-    const { responses } = answer as { readonly responses: { errorMessage: string | null }[] };
+    const response = await this.send({ api: "incrementalAlterConfigs", version: 1, request });
+    const { responses } = response as { readonly responses: { errorMessage: string | null }[] };
     return responses.map(({ errorMessage }) => errorMessage);
   }
 }

@@ -12,7 +12,7 @@ export const RECORDED_APIS = {
 export type ApiName = keyof typeof RECORDED_APIS;
 
 /** Kafka's recorded response to one case. */
-export interface RecordedAnswer {
+export interface RecordedResponse {
   readonly name: string;
   /** The decoded response, or null if Kafka closed the connection. */
   readonly response: unknown;

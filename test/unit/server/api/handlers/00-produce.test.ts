@@ -82,7 +82,7 @@ async function partitionsOf(sent: Sent): Promise<
   );
 }
 
-async function refusalOf(sent: Sent): Promise<string> {
+async function errorOf(sent: Sent): Promise<string> {
   const [partition] = await partitionsOf(sent);
   expect(partition).toMatchObject({ baseOffset: -1, logAppendTimeMs: -1, logStartOffset: -1 });
   return partition!.error;
@@ -169,7 +169,7 @@ describe("Produce", () => {
   test("identifies topics by id from v13", async () => {
     const node = await lead();
     const options = { version: 13, topicId: OTHER_TOPIC_ID };
-    expect(await refusalOf(send(node, [["t", 0, batch()]], options))).toBe("UNKNOWN_TOPIC_ID");
+    expect(await errorOf(send(node, [["t", 0, batch()]], options))).toBe("UNKNOWN_TOPIC_ID");
     const sent = send(node, [["", 0, batch()]], { version: 13 });
     node.log().makeSafe();
     expect(await partitionsOf(sent)).toMatchObject([{ error: "NONE" }]);
@@ -177,8 +177,8 @@ describe("Produce", () => {
 
   test.each([2, -2, 127])("rejects acks=%i without appending", async (acks) => {
     const node = await lead();
-    const refusal = await refusalOf(send(node, [["t", 0, batch()]], { acks }));
-    expect(refusal).toBe("INVALID_REQUIRED_ACKS");
+    const rejection = await errorOf(send(node, [["t", 0, batch()]], { acks }));
+    expect(rejection).toBe("INVALID_REQUIRED_ACKS");
     expect(node.log().logEndOffset).toBe(0);
   });
 
@@ -221,36 +221,36 @@ describe("Produce", () => {
     const node = await lead();
     const sent = send(node, [["t", 0, batch()]]);
     node.replicas.partition("t", 0)!.resign();
-    expect(await refusalOf(sent)).toBe("NOT_LEADER_OR_FOLLOWER");
+    expect(await errorOf(sent)).toBe("NOT_LEADER_OR_FOLLOWER");
   });
 
   test("fails waiting and later requests after a disk failure", async () => {
     const node = await lead();
     const sent = send(node, [["t", 0, batch()]]);
     node.log().fail();
-    expect(await refusalOf(sent)).toBe("KAFKA_STORAGE_ERROR");
-    expect(await refusalOf(send(node, [["t", 0, batch()]]))).toBe("KAFKA_STORAGE_ERROR");
+    expect(await errorOf(sent)).toBe("KAFKA_STORAGE_ERROR");
+    expect(await errorOf(send(node, [["t", 0, batch()]]))).toBe("KAFKA_STORAGE_ERROR");
   });
 
   test("rejects a batch larger than max.message.bytes", async () => {
     const node = new Node();
     await node.lead({ config: { ...LOG_CONFIG, maxMessageBytes: 100 } });
     const big = batch(1, { valueBytes: 200 });
-    expect(await refusalOf(send(node, [["t", 0, big]]))).toBe("MESSAGE_TOO_LARGE");
+    expect(await errorOf(send(node, [["t", 0, big]]))).toBe("MESSAGE_TOO_LARGE");
   });
 
   test("rejects a corrupt batch before it reaches the log", async () => {
     const node = await lead();
     const records = batch();
     records[records.length - 1]! ^= 1;
-    expect(await refusalOf(send(node, [["t", 0, records]]))).toBe("CORRUPT_MESSAGE");
+    expect(await errorOf(send(node, [["t", 0, records]]))).toBe("CORRUPT_MESSAGE");
     expect(node.log().logEndOffset).toBe(0);
   });
 
   test("rejects acks=all below min ISR but accepts acks=1", async () => {
     const node = new Node();
     await node.lead({ replicas: [1, 2], minInsyncReplicas: 2 });
-    expect(await refusalOf(send(node, [["t", 0, batch()]]))).toBe("NOT_ENOUGH_REPLICAS");
+    expect(await errorOf(send(node, [["t", 0, batch()]]))).toBe("NOT_ENOUGH_REPLICAS");
     const sent = send(node, [["t", 0, batch()]], { acks: 1 });
     node.log().makeSafe();
     expect(await partitionsOf(sent)).toMatchObject([{ error: "NONE" }]);
@@ -260,8 +260,8 @@ describe("Produce", () => {
     await loadCodec("zstd");
     const node = await lead();
     const records = (): Buffer => batch(1, { compression: "zstd" });
-    const refusal = await refusalOf(send(node, [["t", 0, records()]], { version: 6 }));
-    expect(refusal).toBe("UNSUPPORTED_COMPRESSION_TYPE");
+    const rejection = await errorOf(send(node, [["t", 0, records()]], { version: 6 }));
+    expect(rejection).toBe("UNSUPPORTED_COMPRESSION_TYPE");
     const sent = send(node, [["t", 0, records()]], { version: 7 });
     node.log().makeSafe();
     expect(await partitionsOf(sent)).toMatchObject([{ error: "NONE" }]);
@@ -270,10 +270,10 @@ describe("Produce", () => {
   test("rejects writes to internal topics, except from the admin client", async () => {
     const node = new Node();
     await node.lead({ topic: "__consumer_offsets" });
-    const refusal = await refusalOf(send(node, [["__consumer_offsets", 0, batch()]]));
-    expect(refusal).toBe("INVALID_TOPIC_EXCEPTION");
+    const rejection = await errorOf(send(node, [["__consumer_offsets", 0, batch()]]));
+    expect(rejection).toBe("INVALID_TOPIC_EXCEPTION");
     const byId = send(node, [["", 0, batch()]], { version: 13 });
-    expect(await refusalOf(byId)).toBe("INVALID_TOPIC_EXCEPTION");
+    expect(await errorOf(byId)).toBe("INVALID_TOPIC_EXCEPTION");
     const options = { clientId: "__admin_client" };
     const sent = send(node, [["__consumer_offsets", 0, batch()]], options);
     node.log("__consumer_offsets").makeSafe();
@@ -302,7 +302,7 @@ describe("Produce", () => {
     expect(await stateOf(sent)).toBe("pending");
     node.log().writeLimit = Infinity;
     node.log().makeSafe(0);
-    expect(await refusalOf(sent)).toBe("REQUEST_TIMED_OUT");
+    expect(await errorOf(sent)).toBe("REQUEST_TIMED_OUT");
   });
 
   test("responds to a request without partitions", async () => {
@@ -356,12 +356,12 @@ describe("Produce with batches that must be recompressed", () => {
   const GZIP = { config: { ...LOG_CONFIG, compressionType: "gzip" } } as const;
 
   /** Creates a leader whose compression blocks until `resume` is called. */
-  async function leadPacking(): Promise<{ node: Node; goOn: () => void }> {
+  async function leadWithBlockedCompression(): Promise<{ node: Node; resume: () => void }> {
     const node = await lead();
     await node.lead(GZIP);
-    let goOn: () => void = () => undefined;
+    let resume: () => void = () => undefined;
     const gate = new Promise<void>((resolve) => {
-      goOn = resolve;
+      resume = resolve;
     });
     const offload: Offload = {
       decompress: () => Promise.reject(new Error("unexpected decompression")),
@@ -371,16 +371,16 @@ describe("Produce with batches that must be recompressed", () => {
       },
     };
     const clientBatches = new ClientBatches({ clock: node.clock, offload });
-    return { node: Object.assign(node, { clientBatches }), goOn };
+    return { node: Object.assign(node, { clientBatches }), resume };
   }
 
   test("appends in arrival order and responds once the batches are durable", async () => {
-    const { node, goOn } = await leadPacking();
+    const { node, resume } = await leadWithBlockedCompression();
     const first = send(node, [["t", 0, batch(3)]]);
     await node.lead();
     const second = send(node, [["t", 0, batch(2)]]);
     expect(await stateOf(Promise.race([first, second]))).toBe("pending");
-    goOn();
+    resume();
     await settle();
     expect(node.log().batches.map((bytes) => batchCompression(bytes))).toEqual(["gzip", "none"]);
     node.log().makeSafe();
@@ -389,20 +389,20 @@ describe("Produce with batches that must be recompressed", () => {
   });
 
   test("does not time out while a batch is being compressed, because its buffer is still in use", async () => {
-    const { node, goOn } = await leadPacking();
+    const { node, resume } = await leadWithBlockedCompression();
     const sent = send(node, [["t", 0, batch(3)]], { timeoutMs: 10 });
     await settle();
     node.clock.advanceSync(1_000);
     expect(await stateOf(sent)).toBe("pending");
-    goOn();
+    resume();
     await settle();
     node.clock.advanceSync(1_000);
-    expect(await refusalOf(sent)).toBe("REQUEST_TIMED_OUT");
+    expect(await errorOf(sent)).toBe("REQUEST_TIMED_OUT");
   });
 
   test("closes an acks=0 connection if the batch turns out to be invalid", async () => {
-    const { node, goOn } = await leadPacking();
-    goOn();
+    const { node, resume } = await leadWithBlockedCompression();
+    resume();
     const bad = batch(2);
     bad.writeInt32BE(0x7f7f7f7f, 61);
     fixCrc(bad);
@@ -460,10 +460,10 @@ describe("Produce in a multi-node cluster", () => {
     const node = new Node();
     node.replicas.setClusterTopics(CLUSTER);
     await node.replicas.becomeFollower({ ...assignmentOf(), leaderId: 2, isInSync: true });
-    const answer = await send(node, [["t", 0, batch()]], { acks });
-    if (acks === 0) expect(answer).toBe(CLOSE_CONNECTION);
+    const response = await send(node, [["t", 0, batch()]], { acks });
+    if (acks === 0) expect(response).toBe(CLOSE_CONNECTION);
     else {
-      expect(await partitionsOf(Promise.resolve(answer))).toMatchObject([
+      expect(await partitionsOf(Promise.resolve(response))).toMatchObject([
         { error: "NOT_LEADER_OR_FOLLOWER" },
       ]);
     }
@@ -476,16 +476,16 @@ describe("Produce in a multi-node cluster", () => {
       const node = new Node();
       node.replicas.setClusterTopics(CLUSTER);
       const endPoint = { nodeId: 2, host: "host2", port: 9092 };
-      const asked: unknown[] = [];
+      const lookups: unknown[] = [];
       const leaderOf = (partition: object, listenerName: string) => {
-        asked.push({ ...partition, listenerName });
+        lookups.push({ ...partition, listenerName });
         return { leaderEpoch: 6, endPoint };
       };
       const handler = produceHandler({
         ...{ replicas: node.replicas, clientBatches: node.clientBatches },
         leaderOf,
       });
-      const answer = await call(handler, new FakeContext(version), {
+      const response = await call(handler, new FakeContext(version), {
         acks: -1,
         timeoutMs: 1000,
         topicData: [
@@ -499,18 +499,18 @@ describe("Produce in a multi-node cluster", () => {
           },
         ],
       });
-      if (typeof answer === "symbol") throw new Error("expected a response");
-      const [elsewhere, unknown] = answer.responses[0]!.partitionResponses;
+      if (typeof response === "symbol") throw new Error("expected a response");
+      const [elsewhere, unknown] = response.responses[0]!.partitionResponses;
       expect(errorName(elsewhere!.errorCode)).toBe("NOT_LEADER_OR_FOLLOWER");
       expect(errorName(unknown!.errorCode)).toBe("UNKNOWN_TOPIC_OR_PARTITION");
       expect(unknown!.currentLeader.leaderId).toBe(-1);
       if (version < 10) {
-        expect(answer.nodeEndpoints).toEqual([]);
+        expect(response.nodeEndpoints).toEqual([]);
         return;
       }
       expect(elsewhere!.currentLeader).toEqual({ leaderId: 2, leaderEpoch: 6 });
-      expect(answer.nodeEndpoints).toEqual([{ ...endPoint, rack: null }]);
-      expect(asked).toEqual([{ topic: "t", partitionIndex: 1, listenerName: "PLAINTEXT" }]);
+      expect(response.nodeEndpoints).toEqual([{ ...endPoint, rack: null }]);
+      expect(lookups).toEqual([{ topic: "t", partitionIndex: 1, listenerName: "PLAINTEXT" }]);
     },
   );
 });

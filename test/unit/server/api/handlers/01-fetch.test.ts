@@ -433,12 +433,12 @@ describe("Fetch errors", () => {
     const { responses, nodeEndpoints } = await responseOf(
       fetch(node, [{}, { index: 1 }], { version: 16 }),
     );
-    const answers = responses.flatMap(({ partitions }) => partitions);
-    expect(answers.map(({ errorCode }) => errorName(errorCode))).toEqual([
+    const partitionResponses = responses.flatMap(({ partitions }) => partitions);
+    expect(partitionResponses.map(({ errorCode }) => errorName(errorCode))).toEqual([
       "NONE",
       "NOT_LEADER_OR_FOLLOWER",
     ]);
-    expect(answers[1]!.currentLeader).toEqual({ leaderId: 2, leaderEpoch: 7 });
+    expect(partitionResponses[1]!.currentLeader).toEqual({ leaderId: 2, leaderEpoch: 7 });
     expect(nodeEndpoints).toMatchObject([{ nodeId: 2, host: "plaintext" }]);
   });
 
@@ -495,14 +495,14 @@ describe("Fetch current leader hints (KIP-951)", () => {
       const node = await lead();
       if (error === "NOT_LEADER_OR_FOLLOWER") node.replicas.partition("t", 0)!.resign();
       const response = await responseOf(fetch(node, [partition], { version }));
-      const [answer] = response.responses[0]!.partitions;
-      expect(errorName(answer!.errorCode)).toBe(error);
-      const isTold = version >= 16;
-      expect(answer!.currentLeader).toEqual(
-        isTold ? { leaderId: 2, leaderEpoch: 7 } : { leaderId: -1, leaderEpoch: -1 },
+      const [partitionResponse] = response.responses[0]!.partitions;
+      expect(errorName(partitionResponse!.errorCode)).toBe(error);
+      const hasHint = version >= 16;
+      expect(partitionResponse!.currentLeader).toEqual(
+        hasHint ? { leaderId: 2, leaderEpoch: 7 } : { leaderId: -1, leaderEpoch: -1 },
       );
       expect(response.nodeEndpoints).toEqual(
-        isTold ? [{ nodeId: 2, host: "plaintext", port: 9092, rack: null }] : [],
+        hasHint ? [{ nodeId: 2, host: "plaintext", port: 9092, rack: null }] : [],
       );
     }
   });
@@ -510,13 +510,13 @@ describe("Fetch current leader hints (KIP-951)", () => {
   test("name this broker for a fenced epoch, but not for NOT_LEADER_OR_FOLLOWER", async () => {
     const node = await lead();
     await node.lead({ partitionIndex: 8 });
-    const ask = async (epoch: number) => {
+    const leaderHintFor = async (epoch: number) => {
       const response = await responseOf(fetch(node, [{ index: 8, epoch }], { version: 16 }));
       return response.responses[0]!.partitions[0]!.currentLeader;
     };
-    expect(await ask(2)).toEqual({ leaderId: 1, leaderEpoch: 7 });
+    expect(await leaderHintFor(2)).toEqual({ leaderId: 1, leaderEpoch: 7 });
     node.replicas.partition("t", 8)!.resign();
-    expect(await ask(3)).toEqual({ leaderId: -1, leaderEpoch: -1 });
+    expect(await leaderHintFor(3)).toEqual({ leaderId: -1, leaderEpoch: -1 });
   });
 
   test("are omitted for other errors and for leaderless partitions", async () => {
@@ -524,12 +524,12 @@ describe("Fetch current leader hints (KIP-951)", () => {
     await node.lead({ partitionIndex: 9 });
     const wanted = [{ epoch: 4 }, { index: 9, epoch: 2 }];
     const response = await responseOf(fetch(node, wanted, { version: 16 }));
-    const answers = response.responses.flatMap(({ partitions }) => partitions);
-    expect(answers.map(({ errorCode }) => errorName(errorCode))).toEqual([
+    const partitionResponses = response.responses.flatMap(({ partitions }) => partitions);
+    expect(partitionResponses.map(({ errorCode }) => errorName(errorCode))).toEqual([
       "UNKNOWN_LEADER_EPOCH",
       "FENCED_LEADER_EPOCH",
     ]);
-    for (const { currentLeader } of answers) expect(currentLeader.leaderId).toBe(-1);
+    for (const { currentLeader } of partitionResponses) expect(currentLeader.leaderId).toBe(-1);
     expect(response.nodeEndpoints).toEqual([]);
   });
 });

@@ -12,7 +12,7 @@ import { apply, clusterOf, topic, uuid, withTopics } from "../../controller/clus
 import { call, FakeContext } from "./support.ts";
 
 const VERSIONS = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13];
-const NOT_ASKED = -(2 ** 31);
+const OMITTED = -(2 ** 31);
 
 const IMAGE = withTopics(
   clusterOf(1, 2),
@@ -36,7 +36,7 @@ interface Options {
   readonly creationErrors?: ReadonlyMap<string, ErrorName>;
 }
 
-async function ask(version: number, request: Partial<MetadataRequest>, options: Options = {}) {
+async function send(version: number, request: Partial<MetadataRequest>, options: Options = {}) {
   let image = options.image ?? IMAGE;
   const ensured: string[] = [];
   const create = (names: readonly string[]) => {
@@ -59,13 +59,13 @@ async function ask(version: number, request: Partial<MetadataRequest>, options: 
   });
   const listenerName = options.listenerName ?? "PLAINTEXT";
   const context = Object.assign(new FakeContext(version), { listenerName });
-  const answer = await call(handler, context, {
+  const response = await call(handler, context, {
     topics: [],
     includeClusterAuthorizedOperations: false,
     includeTopicAuthorizedOperations: false,
     ...request,
   });
-  return { answer: answer as MetadataResponse, ensured };
+  return { answer: response as MetadataResponse, ensured };
 }
 
 const named = (...names: (string | null)[]) => names.map((name) => ({ name, topicId: ZERO_UUID }));
@@ -76,21 +76,21 @@ describe("Metadata", () => {
   test.each(VERSIONS)(
     "v%i lists all topics sorted by name, with partition leaders",
     async (version) => {
-      const { answer } = await ask(version, { topics: version === 0 ? [] : null });
-      expect(answer.topics.map(({ name }) => name)).toEqual(["__consumer_offsets", "a", "b"]);
-      const b = answer.topics[2]!;
+      const { answer: response } = await send(version, { topics: version === 0 ? [] : null });
+      expect(response.topics.map(({ name }) => name)).toEqual(["__consumer_offsets", "a", "b"]);
+      const b = response.topics[2]!;
       expect(b.partitions).toMatchObject([
         { errorCode: 0, partitionIndex: 0, leaderId: 1, replicaNodes: [1, 2], isrNodes: [1, 2] },
         { errorCode: 0, partitionIndex: 1, leaderId: 2, replicaNodes: [2, 1], isrNodes: [2, 1] },
       ]);
-      expect(answer.topics.map(({ isInternal }) => isInternal)).toEqual(
+      expect(response.topics.map(({ isInternal }) => isInternal)).toEqual(
         version >= 1 ? [true, false, false] : [false, false, false],
       );
       expect(b.topicId).toBe(version >= 10 ? idOf("b") : ZERO_UUID);
       expect(b.partitions[0]!.leaderEpoch).toBe(version >= 7 ? 0 : -1);
-      expect(answer.clusterId).toBe(version >= 2 ? "cluster" : null);
-      expect(answer.controllerId).toBe(version >= 1 ? 1 : -1);
-      expect(answer.brokers.map(({ nodeId, host }) => [nodeId, host])).toEqual([
+      expect(response.clusterId).toBe(version >= 2 ? "cluster" : null);
+      expect(response.controllerId).toBe(version >= 1 ? 1 : -1);
+      expect(response.brokers.map(({ nodeId, host }) => [nodeId, host])).toEqual([
         [1, "host1"],
         [2, "host2"],
       ]);
@@ -98,16 +98,16 @@ describe("Metadata", () => {
   );
 
   test.each(VERSIONS.slice(1))("v%i lists no topics for an empty request", async (version) => {
-    const { answer } = await ask(version, { topics: [] });
-    expect(answer.topics).toEqual([]);
-    expect(answer.brokers).toHaveLength(2);
+    const { answer: response } = await send(version, { topics: [] });
+    expect(response.topics).toEqual([]);
+    expect(response.brokers).toHaveLength(2);
   });
 
   test.each(VERSIONS)(
     "v%i lists the requested topics in request order, without duplicates",
     async (version) => {
-      const { answer } = await ask(version, { topics: named("b", "a", "b") });
-      expect(outcome(answer)).toEqual([
+      const { answer: response } = await send(version, { topics: named("b", "a", "b") });
+      expect(outcome(response)).toEqual([
         ["b", "NONE"],
         ["a", "NONE"],
       ]);
@@ -115,8 +115,8 @@ describe("Metadata", () => {
   );
 
   test("returns the broker addresses of the listener that the client used", async () => {
-    const { answer } = await ask(9, { topics: named("a") }, { listenerName: "OUTSIDE" });
-    expect(answer.brokers).toMatchObject([
+    const { answer: response } = await send(9, { topics: named("a") }, { listenerName: "OUTSIDE" });
+    expect(response.brokers).toMatchObject([
       { nodeId: 1, host: "example.com", port: 19091 },
       { nodeId: 2, host: "example.com", port: 19092 },
     ]);
@@ -126,7 +126,7 @@ describe("Metadata", () => {
 describe("Metadata by topic id", () => {
   test.each([12, 13])("v%i finds a topic by id and reports an unknown id", async (version) => {
     const unknown = uuid();
-    const { answer, ensured } = await ask(version, {
+    const { answer: response, ensured } = await send(version, {
       topics: [
         { name: null, topicId: idOf("b") },
         { name: null, topicId: unknown },
@@ -134,7 +134,7 @@ describe("Metadata by topic id", () => {
       ],
     });
     expect(
-      answer.topics.map(({ name, topicId, errorCode }) => [name, topicId, errorName(errorCode)]),
+      response.topics.map(({ name, topicId, errorCode }) => [name, topicId, errorName(errorCode)]),
     ).toEqual([
       ["b", idOf("b"), "NONE"],
       [null, unknown, "UNKNOWN_TOPIC_ID"],
@@ -144,13 +144,13 @@ describe("Metadata by topic id", () => {
   });
 
   test.each([10, 11])("v%i ignores the topic id", async (version) => {
-    const { answer } = await ask(version, {
+    const { answer: response } = await send(version, {
       topics: [
         { name: "a", topicId: idOf("b") },
         { name: null, topicId: idOf("b") },
       ],
     });
-    expect(outcome(answer)).toEqual([
+    expect(outcome(response)).toEqual([
       ["a", "NONE"],
       ["", "INVALID_REQUEST"],
     ]);
@@ -159,29 +159,35 @@ describe("Metadata by topic id", () => {
 
 describe("Metadata topic auto-creation", () => {
   test.each(VERSIONS)("v%i creates a missing topic and returns its leader", async (version) => {
-    const { answer, ensured } = await ask(version, { topics: named("a", "new") });
+    const { answer: response, ensured } = await send(version, { topics: named("a", "new") });
     expect(ensured).toEqual(["new"]);
-    expect(outcome(answer)).toEqual([
+    expect(outcome(response)).toEqual([
       ["a", "NONE"],
       ["new", "NONE"],
     ]);
-    expect(answer.topics[1]!.partitions).toMatchObject([{ errorCode: 0, partitionIndex: 0 }]);
-    expect([1, 2]).toContain(answer.topics[1]!.partitions[0]!.leaderId);
+    expect(response.topics[1]!.partitions).toMatchObject([{ errorCode: 0, partitionIndex: 0 }]);
+    expect([1, 2]).toContain(response.topics[1]!.partitions[0]!.leaderId);
   });
 
   test.each<[string, Partial<MetadataRequest>, Options]>([
     ["the client disallows it", { allowAutoTopicCreation: false }, {}],
     ["the broker disables it", {}, { isAutoCreationEnabled: false }],
   ])("creates nothing when %s", async (_why, request, options) => {
-    const { answer, ensured } = await ask(9, { topics: named("new"), ...request }, options);
+    const { answer: response, ensured } = await send(
+      9,
+      { topics: named("new"), ...request },
+      options,
+    );
     expect(ensured).toEqual([]);
-    expect(outcome(answer)).toEqual([["new", "UNKNOWN_TOPIC_OR_PARTITION"]]);
+    expect(outcome(response)).toEqual([["new", "UNKNOWN_TOPIC_OR_PARTITION"]]);
   });
 
   test("does not create a topic with an invalid name or an unused internal topic", async () => {
-    const { answer, ensured } = await ask(9, { topics: named("a b", "", "__transaction_state") });
+    const { answer: response, ensured } = await send(9, {
+      topics: named("a b", "", "__transaction_state"),
+    });
     expect(ensured).toEqual([]);
-    expect(outcome(answer)).toEqual([
+    expect(outcome(response)).toEqual([
       ["a b", "INVALID_TOPIC_EXCEPTION"],
       ["", "INVALID_TOPIC_EXCEPTION"],
       ["__transaction_state", "UNKNOWN_TOPIC_OR_PARTITION"],
@@ -189,12 +195,12 @@ describe("Metadata topic auto-creation", () => {
   });
 
   test("returns the creation error of a topic that could not be created", async () => {
-    const { answer } = await ask(
+    const { answer: response } = await send(
       9,
       { topics: named("x", "y") },
       { creationErrors: new Map([["y", "LEADER_NOT_AVAILABLE"]]) },
     );
-    expect(outcome(answer)).toEqual([
+    expect(outcome(response)).toEqual([
       ["x", "NONE"],
       ["y", "LEADER_NOT_AVAILABLE"],
     ]);
@@ -209,29 +215,33 @@ describe("Metadata with unavailable brokers", () => {
   ]);
 
   test("reports a leaderless partition and omits the fenced broker", async () => {
-    const { answer } = await ask(9, { topics: named("b") }, { image: fenced });
-    expect(answer.brokers.map(({ nodeId }) => nodeId)).toEqual([1]);
-    expect(answer.topics[0]!.partitions).toMatchObject([
+    const { answer: response } = await send(9, { topics: named("b") }, { image: fenced });
+    expect(response.brokers.map(({ nodeId }) => nodeId)).toEqual([1]);
+    expect(response.topics[0]!.partitions).toMatchObject([
       { errorCode: 0, leaderId: 1, offlineReplicas: [2] },
       { leaderId: -1, leaderEpoch: 1, offlineReplicas: [2] },
     ]);
-    expect(errorName(answer.topics[0]!.partitions[1]!.errorCode)).toBe("LEADER_NOT_AVAILABLE");
+    expect(errorName(response.topics[0]!.partitions[1]!.errorCode)).toBe("LEADER_NOT_AVAILABLE");
   });
 
   test("still lists a recently fenced broker, but not as a leader", async () => {
     const options = { image: fenced, latelyFenced: [2] };
-    const { answer } = await ask(9, { topics: named("b") }, options);
-    expect(answer.brokers.map(({ nodeId }) => nodeId)).toEqual([1, 2]);
-    expect(answer.topics[0]!.partitions).toMatchObject([{ leaderId: 1 }, { leaderId: -1 }]);
+    const { answer: response } = await send(9, { topics: named("b") }, options);
+    expect(response.brokers.map(({ nodeId }) => nodeId)).toEqual([1, 2]);
+    expect(response.topics[0]!.partitions).toMatchObject([{ leaderId: 1 }, { leaderId: -1 }]);
   });
 
   test.each([
     [5, "LEADER_NOT_AVAILABLE"],
     [6, "LISTENER_NOT_FOUND"],
   ])("v%i reports a leader without the client's listener as %s", async (version, error) => {
-    const { answer } = await ask(version, { topics: named("a") }, { listenerName: "OTHER" });
-    expect(answer.brokers).toEqual([]);
-    expect(errorName(answer.topics[0]!.partitions[0]!.errorCode)).toBe(error);
+    const { answer: response } = await send(
+      version,
+      { topics: named("a") },
+      { listenerName: "OTHER" },
+    );
+    expect(response.brokers).toEqual([]);
+    expect(errorName(response.topics[0]!.partitions[0]!.errorCode)).toBe(error);
   });
 });
 
@@ -239,21 +249,26 @@ describe("Metadata authorized operations", () => {
   test.each([8, 9, 10])(
     "v%i returns them on request, like Kafka without an authorizer",
     async (v) => {
-      const asked = await ask(v, {
+      const requested = await send(v, {
         topics: named("a"),
         includeClusterAuthorizedOperations: true,
         includeTopicAuthorizedOperations: true,
       });
-      expect(asked.answer.clusterAuthorizedOperations).toBe(8096);
-      expect(asked.answer.topics[0]!.topicAuthorizedOperations).toBe(3576);
-      const plain = await ask(v, { topics: named("a") });
-      expect(plain.answer.clusterAuthorizedOperations).toBe(NOT_ASKED);
-      expect(plain.answer.topics[0]!.topicAuthorizedOperations).toBe(NOT_ASKED);
+      expect(requested.answer.clusterAuthorizedOperations).toBe(8096);
+      expect(requested.answer.topics[0]!.topicAuthorizedOperations).toBe(3576);
+      const plain = await send(v, { topics: named("a") });
+      expect(plain.answer.clusterAuthorizedOperations).toBe(OMITTED);
+      expect(plain.answer.topics[0]!.topicAuthorizedOperations).toBe(OMITTED);
     },
   );
 
   test("v13 returns them only for topics", async () => {
-    const { answer } = await ask(13, { topics: null, includeTopicAuthorizedOperations: true });
-    expect(answer.topics.map((each) => each.topicAuthorizedOperations)).toEqual([3576, 3576, 3576]);
+    const { answer: response } = await send(13, {
+      topics: null,
+      includeTopicAuthorizedOperations: true,
+    });
+    expect(response.topics.map((each) => each.topicAuthorizedOperations)).toEqual([
+      3576, 3576, 3576,
+    ]);
   });
 });

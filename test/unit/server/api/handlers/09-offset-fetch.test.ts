@@ -54,13 +54,13 @@ async function openHandler() {
   return { world, handler, call };
 }
 
-const ASKED = [{ name: "topic", topicId: TOPIC_ID }];
+const REQUESTED_TOPICS = [{ name: "topic", topicId: TOPIC_ID }];
 
 test("returns committed offsets in versions 1 to 10, and -1 without an error if there is none", async () => {
   const { handler, call } = await openHandler();
   expect(versionsOf(handler)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
   for (const version of versionsOf(handler)) {
-    const [group] = await call(version, { groupId: "group", topics: ASKED });
+    const [group] = await call(version, { groupId: "group", topics: REQUESTED_TOPICS });
     expect(group).toMatchObject({
       errorCode: 0,
       topics: [
@@ -106,7 +106,7 @@ test("does not return offsets committed for a deleted topic of the same name", a
   const partition = { topic: "topic", partitionIndex: 0, leaderEpoch: -1, metadata: "" };
   await world.commit(0, { offsets: [{ ...partition, topicId: OTHER_ID, offset: 1_000 }] });
   for (const version of versionsOf(handler)) {
-    const [group] = await call(version, { groupId: "group", topics: ASKED });
+    const [group] = await call(version, { groupId: "group", topics: REQUESTED_TOPICS });
     expect(group!.topics[0]!.partitions[0]).toMatchObject({ committedOffset: -1, errorCode: 0 });
   }
 });
@@ -115,8 +115,8 @@ test("returns several groups in request order", async () => {
   const { call } = await openHandler();
   const groups = await call(
     8,
-    { groupId: "nobody", topics: ASKED },
-    { groupId: "group", topics: ASKED },
+    { groupId: "nobody", topics: REQUESTED_TOPICS },
+    { groupId: "group", topics: REQUESTED_TOPICS },
   );
   expect(groups).toMatchObject([{ groupId: "nobody" }, { groupId: "group" }]);
   expect(groups.map(({ topics }) => topics[0]!.partitions[0]!.committedOffset)).toEqual([-1, 42]);
@@ -126,7 +126,7 @@ test("fails only the partitions of an unknown topic id", async () => {
   const { call } = await openHandler();
   const [group] = await call(10, {
     groupId: "group",
-    topics: [{ name: "", topicId: OTHER_ID }, ...ASKED],
+    topics: [{ name: "", topicId: OTHER_ID }, ...REQUESTED_TOPICS],
   });
   expect(group).toMatchObject({
     errorCode: 0,
@@ -148,7 +148,7 @@ test("returns NOT_COORDINATOR for the group, or for each partition in v1", async
   world.coordinator.onResignation(0);
   const code = errorCode("NOT_COORDINATOR");
   for (const version of versionsOf(handler)) {
-    const [group] = await call(version, { groupId: "group", topics: ASKED });
+    const [group] = await call(version, { groupId: "group", topics: REQUESTED_TOPICS });
     if (version === 1) {
       expect(group!.topics[0]!.partitions.map((partition) => partition.errorCode)).toEqual([
         code,

@@ -72,18 +72,18 @@ test("looks up several keys in one request", async () => {
 
 test("returns a retriable error if there is no leader or the topic cannot be created", async () => {
   const noLeader = openHandler({ leaderEndpoint: () => null });
-  const refused = openHandler({
+  const rejected = openHandler({
     ensureInternalTopic: () =>
       Promise.reject(new KafkaError("INVALID_REPLICATION_FACTOR", "3 replicas, 1 broker")),
   });
-  for (const { call } of [noLeader, refused]) {
+  for (const { call } of [noLeader, rejected]) {
     for (const version of [0, 3, 4, 6]) {
       const [found] = await call(version, 0, "group");
       expect(errorName(found!.errorCode)).toBe("COORDINATOR_NOT_AVAILABLE");
       expect(found!.nodeId).toBe(-1);
     }
   }
-  const [found] = await refused.call(4, 0, "group");
+  const [found] = await rejected.call(4, 0, "group");
   expect(found!.errorMessage).toBe("3 replicas, 1 broker");
 });
 

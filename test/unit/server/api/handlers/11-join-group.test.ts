@@ -96,15 +96,15 @@ test("error responses can be encoded in every version", async () => {
     expect(unknown).toMatchObject({ memberId: "stranger", generationId: -1, members: [] });
     expect(unknown.protocolName).toBe(version >= 7 ? null : "");
   }
-  const stranger = { groupId: "group", memberId: "stranger", generationId: 1 };
+  const unknownMember = { groupId: "group", memberId: "stranger", generationId: 1 };
   for (const version of versionsOf(sync)) {
     const response = await settle(
-      callBytes(sync, version, { ...stranger, ...NAMED, assignments: [] }),
+      callBytes(sync, version, { ...unknownMember, ...NAMED, assignments: [] }),
     );
     expect(errorName(response.errorCode)).toBe("UNKNOWN_MEMBER_ID");
   }
   for (const version of versionsOf(heartbeat)) {
-    const response = await settle(callBytes(heartbeat, version, stranger));
+    const response = await settle(callBytes(heartbeat, version, unknownMember));
     expect(errorName(response.errorCode)).toBe("UNKNOWN_MEMBER_ID");
   }
   for (const version of versionsOf(leave)) {
@@ -141,8 +141,8 @@ test("SyncGroup requires the protocol type and name from v5", async () => {
   const { memberId, generationId } = await joinAs(3, "group", "");
   const member = { groupId: "group", memberId, generationId, assignments: [] };
   for (const half of [{ protocolType: "consumer" }, { protocolName: "range" }, {}]) {
-    const answer = await settle(callBytes(sync, 5, { ...member, ...half }));
-    expect(errorName(answer.errorCode)).toBe("INCONSISTENT_GROUP_PROTOCOL");
+    const response = await settle(callBytes(sync, 5, { ...member, ...half }));
+    expect(errorName(response.errorCode)).toBe("INCONSISTENT_GROUP_PROTOCOL");
   }
   expect((await settle(callBytes(sync, 4, member))).errorCode).toBe(0);
 });

@@ -4,7 +4,7 @@ import { describeGroupsHandler } from "../../../../../src/server/api/handlers/15
 import { GroupWorld } from "../../coordinator/support/group-world.ts";
 import { callBytes, versionsOf } from "../../coordinator/support/handler-calls.ts";
 
-const NOT_ASKED = -(2 ** 31);
+const OMITTED = -(2 ** 31);
 
 test("describes a group in every version, and reports an unknown group as Dead", async () => {
   const world = await GroupWorld.open();
@@ -24,7 +24,7 @@ test("describes a group in every version, and reports an unknown group as Dead",
       protocolType: "consumer",
       protocolData: "range",
       members: [{ memberId: leader!.memberId, memberAssignment: Buffer.from("for 0") }],
-      authorizedOperations: NOT_ASKED,
+      authorizedOperations: OMITTED,
     });
     expect(groups[1]).toMatchObject({
       errorCode: version < 6 ? 0 : errorCode("GROUP_ID_NOT_FOUND"),
@@ -45,13 +45,13 @@ test("returns authorized operations on request, for existing groups only", async
   const { groups } = await callBytes(handler, 6, request);
   // READ 3, DELETE 6, DESCRIBE 8, DESCRIBE_CONFIGS 10, ALTER_CONFIGS 11.
   const all = 2 ** 3 + 2 ** 6 + 2 ** 8 + 2 ** 10 + 2 ** 11;
-  expect(groups.map((group) => group.authorizedOperations)).toEqual([all, NOT_ASKED]);
+  expect(groups.map((group) => group.authorizedOperations)).toEqual([all, OMITTED]);
 });
 
 test("returns NOT_COORDINATOR after resigning and before __consumer_offsets exists", async () => {
   const world = await GroupWorld.open();
   const handler = describeGroupsHandler({ coordinator: world.coordinator });
-  const ask = async () => {
+  const send = async () => {
     const { groups } = await callBytes(handler, 5, {
       groups: ["group"],
       includeAuthorizedOperations: false,
@@ -59,7 +59,7 @@ test("returns NOT_COORDINATOR after resigning and before __consumer_offsets exis
     return groups[0]!.errorCode;
   };
   world.coordinator.onResignation(0);
-  expect(await ask()).toBe(errorCode("NOT_COORDINATOR"));
+  expect(await send()).toBe(errorCode("NOT_COORDINATOR"));
   world.partitionCount = null;
-  expect(await ask()).toBe(errorCode("NOT_COORDINATOR"));
+  expect(await send()).toBe(errorCode("NOT_COORDINATOR"));
 });

@@ -14,8 +14,8 @@ test("lists groups in every version, with states from v4 and types from v5", asy
   const handler = listGroupsHandler({ coordinator: world.coordinator });
   expect(versionsOf(handler)).toEqual([0, 1, 2, 3, 4, 5]);
   for (const version of versionsOf(handler)) {
-    const answer = await callBytes(handler, version, ALL);
-    expect(answer).toMatchObject({
+    const response = await callBytes(handler, version, ALL);
+    expect(response).toMatchObject({
       errorCode: 0,
       groups: [
         { groupId: "group", protocolType: "consumer", groupState: version < 4 ? "" : "Stable" },

@@ -12,31 +12,31 @@ import { call, FakeContext } from "./support.ts";
 async function create(version: number, request: Partial<CreateTopicsRequest>) {
   const metadata = dryRunController(clusterOf(1));
   const handler = createTopicsHandler({ metadata });
-  const answer = await call(handler, new FakeContext(version), { topics: [], ...request });
-  return { answer: answer as CreateTopicsResponse, asked: metadata.requests };
+  const response = await call(handler, new FakeContext(version), { topics: [], ...request });
+  return { answer: response as CreateTopicsResponse, asked: metadata.requests };
 }
 
 test.each([2, 3, 4, 5, 6, 7])("v%i returns a result for every topic", async (version) => {
   const wanted = topic("x", { numPartitions: 3, replicationFactor: 1 });
-  const { answer, asked } = await create(version, {
+  const { answer: response, asked } = await create(version, {
     topics: [wanted, topic("a b")],
     timeoutMs: 1234,
     validateOnly: true,
   });
   expect(asked).toMatchObject([{ request: { validateOnly: true }, timeoutMs: 1234 }]);
-  const [made, refused] = answer.topics;
-  expect(made).toMatchObject({
+  const [created, rejected] = response.topics;
+  expect(created).toMatchObject({
     name: "x",
     errorCode: 0,
     errorMessage: null,
     numPartitions: version >= 5 ? 3 : -1,
     replicationFactor: version >= 5 ? 1 : -1,
   });
-  expect(made!.configs ?? []).toHaveLength(version >= 5 ? 33 : 0);
-  expect(refused).toMatchObject({ name: "a b", errorCode: 17, numPartitions: -1 });
+  expect(created!.configs ?? []).toHaveLength(version >= 5 ? 33 : 0);
+  expect(rejected).toMatchObject({ name: "a b", errorCode: 17, numPartitions: -1 });
 });
 
 test.each([6, 7])("v%i includes the topic id only from v7", async (version) => {
-  const { answer } = await create(version, { topics: [topic("x")] });
-  expect(answer.topics[0]!.topicId === ZERO_UUID).toBe(version < 7);
+  const { answer: response } = await create(version, { topics: [topic("x")] });
+  expect(response.topics[0]!.topicId === ZERO_UUID).toBe(version < 7);
 });

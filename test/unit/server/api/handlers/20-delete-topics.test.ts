@@ -22,12 +22,12 @@ async function remove(
     metadata: dryRunController(IMAGE),
     isDeletionEnabled,
   });
-  const answer = await call(handler, new FakeContext(version), {
+  const response = await call(handler, new FakeContext(version), {
     topics: [],
     timeoutMs: 1000,
     ...request,
   });
-  return (answer as DeleteTopicsResponse).responses.map(({ name, topicId, errorCode }) => ({
+  return (response as DeleteTopicsResponse).responses.map(({ name, topicId, errorCode }) => ({
     name,
     topicId,
     error: errorName(errorCode),
@@ -54,7 +54,7 @@ describe("DeleteTopics", () => {
     [3, "TOPIC_DELETION_DISABLED"],
     [5, "TOPIC_DELETION_DISABLED"],
   ])("v%i returns %s for every topic if delete.topic.enable=false", async (version, error) => {
-    const answers = await remove(version, { topicNames: ["x", "nope"] }, false);
-    expect(answers.map((answer) => answer.error)).toEqual([error, error]);
+    const responses = await remove(version, { topicNames: ["x", "nope"] }, false);
+    expect(responses.map((response) => response.error)).toEqual([error, error]);
   });
 });

@@ -7,14 +7,14 @@ import { settle } from "../../../../support/manual-clock.ts";
 import { batch, LOG_CONFIG, Node, stateOf } from "../../../replica/support.ts";
 import { call, FakeContext } from "./support.ts";
 
-type Answer = [error: string, lowWatermark: number];
+type Result = [error: string, lowWatermark: number];
 
 /** Deletes the records below `offsets[i]` in partition i of one topic. */
 async function remove(
   node: Node,
   offsets: readonly number[],
   { topic = "t", version = 2 } = {},
-): Promise<Answer[]> {
+): Promise<Result[]> {
   const response = await call(deleteRecordsHandler(node), new FakeContext(version), {
     topics: [
       {
@@ -65,16 +65,16 @@ describe("DeleteRecords", () => {
 
   test("hides the records immediately, but responds only after the checkpoint", async () => {
     const node = await lead();
-    let note: () => void = () => undefined;
+    let finishCheckpoint: () => void = () => undefined;
     node.logs.checkpointGate = new Promise((resolve) => {
-      note = resolve;
+      finishCheckpoint = resolve;
     });
-    const answer = remove(node, [5]);
+    const response = remove(node, [5]);
     await settle();
     expect(node.log().logStartOffset).toBe(5);
-    expect(await stateOf(answer)).toBe("pending");
-    note();
-    expect(await answer).toEqual([["NONE", 5]]);
+    expect(await stateOf(response)).toBe("pending");
+    finishCheckpoint();
+    expect(await response).toEqual([["NONE", 5]]);
     expect(node.logs.checkpointedStarts).toEqual([5]);
   });
 
@@ -96,39 +96,39 @@ describe("DeleteRecords", () => {
 
     test("waits until every live replica has deleted the records", async () => {
       const { node, session, watcher } = await leadTwo();
-      const answer = remove(node, [5]);
+      const response = remove(node, [5]);
       await settle();
       expect(watcher.onUpdate).toHaveBeenCalled();
       session.reportProgress(10, 10, 4);
-      expect(await stateOf(answer)).toBe("pending");
+      expect(await stateOf(response)).toBe("pending");
       session.reportProgress(10, 10, 5);
-      expect(await answer).toEqual([["NONE", 5]]);
+      expect(await response).toEqual([["NONE", 5]]);
     });
 
     test("stops waiting for a replica that goes offline", async () => {
       const { node, active } = await leadTwo();
-      const answer = remove(node, [5]);
-      expect(await stateOf(answer)).toBe("pending");
+      const response = remove(node, [5]);
+      expect(await stateOf(response)).toBe("pending");
       active.delete(2);
       node.replicas.onBrokersChanged();
-      expect(await answer).toEqual([["NONE", 5]]);
+      expect(await response).toEqual([["NONE", 5]]);
     });
 
     test("times out", async () => {
       const { node } = await leadTwo();
-      const answer = remove(node, [5]);
+      const response = remove(node, [5]);
       await settle();
       node.clock.advanceSync(30_100);
-      expect(await answer).toEqual([["REQUEST_TIMED_OUT", 0]]);
+      expect(await response).toEqual([["REQUEST_TIMED_OUT", 0]]);
       expect(node.log().logStartOffset).toBe(5);
     });
 
     test("fails if leadership is lost while waiting", async () => {
       const { node, partition } = await leadTwo();
-      const answer = remove(node, [5]);
+      const response = remove(node, [5]);
       await settle();
       partition.resign();
-      expect(await answer).toEqual([["NOT_LEADER_OR_FOLLOWER", -1]]);
+      expect(await response).toEqual([["NOT_LEADER_OR_FOLLOWER", -1]]);
     });
   });
 

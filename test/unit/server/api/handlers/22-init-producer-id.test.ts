@@ -15,12 +15,12 @@ function handlerOver(allocate: () => Promise<{ firstProducerId: number; count: n
     logger: SILENT_LOGGER,
   });
   return async (version: number, request: Partial<InitProducerIdRequest> = {}) => {
-    const answer = await call(handler, new FakeContext(version), {
+    const response = await call(handler, new FakeContext(version), {
       transactionalId: null,
       transactionTimeoutMs: 60_000,
       ...request,
     });
-    const { errorCode, producerId, producerEpoch } = answer as InitProducerIdResponse;
+    const { errorCode, producerId, producerEpoch } = response as InitProducerIdResponse;
     return { error: errorName(errorCode), producerId, producerEpoch };
   };
 }
@@ -45,8 +45,8 @@ describe("InitProducerId", () => {
 
   test("gives concurrent requests unique ids across blocks", async () => {
     const { init, blockCount } = blocks();
-    const answers = await Promise.all(Array.from({ length: 7 }, () => init(5)));
-    expect(answers.map(({ producerId }) => producerId)).toEqual([
+    const responses = await Promise.all(Array.from({ length: 7 }, () => init(5)));
+    expect(responses.map(({ producerId }) => producerId)).toEqual([
       100, 101, 102, 200, 201, 202, 300,
     ]);
     expect(blockCount()).toBe(3);
@@ -96,8 +96,8 @@ describe("InitProducerId", () => {
         ? Promise.resolve({ firstProducerId: 5, count: 1 })
         : Promise.reject(new KafkaError("KAFKA_STORAGE_ERROR")),
     );
-    const refused = await init(5);
-    expect(refused).toMatchObject({ error: "COORDINATOR_LOAD_IN_PROGRESS", producerId: -1 });
+    const rejected = await init(5);
+    expect(rejected).toMatchObject({ error: "COORDINATOR_LOAD_IN_PROGRESS", producerId: -1 });
     expect(new KafkaError("COORDINATOR_LOAD_IN_PROGRESS").retriable).toBe(true);
     isAvailable = true;
     expect(await init(5)).toEqual({ error: "NONE", producerId: 5, producerEpoch: 0 });

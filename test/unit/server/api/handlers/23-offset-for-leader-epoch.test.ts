@@ -5,13 +5,13 @@ import { offsetForLeaderEpochHandler } from "../../../../../src/server/api/handl
 import { batch, Node } from "../../../replica/support.ts";
 import { call, FakeContext } from "./support.ts";
 
-type Answer = [error: string, leaderEpoch: number, endOffset: number];
+type Result = [error: string, leaderEpoch: number, endOffset: number];
 
-async function ask(
+async function send(
   node: Node,
   leaderEpoch: number,
   { version = 4, topic = "t", partition = 0, currentLeaderEpoch = -1 } = {},
-): Promise<Answer> {
+): Promise<Result> {
   const handler = offsetForLeaderEpochHandler(node);
   const response = await call(handler, new FakeContext(version), {
     topics: [{ topic, partitions: [{ partition, currentLeaderEpoch, leaderEpoch }] }],
@@ -40,7 +40,7 @@ async function lead(): Promise<Node> {
 
 describe("OffsetForLeaderEpoch", () => {
   test.each([2, 3, 4])("v%i returns the end offset of an epoch", async (version) => {
-    expect(await ask(await lead(), 3, { version })).toEqual(["NONE", 3, 5]);
+    expect(await send(await lead(), 3, { version })).toEqual(["NONE", 3, 5]);
   });
 
   test.each<[number, string, number, number]>([
@@ -51,14 +51,14 @@ describe("OffsetForLeaderEpoch", () => {
     [9, "a future epoch is undefined", -1, -1],
     [-1, "epoch -1 is undefined", -1, -1],
   ])("epoch %i: %s", async (epoch, _what, leaderEpoch, endOffset) => {
-    expect(await ask(await lead(), epoch)).toEqual(["NONE", leaderEpoch, endOffset]);
+    expect(await send(await lead(), epoch)).toEqual(["NONE", leaderEpoch, endOffset]);
   });
 
   test("returns offset 0 for the current and earlier epochs of an empty log", async () => {
     const node = new Node();
     await node.lead({ leaderEpoch: 3 });
-    expect(await ask(node, 2)).toEqual(["NONE", 2, 0]);
-    expect(await ask(node, 3)).toEqual(["NONE", 3, 0]);
+    expect(await send(node, 2)).toEqual(["NONE", 2, 0]);
+    expect(await send(node, 3)).toEqual(["NONE", 3, 0]);
   });
 
   test.each<[number, string]>([
@@ -66,15 +66,15 @@ describe("OffsetForLeaderEpoch", () => {
     [9, "UNKNOWN_LEADER_EPOCH"],
     [8, "NONE"],
   ])("current leader epoch %i returns %s (KIP-320)", async (current, error) => {
-    const [answered] = await ask(await lead(), 3, { currentLeaderEpoch: current });
-    expect(answered).toBe(error);
+    const [actual] = await send(await lead(), 3, { currentLeaderEpoch: current });
+    expect(actual).toBe(error);
   });
 
   test("returns an error for an unknown or failed partition", async () => {
     const node = await lead();
-    expect(await ask(node, 3, { topic: "nope" })).toEqual(["UNKNOWN_TOPIC_OR_PARTITION", -1, -1]);
-    expect(await ask(node, 3, { partition: 1 })).toEqual(["UNKNOWN_TOPIC_OR_PARTITION", -1, -1]);
+    expect(await send(node, 3, { topic: "nope" })).toEqual(["UNKNOWN_TOPIC_OR_PARTITION", -1, -1]);
+    expect(await send(node, 3, { partition: 1 })).toEqual(["UNKNOWN_TOPIC_OR_PARTITION", -1, -1]);
     node.log().fail();
-    expect(await ask(node, 3)).toEqual(["KAFKA_STORAGE_ERROR", -1, -1]);
+    expect(await send(node, 3)).toEqual(["KAFKA_STORAGE_ERROR", -1, -1]);
   });
 });

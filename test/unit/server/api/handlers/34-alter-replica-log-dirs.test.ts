@@ -8,7 +8,7 @@ import { call, FakeContext } from "./support.ts";
 test.each([1, 2])(
   "AlterReplicaLogDirs v%i moves each partition to the requested directory",
   async (version) => {
-    const asked: string[] = [];
+    const requestedMoves: string[] = [];
     const handler = alterReplicaLogDirsHandler({
       logs: {
         directories: ["/a", "relative/b"].map((path) => ({
@@ -19,12 +19,12 @@ test.each([1, 2])(
       },
       moves: {
         alter: (topic, partitionIndex, path) => {
-          asked.push(`${topic}-${partitionIndex} ${path}`);
+          requestedMoves.push(`${topic}-${partitionIndex} ${path}`);
           return Promise.resolve(partitionIndex === 1 ? "REPLICA_NOT_AVAILABLE" : null);
         },
       },
     });
-    const answer = await call(handler, new FakeContext(version), {
+    const response = await call(handler, new FakeContext(version), {
       dirs: [
         {
           path: "/a",
@@ -38,12 +38,12 @@ test.each([1, 2])(
         { path: "relative/b", topics: [{ name: "x", partitions: [3] }] },
       ],
     });
-    if (typeof answer === "symbol") throw new Error("expected a response");
-    expect(asked).toEqual(["x-0 /a", "x-1 /a", "y-0 /a", "x-2 relative/b"]);
-    const told = answer.results.flatMap(({ topicName, partitions }) =>
+    if (typeof response === "symbol") throw new Error("expected a response");
+    expect(requestedMoves).toEqual(["x-0 /a", "x-1 /a", "y-0 /a", "x-2 relative/b"]);
+    const reported = response.results.flatMap(({ topicName, partitions }) =>
       partitions.map((each) => [`${topicName}-${each.partitionIndex}`, errorName(each.errorCode)]),
     );
-    expect(told).toEqual([
+    expect(reported).toEqual([
       ["x-0", "NONE"],
       ["x-1", "REPLICA_NOT_AVAILABLE"],
       ["x-2", "NONE"],

@@ -18,7 +18,7 @@ const LOGS: Readonly<Record<string, readonly StoredLog[]>> = {
   "/c": [stored("z", 0, 1)],
 };
 
-async function ask(topics: DescribeLogDirsRequest["topics"], version = 5) {
+async function send(topics: DescribeLogDirsRequest["topics"], version = 5) {
   const handler = describeLogDirsHandler({
     logs: {
       directories: [
@@ -45,7 +45,7 @@ describe("DescribeLogDirs", () => {
   test.each([1, 2, 3, 4, 5])(
     "v%i lists the replicas in each directory with their sizes",
     async (version) => {
-      const { results } = await ask(null, version);
+      const { results } = await send(null, version);
       expect(results[0]).toMatchObject({
         errorCode: 0,
         logDir: "/a",
@@ -70,7 +70,7 @@ describe("DescribeLogDirs", () => {
   );
 
   test("reports a storage error for a directory that is offline or fails statfs", async () => {
-    const { results } = await ask(null);
+    const { results } = await send(null);
     expect(results.map(({ logDir, errorCode }) => [logDir, errorCode])).toEqual([
       ["/a", 0],
       ["/b", 0],
@@ -81,16 +81,16 @@ describe("DescribeLogDirs", () => {
   });
 
   test("lists only the requested partitions", async () => {
-    const { results } = await ask([
+    const { results } = await send([
       { topic: "x", partitions: [1, 2] },
       { topic: "nope", partitions: [0] },
       { topic: "x", partitions: [7] },
     ]);
-    const told = results.flatMap(({ logDir, topics }) =>
+    const reported = results.flatMap(({ logDir, topics }) =>
       topics.flatMap(({ name, partitions }) =>
         partitions.map(({ partitionIndex }) => `${logDir}/${name}-${partitionIndex}`),
       ),
     );
-    expect(told).toEqual(["/a/x-2", "/b/x-1"]);
+    expect(reported).toEqual(["/a/x-2", "/b/x-1"]);
   });
 });

@@ -12,9 +12,9 @@ test("deletes empty groups in every version, with an error code per group", asyn
   for (const version of versionsOf(handler)) {
     await world.commit(1);
     const groupsNames = ["group", "busy", "nobody", "group"];
-    const answer = callBytes(handler, version, { groupsNames });
+    const response = callBytes(handler, version, { groupsNames });
     await world.clock.runUntilIdle();
-    const { results } = await answer;
+    const { results } = await response;
     expect(results.map((result) => [result.groupId, result.errorCode])).toEqual([
       ["group", 0],
       ["busy", errorCode("NON_EMPTY_GROUP")],

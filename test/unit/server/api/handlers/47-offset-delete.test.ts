@@ -21,9 +21,9 @@ async function openHandler() {
   const call = async (groupId: string, ...names: string[]) => {
     const partitions = [1, 0, 7, -1].map((partitionIndex) => ({ partitionIndex }));
     const topics = names.map((name) => ({ name, partitions }));
-    const answer = callBytes(handler, 0, { groupId, topics });
+    const pending = callBytes(handler, 0, { groupId, topics });
     await world.clock.runUntilIdle();
-    const response = await answer;
+    const response = await pending;
     return {
       error: errorName(response.errorCode),
       topics: response.topics.map(({ name, partitions: all }) =>

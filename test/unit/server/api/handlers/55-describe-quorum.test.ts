@@ -44,7 +44,7 @@ const CONTROLLER = {
   }),
 };
 
-async function ask(topics: DescribeQuorumRequest["topics"], version = 2) {
+async function send(topics: DescribeQuorumRequest["topics"], version = 2) {
   const handler = describeQuorumHandler({ metadata: dryRunController(clusterOf(1), CONTROLLER) });
   return (await call(handler, new FakeContext(version), { topics })) as DescribeQuorumResponse;
 }
@@ -57,7 +57,7 @@ const of = (topicName: string, ...indexes: number[]) => ({
 test.each([0, 1, 2])(
   "v%i returns each replica's log end offset and timestamps",
   async (version) => {
-    const answer = await ask([of("__cluster_metadata", 0)], version);
+    const response = await send([of("__cluster_metadata", 0)], version);
     const replica = (
       replicaId: number,
       directoryId: Uuid,
@@ -72,8 +72,8 @@ test.each([0, 1, 2])(
         lastCaughtUpTimestamp: version >= 1 ? caughtUp : -1,
       };
     };
-    expect(answer.errorCode).toBe(0);
-    expect(answer.topics).toEqual([
+    expect(response.errorCode).toBe(0);
+    expect(response.topics).toEqual([
       {
         topicName: "__cluster_metadata",
         partitions: [
@@ -90,7 +90,7 @@ test.each([0, 1, 2])(
         ],
       },
     ]);
-    expect(answer.nodes).toEqual(
+    expect(response.nodes).toEqual(
       version >= 2
         ? [1, 2, 3].map((nodeId) => ({ nodeId, listeners: endpoints(9090 + nodeId) }))
         : [],
@@ -110,16 +110,16 @@ test.each([
   ],
 ])(
   "rejects %j, because only the metadata partition alone can be described",
-  async (topics, refused) => {
-    const answer = await ask(topics);
-    const told = answer.topics.flatMap(({ topicName, partitions }) =>
+  async (topics, rejected) => {
+    const response = await send(topics);
+    const reported = response.topics.flatMap(({ topicName, partitions }) =>
       partitions.map(({ partitionIndex, errorCode, errorMessage }) => {
         expect(errorName(errorCode)).toBe("UNKNOWN_TOPIC_OR_PARTITION");
         expect(errorMessage).not.toBe("");
         return [topicName, partitionIndex];
       }),
     );
-    expect(told).toEqual(refused);
+    expect(reported).toEqual(rejected);
   },
 );
 
@@ -130,6 +130,10 @@ test("returns a top-level error if there is no active controller", async () => {
       Promise.resolve(DESCRIBE_QUORUM.errorResponse(request, null, error)),
   } as unknown as Parameters<typeof describeQuorumHandler>[0]["metadata"];
   const topics = [of("__cluster_metadata", 0)];
-  const answer = await call(describeQuorumHandler({ metadata }), new FakeContext(2), { topics });
-  expect(answer).toMatchObject({ errorCode: 41, errorMessage: "No active controller", topics: [] });
+  const response = await call(describeQuorumHandler({ metadata }), new FakeContext(2), { topics });
+  expect(response).toMatchObject({
+    errorCode: 41,
+    errorMessage: "No active controller",
+    topics: [],
+  });
 });

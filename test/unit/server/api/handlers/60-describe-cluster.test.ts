@@ -14,7 +14,7 @@ const IMAGE = runOperations(clusterOf(2, 1), (image) =>
   registerBroker(image, registration(3, { rack: "r" }), image.offset + 1),
 );
 
-async function ask(
+async function send(
   version: number,
   request: Partial<DescribeClusterRequest> = {},
   listenerName = "PLAINTEXT",
@@ -38,8 +38,8 @@ describe("DescribeCluster", () => {
   test.each([0, 1, 2])(
     "v%i lists the unfenced brokers with their addresses on the client's listener",
     async (version) => {
-      const answer = await ask(version, {}, "OUTSIDE");
-      expect(answer).toMatchObject({
+      const response = await send(version, {}, "OUTSIDE");
+      expect(response).toMatchObject({
         errorCode: 0,
         errorMessage: null,
         clusterId: "cluster",
@@ -54,13 +54,13 @@ describe("DescribeCluster", () => {
   );
 
   test("reports a reachable broker as the controller, preferring this one", async () => {
-    expect((await ask(2, {}, "PLAINTEXT", 2)).controllerId).toBe(2);
-    expect([1, 2]).toContain((await ask(2, {}, "PLAINTEXT", 3)).controllerId);
-    expect((await ask(2, {}, "ABSENT")).controllerId).toBe(-1);
+    expect((await send(2, {}, "PLAINTEXT", 2)).controllerId).toBe(2);
+    expect([1, 2]).toContain((await send(2, {}, "PLAINTEXT", 3)).controllerId);
+    expect((await send(2, {}, "ABSENT")).controllerId).toBe(-1);
   });
 
   test("includes fenced brokers on request (KIP-1073)", async () => {
-    const { brokers } = await ask(2, { includeFencedBrokers: true });
+    const { brokers } = await send(2, { includeFencedBrokers: true });
     expect(brokers.map(({ brokerId, isFenced, rack }) => [brokerId, isFenced, rack])).toEqual([
       [1, false, null],
       [2, false, null],
@@ -69,16 +69,16 @@ describe("DescribeCluster", () => {
   });
 
   test("returns authorized operations on request", async () => {
-    const answer = await ask(1, { includeClusterAuthorizedOperations: true });
-    expect(answer.clusterAuthorizedOperations).toBe(0b1_1111_1010_0000);
+    const response = await send(1, { includeClusterAuthorizedOperations: true });
+    expect(response.clusterAuthorizedOperations).toBe(0b1_1111_1010_0000);
   });
 
   test.each([
     [1, 2, "MISMATCHED_ENDPOINT_TYPE"],
     [2, 7, "UNSUPPORTED_ENDPOINT_TYPE"],
   ])("v%i rejects endpoint type %i with %s", async (version, endpointType, error) => {
-    const answer = await ask(version, { endpointType });
-    expect(errorName(answer.errorCode)).toBe(error);
-    expect(answer.brokers).toEqual([]);
+    const response = await send(version, { endpointType });
+    expect(errorName(response.errorCode)).toBe(error);
+    expect(response.brokers).toEqual([]);
   });
 });

@@ -21,7 +21,7 @@ const entry = (
   ...over,
 });
 
-async function ask(node: Node, topics: readonly { name: string; partitionIndexes: number[] }[]) {
+async function send(node: Node, topics: readonly { name: string; partitionIndexes: number[] }[]) {
   const handler = describeProducersHandler(node);
   const response = await call(handler, new FakeContext(0), { topics: [...topics] });
   if (typeof response === "symbol") throw new Error("expected a response");
@@ -37,8 +37,8 @@ test("describes each producer once, with its latest batch and open transaction",
     entry(7, 4),
     entry(9, 3, { epoch: 5, coordinatorEpoch: 6, currentTxnFirstOffset: 12 }),
   ];
-  const [answer] = await ask(node, [{ name: "t", partitionIndexes: [0] }]);
-  expect(answer).toEqual({
+  const [response] = await send(node, [{ name: "t", partitionIndexes: [0] }]);
+  expect(response).toEqual({
     partitionIndex: 0,
     errorCode: 0,
     errorMessage: null,
@@ -68,12 +68,12 @@ test("fails each partition independently", async () => {
   await node.lead();
   await node.lead({ partitionIndex: 1 });
   node.log("t", 1).fail();
-  const answers = await ask(node, [
+  const responses = await send(node, [
     { name: "t", partitionIndexes: [0, 1, 2] },
     { name: "a b", partitionIndexes: [0] },
     { name: "nope", partitionIndexes: [0] },
   ]);
-  expect(answers.map((answer) => errorName(answer.errorCode))).toEqual([
+  expect(responses.map((response) => errorName(response.errorCode))).toEqual([
     "NONE",
     "KAFKA_STORAGE_ERROR",
     "UNKNOWN_TOPIC_OR_PARTITION",

@@ -18,7 +18,7 @@ const IMAGE = withTopics(
   topic("c", { numPartitions: 2 }),
 );
 
-async function ask(
+async function send(
   request: Partial<DescribeTopicPartitionsRequest>,
   { image = IMAGE, maxPartitions = 2000 } = {},
 ) {
@@ -37,15 +37,15 @@ const shown = ({ topics, nextCursor }: DescribeTopicPartitionsResponse) => ({
 
 describe("DescribeTopicPartitions", () => {
   test("lists all topics sorted by name for an empty request", async () => {
-    const answer = await ask({});
-    expect(answer.topics.map(({ name, isInternal }) => [name, isInternal])).toEqual([
+    const response = await send({});
+    expect(response.topics.map(({ name, isInternal }) => [name, isInternal])).toEqual([
       ["__consumer_offsets", true],
       ["a", false],
       ["b", false],
       ["c", false],
     ]);
-    expect(answer.nextCursor).toBeNull();
-    expect(answer.topics[2]).toMatchObject({
+    expect(response.nextCursor).toBeNull();
+    expect(response.topics[2]).toMatchObject({
       topicId: IMAGE.topicsByName.get("b")!.topicId,
       topicAuthorizedOperations: 0b1101_1111_1000,
       partitions: [
@@ -68,16 +68,16 @@ describe("DescribeTopicPartitions", () => {
   });
 
   test("paginates without gaps for every page size", async () => {
-    const all = shown(await ask({})).partitions;
+    const all = shown(await send({})).partitions;
     for (let limit = 1; limit <= all.length + 1; limit += 1) {
       const seen: string[] = [];
       let cursor: DescribeTopicPartitionsRequest["cursor"] = null;
       for (;;) {
-        const answer = await ask({ responsePartitionLimit: limit, cursor });
-        const { partitions } = shown(answer);
+        const response = await send({ responsePartitionLimit: limit, cursor });
+        const { partitions } = shown(response);
         expect(partitions.length).toBeLessThanOrEqual(limit);
         seen.push(...partitions);
-        cursor = answer.nextCursor;
+        cursor = response.nextCursor;
         if (cursor === null) break;
       }
       expect(seen).toEqual(all);
@@ -86,32 +86,32 @@ describe("DescribeTopicPartitions", () => {
 
   test("sorts and deduplicates the requested topics", async () => {
     const request = { topics: named("c", "a", "c"), responsePartitionLimit: 4 };
-    expect(shown(await ask(request))).toEqual({
+    expect(shown(await send(request))).toEqual({
       partitions: ["a-0", "a-1", "a-2", "c-0"],
       next: "c-1",
     });
     const cursor = { topicName: "c", partitionIndex: 1 };
-    expect(shown(await ask({ ...request, cursor }))).toEqual({ partitions: ["c-1"], next: null });
+    expect(shown(await send({ ...request, cursor }))).toEqual({ partitions: ["c-1"], next: null });
   });
 
   test("applies the broker's partition limit, and always returns at least one partition", async () => {
-    expect(shown(await ask({}, { maxPartitions: 2 })).partitions).toHaveLength(2);
-    expect(shown(await ask({ responsePartitionLimit: 0 })).partitions).toHaveLength(1);
-    expect(shown(await ask({ responsePartitionLimit: -5 })).partitions).toHaveLength(1);
+    expect(shown(await send({}, { maxPartitions: 2 })).partitions).toHaveLength(2);
+    expect(shown(await send({ responsePartitionLimit: 0 })).partitions).toHaveLength(1);
+    expect(shown(await send({ responsePartitionLimit: -5 })).partitions).toHaveLength(1);
   });
 
   test("skips a cursor topic that has been deleted", async () => {
     const cursor = { topicName: "aa", partitionIndex: 3 };
-    expect(shown(await ask({ cursor, responsePartitionLimit: 2 }))).toEqual({
+    expect(shown(await send({ cursor, responsePartitionLimit: 2 }))).toEqual({
       partitions: ["b-0", "b-1"],
       next: "b-2",
     });
   });
 
   test("returns an error for each unknown or invalid topic", async () => {
-    const answer = await ask({ topics: named("nope", "a b", "a") });
+    const response = await send({ topics: named("nope", "a b", "a") });
     expect(
-      answer.topics.map(({ name, errorCode, topicId }) => [
+      response.topics.map(({ name, errorCode, topicId }) => [
         name,
         errorName(errorCode),
         topicId === ZERO_UUID,
@@ -127,8 +127,8 @@ describe("DescribeTopicPartitions", () => {
     { topics: named("a"), cursor: { topicName: "b", partitionIndex: 0 } },
     { topics: named("a"), cursor: { topicName: "a", partitionIndex: -1 } },
   ])("rejects the invalid cursor in %j", async (request) => {
-    const answer = await ask(request);
-    expect(answer.topics.map(({ name, errorCode }) => [name, errorName(errorCode)])).toEqual([
+    const response = await send(request);
+    expect(response.topics.map(({ name, errorCode }) => [name, errorName(errorCode)])).toEqual([
       ["a", "INVALID_REQUEST"],
     ]);
   });
@@ -146,8 +146,8 @@ describe("DescribeTopicPartitions", () => {
         directories: [uuid(), IMAGE.brokers.get(2)!.logDirs[0]!],
       }),
     ]);
-    const answer = await ask({ topics: named("b") }, { image });
-    expect(answer.topics[0]!.partitions[0]).toMatchObject({
+    const response = await send({ topics: named("b") }, { image });
+    expect(response.topics[0]!.partitions[0]).toMatchObject({
       errorCode: 0,
       leaderId: -1,
       isrNodes: [],

@@ -22,7 +22,7 @@ test.each([0, 1, 2, 3])(
     const metadata = stubController({ throttleTimeMs: 0, results });
     const handler = createPartitionsHandler({ metadata });
     const topics = [{ name: "x", count: 5, assignments: [{ brokerIds: [1] }] }];
-    const answer = await call(handler, new FakeContext(version), {
+    const response = await call(handler, new FakeContext(version), {
       topics,
       timeoutMs: 12,
       validateOnly: true,
@@ -30,7 +30,7 @@ test.each([0, 1, 2, 3])(
     expect(metadata.requests).toEqual([
       { request: { topics, validateOnly: true, timeoutMs: 12 }, timeoutMs: 12 },
     ]);
-    expect(answer).toMatchObject({ results });
+    expect(response).toMatchObject({ results });
   },
 );
 
@@ -40,17 +40,17 @@ test.each([0, 1])(
     const image = withTopics(clusterOf(1, 2), topic("x", { replicationFactor: 1 }));
     const [before] = image.topicsByName.get("x")!.partitions;
     const replicas = [...before!.replicas, before!.replicas.includes(1) ? 2 : 1];
-    const ask = async (partitions: { partitionIndex: number; replicas: number[] | null }[]) => {
+    const send = async (partitions: { partitionIndex: number; replicas: number[] | null }[]) => {
       const metadata = dryRunController(image);
       const request = { timeoutMs: 77, topics: [{ name: "x", partitions }] };
       const handler = alterPartitionReassignmentsHandler({ metadata });
-      const answer = await call(handler, new FakeContext(version), request);
+      const response = await call(handler, new FakeContext(version), request);
       expect(metadata.requests).toMatchObject([{ timeoutMs: 77, request }]);
-      return (answer as AlterPartitionReassignmentsResponse).responses[0]!.partitions;
+      return (response as AlterPartitionReassignmentsResponse).responses[0]!.partitions;
     };
-    expect(await ask([{ partitionIndex: 0, replicas }])).toMatchObject([{ errorCode: 0 }]);
-    const [refused] = await ask([{ partitionIndex: 0, replicas: null }]);
-    expect(errorName(refused!.errorCode)).toBe("NO_REASSIGNMENT_IN_PROGRESS");
+    expect(await send([{ partitionIndex: 0, replicas }])).toMatchObject([{ errorCode: 0 }]);
+    const [rejected] = await send([{ partitionIndex: 0, replicas: null }]);
+    expect(errorName(rejected!.errorCode)).toBe("NO_REASSIGNMENT_IN_PROGRESS");
     const metadata = dryRunController(image);
     const handler = listPartitionReassignmentsHandler({ metadata });
     const listed = await call(handler, new FakeContext(0), { timeoutMs: 78, topics: null });
@@ -64,21 +64,21 @@ test.each([
   [9, "BROKER_ID_NOT_REGISTERED"],
 ])("UnregisterBroker for broker %i returns %s", async (brokerId, error) => {
   const metadata = dryRunController(clusterOf(1, 2));
-  const answer = await call(unregisterBrokerHandler({ metadata }), new FakeContext(0), {
+  const response = await call(unregisterBrokerHandler({ metadata }), new FakeContext(0), {
     brokerId,
   });
-  expect(errorName((answer as UnregisterBrokerResponse).errorCode)).toBe(error);
+  expect(errorName((response as UnregisterBrokerResponse).errorCode)).toBe(error);
 });
 
 describe("ElectLeaders", () => {
-  async function ask(version: number, electionType: number) {
+  async function send(version: number, electionType: number) {
     const handler = electLeadersHandler({
       metadata: dryRunController(withTopics(clusterOf(1), topic("x", { numPartitions: 2 }))),
     });
     const topicPartitions = [{ topic: "x", partitions: [0, 1] }];
     const request = { topicPartitions, timeoutMs: 1, electionType };
-    const answer = await call(handler, new FakeContext(version), request);
-    return answer as ElectLeadersResponse;
+    const response = await call(handler, new FakeContext(version), request);
+    return response as ElectLeadersResponse;
   }
 
   test.each([
@@ -86,7 +86,7 @@ describe("ElectLeaders", () => {
     [1, 0],
     [2, 1],
   ])("v%i accepts election type %i", async (version, type) => {
-    const { errorCode, replicaElectionResults } = await ask(version, type);
+    const { errorCode, replicaElectionResults } = await send(version, type);
     expect(errorCode).toBe(0);
     const errors = replicaElectionResults[0]!.partitionResult.map((each) =>
       errorName(each.errorCode),
@@ -95,9 +95,9 @@ describe("ElectLeaders", () => {
   });
 
   test("rejects an unknown election type for every partition", async () => {
-    const answer = await ask(2, 9);
-    expect(errorName(answer.errorCode)).toBe("INVALID_REQUEST");
-    expect(answer.replicaElectionResults[0]!.partitionResult).toEqual([
+    const response = await send(2, 9);
+    expect(errorName(response.errorCode)).toBe("INVALID_REQUEST");
+    expect(response.replicaElectionResults[0]!.partitionResult).toEqual([
       { partitionId: 0, errorCode: 42, errorMessage: "Unknown election type 9" },
       { partitionId: 1, errorCode: 42, errorMessage: "Unknown election type 9" },
     ]);
@@ -105,7 +105,7 @@ describe("ElectLeaders", () => {
 });
 
 describe("UpdateFeatures", () => {
-  async function ask(
+  async function send(
     version: number,
     update: { readonly allowDowngrade?: boolean; readonly upgradeType?: number },
     error: ApiError | null = null,
@@ -117,10 +117,10 @@ describe("UpdateFeatures", () => {
       results: [],
     });
     const handler = updateFeaturesHandler({ metadata });
-    const answer = await call(handler, new FakeContext(version), {
+    const response = await call(handler, new FakeContext(version), {
       featureUpdates: [{ feature: "f", maxVersionLevel: 3, allowDowngrade: false, ...update }],
     });
-    return { asked: metadata.requests, answer: answer as UpdateFeaturesResponse };
+    return { asked: metadata.requests, answer: response as UpdateFeaturesResponse };
   }
 
   test.each([
@@ -130,7 +130,7 @@ describe("UpdateFeatures", () => {
     [2, { upgradeType: 3 }, 3],
     [2, { upgradeType: 0 }, 0],
   ])("v%i maps %j to upgrade type %i", async (version, update, upgradeType) => {
-    const { asked } = await ask(version, update);
+    const { asked } = await send(version, update);
     const featureUpdates = [{ feature: "f", maxVersionLevel: 3, upgradeType }];
     expect(asked).toMatchObject([{ request: { featureUpdates } }]);
   });
@@ -139,16 +139,20 @@ describe("UpdateFeatures", () => {
     [1, [{ feature: "f", errorCode: 0, errorMessage: null }]],
     [2, []],
   ])("v%i returns per-feature results only before v2", async (version, results) => {
-    const { answer } = await ask(version, {});
-    expect(answer).toMatchObject({ errorCode: 0, errorMessage: null, results });
+    const { answer: response } = await send(version, {});
+    expect(response).toMatchObject({ errorCode: 0, errorMessage: null, results });
   });
 
   test.each([0, 1, 2])("v%i fails the whole request if one feature fails", async (version) => {
-    const { answer } = await ask(version, {}, apiError("INVALID_UPDATE_VERSION", "because"));
-    expect(errorName(answer.errorCode)).toBe("INVALID_UPDATE_VERSION");
-    expect(answer.errorMessage).toBe(
+    const { answer: response } = await send(
+      version,
+      {},
+      apiError("INVALID_UPDATE_VERSION", "because"),
+    );
+    expect(errorName(response.errorCode)).toBe("INVALID_UPDATE_VERSION");
+    expect(response.errorMessage).toBe(
       "The update failed for all features since the following feature had an error: because",
     );
-    expect(answer.results).toEqual([]);
+    expect(response.results).toEqual([]);
   });
 });

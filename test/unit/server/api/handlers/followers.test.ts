@@ -14,7 +14,7 @@ import { call, FakeContext, NO_OFFLOAD } from "./support.ts";
 const EPOCH = 5;
 
 /** A node that follows t-0, with the test acting as its leader. */
-class Following {
+class FollowerNode {
   readonly clock = new ManualClock();
   readonly logs = new FakeLogStore();
   readonly followed: FollowedLog[] = [];
@@ -32,18 +32,18 @@ class Following {
   }
 
   /** Replicates `count` records and a high watermark from the leader. */
-  take(count: number, highWatermark: number): void {
+  replicate(count: number, highWatermark: number): void {
     const log = this.followed.at(-1)!;
     const records = Array.from({ length: count }, (_, index) => {
       const bytes = batch();
       stampBatch(bytes, 0, log.position.fetchOffset + index, EPOCH);
       return bytes;
     });
-    const marks = { slot: 0, session: 1, leaderEpoch: EPOCH, highWatermark, logStartOffset: 0 };
-    expect(log.appendFrame({ ...marks, records: Buffer.concat(records) })).toBe("appended");
+    const header = { slot: 0, session: 1, leaderEpoch: EPOCH, highWatermark, logStartOffset: 0 };
+    expect(log.appendFrame({ ...header, records: Buffer.concat(records) })).toBe("appended");
   }
 
-  async fetch(offset: number, options: Partial<Asked> = {}) {
+  async fetch(offset: number, options: Partial<FetchOptions> = {}) {
     const { version = 12, replicaId = -1, epoch = -1, isolationLevel = 0 } = options;
     const handler = fetchHandler(
       {
@@ -79,7 +79,7 @@ class Following {
   }
 }
 
-interface Asked {
+interface FetchOptions {
   readonly version: number;
   readonly replicaId: number;
   readonly epoch: number;
@@ -87,12 +87,12 @@ interface Asked {
 }
 
 describe("fetching from a follower (KIP-392)", () => {
-  let node: Following;
+  let node: FollowerNode;
 
   beforeEach(async () => {
-    node = new Following();
+    node = new FollowerNode();
     await node.follow();
-    node.take(5, 3);
+    node.replicate(5, 3);
   });
 
   test("returns only records below the high watermark that the leader has sent", async () => {
@@ -102,7 +102,7 @@ describe("fetching from a follower (KIP-392)", () => {
   test("completes a delayed fetch when the high watermark advances", async () => {
     const fetched = node.fetch(3);
     expect(await stateOf(fetched)).toBe("pending");
-    node.take(0, 4);
+    node.replicate(0, 4);
     expect(await fetched).toMatchObject({ error: "NONE", recordCount: 1, highWatermark: 4 });
   });
 
@@ -121,8 +121,8 @@ describe("fetching from a follower (KIP-392)", () => {
     ["an older leader epoch", 0, { epoch: EPOCH - 1 }, "FENCED_LEADER_EPOCH"],
     ["a newer leader epoch", 0, { epoch: EPOCH + 1 }, "UNKNOWN_LEADER_EPOCH"],
     ["a version without follower fetching", 0, { version: 10 }, "NOT_LEADER_OR_FOLLOWER"],
-  ])("returns an error for %s", async (_name, offset, asked, error) => {
-    expect(await node.fetch(offset, asked)).toMatchObject({ error, recordCount: 0 });
+  ])("returns an error for %s", async (_name, offset, options, error) => {
+    expect(await node.fetch(offset, options)).toMatchObject({ error, recordCount: 0 });
   });
 
   test("returns OFFSET_OUT_OF_RANGE below the log start offset", async () => {

@@ -21,8 +21,8 @@ const VOTER = {
 async function add(over: Partial<typeof VOTER> & { clusterId?: string | null }, version = 1) {
   const metadata = stubController(DONE);
   const handler = addRaftVoterHandler({ metadata, clusterId: "ours" });
-  const answer = await call(handler, new FakeContext(version), { ...VOTER, ...over });
-  return { ...(answer as AddRaftVoterResponse), asked: metadata.requests };
+  const response = await call(handler, new FakeContext(version), { ...VOTER, ...over });
+  return { ...(response as AddRaftVoterResponse), asked: metadata.requests };
 }
 
 describe("AddRaftVoter", () => {
@@ -59,7 +59,7 @@ test.each([
   const metadata = stubController(DONE);
   const handler = removeRaftVoterHandler({ metadata, clusterId: "ours" });
   const request = { clusterId, voterId, voterDirectoryId: uuid() };
-  const answer = await call(handler, new FakeContext(0), request);
-  expect(errorName((answer as RemoveRaftVoterResponse).errorCode)).toBe(error);
+  const response = await call(handler, new FakeContext(0), request);
+  expect(errorName((response as RemoveRaftVoterResponse).errorCode)).toBe(error);
   expect(metadata.requests).toHaveLength(error === "NONE" ? 1 : 0);
 });
