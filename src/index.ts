@@ -9,7 +9,7 @@ export { KafkaError } from "./protocol/errors/kafka-error.ts";
 export interface BrokerOptions {
   /**
    * Broker configs by their Kafka names. They override the built-in defaults: a single-node cluster
-   * on 127.0.0.1:9092 with its data in ./data/lone. Use port 0 in `listeners` to get a free port.
+   * on 127.0.0.1:9092 with its data in ./data/single-node. Use port 0 in `listeners` to get a free port.
    */
   readonly settings?: Readonly<Record<string, string | number | boolean>>;
   /** Receives the broker's log messages. By default they are discarded. */

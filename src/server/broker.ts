@@ -287,7 +287,7 @@ class NodeBroker implements Broker {
           clock,
           logger,
           topicConfigs: this.#topicConfigs,
-          settings: () => this.#live.settings,
+          layers: () => this.#live.layers,
           logLevels: this.#limits.logLevels ?? null,
         }),
       },
@@ -327,9 +327,9 @@ class NodeBroker implements Broker {
 
   async #openLogs(timers: TimerQueue): Promise<LogManager> {
     const { clock, disk, logger, offload, random } = this.#ports;
-    const copyPace = logDirMoveThrottle(clock, this.#config);
+    const copyThrottle = logDirMoveThrottle(clock, this.#config);
     const logs = await LogManager.open(
-      { disk, clock, random: random.fork("logs"), logger, timers, offload, copyThrottle: copyPace },
+      { disk, clock, random: random.fork("logs"), logger, timers, offload, copyThrottle },
       { ...logManagerOptionsOf(this.#config), ...this.#limits },
     );
     this.#logs = logs;
@@ -344,7 +344,7 @@ class NodeBroker implements Broker {
     this.#onClose(() => logs.close(brokerEpoch()));
     const rules = {
       topicConfigs: this.#topicConfigs,
-      brokerText: (key: string) => this.#live.settings.text(key),
+      brokerText: (key: string) => this.#live.layers.text(key),
       brokerListDefault,
     };
     const node = await openNodeMetadata(
@@ -437,8 +437,8 @@ class NodeBroker implements Broker {
       storedPartitions: logs,
     });
     await untilAborted(this.#stop.signal, registered);
-    const overruled = overriddenConfigNotice(this.#live.settings);
-    if (overruled !== null) this.#ports.logger.warn({}, overruled);
+    const overridden = overriddenConfigNotice(this.#live.layers);
+    if (overridden !== null) this.#ports.logger.warn({}, overridden);
     logs.setRecoveryListener(() => void publisher.retry());
     logs.finishStart();
   }

@@ -15,6 +15,7 @@ import type { IncrementalAlterConfigsRequest } from "../../protocol/messages/44-
 import { validateBrokerConfigChange } from "./config-broker-changes.ts";
 import { describeConfigs, describedState, resourceLimiter } from "./config-describe.ts";
 import { specOf } from "../config/keys.ts";
+import { ignoredKeysMessage, NO_EFFECT } from "../config/kafka-keys.ts";
 import type { LayeredConfig } from "../config/layers.ts";
 import { alterLoggers, checkNodeId } from "./config-loggers.ts";
 import { describeDurability, durabilityOf } from "../config/durability.ts";
@@ -44,7 +45,7 @@ export interface ConfigAdminDependencies {
   /**
    * Returns this broker's config, including the dynamic overrides in the current metadata image.
    */
-  readonly settings: () => LayeredConfig;
+  readonly layers: () => LayeredConfig;
   readonly topicConfigs: TopicConfigs;
   readonly clock: Pick<Clock, "nowMs" | "afterPoll">;
   /** The process's log levels, or null if clients cannot change them (an embedded broker). */
@@ -61,8 +62,8 @@ type Alteration = AlterConfigsResponse["responses"][number];
  * rejected, or it is a logger change, which is local), or it must be forwarded to the controller.
  */
 type Prepared =
-  | { readonly kind: "answered"; readonly error: ApiError | null }
-  | { readonly kind: "passed" };
+  | { readonly kind: "local"; readonly error: ApiError | null }
+  | { readonly kind: "forward" };
 
 /**
  * Timeout for the controller's response. The request carries none; Kafka's forwarding uses the same
@@ -90,7 +91,7 @@ export class ConfigAdmin {
 
   constructor(dependencies: ConfigAdminDependencies) {
     this.#dependencies = dependencies;
-    this.#nodeId = dependencies.settings().config["node.id"];
+    this.#nodeId = dependencies.layers().config["node.id"];
   }
 
   /**
@@ -98,20 +99,20 @@ export class ConfigAdmin {
    * promise never rejects.
    */
   async describe(request: DescribeConfigsRequest): Promise<DescribeConfigsResponse["results"]> {
-    const { metadata, topicConfigs, logLevels, clock, settings } = this.#dependencies;
+    const { metadata, topicConfigs, logLevels, clock, layers } = this.#dependencies;
     const { image } = metadata;
     const state = describedState({
       image,
       logLevels,
       nodeId: this.#nodeId,
-      settings: settings(),
+      layers: layers(),
       topicConfigs: topicConfigs.forImage(image),
     });
-    const refuse = resourceLimiter(request.resources);
+    const checkLimits = resourceLimiter(request.resources);
     const results = [];
     const slice = new TimeSlice(clock);
     for (const [index, resource] of request.resources.entries()) {
-      results.push(refuse(resource, index) ?? describeConfigs(state, resource, request));
+      results.push(checkLimits(resource, index) ?? describeConfigs(state, resource, request));
       if (slice.isOver) await slice.next();
     }
     return results;
@@ -156,7 +157,7 @@ export class ConfigAdmin {
       }
       return checkDuplicateKeys(resource) ?? prepare(resource);
     });
-    const forwarded = resources.filter((_resource, index) => prepared[index]?.kind === "passed");
+    const forwarded = resources.filter((_resource, index) => prepared[index]?.kind === "forward");
     const committed = forwarded.length === 0 ? [] : await this.#commit(forwarded, commit);
     if (!validateOnly) {
       this.#logChanges(forwarded.filter((_resource, index) => committed[index]?.errorCode === 0));
@@ -164,7 +165,7 @@ export class ConfigAdmin {
     const results = committed.values();
     return resources.map(({ resourceType, resourceName }, index) => {
       const item = prepared[index];
-      if (item?.kind !== "answered")
+      if (item?.kind !== "local")
         return must(
           results.next().value,
           "the controller must return one result per forwarded resource",
@@ -182,10 +183,10 @@ export class ConfigAdmin {
     resources: R[],
     commit: (metadata: Metadata, resources: R[]) => Promise<AlterConfigsResponse>,
   ): Promise<readonly Alteration[]> {
-    const { metadata, settings, logger } = this.#dependencies;
-    const before = describeDurability(durabilityOf(settings().values));
+    const { metadata, layers, logger } = this.#dependencies;
+    const before = describeDurability(durabilityOf(layers().values));
     const { responses } = await commit(metadata, resources);
-    const after = describeDurability(durabilityOf(settings().values));
+    const after = describeDurability(durabilityOf(layers().values));
     if (after !== before) logger.info({}, after);
     return responses;
   }
@@ -203,7 +204,7 @@ export class ConfigAdmin {
       if (error === null && !validateOnly) {
         logger.warn({ levels: Object.fromEntries(logLevels?.all() ?? []) }, "Log levels changed");
       }
-      return { kind: "answered", error };
+      return { kind: "local", error };
     }
     const operations = [];
     for (const { name, configOperation, value } of configs) {
@@ -232,21 +233,21 @@ export class ConfigAdmin {
     if (!PERSISTENT_RESOURCES.has(resourceType)) {
       return rejected(`Unknown resource type ${resourceType}`);
     }
-    if (resourceType !== BROKER_RESOURCE) return { kind: "passed" };
+    if (resourceType !== BROKER_RESOURCE) return { kind: "forward" };
     if (resourceName !== "") {
       const problem = checkNodeId(resourceName, this.#nodeId, "broker id, expected");
       if (problem !== null) return rejected(problem);
     }
     const current = configOf(this.#dependencies.metadata.image, resourceType, resourceName);
     const next = applyConfigChange(current, change, brokerListDefault);
-    if (next.kind === "rejected") return { kind: "answered", error: next.error };
+    if (next.kind === "rejected") return { kind: "local", error: next.error };
     const isCluster = resourceName === "";
     const problem = validateBrokerConfigChange(
-      this.#dependencies.settings(),
+      this.#dependencies.layers(),
       next.configs,
       isCluster,
     );
-    return problem === null ? { kind: "passed" } : rejected(problem);
+    return problem === null ? { kind: "forward" } : rejected(problem);
   }
 
   /**
@@ -261,8 +262,7 @@ export class ConfigAdmin {
       if (resourceType !== BROKER_RESOURCE) continue;
       for (const key of keys) {
         const { doc = "" } = specOf(key) ?? {};
-        if (!doc.startsWith("No effect")) continue;
-        logger.warn({}, `${key}: ${doc.charAt(0).toLowerCase()}${doc.slice(1)}`);
+        if (doc.startsWith(NO_EFFECT)) logger.warn({}, ignoredKeysMessage([key], doc));
       }
     }
   }
@@ -299,5 +299,5 @@ function nullValues(missing: readonly { readonly name: string }[]): Prepared {
 }
 
 function rejected(message: string): Prepared {
-  return { kind: "answered", error: apiError("INVALID_REQUEST", message) };
+  return { kind: "local", error: apiError("INVALID_REQUEST", message) };
 }

@@ -32,7 +32,7 @@ const STATIC_LISTENER_KEYS = ["listeners", "listener.security.protocol.map"] as 
  * features that Holdfast does not support.
  */
 export function validateBrokerConfigChange(
-  settings: LayeredConfig,
+  layers: LayeredConfig,
   next: ConfigLayer,
   isCluster: boolean,
 ): string | null {
@@ -40,9 +40,9 @@ export function validateBrokerConfigChange(
     checkKeysAreDynamic(next) ??
     checkValues(next) ??
     (isCluster ? checkKeysAreClusterWide(next) : null) ??
-    checkKeysAreSupported(settings, next) ??
-    checkCrossKeyConstraints(settings, next) ??
-    checkThreadCounts(settings, next)
+    checkKeysAreSupported(layers, next) ??
+    checkCrossKeyConstraints(layers, next) ??
+    checkThreadCounts(layers, next)
   );
 }
 
@@ -92,7 +92,7 @@ function checkKeysAreClusterWide(next: ConfigLayer): string | null {
  * Rejects changes that Kafka would apply but Holdfast cannot. Accepting them would silently ignore
  * them.
  */
-function checkKeysAreSupported(settings: LayeredConfig, next: ConfigLayer): string | null {
+function checkKeysAreSupported(layers: LayeredConfig, next: ConfigLayer): string | null {
   for (const [key, text] of next) {
     const spec = specOf(key);
     if (isUnsupportedKey(key) && !["", "false", "0", spec?.defaultText].includes(text.trim())) {
@@ -104,20 +104,20 @@ function checkKeysAreSupported(settings: LayeredConfig, next: ConfigLayer): stri
     }
   }
   const moved = STATIC_LISTENER_KEYS.find(
-    (key) => next.has(key) && next.get(key) !== settings.text(key),
+    (key) => next.has(key) && next.get(key) !== layers.text(key),
   );
   if (moved === undefined) return null;
   return `Cannot update ${moved} dynamically: change it in the properties file and restart the broker`;
 }
 
 /** Checks constraints that involve several keys, with Kafka's messages. */
-function checkCrossKeyConstraints(settings: LayeredConfig, next: ConfigLayer): string | null {
-  const numberOf = (key: string): number => Number(next.get(key) ?? settings.text(key) ?? NaN);
+function checkCrossKeyConstraints(layers: LayeredConfig, next: ConfigLayer): string | null {
+  const numberOf = (key: string): number => Number(next.get(key) ?? layers.text(key) ?? NaN);
   const required = (isMet: boolean, message: string): string | null =>
     isMet ? null : `requirement failed: ${message}`;
   const retentionMs = next.has("log.retention.ms") ? numberOf("log.retention.ms") : -1;
   const rollMs = next.has("log.roll.ms") ? numberOf("log.roll.ms") : 1;
-  const overrides = next.get(IP_OVERRIDES) ?? settings.text(IP_OVERRIDES);
+  const overrides = next.get(IP_OVERRIDES) ?? layers.text(IP_OVERRIDES);
   const jitterMs = next.has("log.roll.jitter.ms") ? numberOf("log.roll.jitter.ms") : 0;
   return (
     required(rollMs >= 1, "log.roll.ms must be greater than or equal to 1") ??
@@ -139,10 +139,10 @@ function checkCrossKeyConstraints(settings: LayeredConfig, next: ConfigLayer): s
   );
 }
 
-function checkThreadCounts(settings: LayeredConfig, next: ConfigLayer): string | null {
+function checkThreadCounts(layers: LayeredConfig, next: ConfigLayer): string | null {
   for (const key of THREAD_KEYS) {
     const wanted = Number(next.get(key) ?? NaN);
-    const current = Number(settings.text(key));
+    const current = Number(layers.text(key));
     const prefix = `Dynamic thread count update validation failed for ${key}=${wanted}, value should`;
     if (wanted < Math.floor(current / 2)) {
       return `${prefix} be at least half the current value ${current}`;

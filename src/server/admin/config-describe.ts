@@ -29,7 +29,7 @@ export interface DescribedState {
   readonly image: MetadataImage;
   readonly nodeId: number;
   /** This broker's config, consistent with `image`. */
-  readonly settings: LayeredConfig;
+  readonly layers: LayeredConfig;
   /** The config of a topic without overrides, keyed by topic config name. */
   readonly inherited: ReadonlyMap<string, string>;
   readonly logLevels: LogLevels | null;
@@ -92,7 +92,7 @@ export function describeConfigs(
 ): Result {
   const { resourceType, resourceName, configurationKeys } = resource;
   const lookup = entriesOf(state, resourceType, resourceName);
-  if (lookup.kind === "refused") return errorResult(resource, lookup);
+  if (lookup.kind === "rejected") return errorResult(resource, lookup);
   const wanted = new Set(configurationKeys);
   const isWanted = ({ name }: ConfigEntry): boolean => wanted.size === 0 || wanted.has(name);
   return {
@@ -114,7 +114,7 @@ export function describeConfigs(
 }
 
 interface Rejection {
-  readonly kind: "refused";
+  readonly kind: "rejected";
   readonly name: ErrorName;
   readonly message: string;
 }
@@ -170,10 +170,8 @@ function entriesOf(state: DescribedState, resourceType: number, name: string): F
     case TOPIC_RESOURCE:
       return topicEntries(state, name);
     case BROKER_RESOURCE:
-      if (name === "") return found(clusterEntries(state.settings));
-      return (
-        checkBrokerId(state, name, " or empty string,") ?? found(brokerEntries(state.settings))
-      );
+      if (name === "") return found(clusterEntries(state.layers));
+      return checkBrokerId(state, name, " or empty string,") ?? found(brokerEntries(state.layers));
     case BROKER_LOGGER_RESOURCE:
       if (name === "") return invalidRequest("Broker id must not be empty");
       return checkBrokerId(state, name, "") ?? found(loggerEntries(state.logLevels));
@@ -189,7 +187,7 @@ function entriesOf(state: DescribedState, resourceType: number, name: string): F
 }
 
 function invalidRequest(message: string): Rejection {
-  return { kind: "refused", name: "INVALID_REQUEST", message };
+  return { kind: "rejected", name: "INVALID_REQUEST", message };
 }
 
 /** Rejects a broker resource that names another node: a broker can only describe itself. */
@@ -201,13 +199,13 @@ function checkBrokerId({ nodeId }: DescribedState, name: string, or: string): Re
   return invalidRequest(`Unexpected broker id, expected ${nodeId}${or} but received ${name}`);
 }
 
-function topicEntries({ image, settings, inherited }: DescribedState, topic: string): Found {
+function topicEntries({ image, layers, inherited }: DescribedState, topic: string): Found {
   const problem = validateTopicName(topic);
   if (problem !== null) {
-    return { kind: "refused", name: "INVALID_TOPIC_EXCEPTION", message: problem };
+    return { kind: "rejected", name: "INVALID_TOPIC_EXCEPTION", message: problem };
   }
   if (!image.topicsByName.has(topic)) {
-    return { kind: "refused", name: "UNKNOWN_TOPIC_OR_PARTITION", message: "" };
+    return { kind: "rejected", name: "UNKNOWN_TOPIC_OR_PARTITION", message: "" };
   }
   const overrides = topicOverrides(image, topic);
   const entries = TOPIC_CONFIG_KEYS.map((name) => {
@@ -220,19 +218,19 @@ function topicEntries({ image, settings, inherited }: DescribedState, topic: str
       doc,
       own: { text: overrides.get(name), source: TOPIC_CONFIG },
       inherited: inherited.get(name) ?? null,
-      synonyms: brokerKey === null ? [] : settings.synonyms(brokerKey),
+      synonyms: brokerKey === null ? [] : layers.synonyms(brokerKey),
     });
   });
   return found(entries);
 }
 
-function groupEntries({ image, settings }: DescribedState, group: string): readonly ConfigEntry[] {
+function groupEntries({ image, layers }: DescribedState, group: string): readonly ConfigEntry[] {
   const overrides = configOf(image, GROUP_RESOURCE, group);
   return Object.entries(GROUP_CONFIGS).map(([name, { type, defaultText, doc }]) => {
     const brokerKey = brokerKeyOf(name);
     const synonyms =
       defaultText === null
-        ? settings.synonyms(brokerKey)
+        ? layers.synonyms(brokerKey)
         : [{ name, value: defaultText, source: CONFIG_SOURCES.default }];
     return entry({
       name,
@@ -240,7 +238,7 @@ function groupEntries({ image, settings }: DescribedState, group: string): reado
       doc,
       synonyms,
       own: { text: overrides.get(name), source: GROUP_CONFIG },
-      inherited: defaultText ?? settings.formatted(brokerKey),
+      inherited: defaultText ?? layers.formatted(brokerKey),
     });
   });
 }
@@ -287,17 +285,17 @@ function entry(about: {
   };
 }
 
-function brokerEntries(settings: LayeredConfig): readonly ConfigEntry[] {
+function brokerEntries(layers: LayeredConfig): readonly ConfigEntry[] {
   const publicKeys = [...allKeys()].flatMap(([key, { isInternal }]) => (isInternal ? [] : [key]));
-  return [...new Set([...publicKeys, ...settings.given.keys()])].map((key) =>
-    brokerEntry(key, settings.formatted(key), settings.synonyms(key)),
+  return [...new Set([...publicKeys, ...layers.given.keys()])].map((key) =>
+    brokerEntry(key, layers.formatted(key), layers.synonyms(key)),
   );
 }
 
 /** Lists the cluster-wide dynamic defaults, with their values exactly as they were set. */
-function clusterEntries(settings: LayeredConfig): readonly ConfigEntry[] {
-  return [...settings.dynamic.cluster].map(([key, value]) => {
-    const clusterSynonyms = settings
+function clusterEntries(layers: LayeredConfig): readonly ConfigEntry[] {
+  return [...layers.dynamic.cluster].map(([key, value]) => {
+    const clusterSynonyms = layers
       .synonyms(key)
       .filter(({ source }) => source === CONFIG_SOURCES.dynamicDefault);
     return brokerEntry(key, value, clusterSynonyms);

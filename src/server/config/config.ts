@@ -30,7 +30,7 @@ export const BUILT_IN_CONFIG: readonly Setting[] = Object.entries({
   "process.roles": "broker,controller",
   "node.id": "1",
   listeners: "PLAINTEXT://127.0.0.1:9092",
-  "log.dirs": "./data/lone",
+  "log.dirs": "./data/single-node",
   "offsets.topic.replication.factor": "1",
 }).map(([key, value]) => ({ key, value, where: "built-in default" }));
 

@@ -26,8 +26,8 @@ export function durabilityOf(config: BrokerValues): DurabilityConfig {
 }
 
 /** Summarizes the durability guarantees in one line for the startup log. */
-export function describeDurability(settings: DurabilityConfig): string {
-  const { flushMessages, flushMs, minInsyncReplicas, isPageCacheEmulated } = settings;
+export function describeDurability(durability: DurabilityConfig): string {
+  const { flushMessages, flushMs, minInsyncReplicas, isPageCacheEmulated } = durability;
   const replicas =
     minInsyncReplicas === 1
       ? "acks=all requires 1 in-sync replica"

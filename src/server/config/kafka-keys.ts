@@ -14,6 +14,9 @@ import {
   string,
 } from "./spec.ts";
 
+/** The prefix of the documentation of every ignored key. The reason follows it. */
+export const NO_EFFECT = "No effect: ";
+
 /**
  * Kafka 4.3 configs that have no effect in Holdfast, grouped by reason. They are validated and
  * described as in Kafka, and any that are set are logged at startup. When you implement one, move
@@ -276,8 +279,6 @@ const UNSTABLE = keys("Holdfast has no unstable API or feature versions", {
   "unstable.feature.versions.enable": internal(boolean(false)),
 });
 
-const OTHER_TUNING = keys("Holdfast has nothing that this config would tune", {});
-
 /** Every Kafka config that is accepted but has no effect, by key. */
 export const KEYS_WITHOUT_EFFECT: Readonly<Record<string, ConfigSpec<unknown>>> = {
   ...THREADS,
@@ -297,14 +298,18 @@ export const KEYS_WITHOUT_EFFECT: Readonly<Record<string, ConfigSpec<unknown>>> 
   ...COORDINATOR,
   ...LOG,
   ...UNSTABLE,
-  ...OTHER_TUNING,
 };
+
+/** Returns the log message for ignored keys that share the documentation `doc`. */
+export function ignoredKeysMessage(names: readonly string[], doc: string): string {
+  return `Ignoring ${names.join(", ")}: ${doc.slice(NO_EFFECT.length, -1)}`;
+}
 
 function keys(
   reason: string,
   table: Readonly<Record<string, ConfigSpec<unknown>>>,
 ): Readonly<Record<string, ConfigSpec<unknown>>> {
   return Object.fromEntries(
-    Object.entries(table).map(([key, spec]) => [key, { ...spec, doc: `No effect: ${reason}.` }]),
+    Object.entries(table).map(([key, spec]) => [key, { ...spec, doc: `${NO_EFFECT}${reason}.` }]),
   );
 }

@@ -119,34 +119,34 @@ export class LayeredConfig {
 export class LiveConfig {
   /** The live config. Keys that can be updated dynamically are getters. */
   readonly view: BrokerConfig;
-  #settings: LayeredConfig;
+  #layers: LayeredConfig;
 
   constructor(config: BrokerConfig) {
-    this.#settings = new LayeredConfig(config);
+    this.#layers = new LayeredConfig(config);
     const properties = Object.entries(config).map(([key, value]): [string, PropertyDescriptor] => [
       key,
       isConfigKey(key) && specOf(key)?.updateMode !== "read-only"
-        ? { enumerable: true, get: () => this.#settings.values[key] }
+        ? { enumerable: true, get: () => this.#layers.values[key] }
         : { enumerable: true, value },
     ]);
     this.view = Object.defineProperties(
       {},
       {
         ...Object.fromEntries(properties),
-        given: { enumerable: true, get: () => this.#settings.given },
+        given: { enumerable: true, get: () => this.#layers.given },
       },
     ) as BrokerConfig; // Safe: it has every property of `config`.
   }
 
-  get settings(): LayeredConfig {
-    return this.#settings;
+  get layers(): LayeredConfig {
+    return this.#layers;
   }
 
   /** Applies the dynamic configs from a new metadata image. Does nothing if they are unchanged. */
   update(dynamic: DynamicLayers): void {
-    const { cluster, broker } = this.#settings.dynamic;
+    const { cluster, broker } = this.#layers.dynamic;
     if (cluster === dynamic.cluster && broker === dynamic.broker) return;
-    this.#settings = new LayeredConfig(this.#settings.config, dynamic);
+    this.#layers = new LayeredConfig(this.#layers.config, dynamic);
   }
 }
 

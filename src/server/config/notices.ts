@@ -1,5 +1,6 @@
 import { isListenerLimitKey } from "./connection-limits.ts";
 import { allKeys, type BrokerConfig, type BrokerValues, isConfigKey, specOf } from "./keys.ts";
+import { ignoredKeysMessage } from "./kafka-keys.ts";
 import { controllerEndPoints, rawListenerConfig } from "./listeners.ts";
 import { type LayeredConfig, CONFIG_SOURCES } from "./layers.ts";
 import { isSingleNodeCluster } from "./quorum.ts";
@@ -31,10 +32,10 @@ export function noticesOf(
  * Returns a warning that lists the static configs overridden by dynamic ones, or null if there are
  * none. Without it, an operator could edit the properties file and wonder why nothing changes.
  */
-export function overriddenConfigNotice(settings: LayeredConfig): string | null {
-  const { cluster, broker } = settings.dynamic;
+export function overriddenConfigNotice(layers: LayeredConfig): string | null {
+  const { cluster, broker } = layers.dynamic;
   const overridden = [...new Set([...cluster.keys(), ...broker.keys()])].flatMap((key) => {
-    const [effective, ...others] = settings.synonyms(key);
+    const [effective, ...others] = layers.synonyms(key);
     const staticValue = others.find(({ source }) => source === CONFIG_SOURCES.staticBroker);
     if (effective === undefined || staticValue === undefined) return [];
     if (staticValue.name === key && staticValue.value === effective.value) return [];
@@ -75,7 +76,7 @@ function withoutEffect(given: ReadonlyMap<string, Setting>): readonly Notice[] {
   }
   return [...keysByReason].map(([doc, keys]) => ({
     level: "info",
-    message: `${keys.join(", ")}: ${doc.charAt(0).toLowerCase()}${doc.slice(1, -1)}`,
+    message: ignoredKeysMessage(keys, doc),
   }));
 }
 

@@ -4,71 +4,87 @@ import { UNSUPPORTED_KEYS } from "./unsupported-keys.ts";
 import type { ConfigSpec } from "./spec.ts";
 import { TOPIC_CONFIG_KEYS, TOPIC_CONFIGS } from "./topic-config-keys.ts";
 
-const INTRODUCTION = `# Settings
+const INTRODUCTION = `# Configuration
 
-Made from the tables in \`src/server/config-keys*.ts\` and \`metadata/topic-config-keys.ts\`; a test fails when the two
-differ (\`UPDATE=1 npx vitest run --project unit test/unit/server/config/page.test.ts\` writes it anew). \`bin/broker
---help-config [TEXT]\` tells the same.
+Holdfast uses Kafka's config keys and accepts a Kafka \`server.properties\` file. Keys that start with \`holdfast.\` are
+specific to Holdfast. To search this reference from a terminal, run \`bin/broker --help-config TEXT\`.
 
-\`bin/broker [FILE.properties] [--override KEY=VALUE]...\`. What comes later in this list wins:
+<!-- Generated from src/server/config. To update it, run:
+UPDATE=1 npx vitest run --project unit test/unit/server/config/page.test.ts -->
 
-1. Kafka's defaults (ours where the table says so);
-2. the file;
-3. the environment, by the rule of Kafka's docker image: \`KAFKA_LOG_DIRS\` is \`log.dirs\`; \`_\` is a dot, \`__\` an
-   underscore, \`___\` a dash;
-4. \`--override\`;
-5. what is set while it runs, for topics, for all brokers or for one (\`kafka-configs --alter\`). It is kept in the
-   cluster's metadata and outlives restarts. A line at the start names what it overrules.
+## Setting a config
 
-Every key of Kafka 4.3 is known: it has its effect, or is named at the start as without effect, or (what would
-change who may do what, or where data goes) is refused with exit code 78. A key that nobody knows is warned of, with
-the nearest one. Keys that begin with \`holdfast.\` are ours. "While it runs": \`all\`, for all brokers or for one;
-\`each\`, for one broker only; empty, only at a start.
+\`\`\`sh
+bin/broker config/server.properties --override num.partitions=3
+\`\`\`
 
-## When a changed setting holds
+Each source overrides the ones before it:
 
-A change is answered when it is committed, durably, and taken over by this node: whatever begins after the answer
-sees it. For \`flush.messages\` and \`flush.ms\` (and \`log.flush.interval.*\`, which topics inherit) that is exact:
+1. The defaults, which are Kafka's unless the table shows both.
+2. The properties file.
+3. Environment variables, named as in Kafka's Docker image: \`KAFKA_LOG_DIRS\` sets \`log.dirs\`. Write \`_\` for a dot, \`__\`
+   for an underscore and \`___\` for a dash.
+4. \`--override KEY=VALUE\` on the command line.
+5. Dynamic configs set with \`kafka-configs --alter\`, first the cluster-wide ones and then those of the broker. They are
+   stored in the cluster metadata and survive restarts. At startup the broker logs any static configs that they override.
 
-- each acknowledgement given after the answer obeys the new policy, also of a record that was sent before;
-- what was acknowledged before under a weaker policy is synced at once, but not waited for: it is as safe as the new
-  policy says when the next acknowledgement of its partition arrives, or when the disk has caught up;
-- taken back, a policy that had been waited for ends with the answer, not before.
+The "Update mode" column says whether a key can be set dynamically: \`cluster-wide\` for all brokers or for one,
+\`per-broker\` for one broker only, and \`read-only\` not at all.
 
-A \`min.insync.replicas\` that changes counts from the answer on, for produces that come then and for the high
-watermark; those that could lead by the old rule no longer can (R6). Where there are several nodes, the first active
-controller that has it in its file sets it for all brokers; from then on the files have no say in it.
+Every broker config of Kafka 4.3 is [supported](#broker-configs), [ignored](#kafka-configs-without-effect) or
+[rejected](#unsupported-kafka-configs). An unknown key is logged as a warning, with the closest known key. An invalid
+value stops the broker with exit code 78. See also the [differences from Kafka](differences.md).
+
+## When a dynamic change takes effect
+
+The broker responds to a config change once the change is committed and the broker has applied it. Any request that
+this broker starts after that sees the new value.
+
+For \`flush.messages\` and \`flush.ms\`, and their broker defaults \`log.flush.interval.*\`:
+
+- Every acknowledgement sent after the response follows the new policy, even if the record was produced earlier.
+- When the policy becomes stricter, an fsync of the records that were already acknowledged starts immediately, but the
+  response does not wait for it. They meet the new policy by the time of the partition's next acknowledgement.
+- When the policy becomes weaker, the old one applies until the change has been committed.
+
+A new \`min.insync.replicas\` applies to later produce requests and to the high watermark. Replicas that were eligible
+leaders (ELR) under the old value lose that status. In a multi-node cluster, the first active controller whose
+properties file sets \`min.insync.replicas\` stores it as the cluster-wide default. From then on the files are ignored for
+this key, so change it with \`kafka-configs\`.
 `;
 
-const HEADER = `| key | type | default | value | while it runs | what it does |
+const HEADER = `| Key | Type | Default | Valid values | Update mode | Description |
 | --- | --- | --- | --- | --- | --- |`;
 
 /** Renders docs/reference/configuration.md. */
 export function configurationPage(): string {
   return `${INTRODUCTION}
-## The broker's settings
+## Broker configs
 
 ${HEADER}
 ${Object.entries(CONFIG_KEYS).map(row).join("\n")}
 
-## A topic's settings
+## Topic configs
 
-They come from the broker's key unless the topic has its own.
+A topic that does not set a key inherits the value of the corresponding broker config.
 
-| key | type | default | value | the broker's key | what it does |
+| Key | Type | Default | Valid values | Broker config | Description |
 | --- | --- | --- | --- | --- | --- |
 ${TOPIC_CONFIG_KEYS.map(topicRow).join("\n")}
 
-## Kafka's keys without effect
+## Kafka configs without effect
 
-They are checked, told by DescribeConfigs, and can be set where Kafka allows it.
+These keys are validated, reported by DescribeConfigs and can be altered as in Kafka, but they change nothing. The broker
+logs any that are set.
 
 ${HEADER}
 ${Object.entries(KEYS_WITHOUT_EFFECT).filter(isPublic).map(row).join("\n")}
 
-## Kafka's keys that are refused
+## Unsupported Kafka configs
 
-Also whatever else begins with \`ssl.\`, \`sasl.\` or \`listener.name.\`.
+These keys affect security or where data is stored, so the broker does not ignore them. It refuses to start if one has a
+value other than its default, empty, \`false\` or \`0\`. The same applies to any other key that starts with \`ssl.\`, \`sasl.\` or
+\`listener.name.\`, except a listener's \`max.connections\` and \`max.connection.creation.rate\`.
 
 ${HEADER}
 ${Object.entries(UNSUPPORTED_KEYS).filter(isPublic).map(row).join("\n")}
@@ -106,8 +122,7 @@ function row([key, spec]: [string, ConfigSpec<unknown>]): string {
   const ours = code(defaultText);
   const value =
     kafkaDefaultText === undefined ? ours : `${ours} (Kafka: ${code(kafkaDefaultText)})`;
-  const when = { "read-only": "", "per-broker": "each", "cluster-wide": "all" }[updateMode];
-  return `| \`${key}\` | ${type.kind} | ${value} | ${type.allowed} | ${when} | ${doc} |`;
+  return `| \`${key}\` | ${type.kind} | ${value} | ${type.allowed} | ${updateMode} | ${doc} |`;
 }
 
 function topicRow(key: (typeof TOPIC_CONFIG_KEYS)[number]): string {

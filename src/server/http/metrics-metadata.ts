@@ -63,7 +63,7 @@ function controllerGauges(
       "Number of partitions whose leader is not the preferred replica.",
       imbalancedCount,
     ],
-    ["activebrokercount", "Brokers.", image.brokers.size - fencedCount],
+    ["activebrokercount", "Number of unfenced brokers.", image.brokers.size - fencedCount],
     ["fencedbrokercount", "Number of fenced brokers.", fencedCount],
     [
       "lastcommittedrecordoffset",

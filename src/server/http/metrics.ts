@@ -67,7 +67,11 @@ const PARTITION_METRICS: readonly (readonly [
     "Total size of the partition's log segments, in bytes.",
     (log) => log.sizeBytes,
   ],
-  ["kafka_log_log_numlogsegments", "Segments.", (log) => log.segmentBaseOffsets.length],
+  [
+    "kafka_log_log_numlogsegments",
+    "Number of segments in the partition's log.",
+    (log) => log.segmentBaseOffsets.length,
+  ],
   [
     "kafka_log_log_logstartoffset",
     "Offset of the first record in the log.",
@@ -166,7 +170,7 @@ export class BrokerMetrics {
       requestNamesOf(stats.api).map((request) => ({ request, handler, stats })),
     );
     const prefix = "kafka_network_requestmetrics_";
-    text.family(`${prefix}requests_total`, "counter", "Requests.");
+    text.family(`${prefix}requests_total`, "counter", "Number of requests received.");
     for (const { request, stats } of served) {
       for (const [version, count] of stats.counts) {
         text.sample(`${prefix}requests_total`, count, { request, version });
@@ -244,7 +248,7 @@ export class BrokerMetrics {
       evictionCount,
     );
     const connections = "kafka_server_socket_server_metrics_connection_count";
-    text.family(connections, "gauge", "Connections.");
+    text.family(connections, "gauge", "Number of open client connections.");
     for (const [listener, count] of listeners.connectionCounts) {
       text.sample(connections, count, { listener, networkProcessor: 0 });
     }

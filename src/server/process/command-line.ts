@@ -23,14 +23,28 @@ export type CommandLine =
   | { readonly kind: "exit"; readonly code: number; readonly text: string }
   | { readonly kind: "run"; readonly loaded: LoadedConfig; readonly version: string };
 
-const USAGE = `usage: broker [FILE.properties] [--override KEY=VALUE]... [--help] [--version]
+const USAGE = `Usage: broker [FILE.properties] [--override KEY=VALUE]...
        broker --help-config [TEXT]
 
-Runs one node. FILE.properties has Kafka's own settings; without one: node 1, data under ./data/lone, clients at
-127.0.0.1:9092. KAFKA_LOG_DIRS and the like in the environment overrule the file, and --override, which may be
-given more than once, overrules both. --help-config lists every setting, or those whose line has TEXT.
+Run one Holdfast node. FILE.properties is a Kafka server.properties file. Without
+it, the broker runs as a single-node cluster on 127.0.0.1:9092 and stores its
+data in ./data/single-node.
 
-exit codes: 0 stopped, 1 could not go on (port in use, directory locked), 2 wrong usage, 78 bad configuration`;
+Options:
+  --override KEY=VALUE  Set a config. May be repeated.
+  --help-config [TEXT]  List all configs, or those that mention TEXT.
+  -h, --help            Show this help.
+  -v, --version         Show the version.
+
+Environment:
+  KAFKA_*               Set a config: KAFKA_LOG_DIRS sets log.dirs, for example.
+                        Overrides the file, and is overridden by --override.
+
+Exit codes:
+  0   Clean shutdown
+  1   Fatal error, such as a port in use or a locked log directory
+  2   Invalid command line
+  78  Invalid configuration`;
 
 /**
  * Parses the arguments and loads the config from the properties file, the environment and

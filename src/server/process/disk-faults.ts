@@ -93,7 +93,7 @@ export class DiskFaults {
       { file: this.#options.path, rules },
       rules.length === 0
         ? "No disk faults are active"
-        : "Disk fault injection is active: this broker will fail on purpose",
+        : "Injected disk faults are active: this broker will fail on purpose",
     );
   }
 

@@ -85,7 +85,7 @@ async function openPorts(config: BrokerConfig, logger: Logger): Promise<NodePort
     process.on("SIGHUP", () => {
       for (const each of faults) each.reload();
     });
-    notifyParent({ kind: "follows-faults" });
+    notifyParent({ kind: "reloads-faults" });
   }
   try {
     return await nodePorts(config, logger, (each) => faults.push(each));
@@ -232,7 +232,7 @@ class ProcessLifecycle {
       await this.#exit(EXIT_CODES.fatal);
       return;
     }
-    logger.info({}, "stopped");
+    logger.info({}, "Shutdown complete");
     await this.#exit(EXIT_CODES.clean);
   }
 

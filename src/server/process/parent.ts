@@ -6,7 +6,7 @@ import type { Broker } from "../broker.ts";
  */
 export type BrokerMessage =
   /** The SIGHUP handler that reloads the fault files is installed. */
-  | { readonly kind: "follows-faults" }
+  | { readonly kind: "reloads-faults" }
   | { readonly kind: "listening"; readonly listeners: Broker["listeners"] };
 
 /** Sends a message to the parent process, if there is an IPC channel. */

@@ -36,10 +36,10 @@ export class PeerFaults {
 
   /** Wraps `rpc` so that it drops the blocked traffic. */
   over(rpc: Rpc, options: FaultyRpcOptions): Rpc {
-    const cut = new FaultyRpc({ rpc, clock: this.#dependencies.clock }, options);
-    cut.setBlockedLinks(this.#blockedLinks);
-    this.#rpcs.push(cut);
-    return cut;
+    const faulty = new FaultyRpc({ rpc, clock: this.#dependencies.clock }, options);
+    faulty.setBlockedLinks(this.#blockedLinks);
+    this.#rpcs.push(faulty);
+    return faulty;
   }
 
   /** Reloads the file. If it is invalid, logs the error and keeps the current faults. */
@@ -69,13 +69,13 @@ export class PeerFaults {
 
   #logFaults(): void {
     const { logger } = this.#dependencies;
-    const cuts = this.#blockedLinks.map(({ from, to }) => `${from ?? "*"} to ${to ?? "*"}`);
-    const fields = { file: this.#path, cuts };
-    if (cuts.length === 0) logger.info(fields, "No network faults are active");
+    const blockedLinks = this.#blockedLinks.map(({ from, to }) => `${from ?? "*"} to ${to ?? "*"}`);
+    const fields = { file: this.#path, blockedLinks };
+    if (blockedLinks.length === 0) logger.info(fields, "No network faults are active");
     else {
       logger.warn(
         fields,
-        "Network fault injection is active: traffic between some nodes is blocked on purpose",
+        "Injected network faults are active: traffic between some nodes is blocked on purpose",
       );
     }
   }

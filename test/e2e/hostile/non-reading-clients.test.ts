@@ -38,7 +38,7 @@ async function createLargeTopics(kafka: Kafka): Promise<void> {
 describe(`${ATTACKERS} clients that send requests and never read the responses`, () => {
   const target = new Target({ "queued.max.request.bytes": BUDGET_BYTES }, createLargeTopics);
   const hasDisconnectedSince = (position: number) =>
-    target.output.includes("held memory for too long", position);
+    target.output.includes("holds memory needed by other clients", position);
 
   test.each(["deaf-fetch", "deaf-metadata"])(
     "%s: memory stays bounded, they are disconnected, and well-behaved clients keep working",

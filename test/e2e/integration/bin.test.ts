@@ -54,8 +54,8 @@ describe("bin/broker command line", () => {
   test("--help lists the arguments and exit codes", async () => {
     const { code, output } = await run("--help");
     expect(code).toBe(0);
-    expect(output).toContain("usage: broker [FILE.properties] [--override KEY=VALUE]...");
-    expect(output).toContain("78 bad configuration");
+    expect(output).toContain("Usage: broker [FILE.properties] [--override KEY=VALUE]...");
+    expect(output).toContain("78  Invalid configuration");
   });
 
   test("--version prints the package version", async () => {
@@ -68,7 +68,7 @@ describe("bin/broker command line", () => {
 
   test.each([
     [["--port", "9092"], "--port"],
-    [["a.properties", "b.properties"], "one file at most"],
+    [["a.properties", "b.properties"], "at most one properties file"],
     [["--override", "num.partitions"], "KEY=VALUE"],
   ])("exits with 2 on the usage error %j", async (args, mentioned) => {
     const { code, output } = await run(...args);
@@ -84,8 +84,8 @@ describe("bin/broker command line", () => {
       expect(await run(file)).toEqual({
         code: 78,
         output:
-          `broker: bad configuration: log.segment.bytes=tiny (${file}:3): ` +
-          "must be a whole number from 1048576 to 2147483647\n",
+          `broker: invalid configuration: log.segment.bytes=tiny (${file}:3): ` +
+          "must be an integer from 1048576 to 2147483647\n",
         lines: [expect.any(String)],
       });
     });
@@ -94,7 +94,7 @@ describe("bin/broker command line", () => {
   test("exits with 78 if the properties file does not exist", async () => {
     const { code, output } = await run("no-such.properties");
     expect(code).toBe(78);
-    expect(output).toContain("no-such.properties: cannot be read (ENOENT)");
+    expect(output).toContain("Cannot read no-such.properties (ENOENT)");
   });
 });
 
@@ -111,25 +111,25 @@ describe("bin/broker configuration", () => {
     expect(await runWith({ KAFKA_LOG_SEGMENT_BYTES: "tiny" })).toEqual({
       code: 78,
       output:
-        "broker: bad configuration: log.segment.bytes=tiny (KAFKA_LOG_SEGMENT_BYTES): " +
-        "must be a whole number from 1048576 to 2147483647\n",
+        "broker: invalid configuration: log.segment.bytes=tiny (KAFKA_LOG_SEGMENT_BYTES): " +
+        "must be an integer from 1048576 to 2147483647\n",
       lines: [expect.any(String)],
     });
   });
 
   test.each([
-    [{ listeners: "PLAINTEXT://0.0.0.0:9092" }, "set advertised.listeners=PLAINTEXT://"],
-    [{ "log.dirs": "" }, "log.dirs (--override) is empty: name a directory for data"],
-    [{ "log.dirs": "/a,/a/" }, "log.dirs names /a, one directory twice: take one of them out"],
+    [{ listeners: "PLAINTEXT://0.0.0.0:9092" }, "Set advertised.listeners=PLAINTEXT://"],
+    [{ "log.dirs": "" }, "log.dirs (--override) is empty. Set it to a data directory"],
+    [{ "log.dirs": "/a,/a/" }, "log.dirs lists the same directory twice (/a)"],
     [
       { "group.min.session.timeout.ms": 2, "group.max.session.timeout.ms": 1 },
-      "group.min.session.timeout.ms=2 must not be above group.max.session.timeout.ms=1",
+      "group.min.session.timeout.ms=2 must not be greater than group.max.session.timeout.ms=1",
     ],
   ])("rejects %j with a one-line error and exit code 78", async (values, mentioned) => {
     const { code, lines } = await run(...overrides(values));
     expect(code).toBe(78);
     expect(lines).toHaveLength(1);
-    expect(lines[0]).toContain("broker: bad configuration: ");
+    expect(lines[0]).toContain("broker: invalid configuration: ");
     expect(lines[0]).toContain(mentioned);
   });
 });
@@ -154,8 +154,8 @@ describe("bin/broker startup failures", () => {
         );
         expect(result.code).toBe(1);
         expect(messages(result, "fatal")).toEqual([
-          `listener ${name}: 127.0.0.1:${port} is in use: ` +
-            "stop the other process, or choose another port in listeners",
+          `Cannot bind listener ${name} to 127.0.0.1:${port}: the address is already in use. ` +
+            "Stop the other process, or choose another port in listeners.",
         ]);
       });
     } finally {
@@ -170,7 +170,7 @@ describe("bin/broker startup failures", () => {
       const result = await run(...overrides({ listeners, "log.dirs": folder }));
       expect(result.code).toBe(78);
       expect(messages(result, "fatal")).toEqual([
-        "listener PLAINTEXT: 192.0.2.1:0 is not an address of this host: name one in listeners",
+        "Cannot bind listener PLAINTEXT to 192.0.2.1:0: the address does not belong to this host. Use a local address in listeners.",
       ]);
     });
   });
@@ -301,7 +301,7 @@ describe("bin/broker process", () => {
         },
       });
       await broker.waitForOutput(
-        "clients are told to connect to no-such-host.invalid:9092 (PLAINTEXT)",
+        "Cannot connect to no-such-host.invalid:9092, the advertised address of listener PLAINTEXT",
       );
       expect(await broker.stop()).toBe(0);
     });
@@ -312,7 +312,9 @@ describe("bin/broker process", () => {
       const overrides = { "default.replication.factor": 3 };
       const broker = await BrokerProcess.start({ dataDirectory, overrides });
       expect(await broker.stop()).toBe(0);
-      expect(broker.output).toContain("default.replication.factor=3, and this is a lone node");
+      expect(broker.output).toContain(
+        "default.replication.factor=3 cannot be met by a single-node cluster",
+      );
     });
   });
 
@@ -321,12 +323,12 @@ describe("bin/broker process", () => {
       const broker = await BrokerProcess.start({ dataDirectory });
       expect(await broker.stop()).toBe(0);
       const { output } = broker;
-      expect(output).toContain(`listening on 127.0.0.1:${broker.port} (PLAINTEXT)`);
+      expect(output).toContain(`Listening on 127.0.0.1:${broker.port} (PLAINTEXT)`);
       expect(output).toContain(
-        "durability: acks=all needs 1 replica; " +
-          "an ack does not wait for fsync (log.flush.interval.messages is off)",
+        "Durability: acks=all requires 1 in-sync replica; " +
+          "acks do not wait for fsync (log.flush.interval.messages is not set)",
       );
-      expect(output).toContain(`next: point a Kafka client at 127.0.0.1:${broker.port}`);
+      expect(output).toContain(`Connect a Kafka client to 127.0.0.1:${broker.port}`);
       expect(await readdir(dataDirectory)).toContain(".kafka_cleanshutdown");
     });
   });
@@ -337,7 +339,7 @@ describe("bin/broker process", () => {
       process.kill(broker.pid, "SIGINT");
       process.kill(broker.pid, "SIGTERM");
       expect(await broker.stop()).toBe(0);
-      expect(broker.output).toContain('"msg":"stopped"');
+      expect(broker.output).toContain('"msg":"Shutdown complete"');
     });
   });
 
@@ -363,7 +365,7 @@ describe("bin/broker process", () => {
       registerProcess(terminal, folder);
       let output = "";
       terminal.stdout.on("data", (part) => (output += String(part)));
-      await until(() => output.includes("next: point"), "the broker is listening");
+      await until(() => output.includes("Connect a Kafka client"), "the broker is listening");
       const pid = Number(/pid (\d+)/.exec(output)![1]);
       terminal.kill("SIGKILL");
       await until(() => !isAlive(pid), "the broker has exited");
@@ -378,7 +380,7 @@ describe("bin/broker process", () => {
       const broker = await BrokerProcess.start({ dataDirectory, overrides });
       await rm(dataDirectory, { recursive: true, maxRetries: 10 });
       expect(await broker.stop()).toBe(1);
-      expect(broker.output).toContain("the page cache cannot be written back");
+      expect(broker.output).toContain("Failed to write back the emulated page cache");
     });
   });
 
@@ -389,7 +391,7 @@ describe("bin/broker process", () => {
       await write(kafkaClient(broker.bootstrap), "t", ["not synced"]);
       await symlink("/dev/full", join(dataDirectory, ".page-cache.new"));
       expect(await broker.killPreservingPageCache()).toBe(false);
-      expect(broker.output).toContain("this death was a power cut");
+      expect(broker.output).toContain("Failed to save the emulated page cache");
       expect(await readdir(dataDirectory)).not.toContain(".page-cache.new");
     });
   });

@@ -56,7 +56,7 @@ describe("a dynamically configured flush policy applies to every later acknowled
       const expected = [...numbered("before"), ...numbered("after")];
       expect((await readTopic(kafka, "t")).map(({ value }) => value)).toEqual(expected);
       const isOverruled = broker.output.includes(
-        "log.flush.interval.messages=1 overrules log.flush.interval.messages=1000",
+        "log.flush.interval.messages=1 overrides log.flush.interval.messages=1000",
       );
       expect(isOverruled).toBe(type === BROKER);
       expect(await broker.stop()).toBe(0);

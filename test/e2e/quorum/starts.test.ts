@@ -68,7 +68,7 @@ describe("quorum formation", () => {
       const foreign = nodes.spawn(2, { "holdfast.cluster.id": "b3RoZXItY2x1c3Rlci0wMQ" });
       expect(await foreign.exited).toBe(BAD_CONFIGURATION);
       const lines = foreign.output.trim().split("\n");
-      expect(lines.filter((line) => !line.includes("no cuts between nodes"))).toHaveLength(1);
+      expect(lines.filter((line) => !line.includes("No network faults are active"))).toHaveLength(1);
       expect(foreign.output).toContain("b3RoZXItY2x1c3Rlci0wMQ");
       await nodes.start([2]);
     });
@@ -229,9 +229,7 @@ test("a node exits if its metadata log directory fails", async () => {
     await admin.create("news", 1);
     await admin.close();
     expect(await node.exited).toBe(1);
-    expect(node.output).toContain(
-      "the log directory with the metadata has failed, and this node does not hear",
-    );
+    expect(node.output).toContain("the log directory that holds the metadata log has failed");
   });
 });
 

@@ -52,10 +52,10 @@ async function world(folder: string) {
   };
   /** Replaces the fault rules and waits until the broker logs that they are active. */
   const setFaults = async (target: BrokerProcess, rules: readonly object[]): Promise<void> => {
-    const count = linesAbout(target, "faults of the disk are active");
+    const count = linesAbout(target, "disk faults are active");
     writeFaults(rules);
     process.kill(target.pid, "SIGHUP");
-    const hasLogged = (): boolean => linesAbout(target, "faults of the disk are active") > count;
+    const hasLogged = (): boolean => linesAbout(target, "disk faults are active") > count;
     await until(hasLogged, "the new rules are active");
   };
   const inB = existsSync(join(b, `${TOPIC}-0`)) ? 0 : 1;
@@ -164,8 +164,8 @@ test("startup waits for space in the metadata log's directory", async () => {
       { operation: ["create", "writev"], path: `${at.a}/**`, after: 1, times: 3, fault },
     ]);
     const broker = await at.start();
-    expect(broker.output).toContain("the start waits for room in log directory");
-    expect(linesAbout(broker, "injected a fault")).toBe(3);
+    expect(broker.output).toContain("Startup is waiting for disk space in log directory");
+    expect(linesAbout(broker, "Injected a disk fault")).toBe(3);
     const entries = await readTopic(kafkaClient(broker.bootstrap), TOPIC);
     expect(entries.map(({ value }) => value)).toEqual(expect.arrayContaining(at.acked));
     expect(await broker.stop()).toBe(0);

@@ -58,7 +58,7 @@ type TopicLookupResult =
   | { readonly kind: "topic"; readonly topic: TopicImage }
   | { readonly kind: "missing"; readonly name: string }
   | {
-      readonly kind: "refused";
+      readonly kind: "rejected";
       readonly name: string | null;
       readonly topicId: Uuid;
       readonly error: ErrorName;
@@ -138,17 +138,17 @@ function lookUpTopics(
 function lookUpById(image: MetadataImage, topicId: Uuid): TopicLookupResult {
   const topic = image.topicsById.get(topicId);
   if (topic !== undefined) return { kind: "topic", topic };
-  return { kind: "refused", name: null, topicId, error: "UNKNOWN_TOPIC_ID" };
+  return { kind: "rejected", name: null, topicId, error: "UNKNOWN_TOPIC_ID" };
 }
 
 function lookUpByName(image: MetadataImage, name: string | null): TopicLookupResult {
   if (name === null) {
-    return { kind: "refused", name, topicId: ZERO_UUID, error: "INVALID_REQUEST" };
+    return { kind: "rejected", name, topicId: ZERO_UUID, error: "INVALID_REQUEST" };
   }
   const topic = image.topicsByName.get(name);
   if (topic !== undefined) return { kind: "topic", topic };
   if (validateTopicName(name) === null) return { kind: "missing", name };
-  return { kind: "refused", name, topicId: ZERO_UUID, error: "INVALID_TOPIC_EXCEPTION" };
+  return { kind: "rejected", name, topicId: ZERO_UUID, error: "INVALID_TOPIC_EXCEPTION" };
 }
 
 /**
@@ -174,7 +174,7 @@ function topicResponse(view: ResponseContext, wanted: TopicLookupResult): Topic 
       const error = view.creationErrors.get(wanted.name) ?? "UNKNOWN_TOPIC_OR_PARTITION";
       return withoutPartitions(view, wanted.name, ZERO_UUID, error);
     }
-    case "refused":
+    case "rejected":
       return withoutPartitions(view, wanted.name, wanted.topicId, wanted.error);
   }
 }

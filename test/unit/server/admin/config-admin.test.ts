@@ -285,9 +285,12 @@ describe("ConfigAdmin", () => {
     await node.set([4, "1"], { "max.connections.per.ip": "7" });
     await node.set([4, ""], { "max.connections.per.ip": "8" });
     expect(node.live.view["max.connections.per.ip"]).toBe(7);
-    expect(node.live.settings.synonyms("max.connections.per.ip").map(({ value }) => value)).toEqual(
-      ["7", "8", "5", "2147483647"],
-    );
+    expect(node.live.layers.synonyms("max.connections.per.ip").map(({ value }) => value)).toEqual([
+      "7",
+      "8",
+      "5",
+      "2147483647",
+    ]);
   });
 
   test("rejects unsupported, listener and misspelled keys", async () => {
@@ -338,7 +341,7 @@ describe("ConfigAdmin", () => {
     const node = await ConfigNode.start();
     await node.set([4, ""], { "num.io.threads": "9" });
     expect(node.logger.lines.map(({ message }) => message)).toContain(
-      "num.io.threads: no effect: Holdfast uses one event loop instead of Kafka's thread pools.",
+      "Ignoring num.io.threads: Holdfast uses one event loop instead of Kafka's thread pools",
     );
   });
 

@@ -3,7 +3,7 @@ import { APIS } from "../../../../src/protocol/apis.ts";
 import { TimeHistogram } from "../../../../src/server/api/request-stats.ts";
 import { errorCodesOf } from "../../../../src/server/api/response-errors.ts";
 
-describe("times", () => {
+describe("TimeHistogram", () => {
   test("estimates quantiles to within 20%", () => {
     const times = new TimeHistogram();
     for (let i = 1; i <= 1_000; i += 1) times.record(i / 10, 0);

@@ -83,7 +83,7 @@ describe("parseProperties", () => {
   });
 });
 
-describe("values", () => {
+describe("resolveConfig", () => {
   test("applies defaults, then the file, then --override", () => {
     const file = fromFile("node.id=7\nnum.partitions=3\nmessage.max.bytes=2000");
     const { config } = resolveConfig([...file, ...settings({ "num.partitions": 5 })]);
@@ -144,7 +144,7 @@ describe("values", () => {
   test("defaults to a single-node cluster on localhost, without warnings", () => {
     const { config, notices } = resolveConfig(BUILT_IN_CONFIG);
     expect(config["node.id"]).toBe(1);
-    expect(config["log.dirs"]).toEqual(["./data/lone"]);
+    expect(config["log.dirs"]).toEqual(["./data/single-node"]);
     expect(config["offsets.topic.replication.factor"]).toBe(1);
     expect(listenersOf(config)).toEqual([
       {
@@ -269,12 +269,12 @@ describe("unknown, ignored and unsupported keys", () => {
       {
         level: "info",
         message:
-          "num.io.threads, num.network.threads: no effect: Holdfast uses one event loop instead of Kafka's thread pools",
+          "Ignoring num.io.threads, num.network.threads: Holdfast uses one event loop instead of Kafka's thread pools",
       },
       {
         level: "info",
         message:
-          "replica.fetch.max.bytes: no effect: leaders push records to followers over gRPC streams, so there are no replica fetchers",
+          "Ignoring replica.fetch.max.bytes: leaders push records to followers over gRPC streams, so there are no replica fetchers",
       },
     ]);
   });

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { configurationPage } from "../../../../src/server/config/page.ts";
 
-test("docs/reference/configuration.md says what the table of settings says", () => {
+test("the configuration reference matches the config definitions", () => {
   const path = "docs/reference/configuration.md";
   if (process.env["UPDATE"] === "1") writeFileSync(path, configurationPage());
   expect(readFileSync(path, "utf8")).toBe(configurationPage());

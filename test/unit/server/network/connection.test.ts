@@ -93,7 +93,7 @@ function setUp(
   };
 }
 
-describe("answers", () => {
+describe("responses", () => {
   test("are sent in request order, whatever order they complete in", async () => {
     const { connection, started, answer: respond } = setUp();
     connection.send(Buffer.concat([frame("a"), frame("b"), frame("c")]));

@@ -70,8 +70,8 @@ export class ConfigNode {
     const { manager: metadata } = node;
     const configAdmin = new ConfigAdmin({
       ...{ metadata, logger: this.logger, logLevels: this.levels, clock: node.process.clock },
-      settings: () => this.live.settings,
-      topicConfigs: topicConfigsOf(live.settings.config),
+      layers: () => this.live.layers,
+      topicConfigs: topicConfigsOf(live.layers.config),
     });
     this.#handlers = {
       createTopics: createTopicsHandler({ metadata }),
@@ -94,7 +94,7 @@ export class ConfigNode {
     const live = new LiveConfig(config);
     const started = await startNode(world, {
       topicConfigs: topicConfigsOf(config),
-      brokerText: (key) => live.settings.text(key),
+      brokerText: (key) => live.layers.text(key),
     });
     const update = (image: typeof started.manager.image): void =>
       live.update({ cluster: clusterOverrides(image), broker: brokerOverrides(image, 1) });

@@ -17,9 +17,9 @@ async function send(
     topics: [{ topic, partitions: [{ partition, currentLeaderEpoch, leaderEpoch }] }],
   });
   if (typeof response === "symbol") throw new Error("expected a response");
-  const answer = must(response.topics[0]?.partitions[0], "one partition");
-  expect(answer.partition).toBe(partition);
-  return [errorName(answer.errorCode), answer.leaderEpoch, answer.endOffset];
+  const result = must(response.topics[0]?.partitions[0], "one partition");
+  expect(result.partition).toBe(partition);
+  return [errorName(result.errorCode), result.leaderEpoch, result.endOffset];
 }
 
 const APPEND = { requiredAcks: 1, origin: "client" } as const;

@@ -71,10 +71,10 @@ class FollowerNode {
       ],
     });
     if (typeof response === "symbol") throw new Error("expected a response");
-    const answer = response.responses[0]!.partitions[0]!;
-    const recordCount = answer.records!.length / batch().length;
-    const { highWatermark, lastStableOffset, abortedTransactions } = answer;
-    const error = errorName(answer.errorCode);
+    const partition = response.responses[0]!.partitions[0]!;
+    const recordCount = partition.records!.length / batch().length;
+    const { highWatermark, lastStableOffset, abortedTransactions } = partition;
+    const error = errorName(partition.errorCode);
     return { error, recordCount, highWatermark, lastStableOffset, abortedTransactions };
   }
 }
