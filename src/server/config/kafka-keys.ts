@@ -93,6 +93,10 @@ const METADATA_LOG = keys(
   },
 );
 
+const SNAPSHOTS = keys("controller.quorum.fetch.max.bytes also limits snapshot chunks", {
+  "controller.quorum.fetch.snapshot.max.bytes": int(1048576, { min: 1 }),
+});
+
 const METRICS = keys("metrics are served in Prometheus format at holdfast.admin.address", {
   "kafka.metrics.polling.interval.secs": int(10, { min: 1 }),
   "kafka.metrics.reporters": list(""),
@@ -274,6 +278,10 @@ const LOG = keys("Holdfast's storage engine does not need this config", {
   "producer.id.expiration.check.interval.ms": internal(int(600000, { min: 1 })),
 });
 
+const PREALLOCATION = keys("segment files are not preallocated", {
+  "log.preallocate": clusterWide(boolean(false)),
+});
+
 const UNSTABLE = keys("Holdfast has no unstable API or feature versions", {
   "unstable.api.versions.enable": internal(boolean(false)),
   "unstable.feature.versions.enable": internal(boolean(false)),
@@ -286,6 +294,7 @@ export const KEYS_WITHOUT_EFFECT: Readonly<Record<string, ConfigSpec<unknown>>> 
   ...QUORUM,
   ...REPLICATION,
   ...METADATA_LOG,
+  ...SNAPSHOTS,
   ...METRICS,
   ...QUOTAS,
   ...TRANSACTIONS,
@@ -297,6 +306,7 @@ export const KEYS_WITHOUT_EFFECT: Readonly<Record<string, ConfigSpec<unknown>>> 
   ...SOCKETS,
   ...COORDINATOR,
   ...LOG,
+  ...PREALLOCATION,
   ...UNSTABLE,
 };
 

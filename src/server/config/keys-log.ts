@@ -131,12 +131,6 @@ export const LOG_KEYS = {
     { min: 0 },
     "The default for log.flush.interval.ms. It has no other effect, because each log has its own flush timer.",
   ),
-  "log.preallocate": clusterWide(
-    boolean(
-      false,
-      "Whether to write zeros ahead of the log end when log.flush.interval.messages is set, which can speed up the fsync of small batches.",
-    ),
-  ),
   "log.flush.offset.checkpoint.interval.ms": int(
     60000,
     { min: 0 },

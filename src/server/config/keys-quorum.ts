@@ -70,12 +70,7 @@ export const QUORUM_KEYS = {
   "controller.quorum.fetch.max.bytes": int(
     1048576,
     { min: 1 },
-    "The maximum size of the metadata log records in one fetch response. At least one batch is always sent.",
-  ),
-  "controller.quorum.fetch.snapshot.max.bytes": int(
-    1048576,
-    { min: 1 },
-    "The maximum size of one chunk of a metadata snapshot sent to another node.",
+    "The maximum size of the metadata records or snapshot chunk in one fetch response. At least one batch is always sent.",
   ),
   "metadata.log.max.record.bytes.between.snapshots": long(
     20971520,

@@ -29,7 +29,6 @@ export interface PeerOptions {
   readonly bootstrap: readonly RpcAddress[];
   readonly timing: RaftTiming;
   readonly fetchMaxBytes: number;
-  readonly fetchSnapshotMaxBytes: number;
   readonly autoJoin: boolean;
 }
 
@@ -56,7 +55,6 @@ export function peerOptionsOf(config: BrokerConfig): PeerOptions | null {
       requestTimeoutMs: config["controller.quorum.request.timeout.ms"],
     },
     fetchMaxBytes: config["controller.quorum.fetch.max.bytes"],
-    fetchSnapshotMaxBytes: config["controller.quorum.fetch.snapshot.max.bytes"],
     autoJoin: config["controller.quorum.auto.join.enable"],
   };
 }

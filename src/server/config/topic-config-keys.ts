@@ -166,7 +166,7 @@ export const TOPIC_CONFIGS = {
     "min.insync.replicas",
   ),
   preallocate: config(
-    "Whether to write zeros ahead of the log end when flush.messages is set, which can speed up the fsync of small batches.",
+    "No effect: segment files are not preallocated.",
     BOOLEAN,
     "false",
     "log.preallocate",

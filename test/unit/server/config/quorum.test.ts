@@ -89,7 +89,6 @@ describe("multi-node config", () => {
         requestTimeoutMs: 2000,
       },
       fetchMaxBytes: 1048576,
-      fetchSnapshotMaxBytes: 1048576,
       autoJoin: false,
       clusterId: null,
     });
@@ -101,7 +100,6 @@ describe("multi-node config", () => {
         "controller.quorum.fetch.timeout.ms": 103,
         "controller.quorum.request.timeout.ms": 104,
         "controller.quorum.fetch.max.bytes": 105,
-        "controller.quorum.fetch.snapshot.max.bytes": 106,
         "holdfast.cluster.id": "our-cluster",
       }),
     );
@@ -113,7 +111,6 @@ describe("multi-node config", () => {
         requestTimeoutMs: 104,
       },
       fetchMaxBytes: 105,
-      fetchSnapshotMaxBytes: 106,
       clusterId: "our-cluster",
     });
   });
