@@ -32,7 +32,7 @@ export function must<T>(value: T | undefined | null, message: string): T {
 
 /** Marks the default branch of an exhaustive `switch`. Throws InvariantError if it is reached. */
 export function unreachable(value: never): never {
-  throw new InvariantError("unreachable case", value);
+  throw new InvariantError("Unreachable case", value);
 }
 
 function describe(details: unknown): string {

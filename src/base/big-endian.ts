@@ -32,5 +32,7 @@ export function setInt64(bytes: Buffer, position: number, value: number): void {
 }
 
 function outOfRange(bytes: Uint8Array, position: number): never {
-  throw new RangeError(`there is no byte ${position} in ${bytes.length}`);
+  throw new RangeError(
+    `Position ${position} is out of range for a buffer of ${bytes.length} bytes`,
+  );
 }

@@ -77,7 +77,7 @@ export class BufferPool {
     // buffers.
     if (index >= CLASS_COUNT || byteLength !== classBytes(index)) return;
     const pooled = this.#all.get(memory);
-    assert(pooled?.isLent === true, "a buffer comes back once, to the pool it is from");
+    assert(pooled?.isLent === true, "Buffer was released twice, or to the wrong pool");
     pooled.isLent = false;
     this.#free[index]?.push(pooled);
     this.#freeBytes += byteLength;
@@ -94,7 +94,10 @@ export class BufferPool {
       if (length === 0) continue;
       if (oldest === -1 || this.#takenAt(index) < this.#takenAt(oldest)) oldest = index;
     }
-    const evicted = must(this.#free[oldest]?.pop(), "bytes that are free are in some buffer");
+    const evicted = must(
+      this.#free[oldest]?.pop(),
+      "Pool counts free bytes but has no free buffer",
+    );
     this.#freeBytes -= evicted.whole.length;
   }
 

@@ -20,7 +20,7 @@ export class Mailbox {
 
   /** Queues `task` and returns its result. A failed task does not block later ones. */
   run<T>(task: () => T | Promise<T>): Promise<T> {
-    if (this.#isClosed) return Promise.reject(new MailboxClosedError("mailbox is closed"));
+    if (this.#isClosed) return Promise.reject(new MailboxClosedError("Mailbox is closed"));
     this.#depth += 1;
     const before = this.#tail;
     const result = before === null ? startNow(task) : before.then(task);

@@ -27,7 +27,7 @@ export class RateLimitedLogger {
       this.#lineCount = 0;
       if (this.#suppressedCount > 0) {
         const count = this.#suppressedCount;
-        this.#logger.warn({ count }, `${count} more lines about clients were left out`);
+        this.#logger.warn({ count }, `Suppressed ${count} more warnings about clients`);
       }
       this.#suppressedCount = 0;
     }

@@ -31,10 +31,10 @@ export const OPEN_TIMEOUT_MS = 3_000;
 export const PING_MS = 2_000;
 
 export const ENDED: RpcEnd = { kind: "ended", message: "ended" };
-export const LOST: RpcEnd = { kind: "lost", message: "the connection is lost" };
+export const LOST: RpcEnd = { kind: "lost", message: "connection lost" };
 export const OPEN_TIMED_OUT: RpcEnd = {
   kind: "timedOut",
-  message: `no answer in ${OPEN_TIMEOUT_MS} ms`,
+  message: `no response within ${OPEN_TIMEOUT_MS} ms`,
 };
 
 /**
@@ -169,7 +169,9 @@ export function callOnce(
     const { signal } = call;
     const abort = (): void => {
       stream.destroy();
-      reject(new RpcError({ kind: "timedOut", message: "the answer is not waited for" }));
+      reject(
+        new RpcError({ kind: "timedOut", message: "request aborted before a response arrived" }),
+      );
     };
     const stream = rpc.open(address, call.service, call.opening, {
       onMessage: (response) => {

@@ -100,7 +100,7 @@ export class TimerQueue {
     const nowMs = this.#clock.nowMs();
     try {
       while (this.#heap.length > 0) {
-        const first = must(this.#heap[0], "the heap is not empty");
+        const first = must(this.#heap[0], "Timer heap is empty");
         if (!first.isDone && first.dueMs > nowMs) break;
         this.#pop();
         if (!first.isDone) {
@@ -124,7 +124,7 @@ function push(heap: Entry[], entry: Entry): void {
   heap.push(entry);
   while (index > 0) {
     const parentIndex = (index - 1) >> 1;
-    const parent = must(heap[parentIndex], "a parent precedes its child");
+    const parent = must(heap[parentIndex], "Timer heap entry has no parent");
     if (!isBefore(entry, parent)) break;
     heap[index] = parent;
     index = parentIndex;
@@ -133,7 +133,7 @@ function push(heap: Entry[], entry: Entry): void {
 }
 
 function pop(heap: Entry[]): Entry {
-  const last = must(heap.pop(), "the heap is not empty");
+  const last = must(heap.pop(), "Timer heap is empty");
   const [first] = heap;
   if (first === undefined) return last;
   let index = 0;
@@ -141,8 +141,9 @@ function pop(heap: Entry[]): Entry {
     let child = 2 * index + 1;
     if (child >= heap.length) break;
     const right = heap[child + 1];
-    if (right !== undefined && isBefore(right, must(heap[child], "left exists"))) child += 1;
-    const smallest = must(heap[child], "child exists");
+    if (right !== undefined && isBefore(right, must(heap[child], "Timer heap has no left child")))
+      child += 1;
+    const smallest = must(heap[child], "Timer heap has no such child");
     if (!isBefore(smallest, last)) break;
     heap[index] = smallest;
     index = child;

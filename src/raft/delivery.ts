@@ -125,7 +125,7 @@ export class Delivery {
   leadershipLost(): void {
     const error = new KafkaError(
       "NOT_CONTROLLER",
-      "this node leads the metadata log no longer; the change may survive",
+      "This node is no longer the leader of the metadata log; the change may still be committed",
     );
     // Keep the batches that are already committed and only waiting for delivery.
     for (const { reject } of this.#uncommitted.splice(this.#committedCount)) reject(error);
@@ -150,7 +150,7 @@ export class Delivery {
    * `run`. Rejects if a read fails.
    */
   async start(listener: RaftListener): Promise<void> {
-    assert(this.#listener === null, "the log is delivered once");
+    assert(this.#listener === null, "Delivery was started twice");
     this.#listener = listener;
     this.#isRunning = true;
     try {
@@ -188,7 +188,7 @@ export class Delivery {
 
   close(): void {
     this.#isClosed = true;
-    this.#rejectAll(new KafkaError("NOT_CONTROLLER", "the node is shutting down"));
+    this.#rejectAll(new KafkaError("NOT_CONTROLLER", "The node is shutting down"));
   }
 
   get #isHalted(): boolean {
@@ -271,7 +271,10 @@ export class Delivery {
       records: Buffer[],
       isLast: boolean,
     ): void => {
-      assert(listener.onSnapshot !== undefined, "a listener of a log with snapshots takes them");
+      assert(
+        listener.onSnapshot !== undefined,
+        "Listener does not implement onSnapshot, but the log has a snapshot",
+      );
       const { isFirst } = progress;
       progress.isFirst = false;
       listener.onSnapshot({ endOffset, leaderEpoch, timestampMs, records, isFirst, isLast });
@@ -345,5 +348,5 @@ function sizeOf(records: readonly Buffer[]): number {
 }
 
 export function logFailedError(cause: Error): KafkaError {
-  return new KafkaError("KAFKA_STORAGE_ERROR", "the metadata log has failed", { cause });
+  return new KafkaError("KAFKA_STORAGE_ERROR", "The metadata log has failed", { cause });
 }

@@ -141,14 +141,17 @@ export class DiskEffects {
     const timestampMs = this.#metadataLog.clock.wallMs();
     const bytes = epochStartBatch(this.#self.nodeId, epochStart, timestampMs);
     const recordCount = batchRecordCount(bytes);
-    assert(recordCount === epochStart.recordCount, "the core knows what an epoch begins with");
+    assert(
+      recordCount === epochStart.recordCount,
+      "Epoch start batch has a different record count than the core expects",
+    );
     this.#listener.onEpochStart(epochStart, timestampMs);
     this.#replicaLog.append(bytes, epochStart);
   }
 
   #appendVoters(append: VotersAppend): void {
     const { voters } = append;
-    this.#metadataLog.logger.info({ voters }, "the voters of the metadata log change");
+    this.#metadataLog.logger.info({ voters }, "Changing the voters of the metadata quorum");
     this.#replicaLog.append(votersBatch(append, this.#metadataLog.clock.wallMs()), append);
   }
 

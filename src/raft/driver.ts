@@ -208,7 +208,7 @@ export class RaftDriver implements RaftClient {
     this.#assertCanAppend(this.#ledEpoch);
     const rejection = this.#node.validateVoterChange(change, this.#ports.clock.nowMs());
     if (rejection !== null) throw voterChangeError(rejection);
-    const leaderEpoch = must(this.#ledEpoch, "it leads");
+    const leaderEpoch = must(this.#ledEpoch, "Node is not the leader");
     const timestampMs = this.#ports.clock.wallMs();
     const offset = this.nextOffset;
     const append = this.#delivery.trackAppend({
@@ -299,7 +299,7 @@ export class RaftDriver implements RaftClient {
    */
   async #waitUntilLeader(): Promise<void> {
     await this.#effects.persisted;
-    await must(this.#epochStart, "a lone voter leads when its epoch is durable").committed;
+    await must(this.#epochStart, "The only voter has not started its epoch").committed;
   }
 
   #onMessage(from: ReplicaKey, message: RaftMessage): void {
@@ -318,7 +318,7 @@ export class RaftDriver implements RaftClient {
         else
           this.#ports.logger.warn(
             { from, damage: corruption },
-            "records of the metadata log were damaged",
+            "Ignoring a metadata fetch response with corrupt records",
           );
         break;
       }
@@ -332,7 +332,7 @@ export class RaftDriver implements RaftClient {
    * (rule `quorum-bootstrap`).
    */
   #sendFormed(to: ReplicaKey): void {
-    const { transport, clusterId } = must(this.#peers, "only peers send messages");
+    const { transport, clusterId } = must(this.#peers, "Received a message without a transport");
     transport.send(to.nodeId, { kind: "formed", clusterId, voters: this.#node.voters.all });
   }
 
@@ -365,7 +365,7 @@ export class RaftDriver implements RaftClient {
   #apply(effect: Effect): void {
     switch (effect.kind) {
       case "send": {
-        const { transport } = must(this.#peers, "a lone voter has nobody to talk to");
+        const { transport } = must(this.#peers, "Cannot send a message without a transport");
         transport.send(effect.to, effect.message);
         break;
       }
@@ -468,7 +468,10 @@ export class RaftDriver implements RaftClient {
       this.#failure = null;
       this.#delivery.resume();
       this.#node = this.#newNode({ view, quorumState });
-      this.#ports.logger.info({ highWatermark: this.highWatermark }, "the metadata log goes on");
+      this.#ports.logger.info(
+        { highWatermark: this.highWatermark },
+        "Metadata log recovered; resuming",
+      );
       this.#step({ kind: "start" });
     } catch (error) {
       if (error instanceof DiskError) this.#log.fail(error);
@@ -484,7 +487,7 @@ export class RaftDriver implements RaftClient {
     if (!isFirst) return;
     this.#ports.logger.error(
       { error },
-      "the metadata log has failed: nothing is decided until it heals",
+      "The metadata log has failed; this node cannot commit metadata changes until it recovers",
     );
     // Resign now, so that the other voters need not wait for a timeout (rule
     // `resign-on-disk-failure`).

@@ -19,7 +19,7 @@ export function appendRejection(state: {
   if (state.uncommittedCount < MAX_UNCOMMITTED) return null;
   return new KafkaError(
     "THROTTLING_QUOTA_EXCEEDED",
-    "too many changes of metadata wait for the disk",
+    "Too many metadata changes are waiting to be committed",
   );
 }
 
@@ -28,16 +28,19 @@ export function appendRejection(state: {
  * RemoveRaftVoter.
  */
 const VOTER_CHANGE_ERRORS: { readonly [kind in VoterChangeRejection]: [ErrorName, string] } = {
-  notLeader: ["NOT_CONTROLLER", "this node does not lead the metadata log"],
+  notLeader: ["NOT_CONTROLLER", "This node is not the leader of the metadata log"],
   epochNotCommitted: [
     "REQUEST_TIMED_OUT",
-    "the leader has not committed anything in its epoch yet",
+    "The leader has not committed a record in its epoch yet",
   ],
-  changeNotCommitted: ["REQUEST_TIMED_OUT", "another change of the voters is not committed yet"],
-  notCaughtUp: ["REQUEST_TIMED_OUT", "the new voter is not caught up with the metadata log"],
-  duplicateVoter: ["DUPLICATE_VOTER", "the node votes already, perhaps with another directory"],
-  voterNotFound: ["VOTER_NOT_FOUND", "no voter has that id and directory"],
-  lastVoter: ["INVALID_REQUEST", "the last voter cannot be removed"],
+  changeNotCommitted: ["REQUEST_TIMED_OUT", "Another voter change is not committed yet"],
+  notCaughtUp: ["REQUEST_TIMED_OUT", "The new voter is not caught up with the metadata log"],
+  duplicateVoter: [
+    "DUPLICATE_VOTER",
+    "The node is already a voter, possibly with a different directory id",
+  ],
+  voterNotFound: ["VOTER_NOT_FOUND", "No voter has that node id and directory id"],
+  lastVoter: ["INVALID_REQUEST", "The last voter cannot be removed"],
 };
 
 export function voterChangeError(rejection: VoterChangeRejection): KafkaError {

@@ -72,15 +72,18 @@ export async function formQuorum(
   // A former single-node cluster that has been extended: its log defines the voters.
   if (await hasLog(disk, metadataDirectory)) return [self];
   const formation = new Formation({ ...options, state });
-  logger.info({ voterIds, isFounder: formation.isFounder }, "the quorum is not formed yet");
+  logger.info(
+    { voterIds, isFounder: formation.isFounder },
+    "Waiting for the metadata quorum to form",
+  );
   const voters = await new FormationDriver(ports, options, formation).run(signal);
-  logger.info({ voters }, "the quorum is formed");
+  logger.info({ voters }, "Metadata quorum formed");
   if (voterIds.includes(self.nodeId) && !voters.some((voter) => isSameReplica(voter, self))) {
     logger.warn(
       { ...self },
-      "this node is an observer: the quorum has begun without this directory, so it does not vote; it asks " +
-        "for a vote with controller.quorum.auto.join.enable=true, or an operator takes its old directory " +
-        "out and adds this one (kafka-metadata-quorum)",
+      "This node is an observer and cannot vote: its directory id is not in the voter set. To make it a " +
+        "voter, set controller.quorum.auto.join.enable=true, or remove its old directory id " +
+        "and add the new one with kafka-metadata-quorum.",
     );
   }
   return voters;
@@ -93,8 +96,8 @@ export async function formQuorum(
 async function requireQuorumState(disk: Disk, directory: string): Promise<void> {
   if ((await readQuorumState(disk, directory)) !== null) return;
   throw new QuorumStateError(
-    `${directory}/quorum-state is missing, and this node must not vote without it (K18): ` +
-      `restore the directory, or ${REJOIN_REMEDY}`,
+    `${directory}/quorum-state is missing, and this node cannot vote safely without it. ` +
+      `Restore the directory, or ${REJOIN_REMEDY}`,
   );
 }
 
@@ -177,13 +180,16 @@ class FormationDriver {
     if (this.#options.voterIds.length === 0) {
       logger.warn(
         {},
-        "no quorum is found at controller.quorum.bootstrap.servers; one is formed by controllers that " +
-          "have controller.quorum.voters",
+        "No quorum found at controller.quorum.bootstrap.servers. A new quorum can only be formed by controllers that " +
+          "set controller.quorum.voters.",
       );
       return;
     }
     const waitsFor = isFounder ? missingIds : "the founder";
-    logger.warn({ waitsFor }, "the quorum is not formed yet: all configured voters must be there");
+    logger.warn(
+      { waitsFor },
+      "The metadata quorum has not formed yet: all configured voters must be running for the first start",
+    );
   }
 
   #onMessage(from: ReplicaKey, message: RaftMessage): void {

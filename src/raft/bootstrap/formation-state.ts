@@ -51,8 +51,8 @@ export function parseFormationState(text: string, path: string): FormationState 
   const state = parseValidState(text);
   if (state !== null) return state;
   throw new QuorumStateError(
-    `${path} is damaged, and this node must not take part in a quorum without it (K18, R14): restore ` +
-      "it, or give this node an empty log directory",
+    `${path} is corrupt, and this node cannot join a quorum safely without it. Restore ` +
+      "the file, or start this node with an empty log directory.",
   );
 }
 

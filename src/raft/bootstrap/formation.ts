@@ -58,7 +58,10 @@ export class Formation {
 
   constructor(options: FormationOptions) {
     const { state } = options;
-    assert(state.kind !== "formed", "what is formed needs no formation");
+    assert(
+      state.kind !== "formed",
+      "Formation was started on a node that already belongs to a cluster",
+    );
     this.#options = options;
     this.#voterIds = [...options.voterIds].sort((a, b) => a - b);
     this.#state = state;
@@ -175,7 +178,7 @@ export class Formation {
    * conflicting promises.
    */
   #onPersisted(): void {
-    assert(this.#persisting !== null, "something was being written");
+    assert(this.#persisting !== null, "No formation state write is in flight");
     this.#state = this.#persisting;
     this.#persisting = null;
     switch (this.#state.kind) {

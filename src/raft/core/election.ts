@@ -34,7 +34,7 @@ export function becomeUnattached(state: RaftState, waitMs = leaderWaitMs(state))
  * epoch (KIP-996, invariant `pre-vote-and-check-quorum`).
  */
 export function becomeProspective(state: RaftState, fallbackLeaderId: number | null): void {
-  assert(state.isElectable, "observers do not stand for election (K14)");
+  assert(state.isElectable, "An observer started an election (observers-never-vote)");
   if (state.voters.isOnly(state.self)) {
     becomeCandidate(state);
     return;

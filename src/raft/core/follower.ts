@@ -5,7 +5,7 @@ import type { RaftState } from "./state.ts";
 import { VoterSet } from "./voters.ts";
 
 export function becomeFollower(state: RaftState, leaderId: number): void {
-  assert(leaderId !== state.self.nodeId, "nobody follows itself");
+  assert(leaderId !== state.self.nodeId, "A node tried to follow itself");
   state.follow(leaderId);
   state.role = {
     kind: "follower",
@@ -124,8 +124,8 @@ export function onFetchResponse(state: RaftState, role: Follower, response: Fetc
 function appendFetched(state: RaftState, batches: readonly Batch[]): void {
   if (batches.length === 0) return;
   for (const { baseOffset, endOffset, leaderEpoch, bytes } of batches) {
-    assert(baseOffset === state.log.endOffset, "the leader's batches follow on each other");
-    assert(leaderEpoch <= state.epoch, "a leader has no later epoch than its own");
+    assert(baseOffset === state.log.endOffset, "Fetched batches are not contiguous with the log");
+    assert(leaderEpoch <= state.epoch, "Fetched batch has a higher epoch than its leader");
     const voters = state.votersIn(bytes);
     state.log.append(leaderEpoch, endOffset, voters === null ? null : new VoterSet(voters));
   }
@@ -140,8 +140,11 @@ function truncate(state: RaftState, epoch: number, endOffset: number): void {
   const { log } = state;
   const own = log.endOffsetFor(epoch);
   const truncationOffset = own.epoch === epoch ? Math.min(own.endOffset, endOffset) : own.endOffset;
-  assert(truncationOffset < log.endOffset, "logs that part have something to cut");
-  assert(truncationOffset >= state.highWatermark, "what is committed is not cut (K10)");
+  assert(truncationOffset < log.endOffset, "Diverging epoch leaves nothing to truncate");
+  assert(
+    truncationOffset >= state.highWatermark,
+    "Truncation would remove committed records (no-committed-metadata-truncation)",
+  );
   log.truncateTo(truncationOffset);
   state.emit({ kind: "truncate", endOffset: truncationOffset });
 }
@@ -158,7 +161,10 @@ function advanceHighWatermark(state: RaftState, role: Follower): void {
 function beginSnapshot(state: RaftState, role: Follower, id: SnapshotId): void {
   // A follower that already has all of the snapshot's records shares a prefix with the leader's
   // log, and gets records instead.
-  assert(id.endOffset > state.highWatermark, "a snapshot brings what was not known (K10)");
+  assert(
+    id.endOffset > state.highWatermark,
+    "Fetched snapshot does not extend past the high watermark (no-committed-metadata-truncation)",
+  );
   role.snapshot = { id, position: 0, isComplete: false };
   sendNextRequest(state, role);
 }

@@ -83,7 +83,7 @@ export function onPropose(
   role: Leader,
   proposal: { readonly recordCount: number; readonly bytes: Buffer },
 ): void {
-  must(role.epochStartOffset, "an epoch begins with its own first record (K8)");
+  must(role.epochStartOffset, "Proposal before the epoch's first record (commit-own-epoch)");
   const baseOffset = state.log.endOffset;
   const endOffset = baseOffset + proposal.recordCount;
   append(state, role, proposal.recordCount);
@@ -122,7 +122,11 @@ export function validateVoterChange(
  */
 export function onProposeVoters(state: RaftState, role: Leader, change: VoterChange): void {
   const rejection = validateVoterChange(state, role, change, state.nowMs);
-  assert(rejection === null, "one change of the voters at a time (K13)", () => rejection);
+  assert(
+    rejection === null,
+    "Voter change is not allowed now (single-voter-change)",
+    () => rejection,
+  );
   const voters = state.voters.after(change);
   const { epoch: leaderEpoch } = state;
   const { endOffset: baseOffset } = state.log;
@@ -261,7 +265,8 @@ function maybeAdvanceHighWatermark(state: RaftState, role: Leader): void {
   const endOffset = voters.reachedByMajority((voter) =>
     isSameReplica(voter, self)
       ? log.flushedEndOffset
-      : must(role.replicas.get(replicaKeyString(voter)), "a leader knows its voters").endOffset,
+      : must(role.replicas.get(replicaKeyString(voter)), "Leader has no progress for a voter")
+          .endOffset,
   );
   if (role.epochStartOffset === null || endOffset <= role.epochStartOffset) return;
   if (endOffset <= state.highWatermark) return;
@@ -320,7 +325,8 @@ export function leadsUntilMs(state: RaftState, role: Leader): number {
   const majorityFetchedAtMs = voters.reachedByMajority((voter) =>
     isSameReplica(voter, self)
       ? state.nowMs
-      : must(role.replicas.get(replicaKeyString(voter)), "a leader knows its voters").fetchedAtMs,
+      : must(role.replicas.get(replicaKeyString(voter)), "Leader has no progress for a voter")
+          .fetchedAtMs,
   );
   const stalledAtMs = (role.unflushedSinceMs ?? Infinity) + timing.diskStallTimeoutMs;
   return Math.min(majorityFetchedAtMs + CHECK_QUORUM_FACTOR * timing.fetchTimeoutMs, stalledAtMs);

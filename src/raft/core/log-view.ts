@@ -62,11 +62,14 @@ export class LogView {
    */
   constructor(recovered: RecoveredLog) {
     const { start, newestSnapshot, endOffset, voterHistory } = recovered;
-    assert(start.endOffset <= newestSnapshot.endOffset, "a log begins at a snapshot (K11)");
-    assert(newestSnapshot.endOffset <= endOffset, "a log reaches its newest snapshot");
+    assert(
+      start.endOffset <= newestSnapshot.endOffset,
+      "Log starts after its newest snapshot (snapshot-matches-log)",
+    );
+    assert(newestSnapshot.endOffset <= endOffset, "Log ends before its newest snapshot");
     assert(
       (voterHistory[0]?.endOffset ?? Infinity) <= start.endOffset,
-      "the log's start has voters",
+      "No voter set at the log start",
     );
     this.#epochs = epochsFrom(start, recovered.epochs);
     this.#start = start;
@@ -125,23 +128,23 @@ export class LogView {
 
   /** Returns the voter set in effect at `endOffset`, which a snapshot ending there must include. */
   votersAt(endOffset: number): VoterSet {
-    assert(endOffset >= this.#start.endOffset, "what lies below the log's start is forgotten");
+    assert(endOffset >= this.#start.endOffset, "Offset is below the log start");
     const found = this.#voterHistory.findLast((entry) => entry.endOffset <= endOffset);
-    return must(found, "the log's start has voters").voters;
+    return must(found, "No voter set at the log start").voters;
   }
 
   /**
    * Records an appended batch. `voters` is the new voter set if the batch contains a Voters record.
    */
   append(leaderEpoch: number, endOffset: number, voters: VoterSet | null = null): void {
-    assert(endOffset > this.#endOffset, "an append moves the end of the log");
+    assert(endOffset > this.#endOffset, "Append does not advance the log end offset");
     this.#epochs.assign(leaderEpoch, this.#endOffset);
     this.#endOffset = endOffset;
     if (voters !== null) this.#voterHistory = [...this.#voterHistory, { endOffset, voters }];
   }
 
   flushed(endOffset: number): void {
-    assert(endOffset <= this.#endOffset, "what is synced was appended");
+    assert(endOffset <= this.#endOffset, "Flushed offset is beyond the log end");
     this.#flushedEndOffset = Math.max(this.#flushedEndOffset, endOffset);
   }
 
@@ -150,8 +153,14 @@ export class LogView {
    * be mistaken for one that covers the replacement records.
    */
   truncateTo(endOffset: number): void {
-    assert(endOffset < this.#endOffset && this.isFlushed, "a synced log is truncated");
-    assert(endOffset >= this.#newestSnapshot.endOffset, "what is in a snapshot is not cut (K10)");
+    assert(
+      endOffset < this.#endOffset && this.isFlushed,
+      "Truncation needs a fully fsynced log and an offset below its end",
+    );
+    assert(
+      endOffset >= this.#newestSnapshot.endOffset,
+      "Truncation would remove snapshotted records (no-committed-metadata-truncation)",
+    );
     this.#epochs.truncateFromEnd(endOffset);
     this.#voterHistory = this.#voterHistory.filter((entry) => entry.endOffset <= endOffset);
     this.#endOffset = endOffset;
@@ -159,13 +168,16 @@ export class LogView {
   }
 
   snapshotTaken(id: SnapshotId): void {
-    assert(id.endOffset <= this.#endOffset, "a snapshot is of what is in the log");
+    assert(id.endOffset <= this.#endOffset, "Snapshot ends beyond the log end");
     this.#newestSnapshot = id;
   }
 
   /** Advances the log start to the end of a local snapshot. */
   startAt(id: SnapshotId): void {
-    assert(id.endOffset <= this.#newestSnapshot.endOffset, "a log begins at a snapshot (K11)");
+    assert(
+      id.endOffset <= this.#newestSnapshot.endOffset,
+      "Log would start after its newest snapshot (snapshot-matches-log)",
+    );
     const voters = this.votersAt(id.endOffset);
     const later = this.#voterHistory.filter((entry) => entry.endOffset > id.endOffset);
     this.#voterHistory = [{ endOffset: id.endOffset, voters }, ...later];
@@ -178,7 +190,7 @@ export class LogView {
    * offset counts as fsynced only after `flushed`.
    */
   resetTo(id: SnapshotId, voters: VoterSet): void {
-    assert(this.isFlushed, "a synced log is emptied");
+    assert(this.isFlushed, "Log was reset while it had unsynced records");
     // Until the reset completes, only the records before the old log start are certain to be
     // durable.
     this.#flushedEndOffset = this.#start.endOffset;
@@ -191,7 +203,7 @@ export class LogView {
 
   /** Returns the epoch of the record before `endOffset`, which must not be below the log start. */
   epochBefore(endOffset: number): number {
-    assert(endOffset >= this.#start.endOffset, "what lies below the log's start is forgotten");
+    assert(endOffset >= this.#start.endOffset, "Offset is below the log start");
     return Math.max(0, this.#epochs.epochAt(endOffset - 1));
   }
 
@@ -203,7 +215,7 @@ export class LogView {
   }
 
   get #lastVoters(): VotersAt {
-    return must(this.#voterHistory.at(-1), "the log's start has voters");
+    return must(this.#voterHistory.at(-1), "No voter set at the log start");
   }
 }
 

@@ -168,7 +168,7 @@ export class RaftNode {
 
   step(event: RaftEvent, nowMs: number): readonly Effect[] {
     const state = this.#state;
-    assert(nowMs >= state.nowMs, "time goes on");
+    assert(nowMs >= state.nowMs, "Clock moved backwards");
     state.nowMs = nowMs;
     this.#on(event);
     return state.takeEffects();
@@ -194,11 +194,11 @@ export class RaftNode {
         this.#onFlushed(event.endOffset);
         break;
       case "propose":
-        assert(state.role.kind === "leader", "only a leader proposes");
+        assert(state.role.kind === "leader", "Proposal on a node that is not the leader");
         onPropose(state, state.role, event);
         break;
       case "proposeVoters":
-        assert(state.role.kind === "leader", "only a leader proposes");
+        assert(state.role.kind === "leader", "Proposal on a node that is not the leader");
         onProposeVoters(state, state.role, event.change);
         break;
       case "resign":

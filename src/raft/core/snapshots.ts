@@ -19,14 +19,17 @@ export function snapshotIdAt(state: RaftState, endOffset: number): SnapshotId | 
 /** Records a completed local snapshot, unless a newer one has been installed in the meantime. */
 export function onSnapshotTaken({ highWatermark, log }: RaftState, id: SnapshotId): void {
   if (id.endOffset <= log.newestSnapshot.endOffset) return;
-  assert(id.endOffset <= highWatermark, "a snapshot holds what is committed (K11)");
-  assert(id.epoch === log.epochBefore(id.endOffset), "a snapshot is of this log");
+  assert(
+    id.endOffset <= highWatermark,
+    "Snapshot includes uncommitted records (snapshot-matches-log)",
+  );
+  assert(id.epoch === log.epochBefore(id.endOffset), "Snapshot epoch does not match the log");
   log.snapshotTaken(id);
 }
 
 export function onLogStart({ log }: RaftState, id: SnapshotId): void {
   if (id.endOffset <= log.start.endOffset) return;
-  assert(id.epoch === log.epochBefore(id.endOffset), "a snapshot is of this log");
+  assert(id.epoch === log.epochBefore(id.endOffset), "Snapshot epoch does not match the log");
   log.startAt(id);
 }
 

@@ -165,7 +165,7 @@ export class RaftState {
   }
 
   enterEpoch(epoch: number): void {
-    assert(epoch > this.#epoch, "epochs rise (K7)");
+    assert(epoch > this.#epoch, "Epoch did not increase (epoch-monotonic)");
     this.#epoch = epoch;
     this.#leaderId = null;
     this.#voted = null;
@@ -173,18 +173,21 @@ export class RaftState {
 
   vote(candidate: ReplicaKey): void {
     const isFirst = this.#voted === null || isSameReplica(this.#voted, candidate);
-    assert(isFirst && this.#leaderId === null, "one vote in an epoch (K6)");
+    assert(isFirst && this.#leaderId === null, "Second vote in one epoch (vote-persisted)");
     this.#voted = candidate;
   }
 
   follow(leaderId: number): void {
-    assert(this.#leaderId === null || this.#leaderId === leaderId, "one leader in an epoch (K1)");
+    assert(
+      this.#leaderId === null || this.#leaderId === leaderId,
+      "Second leader in one epoch (election-safety)",
+    );
     this.#leaderId = leaderId;
   }
 
   commit(highWatermark: number): void {
     if (highWatermark <= this.#highWatermark) return;
-    assert(highWatermark <= this.log.endOffset, "what is committed is in the log");
+    assert(highWatermark <= this.log.endOffset, "High watermark is beyond the log end");
     this.#highWatermark = highWatermark;
     this.emit({ kind: "commit", highWatermark });
   }
@@ -208,7 +211,7 @@ export class RaftState {
    * now durable.
    */
   persisted(): void {
-    assert(this.#persisting !== null, "something was being written");
+    assert(this.#persisting !== null, "No quorum state write is in flight");
     this.#durable = this.#persisting;
     this.#persisting = null;
     // The epoch or vote changed during the write, so keep holding messages until the next write

@@ -66,9 +66,9 @@ export class VoterSet {
   readonly all: readonly Voter[];
 
   constructor(voters: readonly Voter[]) {
-    assert(voters.length > 0, "a quorum has a voter");
+    assert(voters.length > 0, "Voter set is empty");
     const ids = new Set(voters.map(({ nodeId }) => nodeId));
-    assert(ids.size === voters.length, "a node votes once, whatever its directories are");
+    assert(ids.size === voters.length, "Voter set has a duplicate node id");
     this.all = [...voters];
   }
 

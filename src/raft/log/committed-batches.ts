@@ -44,7 +44,7 @@ export function valuesOf(records: Buffer, position: number): Buffer[] {
   const { body } = batchBody(records, position);
   const values: Buffer[] = [];
   for (const record of iterateRecords(body, batchRecordCount(records, position))) {
-    values.push(must(record.value, "a metadata record has a value"));
+    values.push(must(record.value, "Metadata record has a null value"));
   }
   return values;
 }

@@ -122,7 +122,7 @@ function controlRecords(batch: Buffer): ReadonlyMap<number, Buffer> {
   if (!isControl(batch)) return values;
   for (const { key, value } of iterateRecords(batchBody(batch, 0).body, batchRecordCount(batch))) {
     if (key === null || key.length < 4 || value === null) {
-      throw new KafkaError("CORRUPT_MESSAGE", "a control record has no type or no value");
+      throw new KafkaError("CORRUPT_MESSAGE", "Control record has no type or no value");
     }
     values.set(key.readInt16BE(2), value);
   }

@@ -81,7 +81,7 @@ export class DurablePoint {
       if (!(error instanceof CorruptFileError)) throw error;
       dependencies.logger.warn(
         { file: path, reason: error.message },
-        "the file is damaged: made anew",
+        "The recovery point checkpoint of the metadata log is corrupt; rebuilding it",
       );
     }
     return new DurablePoint(dependencies, directory, offset);

@@ -106,7 +106,7 @@ export async function openMetadataLog(
     await log.abandon();
     throw new DirectoryError(
       "CORRUPT_METADATA",
-      `${directory} is damaged below what was synced (${corruption}), ` +
+      `The metadata log in ${directory} is corrupt below its recovery point (${corruption}). ` +
         (isSingleNode ? SINGLE_NODE_REMEDY : MULTI_NODE_REMEDY),
     );
   }
@@ -133,16 +133,16 @@ function containsSnapshotEnd(log: Log, { endOffset, epoch }: SnapshotId): boolea
 }
 
 const SINGLE_NODE_REMEDY =
-  "and no other node has a copy: restore it from a backup; without it the cluster's topics are unknown";
+  "No other node has a copy, and the cluster's topics are defined in it. Restore it from a backup.";
 /**
  * The remedy for a replica with peers. A majority may depend on its lost records, so it must rejoin
  * as a new replica.
  */
-const MULTI_NODE_REMEDY = `and what it has promised is not known any more: ${REJOIN_REMEDY}`;
+const MULTI_NODE_REMEDY = `This node may have lost records that it acknowledged. To recover, ${REJOIN_REMEDY}`;
 
 function findCorruption(log: Log, newestSnapshot: SnapshotId): string | null {
   if (log.logStartOffset > newestSnapshot.endOffset) {
-    return `it begins at offset ${log.logStartOffset}, and no sound snapshot reaches that far`;
+    return `the log starts at offset ${log.logStartOffset}, and no valid snapshot covers the earlier records`;
   }
   for (const segment of log.segments.list) {
     const [range] = segment.corruptRanges.all;

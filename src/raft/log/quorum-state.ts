@@ -18,8 +18,8 @@ export const QUORUM_STATE_FILE = "quorum-state";
 
 /** The remedy, for error messages, when a node has lost its vote or acknowledged records. */
 export const REJOIN_REMEDY =
-  "give this node an empty log directory; as a controller it asks for a new vote with " +
-  "controller.quorum.auto.join.enable=true, or has to be removed from the quorum and added again " +
+  "start this node with an empty log directory. A controller then becomes a voter again if " +
+  "controller.quorum.auto.join.enable=true; otherwise remove it from the quorum and add it again " +
   "(kafka-metadata-quorum)";
 
 /**
@@ -105,25 +105,28 @@ export function checkQuorumState(state: StoredQuorumState | null, owner: QuorumS
     if (isEmpty) return;
     if (!isSingleNode) {
       throw new QuorumStateError(
-        `${path} is missing, and this node must not vote without it (K18): restore it, or ${REJOIN_REMEDY}`,
+        `${path} is missing, and this node cannot vote safely without it. Restore the file, or ${REJOIN_REMEDY}`,
       );
     }
-    logger.warn({ directory }, "quorum-state is missing; its epoch is taken from the log");
+    logger.warn(
+      { directory },
+      "The quorum-state file is missing; using the last epoch in the metadata log",
+    );
     return;
   }
   if (!isSingleNode) return;
   if (state.hasOthers) {
     throw new QuorumStateError(
-      `${path} is of a quorum with other voters, which this node must not go on without: ` +
-        "set controller.quorum.voters, or use an empty directory",
+      `${path} belongs to a quorum with other voters, so this node cannot run alone. ` +
+        "Set controller.quorum.voters, or use an empty directory.",
     );
   }
   // With another node's files, this node would lead in epochs that belong to that node.
   const otherId = state.leaderId ?? state.voted?.nodeId ?? self.nodeId;
   if (otherId !== self.nodeId) {
     throw new QuorumStateError(
-      `${path} is of a quorum that node ${otherId} led, and this is node ${self.nodeId}: ` +
-        "set node.id to the node that the directory belongs to, or use an empty directory",
+      `${path} belongs to node ${otherId}, but this is node ${self.nodeId}. ` +
+        "Set node.id to match the directory, or use an empty directory.",
     );
   }
 }
@@ -173,9 +176,9 @@ export function parseQuorumState(text: string, path: string): StoredQuorumState 
     !isInt32(votedId, NO_NODE_ID)
   ) {
     throw new QuorumStateError(
-      `${path} is damaged, and this node must not vote without it (K18): restore it; if this node ` +
-        "is the only controller, remove it, and the epoch is taken from the log beside it; " +
-        `otherwise ${REJOIN_REMEDY}`,
+      `${path} is corrupt, and this node cannot vote safely without it. Restore the file. If this node ` +
+        "is the only controller, you can instead remove the file to use the last epoch in the metadata log. " +
+        `Otherwise, ${REJOIN_REMEDY}`,
     );
   }
   return {

@@ -55,14 +55,14 @@ export class ReplicaLog {
   append(bytes: Buffer, { baseOffset, leaderEpoch }: BatchPosition): void {
     this.#inOrder(() => {
       const appended = this.#log.append(bytes, { leaderEpoch, origin: "raft" });
-      assert(appended.baseOffset === baseOffset, "core and log have the same end");
+      assert(appended.baseOffset === baseOffset, "Log end offset differs from the core's");
     });
   }
 
   truncate(endOffset: number): void {
     this.#runTruncation(async () => {
       await this.#log.truncateTo(endOffset);
-      assert(this.#log.logEndOffset === endOffset, "a cut lies between batches");
+      assert(this.#log.logEndOffset === endOffset, "Truncation offset is not at a batch boundary");
     });
   }
 
@@ -135,9 +135,9 @@ export function findFetchCorruption({ epoch, fetchOffset, outcome }: FetchRespon
   for (const batch of outcome.batches) {
     const corruption = findBatchCorruption(batch);
     if (corruption !== null) return corruption;
-    if (batch.baseOffset !== endOffset) return "a batch does not follow on the one before";
+    if (batch.baseOffset !== endOffset) return "batch offsets are not contiguous";
     if (batch.leaderEpoch < leaderEpoch || batch.leaderEpoch > epoch) {
-      return "the epochs of batches are in disorder";
+      return "batch epochs are out of order";
     }
     ({ endOffset, leaderEpoch } = batch);
   }
@@ -146,9 +146,10 @@ export function findFetchCorruption({ epoch, fetchOffset, outcome }: FetchRespon
 
 function findBatchCorruption({ baseOffset, endOffset, leaderEpoch, bytes }: Batch): string | null {
   if (bytes.length < BATCH_OVERHEAD || batchSizeBytes(bytes) !== bytes.length) {
-    return "a batch is not whole";
+    return "incomplete batch";
   }
-  if (batchMagic(bytes) !== MAGIC_V2 || !isBatchCrcValid(bytes)) return "a checksum is wrong";
+  if (batchMagic(bytes) !== MAGIC_V2 || !isBatchCrcValid(bytes))
+    return "invalid batch checksum or magic";
   const matchesHeader =
     batchBaseOffset(bytes) === baseOffset &&
     batchNextOffset(bytes) === endOffset &&
@@ -156,5 +157,5 @@ function findBatchCorruption({ baseOffset, endOffset, leaderEpoch, bytes }: Batc
     // The metadata log is never compacted, so every offset has a record.
     batchRecordCount(bytes) === endOffset - baseOffset &&
     endOffset > baseOffset;
-  return matchesHeader ? null : "a batch is not what is said of it";
+  return matchesHeader ? null : "batch header does not match the offsets or epoch in the response";
 }

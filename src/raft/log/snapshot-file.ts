@@ -120,11 +120,11 @@ export async function readSnapshotFile(
     const batch = bytes.subarray(at, at + batchSizeBytes(bytes, at));
     const isNext = batchBaseOffset(batch) === read.nextOffset && !read.hasFooter;
     if (!isNext || batchLeaderEpoch(batch) !== id.epoch)
-      throw corruptSnapshotError(path, "its batches differ");
+      throw corruptSnapshotError(path, "a batch has an unexpected offset or epoch");
     if (read.head === null) {
       read.head = snapshotHeaderIn(batch);
       if (read.head === null)
-        throw corruptSnapshotError(path, "it does not begin with a header and voters");
+        throw corruptSnapshotError(path, "the header or the voters record is missing");
     } else if (isControl(batch)) read.hasFooter = isSnapshotFooter(batch);
     else visit(read.head, valuesOf(batch, 0));
   };
@@ -141,7 +141,7 @@ export async function readSnapshotFile(
     );
     if (scan.corruption !== null) throw corruptSnapshotError(path, scan.corruption);
     if (read.head === null || !read.hasFooter)
-      throw corruptSnapshotError(path, "its end is missing");
+      throw corruptSnapshotError(path, "the footer is missing");
     return read.head;
   } catch (error) {
     if (error instanceof KafkaError) throw corruptSnapshotError(path, error.message);
@@ -152,5 +152,5 @@ export async function readSnapshotFile(
 }
 
 function corruptSnapshotError(path: string, reason: string): SnapshotError {
-  return new SnapshotError(`${path} is damaged: ${reason}`);
+  return new SnapshotError(`Snapshot ${path} is corrupt: ${reason}`);
 }

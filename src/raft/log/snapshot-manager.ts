@@ -115,7 +115,7 @@ export class SnapshotManager {
       onDiskFailure(error);
       return;
     }
-    logger.warn({ error }, "there is no room for a snapshot of the metadata");
+    logger.warn({ error }, "Not enough disk space for a metadata snapshot; skipping it");
     try {
       await snapshots.discard(snapshot);
     } catch (failure) {

@@ -81,7 +81,10 @@ export class SnapshotStore {
         return new SnapshotStore(ports, directory, { all, newest: { id, head } });
       } catch (error) {
         if (!(error instanceof SnapshotError)) throw error;
-        logger.error({ error }, "a snapshot of the metadata is damaged: one before it is used");
+        logger.error(
+          { error },
+          "A metadata snapshot is corrupt; falling back to the previous snapshot or the log",
+        );
         all.pop();
       }
     }
@@ -202,7 +205,10 @@ export class SnapshotStore {
       return { kind: "snapshotLoaded", id, head };
     } catch (error) {
       if (!(error instanceof SnapshotError)) throw error;
-      this.#ports.logger.warn({ error }, "a snapshot that was fetched is not sound");
+      this.#ports.logger.warn(
+        { error },
+        "Discarding a corrupt metadata snapshot fetched from the leader",
+      );
       return { kind: "snapshotRejected", id };
     }
   }

@@ -171,7 +171,7 @@ export class PeerTransport implements RaftTransport {
   }
 
   #admit({ bytes, remote }: RpcOpening): RpcAdmission {
-    if (this.#isClosed) return { kind: "rejected", message: "this node is stopping" };
+    if (this.#isClosed) return { kind: "rejected", message: "the node is shutting down" };
     const self = this.#options.hello();
     const result = checkHello(bytes, self);
     if (result.kind === "rejected") {
@@ -193,7 +193,7 @@ export class PeerTransport implements RaftTransport {
   #logRejection(remote: string, message: string): void {
     if (message === this.#lastRejectionMessage || message === REACHED_ITSELF) return;
     this.#lastRejectionMessage = message;
-    this.#dependencies.logger.warn({ remote }, `a stream was refused: ${message}`);
+    this.#dependencies.logger.warn({ remote }, `Rejected a Raft stream: ${message}`);
   }
 
   #acceptStream(incoming: IncomingStream) {
@@ -224,7 +224,10 @@ export class PeerTransport implements RaftTransport {
     } catch (error) {
       if (!(error instanceof ProtobufError)) throw error;
       const { logger } = this.#dependencies;
-      logger.warn({ nodeId }, `a damaged message from node ${nodeId}: ${error.message}`);
+      logger.warn(
+        { nodeId },
+        `Received a malformed Raft message from node ${nodeId}: ${error.message}`,
+      );
       reject(error.message);
       return;
     }

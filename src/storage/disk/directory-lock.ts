@@ -92,7 +92,7 @@ function openSocketDirectory(
     };
   }
   if (procDirectory === null) {
-    throw new DiskError("ENAMETOOLONG", directory, "lock (the path leaves no room for a socket)");
+    throw new DiskError("ENAMETOOLONG", directory, "lock (path is too long for a Unix socket)");
   }
   const descriptor = files.openDirectory(directory);
   return {
@@ -267,5 +267,5 @@ function removeDead(files: LockFiles, directory: string, ownName: string): void 
 }
 
 function busy(directory: string): DiskError {
-  return new DiskError("EBUSY", directory, "lock (another process uses the directory)");
+  return new DiskError("EBUSY", directory, "lock (directory is in use by another process)");
 }

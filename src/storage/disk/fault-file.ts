@@ -42,7 +42,9 @@ class JsonObject {
     this.#values = new Map(Object.entries(value));
     for (const key of this.#values.keys()) {
       if (keys.includes(key)) continue;
-      throw new FaultRuleError(`${where}: "${key}" is unknown; it may have ${keys.join(", ")}`);
+      throw new FaultRuleError(
+        `${where}: unknown property "${key}"; valid properties are ${keys.join(", ")}`,
+      );
     }
   }
 
@@ -55,14 +57,14 @@ class JsonObject {
   }
 
   text(key: string, defaultValue: string): string {
-    return this.#value(key, defaultValue, isText, "a text");
+    return this.#value(key, defaultValue, isText, "a non-empty string");
   }
 
   count(key: string, defaultValue: number | null, max = Number.MAX_SAFE_INTEGER): number {
     const isCount = (value: unknown): value is number =>
       Number.isSafeInteger(value) && Number(value) >= 0 && Number(value) <= max;
-    const range = max === Number.MAX_SAFE_INTEGER ? "from 0 on" : `from 0 to ${max}`;
-    return this.#value(key, defaultValue, isCount, `a whole number ${range}`);
+    const range = max === Number.MAX_SAFE_INTEGER ? "of at least 0" : `from 0 to ${max}`;
+    return this.#value(key, defaultValue, isCount, `an integer ${range}`);
   }
 
   flag(key: string): boolean {
@@ -96,11 +98,11 @@ export function parseFaultRules(text: string): readonly FaultRule[] {
     rules = JSON.parse(text);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    throw new FaultRuleError(`it is not JSON (${reason})`, { cause: error });
+    throw new FaultRuleError(`not valid JSON (${reason})`, { cause: error });
   }
   if (!Array.isArray(rules)) {
     throw new FaultRuleError(
-      'it must be a list of rules, such as [{"operation": "datasync", "path": "/data/a/**", ' +
+      'expected a list of rules, such as [{"operation": "datasync", "path": "/data/a/**", ' +
         '"fault": {"kind": "error", "code": "EIO"}}]',
     );
   }
@@ -112,7 +114,9 @@ function parseRule(value: unknown, where: string): FaultRule {
   const fault = parseFault(item.get("fault"), `${where}: fault`);
   const isSticky = item.flag("sticky");
   if (isSticky && item.has("times")) {
-    throw new FaultRuleError(`${where}: sticky and times exclude each other; take one out`);
+    throw new FaultRuleError(
+      `${where}: sticky and times are mutually exclusive; remove one of them`,
+    );
   }
   const rule = faultRule({
     fault,
@@ -165,7 +169,9 @@ function parseFault(value: unknown, where: string): Fault {
 
 function parseCode(item: JsonObject, defaultValue: string): string {
   const code = item.text("code", defaultValue);
-  return /^E[A-Z0-9]+$/.test(code) ? code : item.reject("code", "a name such as EIO or ENOSPC");
+  return /^E[A-Z0-9]+$/.test(code)
+    ? code
+    : item.reject("code", "an errno name such as EIO or ENOSPC");
 }
 
 function isText(value: unknown): value is string {

@@ -92,7 +92,7 @@ export function describeRule(rule: FaultRule): string {
   const after = rule.after === 0 ? "" : ` after ${rule.after} calls`;
   const operations = rule.operations.length === 0 ? "any call" : rule.operations.join(", ");
   const site = rule.callSite === null ? "" : ` from ${rule.callSite}`;
-  return `${describeFault(rule.fault)} ${times}${after}: ${operations} of ${rule.path}${site}`;
+  return `${describeFault(rule.fault)} ${times}${after}: ${operations} on ${rule.path}${site}`;
 }
 
 function describeFault(fault: Fault): string {
@@ -100,11 +100,11 @@ function describeFault(fault: Fault): string {
     case "error":
       return fault.code;
     case "delay":
-      return `${fault.ms} ms late`;
+      return `${fault.ms} ms delay`;
     case "shortWrite":
       return `${fault.code} after ${fault.bytes} bytes`;
     case "flipBit":
-      return "a flipped bit";
+      return "bit flip";
   }
 }
 

@@ -207,8 +207,8 @@ export class FileLayers {
   /** Drops the oldest layer once it has been written to the base file. */
   settleOldest(): void {
     const layer = this.#layers.shift();
-    assert(layer !== undefined, "a layer is there to be settled");
-    assert(this.#layers.length > 0 || !this.#isOpen, "an open layer is not settled");
+    assert(layer !== undefined, "No layer to settle");
+    assert(this.#layers.length > 0 || !this.#isOpen, "Settled a layer that is still open");
     this.#baseLength = layer.length;
   }
 

@@ -110,7 +110,7 @@ export class NameTree<T> {
       payload: null,
     };
     const entries = entriesOf(to.directory);
-    assert(!entries.has(to.name), "a new name is free");
+    assert(!entries.has(to.name), "Directory entry already exists");
     entries.set(to.name, node);
     this.#journal.push({ kind: "link", to, node, atMs });
     return node;
@@ -118,7 +118,7 @@ export class NameTree<T> {
 
   /** Renames a node. Returns the node that it replaced, which is now unlinked, or null. */
   move(from: Slot<T>, to: Slot<T>, atMs: number): TreeNode<T> | null {
-    const node = must(entriesOf(from.directory).get(from.name), "the moved name exists");
+    const node = must(entriesOf(from.directory).get(from.name), "Rename source does not exist");
     const replaced = entriesOf(to.directory).get(to.name) ?? null;
     if (replaced === node) return null;
     entriesOf(from.directory).delete(from.name);
@@ -130,7 +130,10 @@ export class NameTree<T> {
 
   /** Removes a directory entry. Returns the removed node and all its loaded descendants. */
   unlink(from: Slot<T>, atMs: number): TreeNode<T>[] {
-    const node = must(entriesOf(from.directory).get(from.name), "the removed name exists");
+    const node = must(
+      entriesOf(from.directory).get(from.name),
+      "Directory entry to remove does not exist",
+    );
     entriesOf(from.directory).delete(from.name);
     const gone = [node, ...descendants(node)];
     for (const one of gone) one.isLinked = false;
@@ -184,7 +187,7 @@ export class NameTree<T> {
   /** Removes a change from the journal once it has been applied to the inner disk. */
   settle(change: NameChange<T>): void {
     const index = this.#journal.indexOf(change);
-    assert(index >= 0, "a change is settled once");
+    assert(index >= 0, "Change is not in the journal");
     this.#journal.splice(index, 1);
     if (change.kind === "move" && change.replaced !== null) change.replaced.location = null;
     change.node.location = change.kind === "unlink" ? null : change.to;
@@ -212,7 +215,7 @@ export class NameTree<T> {
   }
 
   pathOf(node: TreeNode): string {
-    return must(this.findPath(node), "the node has a place");
+    return must(this.findPath(node), "Node does not exist on the inner disk");
   }
 
   #slotPath(slot: Slot<T>): string {
@@ -241,7 +244,7 @@ export function dependenciesOf<T>(change: NameChange<T>): TreeNode<T>[] {
 
 /** Returns the entries of a directory, which must already be loaded. */
 export function entriesOf<T>(node: TreeNode<T>): Map<string, TreeNode<T>> {
-  return must(node.entries, "the directory was read");
+  return must(node.entries, "Directory entries are not loaded");
 }
 
 /** Returns all loaded descendants of the node. */

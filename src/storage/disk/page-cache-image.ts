@@ -83,9 +83,9 @@ export async function restorePageCache(disk: Disk, directory: string): Promise<b
     if (!(error instanceof DiskError || error instanceof SyntaxError)) throw error;
     throw new DirectoryError(
       "PAGE_CACHE",
-      `the page cache of a killed process cannot be brought to the files (${error.message}): mend that ` +
-        `and start again, or remove ${directory}/${PAGE_CACHE_FILE}*, and what was not synced is gone as ` +
-        "in a power cut",
+      `Failed to restore the emulated page cache of a killed process (${error.message}). Fix the cause ` +
+        `and restart, or remove ${directory}/${PAGE_CACHE_FILE}* to discard the unsynced writes, as ` +
+        "in a power loss.",
       { cause: error },
     );
   } finally {

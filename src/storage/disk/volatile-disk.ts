@@ -148,7 +148,7 @@ export class VolatileDisk implements Disk {
 
   #onDirtyBytes(change: number): void {
     this.#dirtyBytes += change;
-    assert(this.#dirtyBytes >= 0, "dirty bytes are counted once");
+    assert(this.#dirtyBytes >= 0, "Dirty byte count is negative");
     if (change < 0) this.#wakeWriters();
   }
 

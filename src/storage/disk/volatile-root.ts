@@ -353,7 +353,10 @@ export class VolatileRoot {
   async #ensureOnInnerDisk(node: Node): Promise<void> {
     if (node.location !== null) return;
     const location = this.tree.temporaryLocation();
-    const path = must(this.tree.locationPath(location), "the root has a place");
+    const path = must(
+      this.tree.locationPath(location),
+      "Root directory has no path on the inner disk",
+    );
     if (node.kind === "directory") await this.#dependencies.disk.mkdir(path);
     else await (await this.#dependencies.disk.open(path, { create: true })).close();
     node.location = location;

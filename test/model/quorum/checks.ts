@@ -17,26 +17,29 @@ import type { Machine } from "./world.ts";
 
 const DIRECTORY = "/data/__cluster_metadata-0";
 
-interface PlatterBatch {
+interface DurableBatch {
   readonly baseOffset: number;
   readonly endOffset: number;
   readonly leaderEpoch: number;
 }
 
-/** The rules of reliability.md, section 3, on what is said, what is delivered, and what is on the platters. */
+/**
+ * Checks the Raft invariants (docs/internals/durability-rules.md) against sent messages, delivered
+ * records and durable storage.
+ */
 export class QuorumChecks {
-  /** What the cluster has agreed on, by offset. */
+  /** The committed batches, by base offset. */
   readonly committed = new Map<number, string>();
-  /** How often a node's state came from a snapshot. */
+  /** Number of snapshots that nodes have loaded. */
   snapshotCount = 0;
-  /** How often one was fetched from a leader. */
+  /** Number of snapshot transfers from a leader. */
   fetchedSnapshotCount = 0;
-  /** Who counts now; those who have changed it say so. */
+  /** The current voters. A test that changes them must update this. */
   voters: readonly ReplicaKey[];
   readonly #machines: readonly Machine[];
   readonly #leaders = new Map<number, number>();
   readonly #votes = new Map<string, number>();
-  readonly #saidEpochs = new Map<string, number>();
+  readonly #sentEpochs = new Map<string, number>();
   #violation: Error | null = null;
 
   constructor(voters: readonly ReplicaKey[], machines: readonly Machine[]) {
@@ -44,18 +47,21 @@ export class QuorumChecks {
     this.#machines = machines;
   }
 
-  /** Where it can be seen: it is found inside callbacks of the program. */
-  throwIfBroken(): void {
+  /**
+   * Throws the first violation. Violations are detected inside the driver's callbacks, where
+   * throwing could go unnoticed.
+   */
+  throwIfViolated(): void {
     if (this.#violation !== null) throw this.#violation;
   }
 
   onDelivered(machine: Machine, batch: CommittedBatch): void {
     const { nodeId } = machine.key;
     const isNext = batch.baseOffset === machine.deliveredOffset;
-    this.#that(
+    this.#check(
       isNext,
-      "K17",
-      `${nodeId} was given ${batch.baseOffset} after ${machine.deliveredOffset}`,
+      "applied-is-prefix",
+      `${nodeId} applied offset ${batch.baseOffset} but expected ${machine.deliveredOffset}`,
     );
     machine.deliveredOffset = batch.lastOffset + 1;
     machine.deliveredEpoch = batch.leaderEpoch;
@@ -65,19 +71,22 @@ export class QuorumChecks {
       this.#checkMajority(batch);
       this.committed.set(batch.baseOffset, text);
     } else {
-      this.#that(
+      this.#check(
         known === text,
-        "K5",
-        `${nodeId} was given ${text} at ${batch.baseOffset}, not ${known}`,
+        "state-machine-safety",
+        `${nodeId} applied ${text} at offset ${batch.baseOffset} instead of ${known}`,
       );
     }
   }
 
-  /** K11: its state is what all records below its end make. */
+  /**
+   * Checks that a snapshot equals the committed records below its end offset (invariant
+   * `snapshot-matches-log`).
+   */
   onSnapshot(machine: Machine, endOffset: number, values: readonly string[]): void {
     const { nodeId } = machine.key;
     const isAhead = endOffset >= machine.deliveredOffset;
-    this.#that(isAhead, "K17", `${nodeId} went back to ${endOffset}`);
+    this.#check(isAhead, "applied-is-prefix", `${nodeId} loaded an older snapshot at ${endOffset}`);
     machine.deliveredOffset = endOffset;
     this.snapshotCount += 1;
     const expected = [...this.committed]
@@ -85,121 +94,141 @@ export class QuorumChecks {
       .sort(([a], [b]) => a - b)
       .map(([, text]) => text.slice(text.indexOf(" ") + 1))
       .filter((text) => text !== "");
-    this.#that(expected.join() === values.join(), "K11", `${nodeId}'s snapshot to ${endOffset}`);
+    this.#check(
+      expected.join() === values.join(),
+      "snapshot-matches-log",
+      `the snapshot of ${nodeId} at ${endOffset} differs from the committed log`,
+    );
   }
 
-  /** K5: who leads has been given all that was committed before, up to the first record of its epoch. */
-  onLeaderTold(machine: Machine, leader: LeaderAndEpoch): void {
+  /**
+   * Checks that a new leader has applied everything up to its epoch's first record (invariant
+   * `state-machine-safety`).
+   */
+  onLeaderChange(machine: Machine, leader: LeaderAndEpoch): void {
     const { key, deliveredEpoch } = machine;
     const isReady = leader.leaderId !== key.nodeId || deliveredEpoch === leader.leaderEpoch;
-    this.#that(isReady, "K5", `${key.nodeId} leads ${leader.leaderEpoch}, given ${deliveredEpoch}`);
+    this.#check(
+      isReady,
+      "state-machine-safety",
+      `${key.nodeId} leads epoch ${leader.leaderEpoch} but has only applied up to epoch ${deliveredEpoch}`,
+    );
     this.#onLeader(machine, leader);
   }
 
   #onLeader({ key }: Machine, { leaderId, leaderEpoch }: LeaderAndEpoch): void {
     if (leaderId === null) return;
     const known = this.#leaders.get(leaderEpoch) ?? leaderId;
-    this.#that(
+    this.#check(
       known === leaderId,
-      "K1",
-      `${key.nodeId}: ${leaderId} leads ${leaderEpoch}, not ${known}`,
+      "election-safety",
+      `${key.nodeId} sees ${leaderId} as the leader of epoch ${leaderEpoch} instead of ${known}`,
     );
     this.#leaders.set(leaderEpoch, leaderId);
   }
 
-  /** A process goes on where the one before it has been. */
+  /** Checks that a restarted process is not in a lower epoch than one that it has used before. */
   onStarted({ key }: Machine, epoch: number): void {
-    const saidEpoch = this.#saidEpochs.get(replicaKeyString(key)) ?? 0;
-    this.#that(
-      epoch >= saidEpoch,
-      "K7",
-      `${key.nodeId} starts in ${epoch} and was in ${saidEpoch}`,
+    const sentEpoch = this.#sentEpochs.get(replicaKeyString(key)) ?? 0;
+    this.#check(
+      epoch >= sentEpoch,
+      "epoch-monotonic",
+      `${key.nodeId} restarted in epoch ${epoch} after using ${sentEpoch}`,
     );
   }
 
-  /** Nothing is said in an epoch, no vote is given and no fetch sent that a power cut could take back. */
-  onSaid(machine: Machine, to: number, message: RaftMessage): void {
+  /**
+   * Checks that a sent message depends on no epoch, vote or record that a power loss could undo.
+   */
+  onSent(machine: Machine, to: number, message: RaftMessage): void {
     if (message.kind === "promised") this.#checkPromise(machine);
     if (!("epoch" in message)) return;
     const { key } = machine;
-    const { platter } = machine.disk;
-    const state = platterState(platter);
+    const { platter: durable } = machine.disk;
+    const state = durableQuorumState(durable);
     const durableEpoch = state?.leaderEpoch ?? 0;
     const { epoch } = message;
-    this.#that(
+    this.#check(
       durableEpoch >= epoch,
-      "K7",
-      `${key.nodeId} says ${epoch}, its disk ${durableEpoch}`,
+      "epoch-monotonic",
+      `${key.nodeId} sent epoch ${epoch}, but its disk has ${durableEpoch}`,
     );
-    const saidEpoch = this.#saidEpochs.get(replicaKeyString(key)) ?? 0;
-    this.#saidEpochs.set(replicaKeyString(key), Math.max(epoch, saidEpoch));
+    const sentEpoch = this.#sentEpochs.get(replicaKeyString(key)) ?? 0;
+    this.#sentEpochs.set(replicaKeyString(key), Math.max(epoch, sentEpoch));
     if (message.kind === "beginQuorumEpoch")
       this.#onLeader(machine, { leaderId: key.nodeId, leaderEpoch: epoch });
     if (message.kind === "fetchSnapshot" && message.position === 0) this.fetchedSnapshotCount += 1;
     if (message.kind === "fetch") {
-      // The end of a snapshot is as good as a record.
-      const syncedEndOffset = platterEndOffset(platter);
+      // A durable snapshot also counts as fsynced records.
+      const syncedEndOffset = durableEndOffset(durable);
       const isSynced = syncedEndOffset >= message.fetchOffset;
-      this.#that(
+      this.#check(
         isSynced,
-        "K9",
-        `${key.nodeId} promised ${message.fetchOffset}, synced ${syncedEndOffset}`,
+        "majority-fsynced",
+        `${key.nodeId} fetched from offset ${message.fetchOffset} but has only fsynced ${syncedEndOffset}`,
       );
     }
     const isVote = message.kind === "voteAnswer" && !message.isPreVote && message.isGranted;
     const isCandidacy = message.kind === "vote" && !message.isPreVote;
     if (!isVote && !isCandidacy) return;
     const isVoter = this.voters.some((voter) => isSameReplica(voter, key));
-    this.#that(isVoter, "K14", `observer ${key.nodeId} votes`);
+    this.#check(isVoter, "observers-never-vote", `observer ${key.nodeId} votes`);
     const candidateId = isVote ? to : key.nodeId;
     const vote = `${replicaKeyString(key)}/${epoch}`;
     const first = this.#votes.get(vote) ?? candidateId;
-    this.#that(first === candidateId, "K6", `${vote} is given to ${first} and ${candidateId}`);
+    this.#check(
+      first === candidateId,
+      "vote-persisted",
+      `vote ${vote} went to both ${first} and ${candidateId}`,
+    );
     this.#votes.set(vote, first);
-    const isKept = durableEpoch > epoch || state?.voted?.nodeId === candidateId;
-    this.#that(isKept, "K6", `${vote} is not on the disk`);
+    const isPersisted = durableEpoch > epoch || state?.voted?.nodeId === candidateId;
+    this.#check(isPersisted, "vote-persisted", `vote ${vote} is not durable`);
   }
 
-  /** R14: a promise that a power cut could take back is none. */
+  /** Checks that a formation promise is durable before it is sent (rule `quorum-bootstrap`). */
   #checkPromise({ key, disk }: Machine): void {
     const bytes = disk.platter.files().get(`/data/${FORMATION_FILE}`) ?? Buffer.alloc(0);
-    const isKept = /"promised"|"formed"/.test(bytes.toString("utf8"));
-    this.#that(isKept, "R14", `${key.nodeId}'s promise is not on the disk`);
+    const isPersisted = /"promised"|"formed"/.test(bytes.toString("utf8"));
+    this.#check(isPersisted, "quorum-bootstrap", `the promise of ${key.nodeId} is not durable`);
   }
 
-  /** K9: a majority of voters has it on the platter. A voter that was wiped since had kept its promise. */
+  /**
+   * Checks that a committed batch is durable on a majority (invariant `majority-fsynced`). A voter
+   * that has since been wiped still counts.
+   */
   #checkMajority({ baseOffset, leaderEpoch }: CommittedBatch): void {
-    const keptCount = this.#machines.filter(({ key, disk }) => {
+    const copyCount = this.#machines.filter(({ key, disk }) => {
       const isOriginal = this.voters.some((voter) => isSameReplica(voter, key));
       const isVotersId = this.voters.some(({ nodeId }) => nodeId === key.nodeId);
       if (!isOriginal) return isVotersId;
-      if (platterSnapshotEnd(disk.platter) > baseOffset) return true;
-      return platterBatches(disk.platter).some(
+      if (durableSnapshotEnd(disk.platter) > baseOffset) return true;
+      return durableBatches(disk.platter).some(
         (batch) => batch.baseOffset === baseOffset && batch.leaderEpoch === leaderEpoch,
       );
     }).length;
-    const isMajority = keptCount > this.voters.length / 2;
-    this.#that(
+    const isMajority = copyCount > this.voters.length / 2;
+    this.#check(
       isMajority,
-      "K9",
-      `${baseOffset}/${leaderEpoch} is committed, and synced by ${keptCount}`,
+      "majority-fsynced",
+      `batch ${baseOffset}/${leaderEpoch} was committed with only ${copyCount} fsynced copies`,
     );
   }
 
-  #that(condition: boolean, rule: string, message: string): void {
+  #check(condition: boolean, rule: string, message: string): void {
     if (!condition) this.#violation ??= new Error(`${rule}: ${message}`);
   }
 }
 
-function platterState(platter: MemoryDisk) {
-  const bytes = platter.files().get(`${DIRECTORY}/quorum-state`);
+function durableQuorumState(durable: MemoryDisk) {
+  const bytes = durable.files().get(`${DIRECTORY}/quorum-state`);
   return bytes === undefined ? null : parseQuorumState(bytes.toString("utf8"), "quorum-state");
 }
 
-/** What a power cut now would leave of the log. */
-export function platterBatches(platter: MemoryDisk): PlatterBatch[] {
-  const batches: PlatterBatch[] = [];
-  for (const [path, bytes] of [...platter.files()].sort(([a], [b]) => (a < b ? -1 : 1))) {
+/** Returns the log batches that would survive a power loss now. */
+export function durableBatches(durable: MemoryDisk): DurableBatch[] {
+  const batches: DurableBatch[] = [];
+  for (const [path, bytes] of [...durable.files()].sort(([a], [b]) => (a < b ? -1 : 1))) {
     if (!path.startsWith(DIRECTORY) || !path.endsWith(".log")) continue;
     for (let position = 0; position + 61 <= bytes.length;) {
       const sizeBytes = batchSizeBytes(bytes, position);
@@ -216,13 +245,13 @@ export function platterBatches(platter: MemoryDisk): PlatterBatch[] {
   return batches;
 }
 
-function platterEndOffset(platter: MemoryDisk): number {
-  return Math.max(platterBatches(platter).at(-1)?.endOffset ?? 0, platterSnapshotEnd(platter));
+function durableEndOffset(durable: MemoryDisk): number {
+  return Math.max(durableBatches(durable).at(-1)?.endOffset ?? 0, durableSnapshotEnd(durable));
 }
 
-/** Where the newest snapshot ends that a power cut now would leave. */
-function platterSnapshotEnd(platter: MemoryDisk): number {
-  const ends = [...platter.files().keys()].map(
+/** Returns the end offset of the newest snapshot that would survive a power loss now. */
+function durableSnapshotEnd(durable: MemoryDisk): number {
+  const ends = [...durable.files().keys()].map(
     (path) => snapshotIdOf(path.slice(path.lastIndexOf("/") + 1))?.endOffset ?? 0,
   );
   return Math.max(0, ...ends);

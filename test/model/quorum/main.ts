@@ -2,9 +2,12 @@ import { OMITTED_SYNCS, without } from "./omitted-syncs.ts";
 import { runFaults } from "./faults.ts";
 
 /**
- * `npm run test:model:quorum -- --seeds A-B`: real drivers of three voters and an observer on simulated disks,
- * with faults. The totals on stdout; the seed and a message where a rule does not hold.
- * `npm run test:model:quorum -- --planted N`: how many seeds it takes to miss each sync that is left out.
+ * Command line for the quorum model, which runs real RaftDrivers (three voters and an observer) on
+ * simulated disks.
+ * - `npm run test:model:quorum -- --seeds A-B` injects faults and prints totals, or the seed and
+ *   the violation.
+ * - `npm run test:model:quorum -- --planted N` prints how many seeds, up to N, it takes to detect
+ *   each omitted fsync.
  */
 async function runSeeds(first: number, last: number): Promise<number> {
   const totals = new Map<string, number>();
@@ -34,10 +37,13 @@ async function runPlanted(seedCount: number): Promise<number> {
   return missedCount;
 }
 
-async function find(bend: ReturnType<typeof without>, seedCount: number): Promise<string | null> {
+async function find(
+  wrapDisk: ReturnType<typeof without>,
+  seedCount: number,
+): Promise<string | null> {
   for (let seed = 1; seed <= seedCount; seed += 1) {
     try {
-      await runFaults(seed, bend);
+      await runFaults(seed, wrapDisk);
     } catch (error) {
       const [line = ""] = error instanceof Error ? error.message.split("\n") : [];
       return `seed ${seed}, ${line}`;
@@ -46,7 +52,7 @@ async function find(bend: ReturnType<typeof without>, seedCount: number): Promis
   return null;
 }
 
-const [kind = "--seeds", given = "1-100"] = process.argv.slice(2);
-const [first = 1, last = first] = given.split("-").map(Number);
+const [kind = "--seeds", argument = "1-100"] = process.argv.slice(2);
+const [first = 1, last = first] = argument.split("-").map(Number);
 const failedCount = kind === "--planted" ? await runPlanted(first) : await runSeeds(first, last);
 process.exitCode = failedCount === 0 ? 0 : 1;

@@ -1,10 +1,13 @@
 import type { Disk } from "../../../src/base/disk.ts";
 
-/** A sync that a process leaves out: what the program would be without that call. */
+/** A planted bug that skips one kind of fsync. */
 export interface OmittedSync {
   readonly name: string;
-  /** Of a `datasync` the file, of a `syncDir` the directory. `named`: what was renamed last, and to what. */
-  readonly isOmitted: (operation: "datasync" | "syncDir", path: string, named: string) => boolean;
+  /**
+   * Whether to skip this call. `path` is the file or directory being fsynced, and `renamed` is the
+   * destination of the last rename.
+   */
+  readonly isOmitted: (operation: "datasync" | "syncDir", path: string, renamed: string) => boolean;
 }
 
 const ofFile = (name: string, end: string): OmittedSync => ({
@@ -12,43 +15,43 @@ const ofFile = (name: string, end: string): OmittedSync => ({
   isOmitted: (operation, path) => operation === "datasync" && path.endsWith(end),
 });
 
-/** The sync of a directory that makes the new name durable. */
-const ofName = (name: string, end: string): OmittedSync => ({
+/** Skips the directory fsync that makes a rename durable. */
+const ofRename = (name: string, end: string): OmittedSync => ({
   name,
-  isOmitted: (operation, _path, named) => operation === "syncDir" && named.endsWith(end),
+  isOmitted: (operation, _path, renamed) => operation === "syncDir" && renamed.endsWith(end),
 });
 
 /**
- * Those that only a quorum of several comes by, or that mean more there. That of a snapshot's name is not
- * among them: before a log is emptied, its directory is synced once more.
+ * The fsyncs that matter specifically with several voters. The one after a snapshot's rename is not
+ * listed, because the directory is fsynced again before the log is emptied.
  */
 export const OMITTED_SYNCS: readonly OmittedSync[] = [
   ofFile("the log", ".log"),
   ofFile("quorum-state", "quorum-state.tmp"),
-  ofName("the name of quorum-state", "quorum-state"),
+  ofRename("the rename of quorum-state", "quorum-state"),
   ofFile("a snapshot", ".checkpoint.part"),
-  ofFile("the formation", "quorum-formation.tmp"),
-  ofName("the name of the formation", "quorum-formation"),
+  ofFile("quorum-formation", "quorum-formation.tmp"),
+  ofRename("the rename of quorum-formation", "quorum-formation"),
 ];
 
-/** The disk without those syncs. */
+/** Returns a wrapper that makes a disk skip the given fsyncs. */
 export function without({ isOmitted }: OmittedSync): (disk: Disk) => Disk {
   return (disk) => {
-    let named = "";
+    let renamed = "";
     return {
       open: async (path, options) => {
         const file = await disk.open(path, options);
-        const isLeftOut = isOmitted("datasync", path, named);
-        return isLeftOut ? { ...file, datasync: () => Promise.resolve() } : file;
+        const isSkipped = isOmitted("datasync", path, renamed);
+        return isSkipped ? { ...file, datasync: () => Promise.resolve() } : file;
       },
       rename: async (from, to) => {
-        named = to;
+        renamed = to;
         await disk.rename(from, to);
       },
       syncDir: async (path) => {
-        const isLeftOut = isOmitted("syncDir", path, named);
-        named = "";
-        if (!isLeftOut) await disk.syncDir(path);
+        const isSkipped = isOmitted("syncDir", path, renamed);
+        renamed = "";
+        if (!isSkipped) await disk.syncDir(path);
       },
       remove: (path) => disk.remove(path),
       mkdir: (path) => disk.mkdir(path),

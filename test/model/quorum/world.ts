@@ -23,7 +23,7 @@ import { LOG_DIRECTORY, settle } from "../../unit/raft/sim-world.ts";
 export const CLUSTER_ID = "q1Sh-9_ISia_zwGINzRvyQ";
 export const METADATA_DIRECTORY = `${LOG_DIRECTORY}/__cluster_metadata-0`;
 
-/** A state machine that keeps what it is told, and says so to the checks. */
+/** A state machine that records what it receives and reports it to the checks. */
 class Application implements RaftListener {
   readonly values: string[] = [];
   leader: LeaderAndEpoch | null = null;
@@ -59,7 +59,7 @@ class Application implements RaftListener {
   onLeaderChange(leader: LeaderAndEpoch): void {
     this.failure = null;
     this.leader = leader;
-    this.#checks.onLeaderTold(this.#machine, leader);
+    this.#checks.onLeaderChange(this.#machine, leader);
   }
 
   onFailure(error: Error): void {
@@ -75,8 +75,8 @@ interface Process {
   readonly transport: SimTransport;
   readonly application: Application;
   driver: RaftDriver | null;
-  /** Why it did not start. */
-  refusal: unknown;
+  /** The error that prevented startup, or null. */
+  startupError: unknown;
   diskFailure: DiskError | null;
 }
 
@@ -85,13 +85,13 @@ export interface Machine {
   disk: SimDisk;
   process: Process | null;
   startCount: number;
-  /** Offset after the last batch that this incarnation was given. */
+  /** The offset after the last batch delivered to the current process. */
   deliveredOffset: number;
-  /** Of that batch. */
+  /** The epoch of the last delivered batch. */
   deliveredEpoch: number;
 }
 
-/** Best effort in virtual time: each message takes its own way. */
+/** A RaftTransport over the simulated network. Each message is delayed or lost independently. */
 class SimTransport implements RaftTransport {
   readonly discoveredIds = [];
   listener: RaftTransportListener | null = null;
@@ -119,8 +119,8 @@ class SimTransport implements RaftTransport {
 }
 
 /**
- * Real drivers on simulated disks, with a network between them and virtual time. What is said, delivered
- * and found on the platters is checked all the way (QuorumChecks).
+ * A cluster of real RaftDrivers on simulated disks, with a simulated network and virtual time.
+ * QuorumChecks validates the messages, deliveries and durable state throughout.
  */
 export class QuorumWorld {
   readonly clock = new SimClock();
@@ -128,18 +128,18 @@ export class QuorumWorld {
   readonly machines: readonly Machine[];
   readonly voters: readonly ReplicaKey[];
   readonly checks: QuorumChecks;
-  /** Whoever plants a bug gives the processes another disk. */
-  bend: (disk: Disk) => Disk = (disk) => disk;
-  /** A snapshot is due after so many bytes. */
+  /** Wraps each process's disk. Used to plant bugs. */
+  wrapDisk: (disk: Disk) => Disk = (disk) => disk;
+  /** Bytes of records after which a snapshot is due. */
   snapshotBytes = 20 * 1024 * 1024;
   lossPerMille = 0;
   latePerMille = 0;
-  /** Offered by clients so far, and of them what was answered. */
+  /** The values that clients have appended so far. `acked` holds those that were committed. */
   readonly offered: string[] = [];
   readonly acked = new Set<string>();
   #offeredAtMs = 0;
   readonly #net: Random;
-  readonly #cuts = new Set<string>();
+  readonly #blockedLinks = new Set<string>();
 
   constructor(options: {
     readonly seed: number;
@@ -169,7 +169,7 @@ export class QuorumWorld {
   machine(nodeId: number): Machine {
     return must(
       this.machines.find(({ key }) => key.nodeId === nodeId),
-      "there is such a machine",
+      "No such machine",
     );
   }
 
@@ -186,17 +186,17 @@ export class QuorumWorld {
     const disk = machine.disk.process();
     const process: Process = {
       disk,
-      faults: new FaultyDisk({ disk: this.bend(disk), clock }),
+      faults: new FaultyDisk({ disk: this.wrapDisk(disk), clock }),
       clock,
       transport: new SimTransport(this, machine),
       application: new Application(machine, this.checks),
       driver: null,
-      refusal: null,
+      startupError: null,
       diskFailure: null,
     };
     machine.process = process;
     void this.#open(machine, process, this.random.fork(name)).catch((error: unknown) => {
-      process.refusal = error;
+      process.startupError = error;
     });
   }
 
@@ -222,7 +222,7 @@ export class QuorumWorld {
         ...key,
         onDiskFailure: (error) => {
           process.diskFailure ??= error;
-          // As the directory's health does, which all logs in it share.
+          // In production, the log directory's monitor fails all its logs in the same way.
           process.driver?.log.fail(error);
         },
         peers: {
@@ -239,7 +239,7 @@ export class QuorumWorld {
     await process.driver.start(process.application);
   }
 
-  /** kill -9: the page cache stays (R1). */
+  /** Kills the process as with kill -9. The page cache survives. */
   kill(machine: Machine): void {
     const { process } = machine;
     if (process === null) return;
@@ -250,12 +250,15 @@ export class QuorumWorld {
     machine.process = null;
   }
 
-  cutPower(machine: Machine): void {
+  losePower(machine: Machine): void {
     this.kill(machine);
     machine.disk.cutPower();
   }
 
-  /** A new disk: the node has its id, and nothing of what it had promised. */
+  /**
+   * Replaces the machine's disk with an empty one. It keeps its node id but gets a new directory
+   * id.
+   */
   wipe(machine: Machine): void {
     this.kill(machine);
     const { nodeId } = machine.key;
@@ -269,25 +272,25 @@ export class QuorumWorld {
     this.kill(machine);
   }
 
-  /** One way. */
-  cut(from: Machine, to: Machine): void {
-    this.#cuts.add(`${from.key.nodeId}>${to.key.nodeId}`);
+  /** Blocks messages in one direction. */
+  blockLink(from: Machine, to: Machine): void {
+    this.#blockedLinks.add(`${from.key.nodeId}>${to.key.nodeId}`);
   }
 
   isolate(machine: Machine): void {
     for (const other of this.machines) {
-      this.cut(machine, other);
-      this.cut(other, machine);
+      this.blockLink(machine, other);
+      this.blockLink(other, machine);
     }
   }
 
   healNetwork(): void {
-    this.#cuts.clear();
+    this.#blockedLinks.clear();
     this.lossPerMille = 0;
     this.latePerMille = 0;
   }
 
-  /** Syncs take so much longer from now on. */
+  /** Delays every file fsync by `ms`. 0 clears the fault. */
   stallDisk({ process }: Machine, ms: number): void {
     const rule = {
       operations: ["datasync"],
@@ -308,8 +311,11 @@ export class QuorumWorld {
     process?.faults.setRules([{ operations: ["datasync"], times: Infinity, fault }]);
   }
 
-  /** There is room again, and the directory's probe has found it. */
-  async makeRoom({ process }: Machine): Promise<void> {
+  /**
+   * Clears the disk faults and recovers the log, as the directory's monitor does once space is
+   * free.
+   */
+  async freeDiskSpace({ process }: Machine): Promise<void> {
     process?.faults.setRules([]);
     const driver = process?.driver;
     if (driver === null || driver === undefined || driver.log.failure === null) return;
@@ -317,7 +323,7 @@ export class QuorumWorld {
   }
 
   send(from: Machine, to: number, message: RaftMessage): void {
-    this.checks.onSaid(from, to, message);
+    this.checks.onSent(from, to, message);
     const isLost = randomBelow(this.#net, 1_000) < this.lossPerMille;
     const isLate = randomBelow(this.#net, 1_000) < this.latePerMille;
     const { key } = from;
@@ -326,8 +332,8 @@ export class QuorumWorld {
     const delayMs = 0.2 + randomBelow(this.#net, isLate ? 2_000 : 5);
     this.clock.schedule("io", delayMs, () => {
       const target = this.machines.find((each) => each.key.nodeId === to);
-      const isCut = this.#cuts.has(`${key.nodeId}>${to}`);
-      if (isLost || isCut || target === undefined) return;
+      const isBlocked = this.#blockedLinks.has(`${key.nodeId}>${to}`);
+      if (isLost || isBlocked || target === undefined) return;
       if (target.process === null) {
         if (from.process === process) process?.transport.listener?.onUnreachable(to);
         return;
@@ -336,7 +342,7 @@ export class QuorumWorld {
     });
   }
 
-  /** A client offers one value to whoever says that it leads. */
+  /** Appends one value on every node that accepts it as the leader. */
   offer(): void {
     this.#offeredAtMs = this.clock.nowMs;
     for (const { process } of this.live) {
@@ -353,27 +359,27 @@ export class QuorumWorld {
           () => undefined,
         );
       } catch {
-        // It leads no longer, or its disk has failed: nothing was taken.
+        // The node is not the leader or its log has failed, so nothing was appended.
       }
     }
   }
 
-  /** Another one, unless the last is still on its way. */
+  /** Appends another value, unless the last one was less than a second ago. */
   offerIfIdle(): void {
     if (this.clock.nowMs < this.#offeredAtMs + 1_000) return;
     this.offer();
   }
 
-  /** The last value that was offered, if it was answered. */
+  /** The last appended value if it was committed, or else null. */
   get lastAcked(): string | null {
     const last = this.offered.at(-1);
     return last !== undefined && this.acked.has(last) ? last : null;
   }
 
-  /** The one that leads and has told its application so. */
+  /** The leader with the highest epoch whose application has been notified, or null. */
   get leader(): Machine | null {
     const leaders = this.live.filter(({ key, process }) => {
-      const { leader } = must(process, "it lives").application;
+      const { leader } = must(process, "Process is not running").application;
       return leader?.leaderId === key.nodeId && process?.driver?.leader.leaderId === key.nodeId;
     });
     leaders.sort((a, b) => epochOf(b) - epochOf(a));
@@ -382,17 +388,17 @@ export class QuorumWorld {
 
   async runFor(ms: number): Promise<void> {
     const endMs = this.clock.nowMs + ms;
-    // So that there is an event then.
+    // Make sure that there is an event at the end time.
     this.clock.schedule("io", ms, () => undefined);
     while (this.clock.nowMs < endMs) await this.#event();
   }
 
-  /** Runs until the condition holds; throws when it does not within a minute. */
+  /** Runs until the condition holds. Throws after a minute of virtual time. */
   async until(condition: () => boolean, what: string): Promise<void> {
     const endMs = this.clock.nowMs + 60_000;
     while (!condition()) {
       if (this.clock.nowMs > endMs)
-        throw new Error(`within a minute it never came: ${what}\n${this.#describe()}`);
+        throw new Error(`Timed out waiting for ${what}\n${this.#describe()}`);
       await this.#event();
     }
   }
@@ -411,10 +417,10 @@ export class QuorumWorld {
     if (event === null) throw new Error("nothing will ever happen");
     event();
     await settle();
-    this.checks.throwIfBroken();
+    this.checks.throwIfViolated();
   }
 
-  /** For whoever opens something on a machine's disk by hand. */
+  /** Returns ports for a test that opens a machine's files directly. */
   ports() {
     const clock = new ProcessClock(this.clock);
     return { clock, timers: new TimerQueue(clock), random: this.random.fork("by hand") };
@@ -422,12 +428,19 @@ export class QuorumWorld {
 
   #describe(): string {
     const lines = this.machines.map(({ key, process, deliveredOffset }) => {
-      const { driver, application, refusal } = process ?? {};
+      const { driver, application, startupError } = process ?? {};
       const { leader, nextOffset, highWatermark, log } = driver ?? {};
       const failure = log?.failure?.message ?? null;
-      const told = application?.leader ?? null;
-      const facts = { leader, told, nextOffset, highWatermark, deliveredOffset, failure };
-      return `${key.nodeId}: ${JSON.stringify(facts)} ${refusal instanceof Error ? refusal.message : ""}`;
+      const reportedLeader = application?.leader ?? null;
+      const fields = {
+        leader,
+        told: reportedLeader,
+        nextOffset,
+        highWatermark,
+        deliveredOffset,
+        failure,
+      };
+      return `${key.nodeId}: ${JSON.stringify(fields)} ${startupError instanceof Error ? startupError.message : ""}`;
     });
     return lines.join("\n");
   }
@@ -444,7 +457,7 @@ function epochOf({ process }: Machine): number {
   return process?.driver?.leader.leaderEpoch ?? 0;
 }
 
-/** As if it had been sent: nobody shares memory with the sender. */
+/** Copies a message, so that the receiver shares no buffers with the sender. */
 function copyOf(message: RaftMessage): RaftMessage {
   if (message.kind !== "fetchAnswer" || message.outcome.kind !== "records") return { ...message };
   const batches = message.outcome.batches.map((batch) => ({

@@ -11,7 +11,7 @@ import {
 import { isSameBatch, type ModelDisk } from "./disk.ts";
 import { CommittedLog, type Snapshot, type State, votersIn } from "./state.ts";
 
-/** A rule of reliability.md, section 3, that does not hold. */
+/** A violated Raft invariant. `rule` is its name in docs/internals/durability-rules.md. */
 export class Violation extends Error {
   override readonly name = "Violation";
   readonly rule: string;
@@ -25,27 +25,32 @@ export class Violation extends Error {
 export interface CheckedReplica {
   readonly key: ReplicaKey;
   readonly disk: ModelDisk;
-  /** What it had before it was wiped: as a voter it promised it, and kept it until then. */
+  /**
+   * The replica's identity and disk before it was wiped. Its acknowledgements until then still
+   * count.
+   */
   readonly lost: { readonly key: ReplicaKey; readonly disk: ModelDisk } | null;
   readonly watch: Watch;
 }
 
-/** What the checks remember of one process. */
+/** The state that the checks track for one process. */
 export class Watch {
   role: RaftNode["role"] = "unattached";
   epoch = 0;
   leaderId: number | null = null;
   highWatermark: number;
-  /** When the leader's answer, or the node's own disk, was heard of last. */
-  heardAtMs = 0;
-  /** Voters that have said that they would elect this node, since it began to ask. */
+  /** The time of the last response from the leader, or of the last progress of the local disk. */
+  lastContactMs = 0;
+  /** The voters that have granted a pre-vote since this node became prospective. */
   readonly preVotes = new Set<string>();
-  /** When each voter's fetch came last, since the node leads. */
+  /** The time of each replica's last fetch since this node became the leader. */
   readonly fetchedAtMs = new Map<string, number>();
   ledSinceMs = 0;
-  /** How often the leader has said in vain that the logs part. */
+  /**
+   * The number of diverging-epoch responses received at one log end offset without a truncation.
+   */
   diverging = { atOffset: 0, count: 0 };
-  /** Since when nothing of what the log's end is ahead by was synced. */
+  /** Start of the current wait for an fsync, or null if the log is fully fsynced. */
   unflushedSinceMs: number | null = null;
 
   constructor(highWatermark: number) {
@@ -59,24 +64,27 @@ export interface AppendedVoters {
   readonly voters: VoterSet;
 }
 
-const ANSWERS: ReadonlySet<Message["kind"]> = new Set([
+const RESPONSES: ReadonlySet<Message["kind"]> = new Set([
   "fetchAnswer",
   "snapshotChunk",
   "snapshotGone",
 ]);
-/** Late and doubled answers may come while there is something else to do. */
+/**
+ * Max diverging-epoch responses at one offset. A few are normal, since responses can be late or
+ * duplicated.
+ */
 const MAX_DIVERGING = 10;
 const CHECK_QUORUM_MS = 1.5 * TIMING.fetchTimeoutMs;
 
-/** K1 to K15, looked at after every step of every node. Throws Violation. */
+/** Checks the Raft invariants after every step of every node. Throws Violation. */
 export class Checks {
   readonly #replicas: readonly CheckedReplica[];
   readonly #leaders = new Map<number, string>();
   readonly #votes = new Map<string, string>();
   readonly #appended = new Map<string, { batch: Batch; previousEpoch: number }>();
   readonly committed = new CommittedLog();
-  readonly #saidEpochs = new Map<string, number>();
-  /** Every set of voters that was ever appended; the first is whom the cluster was founded by. */
+  readonly #sentEpochs = new Map<string, number>();
+  /** Every voter set that was ever appended, starting with the cluster's initial one. */
   readonly appendedVoters: AppendedVoters[];
   readonly #everVoters = new Set<string>();
 
@@ -86,7 +94,7 @@ export class Checks {
     this.#noteVoters(0, firstVoters);
   }
 
-  /** The voter sets that may still be in force somewhere, or come to be. */
+  /** The voter sets that are in effect on some node, or could still come into effect. */
   get possibleVoters(): readonly VoterSet[] {
     const { appendedVoters: all, committed } = this;
     const last = all.findLast(({ endOffset, voters }) => {
@@ -98,23 +106,23 @@ export class Checks {
     return all.filter(({ endOffset }) => endOffset >= fromOffset).map(({ voters }) => voters);
   }
 
-  /** Before the node hears of it. */
+  /** Called before the node processes the event. */
   onEvent(replica: CheckedReplica, node: RaftNode, event: RaftEvent, nowMs: number): void {
     const { watch } = replica;
     if (event.kind === "snapshotWritten" || event.kind === "snapshotRejected") {
-      watch.heardAtMs = nowMs;
+      watch.lastContactMs = nowMs;
     }
     if (event.kind === "flushed") {
-      watch.heardAtMs = nowMs;
+      watch.lastContactMs = nowMs;
       watch.unflushedSinceMs = event.endOffset < node.endOffset ? nowMs : null;
     }
     if (event.kind !== "message" || event.message.epoch !== node.epoch) return;
     const { from, message } = event;
     const isFetch = message.kind === "fetch" || message.kind === "fetchSnapshot";
     if (isFetch && node.role === "leader") watch.fetchedAtMs.set(replicaKeyString(from), nowMs);
-    const isAnswer = ANSWERS.has(message.kind);
-    if (isAnswer && from.nodeId === node.leaderId) watch.heardAtMs = nowMs;
-    if (isAnswer && from.nodeId === node.leaderId) this.#checkDiverging(replica, node, message);
+    const isResponse = RESPONSES.has(message.kind);
+    if (isResponse && from.nodeId === node.leaderId) watch.lastContactMs = nowMs;
+    if (isResponse && from.nodeId === node.leaderId) this.#checkDiverging(replica, node, message);
     const isPreVote = message.kind === "voteAnswer" && message.isPreVote && message.isGranted;
     if (isPreVote && replica.disk.votersNow.voters.has(from))
       watch.preVotes.add(replicaKeyString(from));
@@ -126,18 +134,30 @@ export class Checks {
     const { atOffset, count } = watch.diverging;
     const next = { atOffset: node.endOffset, count: atOffset === node.endOffset ? count + 1 : 1 };
     watch.diverging = next;
-    this.#that(next.count < MAX_DIVERGING, "K3", `${key.nodeId} keeps what its leader has not`);
+    this.#check(
+      next.count < MAX_DIVERGING,
+      "log-matching",
+      `${key.nodeId} does not truncate its divergent records`,
+    );
   }
 
   onStart({ key, disk }: CheckedReplica, node: RaftNode): void {
-    const said = this.#saidEpochs.get(replicaKeyString(key)) ?? 0;
-    this.#that(node.epoch >= said, "K7", `${key.nodeId} was in epoch ${said}, is in ${node.epoch}`);
+    const sentEpoch = this.#sentEpochs.get(replicaKeyString(key)) ?? 0;
+    this.#check(
+      node.epoch >= sentEpoch,
+      "epoch-monotonic",
+      `${key.nodeId} restarted in epoch ${node.epoch} after using ${sentEpoch}`,
+    );
     const { quorumState } = disk;
     const epoch = quorumState?.leaderEpoch ?? 0;
-    this.#that(epoch >= said, "K7", `${key.nodeId} said ${said}, its disk says ${epoch}`);
+    this.#check(
+      epoch >= sentEpoch,
+      "epoch-monotonic",
+      `${key.nodeId} sent epoch ${sentEpoch}, but its disk has ${epoch}`,
+    );
   }
 
-  /** After the step, when the log's effects have been done. */
+  /** Called after a step, once its effects have been applied to the log. */
   onStep(
     replica: CheckedReplica,
     node: RaftNode,
@@ -150,66 +170,84 @@ export class Checks {
   ): void {
     if (node.flushedEndOffset < node.endOffset) replica.watch.unflushedSinceMs ??= step.nowMs;
     this.#checkRole(replica, node, step.nowMs);
-    if (step.event.kind === "tick") this.#checkSilence(replica, node, step.nowMs);
+    if (step.event.kind === "tick") this.#checkTimeouts(replica, node, step.nowMs);
     for (const effect of step.effects) this.#checkEffect(replica, node, effect);
     for (const batch of step.removed) {
       const isCommitted = this.committed.has(batch);
-      this.#that(!isCommitted, "K10", `${replica.key.nodeId} cut ${batch.baseOffset}, committed`);
+      this.#check(
+        !isCommitted,
+        "no-committed-metadata-truncation",
+        `${replica.key.nodeId} truncated the committed offset ${batch.baseOffset}`,
+      );
     }
     this.#checkVoters(replica, node);
   }
 
-  /** They follow from the log, whatever was appended to it, cut, or loaded. */
+  /**
+   * Checks that the node's voter set matches its log after any append, truncation or snapshot
+   * installation.
+   */
   #checkVoters({ key, disk, watch }: CheckedReplica, node: RaftNode): void {
     const { voters, endOffset } = disk.votersNow;
-    const message = `${key.nodeId} goes by ${namesOf(node.voters)}, its log says ${namesOf(voters)}`;
-    this.#that(isSameSet(node.voters, voters), "K13", message);
+    const message = `${key.nodeId} uses the voters ${namesOf(node.voters)}, but its log has ${namesOf(voters)}`;
+    this.#check(isSameSet(node.voters, voters), "single-voter-change", message);
     const isRemoved = !voters.has(key) && watch.highWatermark >= endOffset;
     const leads = `${key.nodeId} leads although its removal is committed`;
-    this.#that(node.role !== "leader" || !isRemoved, "K13", leads);
+    this.#check(node.role !== "leader" || !isRemoved, "single-voter-change", leads);
   }
 
-  /** What a snapshot says is what replaying all below its end comes to. */
+  /**
+   * Checks that a snapshot equals the result of replaying the committed log up to its end offset.
+   */
   onSnapshot({ key }: CheckedReplica, { id, hash, voters }: Snapshot): void {
     const state = this.committed.stateAt(id.endOffset);
     const name = `the snapshot of ${key.nodeId} at ${id.endOffset}@${id.epoch}`;
-    if (state === undefined) throw new Violation("K11", `${name} holds what is not committed`);
+    if (state === undefined)
+      throw new Violation("snapshot-matches-log", `${name} includes uncommitted records`);
     const isSame = state.hash === hash && state.epoch === id.epoch;
-    this.#that(isSame, "K11", `${name} is not what the log comes to`);
+    this.#check(isSame, "snapshot-matches-log", `${name} differs from the committed log`);
     const last = this.committed.batches.findLast(
       (batch) => batch.endOffset <= id.endOffset && votersIn(batch.bytes) !== null,
     );
     const expected = last === undefined ? null : votersIn(last.bytes);
     const isCarried = expected === null || isSameSet(new VoterSet(expected), new VoterSet(voters));
-    this.#that(isCarried, "K11", `${name} has other voters than the log`);
+    this.#check(isCarried, "snapshot-matches-log", `${name} has different voters than the log`);
   }
 
-  /** After the state machine was given what is committed. */
+  /** Checks a state machine against the committed log after it has applied new records. */
   onState({ key }: CheckedReplica, { endOffset, hash }: State): void {
-    const message = `the state of ${key.nodeId} at ${endOffset} is not what the log comes to`;
-    this.#that(this.committed.stateAt(endOffset)?.hash === hash, "K5", message);
+    const message = `the state of ${key.nodeId} at ${endOffset} differs from the committed log`;
+    this.#check(this.committed.stateAt(endOffset)?.hash === hash, "state-machine-safety", message);
   }
 
   #checkRole({ key, disk, watch }: CheckedReplica, node: RaftNode, nowMs: number): void {
     const isNewEpoch = node.epoch !== watch.epoch;
     const { voters } = disk.votersNow;
-    this.#that(node.epoch >= watch.epoch, "K7", `${key.nodeId} fell back to ${node.epoch}`);
+    this.#check(
+      node.epoch >= watch.epoch,
+      "epoch-monotonic",
+      `${key.nodeId} went back to epoch ${node.epoch}`,
+    );
     const isElecting = node.role === "prospective" || node.role === "candidate";
-    // One that has removed itself leads on until that is committed.
+    // A leader that has removed itself stays in office until the removal is committed.
     const isElected = node.role === "leader" && (watch.role !== "leader" || isNewEpoch);
     const { endOffset } = disk.votersNow;
-    // Nor can anybody else be elected, perhaps, while it alone has the record that removes it.
+    // A node with an uncommitted removal may run, since it may be the only one that can win.
     const isBeingRemoved =
       endOffset > watch.highWatermark && disk.voterHistory.at(-2)?.voters.has(key) === true;
     const isVoter = voters.has(key) || isBeingRemoved;
-    this.#that(
+    this.#check(
       isVoter || !(isElecting || isElected),
-      "K14",
+      "observers-never-vote",
       `observer ${key.nodeId} is ${node.role}`,
     );
     if (node.role === "leader") {
       const leader = this.#leaders.get(node.epoch) ?? replicaKeyString(key);
-      this.#that(leader === replicaKeyString(key), "K1", `two leaders in ${node.epoch}`);
+      this.#check(
+        leader === replicaKeyString(key),
+        "election-safety",
+        `two leaders in epoch ${node.epoch}`,
+      );
       this.#leaders.set(node.epoch, leader);
       if (watch.role !== "leader" || isNewEpoch) {
         watch.ledSinceMs = nowMs;
@@ -221,31 +259,36 @@ export class Checks {
     if (node.role === "candidate" && (watch.role !== "candidate" || isNewEpoch)) {
       const count = watch.preVotes.size + (voters.has(key) ? 1 : 0);
       const message = `${key.nodeId} raised the epoch with ${count} pre-votes`;
-      this.#that(count >= voters.majority, "K15", message);
+      this.#check(count >= voters.majority, "pre-vote-and-check-quorum", message);
     }
     if (node.role === "prospective" && watch.role !== "prospective") watch.preVotes.clear();
     const isNewLeader = node.leaderId !== watch.leaderId || isNewEpoch;
     if (node.role === "follower" && (watch.role !== "follower" || isNewLeader)) {
-      watch.heardAtMs = nowMs;
+      watch.lastContactMs = nowMs;
     }
     watch.role = node.role;
     watch.epoch = node.epoch;
     watch.leaderId = node.leaderId;
   }
 
-  /** K4: what was committed in an earlier epoch is in the log of a later one's leader. */
+  /**
+   * Checks that a new leader has every batch committed in earlier epochs (invariant
+   * `leader-completeness`).
+   */
   #checkCompleteness(key: ReplicaKey, disk: ModelDisk, epoch: number): void {
     const missing = this.committed.before(epoch).find((batch) => !disk.holds(batch));
-    const message = `${key.nodeId} leads without ${missing?.baseOffset ?? "?"}`;
-    this.#that(missing === undefined, "K4", message);
+    const message = `${key.nodeId} is the leader but lacks the committed offset ${missing?.baseOffset ?? "?"}`;
+    this.#check(missing === undefined, "leader-completeness", message);
   }
 
-  /** When its timer has run, a node that was left alone for too long has drawn the conclusion. */
-  #checkSilence({ key, disk, watch }: CheckedReplica, node: RaftNode, nowMs: number): void {
+  /**
+   * Checks after a tick that the node has acted on any expired fetch, check-quorum or disk timeout.
+   */
+  #checkTimeouts({ key, disk, watch }: CheckedReplica, node: RaftNode, nowMs: number): void {
     if (node.role === "follower") {
-      const silentMs = nowMs - watch.heardAtMs;
+      const silentMs = nowMs - watch.lastContactMs;
       const message = `${key.nodeId} follows a leader that was silent for ${silentMs} ms`;
-      this.#that(silentMs <= TIMING.fetchTimeoutMs, "K15", message);
+      this.#check(silentMs <= TIMING.fetchTimeoutMs, "pre-vote-and-check-quorum", message);
     }
     if (node.role !== "leader") return;
     const { voters } = disk.votersNow;
@@ -255,12 +298,12 @@ export class Checks {
         ? nowMs
         : (watch.fetchedAtMs.get(text) ?? watch.ledSinceMs);
     });
-    const message = `${key.nodeId} leads without a majority since ${contactMs}`;
-    this.#that(nowMs - contactMs < CHECK_QUORUM_MS, "K15", message);
+    const message = `${key.nodeId} is the leader but has had no fetches from a majority since ${contactMs}`;
+    this.#check(nowMs - contactMs < CHECK_QUORUM_MS, "pre-vote-and-check-quorum", message);
     if (voters.isOnly(key)) return;
     const stalledMs = nowMs - (watch.unflushedSinceMs ?? nowMs);
-    const stall = `${key.nodeId} leads with a disk that was silent for ${stalledMs} ms`;
-    this.#that(stalledMs < 2 * TIMING.diskStallTimeoutMs, "R13", stall);
+    const stall = `${key.nodeId} is the leader but its disk has been stalled for ${stalledMs} ms`;
+    this.#check(stalledMs < 2 * TIMING.diskStallTimeoutMs, "resign-on-disk-failure", stall);
   }
 
   #checkEffect(replica: CheckedReplica, node: RaftNode, effect: Effect): void {
@@ -272,33 +315,61 @@ export class Checks {
       case "sendRecords": {
         const { fetchOffset } = effect.position;
         const isThere = fetchOffset >= disk.log.start.endOffset;
-        this.#that(isThere, "K11", `${key.nodeId} sends from ${fetchOffset}, which it has dropped`);
+        this.#check(
+          isThere,
+          "snapshot-matches-log",
+          `${key.nodeId} sends from offset ${fetchOffset}, which is below its log start`,
+        );
         break;
       }
       case "resetLog": {
         const isFollower = node.role === "follower";
-        this.#that(isFollower, "K12", `${node.role} ${key.nodeId} loaded a snapshot`);
+        this.#check(
+          isFollower,
+          "leader-loads-no-snapshot",
+          `${node.role} ${key.nodeId} loaded a snapshot`,
+        );
         const isAbove = effect.id.endOffset > replica.watch.highWatermark;
-        this.#that(isAbove, "K10", `${key.nodeId} went back to ${effect.id.endOffset}`);
+        this.#check(
+          isAbove,
+          "no-committed-metadata-truncation",
+          `${key.nodeId} reset its log to the committed offset ${effect.id.endOffset}`,
+        );
         break;
       }
       case "appendFetched":
-        this.#that(node.role !== "leader", "K2", `leader ${key.nodeId} took another's records`);
+        this.#check(
+          node.role !== "leader",
+          "leader-append-only",
+          `leader ${key.nodeId} appended fetched records`,
+        );
         this.#checkAppended(replica, effect.batches);
         break;
       case "truncate": {
-        this.#that(node.role !== "leader", "K2", `leader ${key.nodeId} cut its log`);
+        this.#check(
+          node.role !== "leader",
+          "leader-append-only",
+          `leader ${key.nodeId} truncated its log`,
+        );
         const isAbove = effect.endOffset >= replica.watch.highWatermark;
-        this.#that(isAbove, "K10", `${key.nodeId} cut to ${effect.endOffset}`);
+        this.#check(
+          isAbove,
+          "no-committed-metadata-truncation",
+          `${key.nodeId} truncated to ${effect.endOffset}, below its high watermark`,
+        );
         break;
       }
       case "send":
-        this.#checkSaid(replica, effect.message, effect.to);
+        this.#checkSent(replica, effect.message, effect.to);
         break;
       case "leaderChange": {
-        // Its controller would decide, and other nodes would turn to it.
+        // A false claim would activate its controller and attract other nodes.
         const isTrue = effect.leaderId !== key.nodeId || node.role === "leader";
-        this.#that(isTrue, "K1", `${key.nodeId} says that it leads, and is ${node.role}`);
+        this.#check(
+          isTrue,
+          "election-safety",
+          `${key.nodeId} claims to be the leader but is ${node.role}`,
+        );
         break;
       }
       case "commit":
@@ -309,7 +380,10 @@ export class Checks {
     }
   }
 
-  /** K3, by induction: one (offset, epoch) has one content, and one epoch before it. */
+  /**
+   * Checks `log-matching` by induction: each (offset, epoch) has one content and one preceding
+   * epoch.
+   */
   #checkAppended({ disk }: CheckedReplica, batches: readonly Batch[]): void {
     for (const batch of batches) {
       const { start, batches: all } = disk.log;
@@ -318,12 +392,14 @@ export class Checks {
       const name = `${batch.baseOffset}/${batch.leaderEpoch}`;
       const known = this.#appended.get(name) ?? { batch, previousEpoch };
       const isMatching = isSameBatch(known.batch, batch) && known.previousEpoch === previousEpoch;
-      this.#that(isMatching, "K3", `two logs differ at ${name}`);
+      this.#check(isMatching, "log-matching", `two logs differ at ${name}`);
       this.#appended.set(name, known);
     }
   }
 
-  /** Control batches are made by the driver, so they are checked as that has made them. */
+  /**
+   * Checks a control batch. The driver builds these, so they are not part of the core's effects.
+   */
   onControlBatch(replica: CheckedReplica, batch: Batch): void {
     this.#checkAppended(replica, [batch]);
     const named = votersIn(batch.bytes);
@@ -335,7 +411,10 @@ export class Checks {
     for (const voter of voters.all) this.#everVoters.add(replicaKeyString(voter));
   }
 
-  /** Before it is appended: one at a time, each on top of a committed one, and of the epoch's own record. */
+  /**
+   * Checks a voter change before it is appended: it changes one voter, and both the previous change
+   * and a record of this epoch are committed.
+   */
   onVoterChange(
     { key, disk, watch }: CheckedReplica,
     node: RaftNode,
@@ -346,66 +425,108 @@ export class Checks {
     const name = `${key.nodeId} changes ${namesOf(voters)} to ${namesOf(next)}`;
     const both = voters.all.filter((voter) => next.has(voter)).length;
     const size = Math.max(voters.all.length, next.all.length);
-    this.#that(both === size - 1, "K13", `${name}, more than one`);
+    this.#check(both === size - 1, "single-voter-change", `${name}, which is more than one voter`);
     const isCommitted = watch.highWatermark >= endOffset;
-    this.#that(isCommitted, "K13", `${name}, and the last change is not committed`);
+    this.#check(
+      isCommitted,
+      "single-voter-change",
+      `${name}, and the last change is not committed`,
+    );
     const isOwn = this.committed.hasEpoch(node.epoch);
-    this.#that(isOwn, "K13", `${name}, and nothing of epoch ${node.epoch} is committed`);
+    this.#check(
+      isOwn,
+      "single-voter-change",
+      `${name}, and nothing of epoch ${node.epoch} is committed`,
+    );
     for (const added of next.others(key).filter((voter) => !voters.has(voter))) {
       const silentMs = nowMs - (watch.fetchedAtMs.get(replicaKeyString(added)) ?? -Infinity);
-      this.#that(silentMs <= TIMING.fetchTimeoutMs, "K13", `${name}, silent for ${silentMs} ms`);
+      this.#check(
+        silentMs <= TIMING.fetchTimeoutMs,
+        "single-voter-change",
+        `${name}, but the new voter has not fetched for ${silentMs} ms`,
+      );
     }
   }
 
-  /** Nothing is said in an epoch, and no vote is given, that a power cut could take back. */
-  #checkSaid({ key, disk }: CheckedReplica, message: Message, to: number): void {
+  /**
+   * Checks that a sent message depends on no epoch, vote or record that a power loss could undo.
+   */
+  #checkSent({ key, disk }: CheckedReplica, message: Message, to: number): void {
     const durable = disk.quorumState;
     const durableEpoch = durable?.leaderEpoch ?? 0;
     const isDurable = durableEpoch >= message.epoch;
-    this.#that(isDurable, "K7", `${key.nodeId} says ${message.epoch}, its disk ${durableEpoch}`);
-    const said = this.#saidEpochs.get(replicaKeyString(key)) ?? 0;
-    this.#saidEpochs.set(replicaKeyString(key), Math.max(said, message.epoch));
+    this.#check(
+      isDurable,
+      "epoch-monotonic",
+      `${key.nodeId} sent epoch ${message.epoch}, but its disk has ${durableEpoch}`,
+    );
+    const sentEpoch = this.#sentEpochs.get(replicaKeyString(key)) ?? 0;
+    this.#sentEpochs.set(replicaKeyString(key), Math.max(sentEpoch, message.epoch));
     if (message.kind === "fetch") {
       const isSynced = disk.durableEndOffset >= message.fetchOffset;
-      this.#that(isSynced, "K9", `${key.nodeId} promised ${message.fetchOffset} unsynced`);
+      this.#check(
+        isSynced,
+        "majority-fsynced",
+        `${key.nodeId} fetched from the unsynced offset ${message.fetchOffset}`,
+      );
     }
     const isVote = message.kind === "voteAnswer" && !message.isPreVote && message.isGranted;
     const isCandidacy = message.kind === "vote" && !message.isPreVote;
     if (!isVote && !isCandidacy) return;
-    // One that was added may not know it yet, when it is asked by one that does.
+    // A newly added voter may be asked for its vote before it has seen its own addition.
     const isVoter = this.#everVoters.has(replicaKeyString(key));
-    this.#that(isVoter, "K14", `observer ${key.nodeId} votes`);
+    this.#check(isVoter, "observers-never-vote", `observer ${key.nodeId} votes`);
     const candidateId = isVote ? to : key.nodeId;
     const vote = `${replicaKeyString(key)}/${message.epoch}`;
     const first = this.#votes.get(vote) ?? String(candidateId);
-    this.#that(first === String(candidateId), "K6", `${vote} voted twice`);
+    this.#check(first === String(candidateId), "vote-persisted", `${vote} voted twice`);
     this.#votes.set(vote, first);
-    const isKept = durableEpoch > message.epoch || durable?.voted?.nodeId === candidateId;
-    this.#that(isKept, "K6", `${vote} is not on the disk`);
+    const isPersisted = durableEpoch > message.epoch || durable?.voted?.nodeId === candidateId;
+    this.#check(isPersisted, "vote-persisted", `vote ${vote} is not durable`);
   }
 
   #checkCommit(replica: CheckedReplica, node: RaftNode, highWatermark: number): void {
     const { key, disk, watch } = replica;
-    this.#that(highWatermark > watch.highWatermark, "K9", `${key.nodeId}: fell`);
+    this.#check(
+      highWatermark > watch.highWatermark,
+      "majority-fsynced",
+      `the high watermark of ${key.nodeId} did not increase`,
+    );
     const { batches } = disk.log;
     const last = batches.find(({ endOffset }) => endOffset === highWatermark);
     if (node.role === "leader") {
-      if (last === undefined) throw new Violation("K9", `${key.nodeId}: no batch ends there`);
-      const message = `leader of ${node.epoch} counted a record of ${last.leaderEpoch}`;
-      this.#that(last.leaderEpoch === node.epoch, "K8", message);
+      if (last === undefined)
+        throw new Violation(
+          "majority-fsynced",
+          `the high watermark of ${key.nodeId} is not at a batch boundary`,
+        );
+      const message = `the leader of epoch ${node.epoch} committed a record of epoch ${last.leaderEpoch} by counting replicas`;
+      this.#check(last.leaderEpoch === node.epoch, "commit-own-epoch", message);
       const { voters } = disk.votersNow;
       const synced = voters.all.filter((voter) => this.#diskOf(voter)?.holdsDurably(last) === true);
       const isMajority = synced.length >= voters.majority;
-      this.#that(isMajority, "K9", `${highWatermark} is synced by ${synced.length}`);
+      this.#check(
+        isMajority,
+        "majority-fsynced",
+        `offset ${highWatermark} was committed with only ${synced.length} fsynced copies`,
+      );
     } else if (last === undefined) {
       const isSnapshot = highWatermark === disk.log.start.endOffset;
-      this.#that(isSnapshot, "K9", `${key.nodeId}: nothing ends at ${highWatermark}`);
+      this.#check(
+        isSnapshot,
+        "majority-fsynced",
+        `the high watermark of ${key.nodeId}, ${highWatermark}, is not at a batch boundary`,
+      );
     }
     for (const batch of batches) {
       if (batch.endOffset > highWatermark) break;
       if (batch.endOffset <= watch.highWatermark) continue;
       const isSame = this.committed.commit(batch, node.epoch);
-      this.#that(isSame, "K5", `${key.nodeId} differs at ${batch.baseOffset}`);
+      this.#check(
+        isSame,
+        "state-machine-safety",
+        `${key.nodeId} committed a different batch at offset ${batch.baseOffset}`,
+      );
     }
     watch.highWatermark = highWatermark;
   }
@@ -418,7 +539,7 @@ export class Checks {
     return null;
   }
 
-  #that(condition: boolean, rule: string, message: string): void {
+  #check(condition: boolean, rule: string, message: string): void {
     if (!condition) throw new Violation(rule, message);
   }
 }

@@ -16,7 +16,7 @@ import { EventQueue } from "./event-queue.ts";
 import { ModelProcess } from "./process.ts";
 import { commandBytes, votersIn } from "./state.ts";
 
-/** How nodes are made: a test that plants a bug brings its own. */
+/** Creates a Raft node. Tests with planted bugs supply their own factory. */
 export type NodeFactory = (
   options: Omit<RaftNodeOptions, "log"> & { readonly log: RecoveredLog },
 ) => RaftNode;
@@ -24,7 +24,7 @@ export type NodeFactory = (
 export const newNode: NodeFactory = (options) =>
   new RaftNode({ ...options, log: new LogView(options.log) });
 
-const MAX_UNANSWERED = 100;
+const MAX_UNCOMMITTED = 100;
 
 interface Replica extends CheckedReplica {
   key: Voter;
@@ -32,12 +32,15 @@ interface Replica extends CheckedReplica {
   lost: CheckedReplica["lost"];
   watch: Watch;
   process: ModelProcess | null;
-  /** Until then its syncs take longer. */
+  /** The time until which this replica's fsyncs are stalled. */
   stalledUntilMs: number;
   startCount: number;
 }
 
-/** Raft nodes with disks, a network between them and virtual time; nothing in it but chance. */
+/**
+ * A simulated cluster of Raft cores with model disks, an unreliable network and virtual time. It is
+ * deterministic for a given seed.
+ */
 export class ModelCluster {
   readonly queue = new EventQueue();
   readonly random: Random;
@@ -53,17 +56,17 @@ export class ModelCluster {
     voterChanges: 0,
   };
   areFaultsOver = false;
-  /** From 0 to 1000. */
+  /** The rates of lost, duplicated and late messages, from 0 to 1000. */
   lossPerMille = 0;
   doublePerMille = 0;
   latePerMille = 0;
-  readonly #cuts = new Set<string>();
+  readonly #blockedLinks = new Set<string>();
   readonly #newNode: NodeFactory;
   readonly #firstVoters: VoterSet;
   readonly #net: Random;
-  readonly #diskChance: Random;
+  readonly #diskRandom: Random;
   traceHash = 0x811c9dc5;
-  /** The last lines of what has happened. */
+  /** The most recent trace lines. */
   readonly trace: string[] = [];
   #proposedCount = 0;
 
@@ -74,7 +77,7 @@ export class ModelCluster {
     this.#newNode = newNode;
     this.random = new SeededRandom(`${options.seed}/${options.voterCount}`);
     this.#net = this.random.fork("net");
-    this.#diskChance = this.random.fork("disk");
+    this.#diskRandom = this.random.fork("disk");
     const ids = this.random.fork("ids");
     const keys = Array.from({ length: options.voterCount + options.observerCount }, (_, index) => ({
       nodeId: index + 1,
@@ -121,12 +124,12 @@ export class ModelCluster {
       quorumState: disk.quorumState,
     });
     replica.watch = new Watch(node.highWatermark);
-    replica.watch.heardAtMs = this.queue.nowMs;
+    replica.watch.lastContactMs = this.queue.nowMs;
     replica.process = new ModelProcess(
       {
         queue: this.queue,
         checks: this.checks,
-        chance: this.#diskChance,
+        random: this.#diskRandom,
         areFaultsOver: () => this.areFaultsOver,
         counts: this.counts,
         stallMs: () => Math.max(0, replica.stalledUntilMs - this.queue.nowMs),
@@ -147,13 +150,16 @@ export class ModelCluster {
     replica.process = null;
   }
 
-  cutPower(replica: Replica): void {
+  losePower(replica: Replica): void {
     this.kill(replica);
-    this.#note(`power ${replica.key.nodeId}`);
-    replica.disk.cutPower(this.#diskChance);
+    this.#note(`power loss ${replica.key.nodeId}`);
+    replica.disk.losePower(this.#diskRandom);
   }
 
-  /** A new disk, or a new container: it has the node's id, and nothing of what the node had promised. */
+  /**
+   * Replaces the replica's disk with an empty one. It keeps its node id but gets a new directory
+   * id.
+   */
   wipe(replica: Replica): void {
     this.kill(replica);
     this.#note(`wipe ${replica.key.nodeId}`);
@@ -163,7 +169,7 @@ export class ModelCluster {
     replica.disk = new ModelDisk(this.#firstVoters);
   }
 
-  /** Whether every voter set that may be in force has a majority without the replica. */
+  /** Whether every voter set that may be in effect still has a majority without this replica. */
   canLose({ key }: Replica): boolean {
     return this.checks.possibleVoters.every((voters) => this.#isTolerable(voters, key));
   }
@@ -171,7 +177,7 @@ export class ModelCluster {
   pause(replica: Replica, forMs: number): void {
     if (replica.process === null) return;
     this.#note(`pause ${replica.key.nodeId} ${forMs}`);
-    // Never shorter than it was: what waits for the end of the pause is handled in its order.
+    // Never shorten a pause, so that the events queued for its end stay in order.
     const untilMs = Math.max(replica.process.pausedUntilMs, this.queue.nowMs + forMs);
     replica.process.pausedUntilMs = untilMs;
   }
@@ -187,26 +193,28 @@ export class ModelCluster {
     replica.process.handle({ kind: "resign" });
   }
 
-  /** One way. */
-  cut(from: ReplicaKey, to: ReplicaKey): void {
-    this.#note(`cut ${from.nodeId} ${to.nodeId}`);
-    this.#cuts.add(`${from.nodeId}>${to.nodeId}`);
+  /** Blocks messages in one direction. */
+  blockLink(from: ReplicaKey, to: ReplicaKey): void {
+    this.#note(`block ${from.nodeId} ${to.nodeId}`);
+    this.#blockedLinks.add(`${from.nodeId}>${to.nodeId}`);
   }
 
   heal(): void {
     this.#note("heal");
-    this.#cuts.clear();
+    this.#blockedLinks.clear();
   }
 
-  /** A client offers something to every node that says that it leads, whether it still does or not. */
+  /**
+   * Proposes a command to every node that believes it is the leader. Returns how many there are.
+   */
   propose(): number {
     let count = 0;
     for (const { process } of this.live) {
       if (process === null || process.node.leadingEpoch === null) continue;
       count += 1;
       const { endOffset, highWatermark } = process.node;
-      // Clients wait for their answers.
-      if (endOffset - highWatermark > MAX_UNANSWERED) continue;
+      // Clients limit their outstanding requests.
+      if (endOffset - highWatermark > MAX_UNCOMMITTED) continue;
       this.#proposedCount += 1;
       const recordCount = 1 + randomBelow(this.random, 3);
       const bytes = commandBytes(this.#proposedCount);
@@ -215,21 +223,24 @@ export class ModelCluster {
     return count;
   }
 
-  /** An operator, or a node that joins by itself, asks whoever leads for a change of the voters. */
-  changeVoters(chance: Random): void {
+  /**
+   * Proposes a random voter change to every node that believes it is the leader, as an operator or
+   * auto-join would.
+   */
+  changeVoters(random: Random): void {
     for (const { process } of this.live) {
       if (process === null || process.node.leadingEpoch === null) continue;
-      const change = this.#someChange(process.node.voters, chance);
+      const change = this.#someChange(process.node.voters, random);
       if (change !== null) process.changeVoters(change);
     }
   }
 
-  #someChange(voters: VoterSet, chance: Random): VoterChange | null {
+  #someChange(voters: VoterSet, random: Random): VoterChange | null {
     const lost = this.replicas.find((replica) => replica.lost !== null)?.lost?.key;
     if (lost !== undefined && voters.has(lost)) return { kind: "remove", voter: lost };
-    const { key } = this.replicas[randomBelow(chance, this.replicas.length)]!;
+    const { key } = this.replicas[randomBelow(random, this.replicas.length)]!;
     const isVoter = voters.has(key);
-    // It stays about as large as it was.
+    // Keep the voter set at about its initial size.
     const surplus = voters.all.length - this.#firstVoters.all.length;
     if (isVoter ? surplus < 0 || voters.isOnly(key) : surplus > 0) return null;
     const change: VoterChange = { kind: isVoter ? "remove" : "add", voter: key };
@@ -237,7 +248,7 @@ export class ModelCluster {
     return this.#isTolerable(voters.after(change), null) ? change : null;
   }
 
-  /** Whether those that are not lost for good, and not the one given, are a majority. */
+  /** Whether the voters still have a majority without the wiped replicas and `without`. */
   #isTolerable(voters: VoterSet, without: ReplicaKey | null): boolean {
     const lost = new Set(without === null ? [] : [replicaKeyString(without)]);
     for (const replica of this.replicas) {
@@ -248,25 +259,28 @@ export class ModelCluster {
   }
 
   #send(from: ReplicaKey, to: number, message: Message): void {
-    const copies = this.#chance(this.doublePerMille) ? 2 : 1;
+    const copies = this.#happens(this.doublePerMille) ? 2 : 1;
     for (let copy = 0; copy < copies; copy += 1) {
-      if (this.#chance(this.lossPerMille)) continue;
-      const isLate = this.#chance(this.latePerMille);
+      if (this.#happens(this.lossPerMille)) continue;
+      const isLate = this.#happens(this.latePerMille);
       const delayMs = 1 + randomBelow(this.#net, isLate ? 3_000 : 15);
       this.queue.after(delayMs, () => {
         const replica = this.replicas.find(({ key }) => key.nodeId === to);
-        if (replica === undefined || this.#cuts.has(`${from.nodeId}>${to}`)) return;
+        if (replica === undefined || this.#blockedLinks.has(`${from.nodeId}>${to}`)) return;
         this.counts.deliveries += 1;
         replica.process?.handle({ kind: "message", from, message });
       });
     }
   }
 
-  #chance(perMille: number): boolean {
+  #happens(perMille: number): boolean {
     return perMille > 0 && randomBelow(this.#net, 1_000) < perMille;
   }
 
-  /** Whether all that lives agrees, and has committed all that there is. */
+  /**
+   * Describes how the live nodes differ, or returns null if all follow one leader and have
+   * committed its whole log.
+   */
   disagreement(): string | null {
     const leaders = this.live.filter(({ process }) => process?.node.role === "leader");
     const leader = leaders[0];
@@ -275,9 +289,10 @@ export class ModelCluster {
     const { epoch, endOffset } = leader.process.node;
     for (const { key, process } of this.live) {
       const { node } = process!;
-      const isWell =
+      const isCaughtUp =
         node.epoch === epoch && node.leaderId === leader.key.nodeId && node.endOffset === endOffset;
-      if (!isWell) return `${key.nodeId} is ${node.role} in ${node.epoch}, end ${node.endOffset}`;
+      if (!isCaughtUp)
+        return `${key.nodeId} is ${node.role} in ${node.epoch}, end ${node.endOffset}`;
       if (node.highWatermark !== endOffset) {
         return `${key.nodeId} has committed ${node.highWatermark} of ${endOffset}`;
       }

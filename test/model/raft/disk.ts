@@ -17,9 +17,9 @@ export function isSameBatch(a: Batch | undefined, b: Batch | undefined): boolean
   );
 }
 
-/** A log as it is in the page cache, or on the platter. */
+/** The contents of a log, either in the page cache or on durable storage. */
 export interface LogImage {
-  /** The end of the snapshot that stands for all before. */
+  /** The snapshot that covers everything before the first batch. */
   readonly start: SnapshotId;
   readonly batches: readonly Batch[];
 }
@@ -42,20 +42,26 @@ export function batchAt({ batches }: LogImage, baseOffset: number): Batch | unde
   return found?.baseOffset === baseOffset ? found : undefined;
 }
 
-/** One node's disk: what survives the process, and what survives the power. */
+/**
+ * A model of one node's disk, which separates what survives a process crash from what survives a
+ * power loss.
+ */
 export class ModelDisk {
   /** The log as the process sees it. */
   log: LogImage = EMPTY_LOG;
-  /** The log as of the last sync. */
+  /** The log as of the last fsync. */
   durable: LogImage = EMPTY_LOG;
-  /** Whole and synced, oldest first. */
+  /** The complete, fsynced snapshots, oldest first. */
   snapshots: readonly Snapshot[] = [];
   quorumState: QuorumState | null = null;
-  /** A write of the quorum state that is under way. */
+  /** The quorum state write in flight, if any. */
   writing: QuorumState | null = null;
-  /** The log that a snapshot takes the place of, until that has got its name. */
+  /**
+   * During a snapshot installation, the old log and the new snapshot, until the snapshot has its
+   * final name.
+   */
   #beforeReset: { readonly log: LogImage; readonly snapshot: Snapshot } | null = null;
-  /** Who votes as far as nothing says otherwise. */
+  /** The voter set that applies until the log or a snapshot has one. */
   readonly #firstVoters: VoterSet;
   #lastVoters: { readonly log: LogImage; readonly voters: VotersAt } | null = null;
 
@@ -71,12 +77,12 @@ export class ModelDisk {
     return this.snapshots.at(-1) ?? null;
   }
 
-  /** Below it everything survives a power cut. */
+  /** The log end offset that would be recovered after a power loss. */
   get durableEndOffset(): number {
     return endOffsetOf(this.#recovered(this.durable));
   }
 
-  /** How much of the log, and the snapshot it begins at, survives a power cut as it is. */
+  /** The end of the prefix of the current log that is identical on durable storage. */
   get syncedEndOffset(): number {
     const { log, durable } = this;
     let endOffset = log.start.endOffset;
@@ -87,7 +93,7 @@ export class ModelDisk {
     return endOffset;
   }
 
-  /** Who votes when the log begins, and from the end of which batch on others do. */
+  /** The voter set at the log start, followed by each change in the log. */
   get voterHistory(): readonly VotersAt[] {
     const { start, batches } = this.log;
     const history: VotersAt[] = [{ endOffset: start.endOffset, voters: this.#votersAtStart }];
@@ -98,7 +104,7 @@ export class ModelDisk {
     return history;
   }
 
-  /** The last of them. */
+  /** The latest voter set in the log. */
   get votersNow(): VotersAt {
     const { log } = this;
     if (this.#lastVoters?.log !== log) {
@@ -107,7 +113,7 @@ export class ModelDisk {
     return this.#lastVoters.voters;
   }
 
-  /** Whether the batch survives a power cut here, or is part of a snapshot. */
+  /** Whether the batch would survive a power loss, in the log or as part of a snapshot. */
   holdsDurably(batch: Batch): boolean {
     const { start } = this.#recovered(this.durable);
     if (batch.endOffset <= start.endOffset) return true;
@@ -133,13 +139,13 @@ export class ModelDisk {
     this.snapshots = [...this.snapshots, snapshot];
   }
 
-  /** What is in the snapshot need not be in the log. */
+  /** Deletes the batches that the snapshot covers. */
   dropPrefix(id: SnapshotId): void {
     const batches = this.log.batches.filter(({ baseOffset }) => baseOffset >= id.endOffset);
     this.log = { start: id, batches };
   }
 
-  /** What no start needs any more. */
+  /** Deletes the snapshots that no recovery could need. */
   removeOldSnapshots(): void {
     const neededOffset = Math.min(this.log.start.endOffset, this.durable.start.endOffset);
     this.snapshots = this.snapshots.filter(({ id }) => id.endOffset >= neededOffset);
@@ -155,12 +161,12 @@ export class ModelDisk {
     this.#beforeReset = null;
   }
 
-  /** What a start finds: a log that lacks the end of the newest snapshot is of no use. */
+  /** Recovers as at startup: a log that lacks the newest snapshot's last record is discarded. */
   recover(): void {
     this.log = this.#recovered(this.log);
   }
 
-  /** The process dies: a rename that it was about to do has happened or not. */
+  /** Simulates a process crash. A pending rename may or may not have happened. */
   kill(random: Random): void {
     if (this.writing !== null && randomBelow(random, 2) === 0) this.quorumState = this.writing;
     this.writing = null;
@@ -171,8 +177,8 @@ export class ModelDisk {
     if (randomBelow(random, 2) === 0) this.addSnapshot(snapshot);
   }
 
-  /** What was not synced is gone, or a part of it has reached the disk all the same. */
-  cutPower(random: Random): void {
+  /** Simulates a power loss. Unsynced batches are lost, except for a random prefix. */
+  losePower(random: Random): void {
     this.kill(random);
     if (randomBelow(random, 3) === 0) {
       this.log = this.durable;
@@ -203,7 +209,7 @@ export class ModelDisk {
     const { snapshot } = this.#beforeReset ?? {};
     const known = snapshot === undefined ? this.snapshots : [...this.snapshots, snapshot];
     const found = known.findLast(({ id }) => id.endOffset === endOffset);
-    if (found === undefined) throw new Error("a log begins at a snapshot");
+    if (found === undefined) throw new Error("No snapshot at the log start");
     return new VoterSet(found.voters);
   }
 }

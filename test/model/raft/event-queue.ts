@@ -1,4 +1,6 @@
-/** What is due when, on virtual time. Of two that are due at once the earlier entered goes first. */
+/**
+ * A queue of events in virtual time. Events that are due at the same time run in insertion order.
+ */
 export class EventQueue {
   readonly #events: { readonly atMs: number; readonly run: () => void }[] = [];
   nowMs = 0;
@@ -12,11 +14,11 @@ export class EventQueue {
       if (this.#events[middle]!.atMs > atMs) low = middle + 1;
       else high = middle;
     }
-    // The last of the array is the next to run.
+    // The array is sorted in descending order, so the last element runs next.
     this.#events.splice(low, 0, { atMs, run });
   }
 
-  /** Runs all that is due up to then. */
+  /** Runs all events that are due by `endMs`. */
   runUntil(endMs: number): void {
     for (;;) {
       const next = this.#events.at(-1);

@@ -3,9 +3,11 @@ import { runModel } from "./run.ts";
 import { plant, PLANTED_BUGS, type PlantedBug } from "./planted-bugs.ts";
 
 /**
- * `npm run test:model:raft -- --seeds A-B`: the model of the quorum, each seed with 1, 3 and 5 voters.
- * `npm run test:model:raft -- --planted N`: how many seeds it takes to find each planted bug, N at most.
- * TRACE=1 adds the last events before a violation.
+ * Command line for the Raft core model.
+ * - `npm run test:model:raft -- --seeds A-B` runs each seed with 1, 3 and 5 voters.
+ * - `npm run test:model:raft -- --planted N` prints how many seeds, up to N, it takes to find each
+ *   planted bug.
+ * - `TRACE=1` also prints the last events before a violation.
  */
 const FAULTS_MS = 60_000;
 const VOTER_COUNTS = [3, 5, 1];
@@ -14,18 +16,18 @@ function optionsOf(seed: number, voterCount: number) {
   return { seed, voterCount, observerCount: 2, faultsMs: FAULTS_MS };
 }
 
-/** Returns how many seeds were not clean. */
+/** Runs the seeds and returns the number of failed runs. */
 function runSeeds(firstSeed: number, lastSeed: number): number {
   const totals = new Map<string, number>();
   let failedCount = 0;
-  let fewestCommands = Infinity;
-  let fewestFaults = Infinity;
+  let minCommands = Infinity;
+  let minFaults = Infinity;
   for (let seed = firstSeed; seed <= lastSeed; seed += 1) {
     for (const voterCount of VOTER_COUNTS) {
       try {
         const report = runModel(newNode, optionsOf(seed, voterCount));
-        fewestCommands = Math.min(fewestCommands, report.committedCount);
-        fewestFaults = Math.min(fewestFaults, report.faultCount);
+        minCommands = Math.min(minCommands, report.committedCount);
+        minFaults = Math.min(minFaults, report.faultCount);
         for (const [name, count] of Object.entries<number>({ ...report })) {
           if (name !== "traceHash") totals.set(name, (totals.get(name) ?? 0) + count);
         }
@@ -39,15 +41,17 @@ function runSeeds(firstSeed: number, lastSeed: number): number {
     JSON.stringify({
       seeds: `${firstSeed}-${lastSeed}`,
       failedCount,
-      fewestCommands,
-      fewestFaults,
+      fewestCommands: minCommands,
+      fewestFaults: minFaults,
       ...Object.fromEntries(totals),
     }),
   );
   return failedCount;
 }
 
-/** The seed that finds it, and how. */
+/**
+ * Returns the first seed that exposes the bug together with the violation, or null if none does.
+ */
 async function find(bug: PlantedBug, seedCount: number): Promise<string | null> {
   const planted = await plant(bug);
   try {
@@ -70,7 +74,7 @@ async function find(bug: PlantedBug, seedCount: number): Promise<string | null> 
 
 async function runPlanted(seedCount: number, name: string | undefined): Promise<number> {
   let missedCount = 0;
-  console.log("| bug | seeds to find it | what was seen |\n| --- | --- | --- |");
+  console.log("| bug | seeds to find it | violation |\n| --- | --- | --- |");
   for (const bug of PLANTED_BUGS) {
     if (name !== undefined && bug.name !== name) continue;
     const found = await find(bug, seedCount);

@@ -7,7 +7,7 @@ import type { LogView } from "../../../src/raft/core/log-view.ts";
 import type { RaftNode } from "../../../src/raft/core/node.ts";
 import type { NodeFactory } from "./cluster.ts";
 
-/** A mistake that somebody could make: a change of one place in one file of the core. */
+/** A plausible bug, expressed as one text replacement in one file of the Raft core. */
 export interface PlantedBug {
   readonly name: string;
   readonly file: string;
@@ -15,7 +15,7 @@ export interface PlantedBug {
   readonly to: string;
 }
 
-/** Issue 6's list, as far as it is about the core as it stands, and more. */
+/** The bugs that the model must find. */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "vote not persisted",
@@ -24,7 +24,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     to: "if (this.#voted === null || voted === null) return true;",
   },
   {
-    name: "vote persisted after the answer",
+    name: "vote persisted after the response",
     file: "election.ts",
     from: 'state.send(from.nodeId, { kind: "voteAnswer", epoch, leaderId, isPreVote, isGranted });',
     to:
@@ -56,31 +56,31 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     to: "if (leaderEpoch !== this.#epoch) return this.#voted === null;",
   },
   {
-    name: "a restarted leader leads on in its epoch",
+    name: "restarted leader resumes its epoch",
     file: "node.ts",
     from: "else if (state.isElectable) becomeUnattached(state);",
     to: "else if (leaderId !== null) becomeLeader(state, [state.self]); else if (state.isElectable) becomeUnattached(state);",
   },
   {
-    name: "commit of an old epoch's record by count",
+    name: "record of an old epoch committed by counting replicas",
     file: "leader.ts",
     from: "if (role.epochStartOffset === null || endOffset <= role.epochStartOffset) return;",
     to: "if (role.epochStartOffset === null) return;",
   },
   {
-    name: "leader counts itself before its sync",
+    name: "leader counts itself before its fsync",
     file: "leader.ts",
     from: "? log.flushedEndOffset",
     to: "? log.endOffset",
   },
   {
-    name: "follower promises what it has not synced",
+    name: "follower fetches from an unsynced offset",
     file: "follower.ts",
     from: "if (role.fetch !== null || role.snapshot !== null || !state.log.isFlushed) return;",
     to: "if (role.fetch !== null || role.snapshot !== null) return;",
   },
   {
-    name: "observer counted",
+    name: "observer counts towards the majority",
     file: "leader.ts",
     from: "  if (role.epochStartOffset === null || endOffset <= role.epochStartOffset) return;\n  if (endOffset <= state.highWatermark) return;\n  state.commit(endOffset);",
     to:
@@ -90,43 +90,43 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
       "  if (counted <= state.highWatermark) return;\n  state.commit(counted);",
   },
   {
-    name: "divergence not seen by the leader",
+    name: "leader misses a diverging epoch",
     file: "leader.ts",
     from: "shared.epoch !== lastFetchedEpoch || shared.endOffset < fetchOffset",
     to: "shared.endOffset < fetchOffset",
   },
   {
-    name: "divergence not truncated",
+    name: "follower does not truncate on divergence",
     file: "follower.ts",
     from: "truncate(state, answer.outcome.epoch, answer.outcome.endOffset);",
     to: "",
   },
   {
-    name: "follower cuts to the leader's end, not its own epoch's",
+    name: "follower truncates to the leader's epoch end instead of its own",
     file: "follower.ts",
     from: "const cutOffset = own.epoch === epoch ? Math.min(own.endOffset, endOffset) : own.endOffset;",
     to: "const cutOffset = Math.min(log.endOffset - 1, Math.max(own.endOffset, endOffset));",
   },
   {
-    name: "late answer to a fetch is taken",
+    name: "stale fetch response accepted",
     file: "follower.ts",
     from: "    answer.fetchOffset === log.endOffset &&\n    answer.lastFetchedEpoch === log.lastEpoch;",
     to: "    answer.fetchOffset >= 0;",
   },
   {
-    name: "timer reset by a stale leader",
+    name: "stale leader resets the fetch timeout",
     file: "node.ts",
     from: "    if (epoch < state.epoch) {\n      this.#refuse(from);",
     to: "    if (epoch < state.epoch) {\n      if (state.role.kind === 'follower') state.role.heardAtMs = state.nowMs;\n      this.#refuse(from);",
   },
   {
-    name: "no resignation without a quorum",
+    name: "no check-quorum",
     file: "leader.ts",
     from: "const CHECK_QUORUM_FACTOR = 1.5;",
     to: "const CHECK_QUORUM_FACTOR = Infinity;",
   },
   {
-    name: "a leader that has resigned says that it leads",
+    name: "resigned leader claims to be the leader",
     file: "state.ts",
     from: "return role.fallbackLeaderId;",
     to: "return this.#leaderId;",
@@ -162,19 +162,19 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     to: "",
   },
   {
-    name: "voter added that does not fetch",
+    name: "voter added that is not caught up",
     file: "leader.ts",
     from: '? "notCaughtUp" : null',
     to: "? null : null",
   },
   {
-    name: "voters not taken back by a cut",
+    name: "truncation does not revert a voter change",
     file: "log-view.ts",
     from: "this.#voterHistory = this.#voterHistory.filter((entry) => entry.endOffset <= endOffset);",
     to: "",
   },
   {
-    name: "removed leader goes on counting itself",
+    name: "removed leader still counts itself",
     file: "leader.ts",
     from: "const endOffset = voters.reachedByMajority((voter) =>",
     to:
@@ -183,37 +183,37 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
       "  const endOffset = sorted[voters.majority - 1] ?? voters.reachedByMajority((voter) =>",
   },
   {
-    name: "removed leader leads on",
+    name: "removed leader does not resign",
     file: "leader.ts",
     from: "if (!state.isVoter && endOffset >= log.votersEndOffset) resign(state, role);",
     to: "if (false) resign(state, role);",
   },
   {
-    name: "nobody stands for election who has the record of its own removal",
+    name: "voter with an uncommitted removal does not run for election",
     file: "state.ts",
     from: "return log.votersEndOffset > this.#highWatermark && log.previousVoters?.has(self) === true;",
     to: "return false;",
   },
   {
-    name: "snapshot newer than what is committed",
+    name: "snapshot includes uncommitted records",
     file: "snapshots.ts",
     from: "|| endOffset > highWatermark) return null;",
     to: "|| endOffset > log.endOffset) return null;",
   },
   {
-    name: "snapshot does not carry the voters",
+    name: "installed snapshot does not set the voters",
     file: "log-view.ts",
     from: "this.#voterHistory = [{ endOffset: id.endOffset, voters }];",
     to: "this.#voterHistory = [{ endOffset: id.endOffset, voters: this.voters }];",
   },
   {
-    name: "fetch below the log's start answered with records",
+    name: "fetch below the log start gets records",
     file: "leader.ts",
     from: "if (isBeforeStart(state, request)) {",
     to: "if (false) {",
   },
   {
-    name: "a snapshot is loaded by whoever leads, or looks for a leader, by then",
+    name: "snapshot installed by a node that is no longer a follower",
     file: "node.ts",
     from: 'if (state.role.kind === "follower") onSnapshotFetched(state, state.role, event);',
     to:
@@ -231,7 +231,9 @@ const HELPERS = [
 
 const CORE = resolve("src/raft/core");
 
-/** The core with the bug in it, in a directory of its own; `remove` it afterwards. */
+/**
+ * Copies the core to a temporary directory, applies the bug and loads it. Call `remove` afterwards.
+ */
 export async function plant(
   bug: PlantedBug,
 ): Promise<{ readonly newNode: NodeFactory; remove(): void }> {
@@ -244,7 +246,11 @@ export async function plant(
   }
   const path = join(core, bug.file);
   const source = readFileSync(path, "utf8");
-  assert(source.split(bug.from).length === 2, "a bug has one place", () => bug);
+  assert(
+    source.split(bug.from).length === 2,
+    "Planted bug must match its file exactly once",
+    () => bug,
+  );
   writeFileSync(
     path,
     withHelpers(
@@ -255,10 +261,10 @@ export async function plant(
   if (bug.to.includes("forgetVote")) {
     const state = join(core, "state.ts");
     const text = readFileSync(state, "utf8");
-    const place = "  follow(leaderId: number): void {";
+    const anchor = "  follow(leaderId: number): void {";
     writeFileSync(
       state,
-      text.replace(place, `  forgetVote(): void { this.#voted = null; }\n${place}`),
+      text.replace(anchor, `  forgetVote(): void { this.#voted = null; }\n${anchor}`),
     );
   }
   const importFrom = (file: string): Promise<unknown> =>
@@ -271,7 +277,7 @@ export async function plant(
   };
 }
 
-/** What the changed line needs and the file does not import. */
+/** Prepends the imports that the replacement needs. */
 function withHelpers(bug: PlantedBug, source: string): string {
   const imports = HELPERS.filter(({ use }) => bug.file === "node.ts" && bug.to.includes(use));
   return [...imports.map(({ line }) => line), source].join("\n");

@@ -17,21 +17,21 @@ import {
   votersBytes,
 } from "./state.ts";
 
-/** What one answer to a fetch holds at most. */
-const ANSWER_BATCHES = 8;
-/** A few parts for a snapshot. */
+/** Max batches per fetch response. */
+const MAX_FETCH_BATCHES = 8;
+/** Snapshot chunk size, small enough that a transfer takes several chunks. */
 const CHUNK_BYTES = 100;
-/** Now and then a look at what was fetched takes so long. */
+/** Max duration of the occasional slow validation of a fetched snapshot. */
 const LONG_LOAD_MS = 12_000;
 
 export interface ProcessPorts {
   readonly areFaultsOver: () => boolean;
   readonly queue: EventQueue;
   readonly checks: Checks;
-  /** Of the disk and what is done with it. */
-  readonly chance: Random;
+  /** Randomness for disk latencies and outcomes. */
+  readonly random: Random;
   readonly counts: Record<ProcessCount, number>;
-  /** How much longer a sync takes now. */
+  /** Returns the extra delay that an fsync would have right now. */
   readonly stallMs: () => number;
   readonly send: (from: ReplicaKey, to: number, message: Message) => void;
   readonly note: (line: () => string) => void;
@@ -44,13 +44,13 @@ export type ProcessCount =
   | "snapshotsLoaded"
   | "voterChanges";
 
-/** A snapshot that is fetched. */
+/** A partly fetched snapshot. */
 interface Part {
   readonly id: SnapshotId;
   readonly chunks: Buffer[];
 }
 
-/** A node while it runs, and what its driver would do. */
+/** A running Raft node together with a model of its driver. */
 export class ModelProcess {
   readonly node: RaftNode;
   pausedUntilMs = 0;
@@ -59,7 +59,7 @@ export class ModelProcess {
   #isDead = false;
   #isSyncing = false;
   #isDirty: boolean;
-  /** A sync that began before the log was cut says nothing of what is there now. */
+  /** Incremented by each truncation or reset, so that the result of an earlier fsync is ignored. */
   #generation = 0;
   #part: Part | null = null;
   #loaded: Snapshot | null = null;
@@ -85,10 +85,10 @@ export class ModelProcess {
 
   kill(): void {
     this.#isDead = true;
-    this.#replica.disk.kill(this.#ports.chance);
+    this.#replica.disk.kill(this.#ports.random);
   }
 
-  /** Unless it is paused: then when it goes on. */
+  /** Delivers the event now, or when the process resumes if it is paused. */
   handle(event: RaftEvent): void {
     this.#whenRunning(() => {
       if (event.kind === "propose" && this.node.leadingEpoch === null) return;
@@ -98,12 +98,15 @@ export class ModelProcess {
 
   changeVoters(change: VoterChange): void {
     this.#whenRunning(() => {
-      const refusal = this.node.validateVoterChange(change, this.#ports.queue.nowMs);
-      if (refusal === null) this.#step({ kind: "proposeVoters", change });
+      const rejection = this.node.validateVoterChange(change, this.#ports.queue.nowMs);
+      if (rejection === null) this.#step({ kind: "proposeVoters", change });
     });
   }
 
-  /** Of as much as the core allows, which is not more than what is committed. */
+  /**
+   * Takes a snapshot at the highest offset that the core allows, which must not exceed the high
+   * watermark.
+   */
   takeSnapshot(): void {
     const { disk } = this.#replica;
     this.#whenRunning(() => {
@@ -125,8 +128,8 @@ export class ModelProcess {
     this.#ports.counts.snapshotsTaken += 1;
     disk.addSnapshot(snapshot);
     this.#step({ kind: "snapshotTaken", id });
-    // To the newest one, to one before it, or not at all.
-    const start = disk.snapshots[randomBelow(this.#ports.chance, disk.snapshots.length + 2)];
+    // Advance the log start to the newest snapshot, to an older one, or not at all.
+    const start = disk.snapshots[randomBelow(this.#ports.random, disk.snapshots.length + 2)];
     if (start === undefined || start.id.endOffset <= disk.log.start.endOffset) return;
     disk.dropPrefix(start.id);
     this.#step({ kind: "logStart", id: start.id });
@@ -166,7 +169,7 @@ export class ModelProcess {
     this.#armTick();
   }
 
-  /** What the effect does to the log, at once; returns what it has removed. */
+  /** Applies the effect to the log immediately, and returns the batches that it removed. */
   #change(effect: Effect): readonly Batch[] {
     const { disk } = this.#replica;
     switch (effect.kind) {
@@ -191,7 +194,7 @@ export class ModelProcess {
         return disk.truncateTo(effect.endOffset);
       case "resetLog":
         this.#generation += 1;
-        disk.beginReset(must(this.#loaded, "a snapshot was loaded"));
+        disk.beginReset(must(this.#loaded, "No fetched snapshot to install"));
         break;
       default:
         break;
@@ -262,7 +265,7 @@ export class ModelProcess {
           if (fetchOffset < start.endOffset) return null;
           const batches = all
             .filter(({ baseOffset }) => baseOffset >= fetchOffset)
-            .slice(0, ANSWER_BATCHES);
+            .slice(0, MAX_FETCH_BATCHES);
           return { kind: "fetchAnswer", ...effect.position, outcome: { kind: "records", batches } };
         });
         break;
@@ -283,9 +286,9 @@ export class ModelProcess {
     }
   }
 
-  /** A read of the disk, and what is to be sent, if this node leads then. */
+  /** Simulates a disk read, and sends the resulting message if this node is still the leader. */
   #read(epoch: number, to: number, messageOf: () => Message | null): void {
-    this.#ports.queue.after(randomBelow(this.#ports.chance, 4), () => {
+    this.#ports.queue.after(randomBelow(this.#ports.random, 4), () => {
       if (this.#isDead || this.node.leadingEpoch !== epoch) return;
       const message = messageOf();
       if (message !== null) this.#ports.send(this.#replica.key, to, message);
@@ -293,26 +296,26 @@ export class ModelProcess {
   }
 
   #write({ id, position, bytes, isLast }: Extract<Effect, { kind: "writeSnapshot" }>): void {
-    const { chance } = this.#ports;
+    const { random } = this.#ports;
     if (position === 0) this.#part = { id, chunks: [] };
-    const part = must(this.#part, "a snapshot begins at its beginning");
+    const part = must(this.#part, "Snapshot transfer did not start at position 0");
     part.chunks.push(bytes);
     if (!isLast) {
       const endPosition = position + bytes.length;
-      this.#after(randomBelow(chance, 4), () => {
+      this.#after(randomBelow(random, 4), () => {
         if (this.#part === part) this.#step({ kind: "snapshotWritten", id, endPosition });
       });
       return;
     }
-    const drawnMs = randomBelow(chance, 2) === 0 ? randomBelow(chance, LONG_LOAD_MS) : 0;
-    const isDamaged = randomBelow(chance, 10) === 0;
-    // When the faults are over all must soon agree.
+    const drawnMs = randomBelow(random, 2) === 0 ? randomBelow(random, LONG_LOAD_MS) : 0;
+    const isCorrupt = randomBelow(random, 10) === 0;
+    // After the fault phase, loading must be quick and succeed so that the cluster converges.
     const isFaulty = !this.#ports.areFaultsOver();
-    const lookMs = isFaulty ? drawnMs : 0;
-    const isSound = !(isFaulty && isDamaged);
-    this.#after(this.#syncMs() + lookMs, () => {
+    const validationMs = isFaulty ? drawnMs : 0;
+    const isValid = !(isFaulty && isCorrupt);
+    this.#after(this.#syncMs() + validationMs, () => {
       if (this.#part !== part) return;
-      if (!isSound) {
+      if (!isValid) {
         this.#step({ kind: "snapshotRejected", id });
         return;
       }
@@ -321,12 +324,12 @@ export class ModelProcess {
     });
   }
 
-  /** What its log, or the snapshot that it begins at, comes to. */
+  /** Returns the state at `endOffset`, computed from this node's snapshot and log. */
   #stateAt(endOffset: number): State {
     const { log, newestSnapshot } = this.#replica.disk;
     let state = this.#state;
     if (state.endOffset < log.start.endOffset) {
-      const { id, hash } = must(this.#loaded ?? newestSnapshot, "a log begins at a snapshot");
+      const { id, hash } = must(this.#loaded ?? newestSnapshot, "No snapshot at the log start");
       state = { endOffset: id.endOffset, hash };
     }
     for (const batch of log.batches) {
@@ -336,7 +339,7 @@ export class ModelProcess {
     return state;
   }
 
-  /** One sync at a time; it covers what was there when it began. */
+  /** Starts an fsync unless one is running. It covers the log as it was when the fsync started. */
   #sync(): void {
     const { disk } = this.#replica;
     if (this.#isSyncing || !this.#isDirty || disk.isResetting) return;
@@ -358,7 +361,10 @@ export class ModelProcess {
     );
   }
 
-  /** The disk is done at its own time; the process hears of it when it runs. */
+  /**
+   * Runs `onDisk` when the simulated fsync completes, and `action` as soon as the process is not
+   * paused.
+   */
   #afterSync(action: () => void, onDisk: () => void = () => undefined): void {
     this.#ports.queue.after(this.#syncMs(), () => {
       if (this.#isDead) return;
@@ -368,7 +374,7 @@ export class ModelProcess {
   }
 
   #syncMs(): number {
-    return this.#ports.stallMs() + 1 + randomBelow(this.#ports.chance, 20);
+    return this.#ports.stallMs() + 1 + randomBelow(this.#ports.random, 20);
   }
 
   #armTick(): void {
@@ -376,7 +382,7 @@ export class ModelProcess {
     const { queue } = this.#ports;
     if (deadlineMs === Infinity) return;
     queue.after(Math.max(0, deadlineMs - queue.nowMs), () => {
-      // Another one has been armed since, unless this is the one.
+      // Ignore this timer if the deadline has changed since it was armed.
       if (this.node.deadlineMs === deadlineMs) this.handle({ kind: "tick" });
     });
   }

@@ -6,13 +6,13 @@ export interface RunOptions {
   readonly seed: number;
   readonly voterCount: number;
   readonly observerCount: number;
-  /** How long faults are injected. */
+  /** Duration of the fault injection phase. */
   readonly faultsMs: number;
 }
 
 export interface RunReport {
   readonly traceHash: number;
-  /** Commands of clients; what the quorum itself appends is not counted. */
+  /** Number of committed client commands, not counting control batches. */
   readonly committedCount: number;
   readonly faultCount: number;
   readonly elections: number;
@@ -23,14 +23,17 @@ export interface RunReport {
   readonly voterChanges: number;
 }
 
-/** How long a healed cluster may take to agree. */
+/** Time allowed for the cluster to converge after the faults stop. */
 const CONVERGENCE_MS = 20_000;
 
-/** Clients go on after the faults until they have got so many committed. */
-const FEWEST_COMMANDS = 200;
-const FEWEST_FAULTS = 3;
+/** After the faults, clients keep proposing until this many commands are committed. */
+const MIN_COMMANDS = 200;
+const MIN_FAULTS = 3;
 
-/** One seed: faults, then none; the rules hold all the way and the cluster agrees in the end. */
+/**
+ * Runs one seed: a fault phase, then a quiet phase. Throws if an invariant is violated or the
+ * cluster does not converge.
+ */
 export function runModel(newNode: NodeFactory, options: RunOptions): RunReport {
   const cluster = new ModelCluster(newNode, options);
   try {
@@ -47,7 +50,7 @@ export function runModel(newNode: NodeFactory, options: RunOptions): RunReport {
 function run(cluster: ModelCluster, { seed, voterCount, faultsMs }: RunOptions): RunReport {
   const { queue, random } = cluster;
   const chance = random.fork("faults");
-  // Of a quorum of three or five one member may lose its disk for good.
+  // With three or five voters, one replica may lose its disk permanently.
   const wipedAtMs = seed % 3 === 0 && voterCount > 1 ? randomBelow(chance, faultsMs) : Infinity;
   let isWiped = false;
   for (const replica of cluster.replicas) cluster.start(replica);
@@ -78,11 +81,12 @@ function run(cluster: ModelCluster, { seed, voterCount, faultsMs }: RunOptions):
   }
   const committedBefore = committed.endOffset;
   queue.runUntil(queue.nowMs + CONVERGENCE_MS);
-  if (cluster.propose() !== 1) throw new Violation("progress", "not exactly one node leads");
-  while (committed.commandCount < FEWEST_COMMANDS) {
+  if (cluster.propose() !== 1) throw new Violation("progress", "there is not exactly one leader");
+  while (committed.commandCount < MIN_COMMANDS) {
     queue.runUntil(queue.nowMs + 100);
     cluster.propose();
-    if (queue.nowMs > 3 * faultsMs) throw new Violation("progress", "clients wait for too long");
+    if (queue.nowMs > 3 * faultsMs)
+      throw new Violation("progress", "too few commands were committed in time");
   }
   queue.runUntil(queue.nowMs + 2_000);
   const disagreement = cluster.disagreement();
@@ -90,7 +94,8 @@ function run(cluster: ModelCluster, { seed, voterCount, faultsMs }: RunOptions):
   if (committed.endOffset <= committedBefore) {
     throw new Violation("progress", "nothing was committed after the faults");
   }
-  if (faultCount < FEWEST_FAULTS) throw new Violation("faults", `only ${faultCount}`);
+  if (faultCount < MIN_FAULTS)
+    throw new Violation("faults", `only ${faultCount} faults were injected`);
   return {
     traceHash: cluster.traceHash,
     committedCount: committed.commandCount,
@@ -103,13 +108,13 @@ type Fault = (cluster: ModelCluster, chance: Random) => void;
 
 const FAULTS: readonly Fault[] = [
   (cluster, chance) => cluster.kill(anyOf(cluster, chance)),
-  (cluster, chance) => cluster.cutPower(anyOf(cluster, chance)),
-  (cluster, chance) => cluster.cutPower(leaderOf(cluster) ?? anyOf(cluster, chance)),
-  (cluster) => cluster.replicas.forEach((replica) => cluster.cutPower(replica)),
+  (cluster, chance) => cluster.losePower(anyOf(cluster, chance)),
+  (cluster, chance) => cluster.losePower(leaderOf(cluster) ?? anyOf(cluster, chance)),
+  (cluster) => cluster.replicas.forEach((replica) => cluster.losePower(replica)),
   // A fast reboot.
   (cluster, chance) => {
     const replica = anyOf(cluster, chance);
-    cluster.cutPower(replica);
+    cluster.losePower(replica);
     cluster.start(replica);
   },
   startAll,
@@ -125,52 +130,53 @@ const FAULTS: readonly Fault[] = [
     const leader = leaderOf(cluster);
     if (leader !== null) cluster.stallDisk(leader, randomBelow(chance, 12_000));
   },
-  (cluster, chance) => cluster.cut(anyOf(cluster, chance).key, anyOf(cluster, chance).key),
-  // The leader is heard and hears nothing, or the other way round.
+  (cluster, chance) => cluster.blockLink(anyOf(cluster, chance).key, anyOf(cluster, chance).key),
+  // An asymmetric partition: the leader can only send, or only receive.
   (cluster, chance) => {
     const leader = leaderOf(cluster);
     if (leader === null) return;
-    const isDeaf = randomBelow(chance, 2) === 0;
+    const blocksIncoming = randomBelow(chance, 2) === 0;
     for (const { key } of cluster.replicas) {
-      if (isDeaf) cluster.cut(key, leader.key);
-      else cluster.cut(leader.key, key);
+      if (blocksIncoming) cluster.blockLink(key, leader.key);
+      else cluster.blockLink(leader.key, key);
     }
   },
-  // A change of the voters that nobody hears of, or one of them only: it will be cut, perhaps.
+  // A voter change that reaches at most one other replica, and so may be truncated later.
   (cluster, chance) => {
     const leader = leaderOf(cluster);
     if (leader === null) return;
     const reached = anyOf(cluster, chance);
     for (const replica of cluster.replicas) {
-      if (replica !== reached) cluster.cut(leader.key, replica.key);
+      if (replica !== reached) cluster.blockLink(leader.key, replica.key);
     }
     for (let count = 0; count < 3; count += 1) cluster.changeVoters(chance);
   },
-  // A partition.
+  // A random network partition.
   (cluster, chance) => {
     const isHere = cluster.replicas.map(() => randomBelow(chance, 2) === 0);
     for (const [index, from] of cluster.replicas.entries()) {
       for (const [otherIndex, to] of cluster.replicas.entries()) {
-        if (isHere[index] !== isHere[otherIndex]) cluster.cut(from.key, to.key);
+        if (isHere[index] !== isHere[otherIndex]) cluster.blockLink(from.key, to.key);
       }
     }
   },
-  // A ring: everybody reaches the next ones only.
+  // A ring: each node reaches only its neighbours.
   (cluster) => {
     const { replicas } = cluster;
     const reach = Math.floor(replicas.length / 4) + 1;
     for (const [index, from] of replicas.entries()) {
       for (const [otherIndex, to] of replicas.entries()) {
         const distance = Math.abs(index - otherIndex);
-        if (Math.min(distance, replicas.length - distance) > reach) cluster.cut(from.key, to.key);
+        if (Math.min(distance, replicas.length - distance) > reach)
+          cluster.blockLink(from.key, to.key);
       }
     }
   },
-  // A leader goes on talking that hears nobody, and the next one is gone as soon as it leads.
+  // The leader can send but not receive, and its successor is killed as soon as it is elected.
   (cluster) => {
     const leader = leaderOf(cluster);
     if (leader === null) return;
-    for (const { key } of cluster.replicas) cluster.cut(key, leader.key);
+    for (const { key } of cluster.replicas) cluster.blockLink(key, leader.key);
     killNextLeader(cluster, leader.process?.node.epoch ?? 0, 4_000);
   },
   heal,
@@ -189,7 +195,7 @@ const FAULTS: readonly Fault[] = [
 ];
 
 function injectFault(cluster: ModelCluster, chance: Random): void {
-  must(FAULTS[randomBelow(chance, FAULTS.length)], "a fault")(cluster, chance);
+  must(FAULTS[randomBelow(chance, FAULTS.length)], "No such fault")(cluster, chance);
 }
 
 function killNextLeader(cluster: ModelCluster, epoch: number, forMs: number): void {
@@ -208,10 +214,12 @@ function heal(cluster: ModelCluster): void {
 }
 
 function anyOf(cluster: ModelCluster, chance: Random) {
-  return must(cluster.replicas[randomBelow(chance, cluster.replicas.length)], "a replica");
+  return must(cluster.replicas[randomBelow(chance, cluster.replicas.length)], "No such replica");
 }
 
-/** The one with the highest epoch, which may not know yet that it leads no longer. */
+/**
+ * Returns the leader with the highest epoch. It may already have been replaced without knowing it.
+ */
 function leaderOf(cluster: ModelCluster) {
   const leaders = cluster.live.filter(({ process }) => process?.node.role === "leader");
   leaders.sort((a, b) => (b.process?.node.epoch ?? 0) - (a.process?.node.epoch ?? 0));

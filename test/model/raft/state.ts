@@ -2,7 +2,7 @@ import type { Batch, SnapshotId } from "../../../src/raft/core/messages.ts";
 import type { Voter } from "../../../src/raft/core/voters.ts";
 import { isSameBatch } from "./disk.ts";
 
-/** The state machine of the model: what all batches below an offset, in their order, come to. */
+/** The model's state machine: a hash of all batches below `endOffset`, in order. */
 export interface State {
   readonly endOffset: number;
   readonly hash: number;
@@ -18,7 +18,7 @@ export function applyBatch(state: State, { endOffset, leaderEpoch, bytes }: Batc
   return { endOffset, hash };
 }
 
-/** A state, and who votes as of it. */
+/** A snapshot of the model's state, with the voter set at that point. */
 export interface Snapshot {
   readonly id: SnapshotId;
   readonly hash: number;
@@ -35,7 +35,7 @@ export function decodeSnapshot(bytes: Buffer): Snapshot {
 
 const COMMAND = "command-";
 
-/** What a client has offered. */
+/** Returns the payload of a client command. */
 export function commandBytes(count: number): Buffer {
   return Buffer.from(`${COMMAND}${count}`);
 }
@@ -48,25 +48,27 @@ export function votersBytes(prefix: string, voters: readonly Voter[]): Buffer {
 
 const known = new WeakMap<Buffer, readonly Voter[] | null>();
 
-/** Who votes from the end of the batch on; null: it does not say. */
+/** Returns the voter set in the batch, or null if it has none. */
 export function votersIn(bytes: Buffer): readonly Voter[] | null {
   let voters = known.get(bytes);
   if (voters === undefined) {
-    const place = bytes.indexOf(VOTERS);
-    const text = bytes.toString("utf8", place + VOTERS.length);
-    voters = place === -1 ? null : (JSON.parse(text) as Voter[]);
+    const index = bytes.indexOf(VOTERS);
+    const text = bytes.toString("utf8", index + VOTERS.length);
+    voters = index === -1 ? null : (JSON.parse(text) as Voter[]);
     known.set(bytes, voters);
   }
   return voters;
 }
 
-/** What was committed, on whichever node first. Never forgotten, whatever happens to the nodes. */
+/**
+ * The reference log: every batch that any node has committed. It is unaffected by node failures.
+ */
 export class CommittedLog {
   readonly batches: Batch[] = [];
-  /** The epoch in which each was committed. */
+  /** The epoch in which each batch was first committed. */
   readonly #epochs: number[] = [];
   readonly #indexes = new Map<number, number>();
-  /** What the quorum itself appends is none. */
+  /** Number of client commands, not counting control batches. */
   commandCount = 0;
   readonly #states = new Map<number, State & { readonly epoch: number }>([
     [0, { ...EMPTY_STATE, epoch: 0 }],
@@ -76,7 +78,10 @@ export class CommittedLog {
     return this.batches.at(-1)?.endOffset ?? 0;
   }
 
-  /** Takes it for committed, unless another one is; returns whether it is. */
+  /**
+   * Records the batch as committed. Returns false if it conflicts with a committed batch or leaves
+   * a gap.
+   */
   commit(batch: Batch, epoch: number): boolean {
     const index = this.#indexes.get(batch.baseOffset);
     if (index !== undefined) {
@@ -99,12 +104,15 @@ export class CommittedLog {
     return index !== undefined && isSameBatch(this.batches[index], batch);
   }
 
-  /** Those that were committed in an epoch before that one. */
+  /** Returns the batches that were committed in an epoch before `epoch`. */
   before(epoch: number): readonly Batch[] {
     return this.batches.filter((_, index) => (this.#epochs[index] ?? 0) < epoch);
   }
 
-  /** What replaying all below the offset comes to; undefined: no committed batch ends there. */
+  /**
+   * Returns the state after replaying up to `endOffset`, or undefined if no committed batch ends
+   * there.
+   */
   stateAt(endOffset: number): (State & { readonly epoch: number }) | undefined {
     return this.#states.get(endOffset);
   }

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { int16At, int32At, int64At, setInt64 } from "../../../src/base/big-endian.ts";
 import { fc } from "../../support/fast-check.ts";
 
-test("numbers are read as Buffer reads them", () => {
+test("reads the same integers as Buffer does", () => {
   fc.assert(
     fc.property(fc.uint8Array({ minLength: 9 }), (array) => {
       const bytes = Buffer.from(array);
@@ -13,7 +13,7 @@ test("numbers are read as Buffer reads them", () => {
   );
 });
 
-test("every safe integer is written exactly", () => {
+test("writes every safe integer exactly", () => {
   fc.assert(
     fc.property(fc.maxSafeInteger(), (value) => {
       const bytes = Buffer.alloc(9);
@@ -23,7 +23,7 @@ test("every safe integer is written exactly", () => {
   );
 });
 
-test("what reaches beyond the bytes is refused", () => {
+test("throws RangeError for a read outside the buffer", () => {
   expect(() => int32At(Buffer.alloc(4), 1)).toThrow(RangeError);
   expect(() => int16At(Buffer.alloc(4), -1)).toThrow(RangeError);
 });

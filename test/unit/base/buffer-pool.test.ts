@@ -2,9 +2,9 @@ import { describe, expect, test } from "vitest";
 import { InvariantError } from "../../../src/base/assert.ts";
 import { BufferPool } from "../../../src/base/buffer-pool.ts";
 
-describe("a pool of buffers", () => {
+describe("BufferPool", () => {
   test.each([8192, 16_384, 20_480, 20_481, 262_144, 1_000_100, 1_048_700, 2_101_248])(
-    "gives %i bytes out again once they are back",
+    "reuses a released buffer of %i bytes",
     (byteCount) => {
       const pool = new BufferPool({ maxFreeBytes: 4 * 1024 * 1024 });
       const first = pool.take(byteCount);
@@ -16,7 +16,7 @@ describe("a pool of buffers", () => {
   );
 
   test.each([0, 1, 8191, 2_101_249, 10_000_000])(
-    "gives %i bytes that are collected like any others",
+    "does not pool a buffer of %i bytes",
     (byteCount) => {
       const pool = new BufferPool({ maxFreeBytes: 1024 * 1024 * 1024 });
       const buffer = pool.take(byteCount);
@@ -26,9 +26,9 @@ describe("a pool of buffers", () => {
     },
   );
 
-  test("leaves Node's own slabs alone, however large they are", () => {
+  test("does not pool slices of Node's shared slab, whatever its size", () => {
     const { poolSize } = Buffer;
-    // As from Node 26 on. The next slab is of that size when the present one is used up.
+    // The slab size from Node 26 on. It applies once the current slab is used up.
     Buffer.poolSize = 64 * 1024;
     try {
       for (let taken = 0; taken < poolSize; taken += 1024) Buffer.allocUnsafe(1024);
@@ -42,25 +42,25 @@ describe("a pool of buffers", () => {
     }
   });
 
-  test("keeps no more than it may", () => {
+  test("retains at most maxFreeBytes", () => {
     const pool = new BufferPool({ maxFreeBytes: 50_000 });
     const buffers = Array.from({ length: 5 }, () => pool.take(16_384));
     for (const buffer of buffers) pool.release(buffer);
     expect(pool.freeBytes).toBe(2 * 20_480);
   });
 
-  test("makes room for what is asked for now, where other sizes fill it", () => {
+  test("evicts other size classes to retain the one in use", () => {
     const pool = new BufferPool({ maxFreeBytes: 2 * 1024 * 1024 });
     for (const buffer of Array.from({ length: 100 }, () => pool.take(16_384))) pool.release(buffer);
     const large = pool.take(1_000_000);
     pool.release(large);
     expect(pool.freeBytes).toBeLessThanOrEqual(2 * 1024 * 1024);
     expect(pool.take(1_000_000).buffer).toBe(large.buffer);
-    // Not all that is small went with it.
+    // Only as many small buffers as necessary were evicted.
     expect(pool.freeBytes).toBeGreaterThan(900_000);
   });
 
-  test("refuses what is back already, or is another's", () => {
+  test("rejects a double release and a foreign buffer", () => {
     const pool = new BufferPool({ maxFreeBytes: 1024 * 1024 });
     const buffer = pool.take(16_384);
     pool.release(buffer);

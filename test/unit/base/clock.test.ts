@@ -3,7 +3,7 @@ import { schedulePeerTimeout, delay, eventLoopTick, SystemClock } from "../../..
 import { ManualClock } from "./manual-clock.ts";
 
 describe("afterForPeer", () => {
-  test("fires in time without waiting for the poll", async () => {
+  test("fires on time without waiting for an I/O poll", async () => {
     const clock = new ManualClock();
     const log: string[] = [];
     schedulePeerTimeout(clock, 1000, () => log.push(`fired@${clock.nowMs()}`));
@@ -11,17 +11,17 @@ describe("afterForPeer", () => {
     expect(log).toEqual(["fired@1000"]);
   });
 
-  test("after a stall it lets the loop read first, and looks anew", async () => {
+  test("polls for I/O first after a stall", async () => {
     const clock = new ManualClock();
     const log: string[] = [];
-    // The heartbeat has arrived during the stall, and is read in the same turn of the loop.
-    schedulePeerTimeout(clock, 1000, () => log.push("peer judged"));
+    // The heartbeat arrived during the stall, and is read in the same event loop tick.
+    schedulePeerTimeout(clock, 1000, () => log.push("peer timed out"));
     clock.afterPoll(() => log.push("heartbeat read"));
     await clock.stall(5000);
-    expect(log).toEqual(["heartbeat read", "peer judged"]);
+    expect(log).toEqual(["heartbeat read", "peer timed out"]);
   });
 
-  test("100 ms late is no stall yet, 101 ms is one", async () => {
+  test("treats 101 ms of lateness as a stall, but not 100 ms", async () => {
     for (const [lateMs, order] of [
       [100, ["judged", "read"]],
       [101, ["read", "judged"]],
@@ -35,7 +35,7 @@ describe("afterForPeer", () => {
     }
   });
 
-  test("cancelled before, or between the late timer and the poll, it never fires", async () => {
+  test("never fires once cancelled, even between the late timer and the poll", async () => {
     const clock = new ManualClock();
     const log: string[] = [];
     const early = schedulePeerTimeout(clock, 10, () => log.push("early"));
@@ -51,7 +51,7 @@ describe("afterForPeer", () => {
 });
 
 describe("SystemClock", () => {
-  test("delays beyond what Node's timers take do not fire at once", async () => {
+  test("does not fire immediately for a delay beyond Node's max", async () => {
     const clock = new SystemClock();
     let hasFired = false;
     const timer = clock.after(2 ** 40, () => (hasFired = true));
@@ -60,14 +60,14 @@ describe("SystemClock", () => {
     timer.cancel();
   });
 
-  test("time does not run back; the wall clock counts whole milliseconds", () => {
+  test("has monotonic time and a wall clock in whole milliseconds", () => {
     const clock = new SystemClock();
     const before = clock.nowMs();
     expect(clock.nowMs()).toBeGreaterThanOrEqual(before);
     expect(Number.isInteger(clock.wallMs())).toBe(true);
   });
 
-  test("afterPoll and loopTurn come after all promises have settled", async () => {
+  test("runs afterPoll and eventLoopTick after pending promise callbacks", async () => {
     const log: string[] = [];
     new SystemClock().afterPoll(() => log.push("poll"));
     void Promise.resolve()

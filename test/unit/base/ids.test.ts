@@ -2,17 +2,17 @@ import { expect, test } from "vitest";
 import { setUuid, type Uuid, uuidAt, uuidFromBytes } from "../../../src/base/ids.ts";
 import { fc } from "../../support/fast-check.ts";
 
-/** Few, that differ in one byte and take each other's place among the recent ones. */
+/** A small set of UUIDs that differ in one byte, so that they collide in the cache. */
 const similar = fc.tuple(fc.nat(15), fc.nat(2)).map(([position, value]) => {
   const bytes = Buffer.alloc(16, 0xfb);
   bytes[position] = 0xf9 + value;
   return bytes;
 });
 
-test("a uuid is read and written the same, whichever came before it", () => {
+test("decodes and encodes a UUID correctly whatever is cached", () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(similar, similar)), (pairs) => {
-      // Used again, as the memory of frames is.
+      // Reused across iterations, like a frame buffer.
       const wire = Buffer.alloc(20);
       for (const [read, written] of pairs) {
         wire.set(read, 3);
@@ -24,6 +24,9 @@ test("a uuid is read and written the same, whichever came before it", () => {
   );
 });
 
-test.each(["", "short", "!".repeat(22), "A".repeat(23)])("%j is not written", (text) => {
-  expect(setUuid(Buffer.alloc(16), 0, text as Uuid)).toBe(false);
-});
+test.each(["", "short", "!".repeat(22), "A".repeat(23)])(
+  "does not encode the invalid UUID %j",
+  (text) => {
+    expect(setUuid(Buffer.alloc(16), 0, text as Uuid)).toBe(false);
+  },
+);

@@ -4,7 +4,7 @@ import { Mailbox, MailboxClosedError } from "../../../src/base/mailbox.ts";
 import { drained } from "./manual-clock.ts";
 
 describe("Mailbox", () => {
-  test("a task sent while nothing runs starts before run returns", () => {
+  test("starts a task synchronously when idle", () => {
     const mailbox = new Mailbox();
     let hasStarted = false;
     void mailbox.run(() => (hasStarted = true));
@@ -12,18 +12,18 @@ describe("Mailbox", () => {
     expect(mailbox.depth).toBe(1);
   });
 
-  test("tasks run one at a time, in order, whatever they do", async () => {
+  test("runs tasks one at a time and in order, even if some fail", async () => {
     const task = fc.record({ turns: fc.nat(4), fails: fc.boolean() });
     await fc.assert(
       fc.asyncProperty(fc.array(task, { maxLength: 20 }), async (tasks) => {
         const mailbox = new Mailbox();
         const log: number[] = [];
         let running = 0;
-        const results = tasks.map(({ turns, fails }, index) =>
+        const results = tasks.map(({ turns: ticks, fails }, index) =>
           mailbox.run(async () => {
             running += 1;
             expect(running).toBe(1);
-            for (let turn = 0; turn < turns; turn += 1) await Promise.resolve();
+            for (let tick = 0; tick < ticks; tick += 1) await Promise.resolve();
             log.push(index);
             running -= 1;
             if (fails) throw new Error(`task ${index}`);
@@ -42,7 +42,7 @@ describe("Mailbox", () => {
     );
   });
 
-  test("a task that throws at once rejects for its caller only", async () => {
+  test("rejects only the caller of a task that throws synchronously", async () => {
     const mailbox = new Mailbox();
     const failing = mailbox.run(() => {
       throw new Error("planted");
@@ -52,7 +52,7 @@ describe("Mailbox", () => {
     expect(await next).toBe("fine");
   });
 
-  test("close waits for what was sent, and refuses what comes after", async () => {
+  test("waits for queued tasks on close and rejects new ones", async () => {
     const mailbox = new Mailbox();
     const log: string[] = [];
     let release = (): void => undefined;

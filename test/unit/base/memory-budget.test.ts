@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { MemoryBudget } from "../../../src/base/memory-budget.ts";
 
-test("many readers get a share of the room, and together no more than there is", () => {
+test("gives many readers a share without exceeding the limit", () => {
   const budget = new MemoryBudget(256_000);
   const shares: number[] = [];
   while (budget.hasCapacity) {
@@ -15,42 +15,42 @@ test("many readers get a share of the room, and together no more than there is",
   expect(budget.shareBytes).toBe(0);
 });
 
-test("no limit is never tight, and shares all of it", () => {
+test("is never under pressure when unlimited", () => {
   const budget = new MemoryBudget(-1);
   budget.take(Number.MAX_SAFE_INTEGER);
   expect(budget.isUnderPressure).toBe(false);
   expect(budget.shareBytes).toBe(Infinity);
 });
 
-test("it is told each time that more than half is in use", () => {
+test("notifies the pressure listener each time usage exceeds half", () => {
   const budget = new MemoryBudget(1_000);
-  let toldCount = 0;
-  budget.setPressureListener(() => (toldCount += 1));
+  let notifiedCount = 0;
+  budget.setPressureListener(() => (notifiedCount += 1));
   budget.take(500);
-  expect([budget.isUnderPressure, toldCount]).toEqual([false, 0]);
+  expect([budget.isUnderPressure, notifiedCount]).toEqual([false, 0]);
   budget.take(1);
   budget.take(100);
-  expect([budget.isUnderPressure, toldCount]).toEqual([true, 1]);
+  expect([budget.isUnderPressure, notifiedCount]).toEqual([true, 1]);
   budget.release(101);
   budget.take(1);
-  expect([budget.isUnderPressure, toldCount]).toEqual([true, 2]);
+  expect([budget.isUnderPressure, notifiedCount]).toEqual([true, 2]);
 });
 
-/** A waiter that counts its calls, and says whether it will take some. */
+/** Returns a waiter that counts its calls. `isTaker` is what it returns. */
 function waiter(isTaker: boolean) {
   const called = { count: 0 };
-  const onRoom = (): boolean => {
+  const onAvailable = (): boolean => {
     called.count += 1;
     return isTaker;
   };
-  return { called, onRoom };
+  return { called, onRoom: onAvailable };
 }
 
-test("who waits for room is called once there is some, once", () => {
+test("calls a waiter exactly once when memory becomes available", () => {
   const budget = new MemoryBudget(10);
   budget.take(12);
-  const { called, onRoom } = waiter(true);
-  budget.whenAvailable(onRoom);
+  const { called, onRoom: onAvailable } = waiter(true);
+  budget.whenAvailable(onAvailable);
   expect(budget.hasWaiters).toBe(true);
   budget.release(2);
   expect([budget.hasWaiters, called.count]).toEqual([true, 0]);
@@ -59,18 +59,18 @@ test("who waits for room is called once there is some, once", () => {
   expect([budget.hasWaiters, called.count]).toEqual([false, 1]);
 });
 
-test("who has gone is not called, and waits no more", () => {
+test("does not call a removed waiter", () => {
   const budget = new MemoryBudget(10);
   budget.take(10);
-  const { called, onRoom } = waiter(true);
-  budget.whenAvailable(onRoom);
-  budget.removeWaiter(onRoom);
+  const { called, onRoom: onAvailable } = waiter(true);
+  budget.whenAvailable(onAvailable);
+  budget.removeWaiter(onAvailable);
   expect(budget.hasWaiters).toBe(false);
   budget.release(10);
   expect(called.count).toBe(0);
 });
 
-test("as many takers are called as can have a share, the first ones; who takes nothing keeps nobody waiting", () => {
+test("wakes only as many waiters as can get a share, skipping those that take nothing", () => {
   const budget = new MemoryBudget(256_000);
   budget.take(256_000);
   const called: number[] = [];
@@ -84,7 +84,7 @@ test("as many takers are called as can have a share, the first ones; who takes n
   expect(called).toEqual([0, 1, 2, 3, 4, 5]);
 });
 
-test("who is served at once wakes the next one, however many there are", () => {
+test("wakes any number of waiters that release immediately, without recursing", () => {
   const budget = new MemoryBudget(10);
   budget.take(10);
   let servedCount = 0;

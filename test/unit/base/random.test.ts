@@ -9,7 +9,7 @@ import {
 } from "../../../src/base/random.ts";
 
 describe("SeededRandom", () => {
-  test("the same seed gives the same draws, another seed others", () => {
+  test("gives the same sequence for the same seed, and different ones for different seeds", () => {
     const draws = (seed: number | string): number[] => {
       const random = new SeededRandom(seed);
       return Array.from({ length: 20 }, () => random.uint32());
@@ -19,7 +19,7 @@ describe("SeededRandom", () => {
     expect(different.size).toBe(4);
   });
 
-  test("a fork depends on its name alone, not on what was drawn before", () => {
+  test("derives a fork from its name only, not from earlier draws", () => {
     const early = new SeededRandom(7).fork("disk").uint32();
     const parent = new SeededRandom(7);
     parent.bytes(100);
@@ -28,7 +28,7 @@ describe("SeededRandom", () => {
     expect(parent.fork("a").fork("b").uint32()).not.toBe(parent.fork("b").fork("a").uint32());
   });
 
-  test("seeds next to each other do not resemble each other", () => {
+  test("gives unrelated values for adjacent seeds", () => {
     const first = Array.from({ length: 4000 }, (_, seed) => new SeededRandom(seed).uint32());
     expect(new Set(first).size).toBeGreaterThan(3990);
     const ones = first.reduce((sum, value) => sum + (value >>> 31), 0);
@@ -50,8 +50,8 @@ describe("SeededRandom", () => {
 describe.each([
   ["seeded", () => new SeededRandom(5)],
   ["system", () => new SystemRandom()],
-])("uuids of %s random", (_name, make) => {
-  test("are random uuids as Kafka makes them", () => {
+])("randomUuid with a %s Random", (_name, make) => {
+  test("returns distinct version 4 UUIDs in Kafka's format", () => {
     const random = make();
     const uuids = Array.from({ length: 500 }, () => randomUuid(random));
     expect(new Set(uuids).size).toBe(500);

@@ -9,15 +9,18 @@ import {
   type RpcStream,
 } from "../../../src/base/rpc.ts";
 
-/** Somewhere with two nodes, of which one listens and the other opens. */
+/** A test environment with two nodes: one listens, and the other opens streams. */
 export interface RpcWorld {
   readonly listening: Rpc;
   readonly opening: Rpc;
-  /** Of the listening node. */
+  /** The host name of the listening node. */
   readonly host: string;
-  /** Lets the world go on until it holds; rejects when it never does. */
+  /** Runs the environment until the condition holds. Rejects if it never does. */
   until(condition: () => boolean): Promise<void>;
-  /** A way to that port of the listening node that can be broken, as by the death of either process. */
+  /**
+   * Returns a proxy port to the listening node whose connections can be broken, as if either
+   * process had died.
+   */
   breakable(port: number): Promise<{ readonly port: number; break(): void }>;
   close(): Promise<void>;
 }
@@ -26,7 +29,7 @@ export const CONTRACT_MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
 
 const SERVICE = "test.Echo/Exchange";
 
-/** One side of a stream, and all that it was told. */
+/** One end of a stream, which records all its events. */
 class Side {
   readonly opens: string[] = [];
   readonly messages: string[] = [];
@@ -36,7 +39,7 @@ class Side {
   onMessage: (message: Buffer) => void = () => undefined;
 
   readonly listener = {
-    onOpen: (answer: Buffer) => void this.opens.push(answer.toString()),
+    onOpen: (response: Buffer) => void this.opens.push(response.toString()),
     onMessage: (message: Buffer) => {
       this.messages.push(message.toString());
       this.onMessage(message);
@@ -50,7 +53,7 @@ class Side {
   }
 }
 
-/** What any Rpc promises, whatever carries it. */
+/** Defines the tests that every Rpc implementation must pass. */
 export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWorld>): void {
   let world: RpcWorld;
   let port: Listener;
@@ -88,13 +91,13 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
     return { near, far: accepted.at(-1)! };
   }
 
-  describe(`${name} as an Rpc`, () => {
+  describe(`${name} (Rpc contract)`, () => {
     afterEach(async () => {
       await port.close();
       await world.close();
     });
 
-    test("both sides learn what the other says of itself, before any message", async () => {
+    test("exchanges the handshakes before any message", async () => {
       const openings: string[] = [];
       await start((opening) => {
         openings.push(opening.bytes.toString());
@@ -107,7 +110,7 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
       expect(near.messages).toEqual([]);
     });
 
-    test("messages arrive whole and in order, both ways at once, large and empty ones too", async () => {
+    test("delivers messages intact and in order in both directions, including large and empty ones", async () => {
       await start();
       const { near, far } = await connected();
       const texts = Array.from({ length: 500 }, (_, index) => `message ${index}`);
@@ -120,7 +123,7 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
       await world.until(() => near.stream!.queuedBytes === 0 && far.stream!.queuedBytes === 0);
     });
 
-    test("both sides send more at once than the network holds, and neither waits for the other", async () => {
+    test("does not deadlock when both sides send more than the network buffers", async () => {
       await start();
       const { near, far } = await connected();
       const texts = Array.from({ length: 48 }, () => "x".repeat(256 * 1024));
@@ -131,7 +134,7 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
       expect([count(), near.ends]).toEqual([96, []]);
     });
 
-    test("either side is told when all that it has sent has left, each time", async () => {
+    test("calls onDrain each time the send queue empties, on either side", async () => {
       await start();
       const { near, far } = await connected();
       for (const [sender, other] of [
@@ -148,7 +151,7 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
       }
     });
 
-    test("what is sent before the admission is delivered after it", async () => {
+    test("delivers messages sent before the stream was accepted", async () => {
       await start();
       const near = open();
       near.say("early");
@@ -156,7 +159,7 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
       expect(accepted[0]!.messages).toEqual(["early"]);
     });
 
-    test("each stream is by itself", async () => {
+    test("keeps streams independent of each other", async () => {
       await start();
       const [first, second] = [await connected(), await connected()];
       first.near.say("to the first");
@@ -170,7 +173,7 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
       expect(second.far.ends).toEqual([]);
     });
 
-    test("whoever is rejected is told why, and no message of his is seen", async () => {
+    test("reports the reason to a rejected opener and drops its messages", async () => {
       await start(() => ({ kind: "rejected", message: "no friend of ours" }));
       const near = open();
       near.say("let me in");
@@ -179,14 +182,14 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
       expect(near.opens).toEqual([]);
     });
 
-    test("a service that is not there rejects", async () => {
+    test("rejects a stream to an unknown service", async () => {
       await start();
       const near = open("test.Nothing/Exchange");
       await world.until(() => near.ends.length === 1);
       expect(near.ends[0]!.kind).toBe("rejected");
     });
 
-    test("where nobody listens the opening is refused, at once", async () => {
+    test("reports a refused connection immediately", async () => {
       await start();
       await port.close();
       const near = open();
@@ -194,7 +197,7 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
       expect(near.ends[0]!.kind).toBe("refused");
     });
 
-    test("an end comes after all that was sent, and whoever ends hears no more", async () => {
+    test("delivers all messages before a graceful end, and nothing to the side that ended", async () => {
       await start();
       const { near, far } = await connected();
       far.onMessage = () => far.say("too late to be heard");
@@ -213,7 +216,7 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
     });
 
     test.each(["near", "far"] as const)(
-      "what the %s side destroys is over for both",
+      "ends the stream for both sides when the %s side destroys it",
       async (who) => {
         await start();
         const sides = await connected();
@@ -231,14 +234,14 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
       },
     );
 
-    test("a connection that breaks is lost to both sides, and never ended", async () => {
+    test("reports a broken connection as lost on both sides, never as ended", async () => {
       await start();
       const way = await world.breakable(port.port);
       for (let round = 1; round <= 30; round += 1) {
         const near = open(SERVICE, { host: world.host, port: way.port });
         await world.until(() => near.opens.length === 1 && accepted.length === round);
         const far = accepted.at(-1)!;
-        // Whatever is on its way then, or nothing.
+        // Break with data in flight in either direction, or with none.
         if (round % 3 === 1) near.say("a", "b".repeat(100_000));
         if (round % 3 === 2) far.say("a", "b".repeat(100_000));
         way.break();
@@ -247,7 +250,7 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
       }
     });
 
-    test("a listener that is closed breaks its streams, and its port is free at once", async () => {
+    test("aborts a closed listener's streams and frees its port immediately", async () => {
       await start();
       const { near } = await connected();
       await port.close();
@@ -261,14 +264,14 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
       await connected();
     });
 
-    test("a port that is taken is told by the system's code", async () => {
+    test("rejects with EADDRINUSE when the port is taken", async () => {
       await start();
       const second = world.listening.listen({ host: world.host, port: port.port }, new Map());
       await expect(second).rejects.toMatchObject({ code: "EADDRINUSE" });
     });
 
     test.each(["near", "far"] as const)(
-      "a message from the %s side that is too long ends the stream",
+      "ends the stream on an oversized message from the %s side",
       async (who) => {
         await start();
         const { near, far } = await connected();
@@ -279,7 +282,7 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
       },
     );
 
-    test("nothing is called from inside open, send and destroy", async () => {
+    test("never calls the listener synchronously from open, send or destroy", async () => {
       await start();
       await port.close();
       const near = open();
@@ -290,7 +293,7 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
       expect(near.ends).toEqual([]);
     });
 
-    test("a call is one message there and one back", async () => {
+    test("callOnce sends one request and resolves with the response", async () => {
       await start((opening) => {
         const admission = admitAll(opening);
         queueMicrotask(() => {
@@ -302,11 +305,13 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
         return admission;
       });
       const call = { service: SERVICE, opening: Buffer.from("me"), message: Buffer.from("hi") };
-      const answers: string[] = [];
+      const responses: string[] = [];
       const address = { host: world.host, port: port.port };
-      void callOnce(world.opening, address, call).then((answer) => answers.push(answer.toString()));
-      await world.until(() => answers.length === 1);
-      expect(answers).toEqual(["you said hi"]);
+      void callOnce(world.opening, address, call).then((response) =>
+        responses.push(response.toString()),
+      );
+      await world.until(() => responses.length === 1);
+      expect(responses).toEqual(["you said hi"]);
       await port.close();
       const errors: unknown[] = [];
       callOnce(world.opening, address, call).catch((error: unknown) => errors.push(error));

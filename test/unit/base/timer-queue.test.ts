@@ -11,7 +11,7 @@ function queueWithLog() {
 }
 
 describe("TimerQueue", () => {
-  test("entries run once, in order of due time and then of arrival, on one timer of the clock", async () => {
+  test("runs entries once, by due time and then insertion order, on one clock timer", async () => {
     const { clock, queue, log } = queueWithLog();
     for (const [name, delayMs] of [
       ["c", 30],
@@ -27,7 +27,7 @@ describe("TimerQueue", () => {
     expect(clock.pendingCount).toBe(0);
   });
 
-  test("an entry may add and cancel others while it runs", async () => {
+  test("lets a running entry add and cancel others", async () => {
     const { clock, queue, log } = queueWithLog();
     queue.after(10, () => {
       victim.cancel();
@@ -39,7 +39,7 @@ describe("TimerQueue", () => {
     expect(log).toEqual(["added@10", "later@15"]);
   });
 
-  test("an entry that throws does not keep the others from running", async () => {
+  test("still runs the other entries when one throws", async () => {
     const { clock, queue, log } = queueWithLog();
     queue.after(10, () => {
       throw new Error("planted");
@@ -51,7 +51,7 @@ describe("TimerQueue", () => {
     expect(log).toEqual(["same time", "later"]);
   });
 
-  test("cancelling the first moves the timer; cancelling all stops it", async () => {
+  test("skips a cancelled entry, and stops the timer when all are cancelled", async () => {
     const { clock, queue, log } = queueWithLog();
     const first = queue.after(10, () => log.push("first"));
     const second = queue.after(20, () => log.push("second"));
@@ -63,7 +63,7 @@ describe("TimerQueue", () => {
     expect(clock.pendingCount).toBe(0);
   });
 
-  test("deadlines that are put off again and again take no memory", async () => {
+  test("uses bounded memory when deadlines are rescheduled repeatedly", async () => {
     const { clock, queue, log } = queueWithLog();
     queue.after(1_000, () => log.push("first"));
     const sessions = Array.from({ length: 10 }, () => queue.after(30_000, () => undefined));
@@ -79,7 +79,7 @@ describe("TimerQueue", () => {
     expect(queue.entryCount).toBe(0);
   });
 
-  test("after close nothing runs and nothing is armed", async () => {
+  test("runs nothing and arms no timer after close", async () => {
     const { clock, queue, log } = queueWithLog();
     queue.after(10, () => log.push("a"));
     queue.close();
@@ -89,7 +89,7 @@ describe("TimerQueue", () => {
     expect(log).toEqual([]);
   });
 
-  test("a queue closed by one of its entries runs no other", async () => {
+  test("runs no further entry after one of them closes the queue", async () => {
     const { clock, queue, log } = queueWithLog();
     queue.after(10, () => queue.close());
     queue.after(10, () => log.push("after close"));
@@ -98,7 +98,7 @@ describe("TimerQueue", () => {
     expect(clock.pendingCount).toBe(0);
   });
 
-  test("it behaves as one clock timer for each entry would", async () => {
+  test("behaves like one clock timer per entry", async () => {
     const operation = fc.oneof(
       fc.record({ kind: fc.constant("after" as const), delayMs: fc.nat(50) }),
       fc.record({ kind: fc.constant("cancel" as const), index: fc.nat(30) }),

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { skipBytes } from "../../../src/base/vectors.ts";
 import { fc } from "../../support/fast-check.ts";
 
-test("what is left of a write are the bytes behind those that were taken", () => {
+test("skipBytes returns the bytes after the skipped prefix, with no empty buffers", () => {
   fc.assert(
     fc.property(fc.array(fc.uint8Array()), fc.nat(60), (buffers, byteCount) => {
       const left = skipBytes(buffers, byteCount);

@@ -25,7 +25,7 @@ const OPTIONS = {
   directoryId: "rVOkE_ZvVwdXAkHJFrWK8g" as Uuid,
 };
 
-/** Keeps what it is told. */
+/** A RaftListener that records all its calls. */
 class Recorder implements RaftListener {
   readonly values: string[] = [];
   readonly batches: CommittedBatch[] = [];
@@ -58,8 +58,8 @@ async function start(world: SimWorld, options = OPTIONS) {
 
 const values = (...texts: string[]) => texts.map((text) => Buffer.from(text));
 
-describe("the quorum of one", () => {
-  test("a fresh node leads epoch 1 and delivers what it commits, in order", async () => {
+describe("RaftDriver in a single-node cluster", () => {
+  test("leads epoch 1 on a fresh disk and delivers commits in order", async () => {
     const world = new SimWorld(1);
     const { driver, recorder } = await start(world);
     expect(driver.leader).toEqual({ leaderId: 1, leaderEpoch: 1 });
@@ -71,7 +71,7 @@ describe("the quorum of one", () => {
     expect(driver.highWatermark).toBe(second.lastOffset + 1);
   });
 
-  test("K7: every start leads in a new epoch, on disk before it is led in", async () => {
+  test("persists a new epoch at every start (epoch-monotonic)", async () => {
     const world = new SimWorld(2);
     for (let epoch = 1; epoch <= 4; epoch += 1) {
       const { driver, process } = await start(world);
@@ -82,7 +82,7 @@ describe("the quorum of one", () => {
     }
   });
 
-  test("K7: an epoch that was led in never comes back, wherever the start was cut off", async () => {
+  test("never reuses an epoch, wherever a power loss interrupts startup (epoch-monotonic)", async () => {
     for (let seed = 0; seed < 60; seed += 1) {
       const world = new SimWorld(seed);
       let ledEpoch = 0;
@@ -101,16 +101,16 @@ describe("the quorum of one", () => {
       world.kill();
       const { driver, recorder } = await start(world);
       expect(driver.leader.leaderEpoch).toBeGreaterThan(ledEpoch);
-      // Durable before the first append of its epoch, and not only before the answer (K6).
+      // The epoch is durable before its first append, not just before `open` resolves.
       const earlier = recorder.batches.slice(0, -1).map(({ leaderEpoch }) => leaderEpoch);
       expect(state?.leaderEpoch ?? 0).toBeGreaterThanOrEqual(earlier.at(-1) ?? 0);
-      // Rising through the log as well.
+      // Epochs also never decrease within the log.
       const epochs = recorder.batches.map(({ leaderEpoch }) => leaderEpoch);
       expect(epochs).toEqual([...epochs].sort((a, b) => a - b));
     }
   });
 
-  test("R12: what was committed is there after any power cut, and nothing but a prefix of the rest", async () => {
+  test("keeps all committed records and a prefix of the rest after a power loss (metadata-always-fsynced)", async () => {
     for (let seed = 0; seed < 60; seed += 1) {
       const world = new SimWorld(seed);
       const sent: string[] = [];
@@ -137,13 +137,13 @@ describe("the quorum of one", () => {
       const { recorder } = await start(world);
       expect(recorder.values).toEqual(sent.slice(0, recorder.values.length));
       expect(recorder.values.length).toBeGreaterThanOrEqual(committedCount);
-      // A batch survives whole or not at all.
+      // A batch survives completely or not at all.
       expect(recorder.values.length % 2).toBe(0);
       expect(committedCount).toBeGreaterThan(0);
     }
   });
 
-  test("appends that wait together share syncs", async () => {
+  test("shares fsyncs among concurrent appends", async () => {
     const world = new SimWorld(3);
     const process = world.startProcess();
     let syncCount = 0;
@@ -165,7 +165,7 @@ describe("the quorum of one", () => {
     expect(syncCount).toBeLessThan(10);
   });
 
-  test("appends of another epoch, and after the close, are refused", async () => {
+  test("rejects appends in another epoch and after close", async () => {
     const world = new SimWorld(4);
     const { driver } = await start(world);
     expect(() => driver.append(2, values("x"))).toThrow(
@@ -178,7 +178,7 @@ describe("the quorum of one", () => {
     expect((await start(world)).recorder.values).toEqual(["kept"]);
   });
 
-  test("K18: a damaged quorum-state stops the start and says what to do; removed, the epoch goes on", async () => {
+  test("does not start with a corrupt quorum-state, and continues from the log's epoch once it is removed", async () => {
     const world = new SimWorld(5);
     await start(world);
     await start((world.kill(), world));
@@ -188,14 +188,14 @@ describe("the quorum of one", () => {
     const file = await world.run(disk.open(path));
     await world.run(file.writev([Buffer.from('{"leaderId":')], 0));
     await world.run(file.truncate(12));
-    const refusal = world.run(RaftDriver.open(world.startProcess(), OPTIONS));
-    await expect(refusal).rejects.toThrow(QuorumStateError);
-    await expect(refusal).rejects.toThrow(path);
+    const opening = world.run(RaftDriver.open(world.startProcess(), OPTIONS));
+    await expect(opening).rejects.toThrow(QuorumStateError);
+    await expect(opening).rejects.toThrow(path);
     await world.run(disk.remove(path));
     expect((await start(world)).driver.leader.leaderEpoch).toBe(3);
   });
 
-  test("K18: any bit of quorum-state flipped stops the start, or changes nothing (E14)", () => {
+  test("detects every bit flip that would change quorum-state (no-vote-without-state)", () => {
     const state = { leaderEpoch: 7, leaderId: 1, voted: null, hasOthers: true };
     const whole = Buffer.from(formatQuorumState(state));
     expect(parseQuorumState(whole.toString(), "quorum-state")).toEqual(state);
@@ -210,11 +210,11 @@ describe("the quorum of one", () => {
         foundCount += 1;
       }
     }
-    // What is left is in the name of the checksum.
+    // Only flips in the name of the checksum field may go undetected.
     expect(foundCount).toBeGreaterThanOrEqual(8 * (whole.length - "crc32c".length));
   });
 
-  test("R10, R12: damage below what was synced stops the start, and nothing is cut", async () => {
+  test("does not start, and truncates nothing, if the log is corrupt below the recovery point", async () => {
     const world = new SimWorld(8);
     const { driver } = await start(world);
     await world.run(driver.append(1, values("a", "b")).committed);
@@ -229,19 +229,19 @@ describe("the quorum of one", () => {
     await world.run(file.read(last, sizeBytes - 1));
     await world.run(file.writev([Buffer.from([last.readUInt8(0) ^ 4])], sizeBytes - 1));
     world.kill();
-    const refusal = world.run(RaftDriver.open(world.startProcess(), OPTIONS));
-    await expect(refusal).rejects.toMatchObject({ code: "CORRUPT_METADATA" });
-    await expect(refusal).rejects.toThrow(/batch checksum mismatch/);
+    const opening = world.run(RaftDriver.open(world.startProcess(), OPTIONS));
+    await expect(opening).rejects.toMatchObject({ code: "CORRUPT_METADATA" });
+    await expect(opening).rejects.toThrow(/batch checksum mismatch/);
     world.kill();
     const after = await world.run(world.startProcess().disk.open(path));
     expect(await world.run(after.size())).toBe(sizeBytes);
-    // Repaired, it goes on as if nothing had been.
+    // Once the byte is restored, the node starts with all its records.
     await world.run(after.writev([last], sizeBytes - 1));
     world.kill();
     expect((await start(world)).recorder.values).toEqual(["a", "b", "c"]);
   });
 
-  test("R10: what is missing from the end after a crash is told from a torn tail within a second", async () => {
+  test("detects a lost tail that was fsynced more than a second before the crash", async () => {
     const world = new SimWorld(9);
     const { driver } = await start(world);
     await world.run(driver.append(1, values("a")).committed);
@@ -253,11 +253,11 @@ describe("the quorum of one", () => {
     const file = await world.run(disk.open(`${DIRECTORY}/00000000000000000000.log`));
     await world.run(file.truncate((await world.run(file.size())) - 1));
     world.kill();
-    const refusal = world.run(RaftDriver.open(world.startProcess(), OPTIONS));
-    await expect(refusal).rejects.toMatchObject({ code: "CORRUPT_METADATA" });
+    const opening = world.run(RaftDriver.open(world.startProcess(), OPTIONS));
+    await expect(opening).rejects.toMatchObject({ code: "CORRUPT_METADATA" });
   });
 
-  test("no room: what waits is refused, and when room comes the node leads on with what survived", async () => {
+  test("fails pending appends on a full disk, and leads a new epoch once space is freed", async () => {
     const world = new SimWorld(10);
     const process = world.startProcess();
     const full = fillable(process.disk);
@@ -272,8 +272,8 @@ describe("the quorum of one", () => {
     await world.run(driver.start(recorder));
     await world.run(driver.append(1, values("before")).committed);
     full.setFull(true);
-    const refused = driver.append(1, values("refused"));
-    await expect(world.run(refused.committed)).rejects.toMatchObject({
+    const rejected = driver.append(1, values("refused"));
+    await expect(world.run(rejected.committed)).rejects.toMatchObject({
       errorName: "KAFKA_STORAGE_ERROR",
     });
     expect(() => driver.append(1, values("x"))).toThrow(
@@ -285,20 +285,21 @@ describe("the quorum of one", () => {
     await world.run(driver.log.recover());
     while (recorder.leaders.length === 1 && (await world.steps(1)) > 0);
     expect(recorder.leaders).toHaveLength(2);
-    // What was refused may be lost although an observer has read it: its offsets are not used twice.
+    // An observer may have read the rejected append, so its offsets must not be reused in the same
+    // epoch.
     expect(recorder.leaders.at(-1)).toEqual({ leaderId: 1, leaderEpoch: 2 });
     expect(() => driver.append(1, values("x"))).toThrow(KafkaError);
     const { committed } = driver.append(2, values("after"));
     await world.run(committed);
     expect(recorder.failures).toHaveLength(1);
     expect(recorder.values.filter((value) => value !== "refused")).toEqual(["before", "after"]);
-    const heard = [...recorder.values];
+    const delivered = [...recorder.values];
     await world.run(driver.close());
     world.kill();
-    expect((await start(world)).recorder.values).toEqual(heard);
+    expect((await start(world)).recorder.values).toEqual(delivered);
   });
 
-  test("no room: a snapshot that does not fit leaves nothing behind, and the log goes on", async () => {
+  test("removes a snapshot that does not fit on the disk and keeps the log usable", async () => {
     const world = new SimWorld(11);
     const process = world.startProcess();
     const disk = new FaultyDisk({ disk: process.disk, clock: process.clock });
@@ -320,15 +321,15 @@ describe("the quorum of one", () => {
     expect(failures).toEqual([]);
   });
 
-  test("no room: the note of the durable point, half written, is no obstacle to going on", async () => {
+  test("recovers from a full disk while the recovery point checkpoint is being written", async () => {
     const { clock, dependencies } = logWorld();
     const memory = new MemoryDisk();
     await memory.mkdir("/data");
     const disk = new FaultyDisk({ disk: memory, clock });
-    const refusals: string[] = [];
+    const failures: string[] = [];
     const driver = await RaftDriver.open(
       { ...dependencies, disk, random: new SeededRandom(1) },
-      { ...OPTIONS, logDirectory: "/data", onDiskFailure: ({ code }) => refusals.push(code) },
+      { ...OPTIONS, logDirectory: "/data", onDiskFailure: ({ code }) => failures.push(code) },
     );
     await driver.start(new Recorder());
     const late = { kind: "delay", ms: 1_000 } as const;
@@ -336,27 +337,27 @@ describe("the quorum of one", () => {
       { operations: ["datasync"], path: "*checkpoint.tmp", fault: late },
       { operations: ["writev"], path: "*.log", fault: { kind: "error", code: "ENOSPC" } },
     ]);
-    // The note is due, and its sync takes a while.
+    // The checkpoint write starts now, and its fsync is slow.
     await clock.jump(1_000);
     await expect(driver.append(1, values("refused")).committed).rejects.toThrow(KafkaError);
-    const healing = driver.log.recover();
+    const recovering = driver.log.recover();
     await settle();
     for (let seconds = 0; seconds < 3; seconds += 1) await clock.jump(1_000);
-    await healing;
-    expect(refusals).toEqual(["ENOSPC"]);
+    await recovering;
+    expect(failures).toEqual(["ENOSPC"]);
     await driver.append(2, values("after")).committed;
     await driver.close();
   });
 
-  test("another node's directory is refused", async () => {
+  test("rejects another node's directory", async () => {
     const world = new SimWorld(6);
     await start(world);
     world.kill();
     const opening = world.run(RaftDriver.open(world.startProcess(), { ...OPTIONS, nodeId: 2 }));
-    await expect(opening).rejects.toThrow(/node 1 led, and this is node 2/);
+    await expect(opening).rejects.toThrow(/belongs to node 1, but this is node 2/);
   });
 
-  test("R9: a failed sync commits nothing, is told once, and is final", async () => {
+  test("commits nothing after a failed fsync and reports it once (fsync-failure-is-final)", async () => {
     const world = new SimWorld(7);
     const process = world.startProcess();
     const { disk, breakSyncs } = breakable(process.disk);

@@ -14,7 +14,7 @@ export type FormationFactory = (options: FormationOptions) => Pick<Formation, "s
 
 interface Node {
   key: ReplicaKey;
-  /** What its process believes; null: it is down. */
+  /** The node's running state machine, or null if the node is down. */
   process: Pick<Formation, "step"> | null;
   disk: FormationState;
   writing: FormationState | null;
@@ -23,15 +23,17 @@ interface Node {
 const VOTER_IDS = [1, 2, 3];
 const CLUSTER_ID = "model";
 
-/** Voters of one founding, by directory: two different ones are two clusters. */
+/** Identifies a cluster by the node ids and directory ids of its initial voters. */
 function nameOf(voters: readonly ReplicaKey[]): string {
   return voters.map(({ nodeId, directoryId }) => `${nodeId}:${directoryId}`).join();
 }
 
 /**
- * Three configured voters and an observer form a cluster, while messages are lost, late, doubled and out
- * of order, processes die and disks are wiped (or come back after they were taken out). Throws when two
- * clusters are formed, a wiped disk is a voter, or nothing is formed although nothing hinders it.
+ * Simulates three configured voters and an observer forming a cluster. Messages are lost, delayed,
+ * duplicated and reordered; processes die; disks are wiped, and old disks are put back.
+ *
+ * Throws if two clusters form, if a cluster lacks a configured voter, or if none forms although no
+ * disk was wiped.
  */
 export function runFormation(newFormation: FormationFactory, seed: number): void {
   new Model(newFormation, seed).run();
@@ -39,19 +41,19 @@ export function runFormation(newFormation: FormationFactory, seed: number): void
 
 class Model {
   readonly #newFormation: FormationFactory;
-  readonly #chance: Random;
+  readonly #random: Random;
   readonly #nodes: Node[];
   readonly #inFlight: { from: ReplicaKey; to: number; message: FormationMessage }[] = [];
-  /** Disks that were taken out: they may be put back. */
+  /** Disks that were removed and may be put back later. */
   readonly #removed: Pick<Node, "key" | "disk">[] = [];
   readonly #clusters = new Set<string>();
   #wipeCount = 0;
 
   constructor(newFormation: FormationFactory, seed: number) {
     this.#newFormation = newFormation;
-    this.#chance = new SeededRandom(`formation-${seed}`);
+    this.#random = new SeededRandom(`formation-${seed}`);
     this.#nodes = [...VOTER_IDS, 4].map((nodeId) => ({
-      key: { nodeId, directoryId: randomUuid(this.#chance) },
+      key: { nodeId, directoryId: randomUuid(this.#random) },
       process: null,
       disk: { kind: "empty" },
       writing: null,
@@ -60,8 +62,8 @@ class Model {
 
   run(): void {
     for (let count = 0; count < 400; count += 1) this.#fault();
-    for (let count = 0; count < 600; count += 1) this.#goOn();
-    // Whatever was wiped may wait for an operator; what was not must have found a cluster.
+    for (let count = 0; count < 600; count += 1) this.#randomStep();
+    // After a wipe, formation may need an operator. Otherwise it must have completed.
     if (this.#wipeCount === 0 && this.#nodes.some(({ disk }) => disk.kind !== "formed")) {
       throw new Error("progress: the cluster was not formed");
     }
@@ -69,7 +71,7 @@ class Model {
 
   #fault(): void {
     const node = this.#any();
-    switch (randomBelow(this.#chance, 60)) {
+    switch (randomBelow(this.#random, 60)) {
       case 0:
         this.#kill(node);
         break;
@@ -80,16 +82,16 @@ class Model {
         this.#putBack();
         break;
       case 3:
-        this.#inFlight.splice(0, randomBelow(this.#chance, 1 + this.#inFlight.length));
+        this.#inFlight.splice(0, randomBelow(this.#random, 1 + this.#inFlight.length));
         break;
       default:
-        this.#goOn();
+        this.#randomStep();
     }
   }
 
-  #goOn(): void {
+  #randomStep(): void {
     const node = this.#any();
-    switch (randomBelow(this.#chance, 4)) {
+    switch (randomBelow(this.#random, 4)) {
       case 0:
         this.#start(node);
         break;
@@ -111,8 +113,8 @@ class Model {
   }
 
   #kill(node: Node): void {
-    // The rename may have happened or not.
-    if (node.writing !== null && randomBelow(this.#chance, 2) === 0)
+    // The interrupted write may or may not have been renamed into place.
+    if (node.writing !== null && randomBelow(this.#random, 2) === 0)
       this.#write(node, node.writing);
     node.writing = null;
     node.process = null;
@@ -123,7 +125,7 @@ class Model {
     this.#wipeCount += 1;
     this.#kill(node);
     this.#removed.push({ key: node.key, disk: node.disk });
-    node.key = { nodeId: node.key.nodeId, directoryId: randomUuid(this.#chance) };
+    node.key = { nodeId: node.key.nodeId, directoryId: randomUuid(this.#random) };
     node.disk = { kind: "empty" };
   }
 
@@ -132,7 +134,7 @@ class Model {
     if (old === undefined) return;
     const node = must(
       this.#nodes.find(({ key }) => key.nodeId === old.key.nodeId),
-      "it was a node's",
+      "Removed disk belongs to no node",
     );
     this.#kill(node);
     this.#removed.push({ key: node.key, disk: node.disk });
@@ -152,26 +154,27 @@ class Model {
     node.disk = state;
     if (state.kind !== "formed") return;
     this.#clusters.add(nameOf(state.voters));
-    if (this.#clusters.size > 1) throw new Error("R14: two clusters formed");
+    if (this.#clusters.size > 1) throw new Error("quorum-bootstrap: two clusters formed");
     const votes = state.voters.filter(({ nodeId }) => VOTER_IDS.includes(nodeId));
-    if (votes.length !== VOTER_IDS.length) throw new Error("R14: not all were asked");
+    if (votes.length !== VOTER_IDS.length)
+      throw new Error("quorum-bootstrap: a configured voter is missing");
   }
 
   #deliver(): void {
-    const index = randomBelow(this.#chance, Math.max(1, this.#inFlight.length));
+    const index = randomBelow(this.#random, Math.max(1, this.#inFlight.length));
     const sent = this.#inFlight[index];
     if (sent === undefined) return;
-    // Now and then it comes twice.
-    if (randomBelow(this.#chance, 10) > 0) this.#inFlight.splice(index, 1);
+    // Occasionally keep the message, so that it is delivered twice.
+    if (randomBelow(this.#random, 10) > 0) this.#inFlight.splice(index, 1);
     const { from, to, message } = sent;
     const node = this.#nodes.find(({ key }) => key.nodeId === to);
     if (node === undefined) return;
-    if (node.disk.kind === "formed") this.#answerFormed(node, from, message);
+    if (node.disk.kind === "formed") this.#sendFormed(node, from, message);
     else this.#step(node, { kind: "message", from, message });
   }
 
-  /** As RaftDriver does. */
-  #answerFormed({ key, disk }: Node, to: ReplicaKey, { kind }: FormationMessage): void {
+  /** Responds to a formation request in the same way as RaftDriver. */
+  #sendFormed({ key, disk }: Node, to: ReplicaKey, { kind }: FormationMessage): void {
     if (disk.kind !== "formed" || kind === "formed" || kind === "promised") return;
     const { voters } = disk;
     const message = { kind: "formed", clusterId: CLUSTER_ID, voters } as const;
@@ -185,19 +188,20 @@ class Model {
   #do(node: Node, effect: FormationEffect): void {
     switch (effect.kind) {
       case "persist":
-        if (node.writing !== null) throw new Error("one write at a time");
+        if (node.writing !== null) throw new Error("two writes in flight");
         node.writing = effect.state;
         break;
       case "send":
         this.#inFlight.push({ from: node.key, to: effect.to, message: effect.message });
         break;
       case "formed":
-        if (node.disk.kind !== "formed") throw new Error("R14: formed, and not on the disk");
+        if (node.disk.kind !== "formed")
+          throw new Error("quorum-bootstrap: formed before the state was durable");
         break;
     }
   }
 
   #any(): Node {
-    return must(this.#nodes[randomBelow(this.#chance, this.#nodes.length)], "a node");
+    return must(this.#nodes[randomBelow(this.#random, this.#nodes.length)], "No such node");
   }
 }

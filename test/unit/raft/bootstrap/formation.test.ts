@@ -14,57 +14,60 @@ import { QuorumStateError } from "../../../../src/raft/log/quorum-state.ts";
 import { type FormationFactory, runFormation } from "./formation-model.ts";
 
 const SEEDS = 300;
-/** Until a planted mistake shows: two have to die at the wrong time for some. */
+/** Max seeds to try per planted bug. Some need two crashes at just the wrong time. */
 const PLANTED_SEEDS = 10_000;
 
-describe("the formation of a cluster (R14)", () => {
-  test("one cluster at most, whatever is lost, killed or wiped, and one where nothing hinders it", () => {
+describe("quorum formation (quorum-bootstrap)", () => {
+  test("forms at most one cluster under message loss, crashes and wipes, and exactly one without wipes", () => {
     for (let seed = 0; seed < SEEDS; seed += 1) {
       runFormation((options) => new Formation(options), seed);
     }
   });
 
-  /** What is changed of a node: the events that it is given, its options, or what it says. */
+  /**
+   * Each planted bug alters a node's options, the events that it receives or the effects that it
+   * emits.
+   */
   const planted: readonly [string, FormationFactory, RegExp][] = [
     [
-      "a promise is forgotten by a restart",
+      "a restart forgets the promise",
       (options) => new Formation({ ...options, state: { kind: "empty" } }),
       /two clusters formed/,
     ],
     [
-      "a promise is said before it is durable",
-      (options) => changed(options, sayBeforeDurable()),
-      /two clusters formed|one write/,
+      "a promise is sent before it is durable",
+      (options) => changed(options, sendBeforeDurable()),
+      /two clusters formed|two writes in flight/,
     ],
     [
-      "a promise to another disk of the founder counts",
+      "a promise to the founder's previous disk counts",
       (options) => changed(options, { event: (event) => promisedToMe(options.self, event) }),
       /two clusters formed/,
     ],
     [
-      "a majority's promise is enough",
+      "promises from a majority suffice",
       (options) => new Formation({ ...options, voterIds: options.voterIds.slice(0, 2) }),
-      /two clusters formed|not all were asked|not formed/,
+      /two clusters formed|voter is missing|not formed/,
     ],
     [
-      "whoever is configured founds",
+      "any configured voter may found the cluster",
       (options) =>
         new Formation({
           ...options,
           voterIds: [options.self.nodeId, ...options.voterIds.slice(0, 2)],
         }),
-      /two clusters formed|not all were asked|not formed/,
+      /two clusters formed|voter is missing|not formed/,
     ],
   ];
 
-  test.each(planted)("planted: %s: is found", (_name, factory, violation) => {
+  test.each(planted)("finds the planted bug: %s", (_name, factory, violation) => {
     const runAll = () => {
       for (let seed = 0; seed < PLANTED_SEEDS; seed += 1) runFormation(factory, seed);
     };
     expect(runAll).toThrow(violation);
   });
 
-  test("the only voter founds by itself", () => {
+  test("forms immediately with a single voter", () => {
     const self = { nodeId: 4, directoryId: "rVOkE_ZvVwdXAkHJFrWK8g" as never };
     const formation = new Formation({
       ...{ self, clusterId: "c", voterIds: [4] },
@@ -75,7 +78,7 @@ describe("the formation of a cluster (R14)", () => {
     expect(formation.step({ kind: "persisted" })).toEqual([formed]);
   });
 
-  test("any bit of the file flipped is damage, or changes nothing (E14)", () => {
+  test("detects every bit flip that would change the formation state", () => {
     const founder = { nodeId: 1, directoryId: "rVOkE_ZvVwdXAkHJFrWK8g" as never };
     for (const state of [
       { kind: "promised", founder } as const,
@@ -107,8 +110,8 @@ function changed(options: FormationOptions, change: Change): Pick<Formation, "st
   return { step: (event) => changeEffects(formation.step(changeEvent(event))) };
 }
 
-/** Each promise leaves with the write, not after it. */
-function sayBeforeDurable(): Change {
+/** Sends each promise together with its write instead of after it. */
+function sendBeforeDurable(): Change {
   return {
     effects: (effects) =>
       effects.flatMap((effect) => {

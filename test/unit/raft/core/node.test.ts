@@ -7,18 +7,21 @@ function run(seed: number, voterCount: number): RunReport {
   return runModel(newNode, options);
 }
 
-/** Longer: `npm run test:model:raft -- --seeds 1-2000`; with bugs planted: `-- --planted 200`. */
-describe("a quorum under faults", () => {
+/**
+ * For more seeds, run `npm run test:model:raft -- --seeds 1-2000`. For planted bugs, pass
+ * `--planted 200`.
+ */
+describe("RaftNode under faults", () => {
   for (const [voterCount, seedCount] of [
     [1, 10],
     [3, 15],
     [5, 8],
   ] as const) {
-    test(`K1-K15 hold at every step, and ${voterCount} voters agree in the end`, () => {
+    test(`keeps all Raft invariants at every step and converges with ${voterCount} voters`, () => {
       const totals = { elections: 0, truncations: 0, snapshotsLoaded: 0, voterChanges: 0 };
       for (let seed = 1; seed <= seedCount; seed += 1) {
         const report = run(seed, voterCount);
-        // Otherwise nothing was seen of what was to be seen.
+        // Make sure that the run exercised the interesting cases.
         expect(report.committedCount).toBeGreaterThanOrEqual(200);
         expect(report.faultCount).toBeGreaterThan(30);
         totals.elections += report.elections;
@@ -33,7 +36,7 @@ describe("a quorum under faults", () => {
     });
   }
 
-  test("the same seed is the same run", () => {
+  test("is deterministic for a given seed", () => {
     expect(run(7, 3)).toEqual(run(7, 3));
     expect(run(8, 3).traceHash).not.toBe(run(7, 3).traceHash);
   });

@@ -44,7 +44,9 @@ export function replayTranscript(text: string): string {
       player = new Player(line);
       output.push(...player.play("start"));
     } else if (line.startsWith("> ")) {
-      output.push(...must(player, "a node has started").play(line.slice(2)));
+      output.push(
+        ...must(player, "Transcript has an event before the first node line").play(line.slice(2)),
+      );
     }
   }
   return output.join("\n");
@@ -96,8 +98,8 @@ class Player {
 
   play(line: string): string[] {
     const lines: string[] = [];
-    const refusal = this.#refusalOf(line);
-    if (refusal !== null) return [`  ${refusal}`];
+    const rejection = this.#rejectionOf(line);
+    if (rejection !== null) return [`  ${rejection}`];
     for (const event of this.#eventsOf(line)) {
       for (const effect of this.#node.step(event, this.#nowMs))
         lines.push(`  ${formatEffect(effect)}`);
@@ -105,14 +107,17 @@ class Player {
     return [...lines, `  = ${this.#state()}`];
   }
 
-  /** A driver asks before it tells the node of such an event. */
-  #refusalOf(line: string): string | null {
+  /**
+   * Runs the check that the driver makes before such an event. Returns the reason if it is not
+   * allowed.
+   */
+  #rejectionOf(line: string): string | null {
     const [word, argument = "", replica = ""] = line.split(" ");
     if (word === "voters") {
       return this.#node.validateVoterChange(voterChangeOf(argument, replica), this.#nowMs);
     }
     if (word !== "snapshotTaken") return null;
-    return this.#node.snapshotIdAt(Number(argument)) === null ? "not to be taken" : null;
+    return this.#node.snapshotIdAt(Number(argument)) === null ? "snapshot not allowed" : null;
   }
 
   #eventsOf(line: string): RaftEvent[] {
@@ -149,7 +154,10 @@ class Player {
     const id = snapshotIdOf(argument);
     switch (kind) {
       case "snapshotTaken":
-        return { kind, id: must(this.#node.snapshotIdAt(id.endOffset), "it may be taken") };
+        return {
+          kind,
+          id: must(this.#node.snapshotIdAt(id.endOffset), "Snapshot is not allowed at this offset"),
+        };
       case "snapshotWritten":
         return { kind, id, endPosition: Number(detail) };
       case "snapshotLoaded":
@@ -158,23 +166,27 @@ class Player {
       case "logStart":
         return { kind, id };
       default:
-        throw new Error(`no such event: ${kind}`);
+        throw new Error(`Unknown event: ${kind}`);
     }
   }
 
   #state(): string {
     const { role, epoch, leaderId, voted, endOffset, flushedEndOffset, highWatermark, deadlineMs } =
       this.#node;
-    const facts = [`${this.#nowMs} ms: ${role}`, `epoch=${epoch}`];
-    if (leaderId !== null) facts.push(`leader=${leaderId}`);
-    if (voted !== null) facts.push(`voted=${voted.nodeId}`);
-    facts.push(`end=${endOffset}`, `flushed=${flushedEndOffset}`, `highWatermark=${highWatermark}`);
+    const fields = [`${this.#nowMs} ms: ${role}`, `epoch=${epoch}`];
+    if (leaderId !== null) fields.push(`leader=${leaderId}`);
+    if (voted !== null) fields.push(`voted=${voted.nodeId}`);
+    fields.push(
+      `end=${endOffset}`,
+      `flushed=${flushedEndOffset}`,
+      `highWatermark=${highWatermark}`,
+    );
     const { voters } = this.#node;
     if (idsOf(voters.all) !== idsOf(this.#firstVoters.all)) {
-      facts.push(`voters=${idsOf(voters.all)}`);
+      fields.push(`voters=${idsOf(voters.all)}`);
     }
-    if (deadlineMs < Infinity) facts.push(`deadline=${deadlineMs}`);
-    return facts.join(" ");
+    if (deadlineMs < Infinity) fields.push(`deadline=${deadlineMs}`);
+    return fields.join(" ");
   }
 }
 
@@ -190,8 +202,8 @@ function formatEffect(effect: Effect): string {
       return `appendFetched ${formatBatches(effect.batches)}`;
     case "appendEpochStart": {
       const { baseOffset, recordCount, leaderEpoch, grantingVoters } = effect.epochStart;
-      const place = `${baseOffset + recordCount}@${leaderEpoch}`;
-      return `appendEpochStart ${place} grantedBy=${idsOf(grantingVoters)}`;
+      const position = `${baseOffset + recordCount}@${leaderEpoch}`;
+      return `appendEpochStart ${position} grantedBy=${idsOf(grantingVoters)}`;
     }
     case "appendVoters": {
       const { baseOffset, leaderEpoch, voters } = effect.append;
@@ -269,7 +281,7 @@ function formatBatches(batches: readonly Batch[]): string {
 }
 
 function messageOf(kind: string, given: ReadonlyMap<string, string>): Message {
-  const number = (name: string) => Number(must(given.get(name), `the message names ${name}`));
+  const number = (name: string) => Number(must(given.get(name), `Message lacks the field ${name}`));
   const leader = given.get("leader") ?? "none";
   const leaderId = leader === "none" ? null : Number(leader);
   const epoch = number("epoch");
@@ -280,7 +292,7 @@ function messageOf(kind: string, given: ReadonlyMap<string, string>): Message {
         kind,
         epoch,
         isPreVote,
-        voter: replicaOf(must(given.get("voter"), "a vote is asked of somebody")),
+        voter: replicaOf(must(given.get("voter"), "Vote request lacks the field voter")),
         lastEpoch: number("lastEpoch"),
         endOffset: number("endOffset"),
       };
@@ -315,7 +327,7 @@ function snapshotMessageOf(
   epoch: number,
   given: ReadonlyMap<string, string>,
 ): Message {
-  const id = snapshotIdOf(must(given.get("id"), "the message names a snapshot"));
+  const id = snapshotIdOf(must(given.get("id"), "Message lacks the snapshot id"));
   const position = Number(given.get("position"));
   switch (kind) {
     case "fetchSnapshot":
@@ -327,14 +339,14 @@ function snapshotMessageOf(
     case "snapshotGone":
       return { kind, epoch, id };
     default:
-      throw new Error(`no such message: ${kind}`);
+      throw new Error(`Unknown message: ${kind}`);
   }
 }
 
 function outcomeOf(fetchOffset: number, given: ReadonlyMap<string, string>): FetchOutcome {
   const diverging = given.get("diverging");
   if (diverging !== undefined) {
-    const { offset, epoch } = placeOf(diverging);
+    const { offset, epoch } = positionOf(diverging);
     return { kind: "diverging", epoch, endOffset: offset };
   }
   const snapshot = given.get("snapshot");
@@ -342,12 +354,15 @@ function outcomeOf(fetchOffset: number, given: ReadonlyMap<string, string>): Fet
   return { kind: "records", batches: batchesOf(fetchOffset, given.get("batches")) };
 }
 
-/** `3@1,4@1:1+2`: where each ends, its epoch, and the voters from there on. */
+/**
+ * Parses batches such as `3@1,4@1:1+2`: each has an end offset, an epoch and optionally a new voter
+ * set.
+ */
 function batchesOf(startOffset: number, text: string | undefined): Batch[] {
   let baseOffset = startOffset;
   return listOf(text).map((batch) => {
-    const [place = "", voters = ""] = batch.split(":");
-    const { offset: endOffset, epoch: leaderEpoch } = placeOf(place);
+    const [position = "", voters = ""] = batch.split(":");
+    const { offset: endOffset, epoch: leaderEpoch } = positionOf(position);
     const bytes = Buffer.from(voters);
     const made = { baseOffset, endOffset, leaderEpoch, bytes };
     baseOffset = endOffset;
@@ -374,7 +389,7 @@ function quorumStateOf(given: ReadonlyMap<string, string>): QuorumState {
   };
 }
 
-/** `2`, or `2'` for the same node with another directory. */
+/** Parses a replica: `2`, or `2'` for the same node with another directory id. */
 function replicaOf(text: string): ReplicaKey {
   return { nodeId: Number(text.replace("'", "")), directoryId: `directory-${text}` as Uuid };
 }
@@ -384,11 +399,11 @@ function voterOf(text: string): Voter {
 }
 
 function snapshotIdOf(text: string): SnapshotId {
-  const { offset: endOffset, epoch } = placeOf(text);
+  const { offset: endOffset, epoch } = positionOf(text);
   return { endOffset, epoch };
 }
 
-function placeOf(text: string): { offset: number; epoch: number } {
+function positionOf(text: string): { offset: number; epoch: number } {
   const [offset = "", epoch = ""] = text.split("@");
   return { offset: Number(offset), epoch: Number(epoch) };
 }

@@ -5,8 +5,8 @@ import { replayTranscript } from "./transcript.ts";
 
 const DIRECTORY = "test/unit/raft/core/testdata";
 
-/** `UPDATE=1` records them anew: the difference is what is to be reviewed. */
-describe("what a node does, step by step", () => {
+/** Run with `UPDATE=1` to re-record the transcripts, and then review the diff. */
+describe("RaftNode transcripts", () => {
   for (const name of readdirSync(DIRECTORY)) {
     test(name, () => {
       const path = join(DIRECTORY, name);

@@ -7,7 +7,7 @@ import { ScriptedDisk } from "../../storage/support/scripted-disk.ts";
 
 const DIRECTORY = "/data";
 const TEMPORARY = "recovery-point-offset-checkpoint.tmp";
-/** The file is written so long after an advance. */
+/** Delay between an advance and the write of the checkpoint. */
 const LAG_MS = 1_000;
 
 async function world() {
@@ -23,8 +23,8 @@ async function world() {
   return { disk, clock, failures, open, point: await open() };
 }
 
-describe("the metadata log's durable point", () => {
-  test("a sync that takes longer than the next two advances is no failure of the disk", async () => {
+describe("DurablePoint", () => {
+  test("does not overlap writes when an fsync outlasts the next two advances", async () => {
     const { disk, clock, failures, open, point } = await world();
     const release = disk.hold("datasync", TEMPORARY);
     for (const offset of [1, 2, 3]) {
@@ -37,7 +37,7 @@ describe("the metadata log's durable point", () => {
     expect((await open()).offset).toBe(3);
   });
 
-  test("what it was refused half way is taken back before the log is cut", async () => {
+  test("lowers the checkpoint before a truncation even if the last write failed halfway", async () => {
     const { disk, clock, open, point } = await world();
     disk.fail("syncDir", DIRECTORY, "ENOSPC");
     point.advance(100);
@@ -48,7 +48,7 @@ describe("the metadata log's durable point", () => {
     expect((await open()).offset).toBe(60);
   });
 
-  test("what it was refused before anything was there is noted by the next stop in order", async () => {
+  test("writes the offset at shutdown after an earlier write ran out of space", async () => {
     const { disk, clock, open, point } = await world();
     disk.fail("open", TEMPORARY, "ENOSPC");
     point.advance(100);
@@ -58,7 +58,7 @@ describe("the metadata log's durable point", () => {
     expect((await open()).offset).toBe(100);
   });
 
-  test("when it has stopped, nothing is written any more, be the disk ever so slow", async () => {
+  test("writes nothing after stop resolves, however slow the disk is", async () => {
     const { disk, clock, point } = await world();
     const release = disk.hold("datasync", TEMPORARY);
     for (const offset of [1, 2]) {

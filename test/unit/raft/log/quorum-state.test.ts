@@ -15,17 +15,17 @@ const STATE = {
   hasOthers: true,
 } as const;
 
-test("any bit of the file that is another is damage, also in the name of the checksum (K18)", () => {
+test("detects every bit flip, even in the name of the checksum field (no-vote-without-state)", () => {
   const bytes = Buffer.from(formatQuorumState(STATE));
   expect(parseQuorumState(bytes.toString(), PATH)).toEqual(STATE);
   for (let bit = 0; bit < bytes.length * 8; bit += 1) {
-    const damaged = Buffer.from(bytes);
-    damaged[bit >> 3]! ^= 1 << (bit & 7);
-    expect(() => parseQuorumState(damaged.toString(), PATH), `bit ${bit}`).toThrow("is damaged");
+    const corrupt = Buffer.from(bytes);
+    corrupt[bit >> 3]! ^= 1 << (bit & 7);
+    expect(() => parseQuorumState(corrupt.toString(), PATH), `bit ${bit}`).toThrow("is corrupt");
   }
 });
 
-test("Kafka's own files are read: they have no checksum", () => {
+test("reads Kafka's own files, which have no checksum", () => {
   const first =
     '{"clusterId":"","leaderId":1,"leaderEpoch":3,"votedId":-1,"appliedOffset":0,' +
     '"currentVoters":[{"voterId":1}],"data_version":0}';
@@ -36,12 +36,12 @@ test("Kafka's own files are read: they have no checksum", () => {
   expect(parseQuorumState(second, PATH)).toEqual({ ...state, leaderId: null, voted: STATE.voted });
 });
 
-test("a node of several that is started alone is told of the others, whoever led them", () => {
+test("rejects a member of a larger quorum that is started alone, whichever node was the leader", () => {
   const owner = { directory: "/data", isEmpty: false, isSingleNode: true, logger: SILENT_LOGGER };
   const self = { nodeId: 1, directoryId: STATE.voted.directoryId };
   for (const leaderId of [1, 2]) {
     expect(() => {
       checkQuorumState({ ...STATE, leaderId }, { ...owner, self });
-    }).toThrow("set controller.quorum.voters");
+    }).toThrow("Set controller.quorum.voters");
   }
 });

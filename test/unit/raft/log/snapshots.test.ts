@@ -13,7 +13,7 @@ import { MemoryDisk } from "../../../../src/sim/runtime/memory-disk.ts";
 import { logWorld } from "../../storage/support/log-world.ts";
 
 const ID = { endOffset: 1234, epoch: 7 };
-const HEAD = {
+const HEADER = {
   timestampMs: 99,
   voters: [
     {
@@ -31,7 +31,7 @@ async function written(values: Iterable<Buffer> = VALUES) {
   await disk.mkdir("/data");
   const ports = { disk, clock: dependencies.clock, logger: SILENT_LOGGER };
   const path = `/data/${snapshotFileName(ID)}`;
-  await writeSnapshotFile(ports, path, { id: ID, head: HEAD }, values);
+  await writeSnapshotFile(ports, path, { id: ID, head: HEADER }, values);
   return { disk, ports, path };
 }
 
@@ -41,23 +41,23 @@ async function valuesIn({ ports, path }: Awaited<ReturnType<typeof written>>): P
   return values;
 }
 
-describe("a snapshot's file", () => {
-  test("has Kafka's name (KIP-630)", () => {
+describe("snapshot files", () => {
+  test("use Kafka's file name (KIP-630)", () => {
     expect(snapshotFileName(ID)).toBe("00000000000000001234-0000000007.checkpoint");
     expect(snapshotIdOf(snapshotFileName(ID))).toEqual(ID);
     expect(snapshotIdOf("recovery-point-offset-checkpoint")).toBeNull();
     expect(snapshotIdOf(`${snapshotFileName(ID)}.part`)).toBeNull();
   });
 
-  test("gives back what was put in, and who votes", async () => {
+  test("round-trip the records and the voters", async () => {
     const world = await written();
     expect(await valuesIn(world)).toEqual(VALUES.map(String));
     const { path, ports } = world;
-    expect(await readSnapshotFile(ports, path, ID, () => undefined)).toEqual(HEAD);
+    expect(await readSnapshotFile(ports, path, ID, () => undefined)).toEqual(HEADER);
     expect(await valuesIn(await written([]))).toEqual([]);
   });
 
-  test("E14: is damaged when a bit is flipped or its end is missing, wherever that is", async () => {
+  test("are rejected after any bit flip or truncation", async () => {
     const world = await written(VALUES.slice(0, 20));
     const file = world.disk.openNow(world.path);
     const whole = Buffer.from(world.disk.files().get(world.path) ?? Buffer.alloc(0));
@@ -75,7 +75,7 @@ describe("a snapshot's file", () => {
     }
   });
 
-  test("a start takes the newest sound one, and removes what is not whole", async () => {
+  test("are scanned at startup for the newest valid one, and partial ones are deleted", async () => {
     const world = await written();
     const { disk, ports, path } = world;
     await writeSnapshotFile(
@@ -83,14 +83,14 @@ describe("a snapshot's file", () => {
       `/data/${snapshotFileName({ ...ID, endOffset: 2_000 })}.part`,
       {
         id: ID,
-        head: HEAD,
+        head: HEADER,
       },
       [],
     );
-    const damaged = `/data/${snapshotFileName({ ...ID, endOffset: 1_500 })}`;
-    disk.openNow(damaged, { create: true }).writeNow([Buffer.from("damaged")], 0);
+    const corrupt = `/data/${snapshotFileName({ ...ID, endOffset: 1_500 })}`;
+    disk.openNow(corrupt, { create: true }).writeNow([Buffer.from("damaged")], 0);
     const snapshots = await SnapshotStore.open(ports, "/data");
-    expect(snapshots.newest).toEqual({ id: ID, head: HEAD });
-    expect([...disk.files().keys()].sort()).toEqual([damaged, path].sort());
+    expect(snapshots.newest).toEqual({ id: ID, head: HEADER });
+    expect([...disk.files().keys()].sort()).toEqual([corrupt, path].sort());
   });
 });

@@ -16,18 +16,18 @@ interface Node {
   readonly id: number;
   readonly rpc: SimRpcHost;
   readonly transport: PeerTransport;
-  readonly got: [from: ReplicaKey, message: RaftMessage][];
+  readonly received: [from: ReplicaKey, message: RaftMessage][];
   readonly unreachable: number[];
   readonly warnings: string[];
   kill(): void;
 }
 
-interface Special {
+interface NodeOptions {
   readonly clusterId?: string;
   readonly directoryByte?: number;
   readonly bootstrap?: readonly RpcAddress[];
   readonly addresses?: ReadonlyMap<number, RpcAddress>;
-  /** As an observer that nobody knows. */
+  /** The node id to use instead of the machine's number. */
   readonly nodeId?: number;
 }
 
@@ -54,82 +54,82 @@ describe("PeerTransport", () => {
     nodes = new SimNodes();
   });
 
-  /** A node on the machine of that number; voters 1 to 3 know each other. */
-  async function start(machine: number, special: Special = {}): Promise<Node> {
+  /** Starts a node on the given machine. By default it knows the addresses of voters 1 to 3. */
+  async function start(machine: number, options: NodeOptions = {}): Promise<Node> {
     const { rpc, clock } = nodes.process(`node-${machine}`);
-    const id = special.nodeId ?? machine;
+    const id = options.nodeId ?? machine;
     const others = [1, 2, 3].filter((other) => other !== id);
     const warnings: string[] = [];
     const logger = {
       ...SILENT_LOGGER,
-      warn: (_facts: object, text: string) => void warnings.push(text),
+      warn: (_fields: object, text: string) => void warnings.push(text),
     };
     const transport = new PeerTransport(
       { rpc, clock, random: nodes.random.fork(`node ${machine}`), logger },
       {
         hello: () => ({
-          clusterId: special.clusterId ?? CLUSTER,
+          clusterId: options.clusterId ?? CLUSTER,
           nodeId: id,
-          directoryId: directory(special.directoryByte ?? id),
+          directoryId: directory(options.directoryByte ?? id),
           brokerEpoch: null,
           address: addressOf(machine),
         }),
-        addresses: special.addresses ?? new Map(others.map((other) => [other, addressOf(other)])),
-        bootstrap: special.bootstrap ?? [],
+        addresses: options.addresses ?? new Map(others.map((other) => [other, addressOf(other)])),
+        bootstrap: options.bootstrap ?? [],
       },
     );
     await rpc.listen(addressOf(machine), new Map([[RAFT_SERVICE, transport.service]]));
-    const got: Node["got"] = [];
+    const received: Node["received"] = [];
     const unreachable: number[] = [];
     transport.setListener({
-      onMessage: (from, message) => void got.push([from, message]),
+      onMessage: (from, message) => void received.push([from, message]),
       onUnreachable: (nodeId) => void unreachable.push(nodeId),
     });
     const kill = (): void => {
       clock.kill();
       rpc.kill();
     };
-    return { id, rpc, transport, got, unreachable, warnings, kill };
+    return { id, rpc, transport, received, unreachable, warnings, kill };
   }
 
-  test("a message goes to the node of that id, and names its sender and the sender's directory", async () => {
+  test("routes a message by node id and identifies the sender and its directory", async () => {
     const [one, two, three] = [await start(1), await start(2), await start(3)];
     one.transport.send(2, fetch(10));
     two.transport.send(3, fetch(20));
     three.transport.send(1, fetch(30));
     await nodes.runFor(100);
-    expect(two.got).toEqual([[{ nodeId: 1, directoryId: directory(1) }, fetch(10)]]);
-    expect(three.got).toEqual([[{ nodeId: 2, directoryId: directory(2) }, fetch(20)]]);
-    expect(one.got).toEqual([[{ nodeId: 3, directoryId: directory(3) }, fetch(30)]]);
+    expect(two.received).toEqual([[{ nodeId: 1, directoryId: directory(1) }, fetch(10)]]);
+    expect(three.received).toEqual([[{ nodeId: 2, directoryId: directory(2) }, fetch(20)]]);
+    expect(one.received).toEqual([[{ nodeId: 3, directoryId: directory(3) }, fetch(30)]]);
   });
 
-  test("an observer that nobody knows is answered on the stream that it has opened", async () => {
+  test("responds to an unknown observer on the stream that it opened", async () => {
     const one = await start(1);
     const observer = await start(9);
     await nodes.runFor(100);
     observer.transport.send(1, fetch(5));
     await nodes.runFor(100);
-    expect(one.got.map(([from]) => from)).toEqual([{ nodeId: 9, directoryId: directory(9) }]);
+    expect(one.received.map(([from]) => from)).toEqual([{ nodeId: 9, directoryId: directory(9) }]);
     one.transport.send(9, fetch(6));
     await nodes.runFor(100);
-    expect(observer.got).toEqual([[{ nodeId: 1, directoryId: directory(1) }, fetch(6)]]);
+    expect(observer.received).toEqual([[{ nodeId: 1, directoryId: directory(1) }, fetch(6)]]);
   });
 
-  test("a node is found by its address alone, and tells its id", async () => {
+  test("discovers a node's id from a bootstrap address", async () => {
     const one = await start(1, { addresses: new Map(), bootstrap: [addressOf(2), addressOf(3)] });
     const two = await start(2, { addresses: new Map() });
     await nodes.runFor(1_500);
     one.transport.send(2, fetch(5));
     await nodes.runFor(100);
-    expect(two.got).toHaveLength(1);
-    // Node 3 has never been there, so it has no id that could be told.
+    expect(two.received).toHaveLength(1);
+    // Node 3 was never reached, so there is no id to report as unreachable.
     expect(one.unreachable).toEqual([]);
     two.kill();
     await nodes.runFor(100);
     expect(one.unreachable[0]).toBe(2);
   });
 
-  test("a node that is found in two ways gets one stream, and keeps it", async () => {
+  test("keeps one stable stream to a node that is known through several addresses", async () => {
     const two = await start(2, { addresses: new Map() });
     const one = await start(1, {
       addresses: new Map(),
@@ -144,40 +144,40 @@ describe("PeerTransport", () => {
     one.transport.send(2, fetch(1));
     two.transport.send(1, fetch(2));
     await nodes.runFor(100);
-    expect([one.got.length, two.got.length]).toEqual([1, 1]);
+    expect([one.received.length, two.received.length]).toEqual([1, 1]);
   });
 
-  test("two processes that fight for one id do so at most twice a second each", async () => {
+  test("limits reconnects to twice a second when two processes share a node id", async () => {
     await start(1);
     await start(8, { nodeId: 9, directoryByte: 8, addresses: new Map([[1, addressOf(1)]]) });
     await start(9, { addresses: new Map([[1, addressOf(1)]]) });
     await nodes.runFor(10_000);
     const before = nodes.net.openedCount;
     await nodes.runFor(60_000);
-    // Node 1 itself looks for nodes 2 and 3, too.
+    // Node 1 also keeps trying to reach nodes 2 and 3.
     expect(nodes.net.openedCount - before).toBeLessThan(4 * 2 * 60);
   });
 
-  test("an address that is its own is left alone, without a word", async () => {
+  test("silently ignores its own address in the bootstrap list", async () => {
     const all = { addresses: new Map(), bootstrap: [addressOf(1), addressOf(2)] };
     const [one, two] = [await start(1, all), await start(2, all)];
     await nodes.runFor(10_000);
     one.transport.send(2, fetch(1));
     two.transport.send(1, fetch(2));
     await nodes.runFor(100);
-    expect([one.got.length, two.got.length]).toEqual([1, 1]);
+    expect([one.received.length, two.received.length]).toEqual([1, 1]);
     expect([one.warnings, two.warnings]).toEqual([[], []]);
   });
 
-  test("nothing is sent, and nothing fails, where nobody is known", async () => {
+  test("drops messages to unknown or absent nodes without failing", async () => {
     const one = await start(1);
     one.transport.send(77, fetch(1));
     one.transport.send(2, fetch(1));
     await nodes.runFor(100);
-    expect(one.got).toEqual([]);
+    expect(one.received).toEqual([]);
   });
 
-  test("a refused connection is told at once and again, silence is not (R16)", async () => {
+  test("reports refused connections promptly and repeatedly, but not silence (fast-failure-detection)", async () => {
     const [one, two] = [await start(1), await start(2)];
     await nodes.runFor(1_000);
     one.unreachable.length = 0;
@@ -193,7 +193,7 @@ describe("PeerTransport", () => {
     expect(one.unreachable.filter((id) => id === 2)).toEqual([]);
   });
 
-  test("a node that comes back is reached within two seconds, as what it is now", async () => {
+  test("reaches a restarted node within two seconds and uses its new directory id", async () => {
     const one = await start(1);
     const two = await start(2);
     await nodes.runFor(500);
@@ -204,33 +204,33 @@ describe("PeerTransport", () => {
     one.transport.send(2, fetch(5));
     wiped.transport.send(1, fetch(6));
     await nodes.runFor(100);
-    expect(wiped.got).toHaveLength(1);
-    expect(one.got).toEqual([[{ nodeId: 2, directoryId: directory(77) }, fetch(6)]]);
+    expect(wiped.received).toHaveLength(1);
+    expect(one.received).toEqual([[{ nodeId: 2, directoryId: directory(77) }, fetch(6)]]);
   });
 
-  test("attempts that fail become rare: at most once a second or so", async () => {
+  test("backs off to about one connection attempt per second", async () => {
     const one = await start(1, { addresses: new Map([[2, addressOf(2)]]) });
     await nodes.runFor(60_000);
     expect(one.unreachable.length).toBeGreaterThan(40);
     expect(one.unreachable.length).toBeLessThan(130);
   });
 
-  test("a node of another cluster gets nothing, and both say which two they are", async () => {
+  test("rejects a node of another cluster, and both sides log the two cluster ids", async () => {
     const one = await start(1);
     const foreign = await start(2, { clusterId: "another-cluster-000000" });
     one.transport.send(2, fetch(1));
     foreign.transport.send(1, fetch(2));
     await nodes.runFor(5_000);
-    expect([one.got, foreign.got]).toEqual([[], []]);
+    expect([one.received, foreign.received]).toEqual([[], []]);
     for (const { warnings } of [one, foreign]) {
       expect(warnings.join()).toContain(CLUSTER);
       expect(warnings.join()).toContain("another-cluster-000000");
-      // Said once a side, and not with each attempt.
+      // Logged once per side, not on every attempt.
       expect(warnings.length).toBeLessThan(4);
     }
   });
 
-  test("a node that is not the one its address is known for gets no messages on that stream", async () => {
+  test("warns when an address leads to a different node than expected", async () => {
     const one = await start(1, { addresses: new Map([[2, addressOf(3)]]) });
     await start(3);
     await nodes.runFor(1_000);
@@ -239,27 +239,27 @@ describe("PeerTransport", () => {
     ]);
   });
 
-  test("two nodes of one id do not talk to each other", async () => {
+  test("rejects a peer with its own node id", async () => {
     const one = await start(1);
     const addresses = new Map([[3, addressOf(1)]]);
     const double = await start(4, { nodeId: 1, directoryByte: 4, addresses });
     double.transport.send(3, fetch(1));
     await nodes.runFor(1_000);
-    expect(one.got).toEqual([]);
+    expect(one.received).toEqual([]);
     expect(one.warnings.join()).toContain("two nodes have node.id=1");
   });
 
-  test("an address that is new takes the place of the old one", async () => {
+  test("reconnects when a node's address changes", async () => {
     const one = await start(1);
     const moved = await start(5, { nodeId: 2 });
     one.transport.setAddress(2, addressOf(5));
     await nodes.runFor(1_500);
     one.transport.send(2, fetch(9));
     await nodes.runFor(100);
-    expect(moved.got).toHaveLength(1);
+    expect(moved.received).toHaveLength(1);
   });
 
-  test("what waits for a node that takes nothing is bounded, and the rest is dropped", async () => {
+  test("bounds the queue for a stalled peer and drops the rest", async () => {
     const [one, two] = [await start(1), await start(2)];
     await nodes.runFor(100);
     nodes.net.links.cut("node-1", "node-2");
@@ -277,11 +277,11 @@ describe("PeerTransport", () => {
     }
     nodes.net.links.mendAll();
     await nodes.runFor(100);
-    expect(two.got.length).toBeGreaterThan(7);
-    expect(two.got.length).toBeLessThan(11);
+    expect(two.received.length).toBeGreaterThan(7);
+    expect(two.received.length).toBeLessThan(11);
   });
 
-  test("bytes that are no message end the stream, and nothing of it is delivered", async () => {
+  test("closes the stream on a malformed message and delivers nothing", async () => {
     const one = await start(1);
     const { rpc } = nodes.process("node-8");
     const ends: string[] = [];
@@ -300,11 +300,11 @@ describe("PeerTransport", () => {
     stream.send(Buffer.from("ffffffff", "hex"));
     await nodes.runFor(100);
     expect(ends).toHaveLength(1);
-    expect(one.got).toEqual([]);
-    expect(one.warnings.join()).toContain("a damaged message from node 8");
+    expect(one.received).toEqual([]);
+    expect(one.warnings.join()).toContain("malformed Raft message from node 8");
   });
 
-  test("after close nothing is sent or told, and whoever comes is turned away", async () => {
+  test("sends and delivers nothing after close, and rejects new streams", async () => {
     const [one, two] = [await start(1), await start(2)];
     await nodes.runFor(100);
     two.transport.send(1, fetch(1));
@@ -312,7 +312,7 @@ describe("PeerTransport", () => {
     await one.transport.close();
     one.transport.send(2, fetch(2));
     await nodes.runFor(3_000);
-    expect([one.got, two.got]).toEqual([[], []]);
-    expect(two.warnings.join()).toContain("this node is stopping");
+    expect([one.received, two.received]).toEqual([[], []]);
+    expect(two.warnings.join()).toContain("the node is shutting down");
   });
 });

@@ -18,7 +18,7 @@ afterEach(() => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-/** Leaves a socket that nobody listens on, as a killed process does. */
+/** Leaves a socket file with no listener, as a killed process does. */
 async function leaveStale(name: string): Promise<void> {
   const server = createServer();
   server.listen(join(directory, `${name}.bound`));
@@ -63,8 +63,8 @@ function startContender() {
   return { child, line };
 }
 
-describe("the lock of a directory", () => {
-  test("a second owner is refused until the first releases", async () => {
+describe("directory lock", () => {
+  test("rejects a second owner until the first releases it", async () => {
     const disk = new NodeDisk();
     const first = await disk.lock(directory);
     expect(await tryLock(new NodeDisk())).toBeNull();
@@ -76,7 +76,7 @@ describe("the lock of a directory", () => {
     await second.release();
   });
 
-  test("a stale lock and stale contenders are taken over and swept", async () => {
+  test("takes over a stale lock and removes stale contenders", async () => {
     await leaveStale(".lock");
     await leaveStale(".lock-0000000000000000");
     await leaveStale(".lock-ffffffffffffffff");
@@ -86,7 +86,7 @@ describe("the lock of a directory", () => {
     await lock.release();
   });
 
-  test("of many that find a stale lock at once exactly one wins", async () => {
+  test("has exactly one winner when many contenders find a stale lock", async () => {
     for (let round = 0; round < 15; round += 1) {
       await leaveStale(".lock");
       const locks = await Promise.all(
@@ -101,14 +101,14 @@ describe("the lock of a directory", () => {
     }
   });
 
-  test("a contender that yields before it has taken our call is not in the way", async () => {
-    const greater = createServer().listen(join(directory, ".lock-ffffffffffffffff"));
-    await once(greater, "listening");
+  test("is acquired when another contender yields before accepting our connection", async () => {
+    const larger = createServer().listen(join(directory, ".lock-ffffffffffffffff"));
+    await once(larger, "listening");
     const files: LockFiles = {
       ...LOCK_FILES,
       list: (path) => {
-        // Behind our connect, and before the event loop turns.
-        queueMicrotask(() => greater.close());
+        // Close after our connect, but before the next event loop tick.
+        queueMicrotask(() => larger.close());
         return LOCK_FILES.list(path);
       },
     };
@@ -118,7 +118,7 @@ describe("the lock of a directory", () => {
     await lock.release();
   });
 
-  test("a path too long for a socket works through the open directory", async () => {
+  test("works through /proc when the path is too long for a socket", async () => {
     const parent = directory;
     directory = join(parent, "x".repeat(120));
     mkdirSync(directory);
@@ -129,27 +129,27 @@ describe("the lock of a directory", () => {
     directory = parent;
   });
 
-  test("a missing directory is named in the refusal", async () => {
+  test("names a missing directory in the error", async () => {
     await expect(new NodeDisk().lock(join(directory, "missing"))).rejects.toThrow(/missing/);
   });
 
-  test("processes: one of several wins, and kill -9 frees the directory", async () => {
+  test("is won by exactly one of several processes, and is freed by kill -9", async () => {
     const contenders = Array.from({ length: 5 }, startContender);
     try {
       await Promise.all(contenders.map(({ line }) => line()));
       const late = contenders.pop()!;
-      const answers = contenders.map(({ line }) => line());
+      const results = contenders.map(({ line }) => line());
       for (const { child } of contenders) child.stdin.write("go\n");
-      const lines = await Promise.all(answers);
+      const lines = await Promise.all(results);
       expect([...lines].sort()).toEqual(["EBUSY", "EBUSY", "EBUSY", "won"]);
       const winner = contenders[lines.indexOf("won")]!;
       winner.child.kill("SIGKILL");
       await once(winner.child, "exit");
       expect(existsSync(join(directory, ".lock"))).toBe(true);
       contenders.push(late);
-      const answer = late.line();
+      const result = late.line();
       late.child.stdin.write("go\n");
-      expect(await answer).toBe("won");
+      expect(await result).toBe("won");
     } finally {
       for (const { child } of contenders) child.kill("SIGKILL");
     }

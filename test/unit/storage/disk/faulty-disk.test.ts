@@ -24,7 +24,7 @@ async function world(...rules: NewFaultRule[]) {
   return { memory, clock, disk, create };
 }
 
-/** "ok", or the code of the refusal. */
+/** Returns "ok", or the error code if the call fails. */
 async function outcome(call: Promise<unknown>): Promise<string> {
   try {
     await call;
@@ -35,7 +35,7 @@ async function outcome(call: Promise<unknown>): Promise<string> {
 }
 
 describe("rules", () => {
-  test("apply to the operation, path and count that they name, and to nothing else", async () => {
+  test("match only the given operation, path and count", async () => {
     const rule = { operations: ["datasync"], path: "/data/a/**", after: 1, times: 2, fault: EIO };
     const { create } = await world(rule as NewFaultRule);
     const a = await create("/data/a/x");
@@ -47,7 +47,7 @@ describe("rules", () => {
     await a.writev([Buffer.from("x")], 0);
   });
 
-  test("hold for open files too when they come, and no more when they go", async () => {
+  test("apply to open files as soon as they are set, and stop when removed", async () => {
     const { disk, create } = await world();
     const file = await create("/data/a/x");
     disk.setRules([{ times: Infinity, fault: { kind: "error", code: "ENOSPC" } }]);
@@ -64,7 +64,7 @@ describe("rules", () => {
     ["/data/?/t-*/0.log", ["/data/a/t-12/0.log"], ["/data/a/t-1/2/0.log", "/data/ab/t-1/0.log"]],
     ["/data/a", ["/data/a"], ["/data/a/x"]],
     ["t-0/**", ["/data/a/t-0", "/data/a/t-0/x"], ["/data/a/t-1/x"]],
-  ])("a path may be %s", async (path, hits, misses) => {
+  ])("match the path pattern %s", async (path, hits, misses) => {
     const { disk } = await world({ path, operations: ["statfs"], times: Infinity, fault: EIO });
     for (const hit of hits)
       expect(`${hit}: ${await outcome(disk.statfs(hit))}`).toBe(`${hit}: EIO`);
@@ -72,26 +72,26 @@ describe("rules", () => {
       expect(`${miss}: ${await outcome(disk.statfs(miss))}`).toBe(`${miss}: ok`);
   });
 
-  test("a rename matches by either of its names", async () => {
+  test("match a rename by its source or destination", async () => {
     const { disk, create } = await world({ path: "/data/b/y", fault: EIO });
     await create("/data/a/x");
     expect(await outcome(disk.rename("/data/a/x", "/data/b/y"))).toBe("EIO");
   });
 
-  test("each fault is told, with the call that meets it", async () => {
+  test("report each fault together with the affected call", async () => {
     const { disk } = await world({ name: "bad", operations: ["list"], fault: EIO });
-    const told: string[] = [];
+    const reported: string[] = [];
     disk.setFaultListener((rule, call) =>
-      told.push(`${rule.name}: ${call.operation} ${call.path}`),
+      reported.push(`${rule.name}: ${call.operation} ${call.path}`),
     );
     await outcome(disk.list("/data"));
     await outcome(disk.list("/data"));
-    expect(told).toEqual(["bad: list /data"]);
+    expect(reported).toEqual(["bad: list /data"]);
   });
 });
 
 describe("faults", () => {
-  test("an error leaves no effect", async () => {
+  test("an injected error leaves the disk unchanged", async () => {
     const { disk, memory, create } = await world();
     await create("/data/a/x");
     disk.setRules([{ operations: ["remove"], fault: EIO }]);
@@ -99,7 +99,7 @@ describe("faults", () => {
     expect(memory.files().has("/data/a/x")).toBe(true);
   });
 
-  test("a short write leaves its first bytes and is refused", async () => {
+  test("a short write stores its first bytes and then fails", async () => {
     const fault = { kind: "shortWrite", bytes: 5, code: "ENOSPC" } as const;
     const { memory, create } = await world({ fault });
     const file = await create("/data/a/x");
@@ -110,7 +110,7 @@ describe("faults", () => {
     expect(String(memory.files().get("/data/a/x"))).toBe("abcdefgh");
   });
 
-  test("a flipped bit is on the disk after a write, and only in what was read after a read", async () => {
+  test("a bit flip persists after a write, but affects only the returned data after a read", async () => {
     const { disk, memory, create } = await world();
     const file = await create("/data/a/x");
     const buffer = Buffer.from("abcd");
@@ -126,7 +126,7 @@ describe("faults", () => {
     expect(String(target)).toBe("abad");
   });
 
-  test("a flipped bit waits for a call that covers its position", async () => {
+  test("a bit flip waits for a call that covers its position", async () => {
     const fault = { kind: "flipBit", position: 6, bit: 0 } as const;
     const { memory, create } = await world({ operations: ["writev"], fault });
     const file = await create("/data/a/x");
@@ -134,7 +134,7 @@ describe("faults", () => {
     expect([...(memory.files().get("/data/a/x") ?? [])].indexOf(1)).toBe(6);
   });
 
-  test("a delayed call comes late; a delayed sync covers what was there when it was asked", async () => {
+  test("a delayed write or fsync completes only after the delay", async () => {
     const { clock, disk, memory, create } = await world();
     const file = await create("/data/a/x");
     disk.setRules([{ times: Infinity, fault: { kind: "delay", ms: 50 } }]);
@@ -152,7 +152,7 @@ describe("faults", () => {
     expect(isSynced).toBe(true);
   });
 
-  test("a late call may be refused as well", async () => {
+  test("a call can be both delayed and failed", async () => {
     const { clock, disk } = await world({ fault: { kind: "delay", ms: 5 } }, { fault: EIO });
     const call = outcome(disk.syncDir("/data"));
     await clock.advance(5);
@@ -161,7 +161,7 @@ describe("faults", () => {
 });
 
 describe("call sites", () => {
-  test("name the file and function of ours that called the disk", async () => {
+  test("identify the file and function that called the disk", async () => {
     const { disk } = await world();
     const calls: DiskCall[] = [];
     disk.setRecorder((call) => calls.push(call));
@@ -194,13 +194,13 @@ describe("call sites", () => {
     ],
     ["    at f (/h/test/storage/a.test.ts:1:2)", "unknown"],
     ["    at f (node:internal/fs:1:2)", "unknown"],
-  ])("are read from %s", (stack, name) => {
+  ])("are parsed from %s", (stack, name) => {
     expect(callSite(`Error\n${stack}`)).toBe(name);
   });
 });
 
-describe("a file of rules", () => {
-  test("says what happens where and how often", () => {
+describe("parseFaultRules", () => {
+  test("parses the fault, the conditions and the count of each rule", () => {
     const rules = parseFaultRules(
       JSON.stringify([
         { operation: "datasync", path: "/data/a/**", fault: { kind: "error", code: "EIO" } },
@@ -211,11 +211,11 @@ describe("a file of rules", () => {
       ]),
     );
     expect(rules.map(describeRule)).toEqual([
-      "EIO once: datasync of /data/a/**",
-      "ENOSPC always: writev, create of **",
-      "100 ms late 9x after 3 calls: any call of ** from a.ts b",
-      "ENOSPC after 7 bytes once: any call of **",
-      "a flipped bit once: read of **",
+      "EIO once: datasync on /data/a/**",
+      "ENOSPC always: writev, create on **",
+      "100 ms delay 9x after 3 calls: any call on ** from a.ts b",
+      "ENOSPC after 7 bytes once: any call on **",
+      "bit flip once: read on **",
     ]);
     expect(rules[2]).toEqual(
       faultRule({
@@ -229,26 +229,32 @@ describe("a file of rules", () => {
   });
 
   test.each([
-    ["x", /^it is not JSON/],
-    ["{}", /^it must be a list of rules, such as \[/],
+    ["x", /^not valid JSON/],
+    ["{}", /^expected a list of rules, such as \[/],
     ["[1]", /^rule 1: fault: kind is missing|^rule 1 must be an object/],
     ['[{"fault":{"kind":"error"}},{}]', /^rule 2: fault must be an object/],
     ['[{"fault":{"kind":"boom"}}]', /^rule 1: fault: kind is "boom", must be "error", "delay"/],
-    ['[{"fault":{"kind":"error","code":"eio"}}]', /code is "eio", must be a name such as EIO/],
+    [
+      '[{"fault":{"kind":"error","code":"eio"}}]',
+      /code is "eio", must be an errno name such as EIO/,
+    ],
     [
       '[{"fault":{"kind":"delay"}}]',
-      /^rule 1: fault: ms is missing, must be a whole number from 0/,
+      /^rule 1: fault: ms is missing, must be an integer of at least 0/,
     ],
-    ['[{"fault":{"kind":"error"},"opration":"x"}]', /"opration" is unknown; it may have name, at/],
+    [
+      '[{"fault":{"kind":"error"},"opration":"x"}]',
+      /unknown property "opration"; valid properties are name, at/,
+    ],
     [
       '[{"fault":{"kind":"error"},"operation":"write"}]',
       /operation is "write", must be one or a list/,
     ],
-    ['[{"fault":{"kind":"error"},"sticky":true,"times":2}]', /exclude each other/],
-    ['[{"fault":{"kind":"error"},"after":-1}]', /after is -1, must be a whole number/],
+    ['[{"fault":{"kind":"error"},"sticky":true,"times":2}]', /mutually exclusive/],
+    ['[{"fault":{"kind":"error"},"after":-1}]', /after is -1, must be an integer/],
     ['[{"fault":{"kind":"error"},"at":"moon"}]', /at is "moon", must be "call" or "platter"/],
-    ['[{"fault":{"kind":"flipBit","bit":8}}]', /bit is 8, must be a whole number from 0 to 7/],
-  ])("that is %s is refused, with the place and what would be right", (text, message) => {
+    ['[{"fault":{"kind":"flipBit","bit":8}}]', /bit is 8, must be an integer from 0 to 7/],
+  ])("rejects %s, naming the field and the allowed values", (text, message) => {
     expect(() => parseFaultRules(text)).toThrow(FaultRuleError);
     expect(() => parseFaultRules(text)).toThrow(message);
   });

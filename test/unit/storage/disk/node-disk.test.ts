@@ -24,7 +24,7 @@ async function codeOf(promise: Promise<unknown>): Promise<string> {
 }
 
 describe("NodeDisk", () => {
-  test("mkdir makes missing parents, bears one that is there, and never hangs", async () => {
+  test("mkdir creates missing parents, accepts an existing directory and never hangs", async () => {
     const disk = new NodeDisk();
     await disk.mkdir(join(directory, "a/b/c"));
     await disk.mkdir(join(directory, "a/b/c"));
@@ -35,7 +35,7 @@ describe("NodeDisk", () => {
     expect(await codeOf(disk.mkdir("/proc/holdfast/x"))).toBe("ENOENT");
   });
 
-  test("remove takes a directory with all that is in it", async () => {
+  test("remove deletes a directory recursively", async () => {
     const disk = new NodeDisk();
     await disk.mkdir(join(directory, "a/b"));
     for (let i = 0; i < 50; i += 1) writeFileSync(join(directory, `a/b/${i}`), "x");
@@ -44,7 +44,7 @@ describe("NodeDisk", () => {
     expect(await codeOf(disk.remove(join(directory, "a")))).toBe("ENOENT");
   });
 
-  test("a directory is locked once, whatever it is called", async () => {
+  test("locks a directory only once, even through a symlink", async () => {
     const disk = new NodeDisk();
     await disk.mkdir(join(directory, "a"));
     symlinkSync(join(directory, "a"), join(directory, "b"));
@@ -55,7 +55,7 @@ describe("NodeDisk", () => {
     await (await disk.lock(join(directory, "b"))).release();
   });
 
-  test("what was written is read back, whatever the cut into buffers", async () => {
+  test("reads back what was written, however it was split into buffers", async () => {
     const disk = new NodeDisk();
     await fc.assert(
       fc.asyncProperty(
@@ -76,7 +76,7 @@ describe("NodeDisk", () => {
     );
   });
 
-  test("more buffers than one system call takes are all written", async () => {
+  test("writes more buffers than one system call accepts", async () => {
     const file = await new NodeDisk().open(join(directory, "f"), { create: true });
     const buffers = Array.from({ length: 2500 }, (_, i) => Buffer.from([i & 0xff, i >> 8]));
     await file.writev(buffers, 0);
@@ -86,7 +86,7 @@ describe("NodeDisk", () => {
     await file.close();
   });
 
-  test("small and large writes at the same time land where they were sent", async () => {
+  test("puts concurrent small and large writes at their positions", async () => {
     const disk = new NodeDisk();
     const file = await disk.open(join(directory, "f"), { create: true });
     const blocks = Array.from({ length: 40 }, (_, i) =>
@@ -105,17 +105,17 @@ describe("NodeDisk", () => {
     await file.close();
   });
 
-  test("a write of many megabytes leaves the event loop turns, and close waits for all of it", async () => {
+  test("yields to the event loop during a large write, and close waits for it", async () => {
     const disk = new NodeDisk();
     const file = await disk.open(join(directory, "f"), { create: true });
     const megabyte = 1024 * 1024;
     const buffers = [1, 1, 1, 5, 1, 1].map((size, i) => Buffer.alloc(size * megabyte, i + 1));
     const order: string[] = [];
-    setImmediate(() => order.push("a turn"));
+    setImmediate(() => order.push("event loop tick"));
     const write = file.writev(buffers, 0).then(() => order.push("written"));
     const closed = file.close().then(() => order.push("closed"));
     await Promise.all([write, closed]);
-    expect(order).toEqual(["a turn", "written", "closed"]);
+    expect(order).toEqual(["event loop tick", "written", "closed"]);
     const again = await disk.open(join(directory, "f"));
     const target = Buffer.alloc(11 * megabyte);
     expect(await again.read(target, 0)).toBe(10 * megabyte);
@@ -123,7 +123,7 @@ describe("NodeDisk", () => {
     await again.close();
   });
 
-  test("refusals carry the operating system's code and the path", async () => {
+  test("fails with the operating system's error code", async () => {
     const disk = new NodeDisk();
     const missing = join(directory, "missing");
     expect(await codeOf(disk.open(missing))).toBe("ENOENT");
@@ -136,7 +136,7 @@ describe("NodeDisk", () => {
     expect(await codeOf(disk.open(directory))).toBe("EISDIR");
   });
 
-  test("a closed file refuses, and close waits for what is in flight", async () => {
+  test("waits for operations in flight on close, and fails later ones with EBADF", async () => {
     const file = await new NodeDisk().open(join(directory, "f"), { create: true });
     const write = file.writev([Buffer.alloc(1_000_000, 7)], 0);
     const sync = file.datasync();
@@ -147,7 +147,7 @@ describe("NodeDisk", () => {
     expect(await codeOf(file.size())).toBe("EBADF");
   });
 
-  test("names: mkdir with parents, sorted list, rename over a file, remove with contents", async () => {
+  test("supports nested mkdir, sorted listing, rename over a file and recursive removal", async () => {
     const disk = new NodeDisk();
     const deep = join(directory, "a", "b");
     await disk.mkdir(deep);

@@ -23,8 +23,11 @@ import {
 
 const DIRECTORY = "/data/logs";
 
-/** The disk of a process that dies at its call number `lastCall`: that one and later ones have no effect. */
-function mortal(disk: Disk, lastCall = Infinity) {
+/**
+ * Wraps the disk for a process that dies at call number `lastCall`. That call and all later ones
+ * have no effect.
+ */
+function dyingDisk(disk: Disk, lastCall = Infinity) {
   let callCount = 0;
   const life = { isDead: false };
   const isDead = (): boolean => life.isDead;
@@ -38,7 +41,7 @@ function mortal(disk: Disk, lastCall = Infinity) {
           if (callCount >= lastCall) life.isDead = true;
           if (isDead()) return new Promise(() => undefined);
           const result: unknown = await Reflect.apply(value, target, args);
-          // Done, and nobody is left to hear of it.
+          // The call took effect, but the process died before seeing the result.
           if (isDead()) return new Promise(() => undefined);
           return name === "open" ? alive(result as DiskFile) : result;
         };
@@ -54,8 +57,8 @@ function cacheOver(disk: Disk): VolatileDisk {
   );
 }
 
-/** What a killed process leaves, as its last act. */
-async function handOver(cache: VolatileDisk, inner: Disk): Promise<void> {
+/** Saves the page cache image, as a killed process does just before it dies. */
+async function saveImage(cache: VolatileDisk, inner: Disk): Promise<void> {
   const image = cache.roots.flatMap((root) => pageCacheImage(root));
   if (image.length === 0) return;
   const file = await inner.open(`${DIRECTORY}/${PAGE_CACHE_FILE}`, { create: true });
@@ -63,7 +66,7 @@ async function handOver(cache: VolatileDisk, inner: Disk): Promise<void> {
   await file.close();
 }
 
-test("a killed process leaves all that was written, synced or not (R1)", async () => {
+test("restores all writes of a killed process, fsynced or not (write-before-ack)", async () => {
   const inner = new MemoryDisk();
   await inner.mkdir(DIRECTORY);
   const cache = cacheOver(inner);
@@ -72,14 +75,14 @@ test("a killed process leaves all that was written, synced or not (R1)", async (
   await file.datasync();
   await cache.syncDir(DIRECTORY);
   await write(file, "and not", 7);
-  await handOver(cache, inner);
+  await saveImage(cache, inner);
   expect(await textOf(inner, `${DIRECTORY}/a`)).toBe("synced ");
   expect(await restorePageCache(inner, DIRECTORY)).toBe(true);
   expect(await tree(inner, DIRECTORY)).toEqual({ a: "synced and not" });
   expect(await restorePageCache(inner, DIRECTORY)).toBe(false);
 });
 
-test("while a killed process may still be leaving its page cache, the next one does not start", async () => {
+test("does not start while the killed process may still be saving its page cache", async () => {
   const inner = new MemoryDisk();
   await inner.mkdir(DIRECTORY);
   const lock = await inner.lock(DIRECTORY);
@@ -89,7 +92,7 @@ test("while a killed process may still be leaving its page cache, the next one d
 });
 
 test.each(["", "\0\0\n", '{"steps":'])(
-  "a page cache that is damaged (%j) is named with the way out",
+  "reports a corrupt image (%j) together with the remedy",
   async (text) => {
     const inner = new MemoryDisk();
     await inner.mkdir(DIRECTORY);
@@ -100,33 +103,33 @@ test.each(["", "\0\0\n", '{"steps":'])(
   },
 );
 
-test("whatever was done or under way, and however often the next start is killed, all of it is there", async () => {
+test("restores everything after any operations, even if the restore is killed repeatedly", async () => {
   const moment = fc.record({
     steps: fc.array(step, { maxLength: 40 }),
-    /** Syncs that nobody waits for when the process dies. */
+    /** Directories whose fsync is still in flight when the process dies. */
     underWay: fc.array(fc.constantFrom("", "/d", "/e"), { maxLength: 3 }),
     turns: fc.nat(30),
     restoreKills: fc.array(fc.integer({ min: 1, max: 40 }), { maxLength: 3 }),
   });
   await fc.assert(
-    fc.asyncProperty(moment, async ({ steps, underWay, turns, restoreKills }) => {
+    fc.asyncProperty(moment, async ({ steps, underWay: inFlight, turns: ticks, restoreKills }) => {
       const inner = new MemoryDisk();
       await inner.mkdir(DIRECTORY);
-      const { disk, life } = mortal(inner);
+      const { disk, life } = dyingDisk(inner);
       const cache = cacheOver(disk);
       const rules: Rules = { root: directory() };
       for (const one of steps) await runStep(cache, rules, one);
-      // What they come to after the death of their process is nobody's affair.
+      // The results of these no longer matter once the process has died.
       const syncs = [
-        ...underWay.map((path) => cache.syncDir(DIRECTORY + path)),
-        ...cache.roots.map((root) => root.maybeWriteBack(() => turns % 2 === 0)),
+        ...inFlight.map((path) => cache.syncDir(DIRECTORY + path)),
+        ...cache.roots.map((root) => root.maybeWriteBack(() => ticks % 2 === 0)),
       ];
       for (const sync of syncs) sync.catch(() => undefined);
-      for (let turn = 0; turn < turns; turn += 1) await Promise.resolve();
+      for (let tick = 0; tick < ticks; tick += 1) await Promise.resolve();
       life.isDead = true;
-      await handOver(cache, inner);
+      await saveImage(cache, inner);
       for (const lastCall of restoreKills) {
-        const next = mortal(unlocked(inner), lastCall);
+        const next = dyingDisk(unlocked(inner), lastCall);
         void restorePageCache(next.disk, DIRECTORY);
         await new Promise(setImmediate);
         next.life.isDead = true;
@@ -138,7 +141,7 @@ test("whatever was done or under way, and however often the next start is killed
   );
 });
 
-/** A lock that died with its owner is free. */
+/** Wraps the disk so that locking always succeeds, as it does after the lock's owner has died. */
 function unlocked(disk: Disk): Disk {
   const lock = () => Promise.resolve({ release: () => Promise.resolve() });
   return new Proxy(disk, {

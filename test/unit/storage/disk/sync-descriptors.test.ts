@@ -3,7 +3,10 @@ import { describe, expect, test } from "vitest";
 import { SyncDescriptors } from "../../../../src/storage/disk/sync-descriptors.ts";
 import { settle } from "../support/manual-clock.ts";
 
-/** The kernel's side of a file: which descriptions are syncing, and when another is opened. */
+/**
+ * A fake kernel that tracks which descriptions are fsyncing, and how many are when a new one is
+ * opened.
+ */
 function kernel(mayReopen = true) {
   const syncing = new Set<number>();
   const world = { opened: 0, syncing, syncingAtOpen: [] as number[] };
@@ -18,8 +21,8 @@ function kernel(mayReopen = true) {
   return { descriptors, world };
 }
 
-describe("the descriptors of a file's syncs", () => {
-  test("syncs that never overlap use the one that the file was opened with", async () => {
+describe("SyncDescriptors", () => {
+  test("uses only the original descriptor while fsyncs never overlap", async () => {
     const { descriptors, world } = kernel();
     for (let i = 0; i < 3; i += 1) {
       expect(await descriptors.take()).toBe(100);
@@ -29,7 +32,7 @@ describe("the descriptors of a file's syncs", () => {
     expect(descriptors.all).toEqual([100]);
   });
 
-  test("the first that would overlap waits, and has one of its own afterwards", async () => {
+  test("opens a second descriptor after the first overlapping fsync has waited", async () => {
     const { descriptors } = kernel();
     const first = await descriptors.take();
     const second = descriptors.take();
@@ -39,7 +42,7 @@ describe("the descriptors of a file's syncs", () => {
     expect(descriptors.all).toEqual([100, 101]);
   });
 
-  test("where no other can be opened, syncs wait for each other", async () => {
+  test("serializes fsyncs if no second descriptor can be opened", async () => {
     const { descriptors } = kernel(false);
     const order: string[] = [];
     await Promise.all(
@@ -54,17 +57,17 @@ describe("the descriptors of a file's syncs", () => {
     expect(order).toEqual(["a", "b", "c"].flatMap((name) => [`${name} begins`, `${name} ends`]));
   });
 
-  test("no description is shared by two syncs, and none is opened while one runs (S8)", async () => {
+  test("never shares a description between fsyncs, or opens one during an fsync (no-ack-after-io-error)", async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fc.nat(3), { maxLength: 30 }), async (pauses) => {
         const { descriptors, world } = kernel();
         await Promise.all(
-          pauses.map(async (turns) => {
-            for (let i = 0; i < turns; i += 1) await settle();
+          pauses.map(async (ticks) => {
+            for (let i = 0; i < ticks; i += 1) await settle();
             const descriptor = await descriptors.take();
             expect(world.syncing.has(descriptor)).toBe(false);
             world.syncing.add(descriptor);
-            for (let i = 0; i < turns; i += 1) await settle();
+            for (let i = 0; i < ticks; i += 1) await settle();
             world.syncing.delete(descriptor);
             descriptors.giveBack(descriptor);
           }),

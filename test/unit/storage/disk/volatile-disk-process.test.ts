@@ -54,14 +54,14 @@ async function leave(ending: "kill" | "flush"): Promise<(name: string) => string
   };
 }
 
-test("kill -9 of a real process loses what was not synced, as a power cut does", async () => {
+test("loses unsynced writes on kill -9 of a real process, as in a power loss", async () => {
   const content = await leave("kill");
   expect(content("synced")).toBe("kept");
   expect(content("unsynced")).toBe("");
   expect(content("unnamed")).toBeNull();
 });
 
-test("after flushAll even kill -9 loses nothing", async () => {
+test("loses nothing on kill -9 after flushAll", async () => {
   const content = await leave("flush");
   expect([content("synced"), content("unsynced"), content("unnamed")]).toEqual([
     "kept",

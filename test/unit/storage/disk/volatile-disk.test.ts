@@ -38,7 +38,7 @@ async function mounted(
 }
 
 describe("VolatileDisk", () => {
-  test("unsynced bytes are read back, and are gone with the process", async () => {
+  test("reads back unsynced bytes, and loses them when the process dies", async () => {
     const { volatile } = await mounted();
     const disk = volatile();
     const file = await disk.open("/data/logs/a", { create: true });
@@ -50,7 +50,7 @@ describe("VolatileDisk", () => {
     expect(await textOf(volatile(), "/data/logs/a")).toBe("durable");
   });
 
-  test("a write for which the disk has no room is refused at once, and not by its sync (R9)", async () => {
+  test("reports a full disk at the write, not at the fsync (fsync-failure-is-final)", async () => {
     const inner = new MemoryDisk();
     const MIB = 1024 * 1024;
     let usableBytes = 6 * MIB;
@@ -65,21 +65,21 @@ describe("VolatileDisk", () => {
     await file.datasync();
     await second();
     await file.datasync();
-    // What was there a while ago has gone to others: the first write after that has it looked at.
+    // Other processes have used up the space. The first write after that triggers a new check.
     usableBytes = 0;
     await clock.advance(2_000);
     await write(file, "x");
     await expect(write(file, "y")).rejects.toMatchObject({ code: "ENOSPC" });
   });
 
-  describe("when others have taken the room that there was at the write", () => {
+  describe("when the disk fills up between a write and its writeback", () => {
     const fault = { kind: "error", code: "ENOSPC" } as const;
     const operations = ["writev", "create", "mkdir"] as const;
     const full: NewFaultRule[] = [{ operations, times: Infinity, fault }];
-    const platter = () => new FaultyDisk({ disk: new MemoryDisk(), clock: new ManualClock() });
+    const device = () => new FaultyDisk({ disk: new MemoryDisk(), clock: new ManualClock() });
 
-    test("a sync is refused as a write is, and the next one keeps all of it", async () => {
-      const inner = platter();
+    test("fails the fsync with a recoverable error, and the next fsync persists everything", async () => {
+      const inner = device();
       const { volatile } = await mounted(inner);
       const disk = volatile();
       const file = await disk.open("/data/logs/a", { create: true });
@@ -101,12 +101,12 @@ describe("VolatileDisk", () => {
       expect(await tree(volatile(), "/data/logs")).toEqual({ a: "duration", "t-0": {} });
     });
 
-    test("writers that wait for writeback go on, and learn of it from their syncs", async () => {
-      const inner = platter();
+    test("unblocks writers that wait for writeback, and reports the error at their fsync", async () => {
+      const inner = device();
       const { volatile, clock } = await mounted(inner, { ...OFF, capacityBytes: 8 });
       const disk = volatile();
       const file = await disk.open("/data/logs/a", { create: true });
-      // Unlike a full disk it is none that a write is told of.
+      // Unlike ENOSPC, this error cannot be detected at the time of the write.
       const code = "EMFILE";
       inner.setRules([{ operations: ["create"], times: Infinity, fault: { kind: "error", code } }]);
       await write(file, "too much");
@@ -119,8 +119,8 @@ describe("VolatileDisk", () => {
       expect(clock.pendingCount).toBe(0);
     });
 
-    test("writeback tries again every second", async () => {
-      const inner = platter();
+    test("retries writeback every second", async () => {
+      const inner = device();
       const { volatile, clock } = await mounted(inner, { ...OFF, ageMs: 30_000 });
       const disk = volatile();
       const file = await disk.open("/data/logs/a", { create: true });
@@ -137,7 +137,7 @@ describe("VolatileDisk", () => {
     });
   });
 
-  test("a file system that does not tell its size takes writes", async () => {
+  test("accepts writes on a file system that does not report its size", async () => {
     const inner = new MemoryDisk();
     inner.statfs = () => Promise.resolve({ totalBytes: 0, usableBytes: 0 });
     const { volatile } = await mounted(inner);
@@ -148,7 +148,7 @@ describe("VolatileDisk", () => {
     expect(await textOf(disk, "/data/logs/a")).toBe("y");
   });
 
-  test("other spellings of a path do not slip past the cache", async () => {
+  test("caches a path however it is spelled", async () => {
     const { volatile, inner } = await mounted();
     const disk = volatile();
     const file = await disk.open("/data//logs/./x/../a", { create: true });
@@ -157,7 +157,7 @@ describe("VolatileDisk", () => {
     expect(await inner.list("/data/logs")).toEqual([]);
   });
 
-  test("a synced file without a synced name is gone; with it, it is there", async () => {
+  test("keeps an fsynced file only if its directory was fsynced too", async () => {
     const { volatile, inner } = await mounted();
     const disk = volatile();
     const file = await disk.open("/data/logs/a", { create: true });
@@ -165,7 +165,7 @@ describe("VolatileDisk", () => {
     await file.datasync();
     const afterKill = volatile();
     expect(await afterKill.list("/data/logs")).toEqual([]);
-    // Nothing is left on the inner disk either once the next process has looked.
+    // The next process has also removed the orphaned data from the inner disk.
     expect(await inner.list("/data/logs")).toEqual([]);
     const again = volatile();
     const second = await again.open("/data/logs/a", { create: true });
@@ -175,7 +175,7 @@ describe("VolatileDisk", () => {
     expect(await tree(volatile(), "/data/logs")).toEqual({ a: "y" });
   });
 
-  test("an unsynced rename over a synced file leaves the old content", async () => {
+  test("keeps the old content if a rename over a file was not fsynced", async () => {
     const { volatile } = await mounted();
     const disk = volatile();
     for (const [name, text] of [
@@ -195,7 +195,7 @@ describe("VolatileDisk", () => {
     });
   });
 
-  test("a rename that is synced before the bytes are leaves an empty file", async () => {
+  test("leaves an empty file if the rename was fsynced but the data was not", async () => {
     const { volatile } = await mounted();
     const disk = volatile();
     const file = await disk.open("/data/logs/tmp", { create: true });
@@ -205,7 +205,7 @@ describe("VolatileDisk", () => {
     expect(await tree(volatile(), "/data/logs")).toEqual({ checkpoint: "" });
   });
 
-  test("an unsynced truncation is undone, a removal too", async () => {
+  test("reverts an unsynced truncation or removal", async () => {
     const { volatile } = await mounted();
     const disk = volatile();
     const file = await disk.open("/data/logs/a", { create: true });
@@ -225,7 +225,7 @@ describe("VolatileDisk", () => {
     expect(await volatile().list("/data/logs")).toEqual([]);
   });
 
-  test("a sync covers what was written before it was called, and no more", async () => {
+  test("persists exactly the writes that preceded the fsync", async () => {
     const { volatile } = await mounted();
     const disk = volatile();
     const file = await disk.open("/data/logs/a", { create: true });
@@ -238,7 +238,7 @@ describe("VolatileDisk", () => {
     expect(await textOf(volatile(), "/data/logs/a")).toBe("one");
   });
 
-  test("flushAll leaves nothing to lose", async () => {
+  test("persists everything on flushAll", async () => {
     const { volatile, clock } = await mounted(new MemoryDisk(), { ...OFF, ageMs: 1000 });
     const disk = volatile();
     await disk.mkdir("/data/logs/t-0");
@@ -250,7 +250,7 @@ describe("VolatileDisk", () => {
     expect(await tree(volatile(), "/data/logs")).toEqual({ "t-0": { a: "kept" } });
   });
 
-  test("writeback brings old bytes and names to the disk without a sync", async () => {
+  test("writes back old data and directory entries without an fsync", async () => {
     const { volatile, clock } = await mounted(new MemoryDisk(), { ...OFF, ageMs: 30_000 });
     const disk = volatile();
     const file = await disk.open("/data/logs/a", { create: true });
@@ -263,18 +263,18 @@ describe("VolatileDisk", () => {
     expect(clock.pendingCount).toBe(0);
   });
 
-  test("writers wait while too much is dirty, and none is lost", async () => {
+  test("blocks writers while the cache is full, and loses none of their data", async () => {
     const { volatile } = await mounted(new MemoryDisk(), { ...OFF, capacityBytes: 10_000 });
     const disk = volatile();
     const file = await disk.open("/data/logs/a", { create: true });
-    let mostBytes = 0;
+    let maxBytes = 0;
     await Promise.all(
       Array.from({ length: 50 }, async (_, index) => {
         await file.writev([Buffer.alloc(1000, index)], index * 1000);
-        mostBytes = Math.max(mostBytes, disk.dirtyBytes);
+        maxBytes = Math.max(maxBytes, disk.dirtyBytes);
       }),
     );
-    expect(mostBytes).toBeLessThanOrEqual(11_000);
+    expect(maxBytes).toBeLessThanOrEqual(11_000);
     await disk.flushAll();
     const text = await textOf(volatile(), "/data/logs/a");
     expect(text).toBe(
@@ -282,7 +282,7 @@ describe("VolatileDisk", () => {
     );
   });
 
-  test("a failed sync is final for its file (R9)", async () => {
+  test("keeps failing a file's fsyncs after one has failed (fsync-failure-is-final)", async () => {
     const memory = new MemoryDisk();
     let fails = true;
     const failing: Disk = Object.assign(Object.create(memory) as Disk, {
@@ -307,8 +307,8 @@ describe("VolatileDisk", () => {
   });
 });
 
-describe("VolatileDisk against the rules of Disk", () => {
-  test("whatever was done, the process sees all of it, and a kill leaves what was synced", async () => {
+describe("VolatileDisk against a model of the Disk contract", () => {
+  test("shows the process all its changes, and keeps exactly the fsynced ones after a kill", async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
         const { volatile } = await mounted();
@@ -322,7 +322,7 @@ describe("VolatileDisk against the rules of Disk", () => {
     );
   });
 
-  test("after flushAll a kill leaves everything", async () => {
+  test("keeps everything after flushAll and a kill", async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
         const { volatile } = await mounted();
