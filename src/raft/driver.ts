@@ -317,7 +317,7 @@ export class RaftDriver implements RaftClient {
         if (corruption === null) this.#step({ kind: "message", from, message });
         else
           this.#ports.logger.warn(
-            { from, damage: corruption },
+            { from, corruption },
             "Ignoring a metadata fetch response with corrupt records",
           );
         break;

@@ -423,7 +423,7 @@ export class QuorumWorld {
   /** Returns ports for a test that opens a machine's files directly. */
   ports() {
     const clock = new ProcessClock(this.clock);
-    return { clock, timers: new TimerQueue(clock), random: this.random.fork("by hand") };
+    return { clock, timers: new TimerQueue(clock), random: this.random.fork("direct") };
   }
 
   #describe(): string {
@@ -434,7 +434,7 @@ export class QuorumWorld {
       const reportedLeader = application?.leader ?? null;
       const fields = {
         leader,
-        told: reportedLeader,
+        reportedLeader,
         nextOffset,
         highWatermark,
         deliveredOffset,

@@ -29,7 +29,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     from: 'state.send(from.nodeId, { kind: "voteAnswer", epoch, leaderId, isPreVote, isGranted });',
     to:
       'const message = { kind: "voteAnswer", epoch, leaderId, isPreVote, isGranted } as const;' +
-      'state.do({ kind: "send", to: from.nodeId, message });',
+      'state.emit({ kind: "send", to: from.nodeId, message });',
   },
   {
     name: "second vote in an epoch",
@@ -98,26 +98,26 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "follower does not truncate on divergence",
     file: "follower.ts",
-    from: "truncate(state, answer.outcome.epoch, answer.outcome.endOffset);",
+    from: "truncate(state, response.outcome.epoch, response.outcome.endOffset);",
     to: "",
   },
   {
     name: "follower truncates to the leader's epoch end instead of its own",
     file: "follower.ts",
-    from: "const cutOffset = own.epoch === epoch ? Math.min(own.endOffset, endOffset) : own.endOffset;",
-    to: "const cutOffset = Math.min(log.endOffset - 1, Math.max(own.endOffset, endOffset));",
+    from: "const truncationOffset = own.epoch === epoch ? Math.min(own.endOffset, endOffset) : own.endOffset;",
+    to: "const truncationOffset = Math.min(log.endOffset - 1, Math.max(own.endOffset, endOffset));",
   },
   {
     name: "stale fetch response accepted",
     file: "follower.ts",
-    from: "    answer.fetchOffset === log.endOffset &&\n    answer.lastFetchedEpoch === log.lastEpoch;",
-    to: "    answer.fetchOffset >= 0;",
+    from: "    response.fetchOffset === log.endOffset &&\n    response.lastFetchedEpoch === log.lastEpoch;",
+    to: "    response.fetchOffset >= 0;",
   },
   {
     name: "stale leader resets the fetch timeout",
     file: "node.ts",
-    from: "    if (epoch < state.epoch) {\n      this.#refuse(from);",
-    to: "    if (epoch < state.epoch) {\n      if (state.role.kind === 'follower') state.role.heardAtMs = state.nowMs;\n      this.#refuse(from);",
+    from: "    if (epoch < state.epoch) {\n      this.#reject(from);",
+    to: "    if (epoch < state.epoch) {\n      if (state.role.kind === 'follower') state.role.lastContactMs = state.nowMs;\n      this.#reject(from);",
   },
   {
     name: "no check-quorum",
@@ -140,14 +140,14 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "no pre-vote",
     file: "election.ts",
-    from: '  state.role = { kind: "prospective", fallbackLeaderId, ...ballot(state) };\n  askForVotes(state, true);',
+    from: '  state.role = { kind: "prospective", fallbackLeaderId, ...newElection(state) };\n  requestVotes(state, true);',
     to: "  becomeCandidate(state);",
   },
   {
     name: "one vote counted twice",
     file: "election.ts",
-    from: "role.granted.set(replicaText(from), from);",
-    to: "role.granted.set(`${replicaText(from)}/${role.granted.size}`, from);",
+    from: "role.granted.set(replicaKeyString(from), from);",
+    to: "role.granted.set(`${replicaKeyString(from)}/${role.granted.size}`, from);",
   },
   {
     name: "two voter changes at once",
@@ -178,7 +178,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     file: "leader.ts",
     from: "const endOffset = voters.reachedByMajority((voter) =>",
     to:
-      "const ends = voters.others(self).map((each) => role.replicas.get(replicaText(each)).endOffset);\n" +
+      "const ends = voters.others(self).map((each) => role.replicas.get(replicaKeyString(each)).endOffset);\n" +
       "  const sorted = [...ends, log.flushedEndOffset].sort((a, b) => b - a);\n" +
       "  const endOffset = sorted[voters.majority - 1] ?? voters.reachedByMajority((voter) =>",
   },
@@ -220,7 +220,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
       'if (state.role.kind === "follower") onSnapshotFetched(state, state.role, event);\n' +
       'else if (event.kind === "snapshotLoaded") {\n' +
       "  state.log.resetTo(event.id, new Voters(event.voters));\n" +
-      '  state.do({ kind: "resetLog", id: event.id });\n}',
+      '  state.emit({ kind: "resetLog", id: event.id });\n}',
   },
 ];
 

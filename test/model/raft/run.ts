@@ -48,29 +48,29 @@ export function runModel(newNode: NodeFactory, options: RunOptions): RunReport {
 }
 
 function run(cluster: ModelCluster, { seed, voterCount, faultsMs }: RunOptions): RunReport {
-  const { queue, random } = cluster;
-  const chance = random.fork("faults");
+  const { queue } = cluster;
+  const random = cluster.random.fork("faults");
   // With three or five voters, one replica may lose its disk permanently.
-  const wipedAtMs = seed % 3 === 0 && voterCount > 1 ? randomBelow(chance, faultsMs) : Infinity;
+  const wipedAtMs = seed % 3 === 0 && voterCount > 1 ? randomBelow(random, faultsMs) : Infinity;
   let isWiped = false;
   for (const replica of cluster.replicas) cluster.start(replica);
   let faultCount = 0;
-  let faultAtMs = randomBelow(chance, 3_000);
+  let faultAtMs = randomBelow(random, 3_000);
   const { committed } = cluster.checks;
   while (queue.nowMs < faultsMs) {
-    queue.runUntil(queue.nowMs + 1 + randomBelow(chance, 120));
+    queue.runUntil(queue.nowMs + 1 + randomBelow(random, 120));
     cluster.propose();
-    if (randomBelow(chance, 10) === 0) cluster.changeVoters(chance);
-    if (randomBelow(chance, 8) === 0) anyOf(cluster, chance).process?.takeSnapshot();
+    if (randomBelow(random, 10) === 0) cluster.changeVoters(random);
+    if (randomBelow(random, 8) === 0) anyOf(cluster, random).process?.takeSnapshot();
     if (!isWiped && queue.nowMs >= wipedAtMs) {
-      const replica = anyOf(cluster, chance);
+      const replica = anyOf(cluster, random);
       isWiped = cluster.canLose(replica);
       if (isWiped) cluster.wipe(replica);
     }
     if (queue.nowMs < faultAtMs) continue;
     faultCount += 1;
-    injectFault(cluster, chance);
-    faultAtMs = queue.nowMs + randomBelow(chance, 2_500);
+    injectFault(cluster, random);
+    faultAtMs = queue.nowMs + randomBelow(random, 2_500);
   }
   cluster.areFaultsOver = true;
   cluster.heal();
@@ -104,56 +104,56 @@ function run(cluster: ModelCluster, { seed, voterCount, faultsMs }: RunOptions):
   };
 }
 
-type Fault = (cluster: ModelCluster, chance: Random) => void;
+type Fault = (cluster: ModelCluster, random: Random) => void;
 
 const FAULTS: readonly Fault[] = [
-  (cluster, chance) => cluster.kill(anyOf(cluster, chance)),
-  (cluster, chance) => cluster.losePower(anyOf(cluster, chance)),
-  (cluster, chance) => cluster.losePower(leaderOf(cluster) ?? anyOf(cluster, chance)),
+  (cluster, random) => cluster.kill(anyOf(cluster, random)),
+  (cluster, random) => cluster.losePower(anyOf(cluster, random)),
+  (cluster, random) => cluster.losePower(leaderOf(cluster) ?? anyOf(cluster, random)),
   (cluster) => cluster.replicas.forEach((replica) => cluster.losePower(replica)),
   // A fast reboot.
-  (cluster, chance) => {
-    const replica = anyOf(cluster, chance);
+  (cluster, random) => {
+    const replica = anyOf(cluster, random);
     cluster.losePower(replica);
     cluster.start(replica);
   },
   startAll,
   startAll,
   startAll,
-  (cluster, chance) => cluster.pause(anyOf(cluster, chance), randomBelow(chance, 6_000)),
-  (cluster, chance) => {
+  (cluster, random) => cluster.pause(anyOf(cluster, random), randomBelow(random, 6_000)),
+  (cluster, random) => {
     const leader = leaderOf(cluster);
-    if (leader !== null) cluster.pause(leader, randomBelow(chance, 6_000));
+    if (leader !== null) cluster.pause(leader, randomBelow(random, 6_000));
   },
-  (cluster, chance) => cluster.stallDisk(anyOf(cluster, chance), randomBelow(chance, 6_000)),
-  (cluster, chance) => {
+  (cluster, random) => cluster.stallDisk(anyOf(cluster, random), randomBelow(random, 6_000)),
+  (cluster, random) => {
     const leader = leaderOf(cluster);
-    if (leader !== null) cluster.stallDisk(leader, randomBelow(chance, 12_000));
+    if (leader !== null) cluster.stallDisk(leader, randomBelow(random, 12_000));
   },
-  (cluster, chance) => cluster.blockLink(anyOf(cluster, chance).key, anyOf(cluster, chance).key),
+  (cluster, random) => cluster.blockLink(anyOf(cluster, random).key, anyOf(cluster, random).key),
   // An asymmetric partition: the leader can only send, or only receive.
-  (cluster, chance) => {
+  (cluster, random) => {
     const leader = leaderOf(cluster);
     if (leader === null) return;
-    const blocksIncoming = randomBelow(chance, 2) === 0;
+    const blocksIncoming = randomBelow(random, 2) === 0;
     for (const { key } of cluster.replicas) {
       if (blocksIncoming) cluster.blockLink(key, leader.key);
       else cluster.blockLink(leader.key, key);
     }
   },
   // A voter change that reaches at most one other replica, and so may be truncated later.
-  (cluster, chance) => {
+  (cluster, random) => {
     const leader = leaderOf(cluster);
     if (leader === null) return;
-    const reached = anyOf(cluster, chance);
+    const reached = anyOf(cluster, random);
     for (const replica of cluster.replicas) {
       if (replica !== reached) cluster.blockLink(leader.key, replica.key);
     }
-    for (let count = 0; count < 3; count += 1) cluster.changeVoters(chance);
+    for (let count = 0; count < 3; count += 1) cluster.changeVoters(random);
   },
   // A random network partition.
-  (cluster, chance) => {
-    const isHere = cluster.replicas.map(() => randomBelow(chance, 2) === 0);
+  (cluster, random) => {
+    const isHere = cluster.replicas.map(() => randomBelow(random, 2) === 0);
     for (const [index, from] of cluster.replicas.entries()) {
       for (const [otherIndex, to] of cluster.replicas.entries()) {
         if (isHere[index] !== isHere[otherIndex]) cluster.blockLink(from.key, to.key);
@@ -183,10 +183,10 @@ const FAULTS: readonly Fault[] = [
   heal,
   heal,
   heal,
-  (cluster, chance) => {
-    cluster.lossPerMille = randomBelow(chance, 300);
-    cluster.doublePerMille = randomBelow(chance, 200);
-    cluster.latePerMille = randomBelow(chance, 200);
+  (cluster, random) => {
+    cluster.lossPerMille = randomBelow(random, 300);
+    cluster.doublePerMille = randomBelow(random, 200);
+    cluster.latePerMille = randomBelow(random, 200);
   },
   (cluster) => {
     const leader = leaderOf(cluster);
@@ -194,8 +194,8 @@ const FAULTS: readonly Fault[] = [
   },
 ];
 
-function injectFault(cluster: ModelCluster, chance: Random): void {
-  must(FAULTS[randomBelow(chance, FAULTS.length)], "No such fault")(cluster, chance);
+function injectFault(cluster: ModelCluster, random: Random): void {
+  must(FAULTS[randomBelow(random, FAULTS.length)], "No such fault")(cluster, random);
 }
 
 function killNextLeader(cluster: ModelCluster, epoch: number, forMs: number): void {
@@ -213,8 +213,8 @@ function heal(cluster: ModelCluster): void {
   cluster.heal();
 }
 
-function anyOf(cluster: ModelCluster, chance: Random) {
-  return must(cluster.replicas[randomBelow(chance, cluster.replicas.length)], "No such replica");
+function anyOf(cluster: ModelCluster, random: Random) {
+  return must(cluster.replicas[randomBelow(random, cluster.replicas.length)], "No such replica");
 }
 
 /**

@@ -13,13 +13,13 @@ describe("Mailbox", () => {
   });
 
   test("runs tasks one at a time and in order, even if some fail", async () => {
-    const task = fc.record({ turns: fc.nat(4), fails: fc.boolean() });
+    const task = fc.record({ ticks: fc.nat(4), fails: fc.boolean() });
     await fc.assert(
       fc.asyncProperty(fc.array(task, { maxLength: 20 }), async (tasks) => {
         const mailbox = new Mailbox();
         const log: number[] = [];
         let running = 0;
-        const results = tasks.map(({ turns: ticks, fails }, index) =>
+        const results = tasks.map(({ ticks, fails }, index) =>
           mailbox.run(async () => {
             running += 1;
             expect(running).toBe(1);

@@ -272,7 +272,7 @@ describe("RaftDriver in a single-node cluster", () => {
     await world.run(driver.start(recorder));
     await world.run(driver.append(1, values("before")).committed);
     full.setFull(true);
-    const rejected = driver.append(1, values("refused"));
+    const rejected = driver.append(1, values("rejected"));
     await expect(world.run(rejected.committed)).rejects.toMatchObject({
       errorName: "KAFKA_STORAGE_ERROR",
     });
@@ -292,7 +292,7 @@ describe("RaftDriver in a single-node cluster", () => {
     const { committed } = driver.append(2, values("after"));
     await world.run(committed);
     expect(recorder.failures).toHaveLength(1);
-    expect(recorder.values.filter((value) => value !== "refused")).toEqual(["before", "after"]);
+    expect(recorder.values.filter((value) => value !== "rejected")).toEqual(["before", "after"]);
     const delivered = [...recorder.values];
     await world.run(driver.close());
     world.kill();
@@ -339,7 +339,7 @@ describe("RaftDriver in a single-node cluster", () => {
     ]);
     // The checkpoint write starts now, and its fsync is slow.
     await clock.jump(1_000);
-    await expect(driver.append(1, values("refused")).committed).rejects.toThrow(KafkaError);
+    await expect(driver.append(1, values("rejected")).committed).rejects.toThrow(KafkaError);
     const recovering = driver.log.recover();
     await settle();
     for (let seconds = 0; seconds < 3; seconds += 1) await clock.jump(1_000);

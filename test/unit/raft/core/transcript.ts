@@ -19,19 +19,21 @@ import {
 } from "../../../../src/raft/core/voters.ts";
 
 /**
- * A transcript is what happens to one node and what it does about it. Lines of the writer begin with
- * `node` or `>`; all others are what came of it, and are recorded.
+ * Replays a transcript against one RaftNode and returns it with freshly recorded output. Lines that
+ * start with `node` or `>` are the input; indented lines are the node's effects and resulting state.
  *
- *   node 1 of 1,2,3 epoch=2 leader=3 voted=3 log=3@1,5@2   a process starts; the log ends at 5, of epoch 2
- *   > tick                      time goes on to the deadline
- *   > wait 500                  time goes on; a tick, if one was due
- *   > 2: fetch epoch=1 ...      a message of replica 2; of 2', which has another directory
+ *   node 1 of 1,2,3 epoch=2 leader=3 voted=3 log=3@1,5@2
+ *                            starts a process whose log ends at offset 5, in epoch 2
+ *   > tick                   advances time to the node's deadline
+ *   > wait 500               advances time, and ticks if the deadline has passed
+ *   > 2: fetch epoch=1 ...   delivers a message from replica 2 (2' has another directory id)
+ *   > voters add 4           proposes a voter change, or prints why it is rejected
  *   > persisted | flushed 3 | propose 2 | resign | unreachable 2
- *   > voters add 4              proposed, or what is against it
- *   > snapshotTaken 5 | logStart 5 | snapshotWritten 9@2 4096 | snapshotLoaded 9@2 1,2,3 | snapshotRejected 9@2
+ *   > snapshotTaken 5 | logStart 5 | snapshotWritten 9@2 4096
+ *   > snapshotLoaded 9@2 1,2,3 | snapshotRejected 9@2
  *
- * A log may begin at a snapshot, `start=3@1`. A batch that says who the voters are is written `6@2:1+2+4`.
- * Nothing is left to chance: every random wait is its shortest.
+ * `start=3@1` starts the log at a snapshot, and `6@2:1+2+4` is a batch with a Voters record.
+ * Replays are deterministic: every randomized timeout takes its min value.
  */
 export function replayTranscript(text: string): string {
   const output: string[] = [];

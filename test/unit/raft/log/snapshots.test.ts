@@ -88,7 +88,7 @@ describe("snapshot files", () => {
       [],
     );
     const corrupt = `/data/${snapshotFileName({ ...ID, endOffset: 1_500 })}`;
-    disk.openNow(corrupt, { create: true }).writeNow([Buffer.from("damaged")], 0);
+    disk.openNow(corrupt, { create: true }).writeNow([Buffer.from("corrupt")], 0);
     const snapshots = await SnapshotStore.open(ports, "/data");
     expect(snapshots.newest).toEqual({ id: ID, head: HEADER });
     expect([...disk.files().keys()].sort()).toEqual([corrupt, path].sort());

@@ -107,12 +107,12 @@ test("restores everything after any operations, even if the restore is killed re
   const moment = fc.record({
     steps: fc.array(step, { maxLength: 40 }),
     /** Directories whose fsync is still in flight when the process dies. */
-    underWay: fc.array(fc.constantFrom("", "/d", "/e"), { maxLength: 3 }),
-    turns: fc.nat(30),
+    inFlight: fc.array(fc.constantFrom("", "/d", "/e"), { maxLength: 3 }),
+    ticks: fc.nat(30),
     restoreKills: fc.array(fc.integer({ min: 1, max: 40 }), { maxLength: 3 }),
   });
   await fc.assert(
-    fc.asyncProperty(moment, async ({ steps, underWay: inFlight, turns: ticks, restoreKills }) => {
+    fc.asyncProperty(moment, async ({ steps, inFlight, ticks, restoreKills }) => {
       const inner = new MemoryDisk();
       await inner.mkdir(DIRECTORY);
       const { disk, life } = dyingDisk(inner);
