@@ -69,10 +69,10 @@ export class DiskFaults {
     const { path, isPageCacheEmulated } = this.#options;
     try {
       const rules = parseFaultRules(readText(path));
-      const index = rules.findIndex(({ at }) => at === "platter");
+      const index = rules.findIndex(({ at }) => at === "device");
       if (index >= 0 && !isPageCacheEmulated) {
         throw new FaultRuleError(
-          `rule ${index + 1}: "at": "platter" requires holdfast.disk.page.cache=process, because faults cannot ` +
+          `rule ${index + 1}: "at": "device" requires holdfast.disk.page.cache=process, because faults cannot ` +
             "be injected below the operating system's page cache",
         );
       }

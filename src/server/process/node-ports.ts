@@ -51,7 +51,7 @@ export async function nodePorts(
       logger.info({ directory }, "Restored the emulated page cache saved by the previous process");
     }
   }
-  const device = diskFaults?.over(nodeDisk, "platter") ?? nodeDisk;
+  const device = diskFaults?.over(nodeDisk, "device") ?? nodeDisk;
   const volatileDisk = maybeVolatile(config, { disk: device, clock, random });
   const cached: Disk = volatileDisk ?? nodeDisk;
   const disk = diskFaults?.over(cached, "call") ?? cached;

@@ -132,7 +132,7 @@ function parseRule(value: unknown, where: string): FaultRule {
 
 function parseLayer(item: JsonObject): FaultRule["at"] {
   const at = item.text("at", "call");
-  return at === "call" || at === "platter" ? at : item.reject("at", '"call" or "platter"');
+  return at === "call" || at === "device" ? at : item.reject("at", '"call" or "device"');
 }
 
 function parseOperations(item: JsonObject): readonly FaultOperation[] {

@@ -45,11 +45,11 @@ export interface FaultRule {
   /** The rule's name in log messages. */
   readonly name: string;
   /**
-   * The layer at which the fault is injected. `"call"`: the broker's own disk calls. `"platter"`:
+   * The layer at which the fault is injected. `"call"`: the broker's own disk calls. `"device"`:
    * the writeback and reads that the emulated page cache (holdfast.disk.page.cache=process) issues
    * to the device below it.
    */
-  readonly at: "call" | "platter";
+  readonly at: "call" | "device";
   /** The operations to match. Empty matches all. */
   readonly operations: readonly FaultOperation[];
   /**

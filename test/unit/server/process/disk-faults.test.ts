@@ -74,19 +74,19 @@ test("names a missing file in the error", () => {
 
 test("rejects a rule below the page cache unless the cache is emulated", () => {
   const { write, load } = world();
-  write([{ ...EIO_SYNC, at: "platter" }]);
+  write([{ ...EIO_SYNC, at: "device" }]);
   expect(() => load(false)).toThrow(/rule 1: .* requires holdfast.disk.page.cache=process/);
   load(true);
 });
 
 test("reports a writeback error on fsync, and on every later fsync", async () => {
   const { clock, write, load } = world();
-  write([{ operation: "writev", at: "platter", fault: { kind: "error", code: "EIO" } }]);
+  write([{ operation: "writev", at: "device", fault: { kind: "error", code: "EIO" } }]);
   const faults = load(true);
   const memory = new MemoryDisk();
   await memory.mkdir("/data");
   const cache = new VolatileDisk(
-    { disk: faults.over(memory, "platter"), clock, random: new SeededRandom(1) },
+    { disk: faults.over(memory, "device"), clock, random: new SeededRandom(1) },
     { directories: ["/data"], ageMs: Infinity, capacityBytes: 1_000_000 },
   );
   const file = await faults.over(cache, "call").open("/data/0.log", { create: true });

@@ -206,7 +206,7 @@ describe("parseFaultRules", () => {
         { operation: "datasync", path: "/data/a/**", fault: { kind: "error", code: "EIO" } },
         { operation: ["writev", "create"], sticky: true, fault: { kind: "error", code: "ENOSPC" } },
         { name: "slow", after: 3, times: 9, callSite: "a.ts b", fault: { kind: "delay", ms: 100 } },
-        { at: "platter", fault: { kind: "shortWrite", bytes: 7 } },
+        { at: "device", fault: { kind: "shortWrite", bytes: 7 } },
         { operation: "read", fault: { kind: "flipBit", position: 61, bit: 3 } },
       ]),
     );
@@ -252,7 +252,7 @@ describe("parseFaultRules", () => {
     ],
     ['[{"fault":{"kind":"error"},"sticky":true,"times":2}]', /mutually exclusive/],
     ['[{"fault":{"kind":"error"},"after":-1}]', /after is -1, must be an integer/],
-    ['[{"fault":{"kind":"error"},"at":"moon"}]', /at is "moon", must be "call" or "platter"/],
+    ['[{"fault":{"kind":"error"},"at":"moon"}]', /at is "moon", must be "call" or "device"/],
     ['[{"fault":{"kind":"flipBit","bit":8}}]', /bit is 8, must be an integer from 0 to 7/],
   ])("rejects %s, naming the field and the allowed values", (text, message) => {
     expect(() => parseFaultRules(text)).toThrow(FaultRuleError);
