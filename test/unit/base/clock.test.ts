@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { schedulePeerTimeout, delay, eventLoopTick, SystemClock } from "../../../src/base/clock.ts";
-import { ManualClock } from "./manual-clock.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 
 describe("afterForPeer", () => {
   test("fires on time without waiting for an I/O poll", async () => {
-    const clock = new ManualClock();
+    const clock = new ManualClock({ polls: "manual" });
     const log: string[] = [];
     schedulePeerTimeout(clock, 1000, () => log.push(`fired@${clock.nowMs()}`));
     await clock.advance(1000);
@@ -12,12 +12,12 @@ describe("afterForPeer", () => {
   });
 
   test("polls for I/O first after a stall", async () => {
-    const clock = new ManualClock();
+    const clock = new ManualClock({ polls: "manual" });
     const log: string[] = [];
     // The heartbeat arrived during the stall, and is read in the same event loop tick.
     schedulePeerTimeout(clock, 1000, () => log.push("peer timed out"));
     clock.afterPoll(() => log.push("heartbeat read"));
-    await clock.stall(5000);
+    await clock.jump(5000);
     expect(log).toEqual(["heartbeat read", "peer timed out"]);
   });
 
@@ -26,17 +26,17 @@ describe("afterForPeer", () => {
       [100, ["judged", "read"]],
       [101, ["read", "judged"]],
     ] as const) {
-      const clock = new ManualClock();
+      const clock = new ManualClock({ polls: "manual" });
       const log: string[] = [];
       schedulePeerTimeout(clock, 1000, () => log.push("judged"));
       clock.afterPoll(() => log.push("read"));
-      await clock.stall(1000 + lateMs);
+      await clock.jump(1000 + lateMs);
       expect(log).toEqual(order);
     }
   });
 
   test("never fires once cancelled, even between the late timer and the poll", async () => {
-    const clock = new ManualClock();
+    const clock = new ManualClock({ polls: "manual" });
     const log: string[] = [];
     const early = schedulePeerTimeout(clock, 10, () => log.push("early"));
     early.cancel();
@@ -45,7 +45,7 @@ describe("afterForPeer", () => {
       late.cancel();
       late.cancel();
     });
-    await clock.stall(5000);
+    await clock.jump(5000);
     expect(log).toEqual([]);
   });
 });

@@ -1,7 +1,7 @@
 import { fc } from "../../support/fast-check.ts";
 import { describe, expect, test } from "vitest";
 import { Mailbox, MailboxClosedError } from "../../../src/base/mailbox.ts";
-import { drained } from "./manual-clock.ts";
+import { drained } from "../../support/manual-clock.ts";
 
 describe("Mailbox", () => {
   test("starts a task synchronously when idle", () => {

@@ -1,7 +1,7 @@
 import { fc } from "../../support/fast-check.ts";
 import { describe, expect, test } from "vitest";
 import { TimerQueue } from "../../../src/base/timer-queue.ts";
-import { ManualClock } from "./manual-clock.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 
 function queueWithLog() {
   const clock = new ManualClock();
@@ -103,7 +103,7 @@ describe("TimerQueue", () => {
       fc.record({ kind: fc.constant("after" as const), delayMs: fc.nat(50) }),
       fc.record({ kind: fc.constant("cancel" as const), index: fc.nat(30) }),
       fc.record({ kind: fc.constant("advance" as const), ms: fc.nat(20) }),
-      fc.record({ kind: fc.constant("stall" as const), ms: fc.nat(40) }),
+      fc.record({ kind: fc.constant("jump" as const), ms: fc.nat(40) }),
     );
     await fc.assert(
       fc.asyncProperty(fc.array(operation, { maxLength: 50 }), async (operations) => {

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { TimerQueue } from "../../../../src/base/timer-queue.ts";
 import { DurablePoint } from "../../../../src/raft/log/durable-point.ts";
-import { ManualClock, settle } from "../../storage/support/manual-clock.ts";
+import { ManualClock, settle } from "../../../support/manual-clock.ts";
 import { ScriptedDisk } from "../../storage/support/scripted-disk.ts";
 
 const DIRECTORY = "/data";

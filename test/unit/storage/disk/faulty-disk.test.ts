@@ -10,7 +10,7 @@ import {
 } from "../../../../src/storage/disk/fault-rules.ts";
 import { type DiskCall, FaultyDisk } from "../../../../src/storage/disk/faulty-disk.ts";
 import { MemoryDisk } from "../../../../src/sim/runtime/memory-disk.ts";
-import { ManualClock, settle } from "../support/manual-clock.ts";
+import { ManualClock, settle } from "../../../support/manual-clock.ts";
 
 const EIO = { kind: "error", code: "EIO" } as const;
 

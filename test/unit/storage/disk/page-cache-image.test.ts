@@ -9,7 +9,7 @@ import {
   restorePageCache,
 } from "../../../../src/storage/disk/page-cache-image.ts";
 import { VolatileDisk } from "../../../../src/storage/disk/volatile-disk.ts";
-import { ManualClock } from "../../base/manual-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import {
   directory,
   type Rules,

@@ -1,7 +1,7 @@
 import { fc } from "../../../support/fast-check.ts";
 import { describe, expect, test } from "vitest";
 import { SyncDescriptors } from "../../../../src/storage/disk/sync-descriptors.ts";
-import { settle } from "../support/manual-clock.ts";
+import { settle } from "../../../support/manual-clock.ts";
 
 /**
  * A fake kernel that tracks which descriptions are fsyncing, and how many are when a new one is

@@ -2,7 +2,7 @@ import { fc } from "../../../support/fast-check.ts";
 import { describe, expect, test } from "vitest";
 import { type Disk, DiskError, isOutOfSpace } from "../../../../src/base/disk.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
-import { ManualClock } from "../../base/manual-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { MemoryDisk } from "../../../../src/sim/runtime/memory-disk.ts";
 import type { NewFaultRule } from "../../../../src/storage/disk/fault-rules.ts";
 import { FaultyDisk } from "../../../../src/storage/disk/faulty-disk.ts";
