@@ -8,18 +8,19 @@ import type { Effect, EpochStart, QuorumState, RaftEvent, VotersAppend } from ".
 import type { SnapshotId } from "./core/messages.ts";
 import type { RaftNode } from "./core/node.ts";
 import type { ReplicaKey } from "./core/voters.ts";
-import type { RaftPeers } from "./driver-options.ts";
 import type { MetadataLog, MetadataLogPorts } from "./log/metadata-log.ts";
 import { writeQuorumState } from "./log/quorum-state.ts";
 import { ReplicaLog } from "./log/replica-log.ts";
 import { SnapshotManager, type SnapshotConfig } from "./log/snapshot-manager.ts";
+import type { RaftTransport } from "./transport/transport.ts";
 
 /** The effects of the Raft core that need disk I/O. */
 export type DiskEffect = Exclude<Effect, { kind: "send" | "commit" | "leaderChange" }>;
 
 export interface DiskEffectsOptions {
   readonly self: ReplicaKey;
-  readonly peers: RaftPeers | null;
+  /** Null in a single-node cluster. */
+  readonly peers: { readonly transport: RaftTransport; readonly fetchMaxBytes: number } | null;
   readonly snapshots: SnapshotConfig;
 }
 
@@ -160,7 +161,7 @@ export class DiskEffects {
     this.#replicaLog.startAt(id.endOffset, () => this.snapshots.install(id));
   }
 
-  #createResponder(peers: RaftPeers | null): FetchResponder | null {
+  #createResponder(peers: DiskEffectsOptions["peers"]): FetchResponder | null {
     if (peers === null) return null;
     const { node, onUnreadable } = this.#listener;
     return new FetchResponder(

@@ -1,7 +1,9 @@
 import { must } from "../base/assert.ts";
 import { schedulePeerTimeout, type Timer } from "../base/clock.ts";
 import { DiskError } from "../base/disk.ts";
-import { KafkaError } from "../protocol/errors/kafka-error.ts";
+import type { Uuid } from "../base/ids.ts";
+import type { Random } from "../base/random.ts";
+import { type ErrorName, KafkaError } from "../protocol/errors/kafka-error.ts";
 import { buildBatch } from "../protocol/records/batch-builder.ts";
 import type { DirectoryLog } from "../storage/manager/directory-health.ts";
 import type { Log } from "../storage/log/log.ts";
@@ -9,14 +11,17 @@ import { votersIn } from "./log/control-records.ts";
 import type { Effect, EpochStart, QuorumState, RaftEvent } from "./core/events.ts";
 import { LogView, type RecoveredLog } from "./core/log-view.ts";
 import { RaftNode } from "./core/node.ts";
-import { DEFAULT_TIMING } from "./core/state.ts";
-import type { ReplicaKey, Voter, VoterChange } from "./core/voters.ts";
-import { Delivery } from "./delivery.ts";
+import { DEFAULT_TIMING, type RaftTiming } from "./core/state.ts";
+import type { ReplicaKey, Voter, VoterChange, VoterChangeRejection } from "./core/voters.ts";
+import { Delivery, logFailedError } from "./delivery.ts";
 import { DiskEffects } from "./disk-effects.ts";
-import type { RaftDriverOptions, RaftDriverPorts, RaftPeers } from "./driver-options.ts";
-import { type MetadataLog, openMetadataLog, alignLogWithSnapshot } from "./log/metadata-log.ts";
+import {
+  alignLogWithSnapshot,
+  type MetadataLog,
+  type MetadataLogPorts,
+  openMetadataLog,
+} from "./log/metadata-log.ts";
 import { checkQuorumState, readQuorumState } from "./log/quorum-state.ts";
-import { appendRejection, voterChangeError } from "./rejections.ts";
 import type {
   LeaderAndEpoch,
   QuorumDescription,
@@ -26,8 +31,71 @@ import type {
 } from "./raft-client.ts";
 import { recoveredLog, recoveredSingleNodeLog } from "./log/recovered-log.ts";
 import { findFetchCorruption } from "./log/replica-log.ts";
-import { DEFAULT_SNAPSHOT_CONFIG } from "./log/snapshot-manager.ts";
-import type { RaftMessage } from "./transport/transport.ts";
+import { DEFAULT_SNAPSHOT_CONFIG, type SnapshotConfig } from "./log/snapshot-manager.ts";
+import type { RaftMessage, RaftTransport } from "./transport/transport.ts";
+
+export interface RaftDriverPorts extends MetadataLogPorts {
+  readonly random: Random;
+}
+
+export interface RaftDriverOptions {
+  /** The first of the node's log directories, which holds `__cluster_metadata-0`. */
+  readonly logDirectory: string;
+  readonly nodeId: number;
+  readonly directoryId: Uuid;
+  /**
+   * Called first when a disk operation on the metadata log fails, before any other listener (rule
+   * `fsync-failure-is-final`).
+   */
+  readonly onDiskFailure?: (error: DiskError) => void;
+  /** The connection to the rest of the quorum. Omitted in a single-node cluster. */
+  readonly peers?: RaftPeers;
+  /** The thresholds for taking snapshots. Defaults to Kafka's. */
+  readonly snapshots?: SnapshotConfig;
+}
+
+/** The configuration that the driver needs when the cluster has other nodes. */
+export interface RaftPeers {
+  /** The transport to the other replicas. The driver takes ownership and closes it. */
+  readonly transport: RaftTransport;
+  readonly clusterId: string;
+  /** The initial voter set, used until the log has a Voters record. This node need not be in it. */
+  readonly voters: readonly Voter[];
+  /** Whether this node bootstrapped the cluster (rule `quorum-bootstrap`). Defaults to false. */
+  readonly isFounder?: boolean;
+  readonly timing: RaftTiming;
+  /**
+   * Max bytes per fetch response (controller.quorum.fetch.max.bytes). The first batch is sent even
+   * if it is larger.
+   */
+  readonly fetchMaxBytes: number;
+}
+
+/**
+ * Max number of uncommitted appends, far above normal load. Beyond it, clients get a retriable
+ * error.
+ */
+const MAX_UNCOMMITTED = 10_000;
+
+/**
+ * The error for each rejected voter change, matching Kafka's responses to AddRaftVoter and
+ * RemoveRaftVoter.
+ */
+const VOTER_CHANGE_ERRORS: { readonly [kind in VoterChangeRejection]: [ErrorName, string] } = {
+  notLeader: ["NOT_CONTROLLER", "This node is not the leader of the metadata log"],
+  epochNotCommitted: [
+    "REQUEST_TIMED_OUT",
+    "The leader has not committed a record in its epoch yet",
+  ],
+  changeNotCommitted: ["REQUEST_TIMED_OUT", "Another voter change is not committed yet"],
+  notCaughtUp: ["REQUEST_TIMED_OUT", "The new voter is not caught up with the metadata log"],
+  duplicateVoter: [
+    "DUPLICATE_VOTER",
+    "The node is already a voter, possibly with a different directory id",
+  ],
+  voterNotFound: ["VOTER_NOT_FOUND", "No voter has that node id and directory id"],
+  lastVoter: ["INVALID_REQUEST", "The last voter cannot be removed"],
+};
 
 interface StartupState extends MetadataLog {
   readonly self: ReplicaKey;
@@ -207,7 +275,7 @@ export class RaftDriver implements RaftClient {
   changeVoters(change: VoterChange): RaftAppend {
     this.#assertCanAppend(this.#ledEpoch);
     const rejection = this.#node.validateVoterChange(change, this.#ports.clock.nowMs());
-    if (rejection !== null) throw voterChangeError(rejection);
+    if (rejection !== null) throw new KafkaError(...VOTER_CHANGE_ERRORS[rejection]);
     const leaderEpoch = must(this.#ledEpoch, "Node is not the leader");
     const timestampMs = this.#ports.clock.wallMs();
     const offset = this.nextOffset;
@@ -268,10 +336,15 @@ export class RaftDriver implements RaftClient {
    * succeeds, so every check must come before the proposal.
    */
   #assertCanAppend(leaderEpoch: number | null): void {
+    if (this.#failure !== null) throw logFailedError(this.#failure);
     const isLeading = !this.#isClosed && leaderEpoch !== null && leaderEpoch === this.#ledEpoch;
-    const { uncommittedCount } = this.#delivery;
-    const rejection = appendRejection({ failure: this.#failure, isLeading, uncommittedCount });
-    if (rejection !== null) throw rejection;
+    if (!isLeading) throw new KafkaError("NOT_CONTROLLER");
+    if (this.#delivery.uncommittedCount >= MAX_UNCOMMITTED) {
+      throw new KafkaError(
+        "THROTTLING_QUOTA_EXCEEDED",
+        "Too many metadata changes are waiting to be committed",
+      );
+    }
     this.#log.ensureUsable();
   }
 

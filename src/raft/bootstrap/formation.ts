@@ -1,6 +1,6 @@
 import { assert } from "../../base/assert.ts";
 import { isSameReplica, type ReplicaKey } from "../core/voters.ts";
-import type { FormationMessage } from "../transport/formation-messages.ts";
+import type { FormationMessage } from "../transport/transport.ts";
 
 /** A node's durable record of which cluster it belongs to (rule `quorum-bootstrap`). */
 export type FormationState =

@@ -8,7 +8,7 @@ import {
   type FormationOptions,
   type FormationState,
 } from "../../../../src/raft/bootstrap/formation.ts";
-import type { FormationMessage } from "../../../../src/raft/transport/formation-messages.ts";
+import type { FormationMessage } from "../../../../src/raft/transport/transport.ts";
 
 export type FormationFactory = (options: FormationOptions) => Pick<Formation, "step">;
 

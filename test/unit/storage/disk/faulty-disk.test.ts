@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { DiskFile } from "../../../../src/base/disk.ts";
-import { callSite } from "../../../../src/storage/disk/call-site.ts";
+import { callSite, type DiskCall, FaultyDisk } from "../../../../src/storage/disk/faulty-disk.ts";
 import { replaceFile } from "../../../../src/storage/format/atomic-file.ts";
 import { FaultRuleError, parseFaultRules } from "../../../../src/storage/disk/fault-file.ts";
 import {
@@ -8,7 +8,6 @@ import {
   faultRule,
   type NewFaultRule,
 } from "../../../../src/storage/disk/fault-rules.ts";
-import { type DiskCall, FaultyDisk } from "../../../../src/storage/disk/faulty-disk.ts";
 import { MemoryDisk } from "../../../../src/sim/runtime/memory-disk.ts";
 import { ManualClock, settle } from "../../../support/manual-clock.ts";
 
