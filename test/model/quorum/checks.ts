@@ -144,7 +144,7 @@ export class QuorumChecks {
     if (message.kind === "promised") this.#checkPromise(machine);
     if (!("epoch" in message)) return;
     const { key } = machine;
-    const { platter: durable } = machine.disk;
+    const { platter: durable } = machine.host.disk;
     const state = durableQuorumState(durable);
     const durableEpoch = state?.leaderEpoch ?? 0;
     const { epoch } = message;
@@ -187,8 +187,8 @@ export class QuorumChecks {
   }
 
   /** Checks that a formation promise is durable before it is sent (rule `quorum-bootstrap`). */
-  #checkPromise({ key, disk }: Machine): void {
-    const bytes = disk.platter.files().get(`/data/${FORMATION_FILE}`) ?? Buffer.alloc(0);
+  #checkPromise({ key, host }: Machine): void {
+    const bytes = host.disk.platter.files().get(`/data/${FORMATION_FILE}`) ?? Buffer.alloc(0);
     const isPersisted = /"promised"|"formed"/.test(bytes.toString("utf8"));
     this.#check(isPersisted, "quorum-bootstrap", `the promise of ${key.nodeId} is not durable`);
   }
@@ -198,12 +198,12 @@ export class QuorumChecks {
    * that has since been wiped still counts.
    */
   #checkMajority({ baseOffset, leaderEpoch }: CommittedBatch): void {
-    const copyCount = this.#machines.filter(({ key, disk }) => {
+    const copyCount = this.#machines.filter(({ key, host }) => {
       const isOriginal = this.voters.some((voter) => isSameReplica(voter, key));
       const isVotersId = this.voters.some(({ nodeId }) => nodeId === key.nodeId);
       if (!isOriginal) return isVotersId;
-      if (durableSnapshotEnd(disk.platter) > baseOffset) return true;
-      return durableBatches(disk.platter).some(
+      if (durableSnapshotEnd(host.disk.platter) > baseOffset) return true;
+      return durableBatches(host.disk.platter).some(
         (batch) => batch.baseOffset === baseOffset && batch.leaderEpoch === leaderEpoch,
       );
     }).length;

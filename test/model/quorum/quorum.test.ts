@@ -9,7 +9,7 @@ import { QuorumStateError } from "../../../src/raft/log/quorum-state.ts";
 import { SnapshotStore } from "../../../src/raft/log/snapshot-store.ts";
 import { awaitConvergence, clearFaults, runFaults } from "./faults.ts";
 import { type Machine, METADATA_DIRECTORY, QuorumWorld } from "./world.ts";
-import { LOG_DIRECTORY } from "../../unit/raft/sim-world.ts";
+import { LOG_DIRECTORY } from "../../support/sim-world.ts";
 
 async function formed(
   seed: number,
@@ -62,7 +62,7 @@ async function startupErrorOf(world: QuorumWorld, machine: Machine): Promise<Err
 }
 
 async function edit(world: QuorumWorld, machine: Machine, work: (disk: Disk) => Promise<void>) {
-  await world.run(work(machine.disk.process()));
+  await world.run(work(machine.host.disk.process()));
 }
 
 describe("a quorum of three voters and an observer", () => {
@@ -275,7 +275,7 @@ describe("a voter that has lost its vote (no-vote-without-state)", () => {
     await offer(world, 3);
     const machine = leaderOf(world);
     world.kill(machine);
-    const disk = machine.disk.process();
+    const disk = machine.host.disk.process();
     const ports = { ...world.ports(), disk, logger: SILENT_LOGGER };
     const opening = RaftDriver.open(ports, { logDirectory: LOG_DIRECTORY, ...machine.key });
     await expect(world.run(opening)).rejects.toThrow(/other voters/);

@@ -1,6 +1,5 @@
 import { must } from "../../../src/base/assert.ts";
 import type { Disk, DiskError } from "../../../src/base/disk.ts";
-import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { type Random, randomBelow, randomUuid, SeededRandom } from "../../../src/base/random.ts";
 import { TimerQueue } from "../../../src/base/timer-queue.ts";
 import { DEFAULT_TIMING } from "../../../src/raft/core/state.ts";
@@ -14,11 +13,17 @@ import type {
   RaftTransport,
   RaftTransportListener,
 } from "../../../src/raft/transport/transport.ts";
-import { ProcessClock, SimClock } from "../../../src/sim/runtime/clock.ts";
-import { type ProcessDisk, SimDisk } from "../../../src/sim/runtime/disk.ts";
+import { ProcessClock } from "../../../src/sim/runtime/clock.ts";
 import { FaultyDisk } from "../../../src/storage/disk/faulty-disk.ts";
 import { QuorumChecks } from "./checks.ts";
-import { LOG_DIRECTORY, settle } from "../../unit/raft/sim-world.ts";
+import {
+  DISK_FULL,
+  FSYNC_FAILS,
+  LOG_DIRECTORY,
+  SimHost,
+  SimLoop,
+  type SimProcess,
+} from "../../support/sim-world.ts";
 
 export const CLUSTER_ID = "q1Sh-9_ISia_zwGINzRvyQ";
 export const METADATA_DIRECTORY = `${LOG_DIRECTORY}/__cluster_metadata-0`;
@@ -68,10 +73,8 @@ class Application implements RaftListener {
   }
 }
 
-interface Process {
-  readonly disk: ProcessDisk;
+interface Process extends SimProcess {
   readonly faults: FaultyDisk;
-  readonly clock: ProcessClock;
   readonly transport: SimTransport;
   readonly application: Application;
   driver: RaftDriver | null;
@@ -82,7 +85,7 @@ interface Process {
 
 export interface Machine {
   key: ReplicaKey;
-  disk: SimDisk;
+  host: SimHost;
   process: Process | null;
   startCount: number;
   /** The offset after the last batch delivered to the current process. */
@@ -122,8 +125,7 @@ class SimTransport implements RaftTransport {
  * A cluster of real RaftDrivers on simulated disks, with a simulated network and virtual time.
  * QuorumChecks validates the messages, deliveries and durable state throughout.
  */
-export class QuorumWorld {
-  readonly clock = new SimClock();
+export class QuorumWorld extends SimLoop {
   readonly random: Random;
   readonly machines: readonly Machine[];
   readonly voters: readonly ReplicaKey[];
@@ -146,6 +148,7 @@ export class QuorumWorld {
     readonly voterCount: number;
     readonly observerCount: number;
   }) {
+    super();
     this.random = new SeededRandom(`quorum-${options.seed}`);
     this.#net = this.random.fork("net");
     const ids = this.random.fork("ids");
@@ -157,7 +160,7 @@ export class QuorumWorld {
     this.voters = keys.slice(0, options.voterCount);
     this.machines = keys.map((key) => ({
       key,
-      disk: this.#newDisk(`${key.nodeId}`),
+      host: this.#newHost(`${key.nodeId}`),
       process: null,
       startCount: 0,
       deliveredOffset: 0,
@@ -182,12 +185,10 @@ export class QuorumWorld {
     machine.startCount += 1;
     machine.deliveredOffset = 0;
     const name = `process-${machine.key.nodeId}-${machine.startCount}`;
-    const clock = new ProcessClock(this.clock);
-    const disk = machine.disk.process();
+    const ports = machine.host.startProcess(this.random.fork(name));
     const process: Process = {
-      disk,
-      faults: new FaultyDisk({ disk: this.wrapDisk(disk), clock }),
-      clock,
+      ...ports,
+      faults: new FaultyDisk({ disk: this.wrapDisk(ports.disk), clock: ports.clock }),
       transport: new SimTransport(this, machine),
       application: new Application(machine, this.checks),
       driver: null,
@@ -195,17 +196,16 @@ export class QuorumWorld {
       diskFailure: null,
     };
     machine.process = process;
-    void this.#open(machine, process, this.random.fork(name)).catch((error: unknown) => {
+    void this.#open(machine, process).catch((error: unknown) => {
       process.startupError = error;
     });
   }
 
-  async #open(machine: Machine, process: Process, random: Random): Promise<void> {
+  async #open(machine: Machine, process: Process): Promise<void> {
     const { key } = machine;
-    const { clock, faults: disk, transport } = process;
-    const timers = new TimerQueue(clock);
+    const { clock, faults: disk, logger, random, timers, transport } = process;
     const voters = await formQuorum(
-      { disk, clock, transport, logger: SILENT_LOGGER },
+      { disk, clock, transport, logger },
       {
         logDirectory: LOG_DIRECTORY,
         self: key,
@@ -216,7 +216,7 @@ export class QuorumWorld {
       new AbortController().signal,
     );
     process.driver = await RaftDriver.open(
-      { disk, clock, timers, random, logger: SILENT_LOGGER },
+      { disk, clock, timers, random, logger },
       {
         logDirectory: LOG_DIRECTORY,
         ...key,
@@ -243,8 +243,7 @@ export class QuorumWorld {
   kill(machine: Machine): void {
     const { process } = machine;
     if (process === null) return;
-    process.disk.kill();
-    process.clock.kill();
+    machine.host.kill();
     process.transport.isClosed = true;
     process.transport.listener = null;
     machine.process = null;
@@ -252,7 +251,7 @@ export class QuorumWorld {
 
   losePower(machine: Machine): void {
     this.kill(machine);
-    machine.disk.cutPower();
+    machine.host.losePower();
   }
 
   /**
@@ -263,7 +262,7 @@ export class QuorumWorld {
     this.kill(machine);
     const { nodeId } = machine.key;
     machine.key = { nodeId, directoryId: randomUuid(this.random) };
-    machine.disk = this.#newDisk(`${nodeId}-${machine.startCount}`);
+    machine.host = this.#newHost(`${nodeId}-${machine.startCount}`);
   }
 
   async close(machine: Machine): Promise<void> {
@@ -301,14 +300,11 @@ export class QuorumWorld {
   }
 
   fillDisk({ process }: Machine): void {
-    const operations = ["create", "writev"] as const;
-    const fault = { kind: "error", code: "ENOSPC" } as const;
-    process?.faults.setRules([{ operations, times: Infinity, fault }]);
+    process?.faults.setRules([DISK_FULL]);
   }
 
   breakDisk({ process }: Machine): void {
-    const fault = { kind: "error", code: "EIO" } as const;
-    process?.faults.setRules([{ operations: ["datasync"], times: Infinity, fault }]);
+    process?.faults.setRules([FSYNC_FAILS]);
   }
 
   /**
@@ -390,7 +386,7 @@ export class QuorumWorld {
     const endMs = this.clock.nowMs + ms;
     // Make sure that there is an event at the end time.
     this.clock.schedule("io", ms, () => undefined);
-    while (this.clock.nowMs < endMs) await this.#event();
+    while (this.clock.nowMs < endMs) await this.step();
   }
 
   /** Runs until the condition holds. Throws after a minute of virtual time. */
@@ -399,24 +395,12 @@ export class QuorumWorld {
     while (!condition()) {
       if (this.clock.nowMs > endMs)
         throw new Error(`Timed out waiting for ${what}\n${this.#describe()}`);
-      await this.#event();
+      await this.step();
     }
   }
 
-  async run<T>(promise: Promise<T>): Promise<T> {
-    const outcomes: unknown[] = [];
-    const note = () => outcomes.push(null);
-    promise.then(note, note);
-    await settle();
-    while (outcomes.length === 0) await this.#event();
-    return promise;
-  }
-
-  async #event(): Promise<void> {
-    const event = this.clock.next();
-    if (event === null) throw new Error("nothing will ever happen");
-    event();
-    await settle();
+  override async step(): Promise<void> {
+    await super.step();
     this.checks.throwIfViolated();
   }
 
@@ -445,11 +429,8 @@ export class QuorumWorld {
     return lines.join("\n");
   }
 
-  #newDisk(name: string): SimDisk {
-    return new SimDisk(
-      { clock: this.clock, random: this.random.fork(`disk-${name}`) },
-      { directories: [LOG_DIRECTORY], writebackAgeMs: 1_000 },
-    );
+  #newHost(name: string): SimHost {
+    return new SimHost(this.clock, this.random.fork(`disk-${name}`));
   }
 }
 

@@ -16,7 +16,7 @@ import { MemoryDisk } from "../../../src/sim/runtime/memory-disk.ts";
 import { FaultyDisk } from "../../../src/storage/disk/faulty-disk.ts";
 import { logWorld } from "../storage/support/log-world.ts";
 import { settle } from "../../support/manual-clock.ts";
-import { breakable, fillable, LOG_DIRECTORY, SimWorld } from "./sim-world.ts";
+import { breakable, fillable, LOG_DIRECTORY, SimWorld } from "../../support/sim-world.ts";
 
 const DIRECTORY = `${LOG_DIRECTORY}/__cluster_metadata-0`;
 const OPTIONS = {
@@ -78,7 +78,7 @@ describe("RaftDriver in a single-node cluster", () => {
       expect(driver.leader.leaderEpoch).toBe(epoch);
       const state = await world.run(readQuorumState(process.disk, DIRECTORY));
       expect(state).toEqual({ leaderEpoch: epoch, leaderId: 1, voted: null, hasOthers: false });
-      world.cutPower();
+      world.losePower();
     }
   });
 
@@ -95,7 +95,7 @@ describe("RaftDriver in a single-node cluster", () => {
           expect(leaderEpoch).toBeGreaterThan(ledEpoch);
           ledEpoch = leaderEpoch;
         }
-        world.cutPower();
+        world.losePower();
       }
       const state = await world.run(readQuorumState(world.startProcess().disk, DIRECTORY));
       world.kill();
@@ -132,7 +132,7 @@ describe("RaftDriver in a single-node cluster", () => {
           await world.steps(randomBelow(world.random, 4));
         }
         await world.steps(randomBelow(world.random, 12));
-        world.cutPower();
+        world.losePower();
       }
       const { recorder } = await start(world);
       expect(recorder.values).toEqual(sent.slice(0, recorder.values.length));

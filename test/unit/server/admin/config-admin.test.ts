@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
 import { allKeys } from "../../../../src/server/config/keys.ts";
-import { SimWorld } from "../../raft/sim-world.ts";
+import { SimWorld } from "../../../support/sim-world.ts";
 import { CASES } from "./kafka-configs/cases.ts";
 import { comparable, ConfigNode } from "./kafka-configs/config-node.ts";
 import type { RecordedResponse } from "./kafka-configs/record.ts";
@@ -252,7 +252,7 @@ describe("ConfigAdmin", () => {
     const before = await ConfigNode.start(world);
     await before.set([4, ""], { "max.connections": "7", "log.retention.ms": "1000" });
     await before.set([32, "g"], { "consumer.session.timeout.ms": "50000" });
-    world.cutPower();
+    world.losePower();
     const after = await ConfigNode.start(world);
     expect(after.live.view["max.connections"]).toBe(7);
     expect(after.live.view["log.retention.ms"]?.value).toBe(1000);
@@ -271,7 +271,7 @@ describe("ConfigAdmin", () => {
       },
     });
     expect(after.live.view["max.connections"]).toBe(2147483647);
-    world.cutPower();
+    world.losePower();
     const last = await ConfigNode.start(world);
     expect(last.live.view["max.connections"]).toBe(2147483647);
     expect(last.live.view["log.retention.ms"]?.value).toBe(1000);

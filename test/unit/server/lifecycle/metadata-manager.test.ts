@@ -6,7 +6,7 @@ import type { RaftClient, RaftListener } from "../../../../src/raft/raft-client.
 import { ProducerIdManager } from "../../../../src/server/lifecycle/producer-id-manager.ts";
 import { clusterOverrides, topicOverrides } from "../../../../src/server/metadata/image.ts";
 import { TopicConfigs } from "../../../../src/server/metadata/topic-configs.ts";
-import { breakable, fillable, SimWorld } from "../../raft/sim-world.ts";
+import { breakable, fillable, SimWorld } from "../../../support/sim-world.ts";
 import { topic, uuid } from "../controller/cluster-image.ts";
 import { createTopics, deleteTopics } from "../controller/fake-controller.ts";
 import { openManager, startNode } from "./sim-node.ts";
@@ -38,7 +38,7 @@ describe("a controller command", () => {
           });
           await world.steps(randomBelow(world.random, 25));
         }
-        world.cutPower();
+        world.losePower();
       }
       const { manager } = await startNode(world);
       check(manager.image.topicsByName, acknowledged, unknown);
@@ -68,7 +68,7 @@ describe("a controller command", () => {
       }
       largest = given.reduce((a, b) => Math.max(a, b), largest);
       if (round % 2 === 0) world.kill();
-      else world.cutPower();
+      else world.losePower();
     }
     expect(seen.size).toBeGreaterThan(1_500);
   });
@@ -262,7 +262,7 @@ describe("broker startup", () => {
     const directoryOf = (_topic: string, index: number) => directories[index % 2]!;
     const { manager } = await startNode(world, { logDirs, directoryOf });
     await world.run(createTopics(manager, [topic("x", { numPartitions: 2 })], NOW));
-    world.cutPower();
+    world.losePower();
     const again = await startNode(world, { logDirs: [directories[0]!, uuid()], directoryOf });
     const { partitions } = again.manager.image.topicsByName.get("x")!;
     expect(partitions.map(({ leader }) => leader)).toEqual([1, -1]);

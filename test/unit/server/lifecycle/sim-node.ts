@@ -14,7 +14,7 @@ import {
   type PublishedLeadership,
   type PublishedConfig,
 } from "../../../../src/server/lifecycle/publisher.ts";
-import { LOG_DIRECTORY, type SimWorld } from "../../raft/sim-world.ts";
+import { LOG_DIRECTORY, type SimWorld } from "../../../support/sim-world.ts";
 import type { TopicConfigs } from "../../../../src/server/metadata/topic-configs.ts";
 import { DEFAULTS } from "../controller/cluster-image.ts";
 import { CONFIG_RULES } from "../controller/fake-controller.ts";

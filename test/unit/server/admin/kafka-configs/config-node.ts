@@ -12,7 +12,7 @@ import type { LogLevels } from "../../../../../src/base/log-levels.ts";
 import { RootLevel } from "../../../../../src/server/process/logger.ts";
 import { brokerOverrides, clusterOverrides } from "../../../../../src/server/metadata/image.ts";
 import type { Encodable, Message } from "../../../../../src/protocol/codec/schema.ts";
-import { SimWorld } from "../../../raft/sim-world.ts";
+import { SimWorld } from "../../../../support/sim-world.ts";
 import { call, FakeContext } from "../../api/handlers/support.ts";
 import { startNode } from "../../lifecycle/sim-node.ts";
 import { RecordingLogger } from "../../support/recording-logger.ts";
