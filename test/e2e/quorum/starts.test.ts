@@ -55,7 +55,7 @@ describe("quorum formation", () => {
     await withNodes(three, async (nodes) => {
       const first = nodes.spawn(1);
       await first.waitForOutput('"waitsFor":[2,3]');
-      expect(first.output).not.toContain("the quorum is formed");
+      expect(first.output).not.toContain("Metadata quorum formed");
       await nodes.start([2, 3]);
       await first.listening();
     });

@@ -42,7 +42,7 @@ test("applies and logs the file's rules, and replaces them on reload", async () 
   const file = await disk.open("/0.log", { create: true });
   await expect(file.datasync()).rejects.toMatchObject({ code: "EIO" });
   expect(logged).toMatchObject([
-    { fields: { file: path, rules: ["EIO once: datasync of .log"] } },
+    { fields: { file: path, rules: ["EIO once: datasync on .log"] } },
     {
       fields: { rule: "EIO", operation: "datasync", path: "/0.log" },
       message: "Injected a disk fault",
