@@ -385,7 +385,7 @@ export class RaftDriver implements RaftClient {
       case "formed":
         // Late formation responses: this node has already joined.
         break;
-      case "fetchAnswer": {
+      case "fetchResponse": {
         const corruption = findFetchCorruption(message);
         if (corruption === null) this.#step({ kind: "message", from, message });
         else

@@ -54,7 +54,7 @@ export class FetchResponder {
       return;
     }
     const outcome = { kind: "records", batches } as const;
-    transport.send(to, { kind: "fetchAnswer", ...position, outcome });
+    transport.send(to, { kind: "fetchResponse", ...position, outcome });
   }
 
   /** Retries the fetches that were waiting for records. Called when the log has advanced. */

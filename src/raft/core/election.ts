@@ -84,7 +84,7 @@ export function onVoteRequest(state: RaftState, from: ReplicaKey, request: VoteR
     becomeUnattached(state);
   }
   const { epoch, currentLeaderId: leaderId } = state;
-  state.send(from.nodeId, { kind: "voteAnswer", epoch, leaderId, isPreVote, isGranted });
+  state.send(from.nodeId, { kind: "voteResponse", epoch, leaderId, isPreVote, isGranted });
 }
 
 function isGrantable(state: RaftState, candidate: ReplicaKey, request: VoteRequest): boolean {

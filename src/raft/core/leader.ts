@@ -170,13 +170,13 @@ export function onFetch(
   const { fetchOffset, lastFetchedEpoch } = request;
   if (isBeforeStart(state, request)) {
     const outcome = { kind: "snapshot", id: state.log.newestSnapshot } as const;
-    state.send(from.nodeId, { kind: "fetchAnswer", ...positionOf(state, request), outcome });
+    state.send(from.nodeId, { kind: "fetchResponse", ...positionOf(state, request), outcome });
     return;
   }
   const shared = state.log.endOffsetFor(lastFetchedEpoch);
   if (shared.epoch !== lastFetchedEpoch || shared.endOffset < fetchOffset) {
     const outcome = { kind: "diverging", ...shared } as const;
-    state.send(from.nodeId, { kind: "fetchAnswer", ...positionOf(state, request), outcome });
+    state.send(from.nodeId, { kind: "fetchResponse", ...positionOf(state, request), outcome });
     return;
   }
   if (progress !== null && fetchOffset > progress.endOffset) {
@@ -382,6 +382,6 @@ export function rejectParkedFetches(state: RaftState, role: Leader): void {
   const { epoch } = state;
   for (const { key, parked } of role.replicas.values()) {
     if (parked === null) continue;
-    state.send(key.nodeId, { kind: "refusal", epoch, leaderId: null });
+    state.send(key.nodeId, { kind: "rejection", epoch, leaderId: null });
   }
 }

@@ -37,7 +37,7 @@ export interface VoteRequest {
 }
 
 export interface VoteResponse {
-  readonly kind: "voteAnswer";
+  readonly kind: "voteResponse";
   readonly epoch: number;
   readonly leaderId: number | null;
   readonly isPreVote: boolean;
@@ -78,7 +78,7 @@ export interface FetchRequest {
  * can ignore a late or duplicate response that no longer matches the end of its log.
  */
 export interface FetchResponse {
-  readonly kind: "fetchAnswer";
+  readonly kind: "fetchResponse";
   readonly epoch: number;
   readonly fetchOffset: number;
   readonly lastFetchedEpoch: number;
@@ -153,7 +153,7 @@ export interface Batch {
  * leader.
  */
 export interface Rejection {
-  readonly kind: "refusal";
+  readonly kind: "rejection";
   readonly epoch: number;
   readonly leaderId: number | null;
 }

@@ -316,7 +316,7 @@ export class RaftNode {
       case "vote":
         onVoteRequest(state, from, message);
         break;
-      case "voteAnswer":
+      case "voteResponse":
         onVoteResponse(state, from, message);
         break;
       case "beginQuorumEpoch":
@@ -327,7 +327,7 @@ export class RaftNode {
           onLeaderResigned(state, from, message.preferredSuccessors);
         }
         break;
-      case "refusal":
+      case "rejection":
         // If this comes from our leader, it has stepped down.
         if (message.epoch === state.epoch && message.leaderId === null) {
           onLeaderResigned(state, from, []);
@@ -387,7 +387,7 @@ export class RaftNode {
     if (response.epoch !== state.epoch || role.kind !== "follower") return;
     if (role.leaderId !== from.nodeId) return;
     switch (response.kind) {
-      case "fetchAnswer":
+      case "fetchResponse":
         onFetchResponse(state, role, response);
         break;
       case "snapshotChunk":
@@ -401,19 +401,19 @@ export class RaftNode {
 
   #reject(to: ReplicaKey): void {
     const { epoch, currentLeaderId: leaderId } = this.#state;
-    this.#state.send(to.nodeId, { kind: "refusal", epoch, leaderId });
+    this.#state.send(to.nodeId, { kind: "rejection", epoch, leaderId });
   }
 }
 
 function leaderNamedIn(from: ReplicaKey, message: Message): number | null {
   switch (message.kind) {
     case "beginQuorumEpoch":
-    case "fetchAnswer":
+    case "fetchResponse":
     case "snapshotChunk":
     case "snapshotGone":
       return from.nodeId;
-    case "voteAnswer":
-    case "refusal":
+    case "voteResponse":
+    case "rejection":
       return message.leaderId;
     default:
       return null;

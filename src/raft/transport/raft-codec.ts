@@ -15,14 +15,16 @@ const TO_WIRE: {
   readonly [K in Kind]: (message: Extract<RaftMessage, { readonly kind: K }>) => wire.RaftMessage;
 } = {
   vote: (message) => ({ vote: { ...message, voter: replicaToWire(message.voter) } }),
-  voteAnswer: (message) => ({ voteResponse: message }),
+  voteResponse: (message) => ({ voteResponse: message }),
   beginQuorumEpoch: (message) => ({ beginQuorumEpoch: message }),
   endQuorumEpoch: ({ epoch, preferredSuccessors }) => ({
     endQuorumEpoch: { epoch, preferredSuccessors: preferredSuccessors.map(replicaToWire) },
   }),
   fetch: (message) => ({ fetch: message }),
-  fetchAnswer: (message) => ({ fetchResponse: { ...message, ...outcomeToWire(message.outcome) } }),
-  refusal: (message) => ({ rejection: message }),
+  fetchResponse: (message) => ({
+    fetchResponse: { ...message, ...outcomeToWire(message.outcome) },
+  }),
+  rejection: (message) => ({ rejection: message }),
   askPromise: (message) => ({ promiseRequest: message }),
   promised: ({ clusterId, founder }) => ({
     promiseResponse: { clusterId, founder: replicaToWire(founder) },
@@ -40,7 +42,11 @@ const FROM_WIRE: {
   readonly [K in WireKind]: (fields: NonNullable<wire.RaftMessage[K]>) => RaftMessage;
 } = {
   vote: (fields) => ({ kind: "vote", ...fields, voter: replicaFromWire(fields.voter) }),
-  voteResponse: (fields) => ({ kind: "voteAnswer", ...fields, leaderId: fields.leaderId ?? null }),
+  voteResponse: (fields) => ({
+    kind: "voteResponse",
+    ...fields,
+    leaderId: fields.leaderId ?? null,
+  }),
   beginQuorumEpoch: (fields) => ({ kind: "beginQuorumEpoch", ...fields }),
   endQuorumEpoch: ({ epoch, preferredSuccessors }) => ({
     kind: "endQuorumEpoch",
@@ -49,14 +55,14 @@ const FROM_WIRE: {
   }),
   fetch: (fields) => ({ kind: "fetch", ...fields }),
   fetchResponse: (fields) => ({
-    kind: "fetchAnswer",
+    kind: "fetchResponse",
     epoch: fields.epoch,
     fetchOffset: fields.fetchOffset,
     lastFetchedEpoch: fields.lastFetchedEpoch,
     highWatermark: fields.highWatermark,
     outcome: outcomeFromWire(fields),
   }),
-  rejection: ({ epoch, leaderId }) => ({ kind: "refusal", epoch, leaderId: leaderId ?? null }),
+  rejection: ({ epoch, leaderId }) => ({ kind: "rejection", epoch, leaderId: leaderId ?? null }),
   promiseRequest: (fields) => ({ kind: "askPromise", ...fields }),
   promiseResponse: ({ clusterId, founder }) => ({
     kind: "promised",

@@ -132,7 +132,7 @@ export class WireChecks {
       heard.set(from, this.#nowMs());
       this.heardAtMs.set(process, heard);
     }
-    if (message.kind === "voteAnswer" && message.isPreVote && message.isGranted) {
+    if (message.kind === "voteResponse" && message.isPreVote && message.isGranted) {
       const granted = this.#preVotes.get(process) ?? new Set();
       this.#preVotes.set(process, granted.add(from));
     }
@@ -180,7 +180,7 @@ export class WireChecks {
       case "vote":
         if (!message.isPreVote) this.#onCandidacy(node, process, message);
         break;
-      case "voteAnswer":
+      case "voteResponse":
         if (!message.isPreVote && message.isGranted) {
           this.#onVote(node, { key, epoch: message.epoch, candidateId: to });
         }

@@ -168,7 +168,7 @@ export class QuorumChecks {
         `${key.nodeId} fetched from offset ${message.fetchOffset} but has only fsynced ${syncedEndOffset}`,
       );
     }
-    const isVote = message.kind === "voteAnswer" && !message.isPreVote && message.isGranted;
+    const isVote = message.kind === "voteResponse" && !message.isPreVote && message.isGranted;
     const isCandidacy = message.kind === "vote" && !message.isPreVote;
     if (!isVote && !isCandidacy) return;
     const isVoter = this.voters.some((voter) => isSameReplica(voter, key));

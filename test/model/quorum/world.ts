@@ -440,7 +440,7 @@ function epochOf({ process }: Machine): number {
 
 /** Copies a message, so that the receiver shares no buffers with the sender. */
 function copyOf(message: RaftMessage): RaftMessage {
-  if (message.kind !== "fetchAnswer" || message.outcome.kind !== "records") return { ...message };
+  if (message.kind !== "fetchResponse" || message.outcome.kind !== "records") return { ...message };
   const batches = message.outcome.batches.map((batch) => ({
     ...batch,
     bytes: Buffer.from(batch.bytes),

@@ -65,7 +65,7 @@ export interface AppendedVoters {
 }
 
 const RESPONSES: ReadonlySet<Message["kind"]> = new Set([
-  "fetchAnswer",
+  "fetchResponse",
   "snapshotChunk",
   "snapshotGone",
 ]);
@@ -123,13 +123,13 @@ export class Checks {
     const isResponse = RESPONSES.has(message.kind);
     if (isResponse && from.nodeId === node.leaderId) watch.lastContactMs = nowMs;
     if (isResponse && from.nodeId === node.leaderId) this.#checkDiverging(replica, node, message);
-    const isPreVote = message.kind === "voteAnswer" && message.isPreVote && message.isGranted;
+    const isPreVote = message.kind === "voteResponse" && message.isPreVote && message.isGranted;
     if (isPreVote && replica.disk.votersNow.voters.has(from))
       watch.preVotes.add(replicaKeyString(from));
   }
 
   #checkDiverging({ key, watch }: CheckedReplica, node: RaftNode, message: Message): void {
-    const isDiverging = message.kind === "fetchAnswer" && message.outcome.kind === "diverging";
+    const isDiverging = message.kind === "fetchResponse" && message.outcome.kind === "diverging";
     if (!isDiverging || message.fetchOffset !== node.endOffset) return;
     const { atOffset, count } = watch.diverging;
     const next = { atOffset: node.endOffset, count: atOffset === node.endOffset ? count + 1 : 1 };
@@ -470,7 +470,7 @@ export class Checks {
         `${key.nodeId} fetched from the unsynced offset ${message.fetchOffset}`,
       );
     }
-    const isVote = message.kind === "voteAnswer" && !message.isPreVote && message.isGranted;
+    const isVote = message.kind === "voteResponse" && !message.isPreVote && message.isGranted;
     const isCandidacy = message.kind === "vote" && !message.isPreVote;
     if (!isVote && !isCandidacy) return;
     // A newly added voter may be asked for its vote before it has seen its own addition.

@@ -26,9 +26,9 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "vote persisted after the response",
     file: "election.ts",
-    from: 'state.send(from.nodeId, { kind: "voteAnswer", epoch, leaderId, isPreVote, isGranted });',
+    from: 'state.send(from.nodeId, { kind: "voteResponse", epoch, leaderId, isPreVote, isGranted });',
     to:
-      'const message = { kind: "voteAnswer", epoch, leaderId, isPreVote, isGranted } as const;' +
+      'const message = { kind: "voteResponse", epoch, leaderId, isPreVote, isGranted } as const;' +
       'state.emit({ kind: "send", to: from.nodeId, message });',
   },
   {

@@ -266,7 +266,11 @@ export class ModelProcess {
           const batches = all
             .filter(({ baseOffset }) => baseOffset >= fetchOffset)
             .slice(0, MAX_FETCH_BATCHES);
-          return { kind: "fetchAnswer", ...effect.position, outcome: { kind: "records", batches } };
+          return {
+            kind: "fetchResponse",
+            ...effect.position,
+            outcome: { kind: "records", batches },
+          };
         });
         break;
       case "sendSnapshotChunk":

@@ -298,7 +298,7 @@ function messageOf(kind: string, given: ReadonlyMap<string, string>): Message {
         lastEpoch: number("lastEpoch"),
         endOffset: number("endOffset"),
       };
-    case "voteAnswer":
+    case "voteResponse":
       return { kind, epoch, leaderId, isPreVote, isGranted: given.get("granted") === "true" };
     case "beginQuorumEpoch":
       return { kind, epoch };
@@ -307,7 +307,7 @@ function messageOf(kind: string, given: ReadonlyMap<string, string>): Message {
       return { kind, epoch, preferredSuccessors };
     }
     case "fetch":
-    case "fetchAnswer": {
+    case "fetchResponse": {
       const position = {
         epoch,
         fetchOffset: number("fetchOffset"),
@@ -317,7 +317,7 @@ function messageOf(kind: string, given: ReadonlyMap<string, string>): Message {
       if (kind === "fetch") return { kind, ...position };
       return { kind, ...position, outcome: outcomeOf(position.fetchOffset, given) };
     }
-    case "refusal":
+    case "rejection":
       return { kind, epoch, leaderId };
     default:
       return snapshotMessageOf(kind, epoch, given);

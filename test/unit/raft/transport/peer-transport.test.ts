@@ -267,7 +267,7 @@ describe("PeerTransport", () => {
     const batch = { baseOffset: 0, endOffset: 1, leaderEpoch: 1, bytes };
     for (let count = 0; count < 100; count += 1) {
       one.transport.send(2, {
-        kind: "fetchAnswer",
+        kind: "fetchResponse",
         epoch: 1,
         fetchOffset: 0,
         lastFetchedEpoch: 0,

@@ -67,12 +67,12 @@ describe("nodes connected over real gRPC", () => {
     };
     two!.send(1, large);
     await spinUntil(() => got[0]!.length === 1);
-    one!.send(2, { kind: "refusal", epoch: 4, leaderId: 2 });
+    one!.send(2, { kind: "rejection", epoch: 4, leaderId: 2 });
     await spinUntil(() => got[1]!.length === 1);
     // Compare with Buffer.equals: a deep equality check of 2 MiB takes seconds.
     const [chunk] = got[0]!;
     expect(chunk?.kind === "snapshotChunk" && chunk.bytes.equals(bytes)).toBe(true);
-    expect(got[1]).toEqual([{ kind: "refusal", epoch: 4, leaderId: 2 }]);
+    expect(got[1]).toEqual([{ kind: "rejection", epoch: 4, leaderId: 2 }]);
     await ports[0]!.close();
     await spinUntil(() => unreachable.length >= 2);
     expect(new Set(unreachable)).toEqual(new Set([1]));
