@@ -1,4 +1,3 @@
-import { untilAborted } from "../base/abort.ts";
 import { must } from "../base/assert.ts";
 import type { DiskError } from "../base/disk.ts";
 import type { Ports } from "../base/ports.ts";
@@ -470,4 +469,14 @@ interface Parts extends NodeMetadata {
 
 function partitionCountOf(image: MetadataImage, topic: string): number | null {
   return image.topicsByName.get(topic)?.partitions.length ?? null;
+}
+
+/** Settles like `promise`, but rejects with the signal's reason if the signal aborts first. */
+function untilAborted<T>(signal: AbortSignal, promise: Promise<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => reject(signal.reason as Error);
+    if (signal.aborted) onAbort();
+    signal.addEventListener("abort", onAbort, { once: true });
+    promise.then(resolve, reject);
+  });
 }
