@@ -17,7 +17,7 @@ import { type Clock, SystemClock } from "../../../src/base/clock.ts";
 import { PING_MS, type RpcEnd, type RpcService } from "../../../src/base/rpc.ts";
 import { GrpcRpc } from "../../../src/rpc/grpc-rpc.ts";
 import { HELLO_KEY } from "../../../src/rpc/grpc-call.ts";
-import { ManualClock } from "../base/manual-clock.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 import { spinUntil } from "../../support/until.ts";
 
 const SERVICE = "test.Echo/Exchange";

@@ -6,7 +6,7 @@ import type { RpcAdmission, RpcOpening } from "../../../src/base/rpc.ts";
 import { uuidFromBytes } from "../../../src/base/ids.ts";
 import { encodeHello, checkHello } from "../../../src/rpc/hello.ts";
 import { GrpcRpc } from "../../../src/rpc/grpc-rpc.ts";
-import { ManualClock } from "../base/manual-clock.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 import { spinUntil } from "../../support/until.ts";
 
 const SERVICE = "holdfast.Raft/Exchange";
