@@ -8,7 +8,7 @@ import { MemoryDisk } from "../../../src/sim/runtime/memory-disk.ts";
 import type { Log } from "../../../src/storage/log/log.ts";
 import { DEFAULT_LOG_CONFIG, type LogConfig } from "../../../src/storage/segment/log-config.ts";
 import { LogManager } from "../../../src/storage/manager/log-manager.ts";
-import { ManualClock } from "../../unit/storage/support/manual-clock.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 
 /** File contents by path. */
 export type Files = ReadonlyMap<string, Buffer>;
@@ -40,7 +40,7 @@ export const PARTITIONS = [
 export class Machine {
   readonly disk = new MemoryDisk();
   readonly logged: string[] = [];
-  readonly clock = new ManualClock(NOW_MS);
+  readonly clock = new ManualClock({ startMs: 1_000, wallOriginMs: NOW_MS });
   readonly timers = new TimerQueue(this.clock);
   readonly random = new SeededRandom(7);
   readonly logger: Logger;

@@ -10,7 +10,7 @@ import { MemoryDisk } from "../../../src/sim/runtime/memory-disk.ts";
 import { type DiskCall, FaultyDisk } from "../../../src/storage/disk/faulty-disk.ts";
 import { LogManager } from "../../../src/storage/manager/log-manager.ts";
 import { VolatileDisk } from "../../../src/storage/disk/volatile-disk.ts";
-import { ManualClock } from "../../unit/storage/support/manual-clock.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 
 export const DIRECTORIES = ["/a", "/b"] as const;
 
@@ -49,7 +49,7 @@ export class StuckError extends Error {
  */
 export class Machine {
   readonly device = new MemoryDisk();
-  readonly clock = new ManualClock();
+  readonly clock = new ManualClock({ startMs: 1_000 });
   /** Injects faults between the page cache and the device. */
   readonly faultyDevice = new FaultyDisk({ disk: this.device, clock: this.clock });
   /** The disk that the current process uses. */
@@ -118,7 +118,7 @@ export class Machine {
   /** Advances simulated time in steps of one second. */
   async pass(ms: number): Promise<void> {
     for (let passed = 0; passed < ms; passed += 1_000) {
-      await this.clock.advance(Math.min(1_000, ms - passed));
+      await this.clock.jump(Math.min(1_000, ms - passed));
     }
   }
 
@@ -141,7 +141,7 @@ export class Machine {
         await eventLoopTick();
         if (state.isSettled) return promise;
       }
-      await this.clock.advance(20);
+      await this.clock.jump(20);
     }
     throw new StuckError("An operation did not complete", { cause: new Error().stack });
   }

@@ -7,7 +7,7 @@ import { MemoryDisk } from "../../../../src/sim/runtime/memory-disk.ts";
 import { DiskFaults } from "../../../../src/server/process/disk-faults.ts";
 import { VolatileDisk } from "../../../../src/storage/disk/volatile-disk.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
-import { ManualClock } from "../../storage/support/manual-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 
 let folder = "";
 beforeEach(() => {
@@ -22,7 +22,7 @@ function world() {
   const logged: { fields: object; message: string }[] = [];
   const log = (fields: object, message: string): void => void logged.push({ fields, message });
   const logger = { ...SILENT_LOGGER, warn: log, error: log };
-  const clock = new ManualClock();
+  const clock = new ManualClock({ startMs: 1_000 });
   const write = (content: unknown): void => {
     writeFileSync(path, typeof content === "string" ? content : JSON.stringify(content));
   };
