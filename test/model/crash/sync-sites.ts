@@ -34,7 +34,7 @@ const DISKS = /\/src\/storage\/disk\//;
  * Excludes code that only a multi-node quorum reaches. `npm run test:model:quorum -- --planted`
  * covers its fsyncs.
  */
-const QUORUM = /\/src\/raft\/(bootstrap\/|log\/(snapshot-file|snapshots)\.ts$)/;
+const QUORUM = /\/src\/raft\/(bootstrap\/|log\/snapshot-(file|store)\.ts$)/;
 const QUORUM_SITES: ReadonlySet<string> = new Set([
   "src/raft/log/durable-point.ts retreat #replace",
 ]);

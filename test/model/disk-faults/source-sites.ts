@@ -18,7 +18,7 @@ const DISKS = /^disk\//;
  * Excludes code that only a multi-node quorum reaches. The Raft model tests run it on failing
  * disks.
  */
-const QUORUM = /^(bootstrap\/|log\/(snapshot-file|snapshots)\.ts$)/;
+const QUORUM = /^(bootstrap\/|log\/snapshot-(file|store)\.ts$)/;
 
 /**
  * Finds all calls in src/storage and src/raft that write, fsync, rename, create, truncate or
