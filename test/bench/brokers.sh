@@ -1,4 +1,4 @@
-# Sourced by run.sh: starts and stops the two brokers, and runs a script of the kit against one of them.
+# Sourced by run.sh: starts and stops Holdfast and Kafka, and runs benchmark scripts against either.
 kit=$root/test/bench/kafka
 peers=$HOME/.cache/holdfast-peers
 work=$(mktemp -d)
@@ -6,15 +6,15 @@ OUT=${OUT:-$work/bench.jsonl}
 export RUNDIR=$work/run
 mkdir -p "$RUNDIR"
 
-# With it every Node parses all certificate authorities before it runs a line: a tenth of a second that is not the broker's.
+# This variable makes Node parse all CA certificates at startup, which would add 100 ms to the broker's start time.
 unset NODE_EXTRA_CA_CERTS
 
-KAFKA_PORT=19092 # fixed in the kit
+KAFKA_PORT=19092 # the default of the scripts in kafka/
 HOLDFAST_PORT=19192
-nodes=1 # of each broker; 3: see start_clusters
+nodes=1 # nodes per broker; start_clusters sets it to 3
 holdfast_pid= bootstrap= broker= broker_pid= round=0
 
-holdfast_command() { # the command line of a broker on the data directory $1, with the settings $2...
+holdfast_command() { # DIRECTORY [ARGS...]: prints the command line of a broker
   local directory=$1; shift
   echo "${NODE:-node} $root/bin/broker --override node.id=1 --override listeners=PLAINTEXT://127.0.0.1:$HOLDFAST_PORT --override log.dirs=$directory --override offsets.topic.replication.factor=1 --override group.initial.rebalance.delay.ms=0 $*"
 }
@@ -29,15 +29,15 @@ trap 'stop_all; [ -n "${KEEP:-}" ] || rm -rf "$work"' EXIT
 
 wait_ready() { "$peers/venv/bin/python" "$kit/rawpoll.py" "127.0.0.1:$1" --brokers 1 --quiet; }
 
-# In a session of its own, as single.sh starts Kafka: Linux shares the processors out by session first (sched_autogroup_enabled).
-start_holdfast() { # settings...
+# Uses a new session, as single.sh does for Kafka, because Linux divides CPU time by session first (sched_autogroup_enabled).
+start_holdfast() { # [ARGS...]
   setsid $(holdfast_command "$work/data" "$@") >>"$work/holdfast.log" 2>&1 &
   holdfast_pid=$!
   wait_ready $HOLDFAST_PORT || { tail "$work/holdfast.log" >&2; return 1; }
 }
 
-# Both, with log.flush.interval.messages=$1 if it is not empty, and further settings of ours. The JIT of either is warm
-# before anything counts.
+# Starts both brokers and warms up their JIT compilers. A non-empty $1 sets log.flush.interval.messages; further
+# arguments go to Holdfast.
 start_both() {
   local flush=${1:-}; [ $# -eq 0 ] || shift
   rm -rf "$work/data"
@@ -50,8 +50,8 @@ start_both() {
   done
 }
 
-# Three nodes of each, with three replicas of each topic (RF=3). Kafka's default leaves syncs to the system, and so do these;
-# CONFIGS=flush.messages=1 has every replica sync every batch.
+# Starts a three-node cluster of each broker. Neither fsyncs by default; CONFIGS=flush.messages=1 makes every replica of a
+# topic fsync every batch.
 start_clusters() {
   nodes=3
   local one
@@ -69,7 +69,7 @@ stop_clusters() {
   nodes=1
 }
 
-in_cluster() { # BROKER [VAR=value ...] SCRIPT [arguments]: a script of the kit, which finds that broker's three nodes
+in_cluster() { # BROKER [VAR=value ...] SCRIPT [arguments]: runs a script from kafka/ against that broker's cluster
   select_broker "$1"; shift
   local port=$KAFKA_PORT node=$kit/node.sh
   [ $broker = kafka ] || port=$HOLDFAST_PORT node=$here/node.sh
@@ -77,7 +77,7 @@ in_cluster() { # BROKER [VAR=value ...] SCRIPT [arguments]: a script of the kit,
     NODE_CMD="$node" BROKER_PORT=$port CONTROLLER_PORT=$((port + 10000)) "$@"
 }
 
-select_broker() { # sets bootstrap and broker_pid; of a cluster, all of them
+select_broker() { # BROKER: sets bootstrap and broker_pid, to lists for a cluster
   broker=$1
   local port=$KAFKA_PORT
   [ "$1" = kafka ] || port=$HOLDFAST_PORT
@@ -86,13 +86,13 @@ select_broker() { # sets bootstrap and broker_pid; of a cluster, all of them
   broker_pid=$(pids_of "$1")
 }
 
-pids_of() { # BROKER: of its nodes
+pids_of() { # BROKER: prints the pids of its nodes
   if [ $nodes = 3 ]; then cat "$work/$1"/node?.pid 2>/dev/null | xargs || true
   elif [ "$1" = holdfast ]; then echo "$holdfast_pid"
   else cat "$RUNDIR/node1.pid"; fi
 }
 
-# Ticks (100/s) of processor time that went elsewhere than to the brokers, this script and what it has run.
+# Prints the CPU ticks (100/s) used by processes other than the brokers, this script and its children.
 ticks_of_others() {
   local ours
   ours=$(for pid in $$ $holdfast_pid $(cat "$work"/*/node?.pid 2>/dev/null); do cat "/proc/$pid/stat"; done 2>/dev/null |
@@ -100,32 +100,32 @@ ticks_of_others() {
   awk -v ours="$ours" '/^cpu /{print $2 + $3 + $4 + $7 + $8 + $9 - ours}' /proc/stat
 }
 
-# A virtual machine gives free memory back to its host within seconds (free page reporting), and pays when it touches it again:
-# a write to the page cache costs twice as much then. Without this, whoever finds what the other has just freed would win.
-touch_memory() { # [VAR=value ...] of a measurement: as much as its records will take, and a quarter more
+# A virtual machine returns free memory to its host within seconds (free page reporting), and page cache writes to such memory
+# cost twice as much. Touch the memory before each run, so that a broker does not profit from pages that the other just freed.
+touch_memory() { # [VAR=value ...]: touches 1.25 times the size of a measurement's records
   local N=0 SIZE=1024 RF=1 "$@"
   dd if=/dev/zero of="$work/touched" bs=1M count=$((N * SIZE * RF * 5 / 4 >> 20)) status=none
   rm "$work/touched"
 }
 
-# A broker whose turn it is not still compiles, cleans and deletes, and would be found in the other's slowest acks. It cannot be
-# stopped, as its nodes would give each other up; so its sessions get the least share of the processors (19), and later their own (0).
-renice_other() { # NICE: of the broker that is not selected
+# The idle broker still compiles, compacts and deletes, which would show in the other's tail latency. Pausing it would expire
+# its broker sessions, so it gets the lowest CPU priority (19) during a measurement and the default (0) afterwards.
+renice_other() { # NICE: applies to the broker that is not selected
   local other=kafka pid
   [ $broker = holdfast ] || other=holdfast
   for pid in $(pids_of $other 2>/dev/null); do
     [ ! -e "/proc/$pid/autogroup" ] || echo "$1" >"/proc/$pid/autogroup"
-    sleep 0.1 # Linux takes ten such wishes a second.
+    sleep 0.1 # Linux allows ten autogroup changes per second.
   done
 }
 
 record() { tee -a "$OUT" >&2; }
 
-result() { # BENCH 'fields' '{json}': one line for the broker that was selected
+result() { # BENCH 'fields' '{json}': records one result for the selected broker
   echo "{\"bench\": \"$1\", \"label\": \"$broker\", $2, ${3#\{}" | record
 }
 
-# measure BROKER SCRIPT [VAR=value ...]: one run of a script, of the kit or from here, against one of the two brokers.
+# measure BROKER SCRIPT [VAR=value ...]: runs a script from here or from kafka/ once against one broker.
 measure() {
   local script=$2
   select_broker "$1"; shift 2
@@ -147,7 +147,7 @@ in_turn() { if [ $((round % 2)) = 0 ]; then echo kafka holdfast; else echo holdf
 
 pair() { local one; for one in $(in_turn); do measure "$one" "$@"; done; }
 
-memory_of() { # the resident set of these processes, now and at its greatest
+memory_of() { # PID...: prints the current and peak resident set size
   awk '/VmRSS/{now+=$2} /VmHWM/{most+=$2} END{printf "{\"rss_mib\": %d, \"max_rss_mib\": %d}", now/1024, most/1024}' \
     $(printf '/proc/%s/status ' "$@")
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The newest 40 MB of a log, read twenty times by librdkafka: what reading from memory costs. One JSON line.
+# Measures the cost of cached reads: librdkafka reads the newest 40 MB of a log twenty times. Prints one JSON line.
 . "$(dirname "$0")/kafka/lib.sh"
 topic=tail-$$-$RANDOM size=1024 count=40000 times=20
 topic_create "$topic" 1 1

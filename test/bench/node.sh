@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# One node of three, with the arguments of the one of Kafka's (test/bench/kafka/node.sh): node.sh format|exec ID 3 DATADIR
-# As config/node-ID.properties has it, but at BROKER_PORT and CONTROLLER_PORT (of node 1; the others count up) and without its
-# flush, which is left to the topics as on the other side.
+# Usage: node.sh format|exec ID 3 DATADIR (the same arguments as test/bench/kafka/node.sh)
+# Runs one Holdfast node of three with config/node-ID.properties, except for the ports and the flush policy. BROKER_PORT and
+# CONTROLLER_PORT are node 1's ports; the other nodes count up. As for Kafka, flushing is off unless a topic enables it.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 id=$2 data=$4

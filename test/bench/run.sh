@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Holdfast and Apache Kafka side by side: the same clients, the same machine, one run, taken in turn.
+# Benchmarks Holdfast against Apache Kafka, alternating between them with the same clients on the same machine.
 #
 #   npm run bench -- [PART...]      startup throughput tail latency synced flush acks memory recovery partitions
 #                                   held connections hostile cluster failover; default: all
 #
-# RUNS (3): rounds of each part. NODE (node): what runs Holdfast. Needs `npm run build`, and
-# test/bench/kafka/setup.sh to have run. Appends one JSON line a measurement to $OUT (default: a temporary file)
-# and prints the tables of docs/benchmarks.md at the end, with what other processes took of the machine
-# meanwhile. Default settings on both sides, one topic, one partition, if a part does not say otherwise.
+# Run `npm run build` and test/bench/kafka/setup.sh first. RUNS (default 3) is the number of rounds per part, and NODE the
+# Node binary for Holdfast. Appends one JSON line per measurement to $OUT (default: a temporary file), then prints the table
+# for docs/reference/benchmarks.md and the CPU use of other processes. Unless a part says otherwise, both brokers use their
+# default config and one topic with one partition.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../.." && pwd)
@@ -26,8 +26,8 @@ part_startup() {
   done
 }
 
-# Long runs: for its first seconds a Java client compiles itself, on the processors that it shares with the broker, and
-# both brokers look alike.
+# The runs are long because the Java client's JIT compiler dominates the first seconds, which hides differences between
+# the brokers.
 part_throughput() {
   start_both
   for round in $(seq "$RUNS"); do
@@ -51,7 +51,7 @@ part_tail() {
 part_latency() { latencies ""; }
 part_synced() { latencies 1; }
 
-latencies() { # FLUSH: from produce() to the ack, and to the consumer, at a fixed rate; with 1 every batch is synced
+latencies() { # FLUSH: ack and end-to-end latency at a fixed rate; 1 fsyncs every batch
   local flush=$1 rate
   start_both $flush
   for round in $(seq "$RUNS"); do
@@ -63,12 +63,12 @@ latencies() { # FLUSH: from produce() to the ack, and to the consumer, at a fixe
   stop_all
 }
 
-disk_alone() { # RATE: what no broker can be faster than; it stands in our column
+disk_alone() { # RATE: the fsync latency of the disk itself, reported in Holdfast's column
   select_broker holdfast
   result bare-sync "\"rate\": $1" "$(node "$here/bare-sync.mjs" "$work/bare" "$1" 10)"
 }
 
-# One topic of a thousand partitions, a thousand topics of one.
+# Creates one topic with 1,000 partitions, and 1,000 topics with one.
 part_partitions() {
   for round in $(seq "$RUNS"); do
     start_both
@@ -77,33 +77,33 @@ part_partitions() {
   done
 }
 
-# Latency, processor time and memory beside up to ten thousand partitions.
+# Latency, CPU time and memory with up to 10,000 idle partitions.
 part_held() {
   start_both
   local count
   for count in 10 100 1000 10000; do
     on_both node "$here/partitions.mjs" create $count
     for round in $(seq "$RUNS"); do
-      for broker in $(in_turn); do beside "$broker" partitions-held "\"partitions\": $count"; done
+      for broker in $(in_turn); do measure_loaded "$broker" partitions-held "\"partitions\": $count"; done
     done
     on_both node "$here/partitions.mjs" delete $count
   done
   stop_all
 }
 
-on_both() { # COMMAND...: with the address of each broker as its last argument
+on_both() { # COMMAND...: runs it once per broker, with the broker's address as the last argument
   for broker in kafka holdfast; do
     select_broker $broker
     "$@" "$bootstrap"
   done
 }
 
-beside() { # BROKER BENCH 'fields': a point of a curve
+measure_loaded() { # BROKER BENCH 'fields': measures latency and memory under the current background load
   TAG=$3 measure "$1" bench-e2e.sh RATE=200 SECS=6 ACKS=all
   result "$2" "$3" "$(memory_of "$broker_pid")"
 }
 
-# Latency, processor time and memory beside many connections.
+# Latency, CPU time and memory with many open connections.
 part_connections() {
   ulimit -n "$(ulimit -Hn)"
   local count state
@@ -111,31 +111,31 @@ part_connections() {
   for count in 10 100 1000 5000; do
     for state in idle busy; do
       for round in $(seq "$RUNS"); do
-        for broker in $(in_turn); do beside_connections; done
+        for broker in $(in_turn); do with_connections; done
       done
     done
   done
   stop_all
 }
 
-beside_connections() { # $count of them to $broker, in that $state
+with_connections() { # measures $broker with $count connections in $state
   select_broker "$broker"
   coproc held { exec node "$here/connections.mjs" "$bootstrap" "$count" $state; }
   local holder=$held_PID in=${held[1]}
   read -r _ <&"${held[0]}"
-  beside "$broker" connections "\"connections\": $count, \"state\": \"$state\""
+  measure_loaded "$broker" connections "\"connections\": $count, \"state\": \"$state\""
   exec {in}>&-
   wait "$holder" || true
 }
 
-# From produce() to the consumer at 1,000 msg/s: alone, and beside ATTACKERS (10000) connections that nobody asked for
-# (test/e2e/hostile/attack.mjs). Ours only. A real attacker is on another machine, and this one is disturbed by him and by his sockets
-# whomever they lead to: so each attack is also aimed elsewhere, at a process that accepts and does no more.
+# Holdfast's end-to-end latency at 1,000 msg/s, with and without ATTACKERS (default 10000) hostile connections from
+# test/e2e/hostile/attack.mjs. The attacker shares this machine and slows it down by itself. As a control, each attack is
+# therefore also aimed at a process that only accepts connections.
 part_hostile() {
   local count=${ATTACKERS:-10000} files kind
   files=$(ulimit -Hn)
   if [ "$files" != unlimited ] && [ "$files" -lt $((2 * count)) ]; then
-    echo "part hostile is skipped: $count connections need $((2 * count)) open files, ulimit -Hn says $files" >&2
+    echo "Skipping part hostile: $count connections need $((2 * count)) open files, but ulimit -Hn is $files" >&2
     return
   fi
   ulimit -n "$files"
@@ -146,8 +146,8 @@ part_hostile() {
   for round in $(seq "$RUNS"); do
     for kind in silent garbage trickle; do
       TAG="\"attack\": \"none\", \"before\": \"$kind\"" measure holdfast bench-e2e.sh RATE=1000 SECS=12 ACKS=all
-      beside_attack_elsewhere
-      beside_attack broker $HOLDFAST_PORT
+      with_attack_elsewhere
+      with_attack broker $HOLDFAST_PORT
       result "hostile-memory" "\"attack\": \"$kind\", \"connections\": $count" "$(memory_of "$broker_pid")"
     done
   done
@@ -155,7 +155,7 @@ part_hostile() {
   node "$here/hostile-table.mjs" "$OUT"
 }
 
-beside_attack() { # TARGET PORT: the broker's latency while $count connections of $kind go there
+with_attack() { # TARGET PORT: measures the broker while $count connections of $kind attack PORT
   coproc attack { exec node "$root/test/e2e/hostile/attack.mjs" "$2" "$kind" "$count"; }
   local attacker=$attack_PID in=${attack[1]}
   read -r _ <&"${attack[0]}"
@@ -164,19 +164,19 @@ beside_attack() { # TARGET PORT: the broker's latency while $count connections o
   wait "$attacker" || true
 }
 
-beside_attack_elsewhere() {
-  local said port bystander
-  exec {said}< <(exec timeout 120 node -e '
+with_attack_elsewhere() {
+  local port_fd port bystander
+  exec {port_fd}< <(exec timeout 120 node -e '
     const server = net.createServer({ pauseOnConnect: true });
     server.listen({ port: 0, host: "127.0.0.1", backlog: 4096 }, () => console.log(`${server.address().port}`));')
   bystander=$!
-  read -r port <&"$said"
-  beside_attack elsewhere "$port"
+  read -r port <&"$port_fd"
+  with_attack elsewhere "$port"
   kill "$bystander"
-  exec {said}<&-
+  exec {port_fd}<&-
 }
 
-# Every batch synced before its ack, on both sides.
+# Throughput when both brokers fsync every batch before acknowledging it.
 part_flush() {
   start_both 1
   for round in $(seq "$RUNS"); do
@@ -186,7 +186,7 @@ part_flush() {
   stop_all
 }
 
-# The same with 32 producers that send one record at a time (linger 0).
+# Acks per second with an fsync per batch and 32 producers that each send one record at a time.
 part_acks() {
   start_both 1
   for round in $(seq "$RUNS"); do
@@ -201,7 +201,7 @@ part_acks() {
   stop_all
 }
 
-# Default settings; librdkafka sends batches of up to 1 MB.
+# Holdfast's memory after 5 GB from librdkafka, which sends batches of up to 1 MB.
 part_memory() {
   start_holdfast
   select_broker holdfast
@@ -214,7 +214,7 @@ part_memory() {
   stop_all
 }
 
-# 1 GiB in 16 KiB batches that was never synced, in one segment; killed, and started again.
+# Holdfast's recovery time after kill -9, for one unflushed 1 GiB segment of 16 KiB batches.
 part_recovery() {
   for round in $(seq "$RUNS"); do
     rm -rf "$work/data"
@@ -236,8 +236,8 @@ part_recovery() {
   done
 }
 
-# Three nodes of each, three replicas: from nothing to the first ack, and what they have of memory when idle; then throughput and
-# latency, without syncs and with every batch synced on every replica.
+# Three nodes and three replicas: the time from startup to the first ack, idle memory, and then throughput and latency, both
+# without fsync and with every batch fsynced on every replica.
 part_cluster() {
   nodes=3
   for round in $(seq "$RUNS"); do
@@ -256,7 +256,7 @@ part_cluster() {
   stop_all
 }
 
-first_ack() { # BROKER: its three nodes, started while nothing else runs
+first_ack() { # BROKER: starts its cluster on an otherwise idle machine
   in_cluster "$1" "$kit/cluster.sh" wipe
   in_cluster "$1" "$kit/cluster.sh" format
   local start_ms ack_ms client
@@ -273,7 +273,7 @@ first_ack() { # BROKER: its three nodes, started while nothing else runs
   in_cluster "$1" "$kit/cluster.sh" stop
 }
 
-# From one ack to the next at 1,000 msg/s, when a node is killed (kill -9) or paused in between.
+# The longest gap between acks at 1,000 msg/s when a node is killed or paused.
 part_failover() {
   start_clusters
   local victim
@@ -287,7 +287,7 @@ part_failover() {
   stop_all
 }
 
-# For what does not go through `measure`, or names no N.
+# Cover the parts that do not use `measure` or pass no N.
 touch_memory N=5000000
 
 for part in "${parts[@]}"; do

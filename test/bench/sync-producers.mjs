@@ -52,8 +52,8 @@ function produce() {
     socket.on("data", (chunk) => {
       for (const frame of decoder.push(chunk)) {
         const { bodyOffset } = decodeResponseHeader(frame, APIS.produce, VERSION);
-        const answer = codec.decode(frame, bodyOffset).responses[0].partitionResponses[0];
-        if (answer.errorCode !== 0) reject(new Error(`error ${answer.errorCode}`));
+        const response = codec.decode(frame, bodyOffset).responses[0].partitionResponses[0];
+        if (response.errorCode !== 0) reject(new Error(`error ${response.errorCode}`));
         latenciesMs.push(performance.now() - startMs);
         if (!isOver) send();
         else {

@@ -1,4 +1,7 @@
-"""Appends COUNT records to partition 0 of topics, idempotent, acks=all: append.py BOOTSTRAP COUNT TOPIC..."""
+"""Usage: append.py BOOTSTRAP COUNT TOPIC...
+
+Appends COUNT records to partition 0 of each topic, with idempotence and acks=all.
+"""
 import sys
 
 from confluent_kafka import Producer

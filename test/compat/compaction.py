@@ -1,8 +1,7 @@
-"""Updates keys under load, then reads what compaction has left: compaction.py BOOTSTRAP TOPIC UPDATES KEYS
+"""Usage: compaction.py BOOTSTRAP TOPIC UPDATES KEYS
 
-One idempotent librdkafka producer for each codec, all at once, each with keys of its own. The topic has one
-partition. Then a consumer reads it from 0 to its end, again and again until the cleaner has done its work: little is
-left, and it gets no less. Prints one JSON object.
+Updates keys in a single-partition topic with one idempotent librdkafka producer per codec, concurrently and with
+disjoint keys. Then reads the topic repeatedly until compaction has stopped shrinking it. Prints one JSON object.
 """
 import array
 import json
@@ -15,10 +14,10 @@ from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
 bootstrap, topic, updates, keys = sys.argv[1], sys.argv[2], int(sys.argv[3]), int(sys.argv[4])
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
-# Values that codecs find little in.
+# Values that barely compress.
 SPREAD = random.Random(0).getrandbits(255) | 1
 each = updates // len(CODECS)
-# Offsets as acknowledged, by update; which key each was for, and whether it deleted it.
+# For each update: its acknowledged offset, its key, and whether it was a tombstone.
 acked = array.array("q", [-1]) * (each * len(CODECS))
 key_of = array.array("l", [0]) * len(acked)
 is_deletion = bytearray(len(acked))
@@ -46,7 +45,7 @@ def produce(index, codec):
         return delivered
 
     for update in range(index * each, (index + 1) * each):
-        # A few keys are written all the time, most of them now and then, some only once.
+        # A few keys are hot, most are written occasionally, and some only once.
         key = int(keys * chance.random() ** 3)
         key_of[update] = key * len(CODECS) + index
         is_deletion[update] = chance.random() < 0.05
@@ -88,7 +87,7 @@ def read():
             position = offset
             last[key] = (offset, value is None)
     consumer.close()
-    # A deleted key may be there as a tombstone, or not at all.
+    # A deleted key may have a tombstone or be absent.
     lost = [key for key, (offset, deleted) in expected.items()
             if last.get(key) != (offset, deleted) and not (deleted and key not in last)]
     return {"low": low, "high": high, "records": count, "keys": len(last), "wrong": wrong[:10], "lost": lost[:10]}

@@ -1,7 +1,7 @@
-"""Writes topics with all that a log may hold: fill.py BOOTSTRAP [--open-transaction] TOPIC...
+"""Usage: fill.py BOOTSTRAP [--open-transaction] TOPIC...
 
-Makes the topics, of one partition each, and prints as JSON what was done with them. With --open-transaction
-the last transaction of "transactions" is still open when the program ends.
+Creates single-partition topics that together use every feature of the log format, and prints a JSON summary.
+With --open-transaction, the last transaction in the topic "transactions" is left open.
 """
 import hashlib
 import json
@@ -33,7 +33,7 @@ now_ms = int(time.time() * 1000)
 
 
 def text(size):
-    """Halves when it is compressed, and never repeats."""
+    """Returns unique text that compresses to half its size."""
     return chance.getrandbits(4 * size).to_bytes(size // 2, "big").hex()
 
 
@@ -76,10 +76,10 @@ def fill_codecs(bootstrap):
 
 
 def fill_transactions(bootstrap, leaves_open):
-    """Two producers take turns, so that transactions overlap; every third is aborted."""
+    """Interleaves the transactions of two producers and aborts every third."""
     producers = []
     for name in ("one", "two"):
-        # One that is left open stays so for as long as Kafka allows.
+        # Use the max timeout, so that an open transaction stays open.
         producer = producer_for(bootstrap, **{
             "transactional.id": name, "transaction.timeout.ms": 900000, "compression.type": "lz4"})
         producer.init_transactions(30)
@@ -122,7 +122,7 @@ def fill_compacted(bootstrap):
 
 def fill_shortened(bootstrap, admin):
     send(producer_for(bootstrap), "shortened", 3000, value=lambda n: "%d %s" % (n, text(1000)))
-    # In the middle of a batch of the second segment.
+    # This offset is in the middle of a batch in the second segment.
     partition = TopicPartition("shortened", 0, 1503)
     for future in admin.delete_records([partition]).values():
         future.result(30)
@@ -150,7 +150,7 @@ def main():
     topics = {name: TOPICS[name] for name in TOPICS if name in wanted}
     make_topics(admin, topics)
     print(json.dumps({name: fill[name]() for name in topics}), flush=True)
-    # At once: an orderly end of a producer would abort its transaction.
+    # Exit immediately: closing the producer would abort its transaction.
     os._exit(0)
 
 
@@ -159,7 +159,7 @@ def make_topics(admin, topics):
            for name, config in topics.items()]
     for future in admin.create_topics(new).values():
         future.result(30)
-    # Kafka answers a moment before its broker knows them.
+    # Kafka responds slightly before its broker knows the topics.
     while not topics.keys() <= admin.list_topics(timeout=30).topics.keys():
         time.sleep(0.02)
 

@@ -1,4 +1,7 @@
-"""Produces and consumes through one node with librdkafka in every compression: librdkafka.py BOOTSTRAP"""
+"""Usage: librdkafka.py BOOTSTRAP
+
+Produces and consumes with librdkafka, using every compression codec.
+"""
 import json
 import sys
 
@@ -11,7 +14,7 @@ admin = AdminClient({"bootstrap.servers": bootstrap})
 for future in admin.create_topics([NewTopic("rd", num_partitions=3, replication_factor=1)]).values():
     future.result(30)
 
-# All topics at once: its request has bytes behind the body, which Kafka ignores.
+# librdkafka's request for all topics has trailing bytes, which Kafka ignores.
 result["topics"] = sorted(name for name in admin.list_topics(timeout=10).topics)
 
 sent = {}

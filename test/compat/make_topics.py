@@ -1,4 +1,7 @@
-"""Makes, empty, the topics that fill.py would fill: make_topics.py BOOTSTRAP TOPIC..."""
+"""Usage: make_topics.py BOOTSTRAP TOPIC...
+
+Creates the same topics as fill.py, but leaves them empty.
+"""
 import sys
 
 from confluent_kafka.admin import AdminClient

@@ -1,6 +1,7 @@
-"""Commits offsets again and again, or reads what was committed: offsets.py BOOTSTRAP TOPIC commit|read [TIMES]
+"""Usage: offsets.py BOOTSTRAP TOPIC commit|read [TIMES]
 
-Of ten groups and three partitions of the topic; prints {group: [[offset, metadata] of each partition]}.
+Commits offsets TIMES times, or only reads them, for ten groups and three partitions.
+Prints {group: [[offset, metadata] for each partition]}.
 """
 import json
 import sys

@@ -1,7 +1,8 @@
-"""Reads partition 0 of topics from start to end with librdkafka: read_topics.py BOOTSTRAP TOPIC...
+"""Usage: read_topics.py BOOTSTRAP TOPIC...
 
-Prints as JSON {topic: {isolation level: {"low", "high", "position", "records"}}}: the watermarks, where reading
-ended, and of each record [offset, timestamp type, timestamp, key, value, headers]; of long values the SHA-1.
+Reads partition 0 of each topic with librdkafka and prints, as JSON,
+{topic: {isolation level: {"low", "high", "position", "records"}}}: the watermarks, the final position, and
+[offset, timestamp type, timestamp, key, value, headers] for each record. Long values are replaced by their SHA-1.
 """
 import hashlib
 import json

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# npm run test:e2e:newest-node: the integration suite, and the brokers that it starts, on a newer Node than the one that is
-# installed. The npm package `node` brings it.
+# npm run test:e2e:newest-node: runs the integration suite, including its brokers, on a newer Node than the installed one.
+# That version comes from the npm package `node`.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 version=26.10.0

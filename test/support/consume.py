@@ -1,7 +1,7 @@
-"""Reads one partition from its start to its end with librdkafka: consume.py BOOTSTRAP TOPIC PARTITION [--keys]
+"""Usage: consume.py BOOTSTRAP TOPIC PARTITION [--keys]
 
-Prints "OFFSET VALUE" for each record, or "OFFSET KEY VALUE" with "-" for a value that is null; read_uncommitted,
-up to the end offset seen at the start.
+Reads one partition with librdkafka (read_uncommitted), up to the end offset that it had at the start. Prints
+"OFFSET VALUE" for each record, or with --keys "OFFSET KEY VALUE", where "-" is a null value.
 """
 import sys
 
@@ -15,7 +15,7 @@ consumer = Consumer({
     "isolation.level": "read_uncommitted",
     "check.crcs": True,
     "fetch.wait.max.ms": 50,
-    # In a compacted log there need not be a record just below the end.
+    # A compacted log may have no record at the last offset.
     "enable.partition.eof": True,
 })
 shows_keys = "--keys" in sys.argv

@@ -1,6 +1,6 @@
-"""Drives one node with aiokafka: main.py BOOTSTRAP SCENARIO
+"""Usage: main.py BOOTSTRAP SCENARIO
 
-Does what the scenario says and prints, as one JSON object, what came of it.
+Runs a scenario with aiokafka and prints its results as one JSON object.
 """
 import asyncio
 import json
@@ -23,7 +23,7 @@ def name(code):
 
 
 async def outcome(awaitable):
-    """"" for a request that went well, else the name of the error."""
+    """Returns "" if the request succeeded, and the error name otherwise."""
     try:
         await awaitable
         return ""
@@ -37,14 +37,14 @@ async def create(admin, topic, partitions=1, **settings):
 
 
 async def produce(topic, records):
-    """Sends (partition, value, timestamp) in their order."""
+    """Sends (partition, value, timestamp) tuples in order."""
     async with AIOKafkaProducer(bootstrap_servers=BOOTSTRAP) as producer:
         for partition, value, stamp in records:
             await producer.send_and_wait(topic, value.encode(), partition=partition, timestamp_ms=stamp)
 
 
 async def records_scenario(admin):
-    """Sends records in every compression to two partitions, idempotent, and reads all of them back."""
+    """Produces idempotently to two partitions with every codec, and reads all records back."""
     await create(admin, "records", 2)
     start = int(time.time() * 1000) - 60000
     sent, read = [], []
@@ -121,7 +121,7 @@ async def offsets_scenario(admin):
 
 
 class Member(ConsumerRebalanceListener):
-    """A consumer of a group that reads all the time, commits what it has read, and notes what happens to it."""
+    """A group consumer that polls and commits continuously and records its events."""
 
     def __init__(self, group, topic, changed):
         self.own, self.events, self.read = [], [], []
@@ -195,7 +195,7 @@ async def described(admin, group):
 
 
 async def members_scenario(admin):
-    """One member has all, then two share, then the other has all."""
+    """Runs a group: one member alone, then two sharing, then the second alone."""
     await create(admin, "shared", 4)
 
     async def fill(value):
@@ -263,7 +263,7 @@ async def admin_scenario(admin):
     change = ConfigResource(topic, "made", {"segment.bytes": "1048576"})
     altered = await admin.alter_configs([change])
     facts["altered"] = [name(code) for response in altered for code, *_ in response.resources]
-    # The old request: what it does not name is unset.
+    # Legacy AlterConfigs resets the configs that it omits.
     facts["configsAfter"] = await described_configs(topic, "made", "retention.ms", "segment.bytes")
     facts["noConfigs"] = await described_configs(topic, "never-made", "retention.ms")
     facts["ofBroker"] = await described_configs(ConfigResourceType.BROKER, "1", "node.id")
@@ -281,7 +281,7 @@ async def admin_scenario(admin):
     deletion = await admin.delete_topics(["made", "never-made"])
     facts["deleted"] = {topic: name(code) for topic, code in deletion.topic_error_codes}
     facts["afterDeletion"] = await listed()
-    # A deleted topic takes its committed offsets with it, soon.
+    # Deleting a topic also deletes its committed offsets, asynchronously.
     async with asyncio.timeout(TIMEOUT_SECONDS):
         while "1" in await committed(admin, "quiet"):
             pass
@@ -289,7 +289,7 @@ async def admin_scenario(admin):
 
 
 async def unserved_scenario(admin):
-    """What a lone node does not serve yet: the client must be told so."""
+    """Sends unsupported requests. The client must get an error."""
     producer = AIOKafkaProducer(bootstrap_servers=BOOTSTRAP, transactional_id="never")
     try:
         return {"transactions": await outcome(producer.start())}

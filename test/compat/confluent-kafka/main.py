@@ -1,6 +1,6 @@
-"""Drives one node with confluent-kafka (librdkafka): main.py BOOTSTRAP SCENARIO
+"""Usage: main.py BOOTSTRAP SCENARIO
 
-Does what the scenario says and prints, as one JSON object, what came of it.
+Runs a scenario with confluent-kafka (librdkafka) and prints its results as one JSON object.
 """
 import json
 import sys
@@ -16,7 +16,7 @@ from confluent_kafka.admin import (
 
 from members import Member, cooperative_scenario, fenced_scenario, static_scenario
 
-# The old AlterConfigs is used on purpose.
+# The deprecated AlterConfigs is tested deliberately.
 warnings.simplefilter("ignore", DeprecationWarning)
 BOOTSTRAP = sys.argv[1]
 TIMEOUT_SECONDS = 30
@@ -24,7 +24,7 @@ admin = AdminClient({"bootstrap.servers": BOOTSTRAP})
 
 
 def outcome(future):
-    """"" for a request that went well, else the name of the error."""
+    """Returns "" if the request succeeded, and the error name otherwise."""
     try:
         future.result(TIMEOUT_SECONDS)
         return ""
@@ -126,7 +126,7 @@ def configs_scenario():
     facts["afterDeletion"] = described()
     facts["bad"] = alter(AlterConfigOpType.SET, retention_ms="soon")
     facts["unknown"] = alter(AlterConfigOpType.SET, retention_sm="1")
-    # The old request: what it does not name is unset.
+    # Legacy AlterConfigs resets the configs that it omits.
     replacement = ConfigResource(ResourceType.TOPIC, "set", set_config={"segment.bytes": "1048576"})
     facts["replaced"] = outcome(admin.alter_configs([replacement])[replacement])
     facts["afterReplacement"] = described()
@@ -141,7 +141,7 @@ def configs_scenario():
 def offsets_scenario():
     create("timed", 2)
     start = int(time.time() * 1000) - 60000
-    # The third is the latest of all.
+    # The third record has the max timestamp.
     produce("timed", 0, ["a", "b", "c", "d", "e"], [start, start + 10, start + 50, start + 30, start + 40])
 
     def listed(spec, isolation=IsolationLevel.READ_UNCOMMITTED):
@@ -237,7 +237,7 @@ def groups_scenario():
 
 
 def unserved_scenario():
-    """Requests that a lone node does not serve: the client must be told so, and go on."""
+    """Sends unsupported requests. The client must get an error and remain usable."""
     everything = AclBindingFilter(ResourceType.ANY, None, ResourcePatternType.ANY, None, None,
                                   AclOperation.ANY, AclPermissionType.ANY)
     producer = Producer({"bootstrap.servers": BOOTSTRAP, "transactional.id": "never", "log_level": 0})

@@ -1,4 +1,4 @@
-"""Scenarios with members of groups, each polled in turn."""
+"""Scenarios with group members, which are polled in rotation on one thread."""
 import time
 
 from confluent_kafka import Consumer, KafkaError, KafkaException
@@ -8,7 +8,7 @@ JUST_REBALANCED = (KafkaError.ILLEGAL_GENERATION, KafkaError.REBALANCE_IN_PROGRE
 
 
 class Member:
-    """A consumer of a group, and what has happened to it."""
+    """A group consumer that records its events."""
 
     def __init__(self, bootstrap, group, topic, **settings):
         self.own = set()
@@ -45,7 +45,7 @@ class Member:
                 self.error = message.error().str()
 
     def read_until(self, holds, *others):
-        """Polls this one and the others in turn until it holds."""
+        """Polls this member and the others until the condition holds."""
         deadline = time.monotonic() + TIMEOUT_SECONDS
         while not holds():
             assert time.monotonic() < deadline, [member.facts() for member in (self, *others)]
@@ -53,7 +53,7 @@ class Member:
                 member.poll()
 
     def commit(self):
-        """Commits where it has read to, again when the group was just rebalanced; returns partition -> offset."""
+        """Commits the current positions, retrying after a rebalance. Returns partition -> offset."""
         while True:
             try:
                 places = self.consumer.commit(asynchronous=False)
@@ -71,7 +71,7 @@ class Member:
 
 
 def cooperative_scenario(bootstrap, create, produce):
-    """One member has all, then two share without giving back what stays, then the other has all."""
+    """Runs a cooperative group: one member alone, then two sharing, then the second alone."""
     create("shared", 4)
 
     def fill(value):
@@ -101,7 +101,7 @@ def cooperative_scenario(bootstrap, create, produce):
 
 
 def static_scenario(bootstrap, create, produce):
-    """A static member that comes back has its partitions, and the other does not hear of it."""
+    """Checks that a returning static member gets its partitions back without a rebalance."""
     create("settled", 4)
 
     def join(instance):
@@ -127,7 +127,7 @@ def static_scenario(bootstrap, create, produce):
 
 
 def fenced_scenario(bootstrap, create, produce):
-    """Who takes another's instance id fences it: that one is told, and may not commit any more."""
+    """Checks that a member is fenced, and cannot commit, when another takes its instance id."""
     create("taken", 1)
     produce("taken", 0, ["x"])
 

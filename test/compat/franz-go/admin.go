@@ -151,7 +151,7 @@ func configsScenario(w world) facts {
 	found["afterDeletion"] = described()
 	bad := set(kadm.SetConfig, "retention.ms", "soon")
 	found["bad"] = altered(w.admin.AlterTopicConfigs(w.context, bad, "set"))
-	// The old request: what it does not name is unset.
+	// Legacy AlterConfigs resets the configs that it omits.
 	old := set(kadm.SetConfig, "segment.bytes", "1048576")
 	found["replaced"] = altered(w.admin.AlterTopicConfigsState(w.context, old, "set"))
 	found["afterReplacement"] = described()
@@ -178,7 +178,7 @@ func configsScenario(w world) facts {
 	return found
 }
 
-// Requests that a lone node does not serve: the client must be told so, and go on.
+// Sends unsupported requests. The client must get an error and remain usable.
 func unservedScenario(w world) facts {
 	acls := kadm.NewACLs().AnyResource().Allow().Deny().AllowHosts().DenyHosts().
 		Operations(kadm.OpAny).ResourcePatternType(kadm.ACLPatternAny)

@@ -12,17 +12,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// member is a consumer of a group that reads all the time, and what has happened to it.
+// member is a group consumer that polls continuously and records its events.
 type member struct {
 	client *kgo.Client
 	mutex  sync.Mutex
-	// Which partitions it has, which it was given and which were taken, in the order of the calls.
+	// The owned partitions, and the assign and revoke events in callback order.
 	own    []int32
 	events []string
 	read   []string
 }
 
-// join starts a member of the group; `changed` hears of everything that happens to it.
+// join starts a member of the group; `changed` is signaled on each of its events.
 func (w world) join(group, topic string, changed chan<- struct{}, options ...kgo.Opt) *member {
 	m := &member{}
 	happened := func(what string, partitions map[string][]int32) {
@@ -79,7 +79,7 @@ func notify(changed chan<- struct{}) {
 	}
 }
 
-// snapshot is what the member has, what has happened to it and what it has read, sorted.
+// snapshot returns the member's partitions, events and sorted records.
 func (m *member) snapshot() facts {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
@@ -96,7 +96,7 @@ func (m *member) count() (partitions, records int) {
 	return len(m.own), len(m.read)
 }
 
-// settled says whether each has as many partitions, in one and the same generation.
+// settled reports whether all members own the given number of partitions in the same generation.
 func settled(partitions int, members ...*member) func() bool {
 	return func() bool {
 		generations := map[int32]bool{}
@@ -111,7 +111,7 @@ func settled(partitions int, members ...*member) func() bool {
 	}
 }
 
-// until waits for what the condition asks; of a new generation nobody is told, so it looks again by itself.
+// until waits for the condition. It also polls, because a new generation triggers no callback.
 func (w world) until(changed <-chan struct{}, what string, holds func() bool) {
 	for !holds() {
 		select {
@@ -130,7 +130,7 @@ func (w world) fill(topic string, partitions int32, value string) {
 	}
 }
 
-// committed is the group's offset of each of the topic's partitions.
+// committed returns the group's committed offset for each partition of the topic.
 func (w world) committed(group, topic string) map[int32]int64 {
 	offsets := map[int32]int64{}
 	for partition, each := range must(w.admin.FetchOffsets(w.context, group))[topic] {
@@ -140,7 +140,7 @@ func (w world) committed(group, topic string) map[int32]int64 {
 	return offsets
 }
 
-// described is the group's state, protocol and each member's instance id, client id and partitions.
+// described returns the group's state, protocol and each member's instance id, client id and partitions.
 func (w world) described(group string) facts {
 	found := must(w.admin.DescribeGroups(w.context, group))[group]
 	members := []string{}
@@ -163,7 +163,7 @@ func (w world) described(group string) facts {
 	}
 }
 
-// Two members of a cooperative group: one has all, then they share, then the other has all.
+// Runs a cooperative group: one member alone, then two sharing, then the second alone.
 func membersScenario(w world) facts {
 	found := facts{}
 	w.createTopic("shared", 4)
@@ -196,7 +196,7 @@ func membersScenario(w world) facts {
 	return found
 }
 
-// A static member that comes back has its partitions, and nobody else hears of it.
+// Checks that a returning static member gets its partitions back without a rebalance.
 func staticScenario(w world) facts {
 	found := facts{}
 	w.createTopic("settled", 4)
@@ -212,7 +212,7 @@ func staticScenario(w world) facts {
 	eventsOfFirst := len(first.snapshot()["events"].([]string))
 
 	found["second"] = second.snapshot()["own"]
-	// A static member that closes does not leave.
+	// A static member does not leave the group when it closes.
 	second.client.Close()
 	found["away"] = w.described("settlers")
 	back := join("two")
@@ -239,7 +239,7 @@ func staticScenario(w world) facts {
 	return found
 }
 
-// The offsets and the life of groups without members.
+// Commits, fetches and deletes offsets, and lists and deletes groups.
 func groupsScenario(w world) facts {
 	found := facts{}
 	w.createTopic("lagging", 2)
@@ -256,7 +256,7 @@ func groupsScenario(w world) facts {
 	found["metadata"], found["epoch"] = first.Metadata, first.LeaderEpoch
 	found["unknownGroup"] = w.committed("never-seen", "lagging")
 
-	// By topic id, in the newest versions.
+	// The newest request versions use topic ids.
 	byId := kadm.OffsetsByID{}
 	byId.Add(kadm.Offset{TopicID: topic.ID, Partition: 1, At: 2, LeaderEpoch: -1})
 	must(0, must(w.admin.CommitOffsetsByID(w.context, "quiet", byId)).Error())

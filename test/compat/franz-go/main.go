@@ -1,6 +1,6 @@
 // Drives one node with franz-go and its admin client: compat BOOTSTRAP SCENARIO DIRECTORY...
 //
-// Does what the scenario says and prints, as one JSON object, what came of it.
+// Runs the scenario and prints its results as one JSON object.
 package main
 
 import (
@@ -19,7 +19,7 @@ import (
 
 type facts map[string]any
 
-// world is what every scenario has: the broker's address and log directories, and an admin client.
+// world holds what every scenario needs: the broker's address and log directories, and an admin client.
 type world struct {
 	context     context.Context
 	bootstrap   string
@@ -42,9 +42,9 @@ var scenarios = map[string]func(world) facts{
 }
 
 func main() {
-	// With these, the admin client asks the node each time, and does not look into what it remembers.
+	// Minimize metadata caching, so that the admin client queries the broker each time.
 	asking := kadm.WithAuthorizedOps(context.Background())
-	// Whatever it waits for, it does not wait for ever.
+	// Put a deadline on every wait.
 	ctx, cancel := context.WithTimeout(asking, 5*time.Minute)
 	defer cancel()
 	w := world{context: ctx, bootstrap: os.Args[1], directories: os.Args[3:]}
@@ -80,7 +80,7 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// name is the error's name in the protocol's table, its text when it has none, "" for no error.
+// name returns the Kafka error name, the message of any other error, or "" for nil.
 func name(err error) string {
 	var known *kerr.Error
 	switch {

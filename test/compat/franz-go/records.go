@@ -23,7 +23,7 @@ var codecs = []struct {
 	{"zstd", kgo.ZstdCompression()},
 }
 
-// Sends records in every compression to two partitions, idempotent, and reads all of them back.
+// Produces idempotently to two partitions with every codec, and reads all records back.
 func recordsScenario(w world) facts {
 	w.createTopic("records", 2)
 	start := time.Now().Add(-time.Minute).Truncate(time.Millisecond)
@@ -81,12 +81,12 @@ func recordsScenario(w world) facts {
 	return facts{"sent": sent, "read": read}
 }
 
-// Asks for offsets by every special time, and deletes records.
+// Lists offsets for every offset spec, and deletes records.
 func offsetsScenario(w world) facts {
 	found := facts{}
 	w.createTopic("timed", 2)
 	start := time.Now().Add(-time.Minute).UnixMilli()
-	// The third is the latest of all.
+	// The third record has the max timestamp.
 	for _, after := range []int64{0, 10, 50, 30, 40} {
 		w.produce(&kgo.Record{Topic: "timed", Partition: 0, Value: []byte("x"), Timestamp: time.UnixMilli(start + after)})
 	}
@@ -135,7 +135,7 @@ func offsetsScenario(w world) facts {
 	return found
 }
 
-// Moves a partition to the other log directory while it is read, and asks who produced to it.
+// Moves a partition to the other log directory while it is being read, and describes its producers.
 func directoriesScenario(w world) facts {
 	w.createTopic("moved", 1)
 	producer := w.newClient()

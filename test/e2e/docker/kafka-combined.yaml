@@ -1,6 +1,6 @@
-# Three nodes as in the combined plaintext example that Apache Kafka keeps for its own image
-# (docker/examples/docker-compose-files/cluster/combined/plaintext), setting for setting: IMAGE chooses whose it is.
-# PORT_1 to PORT_3 move its ports on the host, two of which are such as systems give to outgoing connections.
+# Apache Kafka's three-node example for its own image
+# (docker/examples/docker-compose-files/cluster/combined/plaintext) with identical config. IMAGE selects the image.
+# PORT_1 to PORT_3 override the host ports, because two of the example's ports are in the ephemeral range.
 x-settings: &settings
   KAFKA_PROCESS_ROLES: "broker,controller"
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT"

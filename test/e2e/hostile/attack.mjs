@@ -20,7 +20,7 @@ const [port, kind, count] = [Number(process.argv[2]), process.argv[3], Number(pr
 const SECOND_MS = 1000;
 const PER_ADDRESS = 1000;
 const AT_A_TIME = 200;
-const COME_BACK_MS = kind.startsWith("deaf") ? 1_000 : 10_000;
+const RECONNECT_MS = kind.startsWith("deaf") ? 1_000 : 10_000;
 /**
  * Number of distinct reconnect delays, from 0.5 to 1.5 times RECONNECT_MS, so that reconnects do
  * not arrive in one burst.
@@ -36,7 +36,7 @@ const DEAF_REQUESTS = 200;
 const LARGE_PRODUCE = Buffer.from("00100000000000090000000100047465737400", "hex");
 
 /** An ApiVersions v0 request without a client id. */
-const GREETING = Buffer.from("0000000a0012000000000001ffff", "hex");
+const API_VERSIONS = Buffer.from("0000000a0012000000000001ffff", "hex");
 
 /** The request that each kind of non-reading client sends. */
 const DEAF = {
@@ -58,31 +58,31 @@ let connectedCount = 0;
  * The writes to repeat every second, spread over 1,000 one-millisecond slots. Each slot maps a
  * socket to its bytes.
  */
-const goingOn = Array.from({ length: SECOND_MS }, () => new Map());
+const periodicWrites = Array.from({ length: SECOND_MS }, () => new Map());
 
 function open(index) {
   const localAddress = `127.0.0.${2 + Math.floor(index / PER_ADDRESS)}`;
   const socket = connect({ host: "127.0.0.1", port, localAddress });
   if (kind.startsWith("deaf")) socket.pause();
-  const ofItsMoment = goingOn[index % SECOND_MS];
+  const slot = periodicWrites[index % SECOND_MS];
   let hasConnected = false;
   socket.on("connect", () => {
     hasConnected = true;
     connectedCount += 1;
-    act(socket, ofItsMoment);
+    act(socket, slot);
   });
   socket.on("error", () => undefined);
   socket.on("close", () => {
     if (hasConnected) connectedCount -= 1;
-    ofItsMoment.delete(socket);
-    setTimeout(() => open(index), COME_BACK_MS * (0.5 + (index % SPREAD) / SPREAD));
+    slot.delete(socket);
+    setTimeout(() => open(index), RECONNECT_MS * (0.5 + (index % SPREAD) / SPREAD));
   });
   return new Promise((resolve) => {
     socket.once("connect", resolve).once("close", resolve);
   });
 }
 
-function act(socket, ofItsMoment) {
+function act(socket, slot) {
   switch (kind) {
     case "silent":
       socket.resume();
@@ -94,14 +94,14 @@ function act(socket, ofItsMoment) {
     case "trickle":
     case "known-trickle":
       socket.resume();
-      if (kind === "known-trickle") socket.write(GREETING);
+      if (kind === "known-trickle") socket.write(API_VERSIONS);
       socket.write(LARGE_PRODUCE);
-      ofItsMoment.set(socket, Buffer.alloc(1));
+      slot.set(socket, Buffer.alloc(1));
       break;
     case "deaf-metadata":
     case "deaf-fetch":
       socket.write(Buffer.concat(Array.from({ length: DEAF_REQUESTS }, () => DEAF[kind])));
-      ofItsMoment.set(socket, DEAF[kind]);
+      slot.set(socket, DEAF[kind]);
       break;
     default:
       throw new Error(`Unknown attack kind: ${kind}`);
@@ -115,7 +115,7 @@ function act(socket, ofItsMoment) {
 let doneMs = Math.floor(performance.now());
 setInterval(() => {
   for (const nowMs = performance.now(); doneMs < nowMs; doneMs += 1) {
-    for (const [socket, bytes] of goingOn[doneMs % SECOND_MS]) socket.write(bytes);
+    for (const [socket, bytes] of periodicWrites[doneMs % SECOND_MS]) socket.write(bytes);
   }
 }, 1);
 

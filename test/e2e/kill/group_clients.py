@@ -1,20 +1,19 @@
-"""Consumers of groups that commit, on librdkafka; they never stop of themselves.
+"""librdkafka clients that commit offsets until stdin closes.
 
     group_clients.py member BOOTSTRAP TOPIC NAME static|dynamic|restless STRATEGY
     group_clients.py outside BOOTSTRAP TOPIC
 
-`member` reads TOPIC as a member of the group "workers" and commits what it has read, one commit at a time; a
-restless one leaves and comes back all the time. `outside` commits offsets of its own making, up and down, for
-groups without members, "outside.1", "outside.2", ..., each for some seconds, and feeds TOPIC (PARTITIONS partitions)
-for the members. Prints
+`member` consumes TOPIC in the group "workers", with one commit in flight at a time. A restless member keeps leaving
+and rejoining. `outside` commits arbitrary offsets for the empty groups "outside.1", "outside.2", ..., a few seconds
+each, and produces to TOPIC for the members. Output:
 
-    try ID MONOTONIC_NS GROUP PARTITION:OFFSET,...      (each carries ID as its metadata)
-    ok ID MONOTONIC_NS
-    refused ID MONOTONIC_NS ERROR       the broker said no
-    lost ID MONOTONIC_NS ERROR          nobody knows
-    end GROUP                           nothing more is committed for it
+    try ID MONOTONIC_NS GROUP PARTITION:OFFSET,...      a commit is sent, with ID as its metadata
+    ok ID MONOTONIC_NS                  it was acknowledged
+    rejected ID MONOTONIC_NS ERROR      the broker rejected it
+    lost ID MONOTONIC_NS ERROR          its outcome is unknown
+    end GROUP                           no more commits follow for this group
 
-Reads stdin; at its end it finishes what it does, prints "done" and exits.
+When stdin closes, it finishes the current commit, prints "done" and exits.
 """
 import select
 import sys
@@ -25,7 +24,7 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Topi
 PARTITIONS = 4
 RESTLESS_SECONDS = 5
 GROUP_SECONDS = 2
-# Whatever the broker may have done before it said so, it has not committed this.
+# These errors mean that the commit was definitely not stored.
 REFUSALS = {
     KafkaError.UNKNOWN_MEMBER_ID,
     KafkaError.ILLEGAL_GENERATION,
@@ -53,7 +52,7 @@ def is_over():
 
 
 def commit(consumer, group, identity, offsets):
-    """Commits partition -> offset, and says what came of it."""
+    """Commits a partition -> offset map and prints the outcome."""
     places = [TopicPartition(topic, partition, offset, identity) for partition, offset in offsets.items()]
     say("try", identity, time.monotonic_ns(), group, ",".join("%d:%d" % each for each in offsets.items()))
     try:
@@ -72,7 +71,7 @@ def consumer_of(group, **settings):
         "group.id": group,
         "enable.auto.commit": False,
         "auto.offset.reset": "earliest",
-        # Longer than a restart; a kill can swallow a leave, and then the others wait for it.
+        # Longer than a broker restart. If a kill loses a LeaveGroup, the others wait this long.
         "session.timeout.ms": 3000,
         "heartbeat.interval.ms": 100,
         **settings,

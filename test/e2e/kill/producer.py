@@ -1,14 +1,14 @@
-"""An idempotent librdkafka producer that never stops of itself.
+"""An idempotent librdkafka producer that runs until stdin closes.
 
     producer.py BOOTSTRAP TOPIC RATE [KEYS]
 
-Sends values 0, 1, 2, ... (and some padding) at RATE a second; with KEYS each has one of so many keys, in turn, the
-last tenth of which are deleted (a null value) now and then, and the last twentieth once for all. Prints, as they
-are acknowledged, lines of
+Sends the padded values 0, 1, 2, ... at RATE records per second. With KEYS, it cycles through that many keys. The
+last tenth of the keys get a tombstone from time to time, and the last twentieth are deleted permanently.
+Prints one line for each acknowledged run of consecutive values and offsets:
 
-    MONOTONIC_NS OFFSET FIRST_VALUE..LAST_VALUE  (one run of contiguous values and offsets)
+    MONOTONIC_NS OFFSET FIRST_VALUE..LAST_VALUE
 
-Reads stdin; at its end (or at a fatal error) it flushes what is outstanding, prints "done SENT FAILED" and exits.
+When stdin closes, or after a fatal error, it flushes, prints "done SENT FAILED" and exits.
 """
 import functools
 import select
@@ -81,7 +81,7 @@ while not stopped:
         except BufferError:
             began = time.monotonic() - value / rate
             break
-        except KafkaException as error:    # fatal: the broker has forgotten what it acknowledged
+        except KafkaException as error:    # fatal: the broker has lost acknowledged records
             print("fatal %s" % error, flush=True)
             stopped = True
             break

@@ -1,7 +1,7 @@
-"""Reads one partition with librdkafka from a rack: read_rack.py BOOTSTRAP TOPIC RACK
+"""Usage: read_rack.py BOOTSTRAP TOPIC RACK
 
-For each offset that it is given on standard input it reads up to there, and prints it again. Ends with a message when
-an offset is missing, comes twice or goes back.
+Consumes one partition with librdkafka and client.rack set. For each offset on stdin, reads up to that offset and
+echoes it. Exits with an error if an offset is skipped, repeated or out of order.
 """
 import sys
 

@@ -17,7 +17,7 @@ public final class AdminProbe {
       OtherCases.run(probe);
       for (String method : probe.uncalled()) System.out.println("uncalled\t" + method);
     }
-    // Consumers that a case has left behind must not keep us.
+    // Exit explicitly, because a case may have left consumer threads running.
     System.exit(0);
   }
 }

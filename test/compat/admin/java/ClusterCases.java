@@ -8,7 +8,7 @@ import org.apache.kafka.clients.admin.FeatureUpdate;
 import org.apache.kafka.clients.admin.QuorumInfo;
 import org.apache.kafka.clients.admin.UpdateFeaturesOptions;
 
-/** The cluster, its features, its quorum. */
+/** Cases that describe the cluster, its features and its controller quorum. */
 final class ClusterCases {
   private static final String ELR = "eligible.leader.replicas.version";
 

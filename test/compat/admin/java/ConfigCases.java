@@ -11,7 +11,7 @@ import org.apache.kafka.clients.admin.DescribeConfigsOptions;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.common.config.ConfigResource;
 
-/** Settings of topics, brokers and groups. */
+/** Cases that describe and alter topic, broker and group configs. */
 final class ConfigCases {
   private static final ConfigResource TOPIC = topic("configured");
 

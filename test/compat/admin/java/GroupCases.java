@@ -19,7 +19,7 @@ import org.apache.kafka.common.GroupType;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
-/** Groups of the classic protocol, with members and without. */
+/** Cases for classic consumer groups, with and without members. */
 final class GroupCases {
   private static final TopicPartition FIRST = new TopicPartition("grouped", 0);
   private static final TopicPartition SECOND = new TopicPartition("grouped", 1);

@@ -7,7 +7,7 @@ import org.apache.kafka.clients.admin.LogDirDescription;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.TopicPartitionReplica;
 
-/** Log directories, and a replica that moves from one to the other. */
+/** Cases that describe log directories and move a replica between them. */
 final class LogDirCases {
   private static final TopicPartition MOVED = new TopicPartition("moved", 0);
   private static final TopicPartitionReplica REPLICA = new TopicPartitionReplica("moved", 0, 1);

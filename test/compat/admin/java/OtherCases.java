@@ -27,7 +27,7 @@ import org.apache.kafka.common.resource.PatternType;
 import org.apache.kafka.common.resource.ResourcePattern;
 import org.apache.kafka.common.resource.ResourceType;
 
-/** What is about other nodes, users, transactions and the other kinds of groups. */
+/** Cases for node administration, security, transactions, and share and streams groups. */
 final class OtherCases {
   private static final TopicPartition PLAIN = new TopicPartition("plain", 0);
 

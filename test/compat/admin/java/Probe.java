@@ -19,8 +19,8 @@ import org.apache.kafka.common.Node;
 import org.apache.kafka.common.Uuid;
 
 /**
- * Calls a broker's admin methods and prints what came of each, one line a case, in a form that is the
- * same for two brokers that answer the same: no ids that are drawn, no addresses, no times.
+ * Calls AdminClient methods and prints one line per case. The output omits random ids, addresses and
+ * timestamps, so that it is identical for two brokers that behave the same.
  */
 final class Probe implements AutoCloseable {
   private static final long TIMEOUT_SECONDS = 40;
@@ -56,7 +56,7 @@ final class Probe implements AutoCloseable {
                 });
   }
 
-  /** The methods of Admin that no case has called. */
+  /** Returns the methods of Admin that no case has called. */
   List<String> uncalled() {
     TreeSet<String> names = new TreeSet<>();
     for (var method : Admin.class.getMethods()) names.add(method.getName());
@@ -65,8 +65,8 @@ final class Probe implements AutoCloseable {
   }
 
   /**
-   * Kafka's controller answers a change before its broker knows of it. What a broker knows is told by the
-   * epoch of its features, which is the offset of the last metadata record that it has applied.
+   * Waits until the broker has applied the latest metadata, since Kafka's controller responds to a change
+   * before that. The finalized features epoch is the offset of the last metadata record that it applied.
    */
   private void awaitMetadata() throws Exception {
     long end = get(client.describeMetadataQuorum().quorumInfo()).highWatermark();
@@ -78,13 +78,13 @@ final class Probe implements AutoCloseable {
     throw new IllegalStateException("the broker has not applied the metadata below " + end);
   }
 
-  /** One case: what the call gives, or the error that it ends with. */
+  /** Prints one case: the call's result, or its error. */
   void check(String name, Callable<Object> call) {
     System.out.println(name + "\t" + outcome(call));
     System.out.flush();
   }
 
-  /** One line for each key. */
+  /** Prints one case for each key of a result map. */
   <K, V> void checkEach(
       String name, Callable<Map<K, KafkaFuture<V>>> call, Function<V, Object> view) {
     Map<K, KafkaFuture<V>> futures;
@@ -113,7 +113,7 @@ final class Probe implements AutoCloseable {
     }
   }
 
-  /** Text without what differs from broker to broker; maps and sets in order. */
+  /** Formats a value without its broker-specific parts, and with maps and sets sorted. */
   static String show(Object value) {
     if (value == null) return "null";
     if (value instanceof Map<?, ?> map) {
@@ -137,7 +137,7 @@ final class Probe implements AutoCloseable {
     return value.toString().replace("\n", " ").replace("\t", " ");
   }
 
-  /** Fields in the given order: name, value, name, value, ... */
+  /** Formats fields in the given order. The arguments alternate between names and values. */
   static String fields(Object... namesAndValues) {
     StringBuilder text = new StringBuilder();
     for (int i = 0; i < namesAndValues.length; i += 2) {

@@ -14,7 +14,7 @@ import org.apache.kafka.common.IsolationLevel;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
-/** Offsets, producers, deleted records. */
+/** Cases that list offsets, describe producers and delete records. */
 final class RecordCases {
   private static final long START_MS = 1_700_000_000_000L;
   private static final TopicPartition FILLED = new TopicPartition("records", 0);
@@ -31,7 +31,7 @@ final class RecordCases {
                     new NewTopic("compacted", 1, (short) 1)
                         .configs(Map.of("cleanup.policy", "compact"))))
             .all());
-    // Times go up, stand still and go back: the greatest is in the middle.
+    // The timestamps rise, repeat and fall, so the max is in the middle.
     fill(probe, FILLED, 0, 10, 20, 20, 90, 30, 40);
     fill(probe, COMPACTED, 0, 10);
     offsets(probe, "before");
@@ -40,12 +40,12 @@ final class RecordCases {
     offsets(probe, "after the deletion");
   }
 
-  /** Of one replica, whose records are kept for ever: their times lie long ago. */
+  /** A topic with one replica and unlimited retention, because its timestamps are old. */
   static NewTopic keptTopic(String name, int partitions) {
     return new NewTopic(name, partitions, (short) 1).configs(Map.of("retention.ms", "-1"));
   }
 
-  /** Each record is a batch of its own. */
+  /** Sends each record in its own batch. */
   static void fill(Probe probe, TopicPartition partition, long... secondsAfterStart) throws Exception {
     Properties settings = new Properties();
     settings.put("bootstrap.servers", probe.bootstrap);
@@ -88,7 +88,7 @@ final class RecordCases {
           .forEach(
               spec -> {
                 for (TopicPartition partition : partitions) {
-                  // The client looks for what is not there until its time is over: once is enough.
+                  // The client retries an unknown partition until it times out, so test that only once.
                   boolean isKnown = partition.topic().equals("compacted") || partition.partition() < 2;
                   boolean isWanted =
                       isKnown && !partition.topic().equals("nope")

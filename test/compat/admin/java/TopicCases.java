@@ -19,7 +19,7 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.TopicPartitionInfo;
 import org.apache.kafka.common.Uuid;
 
-/** Topics and partitions: made, described, grown, elected for, deleted. */
+/** Cases that create, describe, expand and delete topics, and elect leaders. */
 final class TopicCases {
   private TopicCases() {}
 
