@@ -172,21 +172,21 @@ export class NodeProcess {
     this.#output = `${this.#output}${line}\n`.slice(-MAX_OUTPUT_LENGTH);
     if (this.#log === null) this.#openLog();
     this.#log?.write(`${line}\n`);
-    this.child.emit("said");
+    this.child.emit("progress");
   }
 
   #onMessage(message: BrokerMessage): void {
     if (message.kind === "listening") this.#port = message.listeners[0]?.port ?? null;
     else this.#reloadsFaultsOnSighup = true;
-    this.child.emit("said");
+    this.child.emit("progress");
   }
 
   async #waitUntil(condition: () => boolean, description: string): Promise<void> {
-    const ended = this.exited.then((code) => {
+    const exited = this.exited.then((code) => {
       throw new NodeExitedError(code, description, this.output);
     });
-    ended.catch(() => undefined);
-    while (!condition()) await Promise.race([ended, once(this.child, "said")]);
+    exited.catch(() => undefined);
+    while (!condition()) await Promise.race([exited, once(this.child, "progress")]);
   }
 }
 

@@ -29,15 +29,25 @@ const DEFAULT_NODES = 3;
 /** Upper limit of `--nodes`. Every node is a quorum voter, and larger quorums are impractical. */
 const MAX_NODES = 9;
 
-const USAGE = `usage: cluster [FILE.properties] [--nodes N] [--data DIRECTORY] [--base-port PORT] [--override KEY=VALUE]...
+const USAGE = `usage: cluster [FILE.properties] [OPTION]...
        cluster [--data DIRECTORY] COMMAND
 
-Runs three nodes (or N) on this machine, each a process of its own, until Ctrl-C. In the background:
-"cluster </dev/null &", until "cluster quit". Settings are those of config/node-1.properties, then of FILE, then of
---override. The first node's clients come to PORT (9092), the next one's to PORT + 100; 0: any free ports. Started again
-on the same DIRECTORY (./data) it goes on with what is there.
+Runs a cluster on this machine, one process per node, until Ctrl-C. Type commands
+into its terminal to inject faults, or send them from another terminal with the
+second form. To run in the background, use "bin/cluster </dev/null &".
 
-Commands, as lines in its own terminal or from another one:
+Options:
+  --nodes N             Number of nodes, 1 to ${MAX_NODES} (default: ${DEFAULT_NODES}, or the size of the
+                        existing cluster)
+  --data DIRECTORY      Directory for data and logs (default: ./data). An existing
+                        cluster there is resumed.
+  --base-port PORT      Client port of node 1 (default: 9092). Each further node
+                        adds 100. Use 0 to pick free ports.
+  --override KEY=VALUE  Set a broker config on all nodes; may be repeated. Takes
+                        precedence over FILE.properties, which takes precedence
+                        over config/node-1.properties.
+  -h, --help            Show this help
+
 ${COMMANDS}`;
 
 /**

@@ -4,17 +4,27 @@ import { NodeExitedError } from "../../cluster/node-process.ts";
 import { fetchClusterStatus } from "../../cluster/status.ts";
 import { statusText } from "./status-text.ts";
 
-export const COMMANDS = `  status                nodes, active controller, and of each partition leader, ISR, ELR, high watermark, and
-                        how many committed bytes its leader has not synced
-  kill NODE...          kill -9: what was written survives, synced or not (by hand: kill -USR2 PID)
-  power NODE...         power cut: what was not synced is gone
-  pause, resume NODE... SIGSTOP, SIGCONT
-  stop, start, restart NODE...
-  cut NODE [NODE]       they do not hear each other; one node alone: cut off from all others
-  cut NODE to NODE      the second does not hear the first
-  heal                  no cut is left
-  quit                  stops all nodes and ends (as Ctrl-C does)
-NODE is a number, or (but for cut) "all".`;
+/** The command reference, printed by `help` and as part of `--help`. */
+export const COMMANDS = `Commands (NODE is a node id; "all" selects every node, except in cut):
+  status             Show the nodes and each partition's leader, in-sync replicas
+                     (ISR), eligible leader replicas (ELR), high watermark, and
+                     committed bytes that the leader has not fsynced yet
+  kill NODE...       Crash the process; written data survives, fsynced or not
+  power NODE...      Simulate a power loss; data that was not fsynced is lost
+  pause NODE...      Freeze the process (SIGSTOP), like a long GC pause
+  resume NODE...     Resume a paused process (SIGCONT)
+  stop NODE...       Shut down cleanly
+  start NODE...      Start a node that is not running
+  restart NODE...    Shut down cleanly, then start again
+  cut NODE NODE      Block traffic between two nodes in both directions
+  cut NODE to NODE   Block traffic from the first node to the second only
+  cut NODE           Isolate a node from all other nodes, but not from clients
+  heal               Remove all network partitions
+  help               Show this list
+  quit               Stop all nodes and exit (same as Ctrl-C)
+
+The nodes emulate their page cache, so "kill -9 PID" from a shell is a power
+loss. Use "kill -USR2 PID" for a process crash.`;
 
 /**
  * Time that `start` and `restart` wait for nodes to come up before reporting that they have not.
@@ -72,7 +82,7 @@ const NODE_ACTIONS: Readonly<Record<string, NodeAction>> = {
     isPossible: (isRunning) => !isRunning,
     otherwise: "is already running",
     run: start,
-    done: "up",
+    done: "started",
   },
   restart: {
     isPossible: () => true,

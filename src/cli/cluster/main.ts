@@ -120,9 +120,7 @@ class ClusterRunner {
     const { bootstrap } = this.#nodes;
     print(`Cluster started in ${seconds} s. Bootstrap servers: ${bootstrap}`);
     print(`Try this in another terminal: node examples/acks.mjs --bootstrap ${bootstrap}`);
-    print(
-      "Type commands here, for example: status, kill 2, power all, start all, help. Ctrl-C stops the cluster.",
-    );
+    print("Type a command here: status, kill 2, power all, start all, help, quit.");
     const lines = createInterface({ input: process.stdin, terminal: false });
     lines.on("line", (line) => void this.#onLine(wordsOf(line)));
   }
@@ -164,7 +162,7 @@ class ClusterRunner {
   }
 
   async #shutDown(code: number): Promise<void> {
-    if (code === EXIT_CODES.clean) print("stopping all nodes");
+    if (code === EXIT_CODES.clean) print("Stopping all nodes");
     await this.#nodes.close();
     this.#control?.close();
     // Let the response to a `quit` command go out first.
@@ -187,7 +185,7 @@ async function withDataDirectory<T>(run: () => T | Promise<T>): Promise<T> {
 async function checkPortsFree(ports: readonly number[]): Promise<void> {
   const problem = await firstPortInUse(ports).then(
     (port) => port && `port ${port} is in use; stop the process that is using it, or`,
-    (error: unknown) => `${errorMessage(error)}:`,
+    (error: unknown) => `${errorMessage(error)};`,
   );
   if (problem !== null) throw new CommandError(`${problem} choose other ports with --base-port`);
 }

@@ -27,9 +27,11 @@ export function statusText(
   const rows: string[][] = [];
   const summaries: string[] = [];
   for (const [topic, topicPartitions] of byTopic(partitions)) {
-    if (topicPartitions.length > MAX_ROWS_PER_TOPIC)
+    if (topicPartitions.length > MAX_ROWS_PER_TOPIC) {
       summaries.push(summaryText(topic, topicPartitions));
-    else rows.push(...topicPartitions.map(rowOf));
+    } else {
+      rows.push(...topicPartitions.map(rowOf));
+    }
   }
   return [
     ...table(nodeRows),
