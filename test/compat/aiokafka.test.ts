@@ -41,7 +41,7 @@ describe("aiokafka", () => {
       groups: [["quiet", ""]],
       offsets: { "1": [7, "noted"] },
       described: { ...empty, state: "Empty" },
-      nobody: { ...empty, state: "Dead" },
+      missing: { ...empty, state: "Dead" },
       deleted: { made: "", "never-made": "UNKNOWN_TOPIC_OR_PARTITION" },
       afterDeletion: { placed: partitions(2) },
     });

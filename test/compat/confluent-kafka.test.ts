@@ -130,9 +130,9 @@ describe("confluent-kafka (librdkafka)", () => {
           members: [[null, "rd", "/127.0.0.1", share]],
         },
         quiet: { ...of, state: "EMPTY", assignor: "", members: [] },
-        nobody: { ...of, state: "DEAD", assignor: "", members: [] },
+        missing: { ...of, state: "DEAD", assignor: "", members: [] },
       },
-      deleted: { busy: "NON_EMPTY_GROUP", quiet: "", nobody: "GROUP_ID_NOT_FOUND" },
+      deleted: { busy: "NON_EMPTY_GROUP", quiet: "", missing: "GROUP_ID_NOT_FOUND" },
       committedByMember: { "0": [5, null] },
       left: { busy: ["EMPTY", "CLASSIC", false] },
     });

@@ -86,11 +86,11 @@ def fill_transactions(bootstrap, leaves_open):
         producer.begin_transaction()
         producers.append(producer)
     committed = 0
-    for turn in range(30):
-        producer, other = producers[turn % 2], producers[1 - turn % 2]
+    for cycle in range(30):
+        producer, other = producers[cycle % 2], producers[1 - cycle % 2]
         for each in (producer, other, producer):
-            send(each, "transactions", 25, start=turn * 100, value=lambda n: "%d %s" % (n, text(1200)))
-        if turn % 3 == 2:
+            send(each, "transactions", 25, start=cycle * 100, value=lambda n: "%d %s" % (n, text(1200)))
+        if cycle % 3 == 2:
             producer.abort_transaction(30)
         else:
             producer.commit_transaction(30)

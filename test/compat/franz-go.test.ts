@@ -150,7 +150,7 @@ describe("franz-go and its admin client", () => {
     const place = { isFuture: false, lag: 0, hasRoom: true };
     expect(report).toMatchObject({
       before: place,
-      answers: ["moved-0 "],
+      responses: ["moved-0 "],
       after: { ...place, size: (report["before"] as { size: number }).size },
       producers: [{ epoch: 0, lastSequence: 2, transaction: -1 }],
       elections: ["moved-0 ELECTION_NOT_NEEDED"],
@@ -199,10 +199,10 @@ describe("franz-go and its admin client", () => {
       fetchedById: { "0": 1, "1": 2 },
       ...{ lag: { "0": 2, "1": 1 }, lagState: "Empty", total: 3 },
       consumer: [],
-      nobody: { state: "Dead", error: "GROUP_ID_NOT_FOUND" },
+      missing: { state: "Dead", error: "GROUP_ID_NOT_FOUND" },
       offsetsInUse: { "0": "GROUP_SUBSCRIBED_TO_TOPIC" },
       offsetsDeleted: { "0": "" },
-      deleted: { busy: "NON_EMPTY_GROUP", nobody: "GROUP_ID_NOT_FOUND", quiet: "" },
+      deleted: { busy: "NON_EMPTY_GROUP", missing: "GROUP_ID_NOT_FOUND", quiet: "" },
     });
     expect(report["classic"]).toContain("busy Stable consumer");
     expect([report["unknownGroup"], report["offsetsLeft"]]).toEqual([{}, { "1": 2 }]);

@@ -105,15 +105,15 @@ describe("kafkajs admin client", () => {
         .catch((error: unknown) => error);
       return (rejected as kafkajs.KafkaJSAggregateError).errors;
     };
-    expect(await errorsOf({ topic: "refused", replicationFactor: 2 })).toEqual([
-      expect.objectContaining({ type: "INVALID_REPLICATION_FACTOR", topic: "refused" }),
+    expect(await errorsOf({ topic: "invalid", replicationFactor: 2 })).toEqual([
+      expect.objectContaining({ type: "INVALID_REPLICATION_FACTOR", topic: "invalid" }),
     ]);
     expect(await errorsOf({ topic: "no such name" })).toEqual([
       expect.objectContaining({ type: "INVALID_TOPIC_EXCEPTION", topic: "no such name" }),
     ]);
     const misspelled = [{ name: "retention.sm", value: "1" }];
-    expect(await errorsOf({ topic: "refused", configEntries: misspelled })).toEqual([
-      expect.objectContaining({ type: "INVALID_CONFIG", topic: "refused" }),
+    expect(await errorsOf({ topic: "invalid", configEntries: misspelled })).toEqual([
+      expect.objectContaining({ type: "INVALID_CONFIG", topic: "invalid" }),
     ]);
     const fewer = admin.createPartitions({ topicPartitions: [{ topic: "placed", count: 2 }] });
     await expect(fewer).rejects.toMatchObject({ type: "INVALID_PARTITIONS" });
@@ -220,10 +220,10 @@ describe("kafkajs admin client", () => {
       { groupId: "late", protocolType: "consumer" },
       { groupId: "settled", protocolType: "consumer" },
     ]);
-    const described = await admin.describeGroups(["in-use", "settled", "nobody"]);
+    const described = await admin.describeGroups(["in-use", "settled", "missing"]);
     expect(described.groups.map(({ groupId, state }) => [groupId, state]).sort()).toEqual([
       ["in-use", "Stable"],
-      ["nobody", "Dead"],
+      ["missing", "Dead"],
       ["settled", "Empty"],
     ]);
     const group = described.groups.find(({ groupId }) => groupId === "in-use")!;
@@ -236,12 +236,12 @@ describe("kafkajs admin client", () => {
     const share = kafkajs.AssignerProtocol.MemberAssignment.decode(member!.memberAssignment);
     expect(share?.assignment["placed"]?.sort()).toEqual([0, 1, 2, 3]);
 
-    const rejected = admin.deleteGroups(["in-use", "nobody"]);
+    const rejected = admin.deleteGroups(["in-use", "missing"]);
     await expect(rejected).rejects.toMatchObject({
       name: "KafkaJSDeleteGroupsError",
       groups: [
         { groupId: "in-use", error: { type: "NON_EMPTY_GROUP" } },
-        { groupId: "nobody", error: { type: "GROUP_ID_NOT_FOUND" } },
+        { groupId: "missing", error: { type: "GROUP_ID_NOT_FOUND" } },
       ],
     });
     await consumer.disconnect();
@@ -309,7 +309,7 @@ describe("kafkajs admin client", () => {
       resourceType: TOPIC,
       resourceName: "placed",
       resourcePatternType: kafkajs.ResourcePatternTypes.LITERAL,
-      principal: "User:somebody",
+      principal: "User:alice",
       host: "*",
       operation: kafkajs.AclOperationTypes.READ,
       permissionType: kafkajs.AclPermissionTypes.ALLOW,

@@ -17,9 +17,9 @@ consumers = {
     group: Consumer({"bootstrap.servers": bootstrap, "group.id": group, "enable.auto.commit": False})
     for group in GROUPS
 }
-for turn in range(times):
+for cycle in range(times):
     for number, group in enumerate(GROUPS):
-        offsets = [TopicPartition(topic, p, 1000 * number + 10 * turn + p, metadata="%d" % turn) for p in PARTITIONS]
+        offsets = [TopicPartition(topic, p, 1000 * number + 10 * cycle + p, metadata="%d" % cycle) for p in PARTITIONS]
         consumers[group].commit(offsets=offsets, asynchronous=False)
 found = {}
 for group, consumer in consumers.items():

@@ -122,7 +122,7 @@ export class VerifiableTool {
     createInterface({ input: child.stdout }).on("line", (line) => {
       if (line.startsWith("{")) this.events.push(JSON.parse(line) as ToolEvent);
       else this.lines.push(line);
-      child.emit("said");
+      child.emit("line");
     });
   }
 
@@ -136,7 +136,7 @@ export class VerifiableTool {
       if (!isEnough(this)) throw new Error(`The tool exited with ${code}:\n${this.#stderr}`);
     });
     ended.catch(() => undefined);
-    while (!isEnough(this)) await Promise.race([ended, once(this.#child, "said")]);
+    while (!isEnough(this)) await Promise.race([ended, once(this.#child, "line")]);
   }
 
   /** Resolves when the tool exits with code 0, and rejects on any other exit. */

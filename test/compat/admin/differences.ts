@@ -19,11 +19,11 @@ export const DELIBERATE: readonly KnownDifference[] = [
   },
   {
     row: "ListOffsets for the max timestamp",
-    cases: /^offsets after the deletion\/.* greatest time of records-0$/,
+    cases: /^offsets after the deletion\/.* max timestamp of records-0$/,
   },
   {
     row: "Broker-level `min.insync.replicas`",
-    cases: /^create\/.*answer for /,
+    cases: /^create\/.*response for /,
     part: /min\.insync\.replicas=1 \w+/g,
   },
   { row: "Broker-level `min.insync.replicas`", cases: /^configs\/.*: min\.insync\.replicas$/ },

@@ -277,7 +277,7 @@ async def admin_scenario(admin):
     facts["groups"] = sorted(await admin.list_consumer_groups())
     facts["offsets"] = await committed(admin, "quiet")
     facts["described"] = await described(admin, "quiet")
-    facts["nobody"] = await described(admin, "nobody")
+    facts["missing"] = await described(admin, "missing")
     deletion = await admin.delete_topics(["made", "never-made"])
     facts["deleted"] = {topic: name(code) for topic, code in deletion.topic_error_codes}
     facts["afterDeletion"] = await listed()

@@ -146,8 +146,8 @@ def offsets_scenario():
 
     def listed(spec, isolation=IsolationLevel.READ_UNCOMMITTED):
         request = {TopicPartition("timed", partition): spec for partition in (0, 1)}
-        answers = admin.list_offsets(request, isolation_level=isolation)
-        found = sorted((place.partition, result(future)) for place, future in answers.items())
+        futures = admin.list_offsets(request, isolation_level=isolation)
+        found = sorted((place.partition, result(future)) for place, future in futures.items())
         return [[info.offset, info.timestamp if info.timestamp < 0 else info.timestamp - start] for _, info in found]
 
     def deleted(offset, partition=0):
@@ -188,8 +188,8 @@ def groups_scenario():
     def alter(group, places):
         future = admin.alter_consumer_group_offsets([ConsumerGroupTopicPartitions(group, places)])[group]
         try:
-            answered = result(future).topic_partitions
-            return {str(each.partition): each.error.name() if each.error else "" for each in answered}
+            results = result(future).topic_partitions
+            return {str(each.partition): each.error.name() if each.error else "" for each in results}
         except KafkaException as problem:
             return problem.args[0].name()
 
@@ -228,8 +228,8 @@ def groups_scenario():
     facts["stable"] = listed(states={ConsumerGroupState.STABLE}, types={ConsumerGroupType.CLASSIC})
     facts["empty"] = listed(states={ConsumerGroupState.EMPTY})
     facts["ofNewProtocol"] = listed(types={ConsumerGroupType.CONSUMER})
-    facts["described"] = described("busy", "quiet", "nobody")
-    facts["deleted"] = outcomes(admin.delete_consumer_groups(["busy", "quiet", "nobody"]))
+    facts["described"] = described("busy", "quiet", "missing")
+    facts["deleted"] = outcomes(admin.delete_consumer_groups(["busy", "quiet", "missing"]))
     busy.close()
     facts["committedByMember"] = committed("busy")
     facts["left"] = listed()

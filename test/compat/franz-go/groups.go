@@ -290,7 +290,7 @@ func groupsScenario(w world) facts {
 	found["empty"] = listed(w.admin.ListGroups(w.context, "Empty"))
 	found["classic"] = listed(w.admin.ListGroupsByType(w.context, []string{"classic"}, "Stable"))
 	found["consumer"] = listed(w.admin.ListGroupsByType(w.context, []string{"consumer"}))
-	found["nobody"] = w.described("nobody")
+	found["missing"] = w.described("missing")
 
 	deletedOffsets := func(group string) map[int32]string {
 		partitions := kadm.TopicsSet{}
@@ -305,7 +305,7 @@ func groupsScenario(w world) facts {
 	found["offsetsDeleted"] = deletedOffsets("quiet")
 	found["offsetsLeft"] = w.committed("quiet", "lagging")
 	deleted := map[string]string{}
-	for _, each := range must(w.admin.DeleteGroups(w.context, "quiet", "busy", "nobody")).Sorted() {
+	for _, each := range must(w.admin.DeleteGroups(w.context, "quiet", "busy", "missing")).Sorted() {
 		deleted[each.Group] = name(each.Err)
 	}
 	found["deleted"] = deleted

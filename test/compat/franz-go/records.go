@@ -115,8 +115,8 @@ func offsetsScenario(w world) facts {
 	epochs := func(epoch int32) map[string]any {
 		request := kadm.OffsetForLeaderEpochRequest{}
 		request.Add("timed", 0, epoch)
-		answer := must(w.admin.OffsetForLeaderEpoch(w.context, request))["timed"][0]
-		return facts{"epoch": answer.LeaderEpoch, "end": answer.EndOffset, "error": name(answer.Err)}
+		response := must(w.admin.OffsetForLeaderEpoch(w.context, request))["timed"][0]
+		return facts{"epoch": response.LeaderEpoch, "end": response.EndOffset, "error": name(response.Err)}
 	}
 	found["epoch0"] = epochs(0)
 	found["epoch7"] = epochs(7)
@@ -173,9 +173,9 @@ func directoriesScenario(w world) facts {
 	topics := kadm.TopicsSet{}
 	topics.Add("moved", 0)
 	request.Add(to, topics)
-	answers := []string{}
-	for _, answer := range must(w.admin.AlterAllReplicaLogDirs(w.context, request)).Sorted() {
-		answers = append(answers, fmt.Sprintf("%s-%d %s", answer.Topic, answer.Partition, name(answer.Err)))
+	responses := []string{}
+	for _, response := range must(w.admin.AlterAllReplicaLogDirs(w.context, request)).Sorted() {
+		responses = append(responses, fmt.Sprintf("%s-%d %s", response.Topic, response.Partition, name(response.Err)))
 	}
 	at, after := place()
 	for at != to {
@@ -207,7 +207,7 @@ func directoriesScenario(w world) facts {
 		fetches.EachRecord(func(record *kgo.Record) { values = append(values, string(record.Value)) })
 	}
 	return facts{
-		"from": from, "to": at, "before": before, "after": after, "answers": answers,
+		"from": from, "to": at, "before": before, "after": after, "responses": responses,
 		"producers": producers, "elections": elections, "values": values,
 	}
 }

@@ -277,7 +277,7 @@ describe("bin/broker process", () => {
     const child = spawn(process.execPath, ["--eval", script]);
     const chunks = (await child.stdout.toArray()) as Buffer[];
     expect(Buffer.concat(chunks).toString()).toMatch(
-      /at (async )?main \(.*\/src\/server\/main\.ts:\d+:\d+\)/,
+      /at (async )?main \(.*\/src\/server\/process\/main\.ts:\d+:\d+\)/,
     );
   });
 

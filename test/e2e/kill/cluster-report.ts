@@ -7,7 +7,7 @@ export const PLAN = { ackedPerRound: 300, recordsPerSecond: 500 };
 
 /** Prints a one-line summary of a run. */
 export function printReport(name: string, report: ClusterKillReport): void {
-  const gaps = report.gapsMs.map(({ strike, ms }) => `${strike} ${ms.toFixed(0)}`).join(", ");
+  const gaps = report.gapsMs.map(({ label, ms }) => `${label} ${ms.toFixed(0)}`).join(", ");
   const topics = [...report.topics].map(
     ([topic, { acked, lost, duplicated }]) =>
       `${topic} ${acked} acked, ${lost.length} lost, ${duplicated.length} duplicated`,

@@ -54,7 +54,7 @@ export interface ClusterKillPlan {
  */
 export interface Gap {
   readonly victim: Victim;
-  readonly strike: string;
+  readonly label: string;
   readonly ms: number;
 }
 
@@ -146,7 +146,7 @@ async function runRounds(
   let [ackAgeMs, ackedAtFault] = [0, 0];
   await waitForProgress(producers, "before the first fault");
   for (const { victim, fault } of plan.rounds) {
-    const strike = `${fault?.name ?? "kill"} ${victim}`;
+    const label = `${fault?.name ?? "kill"} ${victim}`;
     // Resolve the targets first, so that nothing is awaited between the ack and the fault.
     const targets = await targetsOf(nodes, victim);
     const injected = acks.onFreshAck(ackedAtFault + plan.ackedPerRound, async (ageMs) => {
@@ -164,12 +164,12 @@ async function runRounds(
       // Some acks were already in flight at the fault. A full round of acks shows that another node
       // is the leader.
       const wanted = ackedAtFault + plan.ackedPerRound;
-      await until(() => acks.count >= wanted, `acks continue during ${strike}`);
+      await until(() => acks.count >= wanted, `acks continue during ${label}`);
       await fault.end(targets);
     }
     await waitForFullIsr(nodes);
-    await waitForProgress(producers, `after ${strike}`);
-    const gap = { victim, strike, ms: acks.takeLongestGapMs() };
+    await waitForProgress(producers, `after ${label}`);
+    const gap = { victim, label, ms: acks.takeLongestGapMs() };
     gapsMs.push(gap);
     plan.onRound?.(gap);
   }

@@ -6,7 +6,7 @@ export interface Attempt {
   readonly triedNs: bigint;
   /** The committed offset for each partition, or null for a group deletion. */
   readonly offsets: ReadonlyMap<number, number> | null;
-  outcome: "unknown" | "acked" | "refused";
+  outcome: "unknown" | "acked" | "rejected";
   /** Time at which the client learned the outcome, or null while it is pending. */
   settledNs: bigint | null;
 }
@@ -64,7 +64,7 @@ export function auditGroups(
   const acked = attempts.filter(({ outcome }) => outcome === "acked");
   return {
     acked: acked.filter(({ offsets }) => offsets !== null).length,
-    rejected: attempts.filter(({ outcome }) => outcome === "refused").length,
+    rejected: attempts.filter(({ outcome }) => outcome === "rejected").length,
     deleted: acked.filter(({ offsets }) => offsets === null).length,
     observations: observations.length,
     lost,
@@ -76,7 +76,7 @@ export function auditGroups(
 function isPossible(attempt: Attempt, observation: Observation): boolean {
   const isSame =
     attempt.offsets === null || attempt.offsets.get(observation.partition) === observation.offset;
-  return isSame && attempt.outcome !== "refused" && attempt.triedNs < observation.endNs;
+  return isSame && attempt.outcome !== "rejected" && attempt.triedNs < observation.endNs;
 }
 
 function lastAcked(attempts: readonly Attempt[], observation: Observation): Attempt | undefined {
@@ -94,7 +94,7 @@ function lastDeletion(attempts: readonly Attempt[], observation: Observation): A
     (attempt) =>
       concerns(attempt, observation) &&
       attempt.offsets === null &&
-      attempt.outcome !== "refused" &&
+      attempt.outcome !== "rejected" &&
       attempt.triedNs < observation.endNs,
   );
 }

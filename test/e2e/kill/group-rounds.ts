@@ -252,7 +252,7 @@ class AttemptLog {
 
   #read([word, id = "", ns = "0", groupId = "", list = ""]: readonly string[]): void {
     if (word === "try") this.#tried(id, groupId, BigInt(ns), offsetsOf(list));
-    else this.#settled(this.#attempts.get(id)!, word === "ok", BigInt(ns), word === "refused");
+    else this.#settled(this.#attempts.get(id)!, word === "ok", BigInt(ns), word === "rejected");
   }
 
   /**
@@ -284,7 +284,7 @@ class AttemptLog {
     // stored, so a rejection is not conclusive.
     const { sentNs, goneNs } = this.#kill;
     const isTriedAgain = ns > sentNs && (goneNs === null || attempt.triedNs < goneNs);
-    if (isRejected && !isTriedAgain) attempt.outcome = "refused";
+    if (isRejected && !isTriedAgain) attempt.outcome = "rejected";
     if (isAcked) this.#onAck(attempt, ns);
   }
 

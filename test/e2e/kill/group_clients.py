@@ -25,7 +25,7 @@ PARTITIONS = 4
 RESTLESS_SECONDS = 5
 GROUP_SECONDS = 2
 # These errors mean that the commit was definitely not stored.
-REFUSALS = {
+REJECTIONS = {
     KafkaError.UNKNOWN_MEMBER_ID,
     KafkaError.ILLEGAL_GENERATION,
     KafkaError.REBALANCE_IN_PROGRESS,
@@ -43,7 +43,7 @@ BASE = {
 }
 
 
-def say(*words):
+def report(*words):
     print(*words, flush=True)
 
 
@@ -54,15 +54,15 @@ def is_over():
 def commit(consumer, group, identity, offsets):
     """Commits a partition -> offset map and prints the outcome."""
     places = [TopicPartition(topic, partition, offset, identity) for partition, offset in offsets.items()]
-    say("try", identity, time.monotonic_ns(), group, ",".join("%d:%d" % each for each in offsets.items()))
+    report("try", identity, time.monotonic_ns(), group, ",".join("%d:%d" % each for each in offsets.items()))
     try:
         for place in consumer.commit(offsets=places, asynchronous=False):
             if place.error is not None:
                 raise KafkaException(place.error)
-        say("ok", identity, time.monotonic_ns())
+        report("ok", identity, time.monotonic_ns())
     except KafkaException as problem:
         error = problem.args[0]
-        say("refused" if error.code() in REFUSALS else "lost", identity, time.monotonic_ns(), error.name())
+        report("rejected" if error.code() in REJECTIONS else "lost", identity, time.monotonic_ns(), error.name())
 
 
 def consumer_of(group, **settings):
@@ -114,9 +114,9 @@ def outside():
             producer.poll(0)
             stopped = is_over()
         consumer.close()
-        say("end", group)
+        report("end", group)
     producer.flush(60)
 
 
 member(*sys.argv[4:7]) if role == "member" else outside()
-say("done")
+report("done")

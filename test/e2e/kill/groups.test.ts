@@ -81,7 +81,7 @@ describe("auditGroups", () => {
   test.each([
     ["accepts the last acked commit", acked, observe("b", 20), "0 lost, 0 revived"],
     ["reports an older commit as lost", acked, observe("a", 10), "1 lost, 0 revived"],
-    ["none", acked, observe(null, -1), "1 lost, 0 revived"],
+    ["reports a missing offset as lost", acked, observe(null, -1), "1 lost, 0 revived"],
     [
       "reports an offset that differs from the commit",
       acked,
@@ -91,7 +91,7 @@ describe("auditGroups", () => {
     ["reports a commit that was never made", acked, observe("c", 10), "0 lost, 1 revived"],
     [
       "reports a rejected commit",
-      [attempt("r", 5n, "refused")],
+      [attempt("r", 5n, "rejected")],
       observe("r", 5),
       "0 lost, 1 revived",
     ],

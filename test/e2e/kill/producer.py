@@ -49,11 +49,11 @@ def key_and_content(value):
     content = ("%d %s" % (value, PADDING)).encode()
     if keys == 0:
         return None, content
-    key, turn = value % keys, value // keys
+    key, cycle = value % keys, value // keys
     is_last_tenth, is_last_twentieth = key >= keys * 0.9, key >= keys * 0.95
-    if is_last_twentieth and turn > 5:
+    if is_last_twentieth and cycle > 5:
         key, is_last_tenth = key - keys // 2, False
-    is_deleted = is_last_tenth and (turn == 5 or (turn % 2 == 1 and not is_last_twentieth))
+    is_deleted = is_last_tenth and (cycle == 5 or (cycle % 2 == 1 and not is_last_twentieth))
     return ("k%d" % key).encode(), None if is_deleted else content
 
 

@@ -10,7 +10,7 @@ import type { LocalNodes } from "../../../src/cluster/local-nodes.ts";
 /** The outcome of a metadata change as the client sees it. */
 export type Outcome =
   | { readonly kind: "done"; readonly topicId: string | null }
-  | { readonly kind: "refused"; readonly error: string }
+  | { readonly kind: "rejected"; readonly error: string }
   /** No conclusive response arrived, so the change may or may not have been applied. */
   | { readonly kind: "unknown"; readonly error: string };
 
@@ -96,7 +96,7 @@ export class KafkaJsAdmin implements TopicAdmin {
         return { kind: "done", topicId: null };
       } catch (failure) {
         const error = kafkaErrorOf(failure);
-        if (error !== null && !RETRIED.has(error)) return { kind: "refused", error };
+        if (error !== null && !RETRIED.has(error)) return { kind: "rejected", error };
         if (performance.now() > deadlineMs) return { kind: "unknown", error: String(failure) };
       }
       // kafkajs retries retriable errors itself, but not lost connections.
@@ -187,7 +187,7 @@ export class WireAdmin implements TopicAdmin {
         const result = pick(await this.#client.request(api, version, body))!;
         error = errorName(result.errorCode);
         if (error === "NONE") return { kind: "done", topicId: result.topicId ?? null };
-        if (!RETRIED.has(error)) return { kind: "refused", error };
+        if (!RETRIED.has(error)) return { kind: "rejected", error };
       } catch (failure) {
         error = String(failure);
         this.#client?.close();

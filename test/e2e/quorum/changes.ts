@@ -110,7 +110,7 @@ export class Changes {
    * Sends changes that must be rejected: a topic without partitions and an invalid config value.
    */
   async #sendInvalidChanges(admin: TopicAdmin, topic: string): Promise<void> {
-    const rejected = `${topic}-refused`;
+    const rejected = `${topic}-rejected`;
     this.rejected.add(rejected);
     const created = await admin.create(rejected, 0);
     if (this.#note(`create ${rejected}`, created, ["INVALID_PARTITIONS"]).kind === "done") {
@@ -127,7 +127,7 @@ export class Changes {
       this.unknown.push(`${description}: ${outcome.error}`);
       return outcome;
     }
-    if (outcome.kind === "refused" && !expected.includes(outcome.error)) {
+    if (outcome.kind === "rejected" && !expected.includes(outcome.error)) {
       this.wrong.push(`${description}: ${outcome.error}`);
     }
     this.respondedAtMs.push(performance.now());

@@ -79,7 +79,7 @@ describe("fault injection in a local cluster", () => {
         async () => /^t-0 +\d +\d,\d,\d +- +2 /m.test(await status()),
         "the ISR is full again",
       );
-      expect(await status()).not.toContain("cut");
+      expect(await status()).not.toContain("network partition");
       child.kill("SIGINT");
       await waitForExit(child);
     });

@@ -68,7 +68,9 @@ describe("quorum formation", () => {
       const foreign = nodes.spawn(2, { "holdfast.cluster.id": "b3RoZXItY2x1c3Rlci0wMQ" });
       expect(await foreign.exited).toBe(BAD_CONFIGURATION);
       const lines = foreign.output.trim().split("\n");
-      expect(lines.filter((line) => !line.includes("No network faults are active"))).toHaveLength(1);
+      expect(lines.filter((line) => !line.includes("No network faults are active"))).toHaveLength(
+        1,
+      );
       expect(foreign.output).toContain("b3RoZXItY2x1c3Rlci0wMQ");
       await nodes.start([2]);
     });

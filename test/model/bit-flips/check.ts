@@ -13,7 +13,7 @@ import { appendMore, type Observation, observe } from "./observation.ts";
  * - "logged": the corruption was detected, logged and repaired, with no effect on clients.
  * - "silent": nothing was logged, and there is no effect on clients.
  */
-export type Outcome = "start fails" | "read fails" | "said" | "silent";
+export type Outcome = "start fails" | "read fails" | "logged" | "silent";
 
 /** Everything observed during one start of the storage layer, and the files that it left. */
 export interface Start {
@@ -154,7 +154,7 @@ function compare(found: Start, expected: Start, flipped: Flip, files: Files): Ou
     same("the metadata", found.metadata.join(), expected.metadata?.join());
   }
   if (isRejected) return "read fails";
-  return found.logged.length > 0 ? "said" : "silent";
+  return found.logged.length > 0 ? "logged" : "silent";
 }
 
 /**
@@ -183,7 +183,7 @@ function compareLogs(
   const isRejected = seen.rejected.length > 0;
   for (const [query, expectedResult] of wanted.queryResults) {
     const given = seen.queryResults.get(query);
-    if (isRejected && (given === "refused" || query === "aborted")) continue;
+    if (isRejected && (given === "rejected" || query === "aborted")) continue;
     if (isRejected && /timestamp|at or after/.test(query)) continue;
     if (query === "first unstable" && isHeldBack(given, seen.rejected)) continue;
     same(`${query} of ${name}`, given, expectedResult);
@@ -195,8 +195,8 @@ function compareLogs(
  * Whether a transaction stays open because its marker is corrupt. A read_committed consumer then
  * waits instead of reading aborted data (invariant `no-aborted-reads`).
  */
-function isHeldBack(firstUnstable: string | undefined, refused: readonly number[]): boolean {
-  return refused.some((offset) => Number(firstUnstable) < offset);
+function isHeldBack(firstUnstable: string | undefined, rejected: readonly number[]): boolean {
+  return rejected.some((offset) => Number(firstUnstable) < offset);
 }
 
 /**

@@ -65,7 +65,7 @@ export async function observe(log: Log): Promise<Observation> {
       queryResults.set(name, JSON.stringify(await query()));
     } catch (error) {
       if (!isCorruptionError(error)) throw error;
-      queryResults.set(name, "refused");
+      queryResults.set(name, "rejected");
     }
   };
   const { logEndOffset: end } = log;

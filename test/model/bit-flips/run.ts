@@ -9,7 +9,7 @@ export interface FlipRun {
   readonly seconds: number;
 }
 
-const OUTCOMES: readonly Outcome[] = ["start fails", "read fails", "said", "silent"];
+const OUTCOMES: readonly Outcome[] = ["start fails", "read fails", "logged", "silent"];
 /** Every Nth flip is checked again after a second start. */
 const RESTART_EVERY = 4;
 /**

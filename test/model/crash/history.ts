@@ -32,7 +32,7 @@ export type Fact =
    * below `flushedEnd` is durable.
    */
   | {
-      readonly kind: "marks";
+      readonly kind: "offsets";
       readonly topicId: Uuid;
       readonly writtenEnd: number;
       readonly flushedEnd: number;
@@ -55,7 +55,7 @@ export type Fact =
   | { readonly kind: "restarting" | "restarted"; readonly topicId: Uuid; readonly offset: number }
   | { readonly kind: "deleting" | "deleted"; readonly topicId: Uuid }
   /** A bit of the batch at `offset` was flipped, or the batch was repaired from another replica. */
-  | { readonly kind: "damaged" | "repaired"; readonly topicId: Uuid; readonly offset: number }
+  | { readonly kind: "corrupted" | "repaired"; readonly topicId: Uuid; readonly offset: number }
   /**
    * A move to the log directory `path` has begun or has completed. "move-ending" marks the swap in
    * between.
@@ -104,7 +104,7 @@ export interface ExpectedLog {
   readonly key: string;
   readonly compacts: boolean;
   readonly flushMessages: number;
-  life: "live" | "deleting" | "deleted";
+  status: "live" | "deleting" | "deleted";
   /**
    * All appended batches. Those past `writtenEnd` (process crash) or `durableEnd` (power loss) may
    * be missing.
@@ -216,7 +216,7 @@ export class History {
       key: partitionDirectoryName(id.topic, id.partitionIndex),
       compacts,
       flushMessages,
-      life: "live",
+      status: "live",
       batches: [],
       writtenEnd: 0,
       durableEnd: 0,
@@ -249,7 +249,7 @@ function applyToLog(log: ExpectedLog, fact: Exclude<LogFact, { readonly kind: "c
       log.batches.push(knownBatch(fact.batch, log.compacts));
       markAborted(log.batches, fact.batch);
       return;
-    case "marks":
+    case "offsets":
       log.writtenEnd = Math.min(fact.writtenEnd, log.truncatingTo);
       log.durableEnd = Math.min(fact.flushedEnd, log.truncatingTo);
       log.safeEnd = Math.max(log.safeEnd, Math.min(fact.safeEnd, log.truncatingTo));
@@ -291,7 +291,7 @@ function applyToLog(log: ExpectedLog, fact: Exclude<LogFact, { readonly kind: "c
     case "moved":
       log.movedTo = fact.path;
       return;
-    case "damaged":
+    case "corrupted":
       log.corruptOffset = fact.offset;
       return;
     case "repaired":
@@ -299,7 +299,7 @@ function applyToLog(log: ExpectedLog, fact: Exclude<LogFact, { readonly kind: "c
       return;
     case "deleting":
     case "deleted":
-      log.life = fact.kind;
+      log.status = fact.kind;
   }
 }
 

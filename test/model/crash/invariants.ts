@@ -37,18 +37,18 @@ function logViolations(log: ExpectedLog, outcome: Outcome, crash: "process" | "p
           safeLoss: log.flushMessages - 1,
         };
   const withLogKey = (text: string): string => `${text} (${log.key})`;
-  if (log.life === "deleted") {
+  if (log.status === "deleted") {
     return found === undefined
       ? []
       : [withLogKey("atomic-segment-changes: a deleted topic has reappeared")];
   }
   if (found === undefined) {
-    const isMissed = log.life === "live" && surviving > log.startMust;
+    const isMissed = log.status === "live" && surviving > log.startMust;
     return isMissed
       ? [withLogKey(`${id}: the log is gone, but offsets below ${surviving} had to survive`)]
       : [];
   }
-  if (log.life === "deleting") return contentViolations(log, found).map(withLogKey);
+  if (log.status === "deleting") return contentViolations(log, found).map(withLogKey);
   const violations: string[] = [];
   if (found.endOffset < surviving) {
     violations.push(

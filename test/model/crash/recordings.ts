@@ -101,7 +101,7 @@ async function worldOf(workload: Workload, seed: number): Promise<World> {
   const { events } = world.trace;
   const model = modelAfter(world.base, events);
   const corruptions: Fact[] =
-    corruptBatch === undefined ? [] : [{ kind: "damaged", ...corruptBatch }];
+    corruptBatch === undefined ? [] : [{ kind: "corrupted", ...corruptBatch }];
   const facts = [...factsOf(events), { kind: "crash", of: "power" } as const, ...corruptions];
   const prepared = model.image(model.pending, newestOf(model.pending));
   const image = corrupt === undefined ? prepared : corrupt(prepared);

@@ -95,8 +95,8 @@ export class World {
     const history = new History();
     for (const fact of this.earlierFacts) history.apply(fact);
     this.#topics = [...history.logs.values()]
-      .filter(({ life }) => life !== "deleted")
-      .map(({ id, life }) => ({ id, isDeleting: life === "deleting" }));
+      .filter(({ status }) => status !== "deleted")
+      .map(({ id, status }) => ({ id, isDeleting: status === "deleting" }));
     this.#topicCount = history.logs.size;
     this.#generation = 100 * this.earlierFacts.filter(({ kind }) => kind === "crash").length;
     this.#epoch = this.#generation;
@@ -433,7 +433,7 @@ export class World {
       const offsets = { writtenEnd, flushedEnd, safeEnd };
       if (offsetsKey(open) === offsetsKey(offsets)) continue;
       Object.assign(open, offsets);
-      this.#note({ kind: "marks", topicId, ...offsets });
+      this.#note({ kind: "offsets", topicId, ...offsets });
     }
     const committedEnd = this.#node?.raft?.highWatermark ?? this.#committedEnd;
     if (committedEnd === this.#committedEnd) return;

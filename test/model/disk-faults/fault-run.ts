@@ -73,7 +73,7 @@ export class FaultRun {
   #stepsAfter = 0;
   /** Time at which space was freed. Null before that, or if the fault is not a full disk. */
   #spaceFreedMs: number | null = null;
-  #outcome = "borne";
+  #outcome = "tolerated";
 
   constructor(target: Target, fault: FaultName) {
     this.#target = target;
@@ -219,7 +219,7 @@ export class FaultRun {
     if (tookMs > RECOVERS_WITHIN_MS + SERVES_WITHIN_MS) {
       this.#violations.push(`recovered only ${tookMs} ms after space was freed`);
     }
-    this.#outcome = "healed";
+    this.#outcome = "recovered";
   }
 
   /** Checks that a failed directory does not affect the other one. */

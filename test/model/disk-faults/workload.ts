@@ -31,7 +31,7 @@ const PRODUCER_ID = 7;
  * The stages of the script. The same disk call is tested in each, because its failure has different
  * consequences.
  */
-export type Stage = "first start" | "service" | "cuts" | "stop" | "restart" | "recovery";
+export type Stage = "first start" | "service" | "maintenance" | "stop" | "restart" | "recovery";
 
 /** One of the workload's partitions, with its producer state and acknowledged records. */
 interface TestPartition {
@@ -97,7 +97,7 @@ export class Workload {
     await this.#transactions();
     await this.#pass(5_000);
     await this.#compaction();
-    this.stage = "cuts";
+    this.stage = "maintenance";
     await this.#structure();
     await this.#repairs();
     await this.#moves();

@@ -202,7 +202,7 @@ class BrokerFuzzer {
       }
       return false;
     }
-    this.#tally.outcome("answered");
+    this.#tally.outcome("responded");
     if (!request.isHeaderValid || request.sizeError !== 0) return false;
     try {
       this.#learn(request, reply.frame);

@@ -74,8 +74,8 @@ final class ClusterCases {
         });
     update(probe, "only validated", ELR, 0, FeatureUpdate.UpgradeType.SAFE_DOWNGRADE, true);
     update(probe, "downgrade without saying so", ELR, 0, FeatureUpdate.UpgradeType.UPGRADE, false);
-    update(probe, "a level that nobody has", ELR, 9, FeatureUpdate.UpgradeType.UPGRADE, false);
-    update(probe, "a name that nobody has", "nope", 1, FeatureUpdate.UpgradeType.UPGRADE, false);
+    update(probe, "an unsupported level", ELR, 9, FeatureUpdate.UpgradeType.UPGRADE, false);
+    update(probe, "an unknown feature", "nope", 1, FeatureUpdate.UpgradeType.UPGRADE, false);
     update(probe, "the level that it has", ELR, 1, FeatureUpdate.UpgradeType.UPGRADE, false);
     update(probe, "off", ELR, 0, FeatureUpdate.UpgradeType.SAFE_DOWNGRADE, false);
     probe.check("features/after off", () -> levelOf(probe, ELR));

@@ -43,7 +43,7 @@ final class LogDirCases {
           return sizes;
         });
     probe.check(
-        "log dirs/room",
+        "log dirs/disk space",
         () -> {
           TreeSet<Object> told = new TreeSet<>();
           for (LogDirDescription each : directories(probe).values()) {

@@ -59,7 +59,7 @@ final class OtherCases {
           return Probe.get(probe.admin.alterPartitionReassignments(Map.of(PLAIN, there)).all());
         });
     probe.check(
-        "reassignments/to nobody",
+        "reassignments/to an unknown broker",
         () -> {
           var there = Optional.of(new NewPartitionReassignment(List.of(9)));
           return Probe.get(probe.admin.alterPartitionReassignments(Map.of(PLAIN, there)).all());

@@ -132,7 +132,7 @@ final class Probe implements AutoCloseable {
       return shown.toString();
     }
     if (value instanceof Optional<?> optional) return optional.map(Probe::show).orElse("none");
-    if (value instanceof Node node) return node.isEmpty() ? "nobody" : "node " + node.id();
+    if (value instanceof Node node) return node.isEmpty() ? "no node" : "node " + node.id();
     if (value instanceof Uuid id) return id.equals(Uuid.ZERO_UUID) ? "no id" : "an id";
     return value.toString().replace("\n", " ").replace("\t", " ");
   }

@@ -69,7 +69,7 @@ final class RecordCases {
         Map.ofEntries(
             Map.entry("latest", OffsetSpec.latest()),
             Map.entry("earliest", OffsetSpec.earliest()),
-            Map.entry("greatest time", OffsetSpec.maxTimestamp()),
+            Map.entry("max timestamp", OffsetSpec.maxTimestamp()),
             Map.entry("earliest local", OffsetSpec.earliestLocal()),
             Map.entry("latest tiered", OffsetSpec.latestTiered()),
             Map.entry("earliest pending upload", OffsetSpec.earliestPendingUpload()),

@@ -49,7 +49,7 @@ final class TopicCases {
     for (NewTopic topic : topics) {
       String name = topic.name();
       probe.check(
-          "create/" + what + ", answer for " + name,
+          "create/" + what + ", response for " + name,
           () ->
               Probe.fields(
                   "partitions", Probe.get(result[0].numPartitions(name)),
@@ -111,7 +111,7 @@ final class TopicCases {
         "by hand, wrong",
         false,
         new NewTopic("gap", Map.of(0, List.of(1), 2, List.of(1))),
-        new NewTopic("nobody", Map.of(0, List.of(7))),
+        new NewTopic("unknown-broker", Map.of(0, List.of(7))),
         new NewTopic("twice", Map.of(0, List.of(1, 1))),
         new NewTopic("empty", Map.of(0, List.of())));
   }
