@@ -1,6 +1,5 @@
 import type { BlockedLink, LocalNodes } from "../../cluster/local-nodes.ts";
-import { exitReason, lastLogMessage } from "../../cluster/last-log-message.ts";
-import { NodeExitedError } from "../../cluster/node-process.ts";
+import { exitReason, lastLogMessage, NodeExitedError } from "../../cluster/node-process.ts";
 import { fetchClusterStatus } from "../../cluster/status.ts";
 import { statusText } from "./status-text.ts";
 

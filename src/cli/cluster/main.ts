@@ -4,9 +4,13 @@ import { createInterface } from "node:readline";
 import { clusterCommandLine, type ClusterRun } from "./command-line.ts";
 import { CommandError, runCommand } from "./commands.ts";
 import { sendCommand, ControlSocket, wordsOf } from "./control-socket.ts";
-import { warningsIn, exitReason, lastLogMessage } from "../../cluster/last-log-message.ts";
 import { LocalNodes } from "../../cluster/local-nodes.ts";
-import { NodeExitedError } from "../../cluster/node-process.ts";
+import {
+  warningsIn,
+  exitReason,
+  lastLogMessage,
+  NodeExitedError,
+} from "../../cluster/node-process.ts";
 import { nodeOptionsOf, portsFrom } from "../../cluster/node-config.ts";
 import { firstPortInUse, freePorts } from "../../cluster/ports.ts";
 

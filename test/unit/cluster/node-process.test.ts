@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { warningsIn, exitReason } from "../../../src/cluster/last-log-message.ts";
+import { warningsIn, exitReason } from "../../../src/cluster/node-process.ts";
 
 const line = (level: string, msg: string, more = {}) => JSON.stringify({ level, ...more, msg });
 const OUTPUT = [
