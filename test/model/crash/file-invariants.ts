@@ -26,7 +26,8 @@ import {
   encodeTxnIndex,
 } from "../../../src/storage/format/txn-index.ts";
 import { diskOf } from "./image.ts";
-import { SMALL_CONFIG, FrozenClock } from "./node.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import { SMALL_CONFIG } from "./node.ts";
 import type { Outcome } from "./probe.ts";
 import type { Image } from "./trace.ts";
 
@@ -182,7 +183,7 @@ async function areIndexesRight(
     `${directory}/${offsetFileName(base, suffix)}`;
   const file = await disk.open(path(".log"));
   const { indexes } = await scanIndexes(
-    { file, clock: new FrozenClock() },
+    { file, clock: new ManualClock({ polls: "microtask" }) },
     {
       baseOffset: base,
       endPosition: await file.size(),

@@ -1,5 +1,5 @@
 import { must } from "../../../src/base/assert.ts";
-import type { Clock, Timer } from "../../../src/base/clock.ts";
+import type { Clock } from "../../../src/base/clock.ts";
 import type { Disk } from "../../../src/base/disk.ts";
 import type { Uuid } from "../../../src/base/ids.ts";
 import { SILENT_LOGGER } from "../../../src/base/logger.ts";
@@ -128,27 +128,3 @@ export class Node {
     await this.manager.close(brokerEpoch);
   }
 }
-
-/**
- * A clock that never advances and never fires timers, for recoveries in which timing does not
- * matter.
- */
-export class FrozenClock implements Clock {
-  nowMs(): number {
-    return 0;
-  }
-
-  wallMs(): number {
-    return WALL_MS;
-  }
-
-  after(): Timer {
-    return { cancel: () => undefined };
-  }
-
-  afterPoll(callback: () => void): void {
-    queueMicrotask(callback);
-  }
-}
-
-export const WALL_MS = 1_800_000_000_000;

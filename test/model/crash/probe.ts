@@ -18,7 +18,8 @@ import {
 } from "./file-invariants.ts";
 import { type KnownBatch, knownBatch } from "./history.ts";
 import { diskOf, hashOfKey, imageDifferences, imageKey, imageOf } from "./image.ts";
-import { Node, type Setup, FrozenClock, WALL_MS } from "./node.ts";
+import { ManualClock, WALL_ORIGIN_MS } from "../../support/manual-clock.ts";
+import { Node, type Setup } from "./node.ts";
 import type { Image } from "./trace.ts";
 
 /** The contents of a partition's log after recovery. */
@@ -169,7 +170,7 @@ async function recover(from: Image, setup: Setup): Promise<RecoveredNode> {
 }
 
 function start(disk: Disk, setup: Setup): Promise<Node> {
-  return Node.start({ disk, clock: new FrozenClock(), seed: "probe" }, setup);
+  return Node.start({ disk, clock: new ManualClock({ polls: "microtask" }), seed: "probe" }, setup);
 }
 
 function metadataOf(
@@ -300,7 +301,7 @@ async function appendAndRestart(
 
 function probeBatch(): Buffer {
   return buildBatch({
-    timestampMs: WALL_MS,
+    timestampMs: WALL_ORIGIN_MS,
     records: [{ key: Buffer.from("probe"), value: Buffer.from("probe") }],
   });
 }

@@ -93,7 +93,13 @@ export function rewrittenCopy(
   sites: readonly PlacedSite[],
 ): { path: string; remove: () => void } {
   const path = mkdtempSync(join(tmpdir(), "holdfast-crash-"));
-  for (const name of ["src", "test/model/crash", "package.json", "tsconfig.json"]) {
+  for (const name of [
+    "src",
+    "test/model/crash",
+    "test/support/manual-clock.ts",
+    "package.json",
+    "tsconfig.json",
+  ]) {
     cpSync(join(root, name), join(path, name), { recursive: true });
   }
   symlinkSync(resolve(root, "node_modules"), join(path, "node_modules"));

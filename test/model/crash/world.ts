@@ -1,5 +1,5 @@
 import { assert, must } from "../../../src/base/assert.ts";
-import { type Clock, eventLoopTick, type Timer } from "../../../src/base/clock.ts";
+import { eventLoopTick } from "../../../src/base/clock.ts";
 import type { Uuid } from "../../../src/base/ids.ts";
 import type { Random } from "../../../src/base/random.ts";
 import {
@@ -16,7 +16,8 @@ import type { Log } from "../../../src/storage/log/log.ts";
 import type { PartitionId } from "../../../src/storage/manager/log-manager.ts";
 import { repairLog } from "../../../src/storage/cleaner/log-repair.ts";
 import { type Fact, History } from "./history.ts";
-import { Node, type Setup, SMALL_CONFIG, WALL_MS } from "./node.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import { Node, type Setup, SMALL_CONFIG } from "./node.ts";
 import { RecordingDisk } from "./recorder.ts";
 import { EMPTY_IMAGE, type Image, type Trace } from "./trace.ts";
 
@@ -64,7 +65,7 @@ export class World {
   readonly #random: Random | null;
   readonly #logs = new Map<Uuid, OpenLog>();
   readonly #topics: { readonly id: PartitionId; isDeleting: boolean }[];
-  #clock = new StepClock(0);
+  #clock = new ManualClock({ polls: "manual" });
   #node: Node | null = null;
   #topicCount: number;
   #committedEnd = 0;
@@ -191,7 +192,7 @@ export class World {
     this.#logs.clear();
     this.#node = null;
     this.#votedEpoch = 0;
-    this.#clock = new StepClock(this.#clock.nowMs());
+    this.#clock = new ManualClock({ startMs: this.#clock.nowMs(), polls: "manual" });
   }
 
   async create(topic: string, partitionIndex = 0): Promise<PartitionId> {
@@ -405,7 +406,7 @@ export class World {
   }
 
   async advance(ms: number): Promise<void> {
-    this.#clock.advance(ms);
+    this.#clock.stall(ms);
     await this.settle();
   }
 
@@ -456,52 +457,4 @@ export class World {
 
 function offsetsKey({ writtenEnd, flushedEnd, safeEnd }: Omit<OpenLog, "id" | "log">): string {
   return `${writtenEnd} ${flushedEnd} ${safeEnd}`;
-}
-
-/** A clock that advances only when the script calls `advance`. */
-class StepClock implements Clock {
-  #nowMs: number;
-  #polls: (() => void)[] = [];
-  #timers: { readonly dueMs: number; readonly callback: () => void }[] = [];
-
-  constructor(nowMs: number) {
-    this.#nowMs = nowMs;
-  }
-
-  nowMs(): number {
-    return this.#nowMs;
-  }
-
-  wallMs(): number {
-    return WALL_MS + this.#nowMs;
-  }
-
-  after(delayMs: number, callback: () => void): Timer {
-    const timer = { dueMs: this.#nowMs + delayMs, callback };
-    this.#timers.push(timer);
-    return {
-      cancel: () => {
-        this.#timers = this.#timers.filter((other) => other !== timer);
-      },
-    };
-  }
-
-  afterPoll(callback: () => void): void {
-    this.#polls.push(callback);
-  }
-
-  runPolls(): boolean {
-    const polls = this.#polls;
-    this.#polls = [];
-    for (const poll of polls) poll();
-    return polls.length > 0;
-  }
-
-  /** Advances the time and runs the timers that are due, in order. */
-  advance(ms: number): void {
-    this.#nowMs += ms;
-    const due = this.#timers.filter(({ dueMs }) => dueMs <= this.#nowMs);
-    this.#timers = this.#timers.filter(({ dueMs }) => dueMs > this.#nowMs);
-    for (const { callback } of due.sort((a, b) => a.dueMs - b.dueMs)) callback();
-  }
 }
