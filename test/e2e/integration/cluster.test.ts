@@ -170,7 +170,7 @@ describe("bin/cluster reports an error in one line, with a remedy", () => {
       expect(await clusterCommand(folder, "--override", "log.dirs=/x")).toMatchObject({
         code: 2,
         text:
-          "cluster: log.dirs (--override) is set per node and cannot be overridden; use --data\\n" +
+          "cluster: log.dirs (--override) is set per node and cannot be overridden; use --data\n" +
           'Run "bin/cluster --help" for usage.',
       });
       const rejected = await clusterCommand(

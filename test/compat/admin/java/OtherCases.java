@@ -50,7 +50,7 @@ final class OtherCases {
 
   private static void reassignments(Probe probe) {
     probe.check(
-        "reassignments/none are under way",
+        "reassignments/none in progress",
         () -> Probe.get(probe.admin.listPartitionReassignments().reassignments()));
     probe.check(
         "reassignments/to where it is",
