@@ -1,5 +1,6 @@
 import { SystemClock } from "../../base/clock.ts";
 import type { Offload } from "../../base/offload.ts";
+import type { DrivenWorld, SeedOptions } from "../../sim/cluster/drive.ts";
 import { SeedProcesses } from "./seed-processes.ts";
 
 /** What the command line asks of a workload. */
@@ -11,23 +12,16 @@ export interface CommandOptions {
   readonly jobCount: number;
 }
 
-/** What the workloads of several nodes have in common. */
-export interface SeedResult extends Traced {
-  readonly seed: number;
-  readonly virtualMs: number;
+/** What the result of every workload has. */
+export interface SeedResult extends DrivenWorld {
   readonly faultyMs: number;
   readonly faults: Readonly<Record<string, number>>;
-  readonly story: readonly string[];
-  readonly findings: readonly { readonly rule: string; readonly detail: string }[];
 }
 
 export interface Workload<Result extends SeedResult> {
-  readonly name: string;
-  run(options: {
-    readonly seed: number;
-    readonly offload: Offload;
-    readonly keepsLines: boolean;
-  }): Promise<Result>;
+  /** The seeds that run if none are given: a minute or two. */
+  readonly usualSeeds: string;
+  run(options: SeedOptions): Promise<Result>;
   /** One line, behind the seed and its hash. */
   describe(result: Result): string;
   /** What a seed must have enough of, by its name. */
@@ -35,10 +29,8 @@ export interface Workload<Result extends SeedResult> {
 }
 
 /** What is told of a seed. */
-export interface SeedOutcome extends Pick<
-  SeedResult,
-  "seed" | "virtualMs" | "faultyMs" | "faults"
-> {
+export interface SeedOutcome extends Pick<SeedResult, "virtualMs" | "faultyMs" | "faults"> {
+  readonly seed: number;
   readonly hash: string;
   readonly description: string;
   readonly counts: Readonly<Record<string, number>>;
@@ -81,7 +73,7 @@ export async function judgeSeed<Result extends SeedResult>(
   };
 }
 
-/** Runs the seeds of a workload of several nodes, and tells of each in their order. Returns the exit code. */
+/** Runs the seeds of a workload, and tells of each in their order. Returns the exit code. */
 export async function runSeeds(
   workloadName: string,
   seeds: readonly number[],
@@ -90,10 +82,13 @@ export async function runSeeds(
   const clock = new SystemClock();
   const startMs = clock.nowMs();
   const outcomes: SeedOutcome[] = [];
-  const processes = new SeedProcesses(Math.min(jobCount, seeds.length), workloadName, isOnce);
+  const processes = new SeedProcesses<SeedOutcome>(Math.min(jobCount, seeds.length), [
+    workloadName,
+    String(isOnce),
+  ]);
   try {
     for (const running of seeds.map((seed) => processes.run(seed))) {
-      const outcome = await running;
+      const outcome = withHashCheck(await running, outcomes);
       report(workloadName, outcome, isVerbose);
       outcomes.push({ ...outcome, story: [] });
     }
@@ -106,6 +101,16 @@ export async function runSeeds(
   const howOften = isOnce ? "" : " twice";
   console.log(`${seeds.length} seeds${howOften} in ${seconds.toFixed(1)} s, ${failedCount} failed`);
   return failedCount === 0 ? 0 : 1;
+}
+
+/** Two seeds with the same trace hash would mean that the seed does not drive the run. */
+function withHashCheck(outcome: SeedOutcome, earlier: readonly SeedOutcome[]): SeedOutcome {
+  const twin = earlier.find(({ hash }) => hash === outcome.hash);
+  if (twin === undefined) return outcome;
+  return {
+    ...outcome,
+    problems: [...outcome.problems, `the hash is the same as that of seed ${twin.seed}`],
+  };
 }
 
 function report(workloadName: string, outcome: SeedOutcome, isVerbose: boolean): void {
@@ -150,16 +155,11 @@ function faultsText(results: readonly Pick<SeedResult, "faults">[]): string {
   return [...kinds].map(([name, count]) => `${name} ${count}`).join(", ");
 }
 
-interface Traced {
-  readonly hash: string;
-  readonly lines: readonly string[];
-}
-
 /** Where two runs of one seed part; `run` runs it once more and keeps the lines. */
-export async function differencesOf(
-  first: Traced,
-  second: Traced,
-  run: () => Promise<Traced>,
+async function differencesOf(
+  first: DrivenWorld,
+  second: DrivenWorld,
+  run: () => Promise<DrivenWorld>,
 ): Promise<string[]> {
   if (first.hash === second.hash) return [];
   const { lines: one } = await run();

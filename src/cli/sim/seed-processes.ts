@@ -1,34 +1,33 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { must } from "../../base/assert.ts";
 import { SystemClock } from "../../base/clock.ts";
-import type { SeedOutcome } from "./run-seeds.ts";
 
-/** What the program is told that it is to run seeds for another one, followed by the workload and `isOnce`. */
+/** What the program is told that it is to run seeds for another one, followed by the arguments of `SeedProcesses`. */
 export const WORKER = "--worker";
 
 /** Of real time. The bounds on events and virtual time do not see an event that never ends. */
 const MAX_SEED_MS = 300_000;
 
 /** Processes that run seeds beside each other, each one at a time: this program again. */
-export class SeedProcesses {
+export class SeedProcesses<Outcome> {
   readonly #idle: ChildProcess[];
   readonly #all: readonly ChildProcess[];
   readonly #waiting: ((process: ChildProcess) => void)[] = [];
 
-  constructor(count: number, workloadName: string, isOnce: boolean) {
+  constructor(count: number, args: readonly string[]) {
     const script = must(process.argv[1], "a program has a name");
     const execArgv = [...process.execArgv, `--stack-trace-limit=${Error.stackTraceLimit}`];
     this.#all = Array.from({ length: count }, () =>
-      fork(script, [WORKER, workloadName, String(isOnce)], { serialization: "advanced", execArgv }),
+      fork(script, [WORKER, ...args], { serialization: "advanced", execArgv }),
     );
     this.#idle = [...this.#all];
   }
 
   /** In the order of the calls, as soon as a process has nothing else to do. Rejects when it ends instead, or hangs. */
-  async run(seed: number): Promise<SeedOutcome> {
+  async run(seed: number): Promise<Outcome> {
     const worker = this.#idle.pop() ?? (await this.#whenIdle());
     try {
-      return await ask(worker, seed);
+      return await ask<Outcome>(worker, seed);
     } finally {
       const next = this.#waiting.shift();
       if (next === undefined) this.#idle.push(worker);
@@ -47,7 +46,7 @@ export class SeedProcesses {
   }
 }
 
-function ask(worker: ChildProcess, seed: number): Promise<SeedOutcome> {
+function ask<Outcome>(worker: ChildProcess, seed: number): Promise<Outcome> {
   return new Promise((resolve, reject) => {
     const timer = new SystemClock().after(MAX_SEED_MS, () => {
       reject(
@@ -60,7 +59,7 @@ function ask(worker: ChildProcess, seed: number): Promise<SeedOutcome> {
       reject(new Error(`the process that ran seed ${seed} has ended with ${code}`));
     };
     worker.once("exit", onExit);
-    worker.once("message", (outcome: SeedOutcome) => {
+    worker.once("message", (outcome: Outcome) => {
       timer.cancel();
       worker.off("exit", onExit);
       resolve(outcome);
@@ -70,7 +69,7 @@ function ask(worker: ChildProcess, seed: number): Promise<SeedOutcome> {
 }
 
 /** In such a process: runs what it is told, until whoever has started it is gone. */
-export function serveSeeds(run: (seed: number) => Promise<SeedOutcome>): void {
+export function serveSeeds(run: (seed: number) => Promise<unknown>): void {
   process.on("message", (seed: number) => {
     void run(seed).then((outcome) => process.send?.(outcome));
   });

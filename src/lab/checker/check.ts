@@ -7,8 +7,11 @@ import { ERROR_TYPES } from "./report.ts";
 import type { Case, ErrorType, Report } from "./report.ts";
 import { sendErrors } from "./send-order.ts";
 import {
+  alteredRecords,
   inconsistentOffsets,
+  missingFromFinalRead,
   precommittedReads,
+  reusedProducerIds,
   unseenOverTime,
   valueErrors,
 } from "./value-errors.ts";
@@ -25,6 +28,8 @@ export interface CheckOptions {
   readonly antiDependencies?: boolean;
   /** What this run is allowed besides, as where a power cut takes what was not synced. */
   readonly alsoTolerated?: readonly ErrorType[];
+  /** The process that read every key from start to end after the run. A record that it missed is lost. */
+  readonly finalReader?: string;
 }
 
 /**
@@ -45,6 +50,9 @@ export function checkHistory(operations: readonly Operation[], options: CheckOpt
   };
   report(inconsistentOffsets(history));
   report(valueErrors(history));
+  if (options.finalReader !== undefined) report(missingFromFinalRead(history, options.finalReader));
+  report(alteredRecords(history));
+  report(reusedProducerIds(history));
   report(precommittedReads(history));
   report(new PollOrder({ rebalancesAreLogged }).errors(history.entries));
   report(sendErrors(history.entries));

@@ -47,11 +47,12 @@ export class IndexedHistory {
     return entry;
   }
 
-  #noteSend({ key, value, offset, recordKey }: Send, entry: DataEntry): Step {
+  #noteSend({ key, value, offset, recordKey, digest }: Send, entry: DataEntry): Step {
     const { operation } = entry;
     const version = this.#log(key).version(value);
     version.firstAttempt ??= entry;
     version.recordKey ??= recordKey ?? null;
+    version.digest ??= digest ?? null;
     if (operation.outcome !== "fail") {
       version.liveAttempts += 1;
       version.writer = version.liveAttempts === 1 ? entry : null;

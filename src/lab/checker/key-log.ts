@@ -19,6 +19,8 @@ export class Version {
   readonly log: KeyLog;
   readonly value: string;
   recordKey: string | null = null;
+  /** The digest of the record as it was sent, if the history has one. */
+  digest: string | null = null;
   /** Who wrote it: the only operation that can have; null if there is none, or several. */
   writer: DataEntry | null = null;
   firstAttempt: DataEntry | null = null;
@@ -179,7 +181,7 @@ export function* atOffset(first: Sighting): Generator<Sighting> {
 }
 
 /** A consumer under read_committed must be shown it. */
-function isThere(version: Version): boolean {
+export function isThere(version: Version): boolean {
   if (version.isRefused) return false;
   if (version.writtenBy !== null || version.committedReader !== null) return true;
   // Outside of a transaction there is nothing that could be undone.

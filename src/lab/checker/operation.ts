@@ -26,18 +26,29 @@ export interface Send {
   readonly offset?: number;
   /** The record's own key; needed for compacted topics only. */
   readonly recordKey?: string;
+  /** A digest of the whole record (key, value, headers, timestamp), to compare with what polls return. */
+  readonly digest?: string;
+}
+
+export interface PolledRecord {
+  readonly offset: number;
+  readonly value: string;
+  /** Computed in the same way as `Send.digest`. Compared only if both are present. */
+  readonly digest?: string;
 }
 
 export interface Poll {
   readonly kind: "poll";
   readonly key: string;
   /** What was handed out, in that order. */
-  readonly records: readonly { readonly offset: number; readonly value: string }[];
+  readonly records: readonly PolledRecord[];
 }
 
 interface WithSends {
   /** Absent means true: the producer is idempotent, so nothing it sends doubles or changes places. */
   readonly idempotent?: boolean;
+  /** The producer id and epoch that InitProducerId returned to this process. */
+  readonly producer?: { readonly producerId: number; readonly producerEpoch: number };
 }
 
 interface WithPolls {

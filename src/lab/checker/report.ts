@@ -7,6 +7,8 @@ export const ERROR_TYPES = [
   "lost-write",
   "unseen",
   "C21",
+  "records-unaltered",
+  "unique-producer-ids",
   "G1a",
   "precommitted-read",
   "int-poll-skip",
@@ -46,11 +48,25 @@ export interface OffsetCase extends Common {
 
 /** Something about one value. */
 export interface ValueCase extends Common {
-  readonly type: "duplicate" | "lost-write" | "unseen" | "C21" | "G1a" | "precommitted-read";
+  readonly type:
+    | "duplicate"
+    | "lost-write"
+    | "unseen"
+    | "C21"
+    | "records-unaltered"
+    | "G1a"
+    | "precommitted-read";
   readonly key: string;
   readonly value: string;
   /** Where it is, or was said to be: at most `SHOWN`, none if nobody knows. */
   readonly offsets: readonly number[];
+}
+
+/** Two processes were given the same producer id and epoch. */
+export interface ProducerCase extends Common {
+  readonly type: "unique-producer-ids";
+  readonly producerId: number;
+  readonly producerEpoch: number;
 }
 
 /** Two neighbours in what a client polled or sent, which are not neighbours in the log. */
@@ -98,7 +114,7 @@ export interface CycleCase extends Common {
   readonly steps: readonly CycleStep[];
 }
 
-export type Case = OffsetCase | ValueCase | OrderCase | CycleCase;
+export type Case = OffsetCase | ValueCase | ProducerCase | OrderCase | CycleCase;
 
 /** A lower bound of how long what a consumer had not got yet had been in the log when a poll began. */
 export interface Lag {
@@ -139,6 +155,7 @@ export function describeCase(each: Case): string {
 
 function what(each: Case): string {
   if ("steps" in each) return each.steps.map(stepText).join(", ");
+  if ("producerId" in each) return `producer id ${each.producerId}, epoch ${each.producerEpoch}`;
   if ("values" in each) return `${each.key}@${each.offset} is ${each.values.join(" and ")}`;
   if ("value" in each) return `${each.key}@${each.offsets.join(",")} ${each.value}`;
   return `${each.key} from ${each.from} to ${each.to} [${each.skipped.join(" ")}]`;

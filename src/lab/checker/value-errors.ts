@@ -1,9 +1,10 @@
 import { isCommittedRead } from "./indexed-history.ts";
 import type { IndexedHistory } from "./indexed-history.ts";
-import { atOffset } from "./key-log.ts";
+import { atOffset, isThere } from "./key-log.ts";
 import type { DataEntry, KeyLog, Version } from "./key-log.ts";
+import type { DataOperation } from "./operation.ts";
 import { SHOWN } from "./report.ts";
-import type { OffsetCase, Point, ValueCase } from "./report.ts";
+import type { OffsetCase, Point, ProducerCase, ValueCase } from "./report.ts";
 import { Series } from "./series.ts";
 
 /** inconsistent-offsets: two clients, or one twice, were told different values of one offset. */
@@ -61,6 +62,66 @@ function* missing({ maxPolled }: KeyLog, version: Version): Generator<ValueCase>
     yield valueCase("lost-write", version, [version.writtenBy, maxPolled.entry]);
   }
   if (version.ackedBy !== null) yield valueCase("unseen", version, [version.ackedBy]);
+}
+
+/**
+ * lost-write: a record that some consumer polled earlier is missing from the final read. Without this
+ * check, the loss of a log's tail goes unnoticed once its records have been polled.
+ */
+export function* missingFromFinalRead(
+  { logs, dataEntries }: IndexedHistory,
+  finalReader: string,
+): Generator<ValueCase> {
+  const sightings = dataEntries
+    .filter(({ operation }) => operation.process === finalReader)
+    .flatMap(({ steps }) => steps.flatMap((step) => (step.kind === "poll" ? step.sightings : [])));
+  const found = new Set(sightings.map(({ version }) => version));
+  for (const log of logs.values()) {
+    for (const version of log.versions.values()) {
+      if (version.reader === null || found.has(version)) continue;
+      if (isThere(version) && !mayBeGone(version)) {
+        yield valueCase("lost-write", version, [version.reader]);
+      }
+    }
+  }
+}
+
+/** records-unaltered: a poll returned a record with other bytes than the producer sent. */
+export function* alteredRecords({ logs, dataEntries }: IndexedHistory): Generator<ValueCase> {
+  for (const entry of dataEntries) {
+    for (const step of entry.operation.steps) {
+      if (step.kind !== "poll") continue;
+      for (const { value, digest } of step.records) {
+        const version = logs.get(step.key)?.versions.get(value);
+        if (version === undefined || version.digest === null || digest === undefined) continue;
+        if (digest !== version.digest) yield valueCase("records-unaltered", version, [entry]);
+      }
+    }
+  }
+}
+
+/** unique-producer-ids: two processes sent under the same producer id and epoch. One case per process. */
+export function* reusedProducerIds({ dataEntries }: IndexedHistory): Generator<ProducerCase> {
+  /** By producer id and epoch: the first send of each process that used them. */
+  const users = new Map<string, DataOperation[]>();
+  for (const { operation } of dataEntries) {
+    if (operation.kind === "poll" || operation.producer === undefined) continue;
+    const { producerId, producerEpoch } = operation.producer;
+    const key = `${producerId}/${producerEpoch}`;
+    const earlier = users.get(key) ?? [];
+    if (earlier.some(({ process }) => process === operation.process)) continue;
+    users.set(key, [...earlier, operation]);
+    const [first] = earlier;
+    if (first === undefined) continue;
+    const operations = [first, operation];
+    yield {
+      type: "unique-producer-ids",
+      isTolerated: false,
+      producerId,
+      producerEpoch,
+      operations,
+    };
+  }
 }
 
 function mayBeGone(version: Version): boolean {

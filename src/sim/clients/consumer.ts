@@ -1,101 +1,350 @@
-import type { Offload } from "../../base/offload.ts";
-import { randomBelow, type Random } from "../../base/random.ts";
+import { ZERO_UUID } from "../../base/ids.ts";
+import { randomBelow } from "../../base/random.ts";
 import { APIS } from "../../protocol/apis.ts";
-import { errorName } from "../../protocol/errors/kafka-error.ts";
+import { errorName, type ErrorName } from "../../protocol/errors/kafka-error.ts";
+import type { FetchResponse } from "../../protocol/messages/01-fetch.ts";
 import {
-  batchNextOffset,
   batchBaseOffset,
+  batchNextOffset,
   batchSizeBytes,
   completeBatchesBytes,
   isBatchCrcValid,
+  isControl,
 } from "../../protocol/records/batch.ts";
-import { type LogRecord, readBatchRecords } from "../../protocol/records/record.ts";
-import type { Reporter } from "./history.ts";
-import type { SimClient } from "./client.ts";
-import type { TopicFacts } from "./producer.ts";
+import { decompressSync } from "../../protocol/records/compression.ts";
+import { batchBody, iterateBatchRecords } from "../../protocol/records/record.ts";
+import type { Poll, PolledRecord } from "../../lab/checker/operation.ts";
+import type { Verdict } from "../runtime/verdict.ts";
+import { ConnectionLostError } from "./client.ts";
+import {
+  checkErrorCode,
+  type ClientTopic,
+  type ClientWorld,
+  ClusterClient,
+  type KnownLeader,
+  partitionsOf,
+  type TopicPartition,
+} from "./cluster-client.ts";
+import { identify } from "./recorder.ts";
 
-const MAX_INFLATED_BYTES = 16 * 1024 * 1024;
-
-export interface FetchPosition {
-  readonly topic: TopicFacts;
-  readonly partitionIndex: number;
-  readonly offset: number;
+export interface ConsumerWorld extends ClientWorld {
+  readonly topics: readonly ClientTopic[];
 }
 
-export interface Fetched {
-  readonly error: string;
+export interface ConsumerOptions {
+  /** The client id, and the process name in the history. */
+  readonly name: string;
+  /** After an offset has failed with CORRUPT_MESSAGE for this long, the consumer seeks past it. Default: never. */
+  readonly skipsCorruptAfterMs?: number;
+}
+
+/** Where a consumer stands in a partition. */
+interface Position extends TopicPartition {
+  offset: number;
+}
+
+interface Fetched {
+  readonly position: Position;
+  readonly error: ErrorName;
   readonly highWatermark: number;
-  readonly records: readonly LogRecord[];
+  readonly leader: KnownLeader;
+  readonly records: readonly PolledRecord[];
+  readonly isolation: "read_committed" | "read_uncommitted";
   /** Where the next fetch goes on. */
   readonly nextOffset: number;
 }
 
-export interface FetchOptions {
-  readonly random: Random;
-  readonly offload: Offload;
-  readonly history: Reporter;
-  readonly maxWaitMs: number;
+/** The first Fetch version that names topics by id. */
+const VERSION = 13;
+const MAX_WAIT_MS = 500;
+const MAX_INFLATED_BYTES = 1_000_000;
+
+/** A consumer with an assignment of its own: all partitions, from their start. */
+export class SimConsumer {
+  readonly #world: ConsumerWorld;
+  readonly #name: string;
+  readonly #skipsCorruptAfterMs: number;
+  readonly #client: ClusterClient;
+  readonly #positions: readonly Position[];
+  /** Brokers that are asked. */
+  readonly #asked = new Set<number>();
+  /** Of each partition: the high watermark, as it was last told. */
+  readonly #ends = new Map<string, number>();
+  /** By partition: since when fetches at the current position have failed with CORRUPT_MESSAGE. */
+  readonly #corruptSinceMs = new Map<string, number>();
+
+  constructor(world: ConsumerWorld, { name, skipsCorruptAfterMs = Infinity }: ConsumerOptions) {
+    this.#world = world;
+    this.#name = name;
+    this.#skipsCorruptAfterMs = skipsCorruptAfterMs;
+    this.#client = new ClusterClient(world, name);
+    this.#positions = partitionsOf(world.topics).map((partition) => ({ ...partition, offset: 0 }));
+  }
+
+  /** Reads until `isOver` returns true. */
+  async run(isOver: () => boolean): Promise<void> {
+    await this.#begin();
+    while (!isOver()) await this.#turn();
+    this.#client.close();
+  }
+
+  /**
+   * Reads every partition up to its offset in `endOffsets`, or else up to its high watermark. Reports a
+   * finding if that takes longer than `timeoutMs`.
+   */
+  async readAll(timeoutMs: number, endOffsets?: ReadonlyMap<string, number>): Promise<void> {
+    const { clock, verdict } = this.#world;
+    const deadlineMs = clock.nowMs + timeoutMs;
+    const ends = endOffsets ?? this.#ends;
+    const unread = (): Position[] =>
+      this.#positions.filter(({ key, offset }) => offset < (ends.get(key) ?? Infinity));
+    await this.run(() => unread().length === 0 || clock.nowMs >= deadlineMs);
+    for (const { key, offset } of unread()) {
+      verdict.report("convergence", `${this.#name} could not read ${key} beyond offset ${offset}`);
+    }
+  }
+
+  async #begin(): Promise<void> {
+    await this.#client.refresh(this.#world.topics.map(({ name }) => name));
+    this.#assign(false);
+  }
+
+  #assign(seeks: boolean): void {
+    const nowMs = this.#world.clock.nowMs;
+    this.#world.history.add({
+      kind: "assign",
+      process: this.#name,
+      outcome: "ok",
+      seeks,
+      startedMs: nowMs,
+      endedMs: nowMs,
+      keys: this.#positions.map(({ key }) => key),
+    });
+  }
+
+  /** Asks each leader that is not asked yet, and waits for a little. */
+  async #turn(): Promise<void> {
+    const byLeader = new Map<number, Position[]>();
+    for (const position of this.#positions) {
+      const leader = this.#client.leaderOf(position.topic, position.partitionIndex);
+      if (leader === null) this.#refresh();
+      else {
+        byLeader.set(leader.leaderId, [...(byLeader.get(leader.leaderId) ?? []), position]);
+      }
+    }
+    const fetches = [...byLeader].flatMap(([brokerId, positions]) =>
+      this.#asked.has(brokerId) ? [] : [this.#fetch(brokerId, positions)],
+    );
+    await Promise.race([...fetches, this.#world.sleep(this.#world.config.retryBackoffMs)]);
+  }
+
+  async #fetch(brokerId: number, positions: readonly Position[]): Promise<void> {
+    this.#asked.add(brokerId);
+    const startedMs = this.#world.clock.nowMs;
+    try {
+      const call = { brokerId, positions, maxWaitMs: MAX_WAIT_MS };
+      const asked = new Map(positions.map((position) => [position, position.offset]));
+      const all = await fetchFrom(this.#world, this.#client, call);
+      // The next leader may have answered first, and with more.
+      const isOvertaken = ({ position, nextOffset }: Fetched): boolean =>
+        position.offset !== asked.get(position) && nextOffset < position.offset;
+      this.#take(
+        all.filter((each) => !isOvertaken(each)),
+        startedMs,
+      );
+      if (all.some(({ error }) => error !== "NONE"))
+        await this.#world.sleep(this.#world.config.retryBackoffMs);
+    } catch (error) {
+      if (!(error instanceof ConnectionLostError)) throw error;
+      this.#refresh();
+      await this.#world.sleep(this.#world.config.retryBackoffMs);
+    }
+    this.#asked.delete(brokerId);
+  }
+
+  #take(all: readonly Fetched[], startedMs: number): void {
+    recordPoll(this.#world, this.#name, startedMs, all);
+    for (const { position, error, ...found } of all) {
+      const { key, offset } = position;
+      checkInRange(this.#world, error, () => `${this.#name} has read ${key} to ${offset}`);
+      if (error === "CORRUPT_MESSAGE") this.#maybeSkipCorrupt(position);
+      else this.#corruptSinceMs.delete(key);
+      if (error === "NONE") {
+        position.offset = found.nextOffset;
+        this.#ends.set(position.key, found.highWatermark);
+      } else if (error === "OFFSET_OUT_OF_RANGE") {
+        position.offset = 0;
+        this.#assign(true);
+      } else if (!this.#client.learn(position.topic, position.partitionIndex, found.leader)) {
+        this.#refresh();
+      }
+    }
+  }
+
+  #maybeSkipCorrupt(position: Position): void {
+    const { nowMs } = this.#world.clock;
+    const sinceMs = this.#corruptSinceMs.get(position.key) ?? nowMs;
+    this.#corruptSinceMs.set(position.key, sinceMs);
+    if (nowMs - sinceMs < this.#skipsCorruptAfterMs) return;
+    this.#corruptSinceMs.delete(position.key);
+    position.offset += 1;
+    this.#assign(true);
+  }
+
+  #refresh(): void {
+    void this.#client.refresh(this.#world.topics.map(({ name }) => name));
+  }
 }
 
-/** One Fetch of one partition, checked as a client can: S1 (offsets rise) and S2 (checksums hold). */
-export async function fetchOnce(
-  client: SimClient,
-  at: FetchPosition,
-  options: FetchOptions,
-): Promise<Fetched> {
-  const { random, history, offload, maxWaitMs } = options;
-  const key = `${at.topic.name}-${at.partitionIndex}`;
-  const version = client.version(APIS.fetch, 4 + randomBelow(random, 15));
-  const answer = await client.request(APIS.fetch, version, {
-    maxWaitMs,
-    minBytes: 1,
-    maxBytes: 1 + randomBelow(random, 200_000),
-    isolationLevel: randomBelow(random, 2),
-    topics: [
-      {
-        topic: at.topic.name,
-        topicId: at.topic.topicId,
-        partitions: [
-          {
-            partition: at.partitionIndex,
-            fetchOffset: at.offset,
-            partitionMaxBytes: 1 + randomBelow(random, 50_000),
-          },
-        ],
-      },
-    ],
-    forgottenTopicsData: [],
+/**
+ * Fetches once from a partition's leader on behalf of a group member, and records the poll under the
+ * name `process`. Refreshes the metadata after any failure.
+ */
+export async function pollOnce(
+  world: ClientWorld,
+  client: ClusterClient,
+  call: { readonly process: string; readonly position: Position; readonly maxWaitMs: number },
+): Promise<Pick<Fetched, "error" | "nextOffset">> {
+  const { process, position, maxWaitMs } = call;
+  const brokerId = client.leaderOf(position.topic, position.partitionIndex)?.leaderId;
+  const startedMs = world.clock.nowMs;
+  let fetched: Fetched | undefined;
+  try {
+    if (brokerId !== undefined) {
+      [fetched] = await fetchFrom(world, client, { brokerId, positions: [position], maxWaitMs });
+    }
+  } catch (error) {
+    if (!(error instanceof ConnectionLostError)) throw error;
+  }
+  if (fetched?.error !== "NONE") await client.refresh([position.topic]);
+  if (fetched === undefined)
+    return { error: "NOT_LEADER_OR_FOLLOWER", nextOffset: position.offset };
+  recordPoll(world, process, startedMs, [fetched]);
+  return fetched;
+}
+
+/** An offset that a consumer has reached must stay in range (invariant `no-consumer-rewind`). */
+export function checkInRange(world: ClientWorld, error: ErrorName, detail: () => string): void {
+  if (!world.mayLose) world.verdict.that("R-19", error !== "OFFSET_OUT_OF_RANGE", detail);
+}
+
+function recordPoll(
+  { history, clock }: ClientWorld,
+  process: string,
+  startedMs: number,
+  all: readonly Fetched[],
+): void {
+  const polled = all.filter(({ records }) => records.length > 0);
+  const isolation = polled[0]?.isolation;
+  if (isolation === undefined) return;
+  const steps = polled.map(({ position: { key }, records }): Poll => ({
+    kind: "poll",
+    key,
+    records,
+  }));
+  history.add({
+    kind: "poll",
+    process,
+    outcome: "ok",
+    startedMs,
+    endedMs: clock.nowMs,
+    steps,
+    isolation,
   });
-  const partition = answer.responses[0]?.partitions[0];
-  if (partition === undefined) {
+}
+
+/** One Fetch of partitions that the broker leads. Throws ConnectionLostError. */
+async function fetchFrom(
+  world: ClientWorld,
+  client: ClusterClient,
+  call: {
+    readonly brokerId: number;
+    readonly positions: readonly Position[];
+    readonly maxWaitMs: number;
+  },
+): Promise<readonly Fetched[]> {
+  const { brokerId, positions } = call;
+  const { version, partitionMaxBytes, ...limits } = fetchParameters(world, call.maxWaitMs);
+  const names = [...new Set(positions.map(({ topic }) => topic))];
+  const body = {
+    ...limits,
+    minBytes: 1,
+    topics: names.map((topic) => ({
+      topic,
+      topicId: client.topic(topic)?.topicId ?? ZERO_UUID,
+      partitions: positions
+        .filter((position) => position.topic === topic)
+        .map(({ partitionIndex, offset }) => ({
+          partition: partitionIndex,
+          currentLeaderEpoch: client.leaderOf(topic, partitionIndex)?.leaderEpoch ?? -1,
+          fetchOffset: offset,
+          partitionMaxBytes,
+        })),
+    })),
+    forgottenTopicsData: [],
+  };
+  const connection = await client.broker(brokerId);
+  const answer = await client.request(connection, APIS.fetch, { version, body });
+  checkErrorCode(world, APIS.fetch, answer.errorCode);
+  const isolation = limits.isolationLevel === 0 ? "read_uncommitted" : "read_committed";
+  return positions.flatMap((position) => {
+    const topicId = client.topic(position.topic)?.topicId;
+    const found = answer.responses
+      .find((response) => response.topicId === topicId || response.topic === position.topic)
+      ?.partitions.find(({ partitionIndex }) => partitionIndex === position.partitionIndex);
+    if (found === undefined) return [];
+    checkErrorCode(world, APIS.fetch, found.errorCode);
+    return [{ ...fetchedOf(position, found, world.verdict), isolation }];
+  });
+}
+
+function fetchParameters({ config, random }: ClientWorld, maxWaitMs: number) {
+  if (!config.variesRequests) {
     return {
-      error: errorName(answer.errorCode),
-      highWatermark: -1,
-      records: [],
-      nextOffset: at.offset,
+      version: VERSION,
+      maxWaitMs,
+      maxBytes: 1_000_000,
+      partitionMaxBytes: 100_000,
+      isolationLevel: 0,
     };
   }
+  return {
+    version: 4 + randomBelow(random, 15),
+    maxWaitMs: randomBelow(random, maxWaitMs + 1),
+    maxBytes: 1 + randomBelow(random, 200_000),
+    partitionMaxBytes: 1 + randomBelow(random, 50_000),
+    isolationLevel: randomBelow(random, 2),
+  };
+}
+
+function fetchedOf(
+  position: Position,
+  partition: FetchResponse["responses"][number]["partitions"][number],
+  verdict: Verdict,
+): Omit<Fetched, "isolation"> {
+  const { key, offset } = position;
+  const { highWatermark, currentLeader: leader } = partition;
   const bytes = partition.records ?? Buffer.alloc(0);
-  const records: LogRecord[] = [];
-  let nextOffset = at.offset;
+  const records: PolledRecord[] = [];
+  let nextOffset = offset;
   // The last batch may be cut off by the bound; a client drops it.
   const end = completeBatchesBytes(bytes);
-  for (let position = 0; position < end; position += batchSizeBytes(bytes, position)) {
-    if (!isBatchCrcValid(bytes, position))
-      history.report("S2", `${key}: a batch's checksum is wrong`);
-    if (position > 0 && batchBaseOffset(bytes, position) < nextOffset) {
-      history.report(
-        "S1",
-        `${key}: a batch at ${batchBaseOffset(bytes, position)} after ${nextOffset}`,
-      );
+  for (let at = 0; at < end; at += batchSizeBytes(bytes, at)) {
+    const baseOffset = batchBaseOffset(bytes, at);
+    const before = at === 0 ? baseOffset : nextOffset;
+    verdict.that("S1", baseOffset >= before, () => `${key}: ${baseOffset} after ${before}`);
+    verdict.that("S2", isBatchCrcValid(bytes, at), () => `${key}: at ${baseOffset}`);
+    nextOffset = batchNextOffset(bytes, at);
+    if (isControl(bytes, at)) continue;
+    const { type, body } = batchBody(bytes, at);
+    const inflated = decompressSync(type, body, MAX_INFLATED_BYTES);
+    for (const record of iterateBatchRecords(bytes, at, inflated)) {
+      if (record.offset < offset) continue;
+      records.push({ offset: record.offset, ...identify(record) });
     }
-    nextOffset = batchNextOffset(bytes, position);
-    const found = await readBatchRecords(bytes, position, offload, MAX_INFLATED_BYTES);
-    for (const record of found) if (record.offset >= at.offset) records.push(record);
   }
-  if (nextOffset > partition.highWatermark && records.length > 0) {
-    history.report("S18", `${key}: read to ${nextOffset}, beyond HW ${partition.highWatermark}`);
-  }
+  const isCommitted = records.length === 0 || nextOffset <= highWatermark;
+  verdict.that("S18", isCommitted, () => `${key}: ${nextOffset} is read of ${highWatermark}`);
   const error = errorName(partition.errorCode);
-  return { error, highWatermark: partition.highWatermark, records, nextOffset };
+  return { position, error, highWatermark, leader, records, nextOffset };
 }

@@ -1,3 +1,5 @@
+import type { Rule } from "../runtime/verdict.ts";
+
 /** What a group's partition is made to show: an offset's id, or nothing (a deletion). */
 export interface Write {
   readonly id: string | null;
@@ -46,7 +48,7 @@ interface GroupFacts {
 }
 
 export interface GroupHistoryOptions {
-  readonly report: (rule: string, detail: string) => void;
+  readonly report: (rule: Rule, detail: string) => void;
   /** A power cut may take what was acked. */
   readonly mayLose: boolean;
   readonly nowMs: () => number;
@@ -245,7 +247,7 @@ export class GroupHistory {
     // A group that loads takes all heartbeats.
     if (what === "heartbeat" && !(sentAt > group.loadedAt)) return;
     if (what !== "heartbeat") this.onServed(told);
-    const complain = (rule: string, why: string): void => {
+    const complain = (rule: Rule, why: string): void => {
       this.#options.report(rule, `${groupId}: ${what} of ${memberId} was taken, ${why}`);
     };
     const newest = this.#newestKnown(told);

@@ -1,5 +1,5 @@
 import { type Uuid, ZERO_UUID } from "../../base/ids.ts";
-import { randomBelow, type Random } from "../../base/random.ts";
+import { randomBelow } from "../../base/random.ts";
 import { APIS } from "../../protocol/apis.ts";
 import { errorName } from "../../protocol/errors/kafka-error.ts";
 import type { OffsetCommitRequest } from "../../protocol/messages/08-offset-commit.ts";
@@ -7,18 +7,14 @@ import type {
   OffsetFetchRequest,
   OffsetFetchResponse,
 } from "../../protocol/messages/09-offset-fetch.ts";
-import type { GroupHistory, Told, Write } from "./group-history.ts";
-import type { Reporter } from "./history.ts";
 import type { SimClient } from "./client.ts";
-import type { TopicFacts } from "./producer.ts";
+import type { ClientWorld, TopicFacts } from "./cluster-client.ts";
+import type { GroupHistory, Told, Write } from "./group-history.ts";
 
 /** What all clients of groups share. */
-export interface GroupWorld {
-  readonly history: Reporter;
+export interface GroupWorld extends ClientWorld {
   readonly groups: GroupHistory;
   readonly topics: readonly TopicFacts[];
-  /** Resolves after so many virtual milliseconds. */
-  readonly sleep: (ms: number) => Promise<void>;
   /** A connection to the broker, however long that takes. */
   readonly connect: (clientId: string) => Promise<SimClient>;
 }
@@ -67,10 +63,9 @@ export function registerOf(groupId: string, topic: string, partitionIndex: numbe
 export async function commitOnce(
   world: GroupWorld,
   client: SimClient,
-  random: Random,
   commit: Commit,
 ): Promise<string> {
-  const { groups } = world;
+  const { groups, random } = world;
   const { groupId, topic, id } = commit;
   const lowest = commit.groupInstanceId === null ? 2 : 7;
   const version = client.version(APIS.offsetCommit, lowest + randomBelow(random, 11 - lowest));
@@ -118,7 +113,7 @@ function offsetCommitOf(version: number, commit: Commit): OffsetCommitRequest {
 export function settle(world: GroupWorld, write: Write, error: string, what: string): void {
   if (error === "NONE") world.groups.onAck(write);
   else if (REFUSALS.has(error)) world.groups.onRefusal(write);
-  else if (!OPEN_ERRORS.has(error)) world.history.report("refusal", `${what} answered ${error}`);
+  else if (!OPEN_ERRORS.has(error)) world.verdict.report("refusal", `${what} answered ${error}`);
 }
 
 interface OffsetQuery {
@@ -134,10 +129,9 @@ interface OffsetQuery {
 export async function fetchCommitted(
   world: GroupWorld,
   client: SimClient,
-  random: Random,
   query: OffsetQuery,
 ): Promise<Map<number, number> | string> {
-  const { groups, history } = world;
+  const { groups, verdict, random } = world;
   const { groupId, topic } = query;
   const version = client.version(APIS.offsetFetch, 1 + randomBelow(random, 10));
   const requireStable = version >= 7 && randomBelow(random, 2) === 0;
@@ -151,7 +145,7 @@ export async function fetchCommitted(
   const { error, partitions } = answerOf(version < 8 ? answer : answer.groups[0], topic);
   if (error !== "NONE") {
     const isExpected = COORDINATOR_AWAY.has(error) || error === "UNKNOWN_TOPIC_ID";
-    if (!isExpected) history.report("refusal", `OffsetFetch of ${groupId} answered ${error}`);
+    if (!isExpected) verdict.report("refusal", `OffsetFetch of ${groupId} answered ${error}`);
     return error;
   }
   const shown = new Map(partitions.map((each) => [each.partitionIndex, each]));
@@ -208,10 +202,9 @@ function answerOf(
 export async function findCoordinator(
   world: GroupWorld,
   client: SimClient,
-  random: Random,
   groupId: string,
 ): Promise<boolean> {
-  const version = client.version(APIS.findCoordinator, randomBelow(random, 7));
+  const version = client.version(APIS.findCoordinator, randomBelow(world.random, 7));
   const answer = await client.request(APIS.findCoordinator, version, {
     key: version < 4 ? groupId : "",
     keyType: 0,
@@ -220,7 +213,7 @@ export async function findCoordinator(
   const found = version < 4 ? answer : answer.coordinators[0];
   const error = errorName(found?.errorCode ?? 0);
   if (error !== "NONE" && !COORDINATOR_AWAY.has(error)) {
-    world.history.report("refusal", `FindCoordinator answered ${error}`);
+    world.verdict.report("refusal", `FindCoordinator answered ${error}`);
   }
   return error === "NONE";
 }

@@ -1,9 +1,12 @@
-import { randomBelow, type Random } from "../../base/random.ts";
+import { type Random, randomBelow } from "../../base/random.ts";
 import { APIS } from "../../protocol/apis.ts";
 import { codecFor } from "../../protocol/codec/codec.ts";
 import { errorName } from "../../protocol/errors/kafka-error.ts";
 import type { JoinGroupResponse } from "../../protocol/messages/11-join-group.ts";
 import { consumerProtocolSubscription } from "../../protocol/messages/internal/consumer-protocol.ts";
+import { ConnectionLostError, type SimClient } from "./client.ts";
+import { ClusterClient, type TopicFacts } from "./cluster-client.ts";
+import { checkInRange, pollOnce } from "./consumer.ts";
 import { ownerOf, type Told } from "./group-history.ts";
 import {
   commitOnce,
@@ -12,9 +15,6 @@ import {
   findCoordinator,
   type GroupWorld,
 } from "./group-requests.ts";
-import { ConnectionLostError, type SimClient } from "./client.ts";
-import type { Fetched, FetchPosition } from "./consumer.ts";
-import type { TopicFacts } from "./producer.ts";
 
 export interface MemberOptions {
   readonly groupId: string;
@@ -27,17 +27,12 @@ export interface MemberOptions {
   readonly isCalm: boolean;
   /** It waits for so long at most between two turns. */
   readonly pauseMs: number;
+  /** Whether only members commit for the group, so that a committed offset is never out of range. */
+  readonly trustsCommittedOffsets: boolean;
 }
 
 export interface MemberWorld extends GroupWorld {
-  readonly random: Random;
   isOver(): boolean;
-  /** Reads for a member; `reader` names its place in one generation. Throws ConnectionLostError. */
-  fetch(
-    client: SimClient,
-    position: FetchPosition,
-    options: { readonly maxWaitMs: number; readonly reader: string },
-  ): Promise<Pick<Fetched, "error" | "nextOffset">>;
   /** See Told: what this connection leads to. */
   runOf(client: SimClient | null): number;
 }
@@ -45,6 +40,7 @@ export interface MemberWorld extends GroupWorld {
 interface Position {
   readonly topic: TopicFacts;
   readonly partitionIndex: number;
+  readonly key: string;
   /** Null: what was committed is not known yet. */
   offset: number | null;
 }
@@ -64,6 +60,8 @@ interface Membership {
 export class SimMember {
   readonly #world: MemberWorld;
   readonly #options: MemberOptions;
+  /** Fetches from partition leaders; `#client` is the connection to the group coordinator. */
+  readonly #fetcher: ClusterClient;
   #client: SimClient | null = null;
   #isFound = false;
   #memberId = "";
@@ -75,6 +73,7 @@ export class SimMember {
   constructor(world: MemberWorld, options: MemberOptions) {
     this.#world = world;
     this.#options = options;
+    this.#fetcher = new ClusterClient(world, options.name);
   }
 
   /** Resolves when the world is over: the member has left, or has vanished. */
@@ -96,7 +95,7 @@ export class SimMember {
   async #turn(): Promise<void> {
     const client = await this.#connected();
     if (!this.#isFound) {
-      this.#isFound = await findCoordinator(this.#world, client, this.#random, this.#groupId);
+      this.#isFound = await findCoordinator(this.#world, client, this.#groupId);
       if (!this.#isFound) await this.#pause(20);
     } else if (this.#membership === null) {
       await this.#join(client);
@@ -230,7 +229,7 @@ export class SimMember {
     });
   }
 
-  #all(): (Position & { readonly key: string })[] {
+  #all(): Position[] {
     return this.#world.topics.flatMap((topic) =>
       Array.from({ length: topic.partitionCount }, (_, partitionIndex) => ({
         topic,
@@ -246,15 +245,21 @@ export class SimMember {
     const at = membership.positions[randomBelow(random, membership.positions.length)];
     if (at === undefined) return this.#heartbeat(client, membership.generationId);
     if (at.offset === null) return this.#findPosition(client, at);
-    const position = { topic: at.topic, partitionIndex: at.partitionIndex, offset: at.offset };
-    const reader = `${this.#options.name}/${membership.serial}`;
-    const options = { maxWaitMs: randomBelow(random, 20), reader };
-    const fetched = await this.#world.fetch(client, position, options);
+    const { partitionIndex, key, offset } = at;
+    const process = `${this.#options.name}/${membership.serial}`;
+    const fetched = await pollOnce(this.#world, this.#fetcher, {
+      process,
+      position: { topic: at.topic.name, partitionIndex, key, offset },
+      maxWaitMs: randomBelow(random, 20),
+    });
+    if (this.#options.trustsCommittedOffsets) {
+      checkInRange(this.#world, fetched.error, () => `${process} goes on in ${key} at ${offset}`);
+    }
     if (fetched.error === "OFFSET_OUT_OF_RANGE") at.offset = 0;
     if (fetched.error !== "NONE") return;
     at.offset = fetched.nextOffset;
     this.#serial += 1;
-    const error = await commitOnce(this.#world, client, random, {
+    const error = await commitOnce(this.#world, client, {
       ...this.#told(membership.generationId),
       groupInstanceId: this.#options.groupInstanceId,
       topic: at.topic,
@@ -266,7 +271,7 @@ export class SimMember {
 
   async #findPosition(client: SimClient, at: Position): Promise<void> {
     const query = { groupId: this.#groupId, topic: at.topic, mayExpire: false };
-    const found = await fetchCommitted(this.#world, client, this.#random, query);
+    const found = await fetchCommitted(this.#world, client, query);
     if (typeof found === "string") await this.#pause(20);
     else at.offset = Math.max(found.get(at.partitionIndex) ?? 0, 0);
   }
@@ -306,7 +311,7 @@ export class SimMember {
     this.#serial += 1;
     const id = `${this.#options.name}:${this.#serial}`;
     const offsets = new Map([[randomBelow(random, topic.partitionCount), 0]]);
-    await commitOnce(this.#world, client, random, { ...told, groupInstanceId, topic, offsets, id });
+    await commitOnce(this.#world, client, { ...told, groupInstanceId, topic, offsets, id });
   }
 
   async #leave(): Promise<void> {
@@ -359,7 +364,7 @@ export class SimMember {
         break;
       default:
         if (!COORDINATOR_AWAY.has(error) && !error.startsWith("UNKNOWN_TOPIC")) {
-          this.#world.history.report("refusal", `${what} of ${this.#options.name}: ${error}`);
+          this.#world.verdict.report("refusal", `${what} of ${this.#options.name}: ${error}`);
         }
         this.#isFound = false;
         // Another node may be it.

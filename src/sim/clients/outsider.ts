@@ -1,6 +1,8 @@
-import { randomBelow, type Random } from "../../base/random.ts";
+import { randomBelow } from "../../base/random.ts";
 import { APIS } from "../../protocol/apis.ts";
 import { errorName } from "../../protocol/errors/kafka-error.ts";
+import { ConnectionLostError, type SimClient } from "./client.ts";
+import type { TopicFacts } from "./cluster-client.ts";
 import {
   commitOnce,
   COORDINATOR_AWAY,
@@ -10,11 +12,8 @@ import {
   registerOf,
   settle,
 } from "./group-requests.ts";
-import { ConnectionLostError, type SimClient } from "./client.ts";
-import type { TopicFacts } from "./producer.ts";
 
 export interface OutsiderWorld extends GroupWorld {
-  readonly random: Random;
   isOver(): boolean;
 }
 
@@ -71,7 +70,7 @@ export class SimOutsider {
     if (this.#client?.isOpen === true) return this.#client;
     const client = await this.#world.connect(this.#options.name);
     const { groupId } = this.#options;
-    if (await findCoordinator(this.#world, client, this.#world.random, groupId)) {
+    if (await findCoordinator(this.#world, client, groupId)) {
       this.#client = client;
       return client;
     }
@@ -89,7 +88,7 @@ export class SimOutsider {
     } else if (draw < 9) {
       const isOther = draw === 8;
       const query = { groupId: isOther ? otherGroupId : groupId, topic, mayExpire: !isOther };
-      await fetchCommitted(this.#world, client, random, query);
+      await fetchCommitted(this.#world, client, query);
     } else if (draw < 10) {
       await this.#deleteOffsets(client, topic);
     } else if (draw < 11) {
@@ -111,7 +110,7 @@ export class SimOutsider {
     this.#serial += 1;
     const partitions = Array.from({ length: topic.partitionCount }, (_, index) => index);
     const chosen = partitions.filter((index) => index === 0 || randomBelow(random, 2) === 0);
-    return commitOnce(this.#world, client, random, {
+    return commitOnce(this.#world, client, {
       groupId,
       generationId: -1,
       memberId: "",
@@ -152,7 +151,7 @@ export class SimOutsider {
 
   /** The other group has committed, so that it is there, with members or without. */
   async #list(client: SimClient): Promise<void> {
-    const { groups, history, random } = this.#world;
+    const { groups, verdict, random } = this.#world;
     const { otherGroupId } = this.#options;
     const version = client.version(APIS.listGroups, randomBelow(random, 6));
     const filter = { statesFilter: [], typesFilter: version >= 5 ? ["classic"] : [] };
@@ -160,15 +159,15 @@ export class SimOutsider {
     const error = errorName(listed.errorCode);
     if (COORDINATOR_AWAY.has(error)) return;
     const isThere = listed.groups.some(({ groupId }) => groupId === otherGroupId);
-    if (error !== "NONE") history.report("refusal", `ListGroups answered ${error}`);
+    if (error !== "NONE") verdict.report("refusal", `ListGroups answered ${error}`);
     else if (!isThere && groups.keepsAll) {
-      history.report("G3", `ListGroups does not show ${otherGroupId}`);
+      verdict.report("G3", `ListGroups does not show ${otherGroupId}`);
     }
     await this.#describe(client);
   }
 
   async #describe(client: SimClient): Promise<void> {
-    const { groups, history, random } = this.#world;
+    const { groups, verdict, random } = this.#world;
     const { otherGroupId } = this.#options;
     const version = client.version(APIS.describeGroups, randomBelow(random, 7));
     const answer = await client.request(APIS.describeGroups, version, {
@@ -182,6 +181,6 @@ export class SimOutsider {
     const isRight = groupState !== "Dead" && (groupState === "Empty") === (members.length === 0);
     if (error === "NONE" && isRight) return;
     const text = `${groupState} with ${members.length} members, ${error}`;
-    history.report("G3", `${otherGroupId} is described as ${text}`);
+    verdict.report("G3", `${otherGroupId} is described as ${text}`);
   }
 }

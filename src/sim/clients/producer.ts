@@ -1,16 +1,86 @@
-import type { CompressionType } from "../../base/offload.ts";
-import { randomBelow, type Random } from "../../base/random.ts";
+import { must } from "../../base/assert.ts";
 import type { Uuid } from "../../base/ids.ts";
+import type { CompressionType } from "../../base/offload.ts";
+import { type Random, randomBelow } from "../../base/random.ts";
 import { APIS } from "../../protocol/apis.ts";
-import { errorName } from "../../protocol/errors/kafka-error.ts";
+import { errorName, type ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { ProduceResponse } from "../../protocol/messages/00-produce.ts";
-import { buildBatch } from "../../protocol/records/batch-builder.ts";
-import type { History, SentRecord } from "./history.ts";
+import { buildBatch, type NewRecord } from "../../protocol/records/batch-builder.ts";
+import type { Outcome, Send } from "../../lab/checker/operation.ts";
 import { ConnectionLostError, type SimClient } from "./client.ts";
+import {
+  checkErrorCode,
+  type ClientTopic,
+  type ClientWorld,
+  ClusterClient,
+  partitionsOf,
+  pick,
+  type TopicPartition,
+} from "./cluster-client.ts";
+import { identify } from "./recorder.ts";
 
-/** As Java's max.in.flight.requests.per.connection. */
+export interface ProducerWorld extends ClientWorld {
+  readonly topics: readonly ClientTopic[];
+  readonly isOver: () => boolean;
+  /** Called for every acknowledged batch, in the event that delivers the response. */
+  readonly onAck?: (ack: Ack) => void;
+}
+
+export interface ProducerOptions {
+  /** The client id, the process name in the history, and the prefix of all record values. */
+  readonly name: string;
+  readonly acks: -1 | 0 | 1;
+  readonly isIdempotent: boolean;
+  /** How many batches it makes; each is one operation. */
+  readonly batchesPerSecond: number;
+  /** Like compression.type; "random" picks a codec for each batch. Default: none. */
+  readonly compression?: CompressionType | "random";
+  /** Default: 4. */
+  readonly maxBatchRecords?: number;
+  /** Upper bound of the padding in a record's value. Default: 200. */
+  readonly maxFillerBytes?: number;
+  /** Whether records get random keys, headers, timestamps and padding. Default: false. */
+  readonly variesRecords?: boolean;
+  /** The producer finishes after it has created this many records. Default: no limit. */
+  readonly maxRecords?: number;
+  /** No new batch is created while this many are unfinished. Default: no limit. */
+  readonly maxPendingBatches?: number;
+  /**
+   * What happens to a batch after a retriable error or a lost connection.
+   * - "until-timeout" (default): it is retried for 30 s, one batch at a time, as Kafka's clients do.
+   * - "forever": retries are pipelined, and continue under a new epoch if the broker lost the producer state.
+   * - "never": it is dropped, so a record is written at most once and only its ack says that it is stored.
+   */
+  readonly retries?: "until-timeout" | "forever" | "never";
+}
+
+/** A broker has said that a batch is there. */
+export interface Ack {
+  readonly brokerId: number;
+  readonly topicId: Uuid;
+  readonly partitionIndex: number;
+  /** After the batch. */
+  readonly endOffset: number;
+  readonly acks: -1 | 1;
+  /** So long ago it may have been given: the answer waits for all partitions of its request, and for all requests before it. */
+  readonly maxAgeMs: number;
+}
+
+type PartitionResponse = ProduceResponse["responses"][number]["partitionResponses"][number];
+
+type AckSource = Pick<Ack, "brokerId" | "maxAgeMs">;
+
+/** As max.in.flight.requests.per.connection; a log knows as many of a producer's last batches again. */
 const MAX_IN_FLIGHT = 5;
-const COMPRESSIONS: readonly CompressionType[] = [
+/** As delivery.timeout.ms, which is 120 s in Java. */
+const DELIVERY_TIMEOUT_MS = 30_000;
+/** Topics go by their ids, so that nothing comes into one that was made anew. */
+const VERSION = 13;
+const MIN_VERSION = 3;
+/** zstd needs Produce version 7 (KIP-110). */
+const MIN_ZSTD_VERSION = 7;
+const MAX_BROKER_TIMEOUT_MS = 4_000;
+const RANDOM_CODECS: readonly CompressionType[] = [
   "none",
   "none",
   "none",
@@ -19,300 +89,474 @@ const COMPRESSIONS: readonly CompressionType[] = [
   "lz4",
   "zstd",
 ];
-/** Answers after which a producer tries again with the same sequence numbers. */
-const RETRIABLE = new Set([
+const NO_PRODUCER = { producerId: -1, producerEpoch: -1 };
+
+/** After these a producer tries again, and asks who leads. */
+const RETRIABLE: ReadonlySet<ErrorName> = new Set<ErrorName>([
   "NOT_LEADER_OR_FOLLOWER",
-  "UNKNOWN_TOPIC_OR_PARTITION",
   "LEADER_NOT_AVAILABLE",
+  "FENCED_LEADER_EPOCH",
+  "KAFKA_STORAGE_ERROR",
+  "UNKNOWN_TOPIC_OR_PARTITION",
+  "UNKNOWN_TOPIC_ID",
   "REQUEST_TIMED_OUT",
   "NOT_ENOUGH_REPLICAS",
   "NOT_ENOUGH_REPLICAS_AFTER_APPEND",
-  "UNKNOWN_TOPIC_ID",
 ]);
-const SEQUENCE_LOST = new Set(["OUT_OF_ORDER_SEQUENCE_NUMBER", "UNKNOWN_PRODUCER_ID"]);
-
-export interface TopicFacts {
-  readonly name: string;
-  readonly topicId: Uuid;
-  readonly partitionCount: number;
-}
-
-export interface ProducerWorld {
-  readonly random: Random;
-  readonly history: History;
-  readonly topics: readonly TopicFacts[];
-  wallMs(): number;
-  /** Resolves after so many virtual milliseconds. */
-  sleep(ms: number): Promise<void>;
-  /** A connection to the broker, however long that takes. */
-  connect(clientId: string): Promise<SimClient>;
-}
-
-export interface ProducerOptions {
-  readonly name: string;
-  readonly acks: -1 | 1;
-  readonly recordCount: number;
-  readonly maxValueBytes: number;
-  /** Unsynced data may vanish: then sequence numbers may have to begin anew. */
-  readonly mayLose: boolean;
-}
+/** What its sequence numbers say is not what the log knows. */
+const OUT_OF_SEQUENCE: ReadonlySet<ErrorName> = new Set<ErrorName>([
+  "OUT_OF_ORDER_SEQUENCE_NUMBER",
+  "UNKNOWN_PRODUCER_ID",
+  "INVALID_PRODUCER_EPOCH",
+]);
 
 interface Batch {
-  /** Lowest version of Produce that may carry it: zstd came with version 7 (KIP-110). */
-  readonly minVersion: number;
-  readonly records: readonly SentRecord[];
-  readonly baseSequence: number;
+  readonly records: readonly NewRecord[];
+  readonly compression: CompressionType;
+  readonly startedMs: number;
+  /** The timestamp of records that have none of their own; set when the batch is encoded. */
+  timestampMs: number;
+  /** Encoded when it is first sent, as its sequence number is given then. */
+  bytes: Buffer | null;
+  /** The place among the batches that were given one. */
+  number: number;
+  /** Whether a broker may have it. */
+  isInDoubt: boolean;
+  isSettled: boolean;
+}
+
+/** In one request. */
+interface Sent {
+  readonly lane: Lane;
+  readonly batch: Batch;
   readonly bytes: Buffer;
 }
 
 /** The producer's side of one partition. */
-interface Lane {
-  readonly topic: TopicFacts;
-  readonly partitionIndex: number;
-  readonly key: string;
-  /** Not acked yet, in order; the first `inFlight` are on their way. */
-  batches: Batch[];
-  inFlight: number;
+interface Lane extends TopicPartition {
+  /** To be sent, in order. */
+  waiting: Batch[];
+  /** On their way. */
+  flying: Batch[];
+  producerEpoch: number;
   nextSequence: number;
-  nextOrder: number;
-  /** One was refused: wait for the rest of what is in flight, then send all again. */
-  isBroken: boolean;
+  encodedCount: number;
+  /** Not before. */
+  retryAtMs: number;
 }
 
 /**
- * An idempotent producer with several requests in flight: it repeats what was not acked, with the same
- * sequence numbers and in order, until all is acked.
+ * A producer as Kafka's clients have it: batches wait by partition, go to whoever leads it, several at a time, and are
+ * sent again, in their order if it is idempotent, until they are acked or too old.
  */
 export class SimProducer {
+  /** Starts as in the options; a workload may change it while the producer runs. */
+  batchesPerSecond: number;
+  /** Records that were sent to a broker at least once. */
+  sentCount = 0;
   readonly #world: ProducerWorld;
-  readonly #options: ProducerOptions;
-  readonly #lanes: Lane[];
-  #client: SimClient | null = null;
-  #producerId = -1;
-  #producerEpoch = -1;
-  #createdCount = 0;
-  #requestsInFlight = 0;
-  #needsProducerId = true;
-  #wake: (() => void) | null = null;
+  readonly #options: Required<ProducerOptions>;
+  readonly #client: ClusterClient;
+  readonly #lanes: readonly Lane[];
+  readonly #inFlight = new Map<number, number>();
+  readonly #names: readonly string[];
+  #producer = NO_PRODUCER;
+  #madeCount = 0;
+  #isPumpDue = false;
 
   constructor(world: ProducerWorld, options: ProducerOptions) {
     this.#world = world;
-    this.#options = options;
-    this.#lanes = world.topics.flatMap((topic) =>
-      Array.from({ length: topic.partitionCount }, (_, partitionIndex) => ({
-        topic,
-        partitionIndex,
-        key: `${topic.name}-${partitionIndex}`,
-        batches: [],
-        inFlight: 0,
-        nextSequence: 0,
-        nextOrder: 0,
-        isBroken: false,
-      })),
+    this.#options = {
+      compression: "none",
+      maxBatchRecords: 4,
+      maxFillerBytes: 200,
+      variesRecords: false,
+      maxRecords: Infinity,
+      maxPendingBatches: Infinity,
+      retries: "until-timeout",
+      ...options,
+    };
+    this.batchesPerSecond = options.batchesPerSecond;
+    this.#client = new ClusterClient(world, options.name);
+    this.#names = world.topics.map(({ name }) => name);
+    this.#lanes = partitionsOf(world.topics).map((partition) => ({
+      ...partition,
+      waiting: [],
+      flying: [],
+      producerEpoch: 0,
+      nextSequence: 0,
+      encodedCount: 0,
+      retryAtMs: 0,
+    }));
+  }
+
+  /** Makes batches until the run is over; resolves when all of them are settled. */
+  async run(): Promise<void> {
+    const { random, sleep, isOver } = this.#world;
+    const { isIdempotent, maxRecords, maxPendingBatches } = this.#options;
+    await this.#client.refresh(this.#names);
+    if (isIdempotent) await this.#findProducerId();
+    while (!isOver() && this.#madeCount < maxRecords) {
+      if (this.#pendingCount < maxPendingBatches) this.#make();
+      this.#pump();
+      await sleep(2 * (1_000 / this.batchesPerSecond) * fraction(random) + 0.001);
+    }
+    while (this.#pendingCount > 0) {
+      await sleep(this.#backoffMs);
+      this.#pump();
+    }
+    this.#client.close();
+  }
+
+  /** Its topics are gone: nobody will say what has become of the rest. */
+  abandon(): void {
+    for (const lane of this.#lanes) {
+      for (const batch of [...lane.flying, ...lane.waiting]) this.#drop(lane, batch);
+    }
+  }
+
+  get #nowMs(): number {
+    return this.#world.clock.nowMs;
+  }
+
+  get #backoffMs(): number {
+    return this.#world.config.retryBackoffMs;
+  }
+
+  get #pendingCount(): number {
+    return this.#lanes.reduce(
+      (sum, { waiting, flying }) => sum + waiting.length + flying.length,
+      0,
     );
   }
 
-  /** Resolves when all records are acked. */
-  async run(): Promise<void> {
-    while (this.#createdCount < this.#options.recordCount || this.#hasUnacked()) {
+  async #findProducerId(): Promise<void> {
+    for (;;) {
       try {
-        await this.#turn();
+        const body = { transactionalId: null, transactionTimeoutMs: 60_000 };
+        const client = await this.#client.any();
+        const answer = await this.#client.request(client, APIS.initProducerId, {
+          version: 4,
+          body,
+        });
+        checkErrorCode(this.#world, APIS.initProducerId, answer.errorCode);
+        if (answer.errorCode === 0) {
+          this.#producer = { producerId: answer.producerId, producerEpoch: answer.producerEpoch };
+          for (const lane of this.#lanes) lane.producerEpoch = answer.producerEpoch;
+          return;
+        }
       } catch (error) {
         if (!(error instanceof ConnectionLostError)) throw error;
-        await this.#world.sleep(1 + randomBelow(this.#world.random, 50));
       }
+      await this.#world.sleep(this.#backoffMs);
     }
-    this.#client?.close();
   }
 
-  async #turn(): Promise<void> {
-    if (this.#client?.isOpen !== true) {
-      this.#client = await this.#world.connect(this.#options.name);
-      this.#requestsInFlight = 0;
-      for (const lane of this.#lanes) resetLane(lane);
+  #make(): void {
+    const { random } = this.#world;
+    const { maxBatchRecords, maxFillerBytes, maxRecords, compression } = this.#options;
+    const lane = pick(random, this.#lanes);
+    const count = Math.min(1 + randomBelow(random, maxBatchRecords), maxRecords - this.#madeCount);
+    const fillerBytes = randomBelow(random, maxFillerBytes);
+    lane.waiting.push({
+      records: Array.from({ length: count }, () => this.#makeRecord(fillerBytes)),
+      compression: compression === "random" ? pick(random, RANDOM_CODECS) : compression,
+      startedMs: this.#nowMs,
+      timestampMs: 0,
+      bytes: null,
+      number: 0,
+      isInDoubt: false,
+      isSettled: false,
+    });
+  }
+
+  #makeRecord(fillerBytes: number): NewRecord {
+    const { random, clock } = this.#world;
+    const { name, variesRecords } = this.#options;
+    this.#madeCount += 1;
+    const filler = Buffer.alloc(fillerBytes, variesRecords ? random.bytes(97) : ".");
+    const value = Buffer.concat([Buffer.from(`${name}:${this.#madeCount} `), filler]);
+    if (!variesRecords) return { key: null, value };
+    return {
+      key: randomBelow(random, 4) === 0 ? null : random.bytes(randomBelow(random, 10)),
+      value,
+      headers: randomBelow(random, 5) === 0 ? [{ key: "h", value: random.bytes(3) }] : [],
+      timestamp: clock.wallMs - randomBelow(random, 1000),
+    };
+  }
+
+  /** Sends what can be sent. */
+  #pump(): void {
+    const byLeader = new Map<number, Lane[]>();
+    let isLost = false;
+    for (const lane of this.#lanes) {
+      this.#expire(lane);
+      if (!this.#isSendable(lane)) continue;
+      const leader = this.#client.leaderOf(lane.topic, lane.partitionIndex);
+      if (leader === null) isLost = true;
+      else byLeader.set(leader.leaderId, [...(byLeader.get(leader.leaderId) ?? []), lane]);
     }
-    if (this.#needsProducerId) await this.#newProducerId(this.#client);
-    if (this.#requestsInFlight < MAX_IN_FLIGHT) this.#createSome();
-    const lanes = this.#sendable();
-    if (this.#requestsInFlight >= MAX_IN_FLIGHT || lanes.length === 0) {
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
+    if (isLost) this.#refresh();
+    for (const [brokerId, lanes] of byLeader) {
+      if ((this.#inFlight.get(brokerId) ?? 0) < MAX_IN_FLIGHT) void this.#send(brokerId, lanes);
+    }
+  }
+
+  #pumpLater(ms: number): void {
+    if (this.#isPumpDue) return;
+    this.#isPumpDue = true;
+    this.#world.clock.schedule("io", ms, () => {
+      this.#isPumpDue = false;
+      this.#pump();
+    });
+  }
+
+  #refresh(): void {
+    void this.#client.refresh(this.#names).then(() => this.#pumpLater(this.#backoffMs));
+  }
+
+  /**
+   * What is sent again goes alone, so that it keeps its place. One that hangs at a broker holds back those that would
+   * push it out of what the next leader knows again.
+   */
+  #isSendable({ waiting: [first], flying, encodedCount, retryAtMs }: Lane): boolean {
+    if (first === undefined || retryAtMs > this.#nowMs) return false;
+    const [oldest] = flying;
+    if (!this.#options.isIdempotent || oldest === undefined) return true;
+    if (!first.isInDoubt) return encodedCount - oldest.number < MAX_IN_FLIGHT;
+    return (
+      this.#options.retries === "forever" && flying.every(({ number }) => number < first.number)
+    );
+  }
+
+  async #send(brokerId: number, lanes: readonly Lane[]): Promise<void> {
+    const taken = lanes.map((lane) => {
+      const batch = must(lane.waiting.shift(), "what is sendable has a batch");
+      lane.flying.push(batch);
+      batch.bytes ??= this.#encode(lane, batch);
+      return { lane, batch, bytes: batch.bytes };
+    });
+    this.#inFlight.set(brokerId, (this.#inFlight.get(brokerId) ?? 0) + 1);
+    try {
+      const client = await this.#client.broker(brokerId);
+      // Some may have been given up while there was no connection.
+      const sent = taken.filter(({ batch }) => !batch.isSettled);
+      if (sent.length > 0) await this.#produce(client, brokerId, sent);
+    } catch (error) {
+      if (!(error instanceof ConnectionLostError)) throw error;
+      for (const { lane, batch } of taken) this.#again(lane, batch);
+      this.#refresh();
+    }
+    this.#inFlight.set(brokerId, (this.#inFlight.get(brokerId) ?? 1) - 1);
+    this.#pump();
+  }
+
+  async #produce(client: SimClient, brokerId: number, sent: readonly Sent[]): Promise<void> {
+    for (const { batch } of sent) {
+      if (!batch.isInDoubt) this.sentCount += batch.records.length;
+      batch.isInDoubt = true;
+    }
+    const version = this.#versionFor(sent);
+    const body = {
+      acks: this.#options.acks,
+      timeoutMs: Math.min(MAX_BROKER_TIMEOUT_MS, this.#world.config.requestTimeoutMs),
+      topicData: topicsOf(sent, (topic) => this.#client.topic(topic)?.topicId),
+    };
+    if (this.#options.acks === 0) {
+      client.tell(APIS.produce, client.version(APIS.produce, version), body);
+      for (const { lane, batch } of sent) this.#settle(lane, batch, "info");
       return;
     }
-    void this.#send(this.#client, lanes);
-    const { random } = this.#world;
-    if (randomBelow(random, 3) === 0) await this.#world.sleep(randomBelow(random, 20));
+    const sentMs = this.#nowMs;
+    const isAlone = sent.length === 1 && this.#inFlight.get(brokerId) === 1;
+    const answer = await this.#client.request(client, APIS.produce, { version, body });
+    const from = { brokerId, maxAgeMs: isAlone ? 0 : this.#nowMs - sentMs };
+    for (const { lane, batch } of sent) this.#onAnswer(from, lane, batch, answer);
   }
 
-  #hasUnacked(): boolean {
-    return this.#lanes.some(({ batches }) => batches.length > 0);
+  #versionFor(sent: readonly Sent[]): number {
+    const { config, random } = this.#world;
+    if (!config.variesRequests) return VERSION;
+    const min = sent.some(({ batch }) => batch.compression === "zstd")
+      ? MIN_ZSTD_VERSION
+      : MIN_VERSION;
+    return min + randomBelow(random, VERSION + 1 - min);
   }
 
-  /** Up to three lanes that have a batch to send, in random order. */
-  #sendable(): Lane[] {
-    const lanes = this.#lanes.filter(
-      ({ batches, inFlight, isBroken }) => !isBroken && batches.length > inFlight,
-    );
-    const { random } = this.#world;
-    const wanted = 1 + randomBelow(random, 3);
-    while (lanes.length > wanted) lanes.splice(randomBelow(random, lanes.length), 1);
-    return lanes;
-  }
-
-  #createSome(): void {
-    const { random } = this.#world;
-    const lane = this.#lanes[randomBelow(random, this.#lanes.length)];
-    if (lane === undefined || this.#createdCount >= this.#options.recordCount) return;
-    const left = this.#options.recordCount - this.#createdCount;
-    const records = Array.from({ length: Math.min(left, 1 + randomBelow(random, 8)) }, () =>
-      this.#record(lane),
-    );
-    this.#createdCount += records.length;
-    lane.batches.push(this.#batch(lane, records));
-  }
-
-  #record(lane: Lane): SentRecord {
-    const { random, history } = this.#world;
-    const order = lane.nextOrder++;
-    const filler = Buffer.alloc(randomBelow(random, this.#options.maxValueBytes), random.bytes(97));
-    const identity = Buffer.from(`${this.#options.name}:${lane.key}:${order} `);
-    const record = {
-      key: randomBelow(random, 4) === 0 ? null : random.bytes(randomBelow(random, 10)),
-      value: Buffer.concat([identity, filler]),
-      headers: randomBelow(random, 5) === 0 ? [{ key: "h", value: random.bytes(3) }] : [],
-      timestamp: this.#world.wallMs() - randomBelow(random, 1000),
-    };
-    history.onSend(lane.key, this.#options.name, order, record);
-    return record;
-  }
-
-  #batch(lane: Lane, records: readonly SentRecord[]): Batch {
-    const { random } = this.#world;
+  #encode(lane: Lane, batch: Batch): Buffer {
+    const { records, compression } = batch;
     const baseSequence = lane.nextSequence;
     lane.nextSequence += records.length;
-    const compression = COMPRESSIONS[randomBelow(random, COMPRESSIONS.length)] ?? "none";
-    const bytes = buildBatch({
+    batch.number = lane.encodedCount;
+    batch.timestampMs = this.#world.clock.wallMs;
+    lane.encodedCount += 1;
+    const { producerId } = this.#producer;
+    const { producerEpoch } = lane;
+    return buildBatch({
       records,
-      timestampMs: this.#world.wallMs(),
-      producerId: this.#producerId,
-      producerEpoch: this.#producerEpoch,
-      baseSequence,
+      timestampMs: batch.timestampMs,
       compression,
+      ...(this.#options.isIdempotent && { producerId, producerEpoch, baseSequence }),
     });
-    return { minVersion: compression === "zstd" ? 7 : 3, records, baseSequence, bytes };
   }
 
-  async #newProducerId(client: SimClient): Promise<void> {
-    const answer = await client.request(
-      APIS.initProducerId,
-      client.version(APIS.initProducerId, 4),
-      {
-        transactionalId: null,
-        transactionTimeoutMs: 60_000,
-      },
-    );
-    const error = errorName(answer.errorCode);
-    if (error !== "NONE") {
-      if (!error.startsWith("COORDINATOR")) {
-        this.#world.history.report("refusal", `InitProducerId answered ${error}`);
-      }
-      throw new ConnectionLostError(error);
-    }
-    this.#world.history.onProducerId(this.#options.name, answer.producerId, answer.producerEpoch);
-    this.#producerId = answer.producerId;
-    this.#producerEpoch = answer.producerEpoch;
-    this.#needsProducerId = false;
-    for (const lane of this.#lanes) {
-      lane.nextSequence = 0;
-      lane.batches = lane.batches.map(({ records }) => this.#batch(lane, records));
-    }
-  }
-
-  async #send(client: SimClient, lanes: readonly Lane[]): Promise<void> {
-    const { random } = this.#world;
-    const sent = lanes.map((lane) => ({ lane, batch: lane.batches[lane.inFlight++] }));
-    const topics = new Map<TopicFacts, { index: number; records: Buffer | null }[]>();
-    for (const { lane, batch } of sent) {
-      const partitions = topics.get(lane.topic) ?? [];
-      partitions.push({ index: lane.partitionIndex, records: batch?.bytes ?? null });
-      topics.set(lane.topic, partitions);
-    }
-    this.#requestsInFlight += 1;
-    try {
-      const minVersion = Math.max(...sent.map(({ batch }) => batch?.minVersion ?? 3));
-      const wanted = minVersion + randomBelow(random, 14 - minVersion);
-      const version = client.version(APIS.produce, wanted);
-      const answer = await client.request(APIS.produce, version, {
-        acks: this.#options.acks,
-        timeoutMs: 30_000,
-        topicData: [...topics].map(([{ name, topicId }, partitionData]) => ({
-          name,
-          topicId,
-          partitionData,
-        })),
-      });
-      if (this.#client !== client) return;
-      this.#requestsInFlight -= 1;
-      for (const { lane, batch } of sent)
-        if (batch !== undefined) this.#onAnswer(lane, batch, answer);
-    } catch (error) {
-      // The lanes are reset with the next connection.
-      if (!(error instanceof ConnectionLostError)) throw error;
-    } finally {
-      this.#wake?.();
-    }
-  }
-
-  #onAnswer(lane: Lane, batch: Batch, answer: ProduceResponse): void {
-    const { history } = this.#world;
-    const partition = answer.responses
-      .filter(({ name, topicId }) => name === lane.topic.name || topicId === lane.topic.topicId)
-      .flatMap(({ partitionResponses }) => partitionResponses)
-      .find(({ index }) => index === lane.partitionIndex);
+  #onAnswer(from: AckSource, lane: Lane, batch: Batch, { responses }: ProduceResponse): void {
+    const topicId = this.#client.topic(lane.topic)?.topicId;
+    const partition = responses
+      .find((topic) => topic.topicId === topicId || topic.name === lane.topic)
+      ?.partitionResponses.find(({ index }) => index === lane.partitionIndex);
     if (partition === undefined) {
-      history.report("answer", `${lane.key} is missing in the answer to a Produce`);
+      this.#world.verdict.report("X1", `${lane.key} is missing in the answer to a Produce`);
       return;
     }
-    lane.inFlight -= 1;
+    const { errorCode, baseOffset } = partition;
+    if (errorCode !== 0) {
+      checkErrorCode(this.#world, APIS.produce, errorCode);
+      this.#onError(lane, batch, partition);
+      return;
+    }
+    this.#onAck(from, lane, baseOffset + batch.records.length);
+    // With several brokers, a leader failover may lose a record that was acknowledged with acks=1.
+    const isCertain = this.#options.acks === -1 || this.#world.bootstrapPorts.length === 1;
+    this.#settle(lane, batch, isCertain ? "ok" : "info", { baseOffset, brokerId: from.brokerId });
+  }
+
+  #onError(lane: Lane, batch: Batch, partition: PartitionResponse): void {
+    const { verdict, mayLose } = this.#world;
     const error = errorName(partition.errorCode);
-    if (error === "NONE" || error === "DUPLICATE_SEQUENCE_NUMBER") {
-      this.#onAck(lane, batch, error === "NONE" ? partition.baseOffset : -1);
-    } else {
-      this.#onRefusal(lane, batch, error);
+    if (this.#options.retries === "never") {
+      this.#drop(lane, batch);
+      this.#refresh();
+    } else if (RETRIABLE.has(error)) {
+      this.#again(lane, batch);
+      const { topic, partitionIndex } = lane;
+      const isHint = this.#client.learn(topic, partitionIndex, partition.currentLeader);
+      if (!isHint) this.#refresh();
+    } else if (OUT_OF_SEQUENCE.has(error) && !batch.isSettled) {
+      // Behind one that is sent again; else the log knows less than was acked.
+      if ([...lane.flying, ...lane.waiting].some((other) => other.startedMs < batch.startedMs)) {
+        this.#again(lane, batch);
+        return;
+      }
+      if (!mayLose) verdict.report("X1", textOf(lane, batch, partition));
+      this.#giveUp(lane);
+    } else if (!batch.isSettled) {
+      verdict.report("X1", textOf(lane, batch, partition));
+      this.#settle(lane, batch, "info");
     }
-    if (lane.isBroken && lane.inFlight === 0) lane.isBroken = false;
   }
 
-  #onAck(lane: Lane, batch: Batch, baseOffset: number): void {
-    const { history } = this.#world;
-    if (lane.batches[0] !== batch) {
-      history.report(
-        "X1",
-        `${lane.key}: sequence ${batch.baseSequence} was taken before an older one`,
+  #onAck(from: AckSource, { topic, partitionIndex }: Lane, endOffset: number): void {
+    const { acks } = this.#options;
+    const { topicId } = this.#client.topic(topic) ?? {};
+    if (acks === 0 || topicId === undefined) return;
+    this.#world.onAck?.({ topicId, partitionIndex, endOffset, acks, ...from });
+  }
+
+  /** Back to its place, to be sent after a while. */
+  #again(lane: Lane, batch: Batch): void {
+    if (this.#options.retries === "never") this.#drop(lane, batch);
+    if (batch.isSettled) return;
+    lane.flying = lane.flying.filter((other) => other !== batch);
+    const place = lane.waiting.findIndex(({ startedMs }) => startedMs > batch.startedMs);
+    lane.waiting.splice(place < 0 ? lane.waiting.length : place, 0, batch);
+    lane.retryAtMs = this.#nowMs + this.#backoffMs;
+    this.#pumpLater(this.#backoffMs);
+  }
+
+  /** What is too old is given up, and nobody knows what has become of it if it was ever sent. */
+  #expire(lane: Lane): void {
+    if (this.#options.retries === "forever") return;
+    const oldest = lane.flying[0] ?? lane.waiting[0];
+    if (oldest === undefined || this.#nowMs - oldest.startedMs < DELIVERY_TIMEOUT_MS) return;
+    // Also one that was never sent: its sequence numbers would be missing.
+    if (this.#options.isIdempotent && oldest.bytes !== null) this.#giveUp(lane);
+    else this.#drop(lane, oldest);
+  }
+
+  #drop(lane: Lane, batch: Batch): void {
+    this.#settle(lane, batch, batch.isInDoubt ? "info" : "fail");
+  }
+
+  /** Of an idempotent producer: a gap in the sequence numbers ends the epoch (as Java has it since KIP-360). */
+  #giveUp(lane: Lane): void {
+    const inDoubt = [...lane.flying, ...lane.waiting].filter(({ isInDoubt }) => isInDoubt);
+    for (const batch of inDoubt) this.#settle(lane, batch, "info");
+    if (this.#options.retries === "forever") {
+      // The same records are sent again in new batches, which the history knows as second attempts.
+      lane.waiting.push(
+        ...inDoubt.map((batch) => ({ ...batch, records: recordsOf(batch), isSettled: false })),
       );
+      lane.waiting.sort((a, b) => a.startedMs - b.startedMs);
     }
-    lane.batches = lane.batches.filter((one) => one !== batch);
-    for (const [index, record] of batch.records.entries()) {
-      history.onAck(lane.key, record, baseOffset < 0 ? -1 : baseOffset + index);
-    }
+    lane.producerEpoch += 1;
+    lane.nextSequence = 0;
+    for (const batch of lane.waiting) batch.bytes = null;
   }
 
-  #onRefusal(lane: Lane, batch: Batch, error: string): void {
-    const isFirst = lane.batches[0] === batch && !lane.isBroken;
-    lane.isBroken = true;
-    if (RETRIABLE.has(error) || (SEQUENCE_LOST.has(error) && !isFirst)) return;
-    if (SEQUENCE_LOST.has(error) && this.#options.mayLose) {
-      this.#needsProducerId = true;
-      this.#client?.close();
-      return;
-    }
-    this.#world.history.report("refusal", `${lane.key}: Produce answered ${error}`);
-    this.#client?.close();
+  #settle(
+    lane: Lane,
+    batch: Batch,
+    outcome: Outcome,
+    ack?: { readonly baseOffset: number; readonly brokerId: number },
+  ): void {
+    if (batch.isSettled) return;
+    batch.isSettled = true;
+    lane.flying = lane.flying.filter((other) => other !== batch);
+    lane.waiting = lane.waiting.filter((other) => other !== batch);
+    const { history } = this.#world;
+    const { name: producer, acks, isIdempotent } = this.#options;
+    const { key } = lane;
+    const endedMs = this.#nowMs;
+    const steps = recordsOf(batch).map((record, index): Send => ({
+      kind: "send",
+      key,
+      ...identify(record),
+      ...(ack !== undefined && { offset: ack.baseOffset + index }),
+    }));
+    history.add({
+      kind: "send",
+      process: producer,
+      outcome,
+      startedMs: batch.startedMs,
+      endedMs,
+      steps,
+      idempotent: isIdempotent,
+      ...(isIdempotent && { producer: this.#producer }),
+    });
+    if (ack === undefined || acks === 0) return;
+    const { baseOffset, brokerId } = ack;
+    history.onAcked(
+      steps.map(({ value }, index) => {
+        const offset = baseOffset + index;
+        const valueBytes = batch.records[index]?.value?.length ?? 0;
+        return { key, value, offset, acks, producer, ackedMs: endedMs, brokerId, valueBytes };
+      }),
+    );
   }
 }
 
-function resetLane(lane: Lane): void {
-  lane.inFlight = 0;
-  lane.isBroken = false;
+/** The batch's records as a consumer must get them. */
+function recordsOf({ records, timestampMs }: Batch): Required<NewRecord>[] {
+  return records.map((record) => ({ headers: [], timestamp: timestampMs, ...record }));
+}
+
+function textOf(lane: Lane, batch: Batch, { errorCode, errorMessage }: PartitionResponse): string {
+  const values = recordsOf(batch).map((record) => identify(record).value);
+  const what = `${values.length} records from ${values[0]} on, in epoch ${lane.producerEpoch}`;
+  return `${lane.key}: ${errorName(errorCode)} for ${what}: ${errorMessage ?? ""}`;
+}
+
+function topicsOf(sent: readonly Sent[], idOf: (topic: string) => Uuid | undefined) {
+  return [...new Set(sent.map(({ lane }) => lane.topic))].map((name) => ({
+    name,
+    topicId: idOf(name),
+    partitionData: sent
+      .filter(({ lane }) => lane.topic === name)
+      .map(({ lane, bytes }) => ({ index: lane.partitionIndex, records: bytes })),
+  }));
+}
+
+function fraction(random: Random): number {
+  return random.uint32() / 2 ** 32;
 }

@@ -1,5 +1,6 @@
 import { type Random, randomBelow } from "../../base/random.ts";
-import type { ClusterWorld } from "./world.ts";
+import { Partition } from "../../replica/partition/partition.ts";
+import type { ClusterWorld, Place } from "./world.ts";
 
 /** So long after the last fault everything must be well again. */
 export const CONVERGENCE_MS = 60_000;
@@ -43,26 +44,34 @@ export function comparePlatters({ nodes, verdict }: ClusterWorld): void {
   }
 }
 
-/** Whether the condition has come to hold in time; else that is a finding. */
-export async function until(
+/** Polls the condition. Returns whether it came true within `timeoutMs`. */
+export async function waitFor(
   world: ClusterWorld,
   condition: (world: ClusterWorld) => boolean,
-  what: string,
-  describe: (world: ClusterWorld) => string = describeCluster,
+  timeoutMs: number,
 ): Promise<boolean> {
-  const { clock, verdict } = world;
-  const deadlineMs = clock.nowMs + CONVERGENCE_MS;
+  const deadlineMs = world.clock.nowMs + timeoutMs;
   while (!condition(world)) {
-    if (clock.nowMs > deadlineMs) {
-      verdict.report("convergence", `it never came: ${what}\n${describe(world)}`);
-      return false;
-    }
+    if (world.clock.nowMs > deadlineMs) return false;
     await world.sleep(50);
   }
   return true;
 }
 
-export function describeCluster({ nodes, reference }: ClusterWorld): string {
+/** Whether the condition has come to hold in time; else that is a finding. */
+export async function until(
+  world: ClusterWorld,
+  condition: (world: ClusterWorld) => boolean,
+  what: string,
+  timeoutMs = CONVERGENCE_MS,
+): Promise<boolean> {
+  if (await waitFor(world, condition, timeoutMs)) return true;
+  const state = `${describeCluster(world)}\n${describePartitions(world)}`.trimEnd();
+  world.verdict.report("convergence", `it never came: ${what}\n${state}`);
+  return false;
+}
+
+function describeCluster({ nodes, reference }: ClusterWorld): string {
   const brokers = [...reference.image.brokers.values()].map(
     ({ brokerId, isFenced }) => `${brokerId}${isFenced ? " fenced" : ""}`,
   );
@@ -76,4 +85,46 @@ export function describeCluster({ nodes, reference }: ClusterWorld): string {
 
 function isFormed({ leader, nodes }: ClusterWorld): boolean {
   return leader !== null && nodes.every(({ process }) => process?.isStarted === true);
+}
+
+/** Whether all is well: one cluster, and of each partition all replicas are in sync to the last record. */
+export function isInSync(world: ClusterWorld): boolean {
+  return isWhole(world) && world.places.every((place) => isPartitionInSync(world, place));
+}
+
+function describePartitions(world: ClusterWorld): string {
+  return world.places
+    .map((place) => {
+      const image = world.partition(place);
+      const replicas = (image?.replicas ?? []).map((id) => {
+        const replica = world.replica(world.node(id), place);
+        const role = replica instanceof Partition ? "leads" : "follows";
+        const { logEndOffset, writtenEndOffset, safeEndOffset, failure } = replica?.log ?? {};
+        return `${id} ${role} ${JSON.stringify({
+          logEndOffset,
+          writtenEndOffset,
+          safeEndOffset,
+          highWatermark: replica?.highWatermark,
+          failure: failure?.message,
+        })}`;
+      });
+      return `${place.topic}-${place.partitionIndex}: ${JSON.stringify(image)}\n  ${replicas.join("\n  ")}`;
+    })
+    .join("\n");
+}
+
+function isPartitionInSync(world: ClusterWorld, place: Place): boolean {
+  const image = world.partition(place);
+  if (image === undefined || image.leader < 0) return false;
+  const { addingReplicas, removingReplicas } = image;
+  if (addingReplicas.length + removingReplicas.length > 0) return false;
+  if (image.isr.length !== image.replicas.length) return false;
+  const leader = world.replica(world.node(image.leader), place);
+  if (!(leader instanceof Partition) || leader.leaderEpoch !== image.leaderEpoch) return false;
+  const { logEndOffset } = leader;
+  return image.replicas.every((id) => {
+    const replica = world.replica(world.node(id), place);
+    if (replica?.log.failure !== null) return false;
+    return replica.log.logEndOffset === logEndOffset && replica.highWatermark === logEndOffset;
+  });
 }

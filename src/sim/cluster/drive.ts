@@ -1,12 +1,34 @@
 import { runOneStepPerTick } from "../../base/clock.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
 import { Guard } from "../runtime/guard.ts";
-import type { Finding } from "./verdict.ts";
-import type { ClusterWorld } from "./world.ts";
+import { Trace } from "../runtime/trace.ts";
+import type { Finding } from "../runtime/verdict.ts";
+import type { ClusterPlan } from "./plan.ts";
+import { ClusterWorld, type WorldDependencies } from "./world.ts";
 
 /** A run that needs more has lost its way. */
-const MAX_EVENTS = 2_000_000;
 const MAX_VIRTUAL_MS = 600_000;
+
+/** What every workload needs to run one seed. */
+export interface SeedOptions extends Pick<WorldDependencies, "offload" | "wrapPorts"> {
+  readonly seed: number;
+  /** Whether the trace keeps a readable line per event, to find where two runs diverge. */
+  readonly keepsLines?: boolean;
+}
+
+/** Creates the world of one run. `random` is the run's root generator. */
+export function createWorld(
+  plan: ClusterPlan,
+  random: Random,
+  { offload, wrapPorts, keepsLines = false }: Omit<SeedOptions, "seed">,
+): ClusterWorld {
+  const trace = new Trace({ keepsLines });
+  const clientRandom = random.fork("scenario").fork("clients");
+  return new ClusterWorld(
+    { random: random.fork("world"), clientRandom, offload, trace, wrapPorts },
+    plan,
+  );
+}
 
 /** What has become of a world, whatever its workload. */
 export interface DrivenWorld {
@@ -55,6 +77,7 @@ export async function driveWorld(
 /** One event, drain the microtasks, look, next; until the scenario is over, or something is found. */
 function* drive(world: ClusterWorld, random: Random, scenario: Promise<void>): Generator<void> {
   const { clock, verdict } = world;
+  const { maxEvents, stallOneIn } = world.plan;
   const state = { isOver: false };
   const end = (): void => void (state.isOver = true);
   scenario.then(end, (error: unknown) => {
@@ -64,7 +87,7 @@ function* drive(world: ClusterWorld, random: Random, scenario: Promise<void>): G
   yield;
   while (!state.isOver && verdict.findings.length === 0) {
     const event = clock.next();
-    const isLost = clock.eventCount > MAX_EVENTS || clock.nowMs > MAX_VIRTUAL_MS;
+    const isLost = clock.eventCount > maxEvents || clock.nowMs > MAX_VIRTUAL_MS;
     if (event === null || isLost) {
       verdict.report("convergence", `no end after ${clock.eventCount} events`);
       return;
@@ -77,7 +100,8 @@ function* drive(world: ClusterWorld, random: Random, scenario: Promise<void>): G
     }
     yield;
     world.look();
-    if (randomBelow(random, 20_000) === 0) clock.stall(20 + randomBelow(random, 400));
+    if (stallOneIn !== null && randomBelow(random, stallOneIn) === 0)
+      clock.stall(20 + randomBelow(random, 400));
   }
 }
 

@@ -35,14 +35,14 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   "damaged vote file": (it) => it.damageVote(),
 };
 
-const FULL: readonly NewFaultRule[] = [
+export const FULL: readonly NewFaultRule[] = [
   {
     operations: ["create", "writev"],
     times: Infinity,
     fault: { kind: "error", code: "ENOSPC" },
   },
 ];
-const BROKEN: readonly NewFaultRule[] = [
+export const BROKEN: readonly NewFaultRule[] = [
   { operations: ["datasync"], times: Infinity, fault: { kind: "error", code: "EIO" } },
 ];
 

@@ -1,20 +1,22 @@
 import type { Uuid } from "../../base/ids.ts";
+import { findPartition } from "../../server/metadata/image-queries.ts";
 import {
   type BrokerImage,
   type MetadataImage,
   NO_LEADER,
   type PartitionImage,
   type TopicImage,
+  topicOverrides,
 } from "../../server/metadata/image.ts";
-import { findPartition } from "../../server/metadata/image-queries.ts";
+import type { Verdict } from "../runtime/verdict.ts";
 import type { ClusterNode } from "./node.ts";
 import type { CommittedRecord } from "./reference-log.ts";
-import type { Verdict } from "./verdict.ts";
 
 /** The rules of the metadata, on each record and each batch that the cluster agrees on. */
 export class ImageChecks {
   readonly #verdict: Verdict;
   readonly #nodes: readonly ClusterNode[];
+  readonly #mayLose: boolean;
   readonly #topicIds = new Set<Uuid>();
   readonly #brokerEpochs = new Set<number>();
   /** Of a broker that was not shut down cleanly: where it has still a place that it must lose (R5). */
@@ -22,8 +24,13 @@ export class ImageChecks {
   electionCount = 0;
   uncleanStartCount = 0;
 
-  constructor(verdict: Verdict, nodes: readonly ClusterNode[]) {
+  constructor(
+    verdict: Verdict,
+    nodes: readonly ClusterNode[],
+    { mayLose }: { readonly mayLose: boolean },
+  ) {
     this.#verdict = verdict;
+    this.#mayLose = mayLose;
     this.#nodes = nodes;
   }
 
@@ -134,7 +141,12 @@ export class ImageChecks {
     const isKnown = [...old.isr, ...old.eligibleLeaderReplicas, ...lastKnownElr].includes(leader);
     // Or a reassignment is complete: the leader before has asked for an ISR without itself, and with whoever leads now.
     const isHandedOver = old.removingReplicas.includes(old.leader) && isReassigned(partition);
-    this.#verdict.that("R-18", isKnown || isHandedOver, text);
+    this.#verdict.that("R-18", isKnown || isHandedOver || this.#mayBeUnclean(name, after), text);
+  }
+
+  #mayBeUnclean(topic: string, image: MetadataImage): boolean {
+    const isEnabled = topicOverrides(image, topic).get("unclean.leader.election.enable") === "true";
+    return this.#mayLose && isEnabled;
   }
 }
 

@@ -1,22 +1,23 @@
+import type { Clock } from "../../base/clock.ts";
 import type { Uuid } from "../../base/ids.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Offload } from "../../base/offload.ts";
-import type { Random } from "../../base/random.ts";
+import type { Ports } from "../../base/ports.ts";
+import { type Random, randomBelow } from "../../base/random.ts";
 import type { Rpc } from "../../base/rpc.ts";
+import { FaultyDisk } from "../../storage/disk/faulty-disk.ts";
 import type { RaftClient } from "../../raft/raft-client.ts";
 import type { ReplicaManager } from "../../replica/manager.ts";
 import { type Broker, createBroker } from "../../server/broker.ts";
 import type { BrokerConfig } from "../../server/config/keys.ts";
-import { FaultyDisk } from "../../storage/disk/faulty-disk.ts";
 import { ProcessClock, type SimClock } from "../runtime/clock.ts";
 import { type ProcessDisk, SimDisk } from "../runtime/disk.ts";
 import type { SimHost, SimNet } from "../runtime/net.ts";
 import type { SimRpcHost, SimRpcNet } from "../runtime/rpc.ts";
 import type { Trace } from "../runtime/trace.ts";
 import { traced } from "../runtime/traced-ports.ts";
-import { busyOffload } from "./busy-offload.ts";
-import { Gate, gated } from "./gate.ts";
 import { PlatterLog } from "./durable-log.ts";
+import { Gate, gated } from "./gate.ts";
 
 /** What looks at a node from inside. */
 export interface NodeWatcher {
@@ -37,6 +38,8 @@ export interface ClusterNodeDependencies {
   readonly offload: Offload;
   readonly trace: Trace;
   readonly watcher: NodeWatcher;
+  /** Lets tests of the simulator itself put something between a broker and its ports. */
+  readonly wrapPorts?: ((ports: Ports) => Ports) | undefined;
 }
 
 export interface ClusterNodeOptions {
@@ -46,11 +49,11 @@ export interface ClusterNodeOptions {
   /** Where clients reach it. */
   readonly clientPort: number;
   readonly logDirectory: string;
-  /** Default: none. */
-  readonly otherDirectories?: readonly string[];
+  readonly otherDirectories: readonly string[];
   readonly config: BrokerConfig;
-  /** Age of what the kernel writes back by itself; left out: a second, so that all ages are met in a run. */
-  readonly writebackAgeMs?: number;
+  /** See ClusterPlan. */
+  readonly writebackAgeMs: number;
+  readonly maxOffloadDelayMs: number;
 }
 
 export interface NodeProcess {
@@ -109,7 +112,7 @@ export class ClusterNode {
 
   /** Starts a process on what the disk holds; resolves when it serves or has given up, never if it dies. */
   async start(): Promise<void> {
-    const { random, offload, trace, watcher } = this.#dependencies;
+    const { random, offload, trace, watcher, wrapPorts } = this.#dependencies;
     if (this.process !== null) return;
     this.startCount += 1;
     this.cleanStarts.push(this.#hasCleanMark());
@@ -123,7 +126,7 @@ export class ClusterNode {
       disk: process.faults,
       net: process.host,
       random: random.fork(name),
-      offload: busyOffload(offload, threads),
+      offload: busyOffload(offload, threads, this.options.maxOffloadDelayMs),
       logger: this.#logger(),
       openRpc: () => Promise.resolve(watcher.watchRpc(this, process.rpc)),
     };
@@ -132,7 +135,7 @@ export class ClusterNode {
       trace,
     );
     try {
-      process.broker = await createBroker(shown, this.options.config, {
+      process.broker = await createBroker(wrapPorts?.(shown) ?? shown, this.options.config, {
         watchRaft: (raft) => {
           process.raft = raft;
           return watcher.watchRaft(this, raft);
@@ -200,8 +203,9 @@ export class ClusterNode {
     process.isStopping = true;
     try {
       await process.broker?.close();
-    } catch {
+    } catch (error) {
       // Handled: what did not close as it should is recovered by the next start.
+      this.#dependencies.watcher.onLog(this, "error", { error }, "Failed to shut down cleanly");
     }
     if (this.process === process) this.#end("kill");
   }
@@ -253,8 +257,8 @@ export class ClusterNode {
     return new SimDisk(
       { clock, random: random.fork(`disk-${this.machine}-${this.wipeCount}`) },
       {
-        directories: [this.options.logDirectory, ...(this.options.otherDirectories ?? [])],
-        writebackAgeMs: this.options.writebackAgeMs ?? 1_000,
+        directories: [this.options.logDirectory, ...this.options.otherDirectories],
+        writebackAgeMs: this.options.writebackAgeMs,
       },
     );
   }
@@ -276,4 +280,19 @@ export class ClusterNode {
     };
     return logger;
   }
+}
+
+/** Work for threads that are busy: much may happen before it is done. */
+function busyOffload(
+  offload: Offload,
+  { clock, random }: { readonly clock: Clock; readonly random: Random },
+  maxDelayMs: number,
+): Offload {
+  const turn = (): Promise<void> =>
+    new Promise((resolve) => void clock.after(randomBelow(random, maxDelayMs), resolve));
+  return {
+    decompress: (type, bytes, maxBytes) =>
+      turn().then(() => offload.decompress(type, bytes, maxBytes)),
+    compress: (type, bytes, level) => turn().then(() => offload.compress(type, bytes, level)),
+  };
 }

@@ -1,16 +1,130 @@
+import { BUILT_IN_CONFIG, resolveConfig } from "../../server/config/config.ts";
+import {
+  type ClientConfig,
+  type ClientTopic,
+  DEFAULT_CLIENT_CONFIG,
+} from "../clients/cluster-client.ts";
+import type { ClusterNodeOptions } from "./node.ts";
+
 export interface PlannedNode {
   readonly nodeId: number;
   readonly isBroker: boolean;
   readonly isController: boolean;
 }
 
-/** The nodes of a world. */
+export interface PlannedTopic extends ClientTopic {
+  readonly replicationFactor: number;
+  /** As CreateTopics is given it. */
+  readonly config: Readonly<Record<string, string>>;
+  /** The broker ids of partition 0, preferred leader first. Default: the brokers in rotation. */
+  readonly replicas?: readonly number[];
+}
+
+/** The cluster that a run simulates. Workloads spread DEFAULT_PLAN and override what they need. */
 export interface ClusterPlan {
+  /** A single node runs without a controller listener, like the embedded broker. */
   readonly nodes: readonly PlannedNode[];
   /** Of each node, beside its place in the cluster. */
   readonly settings: Readonly<Record<string, string>>;
   /** Whether each node has a second disk, for partitions alone. */
-  readonly hasSecondDisk?: boolean;
+  readonly hasSecondDisk: boolean;
+  /** The topics that `TopicAdmin.createAll` creates. */
+  readonly topics: readonly PlannedTopic[];
+  /** eligible.leader.replicas.version (KIP-966). */
+  readonly isElrEnabled: boolean;
+  readonly clients: ClientConfig;
+  /** Whether settings and faults together allow that acked records are lost: then that is counted, and is no finding. */
+  readonly mayLose: boolean;
+  /** Whether a node may fail to start with a disk or protocol error without that being a finding. */
+  readonly mayFailToStart: boolean;
+  /** Whether a node may log at level error or fatal without that being a finding. */
+  readonly mayLogErrors: boolean;
   /** See SimNet. */
-  readonly cutOneIn?: number;
+  readonly cutOneIn: number;
+  /** The age at which the kernel writes dirty pages back without an fsync. */
+  readonly writebackAgeMs: number;
+  /** The longest that compression work waits for a worker thread. */
+  readonly maxOffloadDelayMs: number;
+  /** On average, all event loops stall once in this many events. Null: never. */
+  readonly stallOneIn: number | null;
+  /** A run that needs more events is reported as making no progress. */
+  readonly maxEvents: number;
+}
+
+export const DEFAULT_PLAN: ClusterPlan = {
+  nodes: [1, 2, 3].map((nodeId) => ({ nodeId, isBroker: true, isController: true })),
+  settings: {},
+  hasSecondDisk: false,
+  topics: [],
+  isElrEnabled: true,
+  clients: DEFAULT_CLIENT_CONFIG,
+  mayLose: false,
+  mayFailToStart: true,
+  mayLogErrors: true,
+  cutOneIn: 1,
+  // Short, so that a run meets both dirty pages and pages that were written back.
+  writebackAgeMs: 1_000,
+  maxOffloadDelayMs: 200,
+  stallOneIn: 20_000,
+  maxEvents: 2_000_000,
+};
+
+/** Where a second disk is mounted. */
+export const SECOND_DIRECTORY = "/mnt/second";
+const LOG_DIRECTORY = "/var/lib/holdfast";
+
+export const CLUSTER_ID = "SG9sZGZhc3Qtc2ltLTAwMQ";
+/** Where nodes reach each other. */
+const PEER_PORT = 9093;
+const FIRST_CLIENT_PORT = 19_000;
+
+/** Resolves the configuration of one node of the plan. */
+export function nodeOptionsOf(plan: ClusterPlan, node: PlannedNode): ClusterNodeOptions {
+  const clientPort = FIRST_CLIENT_PORT + node.nodeId;
+  const otherDirectories = plan.hasSecondDisk ? [SECOND_DIRECTORY] : [];
+  const clientListener = `PLAINTEXT://127.0.0.1:${clientPort}`;
+  const isSingle = plan.nodes.length === 1;
+  const settings: Record<string, string> = {
+    "node.id": String(node.nodeId),
+    ...(isSingle ? { listeners: clientListener } : quorumSettings(plan, node, clientListener)),
+    "log.dirs": [LOG_DIRECTORY, ...otherDirectories].join(","),
+    "log.segment.bytes": "1048576",
+    "offsets.topic.num.partitions": "1",
+    ...plan.settings,
+  };
+  const given = Object.entries(settings).map(([key, value]) => ({ key, value, where: "sim" }));
+  const { config } = resolveConfig([...(isSingle ? BUILT_IN_CONFIG : []), ...given]);
+  const { writebackAgeMs, maxOffloadDelayMs } = plan;
+  return {
+    ...node,
+    clientPort,
+    config,
+    logDirectory: LOG_DIRECTORY,
+    otherDirectories,
+    writebackAgeMs,
+    maxOffloadDelayMs,
+  };
+}
+
+function quorumSettings(
+  { nodes }: ClusterPlan,
+  { nodeId, isBroker, isController }: PlannedNode,
+  clientListener: string,
+): Record<string, string> {
+  const voters = nodes
+    .filter((node) => node.isController)
+    .map(({ nodeId: id }) => `${id}@n${id}:${PEER_PORT}`);
+  const roles = [...(isBroker ? ["broker"] : []), ...(isController ? ["controller"] : [])];
+  return {
+    "process.roles": roles.join(","),
+    listeners: [
+      ...(isBroker ? [clientListener] : []),
+      ...(isController ? [`CONTROLLER://n${nodeId}:${PEER_PORT}`] : []),
+    ].join(","),
+    ...(!isController && { "holdfast.peer.listener": `n${nodeId}:${PEER_PORT}` }),
+    "controller.listener.names": "CONTROLLER",
+    "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
+    "controller.quorum.voters": voters.join(","),
+    "holdfast.cluster.id": CLUSTER_ID,
+  };
 }

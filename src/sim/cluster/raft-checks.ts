@@ -1,13 +1,12 @@
 import { decodeMetadataRecord } from "../../protocol/metadata-records.ts";
-import type { RaftClient, RaftListener, SnapshotPart } from "../../raft/raft-client.ts";
-import type { CommittedBatch } from "../../raft/log/committed-batches.ts";
 import { type ReplicaKey, replicaKeyString } from "../../raft/core/voters.ts";
-import { EMPTY_IMAGE, type MetadataImage } from "../../server/metadata/image.ts";
+import type { CommittedBatch } from "../../raft/log/committed-batches.ts";
+import type { RaftClient, RaftListener, SnapshotPart } from "../../raft/raft-client.ts";
 import { ImageBuilder } from "../../server/metadata/image-builder.ts";
-import { imageText } from "./image-text.ts";
-import type { NodeProcess, ClusterNode } from "./node.ts";
+import { EMPTY_IMAGE, type MetadataImage } from "../../server/metadata/image.ts";
+import type { Verdict } from "../runtime/verdict.ts";
+import type { ClusterNode, NodeProcess } from "./node.ts";
 import type { ReferenceLog } from "./reference-log.ts";
-import type { Verdict } from "./verdict.ts";
 import type { WireChecks } from "./wire-checks.ts";
 
 /** A majority is asked for every second; so much later a leader without one must be gone (K15). */
@@ -285,4 +284,32 @@ function replayed(values: readonly Buffer[]): MetadataImage {
   const builder = new ImageBuilder(EMPTY_IMAGE);
   for (const value of values) builder.replay(decodeMetadataRecord(value));
   return builder.build().image;
+}
+
+/** Each node that takes or loads a snapshot is held against the same image. */
+const imageTexts = new WeakMap<MetadataImage, string>();
+
+/** All that an image holds but its place in the log, the same text for the same state. */
+function imageText(image: MetadataImage): string {
+  const text = imageTexts.get(image) ?? serialize(image);
+  imageTexts.set(image, text);
+  return text;
+}
+
+function serialize(image: MetadataImage): string {
+  const { features, brokers, controllers, topicsById, configs, nextProducerId } = image;
+  return JSON.stringify({
+    features: sorted(features),
+    brokers: sorted(brokers),
+    controllers: sorted(controllers),
+    topics: sorted(topicsById),
+    configs: sorted(configs).map(([key, config]) => [key, sorted(config)]),
+    nextProducerId,
+  });
+}
+
+function sorted<K extends string | number, V>(map: ReadonlyMap<K, V>): [string, V][] {
+  return [...map]
+    .map(([key, value]): [string, V] => [String(key), value])
+    .sort(([a], [b]) => (a < b ? -1 : 1));
 }

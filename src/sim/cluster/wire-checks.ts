@@ -1,13 +1,12 @@
 import { ZERO_UUID } from "../../base/ids.ts";
 import type { Rpc, RpcService, RpcStream, RpcStreamListener } from "../../base/rpc.ts";
 import { type Hello, checkHello } from "../../rpc/hello.ts";
-import type { ReplicaKey } from "../../raft/core/voters.ts";
-import { isSameReplica, replicaKeyString } from "../../raft/core/voters.ts";
+import { isSameReplica, type ReplicaKey, replicaKeyString } from "../../raft/core/voters.ts";
 import { RAFT_SERVICE } from "../../raft/transport/peer-transport.ts";
 import { decodeRaftMessage } from "../../raft/transport/raft-codec.ts";
 import type { RaftMessage } from "../../raft/transport/transport.ts";
-import type { NodeProcess, ClusterNode } from "./node.ts";
-import type { Verdict } from "./verdict.ts";
+import type { Verdict } from "../runtime/verdict.ts";
+import type { ClusterNode, NodeProcess } from "./node.ts";
 
 type Vote = Extract<RaftMessage, { kind: "vote" }>;
 

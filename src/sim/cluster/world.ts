@@ -1,42 +1,57 @@
-import type { Offload } from "../../base/offload.ts";
+import { must } from "../../base/assert.ts";
 import type { Random } from "../../base/random.ts";
 import type { Rpc } from "../../base/rpc.ts";
 import type { RaftClient } from "../../raft/raft-client.ts";
-import { resolveConfig } from "../../server/config/config.ts";
-import type { MetadataImage } from "../../server/metadata/image.ts";
+import { FollowedPartition } from "../../replica/partition/followed-partition.ts";
+import { Partition } from "../../replica/partition/partition.ts";
+import type { MetadataImage, PartitionImage } from "../../server/metadata/image.ts";
 import { SimClock } from "../runtime/clock.ts";
 import { SimNet } from "../runtime/net.ts";
 import { SimRpcNet } from "../runtime/rpc.ts";
-import { Trace } from "../runtime/trace.ts";
+import type { Trace } from "../runtime/trace.ts";
+import { Verdict } from "../runtime/verdict.ts";
+import { type ClientWorld, partitionsOf, type TopicPartition } from "../clients/cluster-client.ts";
+import { HistoryRecorder } from "../clients/recorder.ts";
 import { ImageChecks } from "./image-checks.ts";
-import { type NodeWatcher, ClusterNode, type ClusterNodeOptions } from "./node.ts";
+import { ClusterNode, type ClusterNodeDependencies, type NodeWatcher } from "./node.ts";
+import { CLUSTER_ID, type ClusterPlan, nodeOptionsOf } from "./plan.ts";
 import { RaftChecks } from "./raft-checks.ts";
 import { type CommittedRecord, ReferenceLog } from "./reference-log.ts";
-import type { ClusterPlan } from "./plan.ts";
-import { Verdict } from "./verdict.ts";
 import { WireChecks } from "./wire-checks.ts";
 
-/** Where a second disk is mounted. */
-export const SECOND_DIRECTORY = "/mnt/second";
+/** One partition of the plan. */
+export interface Place {
+  readonly topic: string;
+  readonly partitionIndex: number;
+}
 
-export const CLUSTER_ID = "SG9sZGZhc3Qtc2ltLTAwMQ";
-/** Where nodes reach each other. */
-const PEER_PORT = 9093;
-const FIRST_CLIENT_PORT = 19_000;
+export interface WorldDependencies extends Pick<
+  ClusterNodeDependencies,
+  "offload" | "trace" | "wrapPorts"
+> {
+  /** Drives the network, the disks and the nodes. */
+  readonly random: Random;
+  /** Each client forks its own generator from this one. */
+  readonly clientRandom: Random;
+}
 
 /** Somebody else who watches. */
 export interface WorldObserver {
   /** After each event: at those whose process has done something in it. */
-  look(nodes: readonly ClusterNode[]): void;
+  look?(nodes: readonly ClusterNode[]): void;
   /** The quorum has agreed on something. */
-  onApplied(before: MetadataImage, after: MetadataImage): void;
+  onApplied?(before: MetadataImage, after: MetadataImage): void;
   /** As NodeWatcher. */
-  watchRpc(node: ClusterNode, rpc: Rpc): Rpc;
+  watchRpc?(node: ClusterNode, rpc: Rpc): Rpc;
+  /** A node has logged a warning. Errors always go into the story; warnings only if the observer adds them. */
+  onWarning?(text: string): void;
 }
 
 /** Several nodes, what lies between them, and all who watch them. */
 export class ClusterWorld implements NodeWatcher {
+  readonly plan: ClusterPlan;
   readonly clock = new SimClock();
+  readonly history = new HistoryRecorder();
   readonly trace: Trace;
   readonly verdict = new Verdict(() => this.clock.nowMs);
   readonly rpc: SimRpcNet;
@@ -49,29 +64,31 @@ export class ClusterWorld implements NodeWatcher {
   /** Nodes whose damage explains that they will not start. */
   readonly damaged = new Set<number>();
   /** Set by the workload, if it has one. */
-  observer: WorldObserver | null = null;
+  observer: WorldObserver = {};
+  readonly #clientRandom: Random;
 
-  constructor(
-    dependencies: { readonly random: Random; readonly offload: Offload; readonly trace: Trace },
-    plan: ClusterPlan,
-  ) {
-    const { random, offload, trace } = dependencies;
-    this.trace = trace;
+  constructor({ random, clientRandom, ...dependencies }: WorldDependencies, plan: ClusterPlan) {
+    this.plan = plan;
+    this.trace = dependencies.trace;
+    this.#clientRandom = clientRandom;
     const { clock } = this;
     this.net = new SimNet({ clock, random: random.fork("net") }, plan);
     this.rpc = new SimRpcNet({ clock, random: random.fork("rpc") });
-    const ports = { clock, net: this.net, rpc: this.rpc, offload, trace, watcher: this };
-    this.nodes = optionsOf(plan).map(
-      (options) =>
-        new ClusterNode({ ...ports, random: random.fork(`node-${options.nodeId}`) }, options),
+    const ports = { ...dependencies, clock, net: this.net, rpc: this.rpc, watcher: this };
+    this.nodes = plan.nodes.map(
+      (node) =>
+        new ClusterNode(
+          { ...ports, random: random.fork(`node-${node.nodeId}`) },
+          nodeOptionsOf(plan, node),
+        ),
     );
-    this.images = new ImageChecks(this.verdict, this.nodes);
+    this.images = new ImageChecks(this.verdict, this.nodes, plan);
     this.reference = new ReferenceLog({
       onBatch: (_node, batch) => this.#checkMajority(batch.baseOffset, batch.leaderEpoch),
       onRecord: (record: CommittedRecord) => this.images.onRecord(record),
       onApplied: (before: MetadataImage, after: MetadataImage) => {
         this.images.onApplied(before, after);
-        this.observer?.onApplied(before, after);
+        this.observer.onApplied?.(before, after);
       },
     });
     const { verdict, wire, reference } = this;
@@ -103,6 +120,62 @@ export class ClusterWorld implements NodeWatcher {
     return leaders[0] ?? null;
   }
 
+  /** All partitions of the plan's topics. */
+  get places(): readonly TopicPartition[] {
+    return partitionsOf(this.plan.topics);
+  }
+
+  /** What a client needs of the world; each has its own chance. */
+  clientWorld(name: string): ClientWorld {
+    const { net, clock, verdict, history, brokers, plan } = this;
+    return {
+      net,
+      clock,
+      verdict,
+      history,
+      config: plan.clients,
+      mayLose: plan.mayLose,
+      random: this.#clientRandom.fork(name),
+      bootstrapPorts: brokers.map(({ options }) => options.clientPort),
+      sleep: (ms) => this.sleep(ms),
+      committedMetadata: () => this.reference.image,
+      portOf: (brokerId) => this.node(brokerId).options.clientPort,
+    };
+  }
+
+  /** As the quorum has agreed; undefined: there is none. */
+  partition({ topic, partitionIndex }: Place): PartitionImage | undefined {
+    return this.reference.image.topicsByName.get(topic)?.partitions[partitionIndex];
+  }
+
+  node(nodeId: number): ClusterNode {
+    return must(
+      this.nodes.find(({ id }) => id === nodeId),
+      "the node is there",
+    );
+  }
+
+  /** Who leads the partition, as the quorum has agreed; null: nobody. */
+  partitionLeader(place: Place): ClusterNode | null {
+    const { leader = -1 } = this.partition(place) ?? {};
+    return leader < 0 ? null : this.node(leader);
+  }
+
+  /** The replica as the node's process has it; undefined: it has none, or its disk has failed. */
+  replica(node: ClusterNode, place: Place): Partition | FollowedPartition | undefined {
+    const topics = node.process?.replicas;
+    const replica = topics?.topicByName(place.topic)?.partitions.get(place.partitionIndex);
+    return replica instanceof Partition || replica instanceof FollowedPartition
+      ? replica
+      : undefined;
+  }
+
+  /** Cuts the node off from all other nodes until the links are mended. Clients still reach it. */
+  isolate(node: ClusterNode): void {
+    const others = this.nodes.filter((each) => each !== node).map(({ machine }) => machine);
+    this.rpc.links.partition([[node.machine], others]);
+  }
+
   start(node: ClusterNode): void {
     void node.start();
   }
@@ -112,7 +185,7 @@ export class ClusterWorld implements NodeWatcher {
     const nodes = this.nodes.filter(({ process }) => process?.gate.takeNews());
     if (nodes.length === 0) return;
     this.raft.look(nodes);
-    this.observer?.look(nodes);
+    this.observer.look?.(nodes);
   }
 
   sleep(ms: number): Promise<void> {
@@ -127,7 +200,7 @@ export class ClusterWorld implements NodeWatcher {
 
   watchRpc(node: ClusterNode, rpc: Rpc): Rpc {
     const watched = this.wire.watch(node, rpc);
-    return this.observer?.watchRpc(node, watched) ?? watched;
+    return this.observer.watchRpc?.(node, watched) ?? watched;
   }
 
   onRefusal(node: ClusterNode, error: unknown): void {
@@ -136,15 +209,22 @@ export class ClusterWorld implements NodeWatcher {
     if (this.damaged.has(node.id)) return;
     const stack = error instanceof Error ? error.stack : "";
     // With a disk that fails it has every right to.
-    if (error instanceof Error && /DiskError|KafkaError/.test(error.name)) return;
+    const isExplained = error instanceof Error && /DiskError|KafkaError/.test(error.name);
+    if (isExplained && this.plan.mayFailToStart) return;
     this.verdict.report("crash", `node ${node.id} does not start: ${text}\n${stack ?? ""}`);
   }
 
   onLog(node: ClusterNode, level: string, facts: object, message: string): void {
-    if (level === "warn") return;
     const error: unknown = Reflect.get(facts, "error");
     const cause = error instanceof Error ? ` (${error.message})` : "";
-    this.verdict.tell(`node ${node.id} ${level}: ${message}${cause}`);
+    const text = `node ${node.id} ${level}: ${message}${cause}`;
+    if (level === "warn") {
+      this.observer.onWarning?.(text);
+      return;
+    }
+    this.verdict.tell(text);
+    if (this.plan.mayLogErrors) return;
+    this.verdict.report("complaint", error instanceof Error ? `${text}\n${error.stack}` : text);
   }
 
   /** K9: a voter that was wiped since had kept its promise. */
@@ -160,46 +240,4 @@ export class ClusterWorld implements NodeWatcher {
       () => `${baseOffset}/${leaderEpoch} is committed, and on ${kept} platters`,
     );
   }
-}
-
-function optionsOf(plan: ClusterPlan): ClusterNodeOptions[] {
-  const voters = plan.nodes
-    .flatMap(({ nodeId, isController }) =>
-      isController ? [`${nodeId}@n${nodeId}:${PEER_PORT}`] : [],
-    )
-    .join(",");
-  return plan.nodes.map(({ nodeId, isBroker, isController }) => {
-    const clientPort = FIRST_CLIENT_PORT + nodeId;
-    const logDirectory = "/var/lib/holdfast";
-    const otherDirectories = plan.hasSecondDisk === true ? [SECOND_DIRECTORY] : [];
-    const roles = [...(isBroker ? ["broker"] : []), ...(isController ? ["controller"] : [])];
-    const settings: Record<string, string> = {
-      "process.roles": roles.join(","),
-      "node.id": String(nodeId),
-      listeners: [
-        ...(isBroker ? [`PLAINTEXT://127.0.0.1:${clientPort}`] : []),
-        ...(isController ? [`CONTROLLER://n${nodeId}:${PEER_PORT}`] : []),
-      ].join(","),
-      ...(!isController && { "holdfast.peer.listener": `n${nodeId}:${PEER_PORT}` }),
-      "controller.listener.names": "CONTROLLER",
-      "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
-      "controller.quorum.voters": voters,
-      "holdfast.cluster.id": CLUSTER_ID,
-      "log.dirs": [logDirectory, ...otherDirectories].join(","),
-      "log.segment.bytes": "1048576",
-      "offsets.topic.num.partitions": "1",
-      ...plan.settings,
-    };
-    const given = Object.entries(settings).map(([key, value]) => ({ key, value, where: "sim" }));
-    const { config } = resolveConfig(given);
-    return {
-      nodeId,
-      isBroker,
-      isController,
-      clientPort,
-      config,
-      logDirectory,
-      otherDirectories,
-    };
-  });
 }

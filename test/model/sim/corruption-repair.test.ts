@@ -1,11 +1,10 @@
 import { beforeAll, expect, test } from "vitest";
 import { batchSizeBytes } from "../../../src/protocol/records/batch.ts";
 import { InlineOffload } from "../../../src/server/process/offload.ts";
-import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
 import { until } from "../../../src/sim/cluster/convergence.ts";
-import type { DataCluster } from "../../../src/sim/workloads/data/cluster.ts";
-import { runDataSeed } from "../../../src/sim/workloads/data/run.ts";
-import type { DataScript } from "../../../src/sim/workloads/data/scenario.ts";
+import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
+import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
+import { type DataScript, runDataSeed } from "../../../src/sim/workloads/data/run.ts";
 
 let offload: InlineOffload;
 beforeAll(async () => {
@@ -26,12 +25,12 @@ function rot(node: ClusterNode, byte = 65): void {
   platter.openNow(path).writeNow([bytes.subarray(at, at + 1)], at);
 }
 
-const damageOf = (cluster: DataCluster, node: ClusterNode) =>
-  cluster.replica(node, PLACE)?.log.corruptRanges ?? [];
+const damageOf = (world: ClusterWorld, node: ClusterNode) =>
+  world.replica(node, PLACE)?.log.corruptRanges ?? [];
 
 /** Somebody reads all that the replica has. */
-async function readAll(cluster: DataCluster, node: ClusterNode): Promise<string | null> {
-  const log = cluster.replica(node, PLACE)?.log;
+async function readAll(world: ClusterWorld, node: ClusterNode): Promise<string | null> {
+  const log = world.replica(node, PLACE)?.log;
   if (log === undefined) return "NOT_LEADER_OR_FOLLOWER";
   try {
     for (let offset = 0; offset < log.writtenEndOffset;) {
@@ -64,15 +63,14 @@ test(
   { timeout: 120_000 },
   async () => {
     const seen: unknown[] = [];
-    await run(async ({ cluster }) => {
-      const { world } = cluster;
+    await run(async ({ world }) => {
       await world.sleep(12_000);
-      const leader = cluster.leader(PLACE)!;
+      const leader = world.partitionLeader(PLACE)!;
       rot(leader);
       // The reader is told to ask again, and finds another leader.
-      seen.push(await readAll(cluster, leader), damageOf(cluster, leader).length);
-      await until(world, () => damageOf(cluster, leader).length === 0, "the leader's log is whole");
-      seen.push(await readAll(cluster, leader), cluster.leader(PLACE) === leader);
+      seen.push(await readAll(world, leader), damageOf(world, leader).length);
+      await until(world, () => damageOf(world, leader).length === 0, "the leader's log is whole");
+      seen.push(await readAll(world, leader), world.partitionLeader(PLACE) === leader);
     });
     expect(seen).toEqual(["NOT_LEADER_OR_FOLLOWER", 1, null, false]);
   },
@@ -83,17 +81,16 @@ test(
   { timeout: 120_000 },
   async () => {
     const seen: unknown[] = [];
-    await run(async ({ cluster }) => {
-      const { world } = cluster;
+    await run(async ({ world }) => {
       await world.sleep(12_000);
-      const leader = cluster.leader(PLACE);
+      const leader = world.partitionLeader(PLACE);
       const follower = world.brokers.find((node) => node !== leader)!;
       follower.cutPower();
       rot(follower);
       world.start(follower);
-      await until(world, () => damageOf(cluster, follower).length > 0, "the recovery finds it");
-      await until(world, () => damageOf(cluster, follower).length === 0, "it is repaired");
-      seen.push(await readAll(cluster, follower));
+      await until(world, () => damageOf(world, follower).length > 0, "the recovery finds it");
+      await until(world, () => damageOf(world, follower).length === 0, "it is repaired");
+      seen.push(await readAll(world, follower));
     });
     expect(seen).toEqual([null]);
   },
@@ -104,15 +101,14 @@ test(
   { timeout: 240_000 },
   async () => {
     const seen = { rotten: 0, repaired: 0 };
-    await run(async ({ cluster, faults }) => {
-      const { world } = cluster;
+    await run(async ({ world, faults }) => {
       await world.sleep(15_000);
       for (const [index, node] of world.brokers.entries()) {
         // In its length, in its checksum, in its records.
         rot(node, [9, 18, 70][index]);
         seen.rotten += 1;
         const rebooted = faults.reboot(faults.any(), (each) => each.cutPower());
-        const isRead = async (): Promise<boolean> => (await readAll(cluster, node)) === null;
+        const isRead = async (): Promise<boolean> => (await readAll(world, node)) === null;
         for (let round = 0; round < 600 && !(await isRead()); round += 1) await world.sleep(100);
         if (await isRead()) seen.repaired += 1;
         await rebooted;

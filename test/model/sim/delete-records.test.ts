@@ -3,15 +3,15 @@ import { must } from "../../../src/base/assert.ts";
 import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
 import { TimerQueue } from "../../../src/base/timer-queue.ts";
-import { ReplicaManager } from "../../../src/replica/manager.ts";
-import { formCluster, until } from "../../../src/sim/cluster/convergence.ts";
-import { driveWorld } from "../../../src/sim/cluster/drive.ts";
-import { TopicAdmin } from "../../../src/sim/workloads/data/topic-admin.ts";
-import { ProcessClock } from "../../../src/sim/runtime/clock.ts";
 import { LogManager } from "../../../src/storage/manager/log-manager.ts";
-import { assignmentOf, batch, LOG_CONFIG } from "../../unit/replica/support.ts";
+import { ReplicaManager } from "../../../src/replica/manager.ts";
+import { ProcessClock } from "../../../src/sim/runtime/clock.ts";
+import { formCluster, isInSync, until } from "../../../src/sim/cluster/convergence.ts";
+import { driveWorld } from "../../../src/sim/cluster/drive.ts";
+import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
 import { PLACE, threeNodes } from "./support/three-nodes.ts";
 import { DIRECTORY, diskWorld } from "./support/world.ts";
+import { assignmentOf, batch, LOG_CONFIG } from "../../unit/replica/support.ts";
 
 // The records are of 1970.
 const CONFIG = { ...LOG_CONFIG, flushMessages: 1, segmentBytes: 500, retentionMs: Infinity };
@@ -70,14 +70,13 @@ test.each([
 ])(
   "what DeleteRecords has answered for does not come back when %s and another leads: seed %i",
   async (fault, seed) => {
-    const cluster = await threeNodes(new SeededRandom(`deletions-${seed}`));
-    const { world } = cluster;
+    const world = await threeNodes(new SeededRandom(`deletions-${seed}`));
     let startOffset = -1;
     await driveWorld(world, new SeededRandom(seed), async () => {
       await formCluster(world, new SeededRandom(seed));
-      await new TopicAdmin(cluster, "admin").createAll();
-      await until(world, () => cluster.isInSync(), "all replicas are in sync");
-      const leader = must(cluster.leader(PLACE), "somebody leads");
+      await new TopicAdmin(world, "admin").createAll();
+      await until(world, isInSync, "all replicas are in sync");
+      const leader = must(world.partitionLeader(PLACE), "somebody leads");
       const replicas = must(leader.process?.replicas, "it runs");
       const partition = must(replicas.partition(PLACE.topic, 0), "it knows that it leads");
       await partition.appendAsLeader(batch(10), { requiredAcks: -1, origin: "client" }).acked;

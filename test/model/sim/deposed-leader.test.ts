@@ -4,12 +4,10 @@ import { SeededRandom } from "../../../src/base/random.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { errorName, type ErrorName } from "../../../src/protocol/errors/kafka-error.ts";
 import { buildBatch } from "../../../src/protocol/records/batch-builder.ts";
-import { formCluster, until } from "../../../src/sim/cluster/convergence.ts";
-import { driveWorld } from "../../../src/sim/cluster/drive.ts";
-import { ClusterClient } from "../../../src/sim/workloads/data/cluster-client.ts";
-import type { DataCluster } from "../../../src/sim/workloads/data/cluster.ts";
-import { TopicAdmin } from "../../../src/sim/workloads/data/topic-admin.ts";
-import { PLACE, threeNodes } from "./support/three-nodes.ts";
+import { ClusterClient } from "../../../src/sim/clients/cluster-client.ts";
+import { isInSync } from "../../../src/sim/cluster/convergence.ts";
+import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
+import { PLACE, runScript, threeNodes } from "./support/three-nodes.ts";
 
 // kafkajs knows no leader epochs, and librdkafka forgets them when it bootstraps again: either may come from the next leader
 // back to one that was cut off, and believes what that says.
@@ -50,6 +48,17 @@ const endOfNextEpoch: Ask = async (client, brokerId) => {
   return errorName(topics[0]!.partitions[0]!.errorCode);
 };
 
+/** A consumer that has read both records from the next leader continues at an offset beyond the deposed leader's log. */
+const fetchAfterBoth: Ask = async (client, brokerId) => {
+  const partitions = [{ partition: partitionIndex, fetchOffset: 2, partitionMaxBytes: 1_000 }];
+  const limits = { maxWaitMs: 0, minBytes: 1, maxBytes: 1_000, isolationLevel: 0 };
+  const { responses } = await client.request(await client.broker(brokerId), APIS.fetch, {
+    version: 10,
+    body: { ...limits, topics: [{ topic, partitions }], forgottenTopicsData: [] },
+  });
+  return errorName(responses[0]!.partitions[0]!.errorCode);
+};
+
 const deleteBoth: Ask = async (client, brokerId) => {
   const partitions = [{ partitionIndex, offset: 2 }];
   const { topics } = await client.request(await client.broker(brokerId), APIS.deleteRecords, {
@@ -60,7 +69,7 @@ const deleteBoth: Ask = async (client, brokerId) => {
 };
 
 /** The leader takes sequence 0 and is cut off from the other nodes; the next one takes sequence 1. Resolves with the first. */
-async function depose({ world }: DataCluster, client: ClusterClient): Promise<number> {
+async function depose(world: ClusterWorld, client: ClusterClient): Promise<number> {
   const findLeader = async () => {
     await client.refresh([topic]);
     return must(client.leaderOf(topic, partitionIndex), "it is led").leaderId;
@@ -81,6 +90,7 @@ async function depose({ world }: DataCluster, client: ClusterClient): Promise<nu
 describe.each([
   ["X1: the next sequence", produce(2)],
   ["R-19: the end of the next leader's epoch", endOfNextEpoch],
+  ["a fetch beyond its log end", fetchAfterBoth],
   ["a deletion of what the next leader has", deleteBoth],
 ])("a leader that was deposed unawares, asked for %s (R15)", (_what, ask) => {
   // With the last two its heartbeat reaches a controller before the metadata reach it.
@@ -88,21 +98,16 @@ describe.each([
     "sends the client on, while it is cut off and while it comes back: seed %i",
     async (seed) => {
       const random = new SeededRandom(`deposed leader ${seed}`);
-      const cluster = await threeNodes(random);
-      const { world } = cluster;
+      const world = await threeNodes(random);
       const answers = new Set<ErrorName>();
-      await driveWorld(world, random, async () => {
-        await formCluster(world, random);
-        await new TopicAdmin(cluster, "admin").createAll();
-        await until(world, () => cluster.isInSync(), "all replicas are in sync");
-        const client = new ClusterClient(cluster.clientWorld("client"), "client");
-        const deposedId = await depose(cluster, client);
+      await runScript(world, random, async () => {
+        const client = new ClusterClient(world.clientWorld("client"), "client");
+        const deposedId = await depose(world, client);
         answers.add(await ask(client, deposedId));
         world.rpc.links.mendAll();
-        while (!cluster.isInSync()) answers.add(await ask(client, deposedId));
+        while (!isInSync(world)) answers.add(await ask(client, deposedId));
         client.close();
       });
-      expect(world.verdict.findings).toEqual([]);
       expect([...answers]).toEqual(["NOT_LEADER_OR_FOLLOWER"]);
     },
   );

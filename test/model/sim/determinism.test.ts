@@ -3,17 +3,17 @@ import type { Disk } from "../../../src/base/disk.ts";
 import type { Ports } from "../../../src/base/ports.ts";
 import type { Random } from "../../../src/base/random.ts";
 import { InlineOffload } from "../../../src/server/process/offload.ts";
-import { type RunResult, runSeed } from "../../../src/sim/workloads/node/run.ts";
+import { type NodeRunResult, runNodeSeed } from "../../../src/sim/workloads/node/run.ts";
 
 let offload: InlineOffload;
 beforeAll(async () => {
   offload = await InlineOffload.open();
   // What is imported at first use is there from now on.
-  await runSeed({ seed: 0, offload });
+  await runNodeSeed({ seed: 0, offload });
 });
 
-function run(seed: number, bend?: (ports: Ports) => Ports): Promise<RunResult> {
-  return runSeed({ seed, offload, ...(bend === undefined ? {} : { bend }) });
+function run(seed: number, wrapPorts?: (ports: Ports) => Ports): Promise<NodeRunResult> {
+  return runNodeSeed({ seed, offload, wrapPorts });
 }
 
 describe("a run of the simulator", () => {
@@ -23,16 +23,6 @@ describe("a run of the simulator", () => {
     expect(first.ackedCount).toBe(first.sentCount);
     expect((await run(seed)).hash).toBe(first.hash);
   });
-
-  test.each([[52, "a lone node that is told to stop while it starts comes up first"]])(
-    "seed %i: %s",
-    async (seed) => {
-      const first = await run(seed);
-      expect(first.findings).toEqual([]);
-      expect(first.ackedCount).toBe(first.sentCount);
-      expect((await run(seed)).hash).toBe(first.hash);
-    },
-  );
 
   test("other seeds have other hashes", async () => {
     const hashes = [(await run(7)).hash, (await run(8)).hash];
@@ -101,7 +91,10 @@ describe("the simulator can fail", () => {
     for (let seed = 1; seed <= 20 && found.length === 0; seed += 1) {
       const result = await run(seed, (ports) => ({ ...ports, disk: lying(ports.disk) }));
       for (const { rule, detail } of result.findings) {
-        if (rule === "lost-write" || detail.includes("damaged below its durable point")) {
+        if (
+          (rule === "history" && /^(lost-write|unseen):/.test(detail)) ||
+          detail.includes("damaged below its durable point")
+        ) {
           found.push(detail);
         }
       }

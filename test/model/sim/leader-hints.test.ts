@@ -3,24 +3,17 @@ import { must } from "../../../src/base/assert.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { errorName } from "../../../src/protocol/errors/kafka-error.ts";
-import { formCluster, until } from "../../../src/sim/cluster/convergence.ts";
-import { driveWorld } from "../../../src/sim/cluster/drive.ts";
-import { ClusterClient } from "../../../src/sim/workloads/data/cluster-client.ts";
-import { TopicAdmin } from "../../../src/sim/workloads/data/topic-admin.ts";
-import { PLACE, threeNodes } from "./support/three-nodes.ts";
+import { ClusterClient } from "../../../src/sim/clients/cluster-client.ts";
+import { PLACE, runScript, threeNodes } from "./support/three-nodes.ts";
 
 const PREFERRED = 0;
 
 test("whoever waits for records while another takes the lead is sent to that one (KIP-951)", async () => {
   const random = new SeededRandom("leader hints");
-  const cluster = await threeNodes(random);
-  const { world } = cluster;
+  const world = await threeNodes(random);
   const { topic, partitionIndex } = PLACE;
-  await driveWorld(world, random, async () => {
-    await formCluster(world, random);
-    await new TopicAdmin(cluster, "admin").createAll();
-    await until(world, () => cluster.isInSync(), "all replicas are in sync");
-    const client = new ClusterClient(cluster.clientWorld("consumer"), "consumer");
+  await runScript(world, random, async () => {
+    const client = new ClusterClient(world.clientWorld("consumer"), "consumer");
     await client.refresh([topic]);
     const { topicId } = must(client.topic(topic), "it is known");
     const { leaderId, leaderEpoch } = must(client.leaderOf(topic, partitionIndex), "it is led");
@@ -58,5 +51,4 @@ test("whoever waits for records while another takes the lead is sent to that one
     expect(nodeEndpoints.map(({ nodeId }) => nodeId)).toEqual([nextId]);
     client.close();
   });
-  expect(world.verdict.findings).toEqual([]);
 });

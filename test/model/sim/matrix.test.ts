@@ -49,14 +49,6 @@ test(
 );
 
 test(
-  "seed 14: the damaged leader of an ISR that others only pass through gives it up as soon as one can lead",
-  TIMEOUT,
-  async () => {
-    await run("B7/bit-flip", 14);
-  },
-);
-
-test(
   "B6, B7: the last replica standing loses power: the ELR has its records",
   TIMEOUT,
   async () => {

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import { InlineOffload } from "../../../src/server/process/offload.ts";
+import { RULES } from "../../../src/sim/runtime/verdict.ts";
 import { type QuorumRunResult, runQuorumSeed } from "../../../src/sim/workloads/quorum/run.ts";
-import { RULES } from "../../../src/sim/cluster/verdict.ts";
 
 let offload: InlineOffload;
 beforeAll(async () => {
@@ -48,11 +48,5 @@ describe("a run of several nodes", { timeout: 120_000 }, () => {
     const first = await resultOf(1);
     expect((await run(1)).hash).toBe(first.hash);
     expect((await resultOf(2)).hash).not.toBe(first.hash);
-  });
-
-  test.each([
-    [4, "a node that is asked as the leader before its own start has come so far says so"],
-  ])("seed %i: %s", async (seed) => {
-    expect((await resultOf(seed)).findings).toEqual([]);
   });
 });

@@ -30,17 +30,16 @@ test(
           return { nodeId: index + 1, isBroker: index < 3, isController: index >= 3 };
         }),
       }),
-      script: async ({ cluster }) => {
-        const { world } = cluster;
+      script: async ({ world }) => {
         await world.sleep(5_000);
-        const last = cluster.leader(PLACE)!;
+        const last = world.partitionLeader(PLACE)!;
         const others = world.brokers.filter((node) => node !== last);
         for (const node of [...others, last]) await node.stop();
         world.start(last);
         refuseLog(last);
-        await until(world, () => cluster.leader(PLACE) === last, "the last one leads again");
+        await until(world, () => world.partitionLeader(PLACE) === last, "the last one leads again");
         for (const node of others) world.start(node);
-        const isLedByOther = (): boolean => others.includes(cluster.leader(PLACE)!);
+        const isLedByOther = (): boolean => others.includes(world.partitionLeader(PLACE)!);
         await until(world, isLedByOther, "another one leads");
         last.kill();
         world.start(last);

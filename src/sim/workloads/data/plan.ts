@@ -1,47 +1,16 @@
-import type { CompressionType } from "../../../base/offload.ts";
 import { type Random, randomBelow } from "../../../base/random.ts";
-import type { ClusterPlan, PlannedNode } from "../../cluster/plan.ts";
-
-export interface PlannedTopic {
-  readonly name: string;
-  readonly partitionCount: number;
-  readonly replicationFactor: number;
-  /** As CreateTopics is given it. */
-  readonly config: Readonly<Record<string, string>>;
-  /** What the history calls it; default: its name. */
-  readonly label?: string;
-}
-
-/** A partition, as the history calls it. */
-export function keyOf({ name, label = name }: PlannedTopic, partitionIndex: number): string {
-  return `${label}-${partitionIndex}`;
-}
-
-export interface PlannedProducer {
-  readonly name: string;
-  readonly acks: -1 | 0 | 1;
-  /** As in Kafka's clients only with acks -1. */
-  readonly isIdempotent: boolean;
-  /** How many batches it makes; each is one operation. */
-  readonly batchesPerSecond: number;
-  /** compression.type; default: none. */
-  readonly compression?: CompressionType;
-}
+import type { ProducerOptions } from "../../clients/producer.ts";
+import type { GroupPlan } from "../../cluster/groups.ts";
+import { type ClusterPlan, DEFAULT_PLAN, type PlannedNode } from "../../cluster/plan.ts";
 
 /** What a run of the data workload stands for, but for the faults. */
 export interface DataPlan extends ClusterPlan {
-  readonly topics: readonly PlannedTopic[];
-  readonly producers: readonly PlannedProducer[];
+  readonly producers: readonly ProducerOptions[];
   /** Each reads all partitions, from their start on. */
   readonly readerCount: number;
-  /** Of one group, that read and commit. */
-  readonly memberCount: number;
+  readonly groups: GroupPlan;
   /** Whether a topic comes and goes all the time. */
   readonly hasFleetingTopic: boolean;
-  /** eligible.leader.replicas.version (KIP-966). */
-  readonly isElrEnabled: boolean;
-  /** Whether settings and faults together allow that acked records are lost: then that is counted, and is no finding. */
-  readonly mayLose: boolean;
 }
 
 /** What each seed draws; callers with a case of their own spread it and replace what they want. */
@@ -54,6 +23,7 @@ export function planOf(random: Random): DataPlan {
   const unpacked = { "min.insync.replicas": "2", "compression.type": "uncompressed" };
   const packed = { "min.insync.replicas": "2", "compression.type": "lz4" };
   return {
+    ...DEFAULT_PLAN,
     nodes,
     cutOneIn: 20,
     topics: [
@@ -73,10 +43,18 @@ export function planOf(random: Random): DataPlan {
       { name: "careless", acks: 0, isIdempotent: false, batchesPerSecond: 1 },
     ],
     readerCount: 1,
-    memberCount: randomBelow(random, 4),
+    groups: {
+      memberCount: randomBelow(random, 4),
+      staticCount: 1,
+      outsiderCount: 0,
+      // Two or three operations a second of each member.
+      pauseMs: 700,
+      sessionTimeoutMs: 3_000,
+      rebalanceTimeoutMs: 2_000,
+      expiryMs: null,
+    },
     hasFleetingTopic: randomBelow(random, 2) === 0,
     isElrEnabled: randomBelow(random, 5) > 0,
-    mayLose: false,
     settings: {
       "log.flush.interval.messages": "1",
       "min.insync.replicas": "2",

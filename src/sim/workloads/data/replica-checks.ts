@@ -1,21 +1,26 @@
 import type { Uuid } from "../../../base/ids.ts";
-import type { Rpc } from "../../../base/rpc.ts";
+import type { Rpc, RpcStream } from "../../../base/rpc.ts";
+import { CONTROLLER_APIS } from "../../../protocol/apis.ts";
 import { batchSizeBytes, isBatchCrcValid } from "../../../protocol/records/batch.ts";
-import { FollowedPartition } from "../../../replica/partition/followed-partition.ts";
 import {
   type HostedPartition,
   type HostedTopic,
   OfflinePartition,
   type Replica,
 } from "../../../replica/hosted-topic.ts";
-import { Partition } from "../../../replica/partition/partition.ts";
+import { FollowedPartition } from "../../../replica/partition/followed-partition.ts";
 import type { PartitionLog } from "../../../replica/partition/partition-log.ts";
-import type { MetadataImage, PartitionImage, TopicImage } from "../../../server/metadata/image.ts";
+import { Partition } from "../../../replica/partition/partition.ts";
 import { findPartition } from "../../../server/metadata/image-queries.ts";
+import type { MetadataImage, PartitionImage, TopicImage } from "../../../server/metadata/image.ts";
+import {
+  CONTROL_SERVICE,
+  decodeControlResponse,
+  decodeControlRequest,
+} from "../../../server/peers/control-codec.ts";
+import type { Ack } from "../../clients/producer.ts";
 import type { ClusterNode, NodeProcess } from "../../cluster/node.ts";
-import type { ClusterWorld } from "../../cluster/world.ts";
-import type { Ack } from "./producer.ts";
-import { LeaseWatch } from "./lease-watch.ts";
+import type { ClusterWorld, Place } from "../../cluster/world.ts";
 import { PartitionStory } from "./partition-story.ts";
 
 /** broker.session.timeout.ms less two seconds (R15). */
@@ -42,9 +47,9 @@ export class ReplicaChecks {
   readonly #leases = new LeaseWatch(() => this.#world.clock.nowMs);
   readonly #watchedLogs = new WeakSet<PartitionLog>();
 
-  constructor(world: ClusterWorld, { mayLose }: { readonly mayLose: boolean }) {
+  constructor(world: ClusterWorld) {
     this.#world = world;
-    this.#mayLose = mayLose;
+    this.#mayLose = world.plan.mayLose;
   }
 
   look(nodes: readonly ClusterNode[]): void {
@@ -323,4 +328,113 @@ export class ReplicaChecks {
       text,
     );
   }
+}
+
+/** When a process has sent the last heartbeat that a controller has answered (R15), as its streams tell. */
+class LeaseWatch {
+  readonly #confirmedMs = new WeakMap<NodeProcess, number>();
+  readonly #nowMs: () => number;
+
+  constructor(nowMs: () => number) {
+    this.#nowMs = nowMs;
+  }
+
+  /** A controller knows it now. */
+  confirm(process: NodeProcess): void {
+    this.#confirmedMs.set(process, this.#nowMs());
+  }
+
+  /** -Infinity: none was answered. */
+  confirmedMs(process: NodeProcess): number {
+    return this.#confirmedMs.get(process) ?? -Infinity;
+  }
+
+  watch({ process }: ClusterNode, rpc: Rpc): Rpc {
+    if (process === null) return rpc;
+    return {
+      listen: (address, services) => rpc.listen(address, services),
+      open: (address, service, opening, listener) => {
+        if (service !== CONTROL_SERVICE) return rpc.open(address, service, opening, listener);
+        const sentMs = new Map<number, number>();
+        const stream = rpc.open(address, service, opening, {
+          onOpen: (answer) => listener.onOpen?.(answer),
+          onMessage: (message) => {
+            this.#onAnswer(process, sentMs, message);
+            listener.onMessage(message);
+          },
+          onDrain: () => listener.onDrain?.(),
+          onEnd: (end) => listener.onEnd(end),
+        });
+        return this.#noting(stream, sentMs);
+      },
+    };
+  }
+
+  #noting(stream: RpcStream, sentMs: Map<number, number>): RpcStream {
+    return {
+      remote: stream.remote,
+      get queuedBytes() {
+        return stream.queuedBytes;
+      },
+      send: (message) => {
+        const { apiKey, correlationId } = decodeControlRequest(message);
+        if (apiKey === CONTROLLER_APIS.brokerHeartbeat.key) {
+          sentMs.set(correlationId, this.#nowMs());
+        }
+        stream.send(message);
+      },
+      end: () => stream.end(),
+      destroy: () => stream.destroy(),
+    };
+  }
+
+  #onAnswer(process: NodeProcess, sentMs: Map<number, number>, message: Buffer): void {
+    const { correlationId, outcome } = decodeControlResponse(message);
+    const heartbeatMs = sentMs.get(correlationId);
+    if (heartbeatMs === undefined || outcome.kind !== "success") return;
+    this.#confirmedMs.set(process, Math.max(heartbeatMs, this.confirmedMs(process)));
+  }
+}
+
+const MAX_BYTES = 1_000_000;
+
+/**
+ * R-1, R-2: replicas are equal, byte for byte, from the greatest of their starts to the least of their high
+ * watermarks. To be called when all is in sync.
+ */
+export async function compareReplicas(world: ClusterWorld): Promise<void> {
+  for (const place of world.places) await comparePlace(world, place);
+}
+
+async function comparePlace(world: ClusterWorld, place: Place): Promise<void> {
+  const { verdict } = world;
+  const replicas = (world.partition(place)?.replicas ?? []).flatMap((id) => {
+    const replica = world.replica(world.node(id), place);
+    return replica === undefined ? [] : [{ id, replica }];
+  });
+  const from = Math.max(...replicas.map(({ replica }) => replica.log.logStartOffset));
+  const to = Math.min(...replicas.map(({ replica }) => replica.highWatermark));
+  let first: { readonly id: number; readonly bytes: Buffer } | null = null;
+  for (const { id, replica } of replicas) {
+    const bytes = await readBetween(replica.log, from, to);
+    first ??= { id, bytes };
+    const { id: other, bytes: expected } = first;
+    verdict.that(
+      "R-1",
+      bytes.equals(expected),
+      () => `${place.topic}-${place.partitionIndex} of ${id} is not that of ${other}`,
+    );
+  }
+}
+
+async function readBetween(log: PartitionLog, from: number, to: number): Promise<Buffer> {
+  const parts: Buffer[] = [];
+  for (let offset = from; offset < to;) {
+    const options = { offset, endOffset: to, maxBytes: MAX_BYTES, minOneBatch: true };
+    const { records, nextOffset } = await log.read(options);
+    if (nextOffset === offset) break;
+    parts.push(Buffer.from(records));
+    offset = nextOffset;
+  }
+  return Buffer.concat(parts);
 }

@@ -1,17 +1,44 @@
-import type { Offload } from "../../../base/offload.ts";
-import { SeededRandom } from "../../../base/random.ts";
+import type { Uuid } from "../../../base/ids.ts";
+import { type Random, randomBelow, SeededRandom } from "../../../base/random.ts";
 import type { Report } from "../../../lab/checker/report.ts";
-import { type DrivenWorld, driveWorld } from "../../cluster/drive.ts";
-import { ClusterWorld } from "../../cluster/world.ts";
-import { Trace } from "../../runtime/trace.ts";
-import type { AckedRecord } from "./history.ts";
+import { pick } from "../../clients/cluster-client.ts";
+import { SimConsumer } from "../../clients/consumer.ts";
+import { type ProducerWorld, SimProducer } from "../../clients/producer.ts";
+import { type AckedRecord, FINAL_READER } from "../../clients/recorder.ts";
+import { CONVERGENCE_MS, formCluster, isInSync, until } from "../../cluster/convergence.ts";
+import {
+  createWorld,
+  type DrivenWorld,
+  driveWorld,
+  type SeedOptions,
+} from "../../cluster/drive.ts";
+import { FaultSchedule } from "../../cluster/faults.ts";
+import { GroupClients } from "../../cluster/groups.ts";
+import type { ClusterNode } from "../../cluster/node.ts";
+import type { PlannedTopic } from "../../cluster/plan.ts";
+import { TopicAdmin } from "../../cluster/topic-admin.ts";
+import type { ClusterWorld } from "../../cluster/world.ts";
+import { dataFaults } from "./faults.ts";
 import { type DataPlan, planOf } from "./plan.ts";
-import { DataScenario, type DataScript } from "./scenario.ts";
+import { compareReplicas, ReplicaChecks } from "./replica-checks.ts";
 
-export interface DataRunOptions {
-  readonly seed: number;
-  readonly offload: Offload;
-  readonly keepsLines?: boolean;
+/** Faults go on for so long at least, and until so many operations are acked. */
+const FAULTY_MS = 60_000;
+const MIN_ACKED = 500;
+const MIN_FAULTS = 3;
+/** Longer, and the cluster does not get on. */
+const MAX_FAULTY_MS = 240_000;
+/** Of a broker whose process has died: two refused connections within 300 ms, and a decision. */
+const MAX_DETECTION_MS = 1_500;
+const FLEETING = "fleeting";
+
+/** What goes wrong instead of the random faults. All heals when it resolves. */
+export type DataScript = (controls: {
+  readonly world: ClusterWorld;
+  readonly faults: FaultSchedule;
+}) => Promise<void>;
+
+export interface DataRunOptions extends SeedOptions {
   /** What the run stands for, from what the seed has drawn; default: just that. */
   readonly plan?: (drawn: DataPlan) => DataPlan;
   /** What goes wrong; default: faults by chance. */
@@ -19,7 +46,6 @@ export interface DataRunOptions {
 }
 
 export interface DataRunResult extends DrivenWorld {
-  readonly seed: number;
   readonly plan: DataPlan;
   /** How long faults went on. */
   readonly faultyMs: number;
@@ -27,7 +53,7 @@ export interface DataRunResult extends DrivenWorld {
   /** Produces that were acked, with acks 1 or all. */
   readonly ackedOperationCount: number;
   readonly acked: readonly AckedRecord[];
-  /** Acked, and not there when all was well again: with `mayLose` no finding. */
+  /** Acknowledged records that the final read did not find. That is legal with acks=1 or `mayLose`. */
   readonly lost: readonly AckedRecord[];
   /** By kind and outcome. */
   readonly operations: ReadonlyMap<string, number>;
@@ -37,25 +63,192 @@ export interface DataRunResult extends DrivenWorld {
 
 /** Runs the data workload in a world of its own. The same seed, plan and script give the same result. */
 export async function runDataSeed(options: DataRunOptions): Promise<DataRunResult> {
-  const { seed, offload, script = null } = options;
-  const random = new SeededRandom(`data-${seed}`);
+  const random = new SeededRandom(`data-${options.seed}`);
   const drawn = planOf(random.fork("plan"));
   const plan = options.plan?.(drawn) ?? drawn;
-  const trace = new Trace({ keepsLines: options.keepsLines ?? false });
-  const world = new ClusterWorld({ random: random.fork("world"), offload, trace }, plan);
+  const world = createWorld(plan, random, options);
   const scenario = new DataScenario(world, plan, random.fork("scenario"));
-  const driven = await driveWorld(world, random.fork("stalls"), () => scenario.run(script));
-  const { history, report, faultyMs, faults } = scenario;
+  const driven = await driveWorld(world, random.fork("stalls"), () => scenario.run(options.script));
+  const { report, faultyMs, faults } = scenario;
+  const { history, places } = world;
   return {
     ...driven,
-    seed,
     plan,
     faultyMs,
     report,
     faults: Object.fromEntries(faults.counts),
     ackedOperationCount: history.ackedOperationCount,
     acked: history.acked,
-    lost: report === null ? [] : history.lost(),
+    lost: report === null ? [] : history.lost(places.map(({ key }) => key)),
     operations: history.counts,
   };
+}
+
+/** One run: clients produce and consume while all goes wrong; then nothing does, and all is read and compared. */
+class DataScenario {
+  readonly faults: FaultSchedule;
+  readonly #world: ClusterWorld;
+  readonly #plan: DataPlan;
+  readonly #random: Random;
+  readonly #groups: GroupClients;
+  readonly #checks: ReplicaChecks;
+  readonly #admin: TopicAdmin;
+  /** The history's names for the partitions of all fleeting topics so far. */
+  readonly #deletedKeys: string[] = [];
+  faultyMs = 0;
+  report: Report | null = null;
+  #isOver = false;
+
+  constructor(world: ClusterWorld, plan: DataPlan, random: Random) {
+    this.#world = world;
+    this.#plan = plan;
+    this.#random = random;
+    this.#groups = new GroupClients(world, plan.groups);
+    const checks = new ReplicaChecks(world);
+    this.#checks = checks;
+    world.observer = {
+      look: (nodes) => {
+        checks.look(nodes);
+        this.#groups.look();
+      },
+      watchRpc: (node, rpc) => checks.watchRpc(node, rpc),
+      onApplied: (before, after) => {
+        checks.onApplied(before, after);
+        this.#groups.onApplied(before, after);
+      },
+    };
+    this.#admin = new TopicAdmin(world, "admin");
+    const faults = dataFaults(plan, this.#admin);
+    this.faults = new FaultSchedule(world, { faults, mayWipe: false }, random.fork("faults"));
+  }
+
+  async run(script: DataScript | undefined): Promise<void> {
+    const world = this.#world;
+    const { clock, brokers, verdict } = world;
+    await formCluster(world, this.#random);
+    await this.#admin.createAll();
+    if (!(await until(world, isInSync, "topics in sync"))) return;
+    const clients = this.#startClients();
+    const beganMs = clock.nowMs;
+    if (script === undefined) await this.#goWrong(beganMs);
+    else await script({ world, faults: this.faults });
+    this.faultyMs = clock.nowMs - beganMs;
+    await this.faults.mend();
+    this.#isOver = true;
+    await Promise.all(clients);
+    if (!(await until(world, isInSync, "all replicas in sync"))) return;
+    await checkKillIsDetected(
+      world,
+      pick(
+        this.#random,
+        brokers.filter((node) => node !== world.leader),
+      ),
+    );
+    await new SimConsumer(this.#clientWorld(FINAL_READER), { name: FINAL_READER }).readAll(
+      CONVERGENCE_MS,
+    );
+    await this.#groups.checkCommitted();
+    await compareReplicas(world);
+    this.report = world.history.check(verdict, {
+      mayLose: this.#plan.mayLose,
+      deletedKeys: this.#deletedKeys,
+    });
+  }
+
+  async #goWrong(beganMs: number): Promise<void> {
+    const { clock, verdict, history } = this.#world;
+    const isEnough = (): boolean =>
+      history.ackedOperationCount >= MIN_ACKED && this.faults.count >= MIN_FAULTS;
+    await this.faults.run(() => {
+      const passedMs = clock.nowMs - beganMs;
+      return (passedMs >= FAULTY_MS && isEnough()) || passedMs >= MAX_FAULTY_MS;
+    });
+    if (isEnough()) return;
+    const { ackedOperationCount } = history;
+    verdict.report("workload", `${ackedOperationCount} acks, ${this.faults.count} faults`);
+  }
+
+  #startClients(): Promise<void>[] {
+    const { producers, readerCount, hasFleetingTopic } = this.#plan;
+    const isOver = (): boolean => this.#isOver;
+    return [
+      ...producers.map((options) =>
+        new SimProducer(this.#clientWorld(options.name), options).run(),
+      ),
+      ...Array.from({ length: readerCount }, (_, index) => {
+        const name = `reader-${index}`;
+        return new SimConsumer(this.#clientWorld(name), { name }).run(isOver);
+      }),
+      this.#groups.run(() => isOver),
+      ...(hasFleetingTopic ? [this.#runFleetingTopic()] : []),
+    ];
+  }
+
+  #clientWorld(name: string): ProducerWorld {
+    return {
+      ...this.#world.clientWorld(name),
+      topics: this.#plan.topics,
+      isOver: () => this.#isOver,
+      onAck: (ack) => this.#checks.onAck(ack),
+    };
+  }
+
+  /**
+   * A topic that is deleted and made anew, again and again, each time with clients of its own (E16): what the
+   * ones before have sent is another partition for the checker, and must not come back.
+   */
+  async #runFleetingTopic(): Promise<void> {
+    const admin = new TopicAdmin(this.#world, FLEETING);
+    const [producerWorld, consumerWorld] = [this.#clientWorld(FLEETING), this.#clientWorld("")];
+    const { random, sleep } = producerWorld;
+    for (let life = 1; !this.#isOver; life += 1) {
+      const label = `${FLEETING}.${life}`;
+      const topic = { name: FLEETING, partitionCount: 1, replicationFactor: 3, config: {}, label };
+      this.#deletedKeys.push(`${label}-0`);
+      const topicIds = new Map([[FLEETING, await createAnew(admin, topic, random)]]);
+      let isDone = false;
+      const shared = { topics: [topic], topicIds, isOver: () => isDone || this.#isOver };
+      const producer = new SimProducer(
+        { ...producerWorld, ...shared },
+        { name: `producer.${life}`, acks: -1, isIdempotent: true, batchesPerSecond: 3 },
+      );
+      const consumer = new SimConsumer({ ...consumerWorld, ...shared }, { name: `reader.${life}` });
+      const clients = [producer.run(), consumer.run(shared.isOver)];
+      await sleep(1_000 + randomBelow(random, 8_000));
+      isDone = true;
+      // Under a producer that still waits for acks, whichever node is away.
+      await admin.delete(FLEETING);
+      producer.abandon();
+      await Promise.all(clients);
+    }
+  }
+}
+
+/** One whose id is known: brokers that lag behind tell of those before, and a request that comes late may make another. */
+async function createAnew(admin: TopicAdmin, topic: PlannedTopic, random: Random): Promise<Uuid> {
+  for (;;) {
+    const topicId = await admin.create(topic, randomBelow(random, 3));
+    if (topicId !== null) return topicId;
+    await admin.delete(topic.name);
+  }
+}
+
+/**
+ * Kills a broker of an otherwise healthy cluster, checks that the controller fences it promptly (rule
+ * `fast-failure-detection`), restarts it, and waits until all replicas are in sync again.
+ */
+export async function checkKillIsDetected(world: ClusterWorld, node: ClusterNode): Promise<void> {
+  const { controllers, reference, clock, verdict } = world;
+  const isMissed = (): boolean => reference.image.brokers.get(node.id)?.isFenced === true;
+  verdict.tell(`node ${node.id} is killed, and nothing else`);
+  node.kill();
+  let sinceMs = clock.nowMs;
+  while (!isMissed() && clock.nowMs < sinceMs + MAX_DETECTION_MS) {
+    // While a disk of the last fault still stalls there may be no majority to decide it.
+    if (controllers.some(({ process }) => process?.faults.isDelaying)) sinceMs = clock.nowMs;
+    await world.sleep(20);
+  }
+  verdict.that("R16", isMissed(), () => `node ${node.id} is not fenced`);
+  world.start(node);
+  await until(world, isInSync, "all replicas in sync after a kill");
 }

@@ -1,4 +1,3 @@
-import type { AckedRecord } from "../../../lab/matrix/check-run.ts";
 import { cellText } from "../../../lab/matrix/cell-text.ts";
 import {
   FAULT_KINDS,
@@ -122,13 +121,12 @@ export function exposureOf({ outcome }: CellRun): Readonly<Record<Replica, Expos
   const before = acked.filter(({ ackedMs }) => ackedMs <= faultMs);
   const exposed = (end: number): Exposure => {
     const records = before.filter(({ offset }) => offset >= end);
-    return { records: records.length, bytes: records.reduce(addBytes, 0) };
+    return {
+      records: records.length,
+      bytes: records.reduce((sum, { valueBytes }) => sum + valueBytes, 0),
+    };
   };
   return Object.fromEntries(
     REPLICAS.map((replica) => [replica, exposed(syncedEndOffsets?.[replica] ?? 0)]),
   ) as Record<Replica, Exposure>;
-}
-
-function addBytes(sum: number, { value }: AckedRecord): number {
-  return sum + value.length;
 }

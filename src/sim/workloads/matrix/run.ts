@@ -1,30 +1,21 @@
 import { must } from "../../../base/assert.ts";
-import { runOneStepPerTick } from "../../../base/clock.ts";
 import type { Offload } from "../../../base/offload.ts";
 import { SeededRandom } from "../../../base/random.ts";
-import { Guard } from "../../runtime/guard.ts";
-import { Trace } from "../../runtime/trace.ts";
 import {
-  COURSES,
   type Course,
+  COURSES,
   type FaultKind,
   type Row,
   type StartIsr,
 } from "../../../lab/matrix/cells.ts";
-import { MatrixCluster } from "./cluster.ts";
-import { type Judgement, judge } from "../../../lab/matrix/check-run.ts";
+import { judge, type Judgement } from "../../../lab/matrix/check-run.ts";
+import { createWorld, driveWorld } from "../../cluster/drive.ts";
 import {
-  type ColumnOutcome,
+  clusterPlanOf,
   type ColumnPlan,
-  LAG_MAX_MS,
   MatrixScenario,
   type PartitionOutcome,
-  ScenarioError,
-  SESSION_MS,
 } from "./scenario.ts";
-
-/** A run that needs more has lost its way. */
-const MAX_EVENTS = 400_000;
 
 /** Cells that one run can show: one fault, and rows whose start states are the same. */
 export interface Column {
@@ -60,50 +51,26 @@ export async function runColumn(
   const { kind, startIsr, isElrEnabled } = column;
   const plan = planOf(column, seed);
   const random = new SeededRandom(`matrix-${kind}-${startIsr}-${isElrEnabled}-${seed}`);
-  const trace = new Trace();
-  const cluster = new MatrixCluster(
-    { random: random.fork("cluster"), offload, trace },
-    {
-      ...SETTINGS,
-      // What is read comes from the disk, where the damage is.
-      ...(kind === "bit-flip" ? { "holdfast.tail.cache.bytes": "0" } : {}),
-      // The last one that had everything is waited for before an unclean election (R11): not for longer than the fault.
-      ...(kind === "fsync-error" ? { "holdfast.recovery.wait.ms": "1000" } : {}),
-    },
+  const world = createWorld(clusterPlanOf(plan), random, { offload });
+  const scenario = new MatrixScenario(world, plan, random.fork("scenario"));
+  const { hash, eventCount, story, findings } = await driveWorld(world, random.fork("stalls"), () =>
+    scenario.run(),
   );
-  const scenario = new MatrixScenario({ cluster, random: random.fork("scenario"), offload }, plan);
-  const guard = new Guard();
-  const { outcome, problem } = await guard.run(() =>
-    runOneStepPerTick(drive(cluster, scenario.run())),
-  );
-  const findings = [
-    ...(problem === null ? [] : [problem]),
-    ...guard.violations.map(({ what, stack }) => `${what}\n${stack}`),
-    ...cluster.complaints,
-    ...scenario.findings,
-  ];
   const cells = column.rows.flatMap((row) => {
-    const facts = outcome?.partitions.get(row.id);
+    const facts = scenario.outcomes.get(row.id);
     return facts === undefined ? [] : [{ row, outcome: facts, ...judge(facts) }];
   });
   return {
     column,
     course: plan.fault.course,
     seed,
-    hash: trace.digest(),
+    hash,
     cells,
-    findings,
-    eventCount: cluster.clock.eventCount,
-    story: cluster.story,
+    findings: findings.map(({ rule, detail }) => `${rule}: ${detail}`),
+    eventCount,
+    story,
   };
 }
-
-const SETTINGS: Readonly<Record<string, string>> = {
-  "replica.lag.time.max.ms": String(LAG_MAX_MS),
-  "broker.session.timeout.ms": String(SESSION_MS),
-  "broker.heartbeat.interval.ms": "150",
-  "default.replication.factor": "3",
-};
 
 /** The courses of the fault take turns, and so do the settings that a row stands for. */
 function planOf({ kind, startIsr, isElrEnabled, rows }: Column, seed: number): ColumnPlan {
@@ -119,34 +86,4 @@ function planOf({ kind, startIsr, isElrEnabled, rows }: Column, seed: number): C
     return { name: id, settings: must(possible[index], "a row has settings") };
   });
   return { startIsr, isElrEnabled, fault: { kind, course }, isSlow: seed % 2 === 0, topics };
-}
-
-interface End {
-  readonly outcome: ColumnOutcome | null;
-  readonly problem: string | null;
-}
-
-/** One event, all that follows from it, the next; until the scenario is over. */
-function* drive({ clock }: MatrixCluster, running: Promise<ColumnOutcome>): Generator<void, End> {
-  const ends: End[] = [];
-  running.then(
-    (outcome) => void ends.push({ outcome, problem: null }),
-    (error: unknown) => void ends.push({ outcome: null, problem: textOf(error) }),
-  );
-  yield;
-  for (;;) {
-    const [end] = ends;
-    if (end !== undefined) return end;
-    const event = clock.next();
-    if (event === null || clock.eventCount > MAX_EVENTS) {
-      return { outcome: null, problem: `no end after ${clock.eventCount} events` };
-    }
-    event();
-    yield;
-  }
-}
-
-function textOf(error: unknown): string {
-  if (error instanceof ScenarioError) return error.message;
-  return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }

@@ -1,10 +1,16 @@
 import { must } from "../../../base/assert.ts";
-import type { Offload } from "../../../base/offload.ts";
 import { type Random, randomBelow } from "../../../base/random.ts";
-import { APIS } from "../../../protocol/apis.ts";
-import { errorName } from "../../../protocol/errors/kafka-error.ts";
-import { History } from "../../clients/history.ts";
-import { SimClient, untilAnswered } from "../../clients/client.ts";
+import {
+  batchNextOffset,
+  batchSizeBytes,
+  completeBatchesBytes,
+  isBatchCrcValid,
+} from "../../../protocol/records/batch.ts";
+import {
+  type MetadataImage,
+  NO_LEADER,
+  type PartitionImage,
+} from "../../../server/metadata/image.ts";
 import {
   type DurabilitySettings,
   type Fault,
@@ -14,17 +20,21 @@ import {
   REPLICAS,
   type StartIsr,
 } from "../../../lab/matrix/cells.ts";
-import type { ClusterNode } from "../../cluster/node.ts";
-import { BROKER_IDS, type MatrixCluster } from "./cluster.ts";
-import { inject } from "./faults.ts";
 import type { AckedRecord, PartitionFacts } from "../../../lab/matrix/check-run.ts";
-import { syncedEndOffset } from "./synced-end.ts";
-import { readTopic } from "./topic-reader.ts";
-import { type Ack, TopicWriter } from "./topic-writer.ts";
+import type { MemoryDisk } from "../../runtime/memory-disk.ts";
+import { DEFAULT_CLIENT_CONFIG } from "../../clients/cluster-client.ts";
+import { SimConsumer } from "../../clients/consumer.ts";
+import { type ProducerOptions, SimProducer } from "../../clients/producer.ts";
+import { FINAL_READER } from "../../clients/recorder.ts";
+import { CONVERGENCE_MS, isWhole, until, waitFor } from "../../cluster/convergence.ts";
+import { type ClusterPlan, DEFAULT_PLAN } from "../../cluster/plan.ts";
+import { TopicAdmin } from "../../cluster/topic-admin.ts";
+import type { ClusterWorld } from "../../cluster/world.ts";
+import { BROKER_IDS, CONTROLLER_ID, inject, replicasOf } from "./faults.ts";
 
-export const FLUSH_INTERVAL_MS = 300;
-export const LAG_MAX_MS = 800;
-export const SESSION_MS = 3_000;
+const FLUSH_INTERVAL_MS = 300;
+const LAG_MAX_MS = 800;
+const SESSION_MS = 3_000;
 /** R15. */
 const LEASE_MS = SESSION_MS - 2_000;
 const FORMATION_MS = 20_000;
@@ -32,10 +42,17 @@ const HEALING_MS = 90_000;
 const DAMAGED_MS = 5_000;
 /** So many of each topic are older than the fault. */
 const MIN_ACKS = 5;
-/** In the moments before the fault, and after it. */
-const PACES_MS = { busy: 4, after: 200 };
+/**
+ * A leader checks for a full disk every 500 ms, and records are lost only if it resigns before they reach the
+ * followers. A random delay of up to one such period lets the fault come at any phase of the brokers' timers.
+ */
+const MAX_START_DELAY_MS = 500;
+/** Records per second to each topic: at first, in the moments before the fault, and after it. */
+const RATES = { start: 20, busy: 250, after: 5 };
+/** A record that is refused as damaged for so long stays so: a client that wants the rest seeks past it. */
+const SKIP_CORRUPT_MS = 3_000;
 
-export interface PlannedTopic {
+export interface RowTopic {
   readonly name: string;
   readonly settings: DurabilitySettings;
 }
@@ -46,19 +63,60 @@ export interface ColumnPlan {
   readonly fault: Fault;
   /** Whether the followers' network is slow when the fault comes. */
   readonly isSlow: boolean;
-  readonly topics: readonly PlannedTopic[];
-}
-
-/** A fault, and what came of it. */
-export interface ColumnOutcome {
-  readonly faultMs: number;
-  readonly partitions: ReadonlyMap<string, PartitionOutcome>;
+  readonly topics: readonly RowTopic[];
 }
 
 export interface PartitionOutcome extends PartitionFacts {
+  readonly acked: readonly (AckedRecord & { readonly valueBytes: number })[];
   readonly sentCount: number;
   /** From the last ack before the fault to the next one. */
   readonly writeGapMs: number;
+}
+
+/** The cluster for a column: three brokers, a separate controller, and one topic per row. */
+export function clusterPlanOf({ fault: { kind }, isElrEnabled, topics }: ColumnPlan): ClusterPlan {
+  const [leaderId, first, last] = BROKER_IDS;
+  return {
+    ...DEFAULT_PLAN,
+    nodes: [...BROKER_IDS, CONTROLLER_ID].map((nodeId) => ({
+      nodeId,
+      isBroker: nodeId !== CONTROLLER_ID,
+      isController: nodeId === CONTROLLER_ID,
+    })),
+    settings: {
+      "replica.lag.time.max.ms": String(LAG_MAX_MS),
+      "broker.session.timeout.ms": String(SESSION_MS),
+      "broker.heartbeat.interval.ms": "150",
+      "default.replication.factor": "3",
+      // What is read comes from the disk, where the damage is.
+      ...(kind === "bit-flip" && { "holdfast.tail.cache.bytes": "0" }),
+      // The last one that had everything is waited for before an unclean election (R11): not for longer than the fault.
+      ...(kind === "fsync-error" && { "holdfast.recovery.wait.ms": "1000" }),
+    },
+    topics: topics.map(({ name, settings }) => ({
+      name,
+      partitionCount: 1,
+      replicationFactor: 3,
+      config: topicSettings(settings),
+      // Where anybody may lead, the stalest does.
+      replicas: [leaderId, last, first],
+    })),
+    isElrEnabled,
+    // Stale metadata must not be the reason why writes stop: the matrix measures the cluster's availability.
+    clients: {
+      ...DEFAULT_CLIENT_CONFIG,
+      requestTimeoutMs: 1_500,
+      retryBackoffMs: 20,
+      readsCommittedMetadata: true,
+    },
+    // Each row is checked against its own expectation afterwards.
+    mayLose: true,
+    mayFailToStart: false,
+    // As Linux's dirty_expire_centisecs.
+    writebackAgeMs: 30_000,
+    stallOneIn: null,
+    maxEvents: 400_000,
+  };
 }
 
 interface StateBefore {
@@ -68,100 +126,128 @@ interface StateBefore {
 
 /** One fault that meets many topics at once, each with settings of its own: all in the same state, all being written. */
 export class MatrixScenario {
-  readonly #cluster: MatrixCluster;
+  /** By topic. Filled at the end of the run. */
+  readonly outcomes = new Map<string, PartitionOutcome>();
+  readonly #world: ClusterWorld;
   readonly #plan: ColumnPlan;
   readonly #random: Random;
-  readonly #offload: Offload;
-  readonly #writers: ReadonlyMap<string, TopicWriter>;
-  readonly #history = new History();
-  #onAck: (ack: Ack) => void = () => undefined;
+  /** By topic. */
+  readonly #producers: ReadonlyMap<string, SimProducer>;
+  /** Who came to lead each topic's partition, one after the other, and was there to do it. */
+  readonly #leaderships: {
+    readonly topic: string;
+    readonly leader: number;
+    readonly epoch: number;
+  }[] = [];
+  #onAck: () => void = () => undefined;
+  #isOver = false;
 
-  constructor(
-    { cluster, random, offload }: { cluster: MatrixCluster; random: Random; offload: Offload },
-    plan: ColumnPlan,
-  ) {
-    this.#cluster = cluster;
+  constructor(world: ClusterWorld, plan: ColumnPlan, random: Random) {
+    this.#world = world;
     this.#plan = plan;
     this.#random = random;
-    this.#offload = offload;
-    this.#writers = new Map(
+    world.observer = {
+      onApplied: (before, after) => this.#onApplied(before, after),
+      onWarning: (text) => world.verdict.tell(text),
+    };
+    this.#producers = new Map(
       plan.topics.map(({ name, settings: { acks } }) => [
         name,
-        new TopicWriter(
-          { cluster, random: random.fork(name), onAck: (ack) => this.#onAck(ack) },
-          { name, topic: name, acks },
-        ),
+        this.#producer(name, { name, acks: acks === "all" ? -1 : acks }, () => this.#isOver),
       ]),
     );
   }
 
-  async run(): Promise<ColumnOutcome> {
-    const { nodes, brokers } = this.#cluster;
-    for (const node of nodes) void node.start();
-    await this.#until(
-      () => brokers.every((each) => this.#isServing(each)),
-      FORMATION_MS,
-      "all brokers are there",
-    );
-    if (!this.#plan.isElrEnabled) await this.#disableElr();
-    await this.#createTopics();
-    const writers = [...this.#writers.values()];
-    const written = Promise.all(writers.map((writer) => writer.run()));
+  async run(): Promise<void> {
+    const world = this.#world;
+    const { fault, topics } = this.#plan;
+    for (const node of world.nodes) world.start(node);
+    await until(world, isWhole, "all brokers are there", FORMATION_MS);
+    await new TopicAdmin(world, "admin").createAll();
+    const producers = [...this.#producers.values()];
+    const written = Promise.all(producers.map((producer) => producer.run()));
     await this.#reachStartState();
-    for (const writer of writers) writer.paceMs = PACES_MS.busy;
+    for (const producer of producers) producer.batchesPerSecond = RATES.busy;
     await this.#closeToAnAck();
-    const { nowMs: faultMs } = this.#cluster.clock;
+    const { nowMs: faultMs } = world.clock;
     const before = this.#stateNow();
-    const lasting = inject(
-      {
-        cluster: this.#cluster,
-        random: this.#random.fork("fault"),
-        topics: this.#plan.topics.map(({ name }) => name),
-      },
-      this.#plan.fault,
-    );
-    for (const writer of writers) writer.paceMs = PACES_MS.after;
-    this.#cluster.tell(`${this.#plan.fault.kind}, ${this.#plan.fault.course}`);
+    const random = this.#random.fork("fault");
+    const lasting = inject({ world, random, topics: topics.map(({ name }) => name) }, fault);
+    for (const producer of producers) producer.batchesPerSecond = RATES.after;
+    world.verdict.tell(`${fault.kind}, ${fault.course}`);
     await lasting;
-    this.#cluster.rpc.links.mendAll();
-    const healedMs = this.#cluster.clock.nowMs;
+    world.rpc.links.mendAll();
+    const healedMs = world.clock.nowMs;
     // What is damaged for good is as far as a follower comes.
-    if (this.#plan.fault.kind === "bit-flip") {
-      await this.#cluster.until(() => this.#isWhole(), DAMAGED_MS);
-    } else {
-      await this.#until(() => this.#isWhole(), HEALING_MS, "all replicas are in sync again");
-    }
-    for (const writer of writers) writer.stop();
+    if (fault.kind === "bit-flip") await waitFor(world, () => this.#isWhole(), DAMAGED_MS);
+    else await until(world, () => this.#isWhole(), "all replicas are in sync again", HEALING_MS);
+    this.#isOver = true;
+    for (const producer of producers) producer.abandon();
     await written;
-    return await this.#outcome(before, faultMs, healedMs);
+    await this.#collectOutcomes(before, faultMs, healedMs);
+    world.history.check(world.verdict, world.plan);
   }
 
-  #isServing({ id, process }: ClusterNode): boolean {
-    return process?.isStarted === true && this.#cluster.image.brokers.get(id)?.isFenced === false;
+  /** A producer of single records that never retries, so that only the ack says that a record is stored. */
+  #producer(
+    topic: string,
+    options: Pick<ProducerOptions, "name" | "acks">,
+    isOver: () => boolean,
+  ): SimProducer {
+    const topics = [{ name: topic, partitionCount: 1 }];
+    return new SimProducer(
+      { ...this.#world.clientWorld(options.name), topics, isOver, onAck: () => this.#onAck() },
+      {
+        ...options,
+        isIdempotent: false,
+        retries: "never",
+        batchesPerSecond: RATES.start,
+        maxBatchRecords: 1,
+        maxFillerBytes: 300,
+        maxPendingBatches: 4,
+      },
+    );
+  }
+
+  #ackedOf(producer: string) {
+    return this.#world.history.acked.filter((record) => record.producer === producer);
+  }
+
+  #onApplied(before: MetadataImage, after: MetadataImage): void {
+    if (before.topicsById === after.topicsById) return;
+    for (const { name: topic, partitions } of after.topicsById.values()) {
+      for (const { partitionIndex, leader, leaderEpoch: epoch, isr } of partitions) {
+        const known = before.topicsByName.get(topic)?.partitions[partitionIndex];
+        if (known?.leaderEpoch === epoch && known.isr === isr) continue;
+        this.#world.verdict.tell(`${topic}: epoch ${epoch}, leader ${leader}, ISR ${isr.join()}`);
+        const isThere = leader !== NO_LEADER && this.#world.node(leader).isRunning;
+        if (known?.leaderEpoch !== epoch && isThere) {
+          this.#leaderships.push({ topic, leader, epoch });
+        }
+      }
+    }
   }
 
   /** F2 is cut off first, then F1, each until no ISR has it; L is written to all the time. */
   async #reachStartState(): Promise<void> {
-    const heard = [...this.#writers.values()].filter(({ isHeard }) => isHeard);
-    await this.#until(
-      () => heard.every(({ acks }) => acks.length >= MIN_ACKS),
-      FORMATION_MS,
-      "acks for all",
-    );
-    const [leader, ...followers] = this.#cluster.brokers;
+    const world = this.#world;
+    const heard = this.#plan.topics.filter(({ settings }) => settings.acks !== 0);
+    const hasAcks = (): boolean =>
+      heard.every(({ name }) => this.#ackedOf(name).length >= MIN_ACKS);
+    await until(world, hasAcks, "acks for all", FORMATION_MS);
+    await world.sleep(randomBelow(this.#random, MAX_START_DELAY_MS));
+    const [leader, ...followers] = replicasOf(world);
     for (const follower of followers.reverse().slice(0, 3 - this.#plan.startIsr)) {
-      this.#cluster.rpc.links.partition([[leader.machine], [follower.machine]]);
-      await this.#until(
-        () => this.#partitions().every(({ isr }) => !isr.includes(follower.id)),
-        FORMATION_MS,
-        `node ${follower.id} is in no ISR`,
-      );
-      await this.#cluster.sleep(100 + randomBelow(this.#random, 200));
+      world.rpc.links.partition([[leader.machine], [follower.machine]]);
+      const isOut = (): boolean =>
+        this.#partitions().every(({ isr }) => !isr.includes(follower.id));
+      await until(world, isOut, `node ${follower.id} is in no ISR`, FORMATION_MS);
+      await this.#world.sleep(100 + randomBelow(this.#random, 200));
     }
     // What L has is not at once on the others; in every other run they take over before it arrives.
     const lagMs = this.#plan.isSlow ? 250 : 20 + randomBelow(this.#random, 20);
     for (const { machine } of followers) {
-      this.#cluster.rpc.links.delay(leader.machine, machine, lagMs);
+      this.#world.rpc.links.delay(leader.machine, machine, lagMs);
     }
   }
 
@@ -175,12 +261,12 @@ export class MatrixScenario {
       };
     });
     // Where hardly anybody gets an ack any more.
-    await Promise.race([acked, this.#cluster.sleep(250)]);
+    await Promise.race([acked, this.#world.sleep(250)]);
     this.#onAck = () => undefined;
   }
 
   #stateNow(): ReadonlyMap<string, StateBefore> {
-    const { brokers } = this.#cluster;
+    const { brokers } = this.#world;
     return new Map(
       this.#plan.topics.map(({ name }) => {
         const ends = brokers.map(({ disk, options }) =>
@@ -191,56 +277,57 @@ export class MatrixScenario {
         ) as Record<Replica, number>;
         return [
           name,
-          { syncedEndOffsets, leaderEpoch: this.#cluster.partitionOf(name)?.leaderEpoch ?? 0 },
+          {
+            syncedEndOffsets,
+            leaderEpoch:
+              this.#world.partition({ topic: name, partitionIndex: 0 })?.leaderEpoch ?? 0,
+          },
         ];
       }),
     );
   }
 
-  async #outcome(
+  async #collectOutcomes(
     before: ReadonlyMap<string, StateBefore>,
     faultMs: number,
     healedMs: number,
-  ): Promise<ColumnOutcome> {
-    const partitions = new Map<string, PartitionOutcome>();
-    const { kind } = this.#plan.fault;
-    const showsAvailability = SHOWS_AVAILABILITY.has(kind);
-    const reader = {
-      cluster: this.#cluster,
-      random: this.#random,
-      offload: this.#offload,
-      history: this.#history,
-    };
-    for (const { name, settings } of this.#plan.topics) {
-      const { startIsr, fault } = this.#plan;
+  ): Promise<void> {
+    const { startIsr, fault, topics } = this.#plan;
+    const showsAvailability = SHOWS_AVAILABILITY.has(fault.kind);
+    for (const { name, settings } of topics) {
       const { syncedEndOffsets, leaderEpoch } = must(before.get(name), "it was looked at");
-      const writer = must(this.#writers.get(name), "it was written to");
-      const acked = writer.acks.map(ackedRecord);
-      const successorId = this.#cluster.nextLeader(name, leaderEpoch);
-      partitions.set(name, {
+      const acked = this.#ackedOf(name).map((record) => ({
+        ...record,
+        ackedBy: replicaOf(record.brokerId),
+      }));
+      // Who took over from L first.
+      const next = this.#leaderships.find(
+        ({ topic, leader, epoch }) =>
+          topic === name && epoch > leaderEpoch && leader !== BROKER_IDS[0],
+      );
+      this.outcomes.set(name, {
         settings,
         startIsr,
         fault,
         faultMs,
         acked,
         syncedEndOffsets,
-        successor: successorId === null ? null : replicaOf(successorId),
-        found: await readTopic(reader, name, await this.#writeLast(name)),
+        successor: next === undefined ? null : replicaOf(next.leader),
+        found: await this.#readBack(name),
         wentOn:
           showsAvailability && settings.acks !== 0
             ? acked.some(({ ackedMs }) => ackedMs > healedMs - LAST_MS && ackedMs <= healedMs)
             : null,
         flushIntervalMs: FLUSH_INTERVAL_MS,
         leaseMs: LEASE_MS,
-        sentCount: writer.sentCount,
+        sentCount: must(this.#producers.get(name), "it was written to").sentCount,
         writeGapMs: writeGapOf(acked, faultMs, healedMs),
       });
     }
-    return { faultMs, partitions };
   }
 
-  #partitions() {
-    return this.#plan.topics.flatMap(({ name }) => this.#cluster.partitionOf(name) ?? []);
+  #partitions(): readonly PartitionImage[] {
+    return this.#world.places.flatMap((place) => this.#world.partition(place) ?? []);
   }
 
   #isWhole(): boolean {
@@ -249,84 +336,25 @@ export class MatrixScenario {
     );
   }
 
-  async #until(condition: () => boolean, timeoutMs: number, what: string): Promise<void> {
-    if (await this.#cluster.until(condition, timeoutMs)) return;
-    const states = this.#plan.topics.map(({ name }) => {
-      const { leader, isr, eligibleLeaderReplicas, lastKnownElr } =
-        this.#cluster.partitionOf(name) ?? {};
-      return `${name} ${JSON.stringify({ leader, isr, eligibleLeaderReplicas, lastKnownElr })}`;
-    });
-    throw new ScenarioError(`it never came: ${what}; ${states.join("; ")}`);
-  }
-
-  async #disableElr(): Promise<void> {
-    const feature = "eligible.leader.replicas.version";
-    await this.#ask(async (client) => {
-      const answer = await client.request(
-        APIS.updateFeatures,
-        client.version(APIS.updateFeatures, 1),
-        {
-          featureUpdates: [{ feature, maxVersionLevel: 0, allowDowngrade: false, upgradeType: 2 }],
-        },
-      );
-      return errorName(answer.errorCode) === "NONE" ? true : null;
-    });
-  }
-
-  async #createTopics(): Promise<void> {
-    const [leaderId, first, last] = BROKER_IDS;
-    // Where anybody may lead, the stalest does.
-    const assignments = [{ partitionIndex: 0, brokerIds: [leaderId, last, first] }];
-    await this.#ask(async (client) => {
-      const answer = await client.request(APIS.createTopics, client.version(APIS.createTopics, 7), {
-        topics: this.#plan.topics.map(({ name, settings }) => ({
-          name,
-          numPartitions: -1,
-          replicationFactor: -1,
-          assignments,
-          configs: Object.entries(topicSettings(settings)).map(([key, value]) => ({
-            name: key,
-            value,
-          })),
-        })),
-      });
-      const errors = answer.topics.map(({ errorCode }) => errorName(errorCode));
-      const isDone = errors.every((error) => error === "NONE" || error === "TOPIC_ALREADY_EXISTS");
-      return isDone ? true : null;
-    });
-    await this.#until(
-      () => this.#partitions().length === this.#plan.topics.length,
-      FORMATION_MS,
-      "all topics",
+  /** Writes one more record to learn where the log ends, then reads up to it. Returns the values by offset. */
+  async #readBack(topic: string): Promise<ReadonlyMap<number, string>> {
+    const world = this.#world;
+    const [name, key] = [`${topic}-last`, `${topic}-0`];
+    await this.#producer(topic, { name, acks: -1 }, () => this.#ackedOf(name).length > 0).run();
+    const { offset } = must(this.#ackedOf(name)[0], "it was acked");
+    const consumer = new SimConsumer(
+      {
+        ...world.clientWorld(key),
+        config: { ...world.plan.clients, variesRequests: true },
+        topics: [{ name: topic, partitionCount: 1 }],
+      },
+      { name: FINAL_READER, skipsCorruptAfterMs: SKIP_CORRUPT_MS },
+    );
+    await consumer.readAll(CONVERGENCE_MS, new Map([[key, offset + 1]]));
+    return new Map(
+      world.history.polledBy(FINAL_READER, key).map((record) => [record.offset, record.value]),
     );
   }
-
-  #ask(task: (client: SimClient) => Promise<true | null>): Promise<true> {
-    const port = must(this.#cluster.brokers[1], "a broker").options.clientPort;
-    const connect = (): Promise<SimClient> =>
-      SimClient.connect(this.#cluster.net, port, "matrix-admin");
-    return untilAnswered({ sleep: (ms) => this.#cluster.sleep(ms), connect }, task);
-  }
-
-  /** One more record, so that it is known how far there is something to read. Returns its offset. */
-  async #writeLast(name: string): Promise<number> {
-    const writer = new TopicWriter(
-      { cluster: this.#cluster, random: this.#random, onAck: () => writer.stop() },
-      { name: `${name}-last`, topic: name, acks: "all" },
-    );
-    await writer.run();
-    return must(writer.acks[0], "it was acked").offset;
-  }
-
-  /** What a reader can see that must not be (S1, S2, S18). */
-  get findings(): readonly string[] {
-    return this.#history.findings.map(({ rule, detail }) => `${rule}: ${detail}`);
-  }
-}
-
-/** The run did not come as far as it should. */
-export class ScenarioError extends Error {
-  override readonly name = "ScenarioError";
 }
 
 /** Before the end of a fault that lasts long enough for others to take over. */
@@ -354,10 +382,6 @@ function topicSettings(settings: DurabilitySettings): Readonly<Record<string, st
   };
 }
 
-function ackedRecord({ value, offset, ackedMs, brokerId }: Ack): AckedRecord {
-  return { value, offset, ackedMs, ackedBy: replicaOf(brokerId) };
-}
-
 function replicaOf(brokerId: number): Replica {
   return must(REPLICAS[BROKER_IDS.findIndex((id) => id === brokerId)], "one of three");
 }
@@ -366,4 +390,18 @@ function writeGapOf(acked: readonly AckedRecord[], faultMs: number, healedMs: nu
   const last = acked.findLast(({ ackedMs }) => ackedMs <= faultMs)?.ackedMs ?? faultMs;
   const next = acked.find(({ ackedMs }) => ackedMs > faultMs)?.ackedMs ?? healedMs;
   return next - last;
+}
+
+/** Where the log in a directory would end if the machine lost power now and nothing unsynced survived. */
+function syncedEndOffset(platter: MemoryDisk, directory: string): number {
+  let endOffset = 0;
+  for (const [path, bytes] of platter.files()) {
+    if (!path.startsWith(`${directory}/`) || !path.endsWith(".log")) continue;
+    const end = completeBatchesBytes(bytes);
+    for (let position = 0; position < end; position += batchSizeBytes(bytes, position)) {
+      if (!isBatchCrcValid(bytes, position)) break;
+      endOffset = Math.max(endOffset, batchNextOffset(bytes, position));
+    }
+  }
+  return endOffset;
 }

@@ -1,7 +1,7 @@
-import { runOneStepPerTick } from "../../../base/clock.ts";
-import type { Offload } from "../../../base/offload.ts";
-import type { Ports } from "../../../base/ports.ts";
-import { randomBelow, type Random, SeededRandom } from "../../../base/random.ts";
+import { must } from "../../../base/assert.ts";
+import { type Random, randomBelow, SeededRandom } from "../../../base/random.ts";
+import { APIS } from "../../../protocol/apis.ts";
+import type { ErrorName } from "../../../protocol/errors/kafka-error.ts";
 import {
   batchBaseOffset,
   batchNextOffset,
@@ -9,198 +9,354 @@ import {
   completeBatchesBytes,
   isBatchCrcValid,
 } from "../../../protocol/records/batch.ts";
-import type { BrokerConfig } from "../../../server/config/keys.ts";
-import { BUILT_IN_CONFIG, resolveConfig } from "../../../server/config/config.ts";
-import { GroupHistory } from "../../clients/group-history.ts";
-import { type GroupPlan, groupPlanOf } from "./group-scenario.ts";
-import { Guard } from "../../runtime/guard.ts";
-import { type Finding, History } from "../../clients/history.ts";
-import { type Outcome, type Plan, Scenario } from "./scenario.ts";
-import { SimClock } from "../../runtime/clock.ts";
-import { SimDisk } from "../../runtime/disk.ts";
-import { SimMachine } from "./sim-machine.ts";
-import { SimNet } from "../../runtime/net.ts";
-import { Trace } from "../../runtime/trace.ts";
+import type { Verdict } from "../../runtime/verdict.ts";
+import {
+  checkErrorCode,
+  type ClientConfig,
+  ClusterClient,
+  DEFAULT_CLIENT_CONFIG,
+  pick,
+} from "../../clients/cluster-client.ts";
+import { SimConsumer } from "../../clients/consumer.ts";
+import type { GroupHistory } from "../../clients/group-history.ts";
+import { SimProducer } from "../../clients/producer.ts";
+import { FINAL_READER } from "../../clients/recorder.ts";
+import { CONVERGENCE_MS, until } from "../../cluster/convergence.ts";
+import {
+  createWorld,
+  type DrivenWorld,
+  driveWorld,
+  type SeedOptions,
+} from "../../cluster/drive.ts";
+import { GroupClients, type GroupPlan } from "../../cluster/groups.ts";
+import type { ClusterNode } from "../../cluster/node.ts";
+import { type ClusterPlan, DEFAULT_PLAN } from "../../cluster/plan.ts";
+import { TopicAdmin } from "../../cluster/topic-admin.ts";
+import type { ClusterWorld } from "../../cluster/world.ts";
 
-const PORT = 9092;
-const DIRECTORIES = ["/var/lib/holdfast/a", "/var/lib/holdfast/b"];
-/** A run that needs more has lost its way. */
-const MAX_EVENTS = 30_000;
-const MAX_VIRTUAL_MS = 300_000;
+/** A broker that has just started, or is shutting down, may not lead every partition. */
+const NOT_LEADING: readonly ErrorName[] = [
+  "UNKNOWN_TOPIC_OR_PARTITION",
+  "UNKNOWN_TOPIC_ID",
+  "NOT_LEADER_OR_FOLLOWER",
+  "LEADER_NOT_AVAILABLE",
+];
+const COORDINATOR_ERRORS: readonly ErrorName[] = [
+  "COORDINATOR_LOAD_IN_PROGRESS",
+  "COORDINATOR_NOT_AVAILABLE",
+  "NOT_COORDINATOR",
+];
 
-export interface RunOptions {
-  readonly seed: number;
-  readonly offload: Offload;
-  readonly keepsLines?: boolean;
-  /** For tests of the simulator itself: bends a port. */
-  readonly bend?: (ports: Ports) => Ports;
+/** The disk never fails in this workload, so any other error is a finding. */
+const EXPECTED_ERRORS: ClientConfig["expectedErrors"] = {
+  [APIS.produce.name]: [
+    ...NOT_LEADING,
+    "REQUEST_TIMED_OUT",
+    "NOT_ENOUGH_REPLICAS",
+    "NOT_ENOUGH_REPLICAS_AFTER_APPEND",
+    // The producer itself checks whether these two are justified.
+    "OUT_OF_ORDER_SEQUENCE_NUMBER",
+    "UNKNOWN_PRODUCER_ID",
+  ],
+  // The leader epoch rises with every restart. The consumer itself checks OFFSET_OUT_OF_RANGE.
+  [APIS.fetch.name]: [...NOT_LEADING, "FENCED_LEADER_EPOCH", "OFFSET_OUT_OF_RANGE"],
+  [APIS.initProducerId.name]: COORDINATOR_ERRORS,
+  [APIS.findCoordinator.name]: COORDINATOR_ERRORS,
+  // The response to an earlier attempt may have been lost.
+  [APIS.createTopics.name]: ["TOPIC_ALREADY_EXISTS"],
+};
+
+type Crash = "kill -9" | "power cut" | "clean restart";
+
+export interface NodePlan extends ClusterPlan {
+  readonly producerCount: number;
+  readonly consumerCount: number;
+  readonly recordsPerProducer: number;
+  readonly maxValueBytes: number;
+  readonly groups: GroupPlan;
+  /** How many actions each group member and outsider takes. */
+  readonly groupActionCount: number;
+  /** Crashes while the clients are busy. More follow when they have finished. */
+  readonly crashCount: number;
+  readonly mayCutPower: boolean;
+  /** Whether every batch is fsynced before it is acknowledged. */
+  readonly flushesEveryBatch: boolean;
 }
 
-export interface RunResult extends Outcome {
-  readonly seed: number;
-  readonly hash: string;
-  readonly lines: readonly string[];
-  readonly factCount: number;
-  readonly eventCount: number;
-  readonly virtualMs: number;
+export interface NodeRunResult extends DrivenWorld {
+  readonly plan: NodePlan;
+  /** How long the clients ran among crashes. */
+  readonly faultyMs: number;
+  readonly faults: Readonly<Record<string, number>>;
   readonly sentCount: number;
   readonly ackedCount: number;
+  /** Acknowledged records that the final read did not find. That is legal only with `mayLose`. */
+  readonly lostCount: number;
   readonly groups: GroupHistory["counts"];
-  readonly plan: Plan & { readonly flush: string };
-  /** Empty when all went well. */
-  readonly findings: readonly Finding[];
 }
 
-/** Runs the scenario of a seed in a world of its own. The same seed gives the same result. */
-export async function runSeed(options: RunOptions): Promise<RunResult> {
-  const random = new SeededRandom(options.seed);
-  const { plan, config } = planOf(random.fork("plan"));
-  const clock = new SimClock();
-  const trace = new Trace({ keepsLines: options.keepsLines ?? false });
-  const history = new History(plan);
-  const net = new SimNet({ clock, random: random.fork("net") });
-  const disk = new SimDisk(
-    { clock, random: random.fork("disk") },
-    { directories: config["log.dirs"], writebackAgeMs: 200 + randomBelow(random, 5000) },
-  );
-  const machine = new SimMachine(
-    {
-      clock,
-      net,
-      disk,
-      random: random.fork("machine"),
-      offload: options.offload,
-      trace,
-      onComplaint: (message) => history.report("complaint", message),
-      bend: options.bend ?? ((ports) => ports),
-    },
-    config,
-  );
-  const groups = new GroupHistory({
-    report: (rule, detail) => history.report(rule, detail),
-    mayLose: plan.mayLose,
-    nowMs: () => clock.nowMs,
-    retentionMs: plan.groups.expiryMs ?? Infinity,
-  });
-  const dependencies = { clock, net, machine, random: random.fork("clients"), history, groups };
-  const scenario = new Scenario({ ...dependencies, offload: options.offload }, plan);
-  const guard = new Guard();
-  const stop = watchRejections(history);
-  try {
-    await guard.run(() =>
-      runOneStepPerTick(drive(clock, random.fork("stalls"), scenario.run(), history)),
-    );
-  } finally {
-    stop();
-  }
-  for (const { what, stack } of guard.violations) history.report("guard", `${what}\n${stack}`);
-  if (history.findings.length === 0) checkSegments(disk, history);
+/** Runs the single-node workload. The same seed gives the same result. */
+export async function runNodeSeed(options: SeedOptions): Promise<NodeRunResult> {
+  const random = new SeededRandom(`node-${options.seed}`);
+  const plan = planOf(random.fork("plan"));
+  const world = createWorld(plan, random, options);
+  const scenario = new NodeScenario(world, plan, random.fork("scenario"));
+  const driven = await driveWorld(world, random.fork("stalls"), () => scenario.run());
+  const { history, places } = world;
   return {
-    ...scenario.outcome,
-    seed: options.seed,
-    hash: trace.digest(),
-    lines: trace.lines,
-    factCount: trace.count,
-    eventCount: clock.eventCount,
-    virtualMs: clock.nowMs,
-    sentCount: history.sentCount,
-    ackedCount: history.ackedCount,
-    groups: groups.counts,
-    plan: { ...plan, flush: config["log.flush.interval.messages"].value === 1 ? "1" : "off" },
-    findings: history.findings,
+    ...driven,
+    plan,
+    faultyMs: scenario.faultyMs,
+    faults: scenario.crashes,
+    sentCount: scenario.producers.reduce((sum, { sentCount }) => sum + sentCount, 0),
+    ackedCount: history.acked.length,
+    lostCount: history.lost(places.map(({ key }) => key)).length,
+    groups: scenario.groups.history.counts,
   };
 }
 
-/** One event, drain the microtasks, next; until the scenario is over or cannot end. */
-function* drive(
-  clock: SimClock,
-  random: Random,
-  scenario: Promise<void>,
-  history: History,
-): Generator<void> {
-  const state = { isOver: false };
-  scenario.then(
-    () => {
-      state.isOver = true;
-    },
-    (error: unknown) => {
-      state.isOver = true;
-      history.report(
-        "crash",
-        error instanceof Error ? (error.stack ?? error.message) : String(error),
-      );
-    },
-  );
-  yield;
-  while (!state.isOver) {
-    const event = clock.next();
-    if (event === null || clock.eventCount > MAX_EVENTS || clock.nowMs > MAX_VIRTUAL_MS) {
-      const when = `after ${clock.eventCount} events, at ${Math.round(clock.nowMs)} ms`;
-      history.report(
-        "no progress",
-        event === null ? `nothing will ever happen again, ${when}` : when,
-      );
-      return;
+/**
+ * Clients produce, consume and commit offsets while the only node is killed, loses power and restarts.
+ * After a last crash, everything is read back and checked.
+ */
+class NodeScenario {
+  readonly crashes: Record<Crash, number> = { "kill -9": 0, "power cut": 0, "clean restart": 0 };
+  readonly producers: SimProducer[] = [];
+  readonly groups: GroupClients;
+  faultyMs = 0;
+  readonly #world: ClusterWorld;
+  readonly #node: ClusterNode;
+  readonly #plan: NodePlan;
+  readonly #random: Random;
+  #isBusy = true;
+
+  constructor(world: ClusterWorld, plan: NodePlan, random: Random) {
+    this.#world = world;
+    this.#node = world.node(1);
+    this.#plan = plan;
+    this.#random = random;
+    this.groups = new GroupClients(world, plan.groups);
+  }
+
+  async run(): Promise<void> {
+    const { clock, history, verdict } = this.#world;
+    await this.#start();
+    const crashes = this.#crashRepeatedly();
+    await new TopicAdmin(this.#world, "admin").createAll();
+    const topicIds = await this.#topicIds();
+    await this.#runClients();
+    await crashes;
+    this.faultyMs = clock.nowMs;
+    // The newest records are the most at risk, so crash once more after the last acknowledgement.
+    const lastCrash = this.#plan.mayCutPower ? "power cut" : "kill -9";
+    await this.#crash(lastCrash);
+    // A producer that starts after the crashes must not be given an id that was used before them.
+    await this.#produce("late-producer", -1, 1);
+    const idsNow = await this.#topicIds();
+    verdict.that(
+      "R12",
+      idsNow === topicIds,
+      () => `The topic ids changed from ${topicIds} to ${idsNow}`,
+    );
+    await this.groups.checkCommitted();
+    await this.#readAll(FINAL_READER);
+    await this.groups.checkExpiry(() => this.#crash(lastCrash));
+    await this.#checkCleanRestart();
+    history.check(verdict, this.#plan);
+    await this.#node.stop();
+    checkSegments(this.#node, verdict);
+  }
+
+  /** Resolves when the producers and the group clients have finished. */
+  async #runClients(): Promise<void> {
+    const { producerCount, consumerCount, recordsPerProducer, groupActionCount } = this.#plan;
+    const consumers = Array.from({ length: consumerCount }, (_, index) =>
+      this.#consumer(`consumer-${index}`).run(() => !this.#isBusy),
+    );
+    const producers = Array.from({ length: producerCount }, (_, index) =>
+      this.#produce(`producer-${index}`, index === 2 ? 1 : -1, recordsPerProducer),
+    );
+    await Promise.all([...producers, this.groups.run(() => trueAfter(groupActionCount))]);
+    this.#isBusy = false;
+    await Promise.all(consumers);
+  }
+
+  #produce(name: string, acks: -1 | 1, maxRecords: number): Promise<void> {
+    const { topics, maxValueBytes } = this.#plan;
+    const producer = new SimProducer(
+      { ...this.#world.clientWorld(name), topics, isOver: () => false },
+      {
+        name,
+        acks,
+        maxRecords,
+        isIdempotent: true,
+        retries: "forever",
+        batchesPerSecond: 200,
+        maxPendingBatches: 8,
+        maxBatchRecords: 8,
+        maxFillerBytes: maxValueBytes,
+        variesRecords: true,
+        compression: "random",
+      },
+    );
+    this.producers.push(producer);
+    return producer.run();
+  }
+
+  #consumer(name: string): SimConsumer {
+    return new SimConsumer(
+      { ...this.#world.clientWorld(name), topics: this.#plan.topics },
+      { name },
+    );
+  }
+
+  async #crashRepeatedly(): Promise<void> {
+    const random = this.#random.fork("crashes");
+    const kinds: readonly Crash[] = this.#plan.mayCutPower
+      ? ["power cut", "kill -9", "power cut", "clean restart"]
+      : ["kill -9", "kill -9", "kill -9", "clean restart"];
+    for (let count = 0; count < this.#plan.crashCount && this.#isBusy; count += 1) {
+      // Some crashes come so soon that they interrupt recovery (invariant `recovery-is-idempotent`).
+      const isSoon = randomBelow(random, 4) === 0;
+      await this.#world.sleep(randomBelow(random, isSoon ? 30 : 600));
+      await this.#crash(pick(random, kinds));
     }
-    try {
-      event();
-    } catch (error) {
-      history.report(
-        "exception",
-        error instanceof Error ? (error.stack ?? error.message) : String(error),
-      );
-      return;
+  }
+
+  /** Ends the process and starts a new one. One time in four it returns before the new one serves. */
+  async #crash(kind: Crash): Promise<void> {
+    this.crashes[kind] += 1;
+    this.#world.verdict.tell(kind);
+    if (kind === "clean restart") await this.#node.stop();
+    else if (kind === "kill -9") this.#node.kill();
+    else this.#node.cutPower();
+    await this.#world.sleep(randomBelow(this.#random, 100));
+    const started = this.#start();
+    if (randomBelow(this.#random, 4) > 0) await started;
+  }
+
+  #start(): Promise<void> {
+    this.groups.history.onStart();
+    return this.#node.start();
+  }
+
+  /** The ids of all topics, as a Metadata response gives them. */
+  async #topicIds(): Promise<string> {
+    const names = this.#plan.topics.map(({ name }) => name);
+    const client = new ClusterClient(this.#world.clientWorld("admin"), "admin");
+    await client.refresh(names);
+    client.close();
+    return names.map((name) => client.topic(name)?.topicId).join();
+  }
+
+  /** Reads every partition up to the end offset that ListOffsets reports. */
+  async #readAll(name: string): Promise<void> {
+    const client = new ClusterClient(this.#world.clientWorld(name), name);
+    await until(this.#world, () => this.#node.process?.isStarted === true, "the node has started");
+    const endOffsets = new Map<string, number>();
+    for (const { topic, partitionIndex, key } of this.#world.places) {
+      const topics = [{ name: topic, partitions: [{ partitionIndex, timestamp: -1n }] }];
+      const body = { replicaId: -1, isolationLevel: 0, topics };
+      const response = await client.request(await client.any(), APIS.listOffsets, {
+        version: 5,
+        body,
+      });
+      const latest = must(response.topics[0]?.partitions[0], "the response has the partition");
+      checkErrorCode(this.#world.clientWorld(name), APIS.listOffsets, latest.errorCode);
+      endOffsets.set(key, latest.offset);
     }
-    yield;
-    if (randomBelow(random, 2000) === 0) clock.stall(20 + randomBelow(random, 400));
+    client.close();
+    await this.#consumer(name).readAll(CONVERGENCE_MS, endOffsets);
+  }
+
+  /** A clean shutdown and restart must not change any log, whatever the flush policy. */
+  async #checkCleanRestart(): Promise<void> {
+    const { history, verdict, places } = this.#world;
+    await this.#node.stop();
+    await this.#start();
+    await this.#readAll("after-restart");
+    for (const { key } of places) {
+      const before = history.polledBy(FINAL_READER, key);
+      const after = history.polledBy("after-restart", key);
+      verdict.that(
+        "S3",
+        JSON.stringify(before) === JSON.stringify(after),
+        () =>
+          `${key} changed in a clean restart: ${before.length} records before, ${after.length} after`,
+      );
+    }
   }
 }
 
-/** A rejection that nobody handles ends a real process. */
-function watchRejections(history: History): () => void {
-  const onRejection = (reason: unknown): void => {
-    history.report(
-      "unhandled rejection",
-      reason instanceof Error ? (reason.stack ?? reason.message) : String(reason),
-    );
-  };
-  process.on("unhandledRejection", onRejection);
+/** Returns a function that returns false for its first `count` calls, and true from then on. */
+function trueAfter(count: number): () => boolean {
+  let left = count;
   return () => {
-    process.off("unhandledRejection", onRejection);
+    left -= 1;
+    return left < 0;
   };
 }
 
-function planOf(random: Random): { plan: Plan; config: BrokerConfig } {
-  const flush = randomBelow(random, 2) === 0 ? "1" : "off";
-  const mayCutPower = flush === "1" ? randomBelow(random, 8) > 0 : randomBelow(random, 4) === 0;
-  const mayLose = mayCutPower && flush === "off";
+function planOf(random: Random): NodePlan {
+  const flushesEveryBatch = randomBelow(random, 2) === 0;
+  const mayCutPower = flushesEveryBatch ? randomBelow(random, 8) > 0 : randomBelow(random, 4) === 0;
+  const mayLose = mayCutPower && !flushesEveryBatch;
   const groups = groupPlanOf(random.fork("groups"), mayLose);
-  const settings: Record<string, string> = {
-    listeners: `PLAINTEXT://127.0.0.1:${PORT}`,
-    "log.dirs": DIRECTORIES.slice(0, 1 + randomBelow(random, 2)).join(","),
-    // Segments roll by time, and with large values by size: the smallest that is allowed is 1 MiB.
-    "log.segment.bytes": "1048576",
-    "log.roll.ms": String([604_800_000, 2000, 500][randomBelow(random, 3)]),
-    "log.index.interval.bytes": String([4096, 500][randomBelow(random, 2)]),
-    ...(flush === "1" ? { "log.flush.interval.messages": "1" } : {}),
-    ...groupSettings(random, groups),
-  };
-  const given = Object.entries(settings).map(([key, value]) => ({ key, value, where: "sim" }));
-  const { config } = resolveConfig([...BUILT_IN_CONFIG, ...given]);
-  const plan = {
-    port: PORT,
-    topicCount: 1 + randomBelow(random, 2),
-    partitionCount: 1 + randomBelow(random, 3),
+  const partitionCount = 1 + randomBelow(random, 3);
+  return {
+    ...DEFAULT_PLAN,
+    nodes: [{ nodeId: 1, isBroker: true, isController: true }],
+    hasSecondDisk: randomBelow(random, 2) === 0,
+    settings: {
+      // Segments roll by time, and with large values by size: the smallest that is allowed is 1 MiB.
+      "log.roll.ms": pick(random, ["604800000", "2000", "500"]),
+      "log.index.interval.bytes": pick(random, ["4096", "500"]),
+      ...(flushesEveryBatch && { "log.flush.interval.messages": "1" }),
+      ...groupSettings(random, groups),
+    },
+    topics: Array.from({ length: 1 + randomBelow(random, 2) }, (_, index) => ({
+      name: `topic-${index}`,
+      partitionCount,
+      replicationFactor: 1,
+      config: {},
+    })),
+    clients: {
+      ...DEFAULT_CLIENT_CONFIG,
+      retryBackoffMs: 20,
+      variesRequests: true,
+      expectedErrors: EXPECTED_ERRORS,
+    },
+    mayLose,
+    mayFailToStart: false,
+    mayLogErrors: false,
+    writebackAgeMs: 200 + randomBelow(random, 5000),
+    maxOffloadDelayMs: 2,
+    stallOneIn: 2_000,
+    maxEvents: 30_000,
     producerCount: 1 + randomBelow(random, 3),
     consumerCount: 1 + randomBelow(random, 2),
-    recordsEach: 60 + randomBelow(random, 150),
-    crashCount: 1 + randomBelow(random, 4),
-    maxValueBytes: [100, 100, 3000, 40_000][randomBelow(random, 4)] ?? 100,
-    mayCutPower,
-    mayLose,
+    recordsPerProducer: 60 + randomBelow(random, 150),
+    maxValueBytes: pick(random, [100, 100, 3000, 40_000]),
     groups,
+    groupActionCount: 20 + randomBelow(random, 60),
+    crashCount: 1 + randomBelow(random, 4),
+    mayCutPower,
+    flushesEveryBatch,
   };
-  return { plan, config };
+}
+
+function groupPlanOf(random: Random, mayLose: boolean): GroupPlan {
+  const memberCount = 1 + randomBelow(random, 3);
+  const mayExpire = randomBelow(random, 5) === 0;
+  return {
+    memberCount,
+    staticCount: randomBelow(random, memberCount + 1),
+    outsiderCount: 1 + randomBelow(random, 2),
+    pauseMs: 0,
+    sessionTimeoutMs: 100 + randomBelow(random, 900),
+    rebalanceTimeoutMs: 100 + randomBelow(random, 900),
+    expiryMs: mayExpire && !mayLose ? 60_000 : null,
+  };
 }
 
 /** Groups move fast here; in every other run __consumer_offsets is compacted all the time. */
@@ -223,18 +379,18 @@ function groupSettings(random: Random, plan: GroupPlan): Record<string, string> 
 }
 
 /** After a clean stop every segment on the platter is whole batches, whose offsets rise (S1, S2). */
-function checkSegments(disk: SimDisk, history: History): void {
+function checkSegments({ disk }: ClusterNode, verdict: Verdict): void {
   for (const [path, bytes] of disk.platter.files()) {
     // A directory that was moved aside, or waits to be removed, is as the power cut left it.
     if (!/\/\d{20}\.log$/.test(path) || /-(stray|delete)\//.test(path)) continue;
     const end = completeBatchesBytes(bytes);
     if (end !== bytes.length)
-      history.report("S3", `${path}: ${bytes.length - end} bytes are no batch`);
+      verdict.report("S3", `${path}: ${bytes.length - end} bytes are no batch`);
     let nextOffset = Number(path.slice(-24, -4));
     for (let position = 0; position < end; position += batchSizeBytes(bytes, position)) {
-      if (!isBatchCrcValid(bytes, position)) history.report("S2", `${path} at ${position}`);
+      if (!isBatchCrcValid(bytes, position)) verdict.report("S2", `${path} at ${position}`);
       if (batchBaseOffset(bytes, position) < nextOffset)
-        history.report("S1", `${path} at ${position}`);
+        verdict.report("S1", `${path} at ${position}`);
       nextOffset = batchNextOffset(bytes, position);
     }
   }

@@ -1,9 +1,8 @@
 import type { Uuid } from "../../../base/ids.ts";
 import { errorName } from "../../../protocol/errors/kafka-error.ts";
-import type { MetadataImage } from "../../../server/metadata/image.ts";
-import { topicOverrides } from "../../../server/metadata/image.ts";
+import { type MetadataImage, topicOverrides } from "../../../server/metadata/image.ts";
+import type { Verdict } from "../../runtime/verdict.ts";
 import type { ReferenceLog } from "../../cluster/reference-log.ts";
-import type { Verdict } from "../../cluster/verdict.ts";
 
 /** What the one client that touches a topic knows of it. Several values: one of them, as an answer was lost. */
 export interface TopicFacts {

@@ -1,19 +1,35 @@
-import type { Offload } from "../../../base/offload.ts";
-import { SeededRandom } from "../../../base/random.ts";
-import { Trace } from "../../runtime/trace.ts";
-import { type DrivenWorld, driveWorld } from "../../cluster/drive.ts";
-import { type QuorumPlan, planOf } from "./plan.ts";
-import { QuorumScenario } from "./scenario.ts";
-import { ClusterWorld } from "../../cluster/world.ts";
+import { type Random, randomBelow, SeededRandom } from "../../../base/random.ts";
+import type { MetadataImage } from "../../../server/metadata/image.ts";
+import {
+  comparePlatters,
+  CONVERGENCE_MS,
+  formCluster,
+  isWhole,
+  until,
+} from "../../cluster/convergence.ts";
+import {
+  createWorld,
+  type DrivenWorld,
+  driveWorld,
+  type SeedOptions,
+} from "../../cluster/drive.ts";
+import { FAULTS, FaultSchedule } from "../../cluster/faults.ts";
+import type { ClusterNode } from "../../cluster/node.ts";
+import { type ClusterPlan, DEFAULT_PLAN, type PlannedNode } from "../../cluster/plan.ts";
+import type { ClusterWorld } from "../../cluster/world.ts";
+import { AdminClient } from "./admin-client.ts";
+import { AdminHistory } from "./admin-history.ts";
 
-export interface QuorumRunOptions {
-  readonly seed: number;
-  readonly offload: Offload;
-  readonly keepsLines?: boolean;
-}
+/** Faults go on for so long at least, and until so many commands are committed. */
+const FAULTY_MS = 60_000;
+const MIN_COMMANDS = 200;
+const MIN_FAULTS = 3;
+/** Longer, and the cluster does not get on. */
+const MAX_FAULTY_MS = 240_000;
+/** And so long after that each broker has applied it. */
+const SERVED_MS = 20_000;
 
 export interface QuorumRunResult extends DrivenWorld {
-  readonly seed: number;
   readonly plan: QuorumPlan;
   /** How long faults went on. */
   readonly faultyMs: number;
@@ -26,17 +42,14 @@ export interface QuorumRunResult extends DrivenWorld {
 }
 
 /** Runs the workload of several nodes in a world of its own. The same seed gives the same result. */
-export async function runQuorumSeed(options: QuorumRunOptions): Promise<QuorumRunResult> {
-  const { seed, offload } = options;
-  const random = new SeededRandom(`quorum-${seed}`);
+export async function runQuorumSeed(options: SeedOptions): Promise<QuorumRunResult> {
+  const random = new SeededRandom(`quorum-${options.seed}`);
   const plan = planOf(random.fork("plan"));
-  const trace = new Trace({ keepsLines: options.keepsLines ?? false });
-  const world = new ClusterWorld({ random: random.fork("world"), offload, trace }, plan);
+  const world = createWorld(plan, random, options);
   const scenario = new QuorumScenario(world, plan, random.fork("scenario"));
   const driven = await driveWorld(world, random.fork("stalls"), () => scenario.run());
   return {
     ...driven,
-    seed,
     plan,
     faultyMs: scenario.faultyMs,
     commandCount: world.reference.commandCount,
@@ -46,4 +59,175 @@ export async function runQuorumSeed(options: QuorumRunOptions): Promise<QuorumRu
     unknownCount: scenario.history.unknownCount,
     uncleanStartCount: world.images.uncleanStartCount,
   };
+}
+
+/** What a seed stands for, but for the faults. */
+export interface QuorumPlan extends ClusterPlan {
+  readonly clientCount: number;
+  /** Whether a controller's disk may be lost for good. */
+  readonly mayWipe: boolean;
+}
+
+/** Mostly three nodes that are all; sometimes five, or controllers and brokers of their own. */
+function planOf(random: Random): QuorumPlan {
+  const draw = randomBelow(random, 10);
+  const both = (nodeId: number): PlannedNode => ({ nodeId, isBroker: true, isController: true });
+  const nodes =
+    draw < 6
+      ? [1, 2, 3].map(both)
+      : draw < 8
+        ? [1, 2, 3, 4, 5].map((nodeId) => ({
+            nodeId,
+            isBroker: nodeId > 3 || draw === 7,
+            isController: nodeId <= 3,
+          }))
+        : [1, 2, 3, 4, 5].map((nodeId) =>
+            draw === 9 ? both(nodeId) : { ...both(nodeId), isBroker: nodeId > 2 },
+          );
+  return {
+    ...DEFAULT_PLAN,
+    nodes,
+    clientCount: 3 + randomBelow(random, 3),
+    settings:
+      randomBelow(random, 2) === 0
+        ? {}
+        : {
+            "metadata.log.max.record.bytes.between.snapshots": String(
+              2_000 + randomBelow(random, 20_000),
+            ),
+          },
+    mayWipe: randomBelow(random, 4) === 0,
+  };
+}
+
+/** One run: clients change the metadata while all goes wrong; then nothing does, and all is compared. */
+class QuorumScenario {
+  readonly #world: ClusterWorld;
+  readonly #plan: QuorumPlan;
+  readonly #random: Random;
+  readonly #schedule: FaultSchedule;
+  readonly history: AdminHistory;
+  faultyMs = 0;
+  #isOver = false;
+
+  constructor(world: ClusterWorld, plan: QuorumPlan, random: Random) {
+    this.#world = world;
+    this.#plan = plan;
+    this.#random = random;
+    this.#schedule = new FaultSchedule(
+      world,
+      { faults: FAULTS, mayWipe: plan.mayWipe },
+      random.fork("faults"),
+    );
+    this.history = new AdminHistory(world.verdict, world.reference);
+  }
+
+  get faults(): ReadonlyMap<string, number> {
+    return this.#schedule.counts;
+  }
+
+  async run(): Promise<void> {
+    const { clock, reference, verdict } = this.#world;
+    await formCluster(this.#world, this.#random);
+    const clients = Array.from({ length: this.#plan.clientCount }, (_, index) =>
+      this.#client(`c${index}`).run(),
+    );
+    const beganMs = clock.nowMs;
+    await this.#schedule.run(() => {
+      const passedMs = clock.nowMs - beganMs;
+      const isEnough = reference.commandCount >= MIN_COMMANDS && this.#schedule.count >= MIN_FAULTS;
+      return (passedMs >= FAULTY_MS && isEnough) || passedMs >= MAX_FAULTY_MS;
+    });
+    this.faultyMs = clock.nowMs - beganMs;
+    await this.#schedule.mend();
+    this.#isOver = true;
+    await Promise.all(clients);
+    await this.#converge();
+    if (reference.commandCount < MIN_COMMANDS || this.#schedule.count < MIN_FAULTS) {
+      verdict.report(
+        "workload",
+        `${reference.commandCount} commands and ${this.#schedule.count} faults are too few`,
+      );
+    }
+  }
+
+  #client(name: string): AdminClient {
+    const { net, brokers } = this.#world;
+    const { history } = this;
+    return new AdminClient(
+      {
+        net,
+        history,
+        random: this.#random.fork(name),
+        brokerCount: brokers.length,
+        ports: brokers.map(({ options }) => options.clientPort),
+        sleep: (ms) => this.#world.sleep(ms),
+        isOver: () => this.#isOver,
+        nowMs: () => this.#world.clock.nowMs,
+      },
+      name,
+    );
+  }
+
+  /** One leader, all nodes at its log's end, all brokers unfenced; then a new topic can be made. */
+  async #converge(): Promise<void> {
+    const { clock, verdict, reference } = this.#world;
+    if (!(await until(this.#world, isWhole, "one cluster"))) return;
+    const client = this.#client("last");
+    const isMade = await client.createAtLast(clock.nowMs + CONVERGENCE_MS);
+    verdict.that("E15", isMade, () => "no new topic can be made");
+    await until(this.#world, isWhole, "one cluster after the last topic");
+    this.history.judgeAll(reference.image, "in the end");
+    comparePlatters(this.#world);
+    for (const node of this.#world.brokers) await this.#compareServed(client, node);
+  }
+
+  /** K16, E15: each broker comes to serve what all have agreed on. */
+  async #compareServed(client: AdminClient, node: ClusterNode): Promise<void> {
+    const { clock, verdict, reference } = this.#world;
+    const agreed = agreedText(reference.image);
+    const deadlineMs = clock.nowMs + SERVED_MS;
+    let served = await this.#servedText(client, node);
+    // What is agreed on is applied a little later.
+    while (served.text !== agreed && clock.nowMs < deadlineMs) {
+      await this.#world.sleep(50);
+      served = await this.#servedText(client, node);
+    }
+    const { text, brokers } = served;
+    const known = idsText(unfencedIds(reference.image));
+    verdict.that(
+      "K16",
+      brokers === known,
+      () => `node ${node.id} tells of ${brokers}, not ${known}`,
+    );
+    verdict.that("E15", text === agreed, () => `node ${node.id} serves ${text}, not ${agreed}`);
+  }
+
+  async #servedText(client: AdminClient, { options }: ClusterNode) {
+    const { brokers, topics } = await client.served(options.clientPort);
+    const names = topics.map(({ name, topicId, partitions }) =>
+      topicText(name, topicId, partitions.length),
+    );
+    const ids = idsText(brokers.map(({ nodeId }) => nodeId));
+    return { brokers: ids, text: [ids, ...names.toSorted()].join() };
+  }
+}
+
+function agreedText(image: MetadataImage): string {
+  const names = [...image.topicsByName.values()].map(({ name, topicId, partitions }) =>
+    topicText(name, topicId, partitions.length),
+  );
+  return [idsText(unfencedIds(image)), ...names.toSorted()].join();
+}
+
+function unfencedIds({ brokers }: MetadataImage): number[] {
+  return [...brokers.values()].flatMap(({ brokerId, isFenced }) => (isFenced ? [] : [brokerId]));
+}
+
+function topicText(name: string | null, topicId: string, partitionCount: number): string {
+  return `${name}/${topicId}/${partitionCount}`;
+}
+
+function idsText(ids: readonly number[]): string {
+  return ids.toSorted((a, b) => a - b).join(" ");
 }

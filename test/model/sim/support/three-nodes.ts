@@ -1,25 +1,50 @@
+import { expect } from "vitest";
 import type { Random } from "../../../../src/base/random.ts";
 import { InlineOffload } from "../../../../src/server/process/offload.ts";
-import { ClusterWorld } from "../../../../src/sim/cluster/world.ts";
-import { DataCluster, type Place } from "../../../../src/sim/workloads/data/cluster.ts";
-import { planOf } from "../../../../src/sim/workloads/data/plan.ts";
 import { Trace } from "../../../../src/sim/runtime/trace.ts";
+import { formCluster, isInSync, until } from "../../../../src/sim/cluster/convergence.ts";
+import { driveWorld } from "../../../../src/sim/cluster/drive.ts";
+import { type ClusterPlan, DEFAULT_PLAN } from "../../../../src/sim/cluster/plan.ts";
+import { TopicAdmin } from "../../../../src/sim/cluster/topic-admin.ts";
+import { ClusterWorld, type Place } from "../../../../src/sim/cluster/world.ts";
+import { planOf } from "../../../../src/sim/workloads/data/plan.ts";
 
 /** The one partition of the cluster's one topic. */
 export const PLACE: Place = { topic: "orders", partitionIndex: 0 };
 
-/** Three nodes that all have the partition, and nothing else to do. */
-export async function threeNodes(random: Random): Promise<DataCluster> {
+/** Three nodes that all have the partition, and nothing else to do. `overrides` changes any part of that plan. */
+export async function threeNodes(
+  random: Random,
+  overrides: Partial<ClusterPlan> = {},
+): Promise<ClusterWorld> {
   const drawn = planOf(random);
   // Whoever is there leads soon.
   const config = { "min.insync.replicas": "2", "unclean.leader.election.enable": "true" };
   const plan = {
     ...drawn,
-    nodes: [1, 2, 3].map((nodeId) => ({ nodeId, isBroker: true, isController: true })),
+    nodes: DEFAULT_PLAN.nodes,
     settings: { ...drawn.settings, "holdfast.recovery.wait.ms": "1000" },
     topics: [{ name: PLACE.topic, partitionCount: 1, replicationFactor: 3, config }],
+    ...overrides,
   };
   const offload = await InlineOffload.open();
-  const world = new ClusterWorld({ random, offload, trace: new Trace() }, plan);
-  return new DataCluster(world, plan, random);
+  return new ClusterWorld({ random, clientRandom: random, offload, trace: new Trace() }, plan);
+}
+
+/**
+ * Starts the cluster, creates its topics, and runs the script in virtual time. Fails the test on any
+ * finding; an assertion that fails inside the script is one.
+ */
+export async function runScript(
+  world: ClusterWorld,
+  random: Random,
+  script: () => Promise<void>,
+): Promise<void> {
+  const { findings } = await driveWorld(world, random, async () => {
+    await formCluster(world, random);
+    await new TopicAdmin(world, "admin").createAll();
+    await until(world, isInSync, "all replicas are in sync");
+    await script();
+  });
+  expect(findings).toEqual([]);
 }

@@ -586,3 +586,69 @@ describe("the report", () => {
     expect(() => story.check()).toThrow("an offset");
   });
 });
+
+describe("with a final reader", () => {
+  const options = { finalReader: "final" };
+  beforeEach(() => {
+    story.send("p", sends("k", "a@0 b@1"));
+  });
+
+  test("accepts a final read that returns every record", () => {
+    story.poll("c", polls("k", "a@0 b@1"));
+    story.poll("final", polls("k", "a@0 b@1"));
+    clean(options);
+  });
+
+  test("reports a lost tail that another consumer had already polled", () => {
+    const poll = story.poll("c", polls("k", "a@0 b@1"));
+    story.poll("final", polls("k", "a@0"));
+    clean();
+    has(only("lost-write", options), { key: "k", value: "b", offsets: [1] }, [poll]);
+  });
+
+  test("reports a lost record that was polled but never acknowledged", () => {
+    story.send("p", sends("k", "x"), { outcome: "info" });
+    const poll = story.poll("c", polls("k", "a@0 b@1 x@2"));
+    story.poll("final", polls("k", "a@0 b@1"));
+    has(only("lost-write", options), { value: "x" }, [poll]);
+  });
+
+  test("accepts that records below the log start offset are gone", () => {
+    story.poll("c", polls("k", "a@0 b@1"));
+    story.poll("final", polls("k", "b@1"));
+    clean({ ...options, keys: new Map([["k", { logStartOffset: 1 }]]) });
+  });
+});
+
+describe("records-unaltered", () => {
+  const poll = (process: string, digest: string) =>
+    story.poll(process, [{ kind: "poll", key: "k", records: [{ offset: 0, value: "a", digest }] }]);
+
+  test("reports a polled record whose digest differs from the one that was sent", () => {
+    story.send("p", [{ kind: "send", key: "k", value: "a", offset: 0, digest: "sent" }]);
+    poll("c", "sent");
+    clean();
+    const altered = poll("d", "altered");
+    has(only("records-unaltered"), { key: "k", value: "a" }, [altered]);
+  });
+});
+
+describe("unique-producer-ids", () => {
+  const send = (process: string, value: string, producerEpoch: number) =>
+    story.send(process, sends("k", value), {
+      outcome: "info",
+      producer: { producerId: 7, producerEpoch },
+    });
+
+  test("reports two processes with the same producer id and epoch, once", () => {
+    const first = send("p", "a", 0);
+    send("p", "b", 0);
+    send("q", "c", 1);
+    clean();
+    const second = send("r", "d", 0);
+    send("r", "e", 0);
+    const found = only("unique-producer-ids");
+    has(found, { producerId: 7, producerEpoch: 0 }, [first, second]);
+    expect(describeCase(found)).toContain("producer id 7, epoch 0");
+  });
+});

@@ -124,6 +124,17 @@ describe("members: the checker sees", () => {
     history.onSynced(told(memberId, generationId), text);
   }
 
+  test("nothing wrong when the next coordinator responds to a JoinGroup sent before the failover", () => {
+    const join = told("a", 1);
+    history.onFailover();
+    history.onJoined(join, "a", false);
+    synced("a", 1, "x:1 a t-0");
+    expect(findings).toEqual([]);
+    // A generation that no JoinGroup response named is still an error.
+    synced("a", 2, "x:2 a t-0");
+    expect(findings).toEqual(["G7"]);
+  });
+
   test("nothing wrong in a group's life", () => {
     joined("a", 1);
     joined("b", 1, "a");

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { Rpc } from "../../../../src/base/rpc.ts";
 import { Trace } from "../../../../src/sim/runtime/trace.ts";
-import { tracedOpenRpc } from "../../../../src/sim/runtime/traced-rpc.ts";
+import { tracedOpenRpc } from "../../../../src/sim/runtime/traced-ports.ts";
 import { CONTRACT_MAX_MESSAGE_BYTES, describeRpcContract } from "../../base/rpc-contract.ts";
 import { SimNodes } from "../../../model/sim/sim-nodes.ts";
 

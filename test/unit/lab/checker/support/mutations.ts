@@ -71,6 +71,23 @@ export class Garden {
       const witness = this.#reads("y", "k", `x@${this.#end("k")}`);
       return { type: "C21", facts: { key: "k", value: "x" }, witness };
     },
+    "records-unaltered": () => {
+      const record = { value: "x", offset: this.#end("k") };
+      const send: Send = { kind: "send", key: "k", ...record, digest: "sent" };
+      this.#since({ kind: "send", process: "x", outcome: "ok", steps: [send] });
+      const poll: Poll = { kind: "poll", key: "k", records: [{ ...record, digest: "altered" }] };
+      const witness = this.#since({ kind: "poll", process: "y", outcome: "ok", steps: [poll] });
+      return { type: "records-unaltered", facts: { key: "k", value: "x" }, witness };
+    },
+    "unique-producer-ids": () => {
+      const producer = { producerId: this.#random(1000), producerEpoch: 0 };
+      const send = (process: string): DataOperation => {
+        const steps = sends("k", process);
+        return this.#since({ kind: "send", process, outcome: "info", steps, producer });
+      };
+      send("x");
+      return { type: "unique-producer-ids", facts: producer, witness: send("y") };
+    },
     G1a: () => {
       const failed = this.operations.filter(
         (operation): operation is TransactionOperation =>

@@ -67,6 +67,10 @@ export const DATA_RULES = {
 export type Rule =
   | keyof typeof RULES
   | keyof typeof DATA_RULES
+  | "G10"
+  | "R12"
+  | "refusal"
+  | "complaint"
   | "crash"
   | "guard"
   | "convergence"

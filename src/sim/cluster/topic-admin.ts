@@ -1,14 +1,19 @@
-import { must } from "../../../base/assert.ts";
-import { type Random, randomBelow } from "../../../base/random.ts";
-import { type Uuid, ZERO_UUID } from "../../../base/ids.ts";
-import { APIS } from "../../../protocol/apis.ts";
-import { type ErrorName, errorName } from "../../../protocol/errors/kafka-error.ts";
-import type { ElectLeadersRequest } from "../../../protocol/messages/43-elect-leaders.ts";
-import type { Fault } from "../../cluster/faults.ts";
-import { ConnectionLostError, type SimClient } from "../../clients/client.ts";
-import { type ClientWorld, ClusterClient, RETRY_BACKOFF_MS } from "./cluster-client.ts";
-import type { DataCluster, Place } from "./cluster.ts";
+import { must } from "../../base/assert.ts";
+import { type Uuid, ZERO_UUID } from "../../base/ids.ts";
+import { randomBelow } from "../../base/random.ts";
+import { APIS } from "../../protocol/apis.ts";
+import { errorName, type ErrorName } from "../../protocol/errors/kafka-error.ts";
+import type { ElectLeadersRequest } from "../../protocol/messages/43-elect-leaders.ts";
+import { ConnectionLostError, type SimClient } from "../clients/client.ts";
+import {
+  checkErrorCode,
+  type ClientWorld,
+  ClusterClient,
+  pick,
+} from "../clients/cluster-client.ts";
+import type { Fault } from "./faults.ts";
 import type { PlannedTopic } from "./plan.ts";
+import type { ClusterWorld, Place } from "./world.ts";
 
 const ELR_FEATURE = "eligible.leader.replicas.version";
 const SAFE_DOWNGRADE = 2;
@@ -17,10 +22,10 @@ const PREFERRED = 0;
 
 /** Whoever makes topics, deletes them, and moves their replicas, as Kafka's tools do. */
 export class TopicAdmin {
-  readonly #cluster: DataCluster;
+  readonly #cluster: ClusterWorld;
   readonly #world: ClientWorld;
 
-  constructor(cluster: DataCluster, name: string) {
+  constructor(cluster: ClusterWorld, name: string) {
     this.#cluster = cluster;
     this.#world = cluster.clientWorld(name);
   }
@@ -46,20 +51,26 @@ export class TopicAdmin {
    */
   async create(topic: PlannedTopic, first: number): Promise<Uuid | null> {
     const { name, partitionCount, replicationFactor, config } = topic;
-    const ids = this.#cluster.world.brokers.map(({ id }) => id);
+    const ids = topic.replicas ?? this.#cluster.brokers.map(({ id }) => id);
+    const start = topic.replicas === undefined ? first : 0;
     const assignments = Array.from({ length: partitionCount }, (_, partitionIndex) => ({
       partitionIndex,
       brokerIds: Array.from({ length: replicationFactor }, (__, place) =>
-        must(ids[(first + partitionIndex + place) % ids.length], "as many brokers as replicas"),
+        must(ids[(start + partitionIndex + place) % ids.length], "as many brokers as replicas"),
       ),
     }));
     const configs = Object.entries(config).map(([key, value]) => ({ name: key, value }));
-    const wanted = { name, numPartitions: -1, replicationFactor: -1, assignments, configs };
+    // With one broker there is nothing to choose, so the controller's own replica placement is used.
+    const wanted =
+      ids.length === 1
+        ? { name, numPartitions: partitionCount, replicationFactor, assignments: [], configs }
+        : { name, numPartitions: -1, replicationFactor: -1, assignments, configs };
     let topicId: Uuid | null = null;
     await this.#untilDone(async (client, connection) => {
       const body = { topics: [wanted], timeoutMs: TIMEOUT_MS };
       const answer = await client.request(connection, APIS.createTopics, { version: 7, body });
       const [created] = answer.topics;
+      checkErrorCode(this.#world, APIS.createTopics, created?.errorCode ?? 0);
       if (created?.errorCode === 0) ({ topicId } = created);
       return isOne(created?.errorCode, "NONE", "TOPIC_ALREADY_EXISTS");
     });
@@ -84,9 +95,9 @@ export class TopicAdmin {
   async moveBetweenDisks(): Promise<void> {
     const { random } = this.#world;
     const { topic, partitionIndex } = pick(random, this.#cluster.places);
-    const { id, options } = pick(random, this.#cluster.world.brokers);
-    const path = pick(random, [options.logDirectory, ...(options.otherDirectories ?? [])]);
-    this.#cluster.world.verdict.tell(`  ${topic}-${partitionIndex} on ${id} to ${path}`);
+    const { id, options } = pick(random, this.#cluster.brokers);
+    const path = pick(random, [options.logDirectory, ...options.otherDirectories]);
+    this.#cluster.verdict.tell(`  ${topic}-${partitionIndex} on ${id} to ${path}`);
     const body = { dirs: [{ path, topics: [{ name: topic, partitions: [partitionIndex] }] }] };
     const toBroker = { ...this.#world, bootstrapPorts: [options.clientPort] };
     await this.#tryOnce(async (client, connection) => {
@@ -109,7 +120,7 @@ export class TopicAdmin {
   async #reassign(): Promise<void> {
     const { random } = this.#world;
     const place = pick(random, this.#cluster.places);
-    const left = this.#cluster.world.brokers.map(({ id }) => id);
+    const left = this.#cluster.brokers.map(({ id }) => id);
     const count = randomBelow(random, 4) === 0 ? 2 : 3;
     const replicas = Array.from({ length: count }, () => {
       const id = pick(random, left);
@@ -120,7 +131,7 @@ export class TopicAdmin {
   }
 
   async #move({ topic, partitionIndex }: Place, replicas: readonly number[]): Promise<void> {
-    this.#cluster.world.verdict.tell(`  ${topic}-${partitionIndex} to ${replicas.join()}`);
+    this.#cluster.verdict.tell(`  ${topic}-${partitionIndex} to ${replicas.join()}`);
     const topics = [{ name: topic, partitions: [{ partitionIndex, replicas: [...replicas] }] }];
     await this.#tryOnce(async (client, connection) => {
       const body = { topics, timeoutMs: TIMEOUT_MS };
@@ -143,7 +154,8 @@ export class TopicAdmin {
   }
 
   async #untilDone(change: Change<boolean>): Promise<void> {
-    while ((await this.#tryOnce(change)) !== true) await this.#world.sleep(RETRY_BACKOFF_MS);
+    while ((await this.#tryOnce(change)) !== true)
+      await this.#world.sleep(this.#world.config.retryBackoffMs);
   }
 
   /** null: the connection was lost, and nobody knows. */
@@ -161,10 +173,6 @@ export class TopicAdmin {
 }
 
 type Change<T> = (client: ClusterClient, connection: SimClient) => Promise<T>;
-
-function pick<T>(random: Random, items: readonly T[]): T {
-  return must(items[randomBelow(random, items.length)], "there is one");
-}
 
 function isOne(errorCode: number | undefined, ...names: readonly ErrorName[]): boolean {
   return names.includes(errorName(errorCode ?? 0));

@@ -1,26 +1,107 @@
-import { must } from "../../../base/assert.ts";
-import type { Uuid } from "../../../base/ids.ts";
-import { type Random, randomBelow } from "../../../base/random.ts";
-import { type Api, APIS } from "../../../protocol/apis.ts";
-import type { Encodable, Infer, Message } from "../../../protocol/codec/schema.ts";
-import { ConnectionLostError, SimClient } from "../../clients/client.ts";
-import type { SimClock } from "../../runtime/clock.ts";
-import type { SimNet } from "../../runtime/net.ts";
+import { must } from "../../base/assert.ts";
+import type { Uuid } from "../../base/ids.ts";
+import { type Random, randomBelow } from "../../base/random.ts";
+import { type Api, APIS } from "../../protocol/apis.ts";
+import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
+import { errorName, type ErrorName } from "../../protocol/errors/kafka-error.ts";
+import type { MetadataImage } from "../../server/metadata/image.ts";
+import type { SimClock } from "../runtime/clock.ts";
+import type { SimNet } from "../runtime/net.ts";
+import type { Verdict } from "../runtime/verdict.ts";
+import { ConnectionLostError, SimClient } from "./client.ts";
+import type { HistoryRecorder } from "./recorder.ts";
 
-/** Java's clients wait for 30 s; ours are less patient, so that more happens. */
-const REQUEST_TIMEOUT_MS = 5_000;
-/** As retry.backoff.ms. */
-export const RETRY_BACKOFF_MS = 100;
+/** How all clients of a workload behave. */
+export interface ClientConfig {
+  /** Like request.timeout.ms. Also limits how long a connection attempt may take. */
+  readonly requestTimeoutMs: number;
+  /** Like retry.backoff.ms. */
+  readonly retryBackoffMs: number;
+  /**
+   * Whether every Produce and Fetch request uses a random API version, and every Fetch random size
+   * limits, wait time and isolation level. Otherwise both use version 13 and fixed limits.
+   */
+  readonly variesRequests: boolean;
+  /**
+   * Whether clients look up leaders in the committed metadata log instead of sending Metadata requests.
+   * They then never wait for a broker that is paused or has stale metadata.
+   */
+  readonly readsCommittedMetadata: boolean;
+  /** By API name: the only errors that a response may carry. Null allows every error that a client handles. */
+  readonly expectedErrors: Readonly<Record<string, readonly ErrorName[]>> | null;
+}
 
+export const DEFAULT_CLIENT_CONFIG: ClientConfig = {
+  // Java's clients wait for 30 s. A shorter timeout makes more retries happen in a run.
+  requestTimeoutMs: 5_000,
+  retryBackoffMs: 100,
+  variesRequests: false,
+  readsCommittedMetadata: false,
+  expectedErrors: null,
+};
+
+/** What a simulated client runs on, and where it records what it did and saw. */
 export interface ClientWorld {
   readonly net: SimNet;
   readonly clock: SimClock;
   readonly random: Random;
+  readonly config: ClientConfig;
+  readonly verdict: Verdict;
+  readonly history: HistoryRecorder;
+  /** Whether the workload's config and faults allow the loss of acknowledged records. */
+  readonly mayLose: boolean;
   /** As bootstrap.servers. */
   readonly bootstrapPorts: readonly number[];
   readonly sleep: (ms: number) => Promise<void>;
+  /** The metadata that the controller quorum has committed; see `readsCommittedMetadata`. */
+  readonly committedMetadata: () => MetadataImage;
+  /** By broker id: the port that clients connect to. */
+  readonly portOf: (brokerId: number) => number;
   /** By name, where there are namesakes: others than these are not known. */
   readonly topicIds?: ReadonlyMap<string, Uuid>;
+}
+
+/** A topic as a client is configured to use it. */
+export interface ClientTopic {
+  readonly name: string;
+  readonly partitionCount: number;
+  /** What the history calls it; default: its name. */
+  readonly label?: string;
+}
+
+/** A topic whose id is known. */
+export interface TopicFacts extends ClientTopic {
+  readonly topicId: Uuid;
+}
+
+export interface TopicPartition {
+  readonly topic: string;
+  readonly partitionIndex: number;
+  /** The partition's name in the history, such as `orders-0`. */
+  readonly key: string;
+}
+
+/** Lists all partitions of the topics, in order. */
+export function partitionsOf(topics: readonly ClientTopic[]): TopicPartition[] {
+  return topics.flatMap(({ name, label = name, partitionCount }) =>
+    Array.from({ length: partitionCount }, (_, partitionIndex) => ({
+      topic: name,
+      partitionIndex,
+      key: `${label}-${partitionIndex}`,
+    })),
+  );
+}
+
+/** Reports a finding if the workload lists its expected errors and this one is not among them. */
+export function checkErrorCode(
+  { config, verdict }: ClientWorld,
+  api: Api,
+  errorCode: number,
+): void {
+  if (errorCode === 0 || config.expectedErrors === null) return;
+  const error = errorName(errorCode);
+  if (config.expectedErrors[api.name]?.includes(error) === true) return;
+  verdict.report("refusal", `${api.name} failed with the unexpected error ${error}`);
 }
 
 export interface KnownLeader {
@@ -42,6 +123,8 @@ export class ClusterClient {
   readonly #connections = new Map<number, Promise<SimClient>>();
   readonly #topics = new Map<string, KnownTopic>();
   #refreshing: Promise<void> | null = null;
+  /** With `readsCommittedMetadata`: topics that are looked up again when their leader is next needed. */
+  readonly #staleTopics = new Set<string>();
 
   constructor(world: ClientWorld, name: string) {
     this.#world = world;
@@ -53,6 +136,7 @@ export class ClusterClient {
   }
 
   leaderOf(topic: string, partitionIndex: number): KnownLeader | null {
+    if (this.#staleTopics.delete(topic)) this.#readCommitted(topic);
     const leader = this.#topics.get(topic)?.leaders[partitionIndex];
     return leader === undefined || !this.#ports.has(leader.leaderId) ? null : leader;
   }
@@ -90,7 +174,7 @@ export class ClusterClient {
       readonly timeoutMs?: number;
     },
   ): Promise<Infer<Res>> {
-    const { version, body, timeoutMs = REQUEST_TIMEOUT_MS } = call;
+    const { version, body, timeoutMs = this.#world.config.requestTimeoutMs } = call;
     const timer = this.#world.clock.schedule("io", timeoutMs, () => client.close());
     try {
       return await client.request(api, client.version(api, version), body);
@@ -101,6 +185,10 @@ export class ClusterClient {
 
   /** Asks for the leaders of these topics, until somebody has answered. One at a time. */
   refresh(topics: readonly string[]): Promise<void> {
+    if (this.#world.config.readsCommittedMetadata) {
+      for (const topic of topics) this.#staleTopics.add(topic);
+      return Promise.resolve();
+    }
     this.#refreshing ??= this.#refresh(topics).finally(() => (this.#refreshing = null));
     return this.#refreshing;
   }
@@ -128,6 +216,7 @@ export class ClusterClient {
         const answer = await this.request(client, APIS.metadata, { version: 12, body });
         for (const { nodeId, port } of answer.brokers) this.#ports.set(nodeId, port);
         for (const { name, topicId, errorCode, partitions } of answer.topics) {
+          checkErrorCode(this.#world, APIS.metadata, errorCode);
           if (errorCode !== 0 || name === null) continue;
           const leaders = partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex);
           this.#takeOver(name, { topicId, leaders });
@@ -135,9 +224,21 @@ export class ClusterClient {
         return;
       } catch (error) {
         if (!(error instanceof ConnectionLostError)) throw error;
-        await this.#world.sleep(RETRY_BACKOFF_MS);
+        await this.#world.sleep(this.#world.config.retryBackoffMs);
       }
     }
+  }
+
+  #readCommitted(name: string): void {
+    const { brokers, topicsByName } = this.#world.committedMetadata();
+    for (const brokerId of brokers.keys()) this.#ports.set(brokerId, this.#world.portOf(brokerId));
+    const topic = topicsByName.get(name);
+    if (topic === undefined) return;
+    const leaders = topic.partitions.map(({ leader: leaderId, leaderEpoch }) => ({
+      leaderId,
+      leaderEpoch,
+    }));
+    this.#takeOver(name, { topicId: topic.topicId, leaders });
   }
 
   /** A broker that lags behind does not make us forget what we know. */
@@ -167,10 +268,10 @@ export class ClusterClient {
   }
 
   async #connect(port: number, onClose: () => void): Promise<SimClient> {
-    const { net, clock } = this.#world;
+    const { net, clock, config } = this.#world;
     const connecting = SimClient.connect(net, port, this.#name, onClose);
     return await new Promise((resolve, reject) => {
-      const timer = clock.schedule("io", REQUEST_TIMEOUT_MS, () => {
+      const timer = clock.schedule("io", config.requestTimeoutMs, () => {
         reject(new ConnectionLostError("no answer in time"));
         // One that comes after all is of no use any more.
         connecting.then(
@@ -181,4 +282,9 @@ export class ClusterClient {
       connecting.then(resolve, reject).finally(() => timer.cancel());
     });
   }
+}
+
+/** Chooses one item at random. The list must not be empty. */
+export function pick<T>(random: Random, items: readonly T[]): T {
+  return must(items[randomBelow(random, items.length)], "the list is not empty");
 }

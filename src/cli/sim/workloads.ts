@@ -1,0 +1,77 @@
+import { underLoad } from "../../sim/workloads/data/plan.ts";
+import { type DataRunResult, runDataSeed } from "../../sim/workloads/data/run.ts";
+import { type NodeRunResult, runNodeSeed } from "../../sim/workloads/node/run.ts";
+import { type QuorumRunResult, runQuorumSeed } from "../../sim/workloads/quorum/run.ts";
+import { faultCountOf, type SeedResult, type Workload } from "./run-seeds.ts";
+
+/** `npm run sim -- --workload data`. */
+const DATA_WORKLOAD: Workload<DataRunResult> = {
+  usualSeeds: "1-20",
+  run: runDataSeed,
+  describe: (result) => {
+    const operations = [...result.operations].map(([name, count]) => `${count} ${name}`);
+    return (
+      `${result.plan.nodes.length} nodes, ${result.eventCount} events, ` +
+      `${Math.round(result.virtualMs / 1000)} s, ${faultCountOf(result)} faults, ` +
+      `${result.electionCount} elections, ${operations.join(", ")}, ` +
+      `${result.acked.length} records acked, ${result.lost.length} of them lost`
+    );
+  },
+  countsOf: ({ ackedOperationCount }) => ({ "acked operations": ackedOperationCount }),
+};
+
+/** `npm run sim -- --workload load`: the same with 500 operations a second. */
+const LOAD_WORKLOAD: Workload<DataRunResult> = {
+  ...DATA_WORKLOAD,
+  usualSeeds: "1-5",
+  run: (options) => runDataSeed({ ...options, plan: (drawn) => underLoad(drawn, 500) }),
+};
+
+/** `npm run sim -- --workload quorum`. */
+const QUORUM_WORKLOAD: Workload<QuorumRunResult> = {
+  usualSeeds: "1-20",
+  run: runQuorumSeed,
+  describe: (result) => {
+    const { nodes } = result.plan;
+    const voterCount = nodes.filter(({ isController }) => isController).length;
+    return (
+      `${nodes.length} nodes, ${voterCount} voters, ` +
+      `${result.eventCount} events, ${Math.round(result.virtualMs / 1000)} s, ` +
+      `${faultCountOf(result)} faults, ${result.epochCount} leaders, ${result.commandCount} commands, ` +
+      `${result.answeredCount} changes answered, ${result.unknownCount} not, ` +
+      `${result.electionCount} elections, ${result.uncleanStartCount} unclean restarts`
+    );
+  },
+  countsOf: ({ commandCount, answeredCount }) => ({
+    commands: commandCount,
+    "answered changes": answeredCount,
+  }),
+};
+
+/** `npm run sim -- --workload node`. */
+const NODE_WORKLOAD: Workload<NodeRunResult> = {
+  usualSeeds: "1-100",
+  run: runNodeSeed,
+  describe: (result) => {
+    const { plan, faults, groups } = result;
+    const crashes = Object.entries(faults).map(([name, count]) => `${count} ${name}`);
+    const loss = plan.mayLose
+      ? `, ${result.lostCount} lost (allowed: power loss without fsync)`
+      : "";
+    return (
+      `flush ${plan.flushesEveryBatch ? "1" : "never"}, ${result.eventCount} events, ${crashes.join(", ")}; ` +
+      `${result.sentCount} records sent, ${result.ackedCount} acked${loss}; ` +
+      `groups: ${groups.generations} generations, ${groups.acked} offsets acked, ` +
+      `${groups.refused} rejected, ${groups.reads} fetched`
+    );
+  },
+  countsOf: ({ ackedCount }) => ({ "acked records": ackedCount }),
+};
+
+/** By the name that `--workload` takes. */
+export const WORKLOADS: Readonly<Record<string, Workload<SeedResult>>> = {
+  data: DATA_WORKLOAD,
+  load: LOAD_WORKLOAD,
+  node: NODE_WORKLOAD,
+  quorum: QUORUM_WORKLOAD,
+};
