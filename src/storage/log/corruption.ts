@@ -41,7 +41,7 @@ export interface ScannedSegment {
   readonly sizeBytes: number;
   readonly fileBytes: number;
   nextOffset: number;
-  /** Corrupt ranges below the recovery point, ascending. They are kept on disk for repair. */
+  /** Corrupt ranges in durable data, ascending. They are kept on disk for repair. */
   readonly corruptRanges: CorruptRange[];
   /** Encoded producer snapshot as of the end of the segment. */
   readonly producers: Buffer;
@@ -95,6 +95,28 @@ export async function reportTruncation(
       : "Recovery truncated a torn write at the end of the log",
   );
   return truncatedBytes;
+}
+
+/**
+ * Logs the invalid bytes that recovery is about to remove from segments that the next segment
+ * continues without a gap. Returns the number of bytes, not counting tails that are all zeros.
+ */
+export async function reportInvalidTails(
+  { logger, clock }: { readonly logger: Logger; readonly clock: Clock },
+  segments: readonly ScannedSegment[],
+  fields: RecoveryLogFields,
+): Promise<number> {
+  let totalBytes = 0;
+  for (const segment of segments) {
+    const truncatedBytes = segment.fileBytes - segment.sizeBytes;
+    if (truncatedBytes === 0 || (await countZeros(clock, segment)) === truncatedBytes) continue;
+    logger.warn(
+      { ...fields, file: segment.file.path, truncatedBytes },
+      "Recovery removed invalid bytes after the last batch of a segment; no records are missing",
+    );
+    totalBytes += truncatedBytes;
+  }
+  return totalBytes;
 }
 
 /** Counts the trailing zeros in the part of the file that will be truncated. */

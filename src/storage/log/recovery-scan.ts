@@ -43,7 +43,13 @@ export interface LogScan {
  * Validates all batches from a given segment to the end of the log. Below the recovery point,
  * corrupt or missing data is recorded and skipped (invariant `corruption-is-not-torn-tail`). Above
  * it, the first invalid batch ends the log even if valid ones follow, because a power loss can
- * leave such holes (invariant `recovery-yields-prefix`). Leaves the files open. Throws DiskError.
+ * leave such holes (invariant `recovery-yields-prefix`).
+ *
+ * Invalid bytes at the end of a segment are not a hole if the next segment starts at the expected
+ * offset. No record is missing then, and the later segments may hold acknowledged records
+ * (invariant `recovery-keeps-fsynced`), so the scan continues and the caller removes those bytes.
+ *
+ * Leaves the files open. Throws DiskError.
  */
 export async function scanSegments(
   dependencies: SegmentDependencies,
@@ -62,7 +68,7 @@ export async function scanSegments(
     }
     const { segment, corruption } = await scanSegment(dependencies, options, start, index);
     segments.push(segment);
-    if (corruption !== null) {
+    if (corruption !== null && segment.nextOffset !== segmentBases[index + 1]) {
       const truncation = {
         offset: segment.nextOffset,
         reason: corruption,
@@ -156,6 +162,19 @@ function addMissing(segment: ScannedSegment, endOffset: number, what: string): v
   segment.nextOffset = endOffset;
 }
 
+/**
+ * Returns the offset below which invalid data in a segment is corruption instead of a torn tail.
+ * This is the recovery point, or the end of the segment if it has been compacted. Compaction may
+ * have removed the segment's last offsets, so a gap before the next segment does not show that the
+ * log ends here.
+ */
+function corruptionBoundary(
+  { recoveryPoint = 0, cleanedOffset = 0 }: LogOptions,
+  nextBase = Infinity,
+): number {
+  return nextBase <= cleanedOffset ? Math.max(recoveryPoint, nextBase) : recoveryPoint;
+}
+
 async function scanSegment(
   { clock, report }: SegmentDependencies,
   options: LogOptions,
@@ -186,7 +205,7 @@ async function scanSegment(
       gaplessFrom:
         config.cleanupPolicy.compacts && nextBase !== undefined ? Infinity : durableOffset,
       boundaryOffset: durableOffset,
-      durableOffset,
+      durableOffset: corruptionBoundary(options, nextBase),
       checksCrc: true,
       ...(nextBase === undefined ? {} : { endOffset: nextBase }),
     },

@@ -12,6 +12,7 @@ import {
   type RecoveryTruncation,
   reportTruncation,
   reportCorruption,
+  reportInvalidTails,
   reportMissing,
   type ScannedSegment,
 } from "./corruption.ts";
@@ -57,8 +58,9 @@ export interface RecoveredLog {
  *
  * After a clean shutdown, only the tail of the last segment is checked. Otherwise all batches are
  * validated, starting at the segment that contains the recovery point. The log is truncated at the
- * first invalid batch at or above that point. Corruption below it is kept and logged (rule
- * `repair-from-replica`). The log never ends below its log start offset.
+ * first invalid batch at or above that point, unless the next segment continues the log without a
+ * gap. Corruption below that point is kept and logged (rule `repair-from-replica`). The log never
+ * ends below its log start offset.
  *
  * Recovery is idempotent: if it crashes, the next run reaches the same state. Throws DiskError.
  */
@@ -282,7 +284,7 @@ class Recovery {
     const last = must(segments.at(-1), "at least one segment must have been scanned");
     const logEndOffset = last.nextOffset;
     await this.#report(segments, truncation, logEndOffset);
-    await this.#truncate(truncation, logEndOffset);
+    await this.#truncate(segments, truncation, logEndOffset);
     await this.#syncRecovered(last);
     if (epochs.entries.length > 0) epochs.markDirty();
     return {
@@ -369,6 +371,7 @@ class Recovery {
     const { directory } = this.#options;
     const fields = { directory, logEndOffset, recoveryPoint: this.#recoveryPoint };
     const removed = truncation === null ? [] : this.#files.segmentBases.slice(truncation.nextIndex);
+    const tailBytes = await reportInvalidTails(this.#dependencies, segments.slice(0, -1), fields);
     const truncatedBytes =
       truncation === null
         ? 0
@@ -380,7 +383,7 @@ class Recovery {
     reportCorruption(logger, corrupt, fields);
     const outcome = {
       scannedBytes: segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
-      truncatedBytes,
+      truncatedBytes: tailBytes + truncatedBytes,
       corruptRangeCount: corrupt.length,
     };
     logger.info({ ...fields, ...outcome, removedSegments: removed.length }, "Recovered log");
@@ -388,10 +391,14 @@ class Recovery {
   }
 
   /**
-   * Deletes the segments and snapshots after the truncation point, and truncates the last remaining
-   * segment.
+   * Deletes the segments and snapshots after the truncation point, and removes the invalid tail of
+   * each remaining segment.
    */
-  async #truncate(truncation: RecoveryTruncation | null, logEndOffset: number): Promise<void> {
+  async #truncate(
+    segments: readonly ScannedSegment[],
+    truncation: RecoveryTruncation | null,
+    logEndOffset: number,
+  ): Promise<void> {
     const { disk } = this.#dependencies;
     const { directory } = this.#options;
     const removedSegments =
@@ -401,9 +408,9 @@ class Recovery {
       await removeSegmentFiles(disk, directory, baseOffset);
     }
     await this.#removeSnapshotsAbove(logEndOffset);
-    const segment = truncation?.segment ?? null;
-    if (segment === null || segment.sizeBytes === segment.fileBytes) return;
-    await segment.file.truncate(segment.sizeBytes);
+    for (const { file, sizeBytes, fileBytes } of segments) {
+      if (sizeBytes < fileBytes) await file.truncate(sizeBytes);
+    }
   }
 
   /**

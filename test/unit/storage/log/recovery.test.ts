@@ -269,6 +269,86 @@ describe("corruption above the recovery point", () => {
   });
 });
 
+describe("an invalid tail in a rolled segment", () => {
+  const GARBAGE = Buffer.alloc(43, 0xa5);
+  const COMPACTED = { ...SMALL, cleanupPolicy: { compacts: true, deletes: false } };
+  const tails: [string, Buffer][] = [
+    ["garbage shorter than a batch header", GARBAGE],
+    ["garbage longer than a batch header", Buffer.alloc(200, 0xa5)],
+    ["zeros", Buffer.alloc(4096)],
+    ["a torn batch", batchOf(1).subarray(0, SIZE - 1)],
+  ];
+
+  /** Returns a copy of the disk in which `tail` follows the first `batchCount` batches of a segment. */
+  function withTail(whole: ScriptedDisk, base: number, tail: Buffer, batchCount = 5): ScriptedDisk {
+    const disk = whole.clone();
+    const batches = disk.content(file(base, ".log")).subarray(0, batchCount * SIZE);
+    disk.put(file(base, ".log"), Buffer.concat([batches, tail]));
+    return disk;
+  }
+
+  test.each(tails)(
+    "of %s is removed if the next segment continues the log",
+    async (_name, tail) => {
+      const whole = await killed(17, SMALL);
+      for (const config of [SMALL, COMPACTED, { ...SMALL, flushMessages: 1 }]) {
+        const expected = await recovered(whole, config, { recoveryPoint: 3 });
+        const torn = withTail(withTail(whole, 0, tail), 10, tail);
+        const { log, disk } = await recovered(torn, config, { recoveryPoint: 3 });
+        expect([log.logEndOffset, log.corruptRanges]).toEqual([17, []]);
+        expect(await readAll(log)).toEqual(await readAll(expected.log));
+        expect(log.producerEntries()).toEqual(expected.log.producerEntries());
+        expect([7, 8, 16].map((offset) => log.leaderEpochAt(offset))).toEqual([0, 1, 2]);
+        for (const name of expected.disk.names(DIRECTORY)) {
+          const path = `${DIRECTORY}/${name}`;
+          expect(disk.content(path), name).toEqual(expected.disk.content(path));
+        }
+      }
+    },
+  );
+
+  test("is removed durably and with a warning", async () => {
+    const { disk, logged } = await recovered(withTail(await killed(17, SMALL), 5, GARBAGE), SMALL);
+    const calls = disk.calls.filter(({ path }) => path === file(5, ".log"));
+    const operations = calls.map(({ operation }) => operation);
+    expect(operations.slice(operations.indexOf("truncate"))).toContain("datasync");
+    expect(logged).toMatchObject([
+      { level: "warn", fields: { file: file(5, ".log"), truncatedBytes: 43, logEndOffset: 17 } },
+    ]);
+  });
+
+  test("costs no records if recovery is interrupted at any disk call", async () => {
+    const torn = withTail(await killed(17, SMALL), 5, GARBAGE);
+    const once = await recovered(torn, SMALL);
+    for (let after = 0; after < once.disk.calls.length; after += 1) {
+      const disk = torn.clone();
+      disk.killAfter(after);
+      await Promise.race([logWorld(disk).open(SMALL), settle()]);
+      const { log } = await recovered(disk, SMALL);
+      expect((await readAll(log)).length, `after ${after} calls`).toBe(17);
+      await log.close();
+    }
+  });
+
+  test.each(tails)("of %s ends the log if offsets are missing after it", async (_name, tail) => {
+    const torn = withTail(withTail(await killed(17, SMALL), 0, tail), 5, tail, 4);
+    for (const config of [SMALL, COMPACTED]) {
+      const { log, disk } = await recovered(torn, config, { cleanedOffset: 5 });
+      expect([log.segmentBaseOffsets, log.logEndOffset]).toEqual([[0, 5], 9]);
+      expect([0, 5].map((base) => disk.content(file(base, ".log")).length / SIZE)).toEqual([5, 4]);
+    }
+  });
+
+  test.each(tails)("of %s is corruption if it precedes a compaction gap", async (_name, tail) => {
+    const torn = withTail(await killed(17, SMALL), 5, tail, 3);
+    const { log, disk } = await recovered(torn, COMPACTED, { cleanedOffset: 10 });
+    expect(log.logEndOffset).toBe(17);
+    expect(log.corruptRanges).toMatchObject([{ offset: 8, endOffset: 10 }]);
+    expect(disk.content(file(5, ".log"))).toEqual(torn.content(file(5, ".log")));
+    expect((await readAll(log, 10)).length).toBe(7);
+  });
+});
+
 test("rewrites data that a failed fsync lost before counting it as durable", async () => {
   const flushed = { flushMessages: 1 };
   // Linux keeps the batches that it failed to write in the page cache, but never writes them again.
