@@ -15,7 +15,7 @@ import {
   nodeMetadataOptionsOf,
   topicConfigsOf,
 } from "./broker-options.ts";
-import { maxProducerId, coordinatorLeadershipListener } from "./broker-parts.ts";
+import { partitionCoordinatorLog } from "./coordinator/partition-log.ts";
 import { brokerListDefault, ConfigAdmin } from "./admin/config-admin.ts";
 import type { BrokerConfig } from "./config/keys.ts";
 import { LiveConfig } from "./config/layers.ts";
@@ -33,14 +33,17 @@ import type { MetadataManager } from "./lifecycle/metadata-manager.ts";
 import { type NodeMetadata, openNodeMetadata } from "./node-metadata.ts";
 import { peerOptionsOf } from "./config/peer-options.ts";
 import { NodeReplication } from "./peers/replication.ts";
-import { BrokerMetadataPublisher } from "./lifecycle/publisher.ts";
+import { BrokerMetadataPublisher, type PublisherDependencies } from "./lifecycle/publisher.ts";
 import type { TopicConfigs } from "./metadata/topic-configs.ts";
 import { BrokerMetrics } from "./http/metrics.ts";
-import { metadataMetrics, type MetadataMetricsParts } from "./http/metrics-metadata.ts";
+import {
+  metadataMetrics,
+  type MetadataMetricsParts,
+  UncleanElections,
+} from "./http/metrics-metadata.ts";
 import { MetricsText } from "./http/metrics-text.ts";
 import { type BoundListener, Listeners } from "./network/listeners.ts";
 import { logDirMoveThrottle, replicationThrottles } from "./peers/replication-throttles.ts";
-import { UncleanElections } from "./http/unclean-elections.ts";
 
 /** One Holdfast node: a broker, a controller, or both. */
 export interface Broker {
@@ -479,4 +482,35 @@ function untilAborted<T>(signal: AbortSignal, promise: Promise<T>): Promise<T> {
     signal.addEventListener("abort", onAbort, { once: true });
     promise.then(resolve, reject);
   });
+}
+
+/**
+ * Adapts the group coordinator to the metadata publisher, which reports leadership changes of
+ * `__consumer_offsets` partitions.
+ */
+function coordinatorLeadershipListener(
+  coordinator: GroupCoordinator,
+): PublisherDependencies<Partition>["coordinator"] {
+  return {
+    onLeadership: (partitionIndex, leaderEpoch, partition) => {
+      const load = (): void => {
+        const log = partitionCoordinatorLog(partition);
+        coordinator.onLeadership(partitionIndex, leaderEpoch, log);
+      };
+      // A shard stops when its log fails. Once the disk has recovered, reload it from the log.
+      partition.setRecoveryListener(() => {
+        coordinator.onResignation(partitionIndex);
+        load();
+      });
+      load();
+    },
+    onResignation: (partitionIndex) => coordinator.onResignation(partitionIndex),
+  };
+}
+
+/** Returns the highest producer id in any online log, or -1 if there is none. */
+function maxProducerId(logs: LogManager): number {
+  let max = -1;
+  for (const log of logs.logsOnline()) max = Math.max(max, log.maxProducerId);
+  return max;
 }

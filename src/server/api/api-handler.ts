@@ -2,7 +2,7 @@ import type { Api } from "../../protocol/apis.ts";
 import { codecFor } from "../../protocol/codec/codec.ts";
 import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
 import { encodeResponseFrame } from "../../protocol/header.ts";
-import { errorCodesOf } from "./response-errors.ts";
+import { errorCodesOf } from "./request-stats.ts";
 
 /** A request's header fields, its connection, and hooks into its life cycle. */
 export interface RequestContext {

@@ -3,6 +3,7 @@ import { performance } from "node:perf_hooks";
 import type { Registry } from "prom-client";
 import { assert } from "../../base/assert.ts";
 import { type Clock, delay } from "../../base/clock.ts";
+import type { Logger } from "../../base/logger.ts";
 import type { HealthCheck } from "./health.ts";
 import { MetricsText } from "./metrics-text.ts";
 
@@ -24,6 +25,12 @@ const TIMEOUT_MS = 10_000;
  * minimum delay of 292 years.
  */
 const FIRST_SAMPLES_MS = 50;
+/**
+ * The delay before the admin server is loaded. Loading it costs half as much CPU as the rest of
+ * startup, which would slow down the first clients, especially when several nodes start on one
+ * machine.
+ */
+const LOADING_DELAY_MS = 1_500;
 
 /**
  * The admin HTTP server: `/livez` (the process is responsive), `/readyz` (the broker can serve
@@ -147,4 +154,39 @@ export function parseAdminAddress(
   const [, host, port] = /^(.+):(\d{1,5})$/.exec(text) ?? [];
   if (host === undefined || Number(port) > 65_535) return null;
   return { host: host.replace(/^\[(.*)\]$/, "$1"), port: Number(port) };
+}
+
+/**
+ * Opens the admin HTTP server shortly after the broker starts serving, unless `address` is empty. A
+ * failure is logged and the broker continues without it.
+ */
+export async function openAdminPort(
+  broker: ObservedBroker,
+  address: string,
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+): Promise<void> {
+  if (address === "") return;
+  const bindAddress = parseAdminAddress(address);
+  if (bindAddress === null) {
+    logger.error(
+      {},
+      `Admin server not started: holdfast.admin.address=${address} must be host:port`,
+    );
+    return;
+  }
+  await delay(clock, LOADING_DELAY_MS);
+  try {
+    const { port } = await AdminHttp.open(broker, bindAddress, clock);
+    const url = `http://${bindAddress.host.includes(":") ? `[${bindAddress.host}]` : bindAddress.host}:${port}`;
+    logger.info(
+      { adminPort: port },
+      `Admin server listening on ${url} (/livez, /readyz, /metrics)`,
+    );
+  } catch (error) {
+    const code = error instanceof Error && "code" in error ? String(error.code) : String(error);
+    const remedy =
+      "Set holdfast.admin.address to another address, or leave it empty to disable the admin server.";
+    const cause = code === "EADDRINUSE" ? "is already in use" : `cannot be bound (${code})`;
+    logger.warn({}, `Admin server not started: ${address} ${cause}. ${remedy}`);
+  }
 }

@@ -1,5 +1,7 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Uuid } from "../../base/ids.ts";
+import { RECOVERING } from "../controller/leader-election.ts";
+import type { MetadataDelta } from "../metadata/image-builder.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import type { MetadataManager } from "../lifecycle/metadata-manager.ts";
 import type { MetricsText } from "./metrics-text.ts";
@@ -99,4 +101,24 @@ function countPartitions({ nodeId, isServed }: MetadataMetricsParts, image: Meta
     }
   }
   return counts;
+}
+
+/** Counts unclean leader elections by observing metadata changes. */
+export class UncleanElections {
+  #count = 0;
+
+  /** The number of unclean elections observed since this process started. */
+  get count(): number {
+    return this.#count;
+  }
+
+  observe({ changedTopics, previous }: MetadataDelta): void {
+    for (const { topicId, partitions } of changedTopics) {
+      const before = previous.topicsById.get(topicId)?.partitions ?? [];
+      for (const { partitionIndex, leaderRecoveryState, leaderEpoch } of partitions) {
+        const isElected = leaderEpoch !== before[partitionIndex]?.leaderEpoch;
+        if (isElected && leaderRecoveryState === RECOVERING) this.#count += 1;
+      }
+    }
+  }
 }

@@ -5,9 +5,7 @@ import type { Connection } from "../../base/net.ts";
 import type { TickBudget } from "../../base/time-slice.ts";
 import { ProtocolError } from "../../protocol/errors/kafka-error.ts";
 import { FrameDecoder } from "../../protocol/frame.ts";
-import { guessProtocol } from "./guess-protocol.ts";
 import type { FrameReader, PartialFrameQueue } from "./partial-frame-queue.ts";
-import { InFlightRequest } from "./slot.ts";
 import { SLOWLORIS_REASON, SlowlorisDetector } from "./slowloris-detector.ts";
 import { UnsentResponses } from "./unsent-responses.ts";
 import { WaitingRequests } from "./waiting-requests.ts";
@@ -546,4 +544,71 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     this.#timer?.cancel();
     this.#timer = null;
   }
+}
+
+/** A request that has started but whose response has not been written yet. */
+class InFlightRequest implements RequestHooks {
+  readonly frame: Buffer;
+  readonly requestBytes: number;
+  readonly mayOverlap: boolean;
+  readonly #isOpen: () => boolean;
+  #outcome: RequestOutcome | null = null;
+  #isSent = false;
+  #closeCallbacks: (() => void)[] | null = null;
+  #sentCallbacks: (() => void)[] | null = null;
+
+  constructor(frame: Buffer, mayOverlap: boolean, isOpen: () => boolean) {
+    this.frame = frame;
+    this.requestBytes = frame.length;
+    this.mayOverlap = mayOverlap;
+    this.#isOpen = isOpen;
+  }
+
+  /** The request's outcome, or null while it is still being processed. */
+  get outcome(): RequestOutcome | null {
+    return this.#outcome;
+  }
+
+  onClose(callback: () => void): void {
+    if (!this.#isOpen()) callback();
+    else if (this.#outcome === null) (this.#closeCallbacks ??= []).push(callback);
+  }
+
+  onSent(callback: () => void): void {
+    if (this.#isSent) callback();
+    else (this.#sentCallbacks ??= []).push(callback);
+  }
+
+  finish(outcome: RequestOutcome): void {
+    this.#outcome = outcome;
+    this.#closeCallbacks = null;
+  }
+
+  /** Runs the `onSent` callbacks: the response has been sent or dropped. */
+  sent(): void {
+    this.#isSent = true;
+    const callbacks = this.#sentCallbacks ?? [];
+    this.#sentCallbacks = null;
+    for (const callback of callbacks) callback();
+  }
+
+  /** Runs the `onClose` callbacks: the response is no longer wanted. */
+  cancel(): void {
+    const callbacks = this.#closeCallbacks ?? [];
+    this.#closeCallbacks = null;
+    for (const callback of callbacks) callback();
+  }
+}
+
+/**
+ * Recognizes TLS or HTTP from the first bytes of an invalid stream. Returns a hint to append to the
+ * log message, or an empty string.
+ */
+function guessProtocol(chunk: Buffer): string {
+  if (chunk[0] === 0x16 && chunk[1] === 0x03) {
+    return "; the client seems to use TLS, but this listener is PLAINTEXT";
+  }
+  return /^(GET|POST|PUT|HEAD|OPTIONS) /.test(chunk.toString("latin1", 0, 8))
+    ? "; the client seems to use HTTP, but this is a Kafka listener"
+    : "";
 }

@@ -10,7 +10,7 @@ import { type Broker, createBroker } from "../broker.ts";
 import { type CommandLine, EXIT_CODES } from "./command-line.ts";
 import type { BrokerConfig } from "../config/keys.ts";
 import { describeDurability, durabilityOf } from "../config/durability.ts";
-import { openAdminPort } from "./admin.ts";
+import { openAdminPort } from "../http/admin-http.ts";
 import { crashKeepingPageCache } from "./simulated-crash.ts";
 import { openFilesLimit, openFilesWarning } from "./limits.ts";
 import { createLogger } from "./logger.ts";

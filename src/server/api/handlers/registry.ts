@@ -6,7 +6,6 @@ import { ClientBatches } from "../../../replica/client-batches.ts";
 import type { ReplicaManager } from "../../../replica/manager.ts";
 import type { ReplicaMoves } from "../../../replica/replica-moves.ts";
 import type { LogManager } from "../../../storage/manager/log-manager.ts";
-import { adminHandlers } from "./admin-handlers.ts";
 import type { ApiHandler } from "../api-handler.ts";
 import type { ConfigAdmin } from "../../admin/config-admin.ts";
 import type { BrokerConfig } from "../../config/keys.ts";
@@ -30,13 +29,28 @@ import { createTopicsHandler } from "./19-create-topics.ts";
 import { deleteTopicsHandler } from "./20-delete-topics.ts";
 import { deleteRecordsHandler } from "./21-delete-records.ts";
 import { initProducerIdHandler } from "./22-init-producer-id.ts";
+import { offsetForLeaderEpochHandler } from "./23-offset-for-leader-epoch.ts";
 import { describeConfigsHandler } from "./32-describe-configs.ts";
 import { alterConfigsHandler } from "./33-alter-configs.ts";
+import { alterReplicaLogDirsHandler } from "./34-alter-replica-log-dirs.ts";
+import { describeLogDirsHandler } from "./35-describe-log-dirs.ts";
+import { createPartitionsHandler } from "./37-create-partitions.ts";
 import { deleteGroupsHandler } from "./42-delete-groups.ts";
+import { electLeadersHandler } from "./43-elect-leaders.ts";
 import { incrementalAlterConfigsHandler } from "./44-incremental-alter-configs.ts";
+import { alterPartitionReassignmentsHandler } from "./45-alter-partition-reassignments.ts";
+import { listPartitionReassignmentsHandler } from "./46-list-partition-reassignments.ts";
 import { offsetDeleteHandler } from "./47-offset-delete.ts";
-import type { LeaderLookup } from "./leader-hints.ts";
+import { describeQuorumHandler } from "./55-describe-quorum.ts";
+import { updateFeaturesHandler } from "./57-update-features.ts";
+import { describeClusterHandler } from "./60-describe-cluster.ts";
+import { describeProducersHandler } from "./61-describe-producers.ts";
+import { unregisterBrokerHandler } from "./64-unregister-broker.ts";
 import { listConfigResourcesHandler } from "./74-list-config-resources.ts";
+import { describeTopicPartitionsHandler } from "./75-describe-topic-partitions.ts";
+import { addRaftVoterHandler } from "./80-add-raft-voter.ts";
+import { removeRaftVoterHandler } from "./81-remove-raft-voter.ts";
+import type { LeaderLookup } from "./leader-hints.ts";
 import { AutoTopicCreation } from "../../lifecycle/auto-topic-creation.ts";
 import { SUPPORTED_FEATURES } from "../../controller/controller.ts";
 import { currentLeader, leaderEndPoint, topicLookup } from "../../metadata/image-queries.ts";
@@ -52,6 +66,10 @@ import {
   rackAwareSelector,
 } from "../read-replicas.ts";
 
+/** Kafka's default for `max.request.partition.size.limit`. */
+const MAX_PARTITIONS_PER_RESPONSE = 2000;
+
+/** The broker components that the API handlers use. */
 export interface HandlerDependencies {
   /** Returns the highest producer id in any local log, or -1 if there is none. */
   readonly maxProducerId: () => number;
@@ -170,5 +188,33 @@ function metadataHandlers(
     createTopicsHandler({ metadata }),
     deleteTopicsHandler({ metadata, isDeletionEnabled: config["delete.topic.enable"] }),
     initProducerIdHandler({ producerIds, logger }),
+  ];
+}
+
+/**
+ * Creates the handlers for cluster administration: partitions, log directories, features and the
+ * quorum.
+ */
+function adminHandlers(
+  { replicas, moves, metadata, logs, disk, clusterId }: HandlerDependencies,
+  config: BrokerConfig,
+): readonly ApiHandler[] {
+  const nodeId = config["node.id"];
+  return [
+    offsetForLeaderEpochHandler({ replicas }),
+    alterReplicaLogDirsHandler({ moves, logs }),
+    describeLogDirsHandler({ logs, disk }),
+    createPartitionsHandler({ metadata }),
+    electLeadersHandler({ metadata }),
+    alterPartitionReassignmentsHandler({ metadata }),
+    listPartitionReassignmentsHandler({ metadata }),
+    describeQuorumHandler({ metadata }),
+    updateFeaturesHandler({ metadata }),
+    describeClusterHandler({ metadata, clusterId, nodeId }),
+    describeProducersHandler({ replicas }),
+    unregisterBrokerHandler({ metadata }),
+    addRaftVoterHandler({ metadata, clusterId }),
+    removeRaftVoterHandler({ metadata, clusterId }),
+    describeTopicPartitionsHandler({ metadata, maxPartitions: MAX_PARTITIONS_PER_RESPONSE }),
   ];
 }

@@ -1,7 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { APIS } from "../../../../src/protocol/apis.ts";
-import { TimeHistogram } from "../../../../src/server/api/request-stats.ts";
-import { errorCodesOf } from "../../../../src/server/api/response-errors.ts";
+import { errorCodesOf, TimeHistogram } from "../../../../src/server/api/request-stats.ts";
 
 describe("TimeHistogram", () => {
   test("estimates quantiles to within 20%", () => {
