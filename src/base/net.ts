@@ -33,15 +33,7 @@ export interface Connection {
 }
 
 export interface ConnectionListener {
-  /**
-   * Returns the non-empty buffer that the next read should fill. Called before each read. If
-   * omitted, the connection uses its own buffer.
-   */
-  readTarget?(): Buffer;
-  /**
-   * Receives bytes. `chunk` is a prefix of the last `readTarget`, if any, and is valid only during
-   * the call.
-   */
+  /** Receives bytes. `chunk` is valid only during the call. */
   onData(chunk: Buffer): void;
   /** Called when the write queue has emptied after `write` returned false. */
   onDrain(): void;

@@ -5,13 +5,6 @@ import { ProtocolError } from "./errors/kafka-error.ts";
 /** Size of the int32 length prefix before every frame. */
 export const FRAME_SIZE_BYTES = 4;
 
-/**
- * Size of the buffer that sockets read into between frames. Copying this much out of it is cheaper
- * than a second read.
- */
-const SCRATCH_BYTES = 128 * 1024;
-/** The read buffer shared by all connections. Its content is copied out before the next read. */
-const sharedScratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES);
 const noPool = new BufferPool({ maxFreeBytes: 0 });
 
 /**
@@ -27,12 +20,8 @@ const MAX_AHEAD_FACTOR = 16;
 const MIN_BUFFER_BYTES = 1024;
 
 /**
- * Splits a byte stream into size-prefixed frames. The caller reads from the socket into `target`,
- * then calls `received` with the byte count.
- *
- * Small frames are copied out of a buffer shared by all connections. The rest of a large frame is
- * read directly into its own buffer. That buffer grows as data arrives, so announcing a huge size
- * allocates almost nothing.
+ * Splits a byte stream into size-prefixed frames, copying each into a buffer of its own. The buffer
+ * of an incomplete frame grows as data arrives, so announcing a huge size allocates almost nothing.
  */
 export class FrameDecoder {
   readonly #maxFrameBytes: number;
@@ -73,41 +62,20 @@ export class FrameDecoder {
   }
 
   /**
-   * The buffer to read the next bytes into. It is never empty, and may change after each call to
-   * `received`.
-   */
-  get target(): Buffer {
-    return this.#buffer === null ? sharedScratch : this.#buffer.subarray(this.#bufferedBytes);
-  }
-
-  /**
-   * Processes `byteCount` bytes that were read into `target`. Returns the frames they complete,
-   * without size prefixes.
+   * Consumes the next bytes of the stream. Returns the frames they complete, without size prefixes.
    *
    * Throws ProtocolError if a size is negative or exceeds the limit (before any of the frame is
    * buffered), or if a large frame is not admitted. The connection must then be closed.
    */
-  received(byteCount: number): Buffer[] {
-    const frames: Buffer[] = [];
-    if (this.#buffer === null) {
-      this.#extractFrames(sharedScratch, byteCount, frames);
-      return frames;
-    }
-    this.#bufferedBytes += byteCount;
-    this.#completeOrGrow(frames);
-    return frames;
-  }
-
-  /** Like `received`, but copies the bytes from a chunk that was read elsewhere. */
   push(chunk: Buffer): Buffer[] {
     const frames: Buffer[] = [];
     let rest = chunk;
     while (rest.length > 0) {
       if (this.#buffer === null) {
-        this.#extractFrames(rest, rest.length, frames);
+        this.#extractFrames(rest, frames);
         break;
       }
-      const copied = rest.copy(this.target);
+      const copied = rest.copy(this.#buffer, this.#bufferedBytes);
       this.#bufferedBytes += copied;
       this.#completeOrGrow(frames);
       rest = rest.subarray(copied);
@@ -127,11 +95,11 @@ export class FrameDecoder {
    * Copies the complete frames out of a borrowed buffer and keeps any trailing partial frame. No
    * frame body may be pending.
    */
-  #extractFrames(bytes: Buffer, byteCount: number, frames: Buffer[]): void {
-    let position = this.#completePrefix(bytes, 0, byteCount);
+  #extractFrames(bytes: Buffer, frames: Buffer[]): void {
+    let position = this.#completePrefix(bytes, 0);
     while (this.#frameBytes !== null) {
       const frameBytes = this.#frameBytes;
-      const part = bytes.subarray(position, Math.min(position + frameBytes, byteCount));
+      const part = bytes.subarray(position, position + frameBytes);
       this.#admit(part, frameBytes);
       if (part.length < frameBytes) {
         this.#keep(part, frameBytes);
@@ -141,14 +109,14 @@ export class FrameDecoder {
       frame.set(part);
       frames.push(frame);
       this.#frameBytes = null;
-      position = this.#completePrefix(bytes, position + frameBytes, byteCount);
+      position = this.#completePrefix(bytes, position + frameBytes);
     }
   }
 
   /** Reads as much of the size prefix as is available, and returns the position after it. */
-  #completePrefix(bytes: Buffer, start: number, end: number): number {
+  #completePrefix(bytes: Buffer, start: number): number {
     let position = start;
-    for (; position < end && this.#prefixBytes < FRAME_SIZE_BYTES; position += 1) {
+    for (; position < bytes.length && this.#prefixBytes < FRAME_SIZE_BYTES; position += 1) {
       this.#prefix = (this.#prefix << 8) | byteAt(bytes, position);
       this.#prefixBytes += 1;
     }

@@ -68,8 +68,7 @@ function mayImport(importer: string, imported: string): boolean {
 const DOORS: readonly { readonly module: RegExp; readonly files: RegExp }[] = [
   {
     module: /^(node:)?fs(\/promises)?$/,
-    files:
-      /^src\/(storage\/disk\/node-disk\.ts|server\/(config\/|process\/|network\/socket-writer)|(cli\/)?cluster\/)/,
+    files: /^src\/(storage\/disk\/node-disk\.ts|server\/(config\/|process\/)|(cli\/)?cluster\/)/,
   },
   {
     module: /^(node:)?(net|tls)$/,

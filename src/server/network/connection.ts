@@ -190,7 +190,6 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   /** Starts reading, after a delay of `throttleMs`. */
   start(throttleMs = 0): void {
     this.#connection.listen({
-      readTarget: () => this.#decoder.target,
       onData: (chunk) => this.#onData(chunk),
       onDrain: () => this.#onDrain(),
       // As in Kafka, a half-close means that the client is gone. Cancel its delayed requests now.
@@ -264,7 +263,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     const silenceMs = nowMs - this.#lastActivityMs;
     this.#lastActivityMs = nowMs;
     try {
-      for (const frame of this.#decoder.received(chunk.length)) this.#waiting.add(frame);
+      for (const frame of this.#decoder.push(chunk)) this.#waiting.add(frame);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       this.#rejectStream(error.message + guessProtocol(chunk));

@@ -1,10 +1,4 @@
-import {
-  type ConnectOpts,
-  createServer,
-  type Server,
-  Socket,
-  type SocketConstructorOpts,
-} from "node:net";
+import { createServer, type Server, type Socket } from "node:net";
 import { assert, must } from "../../base/assert.ts";
 import type { Connection, ConnectionListener, Listener, Net, OnSent } from "../../base/net.ts";
 import { SocketWriter } from "./socket-writer.ts";
@@ -15,7 +9,11 @@ import { SocketWriter } from "./socket-writer.ts";
  */
 const BACKLOG = 511;
 
-const NO_BYTES = Buffer.alloc(0);
+/** With a high-water mark of one byte, a socket stops reading as soon as it has buffered anything. */
+const SERVER_OPTIONS = { noDelay: true, pauseOnConnect: true, highWaterMark: 1 };
+
+/** The byte that NodeConnection.pause puts into a socket's read buffer. It is never delivered. */
+const PLACEHOLDER = Buffer.alloc(1);
 
 /** The production implementation of the Net port, on `node:net`. */
 export class NodeNet implements Net {
@@ -23,7 +21,7 @@ export class NodeNet implements Net {
     address: { readonly host: string; readonly port: number },
     onConnection: (connection: Connection) => void,
   ): Promise<Listener> {
-    const server = createServer({ noDelay: true, pauseOnConnect: true }, (socket) =>
+    const server = createServer(SERVER_OPTIONS, (socket) =>
       onConnection(new NodeConnection(socket)),
     );
     return new Promise((resolve, reject) => {
@@ -67,9 +65,11 @@ class NodeConnection implements Connection {
   readonly remotePort: number;
   readonly localAddress: string;
   readonly localPort: number;
-  #socket: Socket;
+  readonly #socket: Socket;
   #writer: SocketWriter | null = null;
   #failure: Error | null = null;
+  /** Whether PLACEHOLDER is at the front of the socket's read buffer. */
+  #hasPlaceholder = false;
 
   constructor(socket: Socket) {
     this.#socket = socket;
@@ -86,16 +86,13 @@ class NodeConnection implements Connection {
   }
 
   listen(listener: ConnectionListener): void {
-    const reader =
-      listener.readTarget === undefined ? null : socketReadingInto(this.#socket, listener);
-    if (reader === null) {
-      this.#socket.on("data", (chunk) => deliver(chunk, listener));
-    } else {
-      this.#socket = reader;
-      reader.on("error", (error) => (this.#failure = error));
-    }
     this.#writer = new SocketWriter(this.#socket, () => listener.onDrain());
     this.#socket
+      .on("data", (chunk) => {
+        const bytes = this.#hasPlaceholder ? chunk.subarray(PLACEHOLDER.length) : chunk;
+        this.#hasPlaceholder = false;
+        if (bytes.length > 0) listener.onData(bytes);
+      })
       .on("end", () => listener.onEnd())
       .on("close", () => listener.onClose(this.#failure));
     this.#socket.resume();
@@ -106,7 +103,14 @@ class NodeConnection implements Connection {
   }
 
   pause(): void {
-    this.#socket.pause();
+    const socket = this.#socket;
+    socket.pause();
+    // A paused socket keeps reading until its buffer is full, and emits "end" if it is empty. The
+    // first would hold 64 KiB per connection outside the memory budget. The second would drop the
+    // queued requests of a client that has sent them and closed (acks=0). One byte prevents both.
+    if (socket.readableLength > 0 || !socket.readable) return;
+    this.#hasPlaceholder = true;
+    socket.unshift(PLACEHOLDER);
   }
 
   resume(): void {
@@ -120,45 +124,6 @@ class NodeConnection implements Connection {
   destroy(): void {
     this.#socket.destroy();
   }
-}
-
-/** Passes received bytes to the listener, copying them into its read targets if it supplies any. */
-function deliver(chunk: Buffer, listener: ConnectionListener): void {
-  if (listener.readTarget === undefined) {
-    listener.onData(chunk);
-    return;
-  }
-  for (let at = 0; at < chunk.length;) {
-    const target = listener.readTarget();
-    const copied = chunk.copy(target, 0, at);
-    listener.onData(target.subarray(0, copied));
-    at += copied;
-  }
-}
-
-/**
- * The same connection as a socket that reads into memory of ours (`onread`): Node offers that for
- * connections that it opens, not for those that a server accepts, so the handle changes hands. Before
- * anything was read (`pauseOnConnect`). null: this Node keeps its handle elsewhere.
- */
-function socketReadingInto(accepted: Socket, listener: ConnectionListener): Socket | null {
-  const owner = accepted as Socket & { _handle?: { useUserBuffer?: unknown } | null };
-  const handle = owner._handle;
-  if (typeof handle?.useUserBuffer !== "function") return null;
-  owner._handle = null;
-  // `handle` is what the server itself gives to the sockets that it makes; the types leave it out.
-  const options: SocketConstructorOpts & ConnectOpts & { handle: unknown } = {
-    handle,
-    onread: {
-      buffer: () => listener.readTarget?.() ?? NO_BYTES,
-      callback: (byteCount, buffer) => {
-        // The very buffer that was given.
-        listener.onData((buffer as Buffer).subarray(0, byteCount));
-        return true;
-      },
-    },
-  };
-  return new Socket(options);
 }
 
 /**

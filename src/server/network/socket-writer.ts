@@ -1,129 +1,116 @@
-import { writevSync } from "node:fs";
 import type { Socket } from "node:net";
-import { skipBytes } from "../../base/vectors.ts";
 import type { OnSent } from "../../base/net.ts";
 
-/** Bytes that may wait before `write` says so. */
+/** The number of queued bytes at which `write` starts to return false. */
 const HIGH_WATER_BYTES = 1024 * 1024;
+/**
+ * Max bytes handed to the socket at a time. Node reports only completed writes, so this is the
+ * resolution at which `queuedBytes` shows that a slow client is making progress.
+ */
+const SLICE_BYTES = 256 * 1024;
 
-/** What Node's handle of a socket knows; it is not documented, so each may be missing. */
-interface Handle {
-  /** Negative on Windows. */
-  readonly fd?: unknown;
-  /** What it was given to write, and what of that waits (net.Socket looks there, too). */
-  readonly bytesWritten?: unknown;
-  readonly writeQueueSize?: unknown;
-}
-
-const NOW = Promise.resolve();
+const NO_BYTES = Buffer.alloc(0);
 
 /**
- * The sending half of a Connection. What becomes ready together leaves in one system call, which is made here as long as
- * the system takes all: Node's stream costs as much again as that call, and is needed only to wait for a peer that is slow.
+ * The sending half of a Connection; see that interface for the contract of each method.
+ *
+ * Responses that become ready together are sent in one system call. Large responses are sent in
+ * slices, without copying, so that a client that reads slowly can be told from one that has stopped.
  */
 export class SocketWriter {
   readonly #socket: Socket;
   readonly #onDrain: () => void;
-  /** null: there is none to write to. */
-  readonly #descriptor: number | null;
-  #gathered: Uint8Array[] = [];
-  #gatheredBytes = 0;
-  #callbacks: OnSent[] = [];
-  /** Given to the stream, which has not said yet that they have left. */
-  #enqueuedBytes = 0;
-  #isDrainOwed = false;
+  /** The buffers not yet handed to the socket. Those of each write are followed by its callback. */
+  readonly #queue: (Uint8Array | OnSent)[] = [];
+  #queuedBytes = 0;
+  /** Whether a slice is scheduled or in the socket. There is at most one. */
+  #isWriting = false;
+  #needsDrain = false;
+  #isEnding = false;
 
   constructor(socket: Socket, onDrain: () => void) {
     this.#socket = socket;
     this.#onDrain = onDrain;
-    const { fd } = handleOf(socket);
-    this.#descriptor = typeof fd === "number" && fd >= 0 ? fd : null;
   }
 
-  /** See Connection. */
+  /** The unsent bytes, including all of the slice that is in the socket. */
   get queuedBytes(): number {
-    const socket = this.#socket;
-    const { bytesWritten, writeQueueSize } = handleOf(socket);
-    // Without them a write counts whole until all of it has left.
-    if (typeof bytesWritten !== "number" || typeof writeQueueSize !== "number") {
-      return this.#gatheredBytes + socket.writableLength;
-    }
-    return this.#gatheredBytes + socket.bytesWritten - bytesWritten + writeQueueSize;
+    return this.#queuedBytes;
   }
 
-  /** See Connection. */
-  write(buffers: readonly Uint8Array[], onSent: OnSent = ignore): boolean {
-    if (this.#callbacks.push(onSent) === 1) void NOW.then(this.#flush);
+  write(buffers: readonly Uint8Array[], onSent?: OnSent): boolean {
     for (const buffer of buffers) {
-      this.#gathered.push(buffer);
-      this.#gatheredBytes += buffer.length;
+      this.#queue.push(buffer);
+      this.#queuedBytes += buffer.length;
     }
-    if (this.#gatheredBytes + this.#enqueuedBytes < HIGH_WATER_BYTES) return true;
-    this.#isDrainOwed = true;
+    if (onSent !== undefined) this.#queue.push(onSent);
+    if (!this.#isWriting) {
+      this.#isWriting = true;
+      queueMicrotask(() => this.#writeSlice());
+    }
+    if (this.#queuedBytes < HIGH_WATER_BYTES) return true;
+    this.#needsDrain = true;
     return false;
   }
 
-  /** See Connection. */
   end(): void {
-    // Behind the flush that may be due.
-    void NOW.then(() => this.#socket.end());
+    this.#isEnding = true;
+    if (!this.#isWriting) this.#socket.end();
   }
 
-  readonly #flush = (): void => {
-    const buffers = this.#gathered;
-    const byteCount = this.#gatheredBytes;
-    const callbacks = this.#callbacks;
-    this.#gathered = [];
-    this.#gatheredBytes = 0;
-    this.#callbacks = [];
-    const takenBytes = this.#writeAtOnce(buffers);
-    const leftBytes = byteCount - takenBytes;
-    if (leftBytes === 0) {
-      this.#sent(callbacks, null);
+  #writeSlice(): void {
+    const { buffers, byteCount, callbacks } = this.#takeSlice();
+    const last = buffers.pop() ?? NO_BYTES;
+    this.#socket.cork();
+    for (const buffer of buffers) this.#socket.write(buffer);
+    this.#socket.write(last, (error) => {
+      this.#queuedBytes -= byteCount;
+      // Node reports success for a write that `destroy` has cancelled.
+      const failure = error ?? (this.#socket.destroyed ? new Error("Connection closed") : null);
+      for (const onSent of callbacks) onSent(failure);
+      this.#afterSlice(failure);
+    });
+    this.#socket.uncork();
+  }
+
+  /** Dequeues up to SLICE_BYTES, with the callbacks of the writes that end within them. */
+  #takeSlice(): { buffers: Uint8Array[]; byteCount: number; callbacks: OnSent[] } {
+    const buffers: Uint8Array[] = [];
+    const callbacks: OnSent[] = [];
+    let byteCount = 0;
+    let takenCount = 0;
+    for (const item of this.#queue) {
+      if (typeof item === "function") {
+        callbacks.push(item);
+      } else if (byteCount + item.length <= SLICE_BYTES) {
+        buffers.push(item);
+        byteCount += item.length;
+      } else {
+        buffers.push(item.subarray(0, SLICE_BYTES - byteCount));
+        this.#queue[takenCount] = item.subarray(SLICE_BYTES - byteCount);
+        byteCount = SLICE_BYTES;
+        break;
+      }
+      takenCount += 1;
+    }
+    this.#queue.splice(0, takenCount);
+    return { buffers, byteCount, callbacks };
+  }
+
+  #afterSlice(failure: Error | null): void {
+    if (failure !== null) {
+      this.#queuedBytes = 0;
+      for (const item of this.#queue.splice(0)) if (typeof item === "function") item(failure);
+    }
+    if (this.#queue.length > 0) {
+      this.#writeSlice();
       return;
     }
-    this.#enqueuedBytes += leftBytes;
-    this.#enqueue(skipBytes(buffers, takenBytes), (error) => {
-      this.#enqueuedBytes -= leftBytes;
-      this.#sent(callbacks, error);
-    });
-  };
-
-  /** How many bytes the system has taken. */
-  #writeAtOnce(buffers: readonly Uint8Array[]): number {
-    // The descriptor of a socket that was destroyed may be a file's by now.
-    if (this.#descriptor === null || !this.#socket.writable || this.#enqueuedBytes > 0) return 0;
-    try {
-      return writevSync(this.#descriptor, buffers);
-    } catch {
-      // Handled: the stream waits where there is no room (EAGAIN), and meets all else again.
-      return 0;
+    this.#isWriting = false;
+    if (this.#needsDrain && this.#socket.writable) {
+      this.#needsDrain = false;
+      this.#onDrain();
     }
+    if (this.#isEnding) this.end();
   }
-
-  #enqueue(buffers: readonly Uint8Array[], onSent: OnSent): void {
-    const socket = this.#socket;
-    socket.cork();
-    for (const [index, buffer] of buffers.entries()) {
-      // Called with an error, too, when the connection closes before.
-      socket.write(buffer, index === buffers.length - 1 ? onSent : undefined);
-    }
-    socket.uncork();
-  }
-
-  #sent(callbacks: readonly OnSent[], error: Error | null | undefined): void {
-    for (const onSent of callbacks) onSent(error);
-    if (!this.#isDrainOwed || !this.#socket.writable) return;
-    if (this.#gatheredBytes + this.#enqueuedBytes > 0) return;
-    this.#isDrainOwed = false;
-    this.#onDrain();
-  }
-}
-
-function handleOf(socket: Socket): Handle {
-  return (socket as Socket & { _handle?: Handle | null })._handle ?? {};
-}
-
-function ignore(): void {
-  // Nobody wants to know.
 }

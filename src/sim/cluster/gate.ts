@@ -163,7 +163,7 @@ function connectionGate(connection: Connection, pass: Gate["pass"]): Connection 
   connection.listen({
     onData: (chunk) => {
       const bytes = Buffer.from(chunk);
-      pass(() => deliver(told, bytes));
+      pass(() => told?.onData(bytes));
     },
     onDrain: () => pass(() => told?.onDrain()),
     onEnd: () => pass(() => told?.onEnd()),
@@ -185,21 +185,6 @@ function connectionGate(connection: Connection, pass: Gate["pass"]): Connection 
     end: () => connection.end(),
     destroy: () => connection.destroy(),
   };
-}
-
-/** Into the listener's own memory, as the kernel does. */
-function deliver(listener: ConnectionListener | null, bytes: Buffer): void {
-  if (listener === null) return;
-  if (listener.readTarget === undefined) {
-    listener.onData(bytes);
-    return;
-  }
-  for (let position = 0; position < bytes.length;) {
-    const target = listener.readTarget();
-    const readBytes = bytes.copy(target, 0, position);
-    position += readBytes;
-    listener.onData(target.subarray(0, readBytes));
-  }
 }
 
 function gatedRpc(rpc: Rpc, gate: Gate): Rpc {

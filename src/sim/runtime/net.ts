@@ -305,7 +305,7 @@ class Endpoint implements Connection {
     this.#unsent = rest.length === 0 ? [] : [rest];
     this.#unsentBytes = rest.length;
     this.#tellTaken(null);
-    this.#far.#receive(bytes.subarray(0, size));
+    this.#far.#listener?.onData(bytes.subarray(0, size));
     if (this.#unsentBytes === 0 && this.#isAboveHighWater) {
       this.#isAboveHighWater = false;
       this.#later(() => {
@@ -320,21 +320,6 @@ class Endpoint implements Connection {
     // Now and then a chunk of few bytes, which cuts frames in odd places.
     const most = randomBelow(random, 4) === 0 ? Math.min(length, 40) : length;
     return randomBelow(random, 3) === 0 ? 1 + randomBelow(random, most) : most;
-  }
-
-  /** As the operating system does it: into the reader's memory, as often as that is full. */
-  #receive(bytes: Buffer): void {
-    const listener = this.#listener;
-    if (listener?.readTarget === undefined) {
-      listener?.onData(bytes);
-      return;
-    }
-    for (let at = 0; at < bytes.length;) {
-      const target = listener.readTarget();
-      const copied = bytes.copy(target, 0, at);
-      listener.onData(target.subarray(0, copied));
-      at += copied;
-    }
   }
 
   #handOverEnd(): void {

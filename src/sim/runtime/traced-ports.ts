@@ -139,9 +139,6 @@ function tracedConnection(connection: Connection, trace: Trace): Connection {
     listen: (listener) => {
       trace.add("listening", remotePort);
       connection.listen({
-        ...(listener.readTarget === undefined
-          ? {}
-          : { readTarget: listener.readTarget.bind(listener) }),
         onData: (chunk) => {
           trace.add("data", remotePort, chunk);
           listener.onData(chunk);

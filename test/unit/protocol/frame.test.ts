@@ -15,22 +15,13 @@ function framed(...bodies: readonly Buffer[]): Buffer {
   );
 }
 
-/** Feeds bytes to the decoder as a socket does, by reading into its `target` buffer. */
-function read(decoder: FrameDecoder, bytes: Buffer): Buffer[] {
-  const frames: Buffer[] = [];
-  for (let at = 0; at < bytes.length;) {
-    const copied = bytes.copy(decoder.target, 0, at);
-    frames.push(...decoder.received(copied));
-    at += copied;
-  }
-  return frames;
-}
-
 describe("frames", () => {
   test("are not overwritten by later reads", () => {
     const decoder = new FrameDecoder(100);
-    const first = read(decoder, framed(Buffer.from("one"), Buffer.alloc(0), Buffer.from("three")));
-    const second = read(decoder, framed(Buffer.from("other"), Buffer.from("bytes")));
+    const chunk = framed(Buffer.from("one"), Buffer.alloc(0), Buffer.from("three"));
+    const first = decoder.push(chunk);
+    chunk.fill(0);
+    const second = decoder.push(framed(Buffer.from("other"), Buffer.from("bytes")));
     expect(first.map(String)).toEqual(["one", "", "three"]);
     expect(second.map(String)).toEqual(["other", "bytes"]);
   });
@@ -43,18 +34,14 @@ describe("frames", () => {
         (bodies, steps) => {
           const stream = framed(...bodies.map((body) => Buffer.from(body)));
           const decoder = new FrameDecoder(10_000);
-          const pushing = new FrameDecoder(10_000);
           const frames: Buffer[] = [];
-          const pushed: Buffer[] = [];
           for (let start = 0, step = 0; start < stream.length; step += 1) {
             const end = start + steps[step % steps.length]!;
-            frames.push(...read(decoder, stream.subarray(start, end)));
-            pushed.push(...pushing.push(stream.subarray(start, end)));
+            frames.push(...decoder.push(stream.subarray(start, end)));
             start = end;
           }
           const wanted = bodies.map((body) => Buffer.from(body).toString("hex"));
           expect(frames.map((frame) => frame.toString("hex"))).toEqual(wanted);
-          expect(pushed.map((frame) => frame.toString("hex"))).toEqual(wanted);
           expect(decoder.pendingBytes).toBe(0);
         },
       ),
@@ -84,16 +71,16 @@ describe("frames", () => {
     expect(decoder.allocatedBytes).toBe(1024);
   });
 
-  test("that are large are read directly into their own buffer, without the next frame", () => {
+  test("that are large are assembled in a pooled buffer, without the next frame", () => {
     const pool = new BufferPool({ maxFreeBytes: 1024 * 1024 });
     const decoder = new FrameDecoder(1024 * 1024, pool);
     const body = randomBytes(500_000);
     const stream = framed(body, Buffer.from("next"));
-    expect(read(decoder, stream.subarray(0, 60_000))).toEqual([]);
-    expect(decoder.target).toHaveLength(500_004 - 60_000);
-    const [large] = read(decoder, stream.subarray(60_000, 500_004));
+    expect(decoder.push(stream.subarray(0, 60_000))).toEqual([]);
+    expect(decoder.allocatedBytes).toBe(500_000);
+    const [large] = decoder.push(stream.subarray(60_000, 500_004));
     expect(large!.equals(body)).toBe(true);
-    expect(read(decoder, stream.subarray(500_004)).map(String)).toEqual(["next"]);
+    expect(decoder.push(stream.subarray(500_004)).map(String)).toEqual(["next"]);
     pool.release(large!);
     expect(pool.freeBytes).toBeGreaterThan(500_000);
   });

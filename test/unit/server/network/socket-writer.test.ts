@@ -3,12 +3,12 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { SocketWriter } from "../../../../src/server/network/socket-writer.ts";
-import { drained } from "../../base/manual-clock.ts";
+import { drained } from "../../../support/manual-clock.ts";
 
-/** More than the system takes for a peer that does not read. */
+/** More than the kernel buffers for a client that does not read. */
 const TOO_MUCH_BYTES = 32 * 1024 * 1024;
 
-/** A writer, and its peer, who reads nothing before he is told to. */
+/** Creates a writer and a client that reads nothing until `readAll` is called. */
 async function setUp() {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
@@ -19,27 +19,26 @@ async function setUp() {
     server.close();
   });
   socket.on("error", () => undefined);
-  const heard: string[] = [];
-  const writer = new SocketWriter(socket, () => heard.push("drain"));
+  const events: string[] = [];
+  const writer = new SocketWriter(socket, () => events.push("drain"));
   const write = (name: string, ...buffers: Buffer[]): boolean =>
-    writer.write(buffers, (error) => heard.push(error instanceof Error ? `${name} lost` : name));
+    writer.write(buffers, (error) => events.push(error instanceof Error ? `${name} lost` : name));
   const readAll = async (): Promise<Buffer> => Buffer.concat((await peer.toArray()) as Buffer[]);
-  return { peer, socket, writer, heard, write, readAll };
+  return { peer, socket, writer, events, write, readAll };
 }
 
-test("what the system takes does not go through the stream, and leaves before the end", async () => {
-  const { socket, writer, heard, write, readAll } = await setUp();
+test("sends small writes in order before it ends the socket", async () => {
+  const { writer, events, write, readAll } = await setUp();
   expect(write("a", Buffer.from("one "), Buffer.from("two "))).toBe(true);
   write("b", Buffer.from("three"));
   writer.end();
-  expect(heard).toEqual([]);
+  expect(events).toEqual([]);
   expect((await readAll()).toString()).toBe("one two three");
-  expect(heard).toEqual(["a", "b"]);
-  expect(socket.bytesWritten).toBe(0);
+  expect(events).toEqual(["a", "b"]);
 });
 
-test("what a slow peer leaves waits, and nothing overtakes it", async () => {
-  const { writer, heard, write, readAll } = await setUp();
+test("queues in order for a slow client, and signals drain after the last write", async () => {
+  const { writer, events, write, readAll } = await setUp();
   const parts = [randomBytes(100), randomBytes(TOO_MUCH_BYTES), randomBytes(100)];
   expect(write("large", ...parts)).toBe(false);
   await drained();
@@ -48,25 +47,46 @@ test("what a slow peer leaves waits, and nothing overtakes it", async () => {
   expect(write("small", Buffer.from("last"))).toBe(false);
   writer.write([Buffer.from("!")], () => writer.end());
   await drained();
-  expect(heard).toEqual([]);
+  expect(events).toEqual([]);
   expect((await readAll()).equals(Buffer.concat([...parts, Buffer.from("last!")]))).toBe(true);
-  expect(heard).toEqual(["large", "small", "drain"]);
+  expect(events).toEqual(["large", "small", "drain"]);
 });
 
-test("nothing is written to the descriptor of a socket that was destroyed", async () => {
-  const { socket, heard, write, readAll } = await setUp();
+test("fails a write whose socket is destroyed before it is sent", async () => {
+  const { socket, events, write, readAll } = await setUp();
   write("a", Buffer.from("late"));
   socket.destroy();
   expect(await readAll()).toHaveLength(0);
-  expect(heard).toEqual(["a lost"]);
+  expect(events).toEqual(["a lost"]);
 });
 
-test("who has written to a peer that is gone is told, and waits for no drain", async () => {
-  const { peer, socket, heard, write } = await setUp();
+test("fails every queued write, without a drain, when the client resets the connection", async () => {
+  const { peer, socket, events, write } = await setUp();
   write("a", Buffer.alloc(TOO_MUCH_BYTES));
+  write("b", Buffer.from("next"));
   await drained();
   peer.resetAndDestroy();
   await new Promise((resolve) => socket.once("close", resolve));
   await drained();
-  expect(heard).toEqual([expect.stringMatching(/^a/)]);
+  expect(events).toEqual(["a lost", "b lost"]);
+});
+
+test("completes an empty write in its turn", async () => {
+  const { writer, events, write, readAll } = await setUp();
+  write("a");
+  writer.end();
+  expect(await readAll()).toHaveLength(0);
+  expect(events).toEqual(["a"]);
+});
+
+test("does not read a buffer after its callback, so the caller may reuse it", async () => {
+  const { writer, readAll } = await setUp();
+  const buffers = [1, 256 * 1024 - 1, 256 * 1024, 700_001, 8_000_000, 3].map((size) =>
+    randomBytes(size),
+  );
+  const expected = Buffer.concat(buffers);
+  for (const buffer of buffers) writer.write([buffer], () => buffer.fill(0));
+  writer.end();
+  expect((await readAll()).equals(expected)).toBe(true);
+  expect(writer.queuedBytes).toBe(0);
 });

@@ -50,14 +50,7 @@ export class MemoryConnection implements Connection {
 
   /** Simulates the client sending data. */
   send(...chunks: readonly Buffer[]): void {
-    for (const chunk of chunks) {
-      for (let at = 0; at < chunk.length;) {
-        const target = this.#listener!.readTarget!();
-        const copied = chunk.copy(target, 0, at);
-        this.#listener!.onData(target.subarray(0, copied));
-        at += copied;
-      }
-    }
+    for (const chunk of chunks) this.#listener!.onData(chunk);
   }
 
   /** Simulates the client reading all pending data. */
