@@ -66,22 +66,32 @@ export interface Broker {
   close(): Promise<void>;
 }
 
-/** Limits, callbacks and hooks that the host process supplies to a broker. */
-export interface BrokerLimits {
-  /** The process's limit on open files. Unlimited by default. */
+/** The operating system's resource limits for the process that runs a broker. */
+export interface ProcessLimits {
+  /** Max open files, shared by logs and connections. Unlimited by default. */
   readonly maxOpenFiles?: number;
+}
+
+/** Hooks through which the simulator's invariant checks observe a broker's internals. */
+export interface BrokerTestHooks {
+  /** Wraps the Raft client that the metadata manager uses. */
+  readonly watchRaft?: (raft: RaftClient) => RaftClient;
+  /** Receives the replica manager when it is created. */
+  readonly watchReplicas?: (replicas: ReplicaManager) => void;
+}
+
+/** The limits and callbacks supplied by the program that hosts a broker. */
+export interface BrokerHost {
+  readonly limits?: ProcessLimits;
+  /** The process's log levels, if clients may change them (KIP-412). */
+  readonly logLevels?: LogLevels;
   /**
    * Called when the metadata log of a node in a multi-node cluster has failed permanently. The
    * process must exit without a clean shutdown: with stale metadata it would keep acting as leader
    * of partitions that have moved (rule `fsync-failure-is-final`).
    */
   readonly onMetadataLost?: (error: DiskError) => void;
-  /** The process's log levels, if clients may change them (KIP-412). */
-  readonly logLevels?: LogLevels;
-  /** Test hook: wraps the Raft client that the metadata manager uses. */
-  readonly watchRaft?: (raft: RaftClient) => RaftClient;
-  /** Test hook: receives the replica manager when it is created. */
-  readonly watchReplicas?: (replicas: ReplicaManager) => void;
+  readonly testHooks?: BrokerTestHooks;
 }
 
 /** How long shutdown waits for in-flight requests before it fails those that are still delayed. */
@@ -111,9 +121,9 @@ const CONTROLLER_ONLY_TARGETS = {
 export function createBroker(
   ports: Ports,
   config: BrokerConfig,
-  limits: BrokerLimits = {},
+  host: BrokerHost = {},
 ): Promise<Broker> {
-  return Promise.resolve(new NodeBroker(ports, config, limits));
+  return Promise.resolve(new NodeBroker(ports, config, host));
 }
 
 class NodeBroker implements Broker {
@@ -122,7 +132,7 @@ class NodeBroker implements Broker {
   /** A live view of the config that reflects dynamic changes. */
   readonly #config: BrokerConfig;
   readonly #topicConfigs: TopicConfigs;
-  readonly #limits: BrokerLimits;
+  readonly #host: BrokerHost;
   readonly #listeners: Listeners;
   /** Cleanup actions in startup order. `close` runs them in reverse. */
   readonly #closers: (() => Promise<void>)[] = [];
@@ -137,13 +147,16 @@ class NodeBroker implements Broker {
   #starting: Promise<void> = Promise.resolve();
   #closing: Promise<void> | null = null;
 
-  constructor(ports: Ports, config: BrokerConfig, limits: BrokerLimits) {
+  constructor(ports: Ports, config: BrokerConfig, host: BrokerHost) {
     this.#ports = ports;
     this.#live = new LiveConfig(config);
     this.#config = this.#live.view;
     this.#topicConfigs = topicConfigsOf(config);
-    this.#limits = limits;
-    this.#listeners = new Listeners(ports, listenersOptionsOf(this.#config, limits.maxOpenFiles));
+    this.#host = host;
+    this.#listeners = new Listeners(
+      ports,
+      listenersOptionsOf(this.#config, host.limits?.maxOpenFiles),
+    );
   }
 
   get listeners(): readonly BoundListener[] {
@@ -227,7 +240,7 @@ class NodeBroker implements Broker {
     // the remaining connections.
     this.#onClose(() => this.#listeners.close(CLOSE_TIMEOUT_MS));
     const replicas = this.#openReplicas(logs, node);
-    this.#limits.watchReplicas?.(replicas);
+    this.#host.testHooks?.watchReplicas?.(replicas);
     this.#onClose(() => this.#listeners.drained(DRAIN_TIMEOUT_MS));
     const coordinator = new GroupCoordinator(
       {
@@ -290,7 +303,7 @@ class NodeBroker implements Broker {
           logger,
           topicConfigs: this.#topicConfigs,
           layers: () => this.#live.layers,
-          logLevels: this.#limits.logLevels ?? null,
+          logLevels: this.#host.logLevels ?? null,
         }),
       },
       this.#config,
@@ -332,7 +345,7 @@ class NodeBroker implements Broker {
     const copyThrottle = logDirMoveThrottle(clock, this.#config);
     const logs = await LogManager.open(
       { disk, clock, random: random.fork("logs"), logger, timers, offload, copyThrottle },
-      { ...logManagerOptionsOf(this.#config), ...this.#limits },
+      { ...logManagerOptionsOf(this.#config), ...this.#host.limits },
     );
     this.#logs = logs;
     this.#clusterId = logs.clusterId;
@@ -355,9 +368,9 @@ class NodeBroker implements Broker {
         logs,
         timers,
         signal: this.#stop.signal,
-        watchRaft: this.#limits.watchRaft ?? ((raft) => raft),
+        watchRaft: this.#host.testHooks?.watchRaft ?? ((raft) => raft),
         onMetadataLost: (error) => {
-          if (this.#closing === null) this.#limits.onMetadataLost?.(error);
+          if (this.#closing === null) this.#host.onMetadataLost?.(error);
         },
         onClose: (close) => this.#onClose(close),
       },

@@ -51,9 +51,9 @@ export async function main(command: CommandLine & { readonly kind: "run" }): Pro
   const maxOpenFiles = openFilesLimit();
   const warning = openFilesWarning(maxOpenFiles);
   if (warning !== null) logger.warn({}, warning);
-  const limits = {
+  const host = {
     logLevels: levels,
-    ...(maxOpenFiles === null ? {} : { maxOpenFiles }),
+    limits: maxOpenFiles === null ? {} : { maxOpenFiles },
     onMetadataLost: (error: DiskError) => void lifecycle.metadataLost(error),
   };
   const [directory = ""] = config["log.dirs"];
@@ -62,7 +62,7 @@ export async function main(command: CommandLine & { readonly kind: "run" }): Pro
       ports,
       { directory, isWanted: () => !lifecycle.isStopping },
       async () => {
-        const attempt = await createBroker(ports, config, limits);
+        const attempt = await createBroker(ports, config, host);
         lifecycle.watch(attempt);
         await attempt.start();
         return attempt;

@@ -136,12 +136,14 @@ export class ClusterNode {
     );
     try {
       process.broker = await createBroker(wrapPorts?.(shown) ?? shown, this.options.config, {
-        watchRaft: (raft) => {
-          process.raft = raft;
-          return watcher.watchRaft(this, raft);
-        },
-        watchReplicas: (replicas) => {
-          process.replicas = replicas;
+        testHooks: {
+          watchRaft: (raft) => {
+            process.raft = raft;
+            return watcher.watchRaft(this, raft);
+          },
+          watchReplicas: (replicas) => {
+            process.replicas = replicas;
+          },
         },
         onMetadataLost: (error) => {
           if (this.process !== process) return;
