@@ -35,7 +35,7 @@ export const NO_RESPONSE: unique symbol = Symbol("no response");
  */
 export const CLOSE_CONNECTION: unique symbol = Symbol("close connection");
 
-/** What a handler function returns: a response body, or one of the two special results. */
+/** The result of a handler function: a response body, or one of the two special results. */
 export type HandlerResult<Res extends Message> =
   | Encodable<Res>
   | typeof NO_RESPONSE

@@ -5,7 +5,7 @@
 export interface Setting {
   readonly key: string;
   readonly value: string;
-  /** Where the entry came from, for error messages: `server.properties:12` or `--override`. */
+  /** The origin of the entry, for error messages: `server.properties:12` or `--override`. */
   readonly where: string;
 }
 

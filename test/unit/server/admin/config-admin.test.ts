@@ -25,7 +25,7 @@ interface Difference {
 const INVALID_REQUEST = 42;
 
 /** Expects Kafka's response with the given error fields replaced. */
-function answer(over: { readonly errorCode?: number; readonly errorMessage: string | null }) {
+function withError(over: { readonly errorCode?: number; readonly errorMessage: string | null }) {
   return (theirs: unknown) => {
     const { responses } = theirs as { readonly responses: readonly object[] };
     return { responses: responses.map((response) => ({ ...response, ...over })) };
@@ -35,7 +35,9 @@ function answer(over: { readonly errorCode?: number; readonly errorMessage: stri
 function threads(message: string): Difference {
   return {
     why: "Kafka's message includes Java exception names",
-    ours: answer({ errorMessage: `Dynamic thread count update validation failed for ${message}` }),
+    ours: withError({
+      errorMessage: `Dynamic thread count update validation failed for ${message}`,
+    }),
   };
 }
 
@@ -110,11 +112,11 @@ const DIFFERENCES: Readonly<Record<string, Difference>> = {
   },
   "an unknown operation": {
     why: "it is a client error, not a server error",
-    ours: answer({ errorCode: INVALID_REQUEST, errorMessage: "Unknown operations type 9" }),
+    ours: withError({ errorCode: INVALID_REQUEST, errorMessage: "Unknown operations type 9" }),
   },
   "an unknown operation on a logger": {
     why: "it is a client error, not a server error",
-    ours: answer({
+    ours: withError({
       errorCode: INVALID_REQUEST,
       errorMessage: "Unknown operation type 9 is not allowed for the BROKER_LOGGER resource",
     }),
@@ -136,7 +138,7 @@ const DIFFERENCES: Readonly<Record<string, Difference>> = {
   },
   "an unknown key of a broker": {
     why: "a misspelled durability config must not be accepted",
-    ours: answer({
+    ours: withError({
       errorCode: INVALID_REQUEST,
       errorMessage: "Unknown broker config name: foo.bar",
     }),
@@ -157,14 +159,14 @@ const DIFFERENCES: Readonly<Record<string, Difference>> = {
   ),
   "append to a rate": {
     why: "all non-list keys share one message",
-    ours: answer({
+    ours: withError({
       errorMessage:
         "Can't APPEND to key leader.replication.throttled.rate because its type is not LIST.",
     }),
   },
   "a bad reporter": {
     why: "Holdfast loads no Java classes, so it does not check the name",
-    ours: answer({ errorCode: 0, errorMessage: null }),
+    ours: withError({ errorCode: 0, errorMessage: null }),
   },
 };
 
@@ -210,11 +212,11 @@ test("DescribeConfigs limits the number of non-topic resources per request", asy
   const resources = Array.from({ length: 1002 }, (_, index) => ({
     ...{ resourceType: 32, resourceName: `g${index}`, configurationKeys: null },
   }));
-  const answer = await node.send({
+  const response = await node.send({
     ...{ api: "describeConfigs", version: 4 },
     request: { resources, includeSynonyms: false },
   });
-  const { results } = answer as { readonly results: { errorMessage: string }[] };
+  const { results } = response as { readonly results: { errorMessage: string }[] };
   expect(results.map(({ errorMessage }) => errorMessage).filter((text) => text !== "")).toEqual([
     "A request may contain at most 1000 resources other than topics.",
     "A request may contain at most 1000 resources other than topics.",
@@ -326,11 +328,11 @@ describe("ConfigAdmin", () => {
       resourceName: `m${index}`,
       configs: [{ name: "interval.ms", configOperation: 0, value: "1000" }],
     }));
-    const answer = await node.send({
+    const response = await node.send({
       ...{ api: "incrementalAlterConfigs", version: 1 },
       request: { resources, validateOnly: false },
     });
-    const { responses } = answer as { readonly responses: { errorMessage: string }[] };
+    const { responses } = response as { readonly responses: { errorMessage: string }[] };
     expect(new Set(responses.map(({ errorMessage }) => errorMessage))).toEqual(
       new Set(["Unable to perform excessively large batch operation."]),
     );

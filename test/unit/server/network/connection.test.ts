@@ -14,7 +14,7 @@ import { ManualClock } from "../../base/manual-clock.ts";
 import { frame, MemoryConnection } from "../support/memory-connection.ts";
 import { RecordingLogger } from "../support/recording-logger.ts";
 
-const respond = (text: string): RequestOutcome => ({
+const responseOf = (text: string): RequestOutcome => ({
   kind: "response",
   chunks: [Buffer.from(text)],
 });
@@ -52,7 +52,7 @@ function setUp(
         const name = bytes.toString("latin1", 0, 20);
         started.push(name);
         hooks.set(name, registered);
-        if (name.startsWith("now")) return respond(`<${name}>`);
+        if (name.startsWith("now")) return responseOf(`<${name}>`);
         if (name.startsWith("silent")) return { kind: "none" };
         if (name.startsWith("close")) return { kind: "close" };
         return new Promise((resolve) => open.set(name, resolve));
@@ -85,7 +85,7 @@ function setUp(
     hooks,
     closedCount: () => closedCount,
     knownCount: () => verifiedCount,
-    answer: async (name: string, outcome: RequestOutcome = respond(`<${name}>`)) => {
+    respond: async (name: string, outcome: RequestOutcome = responseOf(`<${name}>`)) => {
       open.get(name)!(outcome);
       await Promise.resolve();
       await Promise.resolve();
@@ -95,7 +95,7 @@ function setUp(
 
 describe("responses", () => {
   test("are sent in request order, whatever order they complete in", async () => {
-    const { connection, started, answer: respond } = setUp();
+    const { connection, started, respond } = setUp();
     connection.send(Buffer.concat([frame("a"), frame("b"), frame("c")]));
     expect(started).toEqual(["a", "b", "c"]);
     await respond("c");
@@ -107,7 +107,7 @@ describe("responses", () => {
   });
 
   test("to non-overlapping requests are produced one at a time", async () => {
-    const { connection, started, answer: respond } = setUp();
+    const { connection, started, respond } = setUp();
     connection.send(Buffer.concat(["a", "alone1", "alone2", "b", "c"].map((name) => frame(name))));
     expect(started).toEqual(["a"]);
     await respond("a");
@@ -122,7 +122,7 @@ describe("responses", () => {
   });
 
   test("are skipped for a request that has none", async () => {
-    const { connection, answer: respond } = setUp();
+    const { connection, respond } = setUp();
     connection.send(frame("a"), frame("silent"), frame("b"));
     await respond("b");
     await respond("a");
@@ -130,7 +130,7 @@ describe("responses", () => {
   });
 
   test("to earlier requests are sent before a later request closes the connection", async () => {
-    const { connection, started, answer: respond } = setUp();
+    const { connection, started, respond } = setUp();
     connection.send(Buffer.concat([frame("a"), frame("close"), frame("b")]));
     expect(started).toEqual(["a", "close"]);
     expect(connection.isEnded).toBe(false);
@@ -149,18 +149,18 @@ describe("responses", () => {
 
   test("to pipelined requests yield to the event loop after 5 ms of work", async () => {
     let nowMs = 0;
-    const turns: (() => void)[] = [];
-    const busy = { nowMs: () => (nowMs += 2), afterPoll: (turn: () => void) => turns.push(turn) };
+    const polls: (() => void)[] = [];
+    const busy = { nowMs: () => (nowMs += 2), afterPoll: (poll: () => void) => polls.push(poll) };
     const own = setUp({ tickBudget: new TickBudget(busy) });
     own.connection.send(Buffer.concat(Array.from({ length: 20 }, (_, n) => frame(`now ${n}`))));
     expect(own.started.length).toBe(4);
-    for (const turn of turns.splice(0)) turn();
+    for (const poll of polls.splice(0)) poll();
     await own.clock.stall(0);
     expect(own.started.length).toBe(8);
   });
 
   test("are dropped once the connection has closed", async () => {
-    const { connection, answer: respond, closedCount, budget } = setUp();
+    const { connection, respond, closedCount, budget } = setUp();
     connection.send(frame("a"));
     connection.destroy();
     await respond("a");
@@ -172,7 +172,7 @@ describe("responses", () => {
 
 describe("reading pauses", () => {
   test("at the limit of in-flight requests, and resumes as they complete", async () => {
-    const { connection, started, answer: respond } = setUp();
+    const { connection, started, respond } = setUp();
     const names = Array.from({ length: MAX_IN_FLIGHT_REQUESTS + 2 }, (_, index) => `r${index}`);
     connection.send(Buffer.concat(names.map((name) => frame(name))));
     expect(started).toHaveLength(MAX_IN_FLIGHT_REQUESTS);
@@ -187,7 +187,7 @@ describe("reading pauses", () => {
   });
 
   test("at the limit of in-flight bytes, although one larger request is allowed", async () => {
-    const { connection, started, answer: respond } = setUp();
+    const { connection, started, respond } = setUp();
     const large = Buffer.alloc(MAX_IN_FLIGHT_REQUEST_BYTES + 1, "x");
     connection.send(frame(large), frame("next"));
     expect(started).toEqual(["x".repeat(20)]);
@@ -220,7 +220,7 @@ describe("reading pauses", () => {
   });
 
   test("permanently on drain, and the connection closes after the last response", async () => {
-    const { connection, client, started, answer: respond } = setUp();
+    const { connection, client, started, respond } = setUp();
     connection.send(frame("a"));
     client.drain();
     connection.send(frame("b"));
@@ -234,7 +234,7 @@ describe("reading pauses", () => {
 
 describe("unsent responses", () => {
   test("count against the memory budget until they are sent", async () => {
-    const { connection, budget, answer: respond } = setUp();
+    const { connection, budget, respond } = setUp();
     connection.send(frame("a"));
     connection.isWritable = false;
     await respond("a", { kind: "response", chunks: [Buffer.alloc(1000), Buffer.alloc(500)] });
@@ -247,14 +247,14 @@ describe("unsent responses", () => {
     const slow = setUp({ budgetBytes: 1000 });
     slow.connection.send(frame("a"));
     slow.connection.isWritable = false;
-    await slow.answer("a", { kind: "response", chunks: [Buffer.alloc(2000)] });
+    await slow.respond("a", { kind: "response", chunks: [Buffer.alloc(2000)] });
     expect(slow.connection.isPaused).toBe(true);
     slow.connection.drain();
     expect(slow.connection.isPaused).toBe(false);
   });
 
   test("keep their borrowed buffers until they are sent", async () => {
-    const { connection, hooks, answer: respond } = setUp();
+    const { connection, hooks, respond } = setUp();
     const released: string[] = [];
     connection.send(frame("a"), frame("silent"));
     hooks.get("a")!.onSent(() => released.push("a"));
@@ -267,7 +267,7 @@ describe("unsent responses", () => {
   });
 
   test("release their borrowed buffers when the connection closes", async () => {
-    const { connection, hooks, answer: respond } = setUp();
+    const { connection, hooks, respond } = setUp();
     const released: string[] = [];
     connection.send(frame("a"), frame("b"), frame("c"));
     for (const name of ["a", "b", "c"]) hooks.get(name)!.onSent(() => released.push(name));
@@ -283,7 +283,7 @@ describe("unsent responses", () => {
 
 describe("a request's buffer", () => {
   test("returns to the pool when an overlapping request completes, and not before", async () => {
-    const { connection, pool, answer: respond } = setUp();
+    const { connection, pool, respond } = setUp();
     connection.send(frame(`a${" ".repeat(16_000)}`));
     expect(pool.freeBytes).toBe(0);
     await respond(`a${" ".repeat(19)}`);
@@ -291,7 +291,7 @@ describe("a request's buffer", () => {
   });
 
   test("is not reused for a non-overlapping request, whose handler may keep a reference", async () => {
-    const { connection, pool, answer: respond } = setUp();
+    const { connection, pool, respond } = setUp();
     connection.send(frame(`alone${" ".repeat(16_000)}`));
     await respond(`alone${" ".repeat(15)}`);
     expect(pool.freeBytes).toBe(0);
@@ -306,7 +306,7 @@ describe("a request's buffer", () => {
 });
 
 test("drain cancels delayed requests and completes the others", async () => {
-  const { connection, client, hooks, answer: respond } = setUp();
+  const { connection, client, hooks, respond } = setUp();
   connection.send(frame("fetch"), frame("produce"));
   hooks.get("fetch")!.onClose(() => void respond("fetch", { kind: "none" }));
   client.drain();
@@ -357,7 +357,7 @@ describe("a connection is closed", () => {
   });
 
   test("without cancelling requests that have already completed", async () => {
-    const { connection, hooks, answer: respond } = setUp();
+    const { connection, hooks, respond } = setUp();
     connection.send(frame("a"));
     const freed: string[] = [];
     hooks.get("a")!.onClose(() => freed.push("a"));
@@ -367,7 +367,7 @@ describe("a connection is closed", () => {
   });
 
   test("after connections.max.idle.ms, unless a request is in flight", async () => {
-    const { connection, clock, answer: respond } = setUp({ maxIdleMs: 1000 });
+    const { connection, clock, respond } = setUp({ maxIdleMs: 1000 });
     await clock.advance(900);
     connection.send(frame("a"));
     await clock.advance(5000);
@@ -399,7 +399,7 @@ describe("memory", () => {
 
   test("charges partial frames, queued requests and unsent responses, and releases them on close", async () => {
     const budget = new MemoryBudget(100 * MIB);
-    const { connection, answer: respond } = setUp({ budget });
+    const { connection, respond } = setUp({ budget });
     connection.send(frame("alone"));
     connection.send(frame("waits"));
     connection.send(partOf(MIB, 5_000));
@@ -414,11 +414,8 @@ describe("memory", () => {
 
   test("lets only the oldest partial frame keep reading when the budget is exhausted", () => {
     const budget = new MemoryBudget(MIB);
-    const turns = new PartialFrameQueue();
-    const [first, second] = [
-      setUp({ budget, partialFrames: turns }),
-      setUp({ budget, partialFrames: turns }),
-    ];
+    const partialFrames = new PartialFrameQueue();
+    const [first, second] = [setUp({ budget, partialFrames }), setUp({ budget, partialFrames })];
     first.connection.send(partOf(2 * MIB, 60_000));
     second.connection.send(partOf(2 * MIB, 60_000));
     expect(budget.hasCapacity).toBe(false);
@@ -470,7 +467,7 @@ describe("memory", () => {
   const THOUSAND: RequestOutcome = { kind: "response", chunks: [Buffer.alloc(1_000)] };
 
   test("closes a connection that reads nothing for two seconds while others wait for memory", async () => {
-    const { connection, client, clock, budget, answer: respond } = stalledReader();
+    const { connection, client, clock, budget, respond } = stalledReader();
     await respond("first", THOUSAND);
     exhaustWithWaiter(budget);
     await clock.advance(2_000);
@@ -483,7 +480,7 @@ describe("memory", () => {
   });
 
   test("closes a connection that takes ten seconds to read a response while others wait for memory", async () => {
-    const { connection, client, clock, budget, answer: respond } = stalledReader();
+    const { connection, client, clock, budget, respond } = stalledReader();
     await respond("first", THOUSAND);
     exhaustWithWaiter(budget);
     for (let second = 1; second <= 10; second += 1) {
@@ -499,10 +496,10 @@ describe("memory", () => {
   });
 
   test("closes a connection that reads nothing for ten seconds while memory is tight", async () => {
-    const { connection, client, clock, budget, answer: respond } = stalledReader();
+    const { connection, client, clock, budget, respond } = stalledReader();
     await respond("first", THOUSAND);
     budget.take(MIB / 2);
-    for (let turn = 0; turn < 3; turn += 1) {
+    for (let round = 0; round < 3; round += 1) {
       connection.queuedBytes -= 1;
       client.closeIfHoldingMemory();
       await clock.advance(10_000);
@@ -515,7 +512,7 @@ describe("memory", () => {
   });
 
   test("starts no request for a client with unsent responses while memory is tight", async () => {
-    const { connection, started, budget, answer: respond } = stalledReader();
+    const { connection, started, budget, respond } = stalledReader();
     budget.take(MIB / 2);
     await respond("first", THOUSAND);
     connection.send(frame("second"));
@@ -525,7 +522,7 @@ describe("memory", () => {
   });
 
   test("starts no queued request after the connection is destroyed", async () => {
-    const { connection, client, started, budget, answer: respond } = stalledReader();
+    const { connection, client, started, budget, respond } = stalledReader();
     budget.take(MIB / 2);
     await respond("first", THOUSAND);
     connection.send(frame("second"));
@@ -632,7 +629,7 @@ describe("an unverified connection", () => {
   });
 
   test("becomes verified on its first response, once", async () => {
-    const { connection, answer: respond, knownCount: verifiedCount } = setUp();
+    const { connection, respond, knownCount: verifiedCount } = setUp();
     connection.send(frame("silent"));
     connection.send(frame("a"));
     expect(verifiedCount()).toBe(0);

@@ -71,7 +71,7 @@ test("fails every queued write, without a drain, when the client resets the conn
   expect(events).toEqual(["a lost", "b lost"]);
 });
 
-test("completes an empty write in its turn", async () => {
+test("completes an empty write", async () => {
   const { writer, events, write, readAll } = await setUp();
   write("a");
   writer.end();

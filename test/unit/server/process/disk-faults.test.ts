@@ -28,13 +28,13 @@ function world() {
   };
   const load = (isPageCacheEmulated = false): DiskFaults =>
     DiskFaults.load({ clock, logger }, { path, isPageCacheEmulated });
-  return { path, said: logged, clock, write, load };
+  return { path, logged, clock, write, load };
 }
 
 const EIO_SYNC = { operation: "datasync", path: ".log", fault: { kind: "error", code: "EIO" } };
 
 test("applies and logs the file's rules, and replaces them on reload", async () => {
-  const { path, said: logged, write, load } = world();
+  const { path, logged, write, load } = world();
   write([EIO_SYNC]);
   const faults = load();
   const memory = new MemoryDisk();
@@ -55,7 +55,7 @@ test("applies and logs the file's rules, and replaces them on reload", async () 
 });
 
 test("keeps the current rules and logs an error if the reloaded file is invalid", async () => {
-  const { path, said: logged, write, load } = world();
+  const { path, logged, write, load } = world();
   write([{ ...EIO_SYNC, sticky: true }]);
   const faults = load();
   const file = await faults.over(new MemoryDisk(), "call").open("/0.log", { create: true });

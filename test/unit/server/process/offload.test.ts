@@ -46,10 +46,10 @@ describe.each(COMPRESSION_TYPES)("decompressing %s", (type) => {
     const compressed = compressSync(type, Buffer.from("abc"));
     const decompressed = must(inline, "the inline offload must be open")
       .decompress(type, compressed, 10)
-      .then(() => order.push("inflated"));
+      .then(() => order.push("decompressed"));
     for (let tick = 0; tick < 3; tick += 1) await Promise.resolve();
     order.push("three microtasks later");
     await decompressed;
-    expect(order).toEqual(["inflated", "three microtasks later"]);
+    expect(order).toEqual(["decompressed", "three microtasks later"]);
   });
 });

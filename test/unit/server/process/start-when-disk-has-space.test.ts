@@ -27,7 +27,7 @@ const DISK_FULL = new DiskError("ENOSPC", "/a/x", "writev");
 
 test("logs that it is waiting for disk space, and starts within a second of getting it", async () => {
   const { clock, logged, state, begin } = world();
-  const starting = begin(new KafkaError("KAFKA_STORAGE_ERROR", "refused", { cause: DISK_FULL }));
+  const starting = begin(new KafkaError("KAFKA_STORAGE_ERROR", "Disk full", { cause: DISK_FULL }));
   for (let seconds = 0; seconds < 15; seconds += 1) await clock.jump(1_000);
   // No retry is attempted while statfs reports a full disk.
   expect(state.attemptCount).toBe(1);

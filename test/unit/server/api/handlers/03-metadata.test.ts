@@ -65,7 +65,7 @@ async function send(version: number, request: Partial<MetadataRequest>, options:
     includeTopicAuthorizedOperations: false,
     ...request,
   });
-  return { answer: response as MetadataResponse, ensured };
+  return { response: response as MetadataResponse, ensured };
 }
 
 const named = (...names: (string | null)[]) => names.map((name) => ({ name, topicId: ZERO_UUID }));
@@ -76,7 +76,7 @@ describe("Metadata", () => {
   test.each(VERSIONS)(
     "v%i lists all topics sorted by name, with partition leaders",
     async (version) => {
-      const { answer: response } = await send(version, { topics: version === 0 ? [] : null });
+      const { response } = await send(version, { topics: version === 0 ? [] : null });
       expect(response.topics.map(({ name }) => name)).toEqual(["__consumer_offsets", "a", "b"]);
       const b = response.topics[2]!;
       expect(b.partitions).toMatchObject([
@@ -98,7 +98,7 @@ describe("Metadata", () => {
   );
 
   test.each(VERSIONS.slice(1))("v%i lists no topics for an empty request", async (version) => {
-    const { answer: response } = await send(version, { topics: [] });
+    const { response } = await send(version, { topics: [] });
     expect(response.topics).toEqual([]);
     expect(response.brokers).toHaveLength(2);
   });
@@ -106,7 +106,7 @@ describe("Metadata", () => {
   test.each(VERSIONS)(
     "v%i lists the requested topics in request order, without duplicates",
     async (version) => {
-      const { answer: response } = await send(version, { topics: named("b", "a", "b") });
+      const { response } = await send(version, { topics: named("b", "a", "b") });
       expect(outcome(response)).toEqual([
         ["b", "NONE"],
         ["a", "NONE"],
@@ -115,7 +115,7 @@ describe("Metadata", () => {
   );
 
   test("returns the broker addresses of the listener that the client used", async () => {
-    const { answer: response } = await send(9, { topics: named("a") }, { listenerName: "OUTSIDE" });
+    const { response } = await send(9, { topics: named("a") }, { listenerName: "OUTSIDE" });
     expect(response.brokers).toMatchObject([
       { nodeId: 1, host: "example.com", port: 19091 },
       { nodeId: 2, host: "example.com", port: 19092 },
@@ -126,7 +126,7 @@ describe("Metadata", () => {
 describe("Metadata by topic id", () => {
   test.each([12, 13])("v%i finds a topic by id and reports an unknown id", async (version) => {
     const unknown = uuid();
-    const { answer: response, ensured } = await send(version, {
+    const { response, ensured } = await send(version, {
       topics: [
         { name: null, topicId: idOf("b") },
         { name: null, topicId: unknown },
@@ -144,7 +144,7 @@ describe("Metadata by topic id", () => {
   });
 
   test.each([10, 11])("v%i ignores the topic id", async (version) => {
-    const { answer: response } = await send(version, {
+    const { response } = await send(version, {
       topics: [
         { name: "a", topicId: idOf("b") },
         { name: null, topicId: idOf("b") },
@@ -159,7 +159,7 @@ describe("Metadata by topic id", () => {
 
 describe("Metadata topic auto-creation", () => {
   test.each(VERSIONS)("v%i creates a missing topic and returns its leader", async (version) => {
-    const { answer: response, ensured } = await send(version, { topics: named("a", "new") });
+    const { response, ensured } = await send(version, { topics: named("a", "new") });
     expect(ensured).toEqual(["new"]);
     expect(outcome(response)).toEqual([
       ["a", "NONE"],
@@ -173,17 +173,13 @@ describe("Metadata topic auto-creation", () => {
     ["the client disallows it", { allowAutoTopicCreation: false }, {}],
     ["the broker disables it", {}, { isAutoCreationEnabled: false }],
   ])("creates nothing when %s", async (_why, request, options) => {
-    const { answer: response, ensured } = await send(
-      9,
-      { topics: named("new"), ...request },
-      options,
-    );
+    const { response, ensured } = await send(9, { topics: named("new"), ...request }, options);
     expect(ensured).toEqual([]);
     expect(outcome(response)).toEqual([["new", "UNKNOWN_TOPIC_OR_PARTITION"]]);
   });
 
   test("does not create a topic with an invalid name or an unused internal topic", async () => {
-    const { answer: response, ensured } = await send(9, {
+    const { response, ensured } = await send(9, {
       topics: named("a b", "", "__transaction_state"),
     });
     expect(ensured).toEqual([]);
@@ -195,7 +191,7 @@ describe("Metadata topic auto-creation", () => {
   });
 
   test("returns the creation error of a topic that could not be created", async () => {
-    const { answer: response } = await send(
+    const { response } = await send(
       9,
       { topics: named("x", "y") },
       { creationErrors: new Map([["y", "LEADER_NOT_AVAILABLE"]]) },
@@ -215,7 +211,7 @@ describe("Metadata with unavailable brokers", () => {
   ]);
 
   test("reports a leaderless partition and omits the fenced broker", async () => {
-    const { answer: response } = await send(9, { topics: named("b") }, { image: fenced });
+    const { response } = await send(9, { topics: named("b") }, { image: fenced });
     expect(response.brokers.map(({ nodeId }) => nodeId)).toEqual([1]);
     expect(response.topics[0]!.partitions).toMatchObject([
       { errorCode: 0, leaderId: 1, offlineReplicas: [2] },
@@ -226,7 +222,7 @@ describe("Metadata with unavailable brokers", () => {
 
   test("still lists a recently fenced broker, but not as a leader", async () => {
     const options = { image: fenced, latelyFenced: [2] };
-    const { answer: response } = await send(9, { topics: named("b") }, options);
+    const { response } = await send(9, { topics: named("b") }, options);
     expect(response.brokers.map(({ nodeId }) => nodeId)).toEqual([1, 2]);
     expect(response.topics[0]!.partitions).toMatchObject([{ leaderId: 1 }, { leaderId: -1 }]);
   });
@@ -235,11 +231,7 @@ describe("Metadata with unavailable brokers", () => {
     [5, "LEADER_NOT_AVAILABLE"],
     [6, "LISTENER_NOT_FOUND"],
   ])("v%i reports a leader without the client's listener as %s", async (version, error) => {
-    const { answer: response } = await send(
-      version,
-      { topics: named("a") },
-      { listenerName: "OTHER" },
-    );
+    const { response } = await send(version, { topics: named("a") }, { listenerName: "OTHER" });
     expect(response.brokers).toEqual([]);
     expect(errorName(response.topics[0]!.partitions[0]!.errorCode)).toBe(error);
   });
@@ -254,16 +246,16 @@ describe("Metadata authorized operations", () => {
         includeClusterAuthorizedOperations: true,
         includeTopicAuthorizedOperations: true,
       });
-      expect(requested.answer.clusterAuthorizedOperations).toBe(8096);
-      expect(requested.answer.topics[0]!.topicAuthorizedOperations).toBe(3576);
+      expect(requested.response.clusterAuthorizedOperations).toBe(8096);
+      expect(requested.response.topics[0]!.topicAuthorizedOperations).toBe(3576);
       const plain = await send(v, { topics: named("a") });
-      expect(plain.answer.clusterAuthorizedOperations).toBe(OMITTED);
-      expect(plain.answer.topics[0]!.topicAuthorizedOperations).toBe(OMITTED);
+      expect(plain.response.clusterAuthorizedOperations).toBe(OMITTED);
+      expect(plain.response.topics[0]!.topicAuthorizedOperations).toBe(OMITTED);
     },
   );
 
   test("v13 returns them only for topics", async () => {
-    const { answer: response } = await send(13, {
+    const { response } = await send(13, {
       topics: null,
       includeTopicAuthorizedOperations: true,
     });

@@ -96,7 +96,7 @@ test("returns all of the group's offsets for null topics, from v2", async () => 
     const [group] = await call(version, { groupId: "group", topics: null });
     // From v10 the deleted topic is omitted, because it has no id.
     expect(group!.topics).toHaveLength(version >= 10 ? 1 : 2);
-    const [none] = await call(version, { groupId: "nobody", topics: null });
+    const [none] = await call(version, { groupId: "unknown", topics: null });
     expect(none).toMatchObject({ topics: [], errorCode: 0 });
   }
 });
@@ -115,10 +115,10 @@ test("returns several groups in request order", async () => {
   const { call } = await openHandler();
   const groups = await call(
     8,
-    { groupId: "nobody", topics: REQUESTED_TOPICS },
+    { groupId: "unknown", topics: REQUESTED_TOPICS },
     { groupId: "group", topics: REQUESTED_TOPICS },
   );
-  expect(groups).toMatchObject([{ groupId: "nobody" }, { groupId: "group" }]);
+  expect(groups).toMatchObject([{ groupId: "unknown" }, { groupId: "group" }]);
   expect(groups.map(({ topics }) => topics[0]!.partitions[0]!.committedOffset)).toEqual([-1, 42]);
 });
 

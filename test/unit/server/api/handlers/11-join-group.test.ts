@@ -92,11 +92,11 @@ test("error responses can be encoded in every version", async () => {
   const { join, sync, heartbeat, leave, settle, joinAs } = await openHandlers();
   for (const version of versionsOf(join)) {
     expect(errorName((await joinAs(version, "", "")).errorCode)).toBe("INVALID_GROUP_ID");
-    const unknown = await joinAs(version, "group", "stranger");
-    expect(unknown).toMatchObject({ memberId: "stranger", generationId: -1, members: [] });
+    const unknown = await joinAs(version, "group", "unknown-member");
+    expect(unknown).toMatchObject({ memberId: "unknown-member", generationId: -1, members: [] });
     expect(unknown.protocolName).toBe(version >= 7 ? null : "");
   }
-  const unknownMember = { groupId: "group", memberId: "stranger", generationId: 1 };
+  const unknownMember = { groupId: "group", memberId: "unknown-member", generationId: 1 };
   for (const version of versionsOf(sync)) {
     const response = await settle(
       callBytes(sync, version, { ...unknownMember, ...NAMED, assignments: [] }),
@@ -108,8 +108,8 @@ test("error responses can be encoded in every version", async () => {
     expect(errorName(response.errorCode)).toBe("UNKNOWN_MEMBER_ID");
   }
   for (const version of versionsOf(leave)) {
-    const members = version < 3 ? [] : [{ memberId: "stranger" }];
-    const memberId = version < 3 ? "stranger" : "";
+    const members = version < 3 ? [] : [{ memberId: "unknown-member" }];
+    const memberId = version < 3 ? "unknown-member" : "";
     const response = await settle(callBytes(leave, version, { groupId: "", memberId, members }));
     expect(errorName(response.errorCode)).toBe("INVALID_GROUP_ID");
   }

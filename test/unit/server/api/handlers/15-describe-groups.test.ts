@@ -13,7 +13,7 @@ test("describes a group in every version, and reports an unknown group as Dead",
   expect(versionsOf(handler)).toEqual([0, 1, 2, 3, 4, 5, 6]);
   for (const version of versionsOf(handler)) {
     const { groups } = await callBytes(handler, version, {
-      groups: ["group", "nobody", "group"],
+      groups: ["group", "unknown", "group"],
       includeAuthorizedOperations: false,
     });
     expect(groups).toHaveLength(2);
@@ -28,8 +28,8 @@ test("describes a group in every version, and reports an unknown group as Dead",
     });
     expect(groups[1]).toMatchObject({
       errorCode: version < 6 ? 0 : errorCode("GROUP_ID_NOT_FOUND"),
-      errorMessage: version < 6 ? null : "Group nobody not found.",
-      groupId: "nobody",
+      errorMessage: version < 6 ? null : "Group unknown not found.",
+      groupId: "unknown",
       groupState: "Dead",
       protocolType: "",
       members: [],
@@ -41,7 +41,7 @@ test("returns authorized operations on request, for existing groups only", async
   const world = await GroupWorld.open();
   await world.commit(1);
   const handler = describeGroupsHandler({ coordinator: world.coordinator });
-  const request = { groups: ["group", "nobody"], includeAuthorizedOperations: true };
+  const request = { groups: ["group", "unknown"], includeAuthorizedOperations: true };
   const { groups } = await callBytes(handler, 6, request);
   // READ 3, DELETE 6, DESCRIBE 8, DESCRIBE_CONFIGS 10, ALTER_CONFIGS 11.
   const all = 2 ** 3 + 2 ** 6 + 2 ** 8 + 2 ** 10 + 2 ** 11;

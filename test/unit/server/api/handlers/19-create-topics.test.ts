@@ -13,17 +13,17 @@ async function create(version: number, request: Partial<CreateTopicsRequest>) {
   const metadata = dryRunController(clusterOf(1));
   const handler = createTopicsHandler({ metadata });
   const response = await call(handler, new FakeContext(version), { topics: [], ...request });
-  return { answer: response as CreateTopicsResponse, asked: metadata.requests };
+  return { response: response as CreateTopicsResponse, requests: metadata.requests };
 }
 
 test.each([2, 3, 4, 5, 6, 7])("v%i returns a result for every topic", async (version) => {
   const wanted = topic("x", { numPartitions: 3, replicationFactor: 1 });
-  const { answer: response, asked } = await create(version, {
+  const { response, requests } = await create(version, {
     topics: [wanted, topic("a b")],
     timeoutMs: 1234,
     validateOnly: true,
   });
-  expect(asked).toMatchObject([{ request: { validateOnly: true }, timeoutMs: 1234 }]);
+  expect(requests).toMatchObject([{ request: { validateOnly: true }, timeoutMs: 1234 }]);
   const [created, rejected] = response.topics;
   expect(created).toMatchObject({
     name: "x",
@@ -37,6 +37,6 @@ test.each([2, 3, 4, 5, 6, 7])("v%i returns a result for every topic", async (ver
 });
 
 test.each([6, 7])("v%i includes the topic id only from v7", async (version) => {
-  const { answer: response } = await create(version, { topics: [topic("x")] });
+  const { response } = await create(version, { topics: [topic("x")] });
   expect(response.topics[0]!.topicId === ZERO_UUID).toBe(version < 7);
 });

@@ -11,14 +11,14 @@ test("deletes empty groups in every version, with an error code per group", asyn
   expect(versionsOf(handler)).toEqual([0, 1, 2, 3]);
   for (const version of versionsOf(handler)) {
     await world.commit(1);
-    const groupsNames = ["group", "busy", "nobody", "group"];
+    const groupsNames = ["group", "busy", "unknown", "group"];
     const response = callBytes(handler, version, { groupsNames });
     await world.clock.runUntilIdle();
     const { results } = await response;
     expect(results.map((result) => [result.groupId, result.errorCode])).toEqual([
       ["group", 0],
       ["busy", errorCode("NON_EMPTY_GROUP")],
-      ["nobody", errorCode("GROUP_ID_NOT_FOUND")],
+      ["unknown", errorCode("GROUP_ID_NOT_FOUND")],
     ]);
     const message = version < 3 ? null : errorMessage("NON_EMPTY_GROUP");
     expect(results.map((result) => result.errorMessage).slice(0, 2)).toEqual([null, message]);

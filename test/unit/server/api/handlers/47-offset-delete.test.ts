@@ -55,6 +55,6 @@ test("returns an error code per partition, in request order", async () => {
 
 test("returns a group-level error without partitions", async () => {
   const { call } = await openHandler();
-  expect(await call("nobody", "left")).toEqual({ error: "GROUP_ID_NOT_FOUND", topics: [] });
+  expect(await call("unknown", "left")).toEqual({ error: "GROUP_ID_NOT_FOUND", topics: [] });
   expect(await call("", "left")).toEqual({ error: "INVALID_GROUP_ID", topics: [] });
 });

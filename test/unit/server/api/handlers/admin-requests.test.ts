@@ -120,7 +120,7 @@ describe("UpdateFeatures", () => {
     const response = await call(handler, new FakeContext(version), {
       featureUpdates: [{ feature: "f", maxVersionLevel: 3, allowDowngrade: false, ...update }],
     });
-    return { asked: metadata.requests, answer: response as UpdateFeaturesResponse };
+    return { requests: metadata.requests, response: response as UpdateFeaturesResponse };
   }
 
   test.each([
@@ -130,25 +130,21 @@ describe("UpdateFeatures", () => {
     [2, { upgradeType: 3 }, 3],
     [2, { upgradeType: 0 }, 0],
   ])("v%i maps %j to upgrade type %i", async (version, update, upgradeType) => {
-    const { asked } = await send(version, update);
+    const { requests } = await send(version, update);
     const featureUpdates = [{ feature: "f", maxVersionLevel: 3, upgradeType }];
-    expect(asked).toMatchObject([{ request: { featureUpdates } }]);
+    expect(requests).toMatchObject([{ request: { featureUpdates } }]);
   });
 
   test.each([
     [1, [{ feature: "f", errorCode: 0, errorMessage: null }]],
     [2, []],
   ])("v%i returns per-feature results only before v2", async (version, results) => {
-    const { answer: response } = await send(version, {});
+    const { response } = await send(version, {});
     expect(response).toMatchObject({ errorCode: 0, errorMessage: null, results });
   });
 
   test.each([0, 1, 2])("v%i fails the whole request if one feature fails", async (version) => {
-    const { answer: response } = await send(
-      version,
-      {},
-      apiError("INVALID_UPDATE_VERSION", "because"),
-    );
+    const { response } = await send(version, {}, apiError("INVALID_UPDATE_VERSION", "because"));
     expect(errorName(response.errorCode)).toBe("INVALID_UPDATE_VERSION");
     expect(response.errorMessage).toBe(
       "The update failed for all features since the following feature had an error: because",

@@ -22,7 +22,7 @@ async function add(over: Partial<typeof VOTER> & { clusterId?: string | null }, 
   const metadata = stubController(DONE);
   const handler = addRaftVoterHandler({ metadata, clusterId: "ours" });
   const response = await call(handler, new FakeContext(version), { ...VOTER, ...over });
-  return { ...(response as AddRaftVoterResponse), asked: metadata.requests };
+  return { ...(response as AddRaftVoterResponse), requests: metadata.requests };
 }
 
 describe("AddRaftVoter", () => {
@@ -32,9 +32,12 @@ describe("AddRaftVoter", () => {
   ])(
     "v%i forwards the request to the active controller with the client's timeout",
     async (version, id) => {
-      const { asked, errorCode } = await add({ clusterId: id } as Partial<typeof VOTER>, version);
+      const { requests, errorCode } = await add(
+        { clusterId: id } as Partial<typeof VOTER>,
+        version,
+      );
       expect(errorCode).toBe(0);
-      expect(asked).toMatchObject([{ request: { ...VOTER, clusterId: id }, timeoutMs: 700 }]);
+      expect(requests).toMatchObject([{ request: { ...VOTER, clusterId: id }, timeoutMs: 700 }]);
     },
   );
 
@@ -44,9 +47,9 @@ describe("AddRaftVoter", () => {
     [{ voterDirectoryId: ZERO_UUID }, "INVALID_REQUEST"],
     [{ listeners: [] }, "INVALID_REQUEST"],
   ])("rejects %j locally with %s", async (over, error) => {
-    const { asked, errorCode } = await add(over);
+    const { requests, errorCode } = await add(over);
     expect(errorName(errorCode)).toBe(error);
-    expect(asked).toEqual([]);
+    expect(requests).toEqual([]);
   });
 });
 
