@@ -193,16 +193,18 @@ describe("AlterPartition", () => {
 
   test("rejects a member that has a stale broker epoch, is fenced or has lost its directory", () => {
     const image = changed({ isr: [1] });
-    const refused = (from: MetadataImage, over: Overrides = {}) =>
+    const expectIneligible = (from: MetadataImage, over: Overrides = {}) =>
       expect(requestIsr(from, [1, 2], over)).toMatchObject({
         error: "INELIGIBLE_REPLICA",
         records: [],
       });
-    refused(image, { epochs: new Map([[2, epochOf(image, 2) - 1]]) });
-    refused(image, { epochs: new Map([[2, -1]]) });
-    refused(apply(image, fenceBroker(image, 2, topicConfigs).records));
-    refused(apply(image, registerBroker(image, registration(2), image.offset + 1).records));
-    refused(
+    expectIneligible(image, { epochs: new Map([[2, epochOf(image, 2) - 1]]) });
+    expectIneligible(image, { epochs: new Map([[2, -1]]) });
+    expectIneligible(apply(image, fenceBroker(image, 2, topicConfigs).records));
+    expectIneligible(
+      apply(image, registerBroker(image, registration(2), image.offset + 1).records),
+    );
+    expectIneligible(
       changed({ directories: [...partitionOf(image).directories].fill(uuid(), 1, 2) }, image),
     );
     expect(requestIsr(image, [1, 2]).error).toBe("NONE");
@@ -336,9 +338,9 @@ describe("partition reassignment", () => {
     [[1, 1], "INVALID_REPLICA_ASSIGNMENT", "the broker 1 more than once."],
     [[9], "INVALID_REPLICA_ASSIGNMENT", "broker 9, but no such broker is registered."],
   ])("rejects the replica list %j with Kafka's message", (replicas, error, message) => {
-    const refused = reassign(IMAGE, replicas);
-    expect(refused.error).toBe(error);
-    expect(refused.errorMessage).toBe(`The manual partition assignment includes ${message}`);
+    const rejected = reassign(IMAGE, replicas);
+    expect(rejected.error).toBe(error);
+    expect(rejected.errorMessage).toBe(`The manual partition assignment includes ${message}`);
   });
 
   test("changes the replication factor only if the request allows it (KIP-860)", () => {

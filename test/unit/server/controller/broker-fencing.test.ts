@@ -83,7 +83,7 @@ function heartbeat(
     },
     { sessions, topicConfigs },
   );
-  return { answer: response, records, image: apply(image, records) };
+  return { response, records, image: apply(image, records) };
 }
 
 describe("fencing a broker", () => {
@@ -93,7 +93,7 @@ describe("fencing a broker", () => {
     const isFencedAt = (image: MetadataImage, metadataOffset: number): boolean => {
       const after = heartbeat(image, 1, { currentMetadataOffset: metadataOffset }, sessions);
       sessions.touch({ brokerId: 1, brokerEpoch, metadataOffset }, after.image, 0);
-      return after.answer.isFenced;
+      return after.response.isFenced;
     };
     const deposed = fenced(IMAGE, 1);
     const later = fenced(deposed, 2);
@@ -258,11 +258,11 @@ describe("BrokerHeartbeat", () => {
     const image = fenced(IMAGE, 1, 2, 3);
     const { brokerEpoch } = image.brokers.get(2)!;
     const early = heartbeat(image, 2, { currentMetadataOffset: brokerEpoch - 1 });
-    expect(early.answer).toEqual({ isCaughtUp: false, isFenced: true, shouldShutDown: false });
+    expect(early.response).toEqual({ isCaughtUp: false, isFenced: true, shouldShutDown: false });
     expect(early.records).toEqual([]);
     const justRegistered = { ...SESSIONS, fencingOffset: () => brokerEpoch };
     const late = heartbeat(image, 2, { currentMetadataOffset: brokerEpoch }, justRegistered);
-    expect(late.answer).toEqual({ isCaughtUp: true, isFenced: false, shouldShutDown: false });
+    expect(late.response).toEqual({ isCaughtUp: true, isFenced: false, shouldShutDown: false });
     expect(partitionOf(late.image)).toMatchObject({ leader: 2, isr: [2] });
     expect(partitionOf(late.image).eligibleLeaderReplicas).toEqual([3]);
   });
@@ -278,13 +278,13 @@ describe("BrokerHeartbeat", () => {
   });
 
   test("keeps a broker fenced for as long as it sets wantFence", () => {
-    const { image, answer: response } = heartbeat(IMAGE, 1, { wantFence: true });
+    const { image, response } = heartbeat(IMAGE, 1, { wantFence: true });
     expect(response.isFenced).toBe(true);
     expect(heartbeat(image, 1, { wantFence: true }).records).toEqual([]);
   });
 
   test("writes no records if nothing changes", () => {
-    expect(heartbeat(IMAGE, 1)).toMatchObject({ records: [], answer: { isFenced: false } });
+    expect(heartbeat(IMAGE, 1)).toMatchObject({ records: [], response: { isFenced: false } });
   });
 });
 
@@ -292,16 +292,16 @@ describe("controlled shutdown", () => {
   test("moves leaderships, and lets the broker stop once all brokers have applied that", () => {
     const waiting = { ...SESSIONS, isShutdownPropagated: () => false };
     const leaving = heartbeat(IMAGE, 1, { wantShutDown: true }, waiting);
-    expect(leaving.answer).toMatchObject({ isFenced: false, shouldShutDown: false });
+    expect(leaving.response).toMatchObject({ isFenced: false, shouldShutDown: false });
     expect(partitionOf(leaving.image)).toMatchObject({ leader: 2, isr: [2, 3] });
     expect(leaving.image.brokers.get(1)).toMatchObject({
       isFenced: false,
       isInControlledShutdown: true,
     });
     const asked = heartbeat(leaving.image, 1, { wantShutDown: true }, waiting);
-    expect(asked).toMatchObject({ records: [], answer: { shouldShutDown: false } });
+    expect(asked).toMatchObject({ records: [], response: { shouldShutDown: false } });
     const gone = heartbeat(leaving.image, 1, { wantShutDown: true });
-    expect(gone.answer).toMatchObject({ isFenced: true, shouldShutDown: true });
+    expect(gone.response).toMatchObject({ isFenced: true, shouldShutDown: true });
     expect(gone.image.brokers.get(1)!.isFenced).toBe(true);
   });
 
@@ -311,7 +311,7 @@ describe("controlled shutdown", () => {
     expect(partitionOf(leaving.image, "sole")).toMatchObject({ leader: 1, isr: [1] });
     expect(partitionOf(leaving.image).leader).toBe(2);
     const gone = heartbeat(leaving.image, 1, { wantShutDown: true });
-    expect(gone.answer.shouldShutDown).toBe(true);
+    expect(gone.response.shouldShutDown).toBe(true);
     expect(partitionOf(gone.image, "sole")).toMatchObject({
       leader: NO_LEADER,
       eligibleLeaderReplicas: [1],
@@ -329,13 +329,13 @@ describe("controlled shutdown", () => {
   });
 
   test("is granted immediately to a broker with no leadership to move", () => {
-    expect(heartbeat(IMAGE, 3, { wantShutDown: true }).answer.shouldShutDown).toBe(true);
+    expect(heartbeat(IMAGE, 3, { wantShutDown: true }).response.shouldShutDown).toBe(true);
   });
 
   test("is not undone by a delayed earlier heartbeat", () => {
     const leaving = heartbeat(IMAGE, 1, { wantShutDown: true });
     const stopped = fenced(leaving.image, 1);
-    expect(heartbeat(stopped, 1)).toMatchObject({ records: [], answer: { isFenced: true } });
+    expect(heartbeat(stopped, 1)).toMatchObject({ records: [], response: { isFenced: true } });
   });
 });
 

@@ -28,7 +28,7 @@ function run(
   return {
     recordCount: records.length,
     partitions: (name: string) => after.topicsByName.get(name)!.partitions,
-    answer: response.map(({ name, errorCode, errorMessage }) => [
+    response: response.map(({ name, errorCode, errorMessage }) => [
       name,
       errorName(errorCode),
       errorMessage,
@@ -38,7 +38,7 @@ function run(
 
 describe("CreatePartitions", () => {
   test("continues the round-robin placement and leaves existing partitions unchanged", () => {
-    const { partitions, answer: response } = run([grow("x", 5)]);
+    const { partitions, response } = run([grow("x", 5)]);
     expect(response).toEqual([["x", "NONE", null]]);
     expect(partitions("x").slice(0, 3)).toEqual(IMAGE.topicsByName.get("x")!.partitions);
     expect(partitions("x").map(({ leader }) => leader)).toEqual([1, 2, 1, 2, 1]);
@@ -63,7 +63,7 @@ describe("CreatePartitions", () => {
   });
 
   test("writes nothing with validateOnly", () => {
-    const { recordCount, answer: response } = run([grow("x", 5), grow("x2", 5)], {
+    const { recordCount, response } = run([grow("x", 5), grow("x2", 5)], {
       validateOnly: true,
     });
     expect(recordCount).toBe(0);
@@ -126,7 +126,7 @@ describe("CreatePartitions", () => {
     ],
   ])("rejects %s, and still grows the other topics", (_what, wanted, error, message) => {
     const other = wanted.name === "x" ? "y" : "x";
-    const { answer: response, partitions, recordCount } = run([wanted, grow(other, 4)]);
+    const { response, partitions, recordCount } = run([wanted, grow(other, 4)]);
     expect(response).toEqual([
       [wanted.name, error, message],
       [other, "NONE", null],
@@ -136,7 +136,7 @@ describe("CreatePartitions", () => {
   });
 
   test("rejects a topic that is listed twice", () => {
-    const { answer: response, recordCount } = run([grow("x", 4), grow("y", 2), grow("x", 5)]);
+    const { response, recordCount } = run([grow("x", 4), grow("y", 2), grow("x", 5)]);
     expect(response).toEqual([
       ["y", "NONE", null],
       ["x", "INVALID_REQUEST", "Duplicate topic name."],
@@ -145,7 +145,7 @@ describe("CreatePartitions", () => {
   });
 
   test("applies the record limit to the whole request", () => {
-    const { answer: response } = run([grow("x", 6003), grow("y", 6001)]);
+    const { response } = run([grow("x", 6003), grow("y", 6001)]);
     expect(response.map(([name, error]) => [name, error])).toEqual([
       ["x", "NONE"],
       ["y", "POLICY_VIOLATION"],

@@ -21,7 +21,7 @@ function remove(...references: TopicReference[]) {
   const { records, response } = deleteTopics(IMAGE, references);
   return {
     removed: decoded(records).map(({ record }) => record),
-    answer: response.map(({ name, topicId, errorCode, errorMessage }) => ({
+    response: response.map(({ name, topicId, errorCode, errorMessage }) => ({
       name,
       topicId,
       error: errorName(errorCode),
@@ -32,7 +32,7 @@ function remove(...references: TopicReference[]) {
 
 describe("DeleteTopics", () => {
   test("accepts names and ids, and returns both", () => {
-    const { removed, answer: response } = remove(byName("x"), byId(idOf("y")));
+    const { removed, response } = remove(byName("x"), byId(idOf("y")));
     expect(removed).toEqual([{ topicId: idOf("x") }, { topicId: idOf("y") }]);
     expect(response).toEqual([
       { name: "x", topicId: idOf("x"), error: "NONE", errorMessage: null },
@@ -81,14 +81,14 @@ describe("DeleteTopics", () => {
       "Duplicate topic id.",
     ],
   ])("rejects %s and deletes nothing", (_what, references, error, errorMessage) => {
-    const { removed, answer: response } = remove(...references);
+    const { removed, response } = remove(...references);
     expect(removed).toEqual([]);
     expect(response).toHaveLength(1);
     expect(response[0]).toMatchObject({ error, errorMessage });
   });
 
   test("rejects a topic that is listed by both name and id", () => {
-    const { removed, answer: response } = remove(byId(idOf("x")), byName("x"), byName("y"));
+    const { removed, response } = remove(byId(idOf("x")), byName("x"), byName("y"));
     expect(removed).toEqual([{ topicId: idOf("y") }]);
     expect(response.map(({ error }) => error)).toEqual([
       "INVALID_REQUEST",

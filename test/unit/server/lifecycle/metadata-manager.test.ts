@@ -214,7 +214,7 @@ describe("broker startup", () => {
     });
     const having = (value: string | null) => ({
       ...alone(value),
-      askLogEnds: () => Promise.reject(new Error("connection refused")),
+      fetchLogEnds: () => Promise.reject(new Error("connection refused")),
     });
     for (const settings of [alone("1"), having(null)]) {
       const { manager } = await startNode(world, settings);

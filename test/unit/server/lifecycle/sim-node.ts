@@ -113,7 +113,7 @@ interface ManagerConfig {
   readonly topicConfigs?: TopicConfigs;
   readonly brokerText?: (key: string) => string | null;
   /** Omit this for a single-node cluster. */
-  readonly askLogEnds?: FetchLogEnds;
+  readonly fetchLogEnds?: FetchLogEnds;
 }
 
 /** Opens the MetadataManager of node 1 on the given Raft client. */
@@ -123,11 +123,11 @@ export function openManager(
   {
     topicConfigs = DEFAULTS.topicConfigs,
     brokerText = CONFIG_RULES.brokerText,
-    askLogEnds,
+    fetchLogEnds,
   }: ManagerConfig = {},
 ): Promise<MetadataManager> {
   return MetadataManager.open(
-    { raft, channel: null, fetchLogEnds: askLogEnds ?? null, ...process },
+    { raft, channel: null, fetchLogEnds: fetchLogEnds ?? null, ...process },
     {
       nodeId: 1,
       defaults: { ...DEFAULTS, topicConfigs },
