@@ -24,6 +24,9 @@ export const FSYNC_FAILS: NewFaultRule = {
   fault: { kind: "error", code: "EIO" },
 };
 
+/** Max events that `SimLoop.run` waits for one promise, so that a livelock fails instead of hanging. */
+const MAX_EVENTS_PER_RUN = 100_000;
+
 /** The ports of one simulated process. */
 export interface SimProcess {
   readonly disk: ProcessDisk;
@@ -39,11 +42,12 @@ export class SimHost {
   readonly #clock: SimClock;
   #process: SimProcess | null = null;
 
-  constructor(clock: SimClock, diskRandom: Random) {
+  /** The kernel writes dirty pages back once they are `writebackAgeMs` old. */
+  constructor(clock: SimClock, diskRandom: Random, writebackAgeMs = 1_000) {
     this.#clock = clock;
     this.disk = new SimDisk(
       { clock, random: diskRandom },
-      { directories: [LOG_DIRECTORY], writebackAgeMs: 1_000 },
+      { directories: [LOG_DIRECTORY], writebackAgeMs },
     );
   }
 
@@ -74,14 +78,17 @@ export class SimLoop {
   readonly clock = new SimClock();
 
   /** Runs events until the promise settles, and returns its result. */
-  async run<T>(promise: Promise<T>): Promise<T> {
+  readonly run = async <T>(promise: Promise<T>): Promise<T> => {
     const state = { isSettled: false };
     const onSettled = () => (state.isSettled = true);
     promise.then(onSettled, onSettled);
     await drained();
-    while (!state.isSettled) await this.step();
+    for (let count = 0; !state.isSettled; count += 1) {
+      if (count === MAX_EVENTS_PER_RUN) throw new Error("The promise did not settle");
+      await this.step();
+    }
     return promise;
-  }
+  };
 
   /** Runs the next event. Throws if there is none, since the test would then wait forever. */
   async step(): Promise<void> {
@@ -89,7 +96,7 @@ export class SimLoop {
   }
 
   /** Runs up to `maxCount` events with their promise callbacks, and returns how many ran. */
-  async steps(maxCount: number): Promise<number> {
+  readonly steps = async (maxCount: number): Promise<number> => {
     for (let count = 0; count < maxCount; count += 1) {
       const event = this.clock.next();
       if (event === null) return count;
@@ -97,7 +104,7 @@ export class SimLoop {
       await drained();
     }
     return maxCount;
-  }
+  };
 }
 
 /** A simulation with a single machine. */
@@ -106,10 +113,17 @@ export class SimWorld extends SimLoop {
   readonly #host: SimHost;
   #startCount = 0;
 
-  constructor(seed: number) {
+  constructor(
+    seed: number,
+    disk: { readonly random?: Random; readonly writebackAgeMs?: number } = {},
+  ) {
     super();
     this.random = new SeededRandom(seed);
-    this.#host = new SimHost(this.clock, this.random.fork("disk"));
+    this.#host = new SimHost(
+      this.clock,
+      disk.random ?? this.random.fork("disk"),
+      disk.writebackAgeMs,
+    );
   }
 
   get disk(): SimDisk {
@@ -128,6 +142,11 @@ export class SimWorld extends SimLoop {
   losePower(): void {
     this.#host.losePower();
   }
+}
+
+/** Creates a machine for storage tests. By default, only fsync makes its data durable. */
+export function diskWorld(seed: number, writebackAgeMs = Infinity): SimWorld {
+  return new SimWorld(seed, { random: new SeededRandom(seed), writebackAgeMs });
 }
 
 /** Wraps a disk so that its file fsyncs fail once `breakSyncs` is called. */

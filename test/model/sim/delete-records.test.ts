@@ -1,17 +1,14 @@
 import { expect, test } from "vitest";
 import { must } from "../../../src/base/assert.ts";
-import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
-import { TimerQueue } from "../../../src/base/timer-queue.ts";
 import { LogManager } from "../../../src/storage/manager/log-manager.ts";
 import { ReplicaManager } from "../../../src/replica/manager.ts";
-import { ProcessClock } from "../../../src/sim/runtime/clock.ts";
 import { formCluster, isInSync, until } from "../../../src/sim/cluster/convergence.ts";
 import { driveWorld } from "../../../src/sim/cluster/drive.ts";
 import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
 import { PLACE, threeNodes } from "./support/three-nodes.ts";
-import { DIRECTORY, diskWorld } from "./support/world.ts";
 import { assignmentOf, batch, LOG_CONFIG } from "../../unit/replica/support.ts";
+import { diskWorld, LOG_DIRECTORY } from "../../support/sim-world.ts";
 
 // The records are of 1970.
 const CONFIG = { ...LOG_CONFIG, flushMessages: 1, segmentBytes: 500, retentionMs: Infinity };
@@ -19,25 +16,20 @@ const CONFIG = { ...LOG_CONFIG, flushMessages: 1, segmentBytes: 500, retentionMs
 test.each(Array.from({ length: 20 }, (_, seed) => seed))(
   "what DeleteRecords has answered for does not come back when the power goes: seed %i",
   async (seed) => {
-    const { clock, disk, run } = diskWorld(seed, 50);
+    const world = diskWorld(seed, 50);
+    const { run } = world;
     const start = async () => {
-      const processClock = new ProcessClock(clock);
-      const process = disk.process();
-      const timers = new TimerQueue(processClock);
-      const dependencies = { clock: processClock, logger: SILENT_LOGGER };
+      const process = world.startProcess();
+      const { clock, logger } = process;
       const logs = await run(
         LogManager.open(
-          { ...dependencies, disk: process, random: new SeededRandom(seed), timers },
-          { logDirs: [DIRECTORY], nodeId: 1, clusterId: null },
+          { ...process, random: new SeededRandom(seed) },
+          { logDirs: [LOG_DIRECTORY], nodeId: 1, clusterId: null },
         ),
       );
-      const replicas = new ReplicaManager({ nodeId: 1, ...dependencies, logs });
+      const replicas = new ReplicaManager({ nodeId: 1, clock, logger, logs });
       const partition = await run(replicas.becomeLeader(assignmentOf({ config: CONFIG })));
-      const cut = (): void => {
-        processClock.kill();
-        process.kill();
-        disk.cutPower();
-      };
+      const cut = (): void => world.losePower();
       return { replicas, partition, cut };
     };
     let answered = 0;

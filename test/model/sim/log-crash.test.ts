@@ -1,13 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { randomBelow, SeededRandom } from "../../../src/base/random.ts";
-import { TimerQueue } from "../../../src/base/timer-queue.ts";
 import { batchSizeBytes } from "../../../src/protocol/records/batch.ts";
 import { buildBatch } from "../../../src/protocol/records/batch-builder.ts";
-import { ProcessClock } from "../../../src/sim/runtime/clock.ts";
 import { Log } from "../../../src/storage/log/log.ts";
 import { DEFAULT_LOG_CONFIG, type LogConfig } from "../../../src/storage/segment/log-config.ts";
-import { DIRECTORY, diskWorld } from "./support/world.ts";
+import { diskWorld, LOG_DIRECTORY, type SimWorld } from "../../support/sim-world.ts";
 
 const CONFIG: LogConfig = {
   ...DEFAULT_LOG_CONFIG,
@@ -22,27 +19,20 @@ const CONFIG: LogConfig = {
 /** One process after the other opens the same log, appends to it, and is killed or loses power. */
 async function crashes(seed: number, flushMessages: number): Promise<{ lostCount: number }> {
   const random = new SeededRandom(seed).fork("test");
-  const { clock, disk, run, steps } = diskWorld(seed, randomBelow(random, 2) === 0 ? 50 : Infinity);
+  const world = diskWorld(seed, randomBelow(random, 2) === 0 ? 50 : Infinity);
+  const { clock, run, steps } = world;
   /** The batches of the log as this test believes it to be; the durable ones come first. */
   let batches: Buffer[] = [];
   let lostCount = 0;
   for (let life = 0; life < 6; life += 1) {
-    const processClock = new ProcessClock(clock);
-    const process = disk.process();
-    const opening = Log.open(
-      {
-        disk: process,
-        clock: processClock,
-        logger: SILENT_LOGGER,
-        timers: new TimerQueue(processClock),
-      },
-      { directory: `${DIRECTORY}/topic-0`, config: { ...CONFIG, flushMessages } },
-    );
+    const opening = Log.open(world.startProcess(), {
+      directory: `${LOG_DIRECTORY}/topic-0`,
+      config: { ...CONFIG, flushMessages },
+    });
     const cut = (): boolean => {
-      processClock.kill();
-      process.kill();
+      world.kill();
       if (randomBelow(random, 3) === 0) return false;
-      disk.cutPower();
+      world.losePower();
       return true;
     };
     if (randomBelow(random, 3) === 0) {
@@ -71,7 +61,7 @@ async function crashes(seed: number, flushMessages: number): Promise<{ lostCount
     const { writtenEndOffset, flushedEndOffset, safeEndOffset } = log;
     if (flushMessages === 1) expect(safeEndOffset).toBe(flushedEndOffset);
     const durableEndOffset = cut() ? flushedEndOffset : writtenEndOffset;
-    const after = await run(reopened(clock, disk));
+    const after = await run(reopened(world));
     // S3, S4 and R1: a prefix of what was appended, with all in it that had to survive.
     expect(after.logEndOffset).toBeGreaterThanOrEqual(durableEndOffset);
     expect(after.logEndOffset).toBeLessThanOrEqual(batches.length);
@@ -83,20 +73,8 @@ async function crashes(seed: number, flushMessages: number): Promise<{ lostCount
   return { lostCount };
 }
 
-function reopened(
-  clock: ConstructorParameters<typeof ProcessClock>[0],
-  disk: ReturnType<typeof diskWorld>["disk"],
-): Promise<Log> {
-  const processClock = new ProcessClock(clock);
-  return Log.open(
-    {
-      disk: disk.process(),
-      clock: processClock,
-      logger: SILENT_LOGGER,
-      timers: new TimerQueue(processClock),
-    },
-    { directory: `${DIRECTORY}/topic-0`, config: CONFIG },
-  );
+function reopened(world: SimWorld): Promise<Log> {
+  return Log.open(world.startProcess(), { directory: `${LOG_DIRECTORY}/topic-0`, config: CONFIG });
 }
 
 async function expectContent(

@@ -1,12 +1,9 @@
 import { expect, test } from "vitest";
 import type { Uuid } from "../../../src/base/ids.ts";
-import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
-import { TimerQueue } from "../../../src/base/timer-queue.ts";
-import { ProcessClock } from "../../../src/sim/runtime/clock.ts";
 import { LogManager } from "../../../src/storage/manager/log-manager.ts";
 import { batchOf, CLIENT, CONFIG } from "../../unit/storage/support/log-world.ts";
-import { DIRECTORY, diskWorld } from "./support/world.ts";
+import { diskWorld, LOG_DIRECTORY } from "../../support/sim-world.ts";
 
 const TOPICS = [
   "AAAAAAAAAAAAAAAAAAAAAQ",
@@ -15,17 +12,11 @@ const TOPICS = [
 
 /** A topic is deleted and made anew at once, wherever its writer happens to be. */
 async function deletions(seed: number): Promise<void> {
-  const { clock, disk, run } = diskWorld(seed);
-  const processClock = new ProcessClock(clock);
-  const timers = new TimerQueue(processClock);
-  const dependencies = {
-    disk: disk.process(),
-    clock: processClock,
-    timers,
-    random: new SeededRandom(seed),
-    logger: SILENT_LOGGER,
-  };
-  const options = { logDirs: [DIRECTORY], nodeId: 1, clusterId: null };
+  const world = diskWorld(seed);
+  const { run } = world;
+  const dependencies = { ...world.startProcess(), random: new SeededRandom(seed) };
+  const { timers } = dependencies;
+  const options = { logDirs: [LOG_DIRECTORY], nodeId: 1, clusterId: null };
   const manager = await run(LogManager.open(dependencies, options));
   for (let round = 0; round < 10; round += 1) {
     const id = { topic: "topic", partitionIndex: 0, topicId: TOPICS[round % 2]! };

@@ -1,14 +1,12 @@
 import { expect, test, vi } from "vitest";
 import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
-import { TimerQueue } from "../../../src/base/timer-queue.ts";
 import { KafkaError } from "../../../src/protocol/errors/kafka-error.ts";
 import { ReplicaManager } from "../../../src/replica/manager.ts";
 import { type RepairPeers, Repairs } from "../../../src/replica/repairs.ts";
-import { ProcessClock } from "../../../src/sim/runtime/clock.ts";
 import { LogManager } from "../../../src/storage/manager/log-manager.ts";
 import type { FetchedBatches } from "../../../src/storage/cleaner/segment-repair.ts";
-import { DIRECTORY, diskWorld } from "../../model/sim/support/world.ts";
+import { diskWorld, LOG_DIRECTORY } from "../../support/sim-world.ts";
 import { assignmentOf, batch, LOG_CONFIG, TOPIC_ID } from "./support.ts";
 
 const CLIENT = { requiredAcks: -1, origin: "client" } as const;
@@ -20,14 +18,13 @@ const OTHER = 2;
  */
 async function startCorrupt(respond: (intact: FetchedBatches) => Promise<FetchedBatches | null>) {
   const world = diskWorld(1);
-  const { run } = world;
-  const clock = new ProcessClock(world.clock);
-  const disk = world.disk.process();
+  const { run, steps } = world;
+  const { clock, disk, timers } = world.startProcess();
   const dependencies = { disk, clock, logger: SILENT_LOGGER, random: new SeededRandom(1) };
   const logs = await run(
     LogManager.open(
-      { ...dependencies, timers: new TimerQueue(clock) },
-      { logDirs: [DIRECTORY], nodeId: 1, clusterId: null },
+      { ...dependencies, timers },
+      { logDirs: [LOG_DIRECTORY], nodeId: 1, clusterId: null },
     ),
   );
   const replicas = new ReplicaManager({ nodeId: 1, clock, logger: SILENT_LOGGER, logs });
@@ -72,7 +69,7 @@ async function startCorrupt(respond: (intact: FetchedBatches) => Promise<Fetched
     expect(condition()).toBe(true);
   };
   const node = { logs, replicas, partition, repairs, peers, log };
-  return { ...world, ...node, resign, onFetch, errorOf, until, disk };
+  return { run, steps, ...node, resign, onFetch, errorOf, until, disk };
 }
 
 /** Returns a `fetch` whose response is delayed until the test calls `respond`. */
@@ -136,7 +133,7 @@ test("does not recreate a partition that is removed during a repair", async () =
   await run(replicas.remove("t", 0));
   respond();
   await steps(200);
-  const names = await run(disk.list(DIRECTORY));
+  const names = await run(disk.list(LOG_DIRECTORY));
   expect(names.filter((name) => name.startsWith("t-0"))).toEqual([]);
   await run(repairs.close());
 });

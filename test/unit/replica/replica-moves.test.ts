@@ -2,20 +2,18 @@ import { expect, test } from "vitest";
 import type { Uuid } from "../../../src/base/ids.ts";
 import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
-import { TimerQueue } from "../../../src/base/timer-queue.ts";
 import { KafkaError } from "../../../src/protocol/errors/kafka-error.ts";
 import { stampBatch } from "../../../src/protocol/records/batch.ts";
 import type { FollowedPartition } from "../../../src/replica/partition/followed-partition.ts";
 import { ReplicaManager } from "../../../src/replica/manager.ts";
 import { ReplicaMoves } from "../../../src/replica/replica-moves.ts";
-import { ProcessClock } from "../../../src/sim/runtime/clock.ts";
 import { LogManager } from "../../../src/storage/manager/log-manager.ts";
 import { CopyThrottle } from "../../../src/storage/manager/copy-throttle.ts";
 import { FaultyDisk } from "../../../src/storage/disk/faulty-disk.ts";
-import { DIRECTORY, diskWorld } from "../../model/sim/support/world.ts";
+import { diskWorld, LOG_DIRECTORY } from "../../support/sim-world.ts";
 import { assignmentOf, batch, LOG_CONFIG, TOPIC_ID } from "./support.ts";
 
-const PATHS = [`${DIRECTORY}/a`, `${DIRECTORY}/b`] as const;
+const PATHS = [`${LOG_DIRECTORY}/a`, `${LOG_DIRECTORY}/b`] as const;
 const CLIENT = { requiredAcks: -1, origin: "client" } as const;
 
 /** Starts a broker with two log directories. */
@@ -25,9 +23,9 @@ async function start(
   logDirs: readonly string[] = PATHS,
 ) {
   const { run } = world;
-  const clock = new ProcessClock(world.clock);
-  const disk = new FaultyDisk({ disk: world.disk.process(), clock });
-  const timers = new TimerQueue(clock);
+  const process = world.startProcess();
+  const { clock, timers } = process;
+  const disk = new FaultyDisk(process);
   const copyPace = new CopyThrottle(clock, () => copyBytesPerSecond);
   const dependencies = {
     ...{ disk, clock, timers, copyThrottle: copyPace },
@@ -56,7 +54,8 @@ async function start(
     }
     await world.steps(20);
   };
-  return { ...world, faults: disk, logs, replicas, moves, cluster, assigned, idOf, until };
+  const simulation = { run, steps: world.steps, clock: world.clock };
+  return { ...simulation, faults: disk, logs, replicas, moves, cluster, assigned, idOf, until };
 }
 
 type Node = Awaited<ReturnType<typeof start>>;
@@ -204,7 +203,7 @@ test("keeps serving from the old directory if the controller rejects the new one
 });
 
 test("loses nothing when a move fails after a full disk interrupted the previous move's cleanup", async () => {
-  const third = `${DIRECTORY}/c`;
+  const third = `${LOG_DIRECTORY}/c`;
   const node = await lead(diskWorld(1), undefined, [...PATHS, third]);
   const { run, steps, until, partition, moves, cluster, faults, logs, idOf, here, there } = node;
   const fault = { kind: "error", code: "ENOSPC" } as const;

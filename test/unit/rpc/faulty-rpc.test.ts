@@ -3,7 +3,7 @@ import { ZERO_UUID } from "../../../src/base/ids.ts";
 import type { RpcEnd, RpcStream } from "../../../src/base/rpc.ts";
 import { encodeHello } from "../../../src/rpc/hello.ts";
 import { FaultyRpc } from "../../../src/rpc/faulty-rpc.ts";
-import { SimNodes } from "../../model/sim/sim-nodes.ts";
+import { SimNodes } from "../../support/sim-nodes.ts";
 
 const SERVICE = "test.Echo/Exchange";
 const BOTH = [

@@ -3,7 +3,7 @@ import { uuidFromBytes } from "../../../src/base/ids.ts";
 import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { encodeHello, type Hello, checkHello } from "../../../src/rpc/hello.ts";
 import { PeerLink } from "../../../src/rpc/peer-link.ts";
-import { SimNodes } from "../../model/sim/sim-nodes.ts";
+import { SimNodes } from "../../support/sim-nodes.ts";
 
 const ADDRESS = { host: "there", port: 9093 };
 

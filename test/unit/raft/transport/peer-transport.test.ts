@@ -7,7 +7,7 @@ import type { ReplicaKey } from "../../../../src/raft/core/voters.ts";
 import { PeerTransport, RAFT_SERVICE } from "../../../../src/raft/transport/peer-transport.ts";
 import type { RaftMessage } from "../../../../src/raft/transport/transport.ts";
 import type { SimRpcHost } from "../../../../src/sim/runtime/rpc.ts";
-import { SimNodes } from "../../../model/sim/sim-nodes.ts";
+import { SimNodes } from "../../../support/sim-nodes.ts";
 
 const CLUSTER = "4L6g3nShT-eMCtK--X86sw";
 const PORT = 9093;

@@ -14,7 +14,7 @@ import {
 import type { Frame, LeaderMessage } from "../../../../src/replica/stream/replication-messages.ts";
 import type { ProcessClock } from "../../../../src/sim/runtime/clock.ts";
 import type { SimRpcHost } from "../../../../src/sim/runtime/rpc.ts";
-import { SimNodes } from "../../../model/sim/sim-nodes.ts";
+import { SimNodes } from "../../../support/sim-nodes.ts";
 import { TestLeaderPartitions } from "./support.ts";
 
 export const PORT = 9093;

@@ -12,7 +12,7 @@ import type {
 import { ControlClient } from "../../../../src/server/peers/control-client.ts";
 import { CONTROL_SERVICE } from "../../../../src/server/peers/control-codec.ts";
 import { ControlServer, type LostSession } from "../../../../src/server/peers/control-server.ts";
-import { SimNodes } from "../../../model/sim/sim-nodes.ts";
+import { SimNodes } from "../../../support/sim-nodes.ts";
 
 const PORT = 9093;
 

@@ -3,22 +3,22 @@ import { describe, expect, test } from "vitest";
 import type { Disk, DiskFile } from "../../../../src/base/disk.ts";
 import { eventLoopTick } from "../../../../src/base/clock.ts";
 import { SURVIVALS } from "../../../../src/sim/runtime/power-loss.ts";
-import { DIRECTORY, diskWorld } from "../../../model/sim/support/world.ts";
+import { diskWorld, LOG_DIRECTORY } from "../../../support/sim-world.ts";
 
 async function contentOf(disk: Disk, name: string): Promise<string | null> {
-  const names = await disk.list(DIRECTORY);
+  const names = await disk.list(LOG_DIRECTORY);
   if (!names.includes(name)) return null;
-  const file = await disk.open(`${DIRECTORY}/${name}`);
+  const file = await disk.open(`${LOG_DIRECTORY}/${name}`);
   const target = Buffer.alloc(await file.size());
   await file.read(target, 0);
   return target.toString("latin1");
 }
 
 async function durableFile(disk: Disk, name: string, text: string): Promise<DiskFile> {
-  const file = await disk.open(`${DIRECTORY}/${name}`, { create: true });
+  const file = await disk.open(`${LOG_DIRECTORY}/${name}`, { create: true });
   await file.writev([Buffer.from(text)], 0);
   await file.datasync();
-  await disk.syncDir(DIRECTORY);
+  await disk.syncDir(LOG_DIRECTORY);
   return file;
 }
 
@@ -32,7 +32,7 @@ describe("SimDisk", () => {
 
   test("the size of a closed file is refused as all else is", async () => {
     const { disk, run } = diskWorld(0);
-    const file = await run(disk.process().open(`${DIRECTORY}/a`, { create: true }));
+    const file = await run(disk.process().open(`${LOG_DIRECTORY}/a`, { create: true }));
     await run(file.close());
     const outcome = await run(file.size().catch((error: unknown) => error));
     expect(outcome).toMatchObject({ code: "EBADF" });
@@ -43,7 +43,7 @@ describe("SimDisk", () => {
     for (let seed = 0; seed < 30; seed += 1) {
       const { disk, run } = diskWorld(seed);
       const process = disk.process();
-      const file = await run(process.open(`${DIRECTORY}/a`, { create: true }));
+      const file = await run(process.open(`${LOG_DIRECTORY}/a`, { create: true }));
       await run(file.writev([Buffer.from("written")], 0));
       let isSettled = false;
       void file.writev([Buffer.from("XXX")], 7).then(() => (isSettled = true));
@@ -80,14 +80,14 @@ describe("SimDisk", () => {
       const { disk, run } = diskWorld(seed);
       const process = disk.process();
       await run(durableFile(process, "old", "old"));
-      const file = await run(process.open(`${DIRECTORY}/new`, { create: true }));
+      const file = await run(process.open(`${LOG_DIRECTORY}/new`, { create: true }));
       await run(file.writev([Buffer.from("new")], 0));
       await run(file.datasync());
-      await run(process.rename(`${DIRECTORY}/new`, `${DIRECTORY}/old`));
+      await run(process.rename(`${LOG_DIRECTORY}/new`, `${LOG_DIRECTORY}/old`));
       process.kill();
       disk.cutPower();
       const after = disk.process();
-      const names = await run(after.list(DIRECTORY));
+      const names = await run(after.list(LOG_DIRECTORY));
       const content = await run(contentOf(after, "old"));
       // Whatever survived, no name leads to less than was synced.
       outcomes.add(`${names.join("+")}:${String(content)}`);
@@ -102,9 +102,9 @@ describe("SimDisk", () => {
         const process = disk.process();
         const file = await run(durableFile(process, "a", "durable"));
         await run(file.writev([Buffer.from("-more")], 7));
-        await run(process.mkdir(`${DIRECTORY}/t`));
+        await run(process.mkdir(`${LOG_DIRECTORY}/t`));
         void file.datasync();
-        void process.syncDir(DIRECTORY);
+        void process.syncDir(LOG_DIRECTORY);
         await steps(count);
         process.kill();
         disk.cutPower();
@@ -117,18 +117,18 @@ describe("SimDisk", () => {
   test("a lock is held by one process and freed by its death", async () => {
     const { disk, run } = diskWorld(1);
     const first = disk.process();
-    await run(first.lock(DIRECTORY));
-    await expect(run(disk.process().lock(DIRECTORY))).rejects.toThrow("EBUSY");
+    await run(first.lock(LOG_DIRECTORY));
+    await expect(run(disk.process().lock(LOG_DIRECTORY))).rejects.toThrow("EBUSY");
     first.kill();
-    const lock = await run(disk.process().lock(DIRECTORY));
+    const lock = await run(disk.process().lock(LOG_DIRECTORY));
     await run(lock.release());
-    await run(disk.process().lock(DIRECTORY));
+    await run(disk.process().lock(LOG_DIRECTORY));
   });
 
   test("the kernel writes back what is old without being asked", async () => {
     const { disk, run, clock } = diskWorld(3, 100);
     const process = disk.process();
-    const file = await run(process.open(`${DIRECTORY}/a`, { create: true }));
+    const file = await run(process.open(`${LOG_DIRECTORY}/a`, { create: true }));
     await run(file.writev([Buffer.alloc(10_000, "x")], 0));
     expect(disk.dirtyBytes).toBe(10_000);
     while (clock.nowMs < 1000) {

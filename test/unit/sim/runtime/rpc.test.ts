@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from "vitest";
 import type { RpcEnd, RpcService, RpcStream } from "../../../../src/base/rpc.ts";
 import type { SimRpcHost } from "../../../../src/sim/runtime/rpc.ts";
 import { CONTRACT_MAX_MESSAGE_BYTES, describeRpcContract } from "../../base/rpc-contract.ts";
-import { SimNodes } from "../../../model/sim/sim-nodes.ts";
+import { SimNodes } from "../../../support/sim-nodes.ts";
 
 describeRpcContract("SimRpcNet", () => {
   const nodes = new SimNodes(1, { maxMessageBytes: CONTRACT_MAX_MESSAGE_BYTES });

@@ -3,7 +3,7 @@ import type { Rpc } from "../../../../src/base/rpc.ts";
 import { Trace } from "../../../../src/sim/runtime/trace.ts";
 import { tracedOpenRpc } from "../../../../src/sim/runtime/traced-ports.ts";
 import { CONTRACT_MAX_MESSAGE_BYTES, describeRpcContract } from "../../base/rpc-contract.ts";
-import { SimNodes } from "../../../model/sim/sim-nodes.ts";
+import { SimNodes } from "../../../support/sim-nodes.ts";
 
 function traced(rpc: Rpc, trace: Trace): Promise<Rpc> {
   return tracedOpenRpc(() => Promise.resolve(rpc), trace)({ tls: null });

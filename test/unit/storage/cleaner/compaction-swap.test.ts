@@ -4,7 +4,7 @@ import type { Disk } from "../../../../src/base/disk.ts";
 import { batchLastOffset } from "../../../../src/protocol/records/batch.ts";
 import { buildBatch } from "../../../../src/protocol/records/batch-builder.ts";
 import { InlineOffload } from "../../../../src/server/process/offload.ts";
-import { ProcessClock } from "../../../../src/sim/runtime/clock.ts";
+import type { ProcessClock } from "../../../../src/sim/runtime/clock.ts";
 import { CleanedTransactions } from "../../../../src/storage/cleaner/cleaned-transactions.ts";
 import { CleanerThrottle } from "../../../../src/storage/cleaner/throttle.ts";
 import { offsetFileName, type SegmentSuffix } from "../../../../src/storage/format/file-names.ts";
@@ -13,11 +13,11 @@ import { cleanGroup, buildOffsetMap } from "../../../../src/storage/cleaner/segm
 import { loadIndexes, scanIndexes } from "../../../../src/storage/segment/indexes.ts";
 import { completeSwaps, swapSegments } from "../../../../src/storage/segment/swap.ts";
 import { decodeTxnIndex, encodeTxnIndex } from "../../../../src/storage/format/txn-index.ts";
-import { DIRECTORY, diskWorld } from "../../../model/sim/support/world.ts";
+import { diskWorld, LOG_DIRECTORY, type SimWorld } from "../../../support/sim-world.ts";
 import { split } from "../support/log-world.ts";
 
 const offload = await InlineOffload.open();
-const LOG = `${DIRECTORY}/topic-0`;
+const LOG = `${LOG_DIRECTORY}/topic-0`;
 const INTERVAL_BYTES = 200;
 /** Two aborted transactions. The first still has its data and marker, the second has neither. */
 const ABORTED = [
@@ -26,8 +26,6 @@ const ABORTED = [
 ];
 const BASES = [0, 20, 40];
 const NEXT_BASE = 60;
-
-type World = ReturnType<typeof diskWorld>;
 
 /**
  * Builds three inactive segments and an active one. Every key in the first two is overwritten
@@ -87,8 +85,8 @@ async function get(disk: Disk, base: number, suffix: SegmentSuffix): Promise<Buf
   return content;
 }
 
-async function fill(world: World): Promise<void> {
-  const disk = world.disk.process();
+async function fill(world: SimWorld): Promise<void> {
+  const { disk } = world.startProcess();
   await disk.mkdir(LOG);
   for (const [base, batches] of sourceSegments()) {
     await put(disk, `${LOG}/${offsetFileName(base, ".log")}`, Buffer.concat(batches));
@@ -99,7 +97,7 @@ async function fill(world: World): Promise<void> {
   }
   await put(disk, `${LOG}/${offsetFileName(40, ".txnindex")}`, encodeTxnIndex(ABORTED));
   await disk.syncDir(LOG);
-  await disk.syncDir(DIRECTORY);
+  await disk.syncDir(LOG_DIRECTORY);
 }
 
 async function compact(disk: Disk, clock: ProcessClock): Promise<readonly string[]> {
@@ -191,7 +189,8 @@ async function countEvents(): Promise<number> {
   const world = diskWorld(1);
   await world.run(fill(world));
   const state = { isOver: false, count: 0 };
-  const compacted = compact(world.disk.process(), new ProcessClock(world.clock)).finally(() => {
+  const { disk, clock } = world.startProcess();
+  const compacted = compact(disk, clock).finally(() => {
     state.isOver = true;
   });
   for (; !state.isOver; state.count += 1) await world.steps(1);
@@ -202,8 +201,7 @@ async function countEvents(): Promise<number> {
 test("a completed swap leaves only the new segment and .deleted files", async () => {
   const world = diskWorld(1);
   await world.run(fill(world));
-  const clock = new ProcessClock(world.clock);
-  const disk = world.disk.process();
+  const { disk, clock } = world.startProcess();
   const deleted = await world.run(compact(disk, clock));
   const names = (await world.run(disk.list(LOG))).map((name) => `${LOG}/${name}`);
   expect(deleted.length).toBe(7);
@@ -220,29 +218,25 @@ test("a crash at any point leaves either the old segments or the new one", async
     const world = diskWorld(seed);
     await world.run(fill(world));
     const random = new SeededRandom(seed).fork("kills");
-    const first = new ProcessClock(world.clock);
-    let disk = world.disk.process();
-    const kill = (clock: ProcessClock): void => {
-      clock.kill();
-      disk.kill();
-      if (randomBelow(random, 4) > 0) world.disk.cutPower();
-      disk = world.disk.process();
+    let { disk, clock } = world.startProcess();
+    const restart = (): void => {
+      if (randomBelow(random, 4) > 0) world.losePower();
+      else world.kill();
+      ({ disk, clock } = world.startProcess());
     };
-    compact(disk, first).catch(() => undefined);
+    compact(disk, clock).catch(() => undefined);
     // The swap comes last, so crash near the end.
     await world.steps(eventCount - randomBelow(random, 60));
-    kill(first);
+    restart();
     // Interrupt recovery too, up to three times.
     for (let count = randomBelow(random, 4); count > 0; count -= 1) {
-      const clock = new ProcessClock(world.clock);
       completeSwaps({ disk, clock }, LOG).catch(() => undefined);
       await world.steps(randomBelow(random, 25));
-      kill(clock);
+      restart();
     }
-    const last = new ProcessClock(world.clock);
-    seen[await world.run(outcome(disk, last))] += 1;
+    seen[await world.run(outcome(disk, clock))] += 1;
     // A second recovery changes nothing.
-    await world.run(outcome(disk, last));
+    await world.run(outcome(disk, clock));
   }
   expect(seen.old).toBeGreaterThan(12);
   expect(seen.new).toBeGreaterThan(12);

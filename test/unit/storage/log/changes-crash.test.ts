@@ -1,16 +1,13 @@
 import { expect, test } from "vitest";
-import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { randomBelow, SeededRandom } from "../../../../src/base/random.ts";
-import { TimerQueue } from "../../../../src/base/timer-queue.ts";
 import { batchBaseOffset } from "../../../../src/protocol/records/batch.ts";
-import { ProcessClock } from "../../../../src/sim/runtime/clock.ts";
 import { Log } from "../../../../src/storage/log/log.ts";
-import { DIRECTORY as DISK, diskWorld } from "../../../model/sim/support/world.ts";
+import { diskWorld, LOG_DIRECTORY } from "../../../support/sim-world.ts";
 import { batchOf, CLIENT, CONFIG, split } from "../support/log-world.ts";
 
 const SEEDS = 30;
 const LIVES = 6;
-const DIRECTORY = `${DISK}/topic-0`;
+const DIRECTORY = `${LOG_DIRECTORY}/topic-0`;
 const LOG_CONFIG = {
   ...CONFIG,
   segmentBytes: 3 * batchOf(1, 60).length,
@@ -49,25 +46,19 @@ class Crasher {
   }
 
   async life(): Promise<void> {
-    const { clock, disk, run, steps } = this.#world;
-    const processClock = new ProcessClock(clock);
-    const process = disk.process();
-    const timers = new TimerQueue(processClock);
+    const { run, steps } = this.#world;
     const log = await run(
-      Log.open(
-        { disk: process, clock: processClock, logger: SILENT_LOGGER, timers },
-        {
-          directory: DIRECTORY,
-          config: LOG_CONFIG,
-          recoveryPoint: this.#recoveryPoint,
-          logStartOffset: this.#logStart,
-          beforeTruncation: ({ endOffset, logStartOffset }) => {
-            this.#recoveryPoint = Math.min(this.#recoveryPoint, endOffset);
-            this.#logStart = Math.min(this.#logStart, logStartOffset);
-            return Promise.resolve();
-          },
+      Log.open(this.#world.startProcess(), {
+        directory: DIRECTORY,
+        config: LOG_CONFIG,
+        recoveryPoint: this.#recoveryPoint,
+        logStartOffset: this.#logStart,
+        beforeTruncation: ({ endOffset, logStartOffset }) => {
+          this.#recoveryPoint = Math.min(this.#recoveryPoint, endOffset);
+          this.#logStart = Math.min(this.#logStart, logStartOffset);
+          return Promise.resolve();
         },
-      ),
+      }),
     );
     await this.#check(log);
     await this.#append(log, 4 + this.#below(8));
@@ -79,9 +70,7 @@ class Crasher {
     if (isOver) await this.#append(log, this.#below(8));
     await steps(this.#below(40));
     if (isOver) this.#mustEnd = log.flushedEndOffset;
-    processClock.kill();
-    process.kill();
-    disk.cutPower();
+    this.#world.losePower();
   }
 
   /** Starts a random change. Returns whether it completed before the power loss. */

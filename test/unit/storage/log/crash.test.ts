@@ -1,8 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { randomBelow, type Random, SeededRandom } from "../../../../src/base/random.ts";
 import type { Uuid } from "../../../../src/base/ids.ts";
-import { TimerQueue } from "../../../../src/base/timer-queue.ts";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import {
   batchLastOffset,
@@ -10,13 +8,10 @@ import {
   isBatchCrcValid,
 } from "../../../../src/protocol/records/batch.ts";
 import { buildBatch } from "../../../../src/protocol/records/batch-builder.ts";
-import { ProcessClock } from "../../../../src/sim/runtime/clock.ts";
 import type { Log, LogConfig } from "../../../../src/storage/log/log.ts";
 import { LogManager } from "../../../../src/storage/manager/log-manager.ts";
-import { DIRECTORY, diskWorld } from "../../../model/sim/support/world.ts";
+import { diskWorld, LOG_DIRECTORY, type SimWorld } from "../../../support/sim-world.ts";
 import { CONFIG, split } from "../support/log-world.ts";
-
-type World = ReturnType<typeof diskWorld>;
 
 interface Sent {
   readonly batch: Buffer;
@@ -39,7 +34,7 @@ const LOG_CONFIG = { ...CONFIG, segmentBytes: 1_500, indexIntervalBytes: 150 };
 const PARTITIONS = 3;
 const SEEDS = 10;
 const OPTIONS = {
-  logDirs: [DIRECTORY],
+  logDirs: [LOG_DIRECTORY],
   nodeId: 1,
   clusterId: "cluster",
   // Checkpoint often, so that recovery starts in the middle of a log.
@@ -53,7 +48,7 @@ const OPTIONS = {
  * possibly during recovery.
  */
 class Crasher {
-  readonly #world: World;
+  readonly #world: SimWorld;
   readonly #random: Random;
   readonly #config: LogConfig;
   readonly #models: Model[] = [];
@@ -72,22 +67,12 @@ class Crasher {
   }
 
   async life(): Promise<void> {
-    const { clock, disk, run, steps } = this.#world;
+    const { run, steps } = this.#world;
     this.#epoch += 1;
-    const processClock = new ProcessClock(clock);
-    const process = disk.process();
-    const timers = new TimerQueue(processClock);
     const random = this.#random.fork(`manager-${this.#epoch}`);
-    const dependencies = {
-      disk: process,
-      clock: processClock,
-      random,
-      logger: SILENT_LOGGER,
-      timers,
-    };
+    const dependencies = { ...this.#world.startProcess(), random };
     const kill = (): void => {
-      processClock.kill();
-      process.kill();
+      this.#world.kill();
       if (!this.#chance(3)) this.#losePower();
     };
     const opening = this.#open(dependencies);
@@ -117,7 +102,7 @@ class Crasher {
   }
 
   #losePower(): void {
-    this.#world.disk.cutPower();
+    this.#world.losePower();
     this.powerLossCount += 1;
     for (const model of this.#models) model.written = model.durable;
   }

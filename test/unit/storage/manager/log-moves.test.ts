@@ -1,19 +1,16 @@
 import { describe, expect, test } from "vitest";
 import { DiskError } from "../../../../src/base/disk.ts";
 import type { Uuid } from "../../../../src/base/ids.ts";
-import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { randomBelow, SeededRandom } from "../../../../src/base/random.ts";
-import { TimerQueue } from "../../../../src/base/timer-queue.ts";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
-import { ProcessClock } from "../../../../src/sim/runtime/clock.ts";
 import { FaultyDisk } from "../../../../src/storage/disk/faulty-disk.ts";
 import { CopyAbortedError } from "../../../../src/storage/manager/log-copy.ts";
 import { LogManager, type PartitionId } from "../../../../src/storage/manager/log-manager.ts";
 import type { Log } from "../../../../src/storage/log/log.ts";
-import { DIRECTORY, diskWorld } from "../../../model/sim/support/world.ts";
+import { diskWorld, LOG_DIRECTORY, type SimWorld } from "../../../support/sim-world.ts";
 import { batchOf, CLIENT, CONFIG, readAll } from "../support/log-world.ts";
 
-const PATHS = [`${DIRECTORY}/a`, `${DIRECTORY}/b`] as const;
+const PATHS = [`${LOG_DIRECTORY}/a`, `${LOG_DIRECTORY}/b`] as const;
 const ID: PartitionId = {
   topic: "t",
   partitionIndex: 0,
@@ -24,37 +21,23 @@ const LOG_CONFIG = { ...CONFIG, segmentBytes: 4 * batchOf(1, 60).length, fileDel
 
 const SEEDS = 12;
 
-type World = ReturnType<typeof diskWorld>;
-
 /** Starts a process with two log directories on the simulated disk. */
-async function start({ clock, disk, run }: World, seed = 1) {
-  const processClock = new ProcessClock(clock);
-  const process = disk.process();
-  const faulty = new FaultyDisk({ disk: process, clock: processClock });
-  const timers = new TimerQueue(processClock);
-  const logs = await run(
+async function start(world: SimWorld, seed = 1) {
+  const process = world.startProcess();
+  const faulty = new FaultyDisk(process);
+  const logs = await world.run(
     LogManager.open(
-      {
-        disk: faulty,
-        clock: processClock,
-        logger: SILENT_LOGGER,
-        timers,
-        random: new SeededRandom(seed),
-      },
+      { ...process, disk: faulty, random: new SeededRandom(seed) },
       { logDirs: PATHS, nodeId: 1, clusterId: null },
     ),
   );
-  const die = (): void => {
-    processClock.kill();
-    process.kill();
-    disk.cutPower();
-  };
+  const die = (): void => world.losePower();
   const idOf = (path: string): Uuid =>
     logs.directories.find((each) => each.path === path)!.directoryId!;
   return { logs, die, idOf, disk: faulty };
 }
 
-async function append(log: Log, { run }: Pick<World, "run">, count: number): Promise<void> {
+async function append(log: Log, { run }: Pick<SimWorld, "run">, count: number): Promise<void> {
   for (let i = 0; i < count; i += 1) log.append(batchOf(1, 60), CLIENT);
   await run(log.flush());
 }

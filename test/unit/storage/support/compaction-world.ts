@@ -1,9 +1,7 @@
 import { expect } from "vitest";
 import type { Disk } from "../../../../src/base/disk.ts";
 import { uuidFromBytes } from "../../../../src/base/ids.ts";
-import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
-import { TimerQueue } from "../../../../src/base/timer-queue.ts";
 import {
   batchLastOffset,
   batchProducerId,
@@ -12,13 +10,17 @@ import {
 } from "../../../../src/protocol/records/batch.ts";
 import { readBatchRecords } from "../../../../src/protocol/records/record.ts";
 import { InlineOffload } from "../../../../src/server/process/offload.ts";
-import { ProcessClock } from "../../../../src/sim/runtime/clock.ts";
 import { decodeOffsetCheckpoint } from "../../../../src/storage/format/checkpoint.ts";
 import { FaultyDisk } from "../../../../src/storage/disk/faulty-disk.ts";
 import type { Log, LogConfig } from "../../../../src/storage/log/log.ts";
 import { readUnlessMissing } from "../../../../src/storage/format/log-files.ts";
 import { LogManager, type LogManagerOptions } from "../../../../src/storage/manager/log-manager.ts";
-import { DIRECTORY, diskWorld } from "../../../model/sim/support/world.ts";
+import {
+  diskWorld,
+  LOG_DIRECTORY,
+  type SimProcess,
+  type SimWorld,
+} from "../../../support/sim-world.ts";
 import { CONFIG, split } from "./log-world.ts";
 
 export const offload = await InlineOffload.open();
@@ -68,10 +70,9 @@ export interface FoundLog {
 
 /** A simulated disk on which successive processes each run a LogManager with a cleaner. */
 export class CompactionWorld {
-  readonly #world: ReturnType<typeof diskWorld>;
+  readonly #world: SimWorld;
   readonly #options: Partial<LogManagerOptions>;
-  #process;
-  #clock: ProcessClock;
+  #process: SimProcess;
   #faults: FaultyDisk | null = null;
   #manager: LogManager | null = null;
   /** Number of files renamed to `.swap` so far. */
@@ -81,8 +82,7 @@ export class CompactionWorld {
   constructor(seed: number, options: Partial<LogManagerOptions> = {}) {
     this.#world = diskWorld(seed);
     this.#options = options;
-    this.#process = this.#world.disk.process();
-    this.#clock = new ProcessClock(this.#world.clock);
+    this.#process = this.#world.startProcess();
   }
 
   get manager(): LogManager {
@@ -95,29 +95,26 @@ export class CompactionWorld {
   }
 
   get wallMs(): number {
-    return this.#clock.wallMs();
+    return this.#process.clock.wallMs();
   }
 
   /** The disk and clock of the current process. */
-  get ports(): { readonly disk: Disk; readonly clock: ProcessClock } {
-    return { disk: this.#process, clock: this.#clock };
+  get ports(): Pick<SimProcess, "disk" | "clock"> {
+    return this.#process;
   }
 
   async start(): Promise<LogManager> {
-    this.#process = this.#world.disk.process();
-    this.#clock = new ProcessClock(this.#world.clock);
+    this.#process = this.#world.startProcess();
     this.#starts += 1;
-    this.#faults = new FaultyDisk({ disk: this.#process, clock: this.#clock });
+    this.#faults = new FaultyDisk(this.#process);
     const dependencies = {
+      ...this.#process,
       disk: this.#watched(this.#faults),
-      clock: this.#clock,
       random: new SeededRandom(this.#starts),
-      logger: SILENT_LOGGER,
-      timers: new TimerQueue(this.#clock),
       offload,
     };
     const options = {
-      ...{ logDirs: [DIRECTORY], nodeId: 1, clusterId: "cluster", cleaner: CLEANER },
+      ...{ logDirs: [LOG_DIRECTORY], nodeId: 1, clusterId: "cluster", cleaner: CLEANER },
       ...{
         checkpointIntervalMs: 7,
         highWatermarkCheckpointIntervalMs: 3,
@@ -139,9 +136,8 @@ export class CompactionWorld {
       await this.run(this.manager.close(1));
       return;
     }
-    this.#clock.kill();
-    this.#process.kill();
-    if (how === "power") this.#world.disk.cutPower();
+    if (how === "power") this.#world.losePower();
+    else this.#world.kill();
   }
 
   /** Runs events until the promise settles. */
@@ -150,7 +146,7 @@ export class CompactionWorld {
   }
 
   /** Runs `count` simulated events. */
-  steps(count: number): Promise<void> {
+  steps(count: number): Promise<number> {
     return this.#world.steps(count);
   }
 
@@ -171,8 +167,9 @@ export class CompactionWorld {
 
   /** Reads the topic's offset from the cleaner checkpoint on disk. */
   async cleanedOffset(topic: string): Promise<number> {
-    const path = `${DIRECTORY}/cleaner-offset-checkpoint`;
-    const read = (): Promise<Buffer | null> => this.run(readUnlessMissing(this.#process, path));
+    const path = `${LOG_DIRECTORY}/cleaner-offset-checkpoint`;
+    const read = (): Promise<Buffer | null> =>
+      this.run(readUnlessMissing(this.#process.disk, path));
     // Retry once, because SimDisk may miss a file that is being replaced.
     const bytes = (await read()) ?? (await read());
     const entries = bytes === null ? [] : decodeOffsetCheckpoint(bytes);
