@@ -8,7 +8,9 @@ import { apply, clusterOf, topic, withTopics } from "./cluster-image.ts";
 
 const IMAGE = withTopics(
   clusterOf(1, 2),
-  topic("x", { numPartitions: 3 }),
+  topic("x", {
+    assignments: [1, 2, 1].map((id, partitionIndex) => ({ partitionIndex, brokerIds: [id] })),
+  }),
   topic("y", { numPartitions: 1, replicationFactor: 2 }),
   topic("__consumer_offsets", { numPartitions: 50 }),
 );
