@@ -1,113 +1,62 @@
-import { defineConfig } from "vitest/config";
+import { availableParallelism } from "node:os";
+import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 
-/** Where CI wants the counts. */
+/** The file to which .ci/run wants the test counts written. */
 const report = process.env["HOLDFAST_TEST_REPORT"];
 
 const BUILD = "test/support/build.ts";
-
-/** They end what hangs, and nothing else: a machine that is busy with other suites is several times slower. */
-const LIMITS = { testTimeout: 120_000, hookTimeout: 120_000 };
+const STOCK_CLIENTS = "test/support/stock-clients.ts";
+const SMOKE = "test/e2e/integration/smoke.test.ts";
+const MINUTE_MS = 60_000;
 
 /**
- * `unit` and `golden` need only Node; `integration` starts the built broker as a process; `kill` and
- * `compat` install the stock clients that they drive (test/bench/kafka/setup.sh).
+ * A project for one folder of test/, named after its last path segment. Timeouts only stop tests
+ * that hang, so they are generous: a machine that runs other suites is several times slower.
  */
+function project(
+  folder: string,
+  options: TestProjectInlineConfiguration["test"] = {},
+): TestProjectInlineConfiguration {
+  return {
+    test: {
+      name: folder.slice(folder.lastIndexOf("/") + 1),
+      include: [`test/${folder}/**/*.test.ts`],
+      testTimeout: 4 * MINUTE_MS,
+      hookTimeout: 15 * MINUTE_MS,
+      ...options,
+    },
+  };
+}
+
+/** Options for suites whose files each need the whole machine, or share Docker or Kafka. */
+const SERIAL = { fileParallelism: false, testTimeout: 15 * MINUTE_MS };
+
 export default defineConfig({
   test: {
     pool: "forks",
+    // The default leaves one core idle, which doubles the time on a two-core machine.
+    maxWorkers: availableParallelism(),
     ...(report === undefined
       ? {}
       : { reporters: ["default", "json"], outputFile: { json: report } }),
     projects: [
-      {
-        test: {
-          name: "unit",
-          include: ["test/unit/**/*.test.ts"],
-          ...LIMITS,
-        },
-      },
-      {
-        test: {
-          name: "golden",
-          include: ["test/golden/**/*.test.ts"],
-          ...LIMITS,
-        },
-      },
-      {
-        test: {
-          name: "model",
-          include: ["test/model/**/*.test.ts"],
-          exclude: ["test/model/disk-faults/**"],
-          ...LIMITS,
-        },
-      },
-      {
-        test: {
-          name: "integration",
-          include: ["test/e2e/integration/**/*.test.ts"],
-          globalSetup: [BUILD],
-          // Beyond that of `until`, which says what it has waited for.
-          testTimeout: 240_000,
-        },
-      },
-      {
-        test: {
-          name: "disk-faults",
-          include: ["test/model/disk-faults/**/*.test.ts"],
-          globalSetup: [BUILD],
-          testTimeout: 240_000,
-          hookTimeout: 900_000,
-        },
-      },
-      {
-        test: {
-          name: "hostile",
-          include: ["test/e2e/hostile/**/*.test.ts"],
-          globalSetup: [BUILD],
-          testTimeout: 300_000,
-          hookTimeout: 120_000,
-          fileParallelism: false,
-        },
-      },
-      {
-        test: {
-          name: "kill",
-          include: ["test/e2e/kill/**/*.test.ts"],
-          globalSetup: [BUILD, "test/support/stock-clients.ts"],
-          testTimeout: 900_000,
-          hookTimeout: 900_000,
-          fileParallelism: false,
-        },
-      },
-      {
-        test: {
-          name: "quorum",
-          include: ["test/e2e/quorum/**/*.test.ts"],
-          globalSetup: [BUILD],
-          testTimeout: 900_000,
-          hookTimeout: 120_000,
-          fileParallelism: false,
-        },
-      },
-      {
-        test: {
-          name: "docker",
-          include: ["test/e2e/docker/**/*.test.ts"],
-          globalSetup: ["test/support/stock-clients.ts", "test/e2e/docker/engine.ts"],
-          testTimeout: 600_000,
-          fileParallelism: false,
-        },
-      },
-      {
-        test: {
-          name: "compat",
-          include: ["test/compat/**/*.test.ts"],
-          globalSetup: [BUILD, "test/support/stock-clients.ts", "test/support/compat-clients.ts"],
-          testTimeout: 600_000,
-          hookTimeout: 900_000,
-          fileParallelism: false,
-        },
-      },
+      project("unit"),
+      project("golden"),
+      project("model", { exclude: ["test/model/disk-faults/**"] }),
+      project("model/disk-faults", { globalSetup: [BUILD] }),
+      project("e2e/integration", { name: "smoke", include: [SMOKE], globalSetup: [BUILD] }),
+      project("e2e/integration", { globalSetup: [BUILD] }),
+      project("e2e/hostile", { ...SERIAL, globalSetup: [BUILD] }),
+      project("e2e/kill", { ...SERIAL, globalSetup: [BUILD, STOCK_CLIENTS] }),
+      project("e2e/quorum", { ...SERIAL, globalSetup: [BUILD] }),
+      project("e2e/docker", {
+        ...SERIAL,
+        globalSetup: [STOCK_CLIENTS, "test/e2e/docker/engine.ts"],
+      }),
+      project("compat", {
+        ...SERIAL,
+        globalSetup: [BUILD, STOCK_CLIENTS, "test/support/compat-clients.ts"],
+      }),
     ],
   },
 });

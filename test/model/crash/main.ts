@@ -8,13 +8,14 @@ import { Workers } from "./workers.ts";
 
 /**
  * Usage:
- * - npm run test:model:crash -- [--states N] [--one-in N] [--only NAME[@SEED]] [--state ID] [--jobs
- *   N]
+ * - npm run test:model:crash -- [--states N] [--one-in N] [--seed N] [--jobs N]
+ * - npm run test:model:crash -- --only NAME[@SEED] [--state ID]
  * - npm run test:model:crash -- --mutate [--only TEXT]
  *
  * Recovers and checks the disk states that a power loss or kill -9 can leave (see README.md): all
  * states of the short traces, then samples of the long ones until `--states` distinct states have
  * been seen. With `--one-in N`, only every Nth recovery of a short trace is itself crashed.
+ * `--seed` selects those recoveries and the schedules of the long traces.
  *
  * `--mutate` disables each fsync in the source in turn and expects a violation. With UPDATE=1 it
  * saves the recordings that found them in found-by.json.
@@ -26,6 +27,7 @@ const { values } = parseArgs({
   options: {
     states: { type: "string", default: "105000" },
     "one-in": { type: "string", default: "1" },
+    seed: { type: "string", default: "0" },
     only: { type: "string" },
     state: { type: "string" },
     jobs: { type: "string", default: "2" },
@@ -137,14 +139,18 @@ function* tasks(
   }
   // Longest tasks first, so that the workers finish at about the same time.
   const short = names.filter(isShort).sort((a, b) => Number(isRecovery(b)) - Number(isRecovery(a)));
-  for (const each of short) yield { ...task, id: { name: each, seed: 0 } };
+  const sampleSeed = Number(values.seed);
+  for (const each of short) {
+    yield { ...task, id: { name: each, seed: isRecovery(each) ? sampleSeed : 0 } };
+  }
   const long = names.filter((each) => !isShort(each));
   if (long.length === 0) return;
   for (let round = 0; round < MAX_SEEDS && (round === 0 || isMoreWanted()); round += 1) {
     for (const each of long) {
       const count = each.endsWith("/crash") ? CRASHES_PER_SEED : 1;
       for (let seed = round * count; seed < (round + 1) * count; seed += 1) {
-        if (round === 0 || isMoreWanted()) yield { ...task, id: { name: each, seed } };
+        if (round === 0 || isMoreWanted())
+          yield { ...task, id: { name: each, seed: sampleSeed + seed } };
       }
     }
   }

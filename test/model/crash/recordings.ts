@@ -72,7 +72,7 @@ export function isToBeExhausted(recordingName: string): boolean {
 
 /**
  * Runs a workload and yields its recording. For a "/recovery" name, yields one recording for every
- * `oneIn`th recovery.
+ * `oneIn`th recovery, and `seed` selects which ones.
  *
  * With seed 0, disk calls complete in order. Other seeds shuffle concurrent calls. The seed also
  * selects the crashes.
@@ -80,7 +80,7 @@ export function isToBeExhausted(recordingName: string): boolean {
 export async function* record(name: string, seed: number, oneIn = 1): AsyncGenerator<Recording> {
   const workload = workloadOf(name);
   if (isRecovery(name)) {
-    yield* recoveries(workload, name, oneIn);
+    yield* recoveries(workload, name, (index) => index % oneIn === seed % oneIn);
   } else if (name.endsWith(AFTER_CRASH)) {
     yield { name, seed, ...(await runWithCrashes(workload, seed)) };
   } else {
@@ -119,7 +119,7 @@ async function worldOf(workload: Workload, seed: number): Promise<World> {
 async function* recoveries(
   workload: Workload,
   name: string,
-  oneIn: number,
+  isSampled: (index: number) => boolean,
 ): AsyncGenerator<Recording> {
   const limit = limitOf(name);
   const world = await firstRun(workload, 0, Infinity);
@@ -137,7 +137,7 @@ async function* recoveries(
       if (known.has(key)) continue;
       known.add(key);
       seed += 1;
-      if (seed % oneIn !== 0) continue;
+      if (!isSampled(seed)) continue;
       const image = state.image();
       const crash: Fact = { kind: "crash", of: "power" };
       const after = { image, facts: [...world.earlierFacts, ...facts, crash] };
@@ -146,7 +146,7 @@ async function* recoveries(
       yield { name, seed, world: next, firstEvent: 0 };
     }
     seed += 1;
-    if (seed % oneIn !== 0) continue;
+    if (!isSampled(seed)) continue;
     const killed = await firstRun(workload, 0, at + 1);
     killed.stopAt = Infinity;
     killed.kill();
