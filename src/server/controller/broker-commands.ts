@@ -10,7 +10,7 @@ import {
   type RegisterBrokerCommand,
 } from "./broker-registration.ts";
 import { command, type ControllerCommand, withErrorResponse } from "./commands.ts";
-import type { ApiError } from "./controller.ts";
+import { type ApiError, errorFields } from "./controller.ts";
 import { LOST_DIRECTORY } from "../metadata/image.ts";
 import { allocateProducerIds } from "./producer-id-blocks.ts";
 import { featureRanges } from "../metadata/record-replay.ts";
@@ -122,7 +122,7 @@ export const CONTROLLER_REGISTRATION = command(CONTROLLER_APIS.controllerRegistr
 });
 
 function errorCodeResponse(error?: ApiError) {
-  return { throttleTimeMs: 0, errorCode: codeOf(error), errorMessage: error?.message ?? null };
+  return { throttleTimeMs: 0, ...errorFields(error) };
 }
 
 /**

@@ -10,7 +10,7 @@ import {
 import type { QuorumDescription } from "../../raft/raft-client.ts";
 import type { BrokerSessions } from "./broker-sessions.ts";
 import { operationOf } from "./config-operations.ts";
-import { type ControllerResult, type ApiError, apiError } from "./controller.ts";
+import { type ApiError, apiError, type ControllerResult, errorFields } from "./controller.ts";
 import { createPartitions, createPartitionsError } from "./create-partitions.ts";
 import { createTopics, type CreateTopicsDefaults, createTopicError } from "./create-topics.ts";
 import { deleteTopics, deleteTopicError } from "./delete-topics.ts";
@@ -198,12 +198,7 @@ export const UPDATE_FEATURES = command(APIS.updateFeatures, {
 });
 
 function featuresResponse(error: ApiError | null): Infer<typeof APIS.updateFeatures.response> {
-  return {
-    throttleTimeMs: 0,
-    errorCode: errorCode(error?.name ?? "NONE"),
-    errorMessage: error?.message ?? null,
-    results: [],
-  };
+  return { throttleTimeMs: 0, ...errorFields(error), results: [] };
 }
 
 export const INCREMENTAL_ALTER_CONFIGS = command(APIS.incrementalAlterConfigs, {
@@ -264,12 +259,7 @@ function alterConfigsErrorResponse(
 }
 
 function resourceResponse({ resourceType, resourceName }: Resource, error: ApiError | null) {
-  return {
-    resourceType,
-    resourceName,
-    errorCode: errorCode(error?.name ?? "NONE"),
-    errorMessage: error?.message ?? null,
-  };
+  return { resourceType, resourceName, ...errorFields(error) };
 }
 
 function withResponse<A>({ records }: ControllerResult<unknown>, response: A): ControllerResult<A> {

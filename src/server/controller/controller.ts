@@ -4,7 +4,7 @@ import {
   type METADATA_RECORDS,
   type MetadataRecordKind,
 } from "../../protocol/metadata-records.ts";
-import { errorMessage, type ErrorName } from "../../protocol/errors/kafka-error.ts";
+import { errorCode, errorMessage, type ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { VoterChange } from "../../raft/core/voters.ts";
 import type { Encodable } from "../../protocol/codec/schema.ts";
 import type { MetadataImage } from "../metadata/image.ts";
@@ -77,6 +77,12 @@ export function metadataRecord<K extends MetadataRecordKind>(
   return encodeMetadataRecord(kind, RECORD_VERSIONS[kind] ?? 0, record);
 }
 
+/** Returns the `errorCode` and `errorMessage` fields of a response. Without an error they mean success. */
+export function errorFields(error: ApiError | null = null) {
+  return { errorCode: errorCode(error?.name ?? "NONE"), errorMessage: error?.message ?? null };
+}
+
+/** Creates an ApiError, by default with Kafka's standard message for the error. */
 export function apiError(name: ErrorName, message = errorMessage(name)): ApiError {
   return { name, message };
 }

@@ -1,12 +1,12 @@
-import { errorCode } from "../../protocol/errors/kafka-error.ts";
 import type {
   CreatePartitionsRequest,
   CreatePartitionsResponse,
 } from "../../protocol/messages/37-create-partitions.ts";
 import {
-  type ControllerResult,
   type ApiError,
   apiError,
+  type ControllerResult,
+  errorFields,
   MAX_RECORDS_PER_REQUEST,
 } from "./controller.ts";
 import type { MetadataImage, TopicImage } from "../metadata/image.ts";
@@ -64,7 +64,7 @@ export function createPartitions(
 
 /** Builds the CreatePartitions result for a topic that failed. */
 export function createPartitionsError(name: string, error: ApiError): CreatePartitionsTopicResult {
-  return { name, errorCode: errorCode(error.name), errorMessage: error.message };
+  return { name, ...errorFields(error) };
 }
 
 function growthOf(

@@ -1,14 +1,14 @@
 import { must } from "../../base/assert.ts";
 import { type Uuid, ZERO_UUID } from "../../base/ids.ts";
-import { errorCode } from "../../protocol/errors/kafka-error.ts";
 import type {
   CreateTopicsRequest,
   CreateTopicsResponse,
 } from "../../protocol/messages/19-create-topics.ts";
 import {
-  type ControllerResult,
   apiError,
   type ApiError,
+  type ControllerResult,
+  errorFields,
   MAX_RECORDS_PER_REQUEST,
   metadataRecord,
 } from "./controller.ts";
@@ -97,8 +97,7 @@ export function createTopicError(name: string, error: ApiError): CreatableTopicR
   return {
     name,
     topicId: ZERO_UUID,
-    errorCode: errorCode(error.name),
-    errorMessage: error.message,
+    ...errorFields(error),
     topicConfigErrorCode: 0,
     numPartitions: -1,
     replicationFactor: -1,

@@ -1,7 +1,12 @@
 import { type Uuid, ZERO_UUID } from "../../base/ids.ts";
-import { errorCode } from "../../protocol/errors/kafka-error.ts";
 import type { DeleteTopicsResponse } from "../../protocol/messages/20-delete-topics.ts";
-import { type ControllerResult, apiError, type ApiError, metadataRecord } from "./controller.ts";
+import {
+  apiError,
+  type ApiError,
+  type ControllerResult,
+  errorFields,
+  metadataRecord,
+} from "./controller.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 
 export type DeletableTopicResult = DeleteTopicsResponse["responses"][number];
@@ -50,7 +55,7 @@ export function deleteTopics(
 
 /** Builds the DeleteTopics result for a topic that failed. */
 export function deleteTopicError(reference: TopicReference, error: ApiError): DeletableTopicResult {
-  return { ...reference, errorCode: errorCode(error.name), errorMessage: error.message };
+  return { ...reference, ...errorFields(error) };
 }
 
 function referenceKey({ name, topicId }: TopicReference): string {

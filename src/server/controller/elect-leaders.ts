@@ -3,7 +3,7 @@ import type {
   ElectLeadersRequest,
   ElectLeadersResponse,
 } from "../../protocol/messages/43-elect-leaders.ts";
-import { type ControllerResult, type ApiError, apiError } from "./controller.ts";
+import { type ApiError, apiError, type ControllerResult, errorFields } from "./controller.ts";
 import {
   type MetadataImage,
   NO_LEADER,
@@ -54,11 +54,7 @@ export function electLeaders(
   const elect = (topic: string, partitionId: number): PartitionResult => {
     const { record, error } = electLeader(image, topic, partitionId, electionType, rulesOf);
     if (record !== null) records.push(record);
-    return {
-      partitionId,
-      errorCode: errorCode(error?.name ?? "NONE"),
-      errorMessage: error?.message ?? null,
-    };
+    return { partitionId, ...errorFields(error) };
   };
   const response =
     topicPartitions?.map(({ topic, partitions }) => ({
@@ -81,11 +77,7 @@ export function electionErrors(
 ): ElectionResults {
   return (topicPartitions ?? []).map(({ topic, partitions }) => ({
     topic,
-    partitionResult: partitions.map((partitionId) => ({
-      partitionId,
-      errorCode: errorCode(error.name),
-      errorMessage: error.message,
-    })),
+    partitionResult: partitions.map((partitionId) => ({ partitionId, ...errorFields(error) })),
   }));
 }
 

@@ -3,7 +3,7 @@ import { errorCode } from "../../protocol/errors/kafka-error.ts";
 import { alterPartition } from "./alter-partition.ts";
 import { assignReplicasToDirs } from "./assign-replicas.ts";
 import { command, type ControllerCommand, withErrorResponse } from "./commands.ts";
-import type { ApiError } from "./controller.ts";
+import { type ApiError, errorFields } from "./controller.ts";
 import {
   alterPartitionReassignments,
   listPartitionReassignments,
@@ -90,12 +90,7 @@ export const LIST_PARTITION_REASSIGNMENTS = command(APIS.listPartitionReassignme
 });
 
 function listed(topics: ReturnType<typeof listPartitionReassignments>, error?: ApiError) {
-  return {
-    throttleTimeMs: 0,
-    errorCode: errorCode(error?.name ?? "NONE"),
-    errorMessage: error?.message ?? null,
-    topics,
-  };
+  return { throttleTimeMs: 0, ...errorFields(error), topics };
 }
 
 /** Controller commands for ISR changes, log directory assignments and partition reassignments. */

@@ -1,4 +1,3 @@
-import { errorCode } from "../../protocol/errors/kafka-error.ts";
 import type {
   AlterPartitionReassignmentsRequest,
   AlterPartitionReassignmentsResponse,
@@ -8,9 +7,10 @@ import type {
   ListPartitionReassignmentsResponse,
 } from "../../protocol/messages/46-list-partition-reassignments.ts";
 import {
-  type ControllerResult,
   type ApiError,
   apiError,
+  type ControllerResult,
+  errorFields,
   MAX_RECORDS_PER_REQUEST,
 } from "./controller.ts";
 import type { MetadataImage, PartitionImage, TopicImage } from "../metadata/image.ts";
@@ -180,11 +180,7 @@ function sorted(ids: readonly number[]): number[] {
 }
 
 function resultOf({ partitionIndex }: PartitionRequest, error: ApiError | null) {
-  return {
-    partitionIndex,
-    errorCode: errorCode(error?.name ?? "NONE"),
-    errorMessage: error?.message ?? null,
-  };
+  return { partitionIndex, ...errorFields(error) };
 }
 
 function unknown(message: string): ApiError {

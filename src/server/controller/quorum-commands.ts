@@ -1,10 +1,9 @@
 import { APIS } from "../../protocol/apis.ts";
-import { errorCode } from "../../protocol/errors/kafka-error.ts";
 import type { DescribeQuorumResponse } from "../../protocol/messages/55-describe-quorum.ts";
 import type { ReplicaKey, VoterChange } from "../../raft/core/voters.ts";
 import type { QuorumDescription } from "../../raft/raft-client.ts";
 import { command, type ControllerCommand, type ControllerContext } from "./commands.ts";
-import type { ControllerResult, ApiError } from "./controller.ts";
+import { type ControllerResult, errorFields } from "./controller.ts";
 import { CLUSTER_METADATA_TOPIC } from "../metadata/topic-names.ts";
 
 type ReplicaState =
@@ -103,13 +102,6 @@ function voterChangeResult(voterChange: VoterChange): ControllerResult<{
   errorMessage: string | null;
 }> {
   return { records: [], voterChange, response: { throttleTimeMs: 0, ...errorFields() } };
-}
-
-function errorFields(error?: ApiError) {
-  return {
-    errorCode: errorCode(error?.name ?? "NONE"),
-    errorMessage: error?.message ?? null,
-  };
 }
 
 /** Controller commands that describe or change the Raft quorum. */
