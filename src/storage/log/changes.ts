@@ -359,6 +359,8 @@ export class LogChanges {
       config: this.#log.config(),
       isClean: false,
       recoveryPoint: endOffset,
+      // The value from startup may predate a truncation. A gap in newer data is never compaction's.
+      cleanedOffset: Math.min(this.#log.options.cleanedOffset ?? 0, endOffset),
       logStartOffset,
     };
     const recovered = await recoverLog(this.#dependencies, options);

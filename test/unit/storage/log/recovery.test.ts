@@ -347,6 +347,19 @@ describe("an invalid tail in a rolled segment", () => {
     expect(disk.content(file(5, ".log"))).toEqual(torn.content(file(5, ".log")));
     expect((await readAll(log, 10)).length).toBe(7);
   });
+
+  test("is not taken for a compaction gap once the compacted part has been truncated", async () => {
+    const { log, disk } = await recovered(await killed(17, SMALL), SMALL, { cleanedOffset: 10 });
+    await log.truncateTo(3);
+    disk.fail("writev", ".log", "ENOSPC");
+    log.append(batchOf(1), { ...CLIENT, leaderEpoch: 3 });
+    await settle();
+    disk.allow();
+    disk.put(file(0, ".log"), Buffer.concat([disk.content(file(0, ".log")), GARBAGE]));
+    disk.put(file(5, ".log"), Buffer.alloc(0));
+    await log.recover();
+    expect([log.logEndOffset, log.corruptRanges]).toEqual([3, []]);
+  });
 });
 
 test("rewrites data that a failed fsync lost before counting it as durable", async () => {
