@@ -25,7 +25,7 @@ Each seed runs twice (--once: once), and both runs must have the same hash over 
 --replay runs one seed and tells all of it, --verbose tells all of each. Exits 1 on a violation, with the command that
 repeats it.`;
 
-/** Runs seeds as the command line asks. Returns the exit code. */
+/** Runs the simulator with the given command-line arguments. Returns the exit code. */
 async function main(args: readonly string[]): Promise<number> {
   const { values } = parseArgs({
     args: [...args],
@@ -55,7 +55,8 @@ async function main(args: readonly string[]): Promise<number> {
   }
   const offload = await InlineOffload.open();
   const isVerbose = values.verbose === true || values.replay !== undefined;
-  // Most errors are answers that clients expect; noting where each was made took a quarter of the time.
+  // Most errors are expected error responses. Capturing their stack traces took a quarter of the
+  // run time.
   if (!isVerbose) Error.stackTraceLimit = 0;
   if (isMatrix) {
     const hasColours = process.stdout.isTTY;
@@ -69,19 +70,22 @@ async function main(args: readonly string[]): Promise<number> {
   return runSeeds(values.workload, seeds, { isOnce: values.once === true, isVerbose, jobCount });
 }
 
-/** For the process that has started this one. */
+/** Runs as a worker process: executes the seeds that the parent process sends. */
 async function serve([workloadName = "data", once]: readonly string[]): Promise<void> {
   const workload = must(
     WORKLOADS[workloadName],
     "the parent process has checked the workload's name",
   );
   const options = { offload: await InlineOffload.open(), isOnce: once === "true" };
-  // Modules that are loaded at first use would take real time in the first run only.
+  // Warm up first. Otherwise lazily loaded modules would take real time in the first run only.
   const isWarm = runNodeSeed({ seed: 0, offload: options.offload });
   serveSeeds((seed) => isWarm.then(() => judgeSeed(workload, seed, options)));
 }
 
-/** `seeds`: a range, or the first N. Null when they are none. */
+/**
+ * Returns the selected seeds, or null if the value is invalid. `seeds` is a range `FROM-TO` or a
+ * count.
+ */
 function seedsOf(
   asked: { readonly seed?: string; readonly replay?: string; readonly seeds?: string },
   usualSeeds = "",

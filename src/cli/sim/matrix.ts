@@ -24,14 +24,14 @@ export interface MatrixOptions {
   readonly offload: Offload;
   readonly isJson: boolean;
   readonly isVerbose: boolean;
-  /** Whether the output is a terminal. */
+  /** Whether to use ANSI colours, which is the case on a terminal. */
   readonly hasColours: boolean;
 }
 
-/** With fewer seeds a loss that is allowed may well not be seen; with so many it must be. */
+/** With at least this many seeds, an allowed loss that no run shows fails the command. */
 const SEEDS_TO_SEE = 20;
 
-/** Runs the cells, each with all seeds. Returns the exit code. */
+/** Runs each cell with every seed and prints a report. Returns the exit code. */
 export async function runMatrix(
   cells: readonly Cell[],
   seeds: readonly number[],
@@ -100,7 +100,7 @@ function nameOf({ column, course, seed }: ColumnRun): string {
   return `${column.kind} (${course}), ISR ${column.startIsr}${elr}, seed ${seed}`;
 }
 
-/** What docs/reliability.md, section 2.5, asks of a report. */
+/** Returns the `--json` representation of a cell's report. */
 function jsonOf(report: CellReport) {
   const { expected, observed, verdict, witnessSeed, runs } = report;
   return {

@@ -3,48 +3,55 @@ import type { Offload } from "../../base/offload.ts";
 import type { DrivenWorld, SeedOptions } from "../../sim/cluster/drive.ts";
 import { SeedProcesses } from "./seed-processes.ts";
 
-/** What the command line asks of a workload. */
+/** The command-line options for running a workload. */
 export interface CommandOptions {
-  /** Each seed is run once, and nobody compares. */
+  /** Whether to run each seed only once, which skips the determinism check. */
   readonly isOnce: boolean;
   readonly isVerbose: boolean;
-  /** Processes that run seeds beside each other. */
+  /** The number of worker processes that run seeds in parallel. */
   readonly jobCount: number;
 }
 
-/** What the result of every workload has. */
+/** The fields that the results of all workloads share. */
 export interface SeedResult extends DrivenWorld {
   readonly faultyMs: number;
   readonly faults: Readonly<Record<string, number>>;
 }
 
+/** A workload that `--workload` can select: how to run a seed and summarize its result. */
 export interface Workload<Result extends SeedResult> {
-  /** The seeds that run if none are given: a minute or two. */
+  /** The seeds to run if none are given, chosen to take a minute or two. */
   readonly usualSeeds: string;
   run(options: SeedOptions): Promise<Result>;
-  /** One line, behind the seed and its hash. */
+  /** Returns a one-line summary of a run, printed after the seed and its hash. */
   describe(result: Result): string;
-  /** What a seed must have enough of, by its name. */
+  /**
+   * Returns named counts of the work done in a run. The summary prints the minimum of each over all
+   * seeds.
+   */
   countsOf(result: Result): Readonly<Record<string, number>>;
 }
 
-/** What is told of a seed. */
+/** The result of one seed, as a worker process sends it to the parent. */
 export interface SeedOutcome extends Pick<SeedResult, "virtualMs" | "faultyMs" | "faults"> {
   readonly seed: number;
   readonly hash: string;
   readonly description: string;
   readonly counts: Readonly<Record<string, number>>;
   readonly story: readonly string[];
-  /** Empty when all went well. */
+  /** Invariant violations and determinism failures. Empty if the seed passed. */
   readonly problems: readonly string[];
-  /** How long a processor was busy with one run. */
+  /** The CPU time of one run. */
   readonly cpuSeconds: number;
 }
 
-/** Of a history that is shown. */
+/** The number of most recent events that are printed for a failed seed. */
 const LAST_EVENTS = 40;
 
-/** Runs a seed, twice if the two are to be compared. */
+/**
+ * Runs a seed and collects its violations. Unless `isOnce` is set, runs it again to check
+ * determinism.
+ */
 export async function judgeSeed<Result extends SeedResult>(
   workload: Workload<Result>,
   seed: number,
@@ -73,7 +80,10 @@ export async function judgeSeed<Result extends SeedResult>(
   };
 }
 
-/** Runs the seeds of a workload, and tells of each in their order. Returns the exit code. */
+/**
+ * Runs the seeds of a workload in parallel and prints their results in seed order. Returns the exit
+ * code.
+ */
 export async function runSeeds(
   workloadName: string,
   seeds: readonly number[],
@@ -103,7 +113,10 @@ export async function runSeeds(
   return failedCount === 0 ? 0 : 1;
 }
 
-/** Two seeds with the same trace hash would mean that the seed does not drive the run. */
+/**
+ * Adds a problem if an earlier seed had the same trace hash, which would mean that the seed does
+ * not drive the run.
+ */
 function withHashCheck(outcome: SeedOutcome, earlier: readonly SeedOutcome[]): SeedOutcome {
   const twin = earlier.find(({ hash }) => hash === outcome.hash);
   if (twin === undefined) return outcome;
@@ -123,7 +136,7 @@ function report(workloadName: string, outcome: SeedOutcome, isVerbose: boolean):
   console.log(`  repeat it with: npm run sim -- --workload ${workloadName} --replay ${seed}`);
 }
 
-/** `seconds`: what one run of each took, beside others. */
+/** Returns the summary lines. `seconds` is the wall-clock time that one run of all seeds took. */
 function summaryOf(outcomes: readonly SeedOutcome[], seconds: number): readonly string[] {
   const sum = (of: (outcome: SeedOutcome) => number): number =>
     outcomes.reduce((total, outcome) => total + of(outcome), 0);
@@ -140,7 +153,7 @@ function summaryOf(outcomes: readonly SeedOutcome[], seconds: number): readonly 
   ];
 }
 
-/** How many faults a run had. */
+/** Returns the total number of faults injected in a run. */
 export function faultCountOf({ faults }: Pick<SeedResult, "faults">): number {
   return Object.values(faults).reduce((sum, count) => sum + count, 0);
 }
@@ -155,7 +168,10 @@ function faultsText(results: readonly Pick<SeedResult, "faults">[]): string {
   return [...kinds].map(([name, count]) => `${name} ${count}`).join(", ");
 }
 
-/** Where two runs of one seed part; `run` runs it once more and keeps the lines. */
+/**
+ * Describes the first difference between two runs of a seed, if their hashes differ. `run` repeats
+ * the seed and keeps its trace.
+ */
 async function differencesOf(
   first: DrivenWorld,
   second: DrivenWorld,

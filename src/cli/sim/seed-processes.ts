@@ -2,13 +2,16 @@ import { type ChildProcess, fork } from "node:child_process";
 import { must } from "../../base/assert.ts";
 import { SystemClock } from "../../base/clock.ts";
 
-/** What the program is told that it is to run seeds for another one, followed by the arguments of `SeedProcesses`. */
+/** The first argument of a worker process. The arguments passed to `SeedProcesses` follow it. */
 export const WORKER = "--worker";
 
-/** Of real time. The bounds on events and virtual time do not see an event that never ends. */
+/**
+ * Wall-clock limit for one seed. The limits on events and virtual time cannot catch an endless loop
+ * within an event.
+ */
 const MAX_SEED_MS = 300_000;
 
-/** Processes that run seeds beside each other, each one at a time: this program again. */
+/** A pool of worker processes, forked from this program. Each runs one seed at a time. */
 export class SeedProcesses<Outcome> {
   readonly #idle: ChildProcess[];
   readonly #all: readonly ChildProcess[];
@@ -23,7 +26,7 @@ export class SeedProcesses<Outcome> {
     this.#idle = [...this.#all];
   }
 
-  /** In the order of the calls, as soon as a process has nothing else to do. Rejects when it ends instead, or hangs. */
+  /** Runs a seed on the next idle worker, in call order. Rejects if the worker exits or hangs. */
   async run(seed: number): Promise<Outcome> {
     const worker = this.#idle.pop() ?? (await this.#whenIdle());
     try {
@@ -68,7 +71,10 @@ function ask<Outcome>(worker: ChildProcess, seed: number): Promise<Outcome> {
   });
 }
 
-/** In such a process: runs what it is told, until whoever has started it is gone. */
+/**
+ * In a worker process, runs each seed that the parent sends and replies with the outcome, until the
+ * parent exits.
+ */
 export function serveSeeds(run: (seed: number) => Promise<unknown>): void {
   process.on("message", (seed: number) => {
     void run(seed).then((outcome) => process.send?.(outcome));

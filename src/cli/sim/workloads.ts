@@ -4,7 +4,9 @@ import { type NodeRunResult, runNodeSeed } from "../../sim/workloads/node/run.ts
 import { type QuorumRunResult, runQuorumSeed } from "../../sim/workloads/quorum/run.ts";
 import { faultCountOf, type SeedResult, type Workload } from "./run-seeds.ts";
 
-/** `npm run sim -- --workload data`. */
+/**
+ * `--workload data`: clients produce to and consume from replicated partitions under random faults.
+ */
 const DATA_WORKLOAD: Workload<DataRunResult> = {
   usualSeeds: "1-20",
   run: runDataSeed,
@@ -20,14 +22,14 @@ const DATA_WORKLOAD: Workload<DataRunResult> = {
   countsOf: ({ ackedOperationCount }) => ({ "acked operations": ackedOperationCount }),
 };
 
-/** `npm run sim -- --workload load`: the same with 500 operations a second. */
+/** `--workload load`: the data workload at 500 operations per second. */
 const LOAD_WORKLOAD: Workload<DataRunResult> = {
   ...DATA_WORKLOAD,
   usualSeeds: "1-5",
   run: (options) => runDataSeed({ ...options, plan: (drawn) => underLoad(drawn, 500) }),
 };
 
-/** `npm run sim -- --workload quorum`. */
+/** `--workload quorum`: clients change the cluster metadata under random faults. */
 const QUORUM_WORKLOAD: Workload<QuorumRunResult> = {
   usualSeeds: "1-20",
   run: runQuorumSeed,
@@ -48,7 +50,7 @@ const QUORUM_WORKLOAD: Workload<QuorumRunResult> = {
   }),
 };
 
-/** `npm run sim -- --workload node`. */
+/** `--workload node`: a single node crashes and loses power while clients produce and consume. */
 const NODE_WORKLOAD: Workload<NodeRunResult> = {
   usualSeeds: "1-100",
   run: runNodeSeed,
@@ -68,7 +70,7 @@ const NODE_WORKLOAD: Workload<NodeRunResult> = {
   countsOf: ({ ackedCount }) => ({ "acked records": ackedCount }),
 };
 
-/** By the name that `--workload` takes. */
+/** The workloads, by the name that `--workload` takes. */
 export const WORKLOADS: Readonly<Record<string, Workload<SeedResult>>> = {
   data: DATA_WORKLOAD,
   load: LOAD_WORKLOAD,

@@ -17,25 +17,39 @@ import {
 } from "./value-errors.ts";
 
 export interface CheckOptions {
-  /** What is known of partitions besides the history. */
+  /**
+   * Retention and compaction state by partition. It explains records that are legitimately missing.
+   */
   readonly keys?: ReadonlyMap<string, KeyFacts>;
   /**
-   * Every change of an assignment is in `rebalancedKeys`. Otherwise a subscription excuses that its
-   * consumer jumps over records, or goes back, between two polls.
+   * Whether `rebalancedKeys` records every assignment change. If not, a subscribed consumer is
+   * allowed to skip records or rewind between two polls.
    */
   readonly rebalancesAreLogged?: boolean;
-  /** Look for G2 too: cycles that need a poll which did not show the newest. Every history has some. */
+  /**
+   * Whether to also search for G2: cycles through a poll that did not return the newest record.
+   * Kafka allows these.
+   */
   readonly antiDependencies?: boolean;
-  /** What this run is allowed besides, as where a power cut takes what was not synced. */
+  /**
+   * Further anomaly types to tolerate in this run, e.g. `lost-write` if a power loss may drop
+   * records that were not fsynced.
+   */
   readonly alsoTolerated?: readonly ErrorType[];
-  /** The process that read every key from start to end after the run. A record that it missed is lost. */
+  /**
+   * The process that read every key from start to end after the run. A record that it missed is
+   * lost.
+   */
   readonly finalReader?: string;
 }
 
 /**
- * Judges what clients did and saw, by the rules of reliability.md, section 4. A pure function: equal
- * histories have equal reports. Operations may come in any order but that of a process (`Operation`).
- * For `lost-write` and `unseen` somebody must have polled each key from its start to its end.
+ * Checks a history of client operations for the anomalies in `ERROR_TYPES`, after Jepsen's Kafka
+ * workload. It is a pure function. Operations of different processes may be listed in any order;
+ * see `Operation.process` for those of one process.
+ *
+ * `lost-write` and `unseen` are meaningful only if some consumer has polled each key from start to
+ * end.
  */
 export function checkHistory(operations: readonly Operation[], options: CheckOptions = {}): Report {
   const { rebalancesAreLogged = false, antiDependencies = false } = options;

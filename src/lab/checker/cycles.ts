@@ -6,16 +6,26 @@ import type { IndexedHistory } from "./indexed-history.ts";
 import type { DataEntry } from "./key-log.ts";
 import type { CycleCase, CycleStep } from "./report.ts";
 
+/** A class of dependency cycles, named as in Adya's thesis. */
 interface Family {
   readonly name: "G0" | "G1c" | "G2";
-  /** Edges that its cycles consist of, besides the level's order; and of which one must be there. */
+  /**
+   * Bit masks of edge kinds. A cycle consists of `mask` edges and its level's order edges, and has
+   * at least one `required` edge.
+   */
   readonly mask: number;
   readonly wanted: number;
-  /** Families whose find in a component leaves nothing to add for this one. */
+  /**
+   * Indexes into `FAMILIES`. A component is skipped if one of these families already has a cycle in
+   * it.
+   */
   readonly impliedBy: readonly number[];
 }
 
-/** The second is what read_committed excludes; the third may hold edges that it allows. */
+/**
+ * G1c appears twice: first with only the edges that read_committed forbids in a cycle, then also
+ * with those that it allows.
+ */
 const FAMILIES: readonly Family[] = [
   { name: "G0", mask: WW, wanted: WW, impliedBy: [0] },
   { name: "G1c", mask: WR, wanted: WR, impliedBy: [1] },
@@ -23,25 +33,31 @@ const FAMILIES: readonly Family[] = [
   { name: "G2", mask: WW | WR | DIRTY | RW, wanted: RW, impliedBy: [3] },
 ];
 
-/** From the worst: the less order a cycle needs, the worse. */
+/**
+ * The ordering edges that a cycle may also use, most severe first: a cycle that needs none is the
+ * worst.
+ */
 const LEVELS = [
   { suffix: "", order: 0 },
   { suffix: "-process", order: PROCESS },
   { suffix: "-realtime", order: REALTIME },
 ] as const;
 
-/** Kafka isolates neither writes nor what is read uncommitted, and a poll need not show the newest. */
+/**
+ * Edge kinds that make a cycle tolerated. Kafka isolates neither writes nor uncommitted reads, and
+ * a poll need not return the newest record.
+ */
 const ALLOWED = WW | DIRTY | RW;
 
-/** A node, and the edge that leads on from it. */
+/** A node of a cycle, with the kind of its outgoing edge. */
 interface Link {
   readonly node: number;
   readonly kind: number;
 }
 
 /**
- * Operations that each come before the other. One short cycle is shown of each strongly connected
- * component and family, under the worst name that it has.
+ * Finds cycles in the dependency graph of a history. Reports one short cycle per strongly connected
+ * component and family, under the most severe name that applies.
  */
 export function findCycles(
   history: IndexedHistory,
@@ -49,7 +65,7 @@ export function findCycles(
 ): CycleCase[] {
   const dependencies = new Dependencies(history, options);
   const graph = dependencies.toGraph();
-  // What one process did in turn is ordered in real time too: without a cycle here, there is none.
+  // Real-time order includes process order, so every cycle lies in a component of this mask.
   const all = FAMILIES.reduce((mask, family) => mask | family.mask, REALTIME);
   const nodes = Array.from({ length: graph.nodeCount }, (_, node) => node);
   const regions = graph.components(all, nodes, () => true);
@@ -59,7 +75,7 @@ export function findCycles(
     for (const node of region) labels[node] = index + 1;
   }
   const search = new Search(dependencies, graph);
-  // The moments of processes are in no region, yet between operations that are.
+  // The time nodes of process order are in no region, but they connect operations that are.
   const isInside = (node: number): boolean =>
     labels[node] !== 0 || dependencies.entry(node) === undefined;
   const members = regions.flat();
@@ -76,7 +92,7 @@ export function findCycles(
 class Search {
   readonly #dependencies: Dependencies;
   readonly #graph: Graph;
-  /** By family: a node of each cycle that was found. */
+  /** For each family, one node of every cycle found so far. */
   readonly #found = FAMILIES.map(() => new Set<number>());
 
   constructor(dependencies: Dependencies, graph: Graph) {
@@ -99,8 +115,9 @@ class Search {
   }
 
   /**
-   * It begins with an edge that the family wants; null if there is none. It has an edge of the level's
-   * order, because a cycle without one would have been found on an earlier level.
+   * Returns a cycle that starts with one of the family's required edges, or null if the component
+   * has no such edge. The cycle includes an edge of `order`: otherwise an earlier level would have
+   * found it.
    */
   #cycle(component: ReadonlySet<number>, { mask, wanted }: Family, order: number): Link[] | null {
     const isInside = (node: number): boolean => component.has(node);
@@ -120,7 +137,7 @@ class Search {
     const kinds: number[] = [];
     for (const { node, kind } of cycle) {
       const entry = this.#dependencies.entry(node);
-      // From moment to moment, and on to an operation, it is one step.
+      // Skip time nodes: a path through them is reported as a single step.
       if (entry === undefined) continue;
       entries.push(entry);
       kinds.push(kind);
@@ -138,7 +155,7 @@ class Search {
   }
 }
 
-/** Each node with the edge that leads on from it; the last hop leads to the first node. */
+/** Pairs each node of a cycle with its outgoing edge. The last hop leads back to `from`. */
 function links(from: number, hops: readonly Hop[]): Link[] {
   return hops.map(({ kind }, index) => ({ node: hops[index - 1]?.node ?? from, kind }));
 }

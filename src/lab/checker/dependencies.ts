@@ -6,20 +6,29 @@ import type { Entry, IndexedHistory } from "./indexed-history.ts";
 import type { DataEntry, KeyLog, Sighting, Version } from "./key-log.ts";
 import type { DataStep } from "./report.ts";
 
-/** Two wrote to one key, the second on top. */
+/** Write-write edge: both operations wrote to one key, the second at the next known offset. */
 export const WW = 1;
-/** The second polled what the first wrote; DIRTY: under read_uncommitted. */
+/**
+ * Write-read edge: the second operation polled a record that the first wrote. `DIRTY` is the same
+ * under read_uncommitted.
+ */
 export const WR = 2;
 export const DIRTY = 4;
-/** The second wrote what comes next after all that the first polled. */
+/**
+ * Read-write edge (anti-dependency): the second operation wrote the record after the last one that
+ * the first polled.
+ */
 export const RW = 8;
-/** The first had ended when the second began: of one process, or of any. */
+/**
+ * Order edge: the first operation ended before the second began, in the same process. `REALTIME` is
+ * the same across processes.
+ */
 export const PROCESS = 16;
 export const REALTIME = 32;
 
 /**
- * That one entry comes before another: because of the value that the first wrote, or polled last, and
- * of the one that the second wrote on top of it, or polled.
+ * Receives an edge from `before` to `after`. `version` is the value that `before` wrote or last
+ * polled; `next` is the value that `after` wrote next or polled.
  */
 type OnEdge = (
   kind: number,
@@ -29,20 +38,24 @@ type OnEdge = (
   next: Version,
 ) => void;
 
-/** By slot of a log: the nearest value before and after it of which place and writer are known. */
+/**
+ * For each slot of a log, the nearest earlier and later value whose offset and writer are both
+ * unambiguous.
+ */
 interface Neighbours {
   readonly previous: readonly (Version | null)[];
   readonly next: readonly (Version | null)[];
 }
 
 /**
- * Which operation comes before which. The first nodes are the entries of the history; the others are
- * moments, to which all leads that has ended, and from which all comes that begins later: so real time,
- * which orders as many pairs as the square of the history, needs but three edges for each of them.
+ * The dependency graph of a history. The first nodes are the history's entries. The others are time
+ * nodes: an operation has an edge to the first time node after its end, and one from the last time
+ * node before its start. Real-time order thus takes at most three edges per operation, instead of a
+ * number quadratic in the size of the history.
  */
 export class Dependencies {
   readonly #entries: readonly Entry[];
-  /** What failed comes neither before nor after anything. */
+  /** The operations that did not fail. Failed operations have no edges. */
   readonly #live: readonly DataEntry[];
   readonly #antiDependencies: boolean;
   readonly #neighbours = new Map<KeyLog, Neighbours>();
@@ -70,13 +83,13 @@ export class Dependencies {
     return this.#edges.toGraph(this.#nodeCount);
   }
 
-  /** The operation of a node; undefined if the node is a moment. */
+  /** Returns the operation that a node stands for, or undefined for a time node. */
   entry(node: number): DataEntry | undefined {
     const entry = this.#entries[node];
     return entry !== undefined && isDataEntry(entry) ? entry : undefined;
   }
 
-  /** Why the one comes before the other. */
+  /** Returns the key and values that caused the edge from `before` to `after`. */
   explain(kind: number, before: DataEntry, after: DataEntry): DataStep {
     let found: DataStep | null = null;
     this.#edgesOf(kind === RW ? before : after, (...edge) => {
@@ -88,7 +101,10 @@ export class Dependencies {
     return must<DataStep>(found, "an edge that was added");
   }
 
-  /** Those that lead to it by what it wrote and polled, and that lead on by what it did not poll. */
+  /**
+   * Reports the entry's incoming write-write and write-read edges, and its outgoing
+   * anti-dependencies.
+   */
   #edgesOf(entry: DataEntry, onEdge: OnEdge): void {
     for (const step of entry.steps) {
       if (step.kind === "poll") readEdges(entry, step.sightings, onEdge);
@@ -129,7 +145,10 @@ export class Dependencies {
     this.#addOrder(this.#live, REALTIME);
   }
 
-  /** `ended`: in the order in which they ended. An `info` may take effect at any later time. */
+  /**
+   * Adds process or real-time order among `ended`, which is sorted by end time. An `info` operation
+   * may take effect at any later time, so it precedes nothing.
+   */
   #addOrder(ended: readonly DataEntry[], kind: number): void {
     const begun = [...ended].sort((a, b) => a.operation.startedMs - b.operation.startedMs);
     const certain = ended.filter(({ operation }) => operation.outcome === "ok");
@@ -159,7 +178,7 @@ function neighboursOf({ slots }: KeyLog): Neighbours {
   return { previous: lastBefore(known), next: lastBefore(known.toReversed()).reverse() };
 }
 
-/** Of each place, the last before it that is not null. */
+/** Returns, for each index, the last non-null element before it. */
 function lastBefore(versions: readonly (Version | null)[]): (Version | null)[] {
   let last: Version | null = null;
   return versions.map((version) => {
@@ -169,7 +188,10 @@ function lastBefore(versions: readonly (Version | null)[]): (Version | null)[] {
   });
 }
 
-/** From who wrote it; once where several of one writer follow each other. */
+/**
+ * Reports an edge from the writer of each polled record. Consecutive records of one writer share an
+ * edge.
+ */
 function readEdges(entry: DataEntry, sightings: readonly Sighting[], onEdge: OnEdge): void {
   const kind = isCommittedRead(entry) ? WR : DIRTY;
   let last: DataEntry | null = null;

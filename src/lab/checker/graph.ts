@@ -1,6 +1,9 @@
 import { assert, must } from "../../base/assert.ts";
 
-/** Edges of a graph while it grows, in 9 bytes each. Nodes are small numbers; a kind is one bit. */
+/**
+ * A growable edge list from which a `Graph` is built, at 9 bytes per edge. Nodes are dense
+ * integers; an edge's kind is a single bit.
+ */
 export class Edges {
   #from = new Int32Array(1024);
   #to = new Int32Array(1024);
@@ -41,13 +44,13 @@ export class Edges {
   }
 }
 
-/** An edge of a path: where it leads, and its kind. */
+/** An edge of a path: its target node and its kind. */
 export interface Hop {
   readonly node: number;
   readonly kind: number;
 }
 
-/** The edges by the node from which they lead. */
+/** An immutable directed graph in compressed sparse row form: edges are grouped by source node. */
 export class Graph {
   readonly #starts: Int32Array;
   readonly #targets: Int32Array;
@@ -71,8 +74,9 @@ export class Graph {
   }
 
   /**
-   * The strongly connected components of more than one node, over the edges of some kinds, among some
-   * nodes. Tarjan's algorithm with a stack of its own: a history is deeper than the machine's.
+   * Returns the strongly connected components with more than one node, using only edges in `mask`
+   * and nodes for which `isInside` holds. This is Tarjan's algorithm with an explicit stack,
+   * because a long history would overflow the call stack.
    */
   components(
     mask: number,
@@ -82,7 +86,7 @@ export class Graph {
     const order = new Int32Array(this.nodeCount);
     const low = new Int32Array(this.nodeCount);
     const isOpen = new Uint8Array(this.nodeCount);
-    /** The next edge of each node on the path. */
+    /** For each node, the next outgoing edge to visit. */
     const edges = this.#starts.slice(0, this.nodeCount);
     const open: number[] = [];
     const path: number[] = [];
@@ -124,7 +128,10 @@ export class Graph {
   }
 }
 
-/** The shortest way from a node to another over edges of some kinds, among some nodes; null if none. */
+/**
+ * Returns a shortest path that uses only edges in `mask` and nodes for which `isInside` holds, or
+ * null if there is none.
+ */
 export function shortestPath(
   graph: Graph,
   ends: { readonly from: number; readonly to: number },
@@ -158,12 +165,12 @@ function walkBack(
   return hops.reverse();
 }
 
-/** In bounds, always: nodes and edges come from the graph itself. */
+/** Reads an array element. The index comes from the graph itself, so it is always in bounds. */
 function at(array: Int32Array | Uint8Array, index: number): number {
   return must(array[index], "a node or an edge");
 }
 
-/** What was there before. */
+/** Increments an array element and returns its previous value. */
 function bump(array: Int32Array, index: number): number {
   const before = at(array, index);
   array[index] = before + 1;

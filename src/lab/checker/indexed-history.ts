@@ -19,9 +19,9 @@ export interface OtherEntry {
 
 export type Entry = DataEntry | OtherEntry;
 
-/** A history by time and by key, with the version order of each key. */
+/** A history indexed by time and by key, with the version order of each key. */
 export class IndexedHistory {
-  /** In the order in which they ended. */
+  /** All operations, sorted by end time. */
   readonly entries: readonly Entry[];
   readonly dataEntries: readonly DataEntry[];
   readonly logs = new Map<string, KeyLog>();
@@ -63,7 +63,10 @@ export class IndexedHistory {
     return { kind: "send", version, offset };
   }
 
-  /** Polls are true whatever became of the operation around them: what was read was read. */
+  /**
+   * Indexes a poll. Its records count even if the enclosing operation failed, because the broker
+   * did return them.
+   */
   #notePoll({ key, records }: Poll, entry: DataEntry): Step {
     const log = this.#log(key);
     const isCommitted = isCommittedRead(entry);
@@ -96,7 +99,10 @@ export function isCommittedRead({ operation }: DataEntry): boolean {
   return operation.kind === "send" || operation.isolation !== "read_uncommitted";
 }
 
-/** Sends say where a record is only if it is known to be there. */
+/**
+ * Marks the entry's sends that certainly took effect as written, and records the offsets of those
+ * known to be in the log.
+ */
 function believe(entry: DataEntry): void {
   const { outcome, kind } = entry.operation;
   const isWhole = outcome === "ok" || (outcome === "info" && isCommitted(entry));
@@ -109,12 +115,18 @@ function believe(entry: DataEntry): void {
   }
 }
 
-/** Of a producer that repeats itself, what was seen may be another copy. */
+/**
+ * Whether this entry's send was polled. Never true for a non-idempotent producer: the polled record
+ * may be another copy.
+ */
 function isSeen({ writer, isIdempotent, reader }: Version, entry: DataEntry): boolean {
   return writer === entry && isIdempotent && reader !== null;
 }
 
-/** One write of a transaction was seen, so all of them are there. */
+/**
+ * Whether the entry is a transaction that must have committed, because a read_committed consumer
+ * polled one of its writes.
+ */
 function isCommitted(entry: DataEntry): boolean {
   if (entry.operation.kind !== "txn") return false;
   const writes = (version: Version): boolean =>

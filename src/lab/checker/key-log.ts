@@ -2,9 +2,11 @@ import { assert } from "../../base/assert.ts";
 import type { DataOperation, KeyFacts } from "./operation.ts";
 import { SHOWN } from "./report.ts";
 
-/** An operation with what its steps name. */
+/**
+ * A send, poll or transaction, with its steps resolved to the versions and logs that they refer to.
+ */
 export interface DataEntry {
-  /** Its place in the history. */
+  /** The entry's index in `IndexedHistory.entries`. */
   readonly index: number;
   readonly operation: DataOperation;
   readonly steps: readonly Step[];
@@ -14,28 +16,34 @@ export type Step =
   | { readonly kind: "send"; readonly version: Version; readonly offset: number | undefined }
   | { readonly kind: "poll"; readonly log: KeyLog; readonly sightings: readonly Sighting[] };
 
-/** One value of one key: who tried to write it, where it is, who read it. */
+/**
+ * One value of one key: the operations that tried to write it, its offsets, and the operations that
+ * read it.
+ */
 export class Version {
   readonly log: KeyLog;
   readonly value: string;
   recordKey: string | null = null;
   /** The digest of the record as it was sent, if the history has one. */
   digest: string | null = null;
-  /** Who wrote it: the only operation that can have; null if there is none, or several. */
+  /** The only operation that can have written the value; null if there is none or more than one. */
   writer: DataEntry | null = null;
   firstAttempt: DataEntry | null = null;
-  /** Attempts that did not certainly fail. */
+  /** The number of send attempts whose outcome is not `fail`. */
   liveAttempts = 0;
   ackedBy: DataEntry | null = null;
   isIdempotent = true;
-  /** Who certainly wrote it, whether or not anybody has read it. */
+  /** An operation that certainly wrote the value, whether or not the value was read. */
   writtenBy: DataEntry | null = null;
-  /** Who read it first; and who did under read_committed. */
+  /**
+   * The first operation that polled the value. `committedReader` is the first that did so under
+   * read_committed.
+   */
   reader: DataEntry | null = null;
   committedReader: DataEntry | null = null;
-  /** One for each offset. More than one is a duplicate. */
+  /** One observation per offset at which the value appeared. More than one means a duplicate. */
   readonly sightings: Sighting[] = [];
-  /** Only where there are several sightings. */
+  /** An index of `observations`, created only for a duplicate. */
   #byOffset: Map<number, Sighting> | null = null;
 
   constructor(log: KeyLog, value: string) {
@@ -43,12 +51,15 @@ export class Version {
     this.value = value;
   }
 
-  /** All attempts to write it failed; a value that nobody tried to write is not that. */
+  /** Whether the value was sent and every attempt failed. */
   get isRefused(): boolean {
     return this.firstAttempt !== null && this.liveAttempts === 0;
   }
 
-  /** Where it is, if that is one place, which no other value has. */
+  /**
+   * The value's only observation; null unless it has exactly one offset and shares it with no other
+   * value.
+   */
   get place(): Sighting | null {
     const [sighting] = this.sightings;
     return sighting?.isAlone === true && this.sightings.length === 1 ? sighting : null;
@@ -67,31 +78,34 @@ export class Version {
   }
 }
 
-/** A value at an offset, and the operation that was the first to say so. */
+/** A value at an offset, with the first operation that reported it there. */
 export interface Sighting {
   readonly offset: number;
   readonly version: Version;
   readonly entry: DataEntry;
-  /** No other value was seen at this offset; else one of them, the first of all having all behind it. */
+  /**
+   * Whether no other value was observed at this offset. Otherwise `nextConflict` links all its
+   * observations, starting at the first.
+   */
   isAlone: boolean;
   rival: Sighting | null;
-  /** Where the offset comes in `KeyLog.slots`, */
+  /** The index of this offset in `KeyLog.slots`. */
   slot: number;
-  /** and how many offsets below it are such that a consumer may not jump over them. */
+  /** The number of lower offsets that a consumer must not skip. */
   rank: number;
 }
 
-/** What the history says about one partition. */
+/** The log of one partition, as reconstructed from the history. */
 export class KeyLog {
   readonly key: string;
   readonly versions = new Map<string, Version>();
-  /** The first sighting of each offset, in the order of offsets. */
+  /** The first observation of each offset. Sorted by offset once `finish` has run. */
   readonly slots: Sighting[] = [];
-  /** Of these, what no consumer may jump over: it is certainly there, and certainly not deleted. */
+  /** The slots that a consumer must not skip: certainly committed, and certainly not deleted. */
   readonly #visible: Sighting[] = [];
   readonly #byOffset = new Map<number, Sighting>();
   readonly #facts: KeyFacts;
-  /** The highest offset of each record key; of compacted logs only. */
+  /** The highest offset of each record key. Filled only for a compacted log. */
   readonly #newest = new Map<string, number>();
   maxPolled: { readonly offset: number; readonly entry: DataEntry } | null = null;
 
@@ -123,7 +137,8 @@ export class KeyLog {
       this.#byOffset.set(offset, sighting);
       this.slots.push(sighting);
     } else {
-      // Right behind the first, so that many rivals cost no more than few.
+      // Insert right after the first observation, which takes constant time however many conflicts
+      // there are.
       Object.assign(sighting, { rival: first.rival });
       first.rival = sighting;
       first.isAlone = false;
@@ -132,7 +147,7 @@ export class KeyLog {
     return sighting;
   }
 
-  /** All has been seen. */
+  /** Sorts and ranks the observations. Call it once, after the whole history is indexed. */
   finish(): void {
     this.slots.sort((a, b) => a.offset - b.offset);
     if (this.#facts.isCompacted === true) this.#noteRecordKeys();
@@ -154,20 +169,29 @@ export class KeyLog {
     }
   }
 
-  /** Retention or compaction may have removed it; of one whose place nobody knows, if of any. */
+  /**
+   * Whether retention or compaction may have removed the record. An unknown offset (null) counts as
+   * lower than all others.
+   */
   mayBeGone({ recordKey }: Version, offset: number | null): boolean {
     const { logStartOffset = 0 } = this.#facts;
     if ((offset ?? -1) < logStartOffset && logStartOffset > 0) return true;
     return recordKey !== null && (this.#newest.get(recordKey) ?? -1) > (offset ?? -1);
   }
 
-  /** What lies between two and was not to be jumped over; at most `SHOWN`. */
+  /**
+   * Returns the records between two observations that a consumer must not skip, at most
+   * `MAX_SHOWN`.
+   */
   between(from: Sighting, to: Sighting): readonly Sighting[] {
     const begin = this.#visible[from.rank]?.offset === from.offset ? from.rank + 1 : from.rank;
     return this.#visible.slice(begin, Math.min(to.rank, begin + SHOWN));
   }
 
-  /** The second comes after the first, and nothing between them that was not to be jumped over. */
+  /**
+   * Whether a consumer may poll `to` right after `from`: its offset is higher, and every record in
+   * between may be skipped.
+   */
   isNext(from: Sighting, to: Sighting): boolean {
     if (to.offset <= from.offset) return false;
     if (to.rank === from.rank) return true;
@@ -175,15 +199,18 @@ export class KeyLog {
   }
 }
 
-/** All values of an offset, from its first sighting on. */
+/** Yields all observations of an offset, given the first one. */
 export function* atOffset(first: Sighting): Generator<Sighting> {
   for (let each: Sighting | null = first; each !== null; each = each.rival) yield each;
 }
 
-/** A consumer under read_committed must be shown it. */
+/**
+ * Whether the value is certainly committed, so that a read_committed consumer must receive it
+ * unless it was deleted.
+ */
 export function isThere(version: Version): boolean {
   if (version.isRefused) return false;
   if (version.writtenBy !== null || version.committedReader !== null) return true;
-  // Outside of a transaction there is nothing that could be undone.
+  // A non-transactional send cannot be aborted, so a read_uncommitted poll is proof enough.
   return version.reader !== null && version.writer?.operation.kind === "send";
 }

@@ -5,21 +5,28 @@ import type { DataEntry } from "./key-log.ts";
 import type { Lag, Report } from "./report.ts";
 import { Series } from "./series.ts";
 
-/** By key: the highest offset known to be there, and since when, both rising. */
+/**
+ * For each key, the times at which its highest known offset increased. Offsets and times both
+ * ascend.
+ */
 type Known = Map<string, { readonly offset: number; readonly atMs: number }[]>;
 
-/** How far a consumer is, and since when something beyond that is known to be there. */
+/**
+ * The last offset that a consumer polled, and the time since which a later record is known to
+ * exist.
+ */
 interface Place {
   readonly offset: number;
   readonly sinceMs: number;
 }
 
-/** Before the first record. */
+/** The position before the first record. */
 const NOTHING = -1;
 
 /**
- * realtime-lag: how long what a consumer had not been given was there when it polled. An assigned key
- * counts from its beginning; of a subscription, those that the consumer has been given something of.
+ * Computes Jepsen's realtime-lag: at the start of each poll, how long the consumer's first unread
+ * record had been in the log. An assigned key counts from its first record; a subscribed key counts
+ * once the consumer has polled a record of it.
  */
 export function lagsOf(history: IndexedHistory): Pick<Report, "lags" | "worstLag" | "lagOverTime"> {
   const known = knownByKey(history);
@@ -41,7 +48,7 @@ export function lagsOf(history: IndexedHistory): Pick<Report, "lags" | "worstLag
 }
 
 class Consumer {
-  /** By key. */
+  /** The consumer's max lag for each key. */
   readonly worst = new Map<string, Lag>();
   readonly #process: string;
   readonly #known: Known;
@@ -52,7 +59,10 @@ class Consumer {
     this.#known = known;
   }
 
-  /** The greatest lag of all its keys; null where nothing can be said. */
+  /**
+   * Applies an operation. Returns the max lag over the consumer's keys, or null if the operation
+   * gives no measurement.
+   */
   on(entry: Entry): number | null {
     if (isDataEntry(entry)) return this.#onData(entry);
     this.#onAssignment(entry);

@@ -1,14 +1,18 @@
-/** `ok`: it happened. `fail`: it did not, and never will. `info`: nobody knows. */
+/**
+ * The outcome of an operation, in Jepsen's terms. `ok`: it took effect. `fail`: it did not and
+ * never will. `info`: indeterminate.
+ */
 export type Outcome = "ok" | "fail" | "info";
 
 /**
- * What one client did. Times may come from any clock that all clients share, so long as it does not go
- * back; two operations are ordered in real time only where one ends strictly before the other begins.
+ * The fields of every operation. Times may come from any monotonic clock that all clients share.
+ * Two operations are ordered in real time only if one ends strictly before the other begins.
  */
 interface Common {
   /**
-   * One client with one producer and one consumer. Its operations are in the history in the order in
-   * which they ended; those that began at one moment, in the order in which they were begun.
+   * The client, which has one producer and one consumer. The history must list its operations in
+   * the order in which they ended, and those with the same start time in the order in which they
+   * were started.
    */
   readonly process: string;
   readonly outcome: Outcome;
@@ -18,13 +22,13 @@ interface Common {
 
 export interface Send {
   readonly kind: "send";
-  /** The partition, as `topic-0`. */
+  /** The partition, e.g. `topic-0`. Jepsen calls a partition a key. */
   readonly key: string;
-  /** What tells this record from all others of its key. */
+  /** An identifier of the record that is unique within its partition. */
   readonly value: string;
-  /** Where it was said to be. */
+  /** The offset that the broker returned, if any. */
   readonly offset?: number;
-  /** The record's own key; needed for compacted topics only. */
+  /** The Kafka record key. Needed only for compacted topics. */
   readonly recordKey?: string;
   /** A digest of the whole record (key, value, headers, timestamp), to compare with what polls return. */
   readonly digest?: string;
@@ -40,27 +44,31 @@ export interface PolledRecord {
 export interface Poll {
   readonly kind: "poll";
   readonly key: string;
-  /** What was handed out, in that order. */
+  /** The records that the poll returned, in order. */
   readonly records: readonly PolledRecord[];
 }
 
 interface WithSends {
-  /** Absent means true: the producer is idempotent, so nothing it sends doubles or changes places. */
+  /**
+   * Whether the producer is idempotent, so that its records must not be duplicated or reordered.
+   * Defaults to true.
+   */
   readonly idempotent?: boolean;
   /** The producer id and epoch that InitProducerId returned to this process. */
   readonly producer?: { readonly producerId: number; readonly producerEpoch: number };
 }
 
 interface WithPolls {
-  /** Absent means read_committed. */
+  /** The consumer's isolation level. Defaults to read_committed. */
   readonly isolation?: "read_committed" | "read_uncommitted";
-  /** Keys that were given to the consumer or taken from it while the operation ran. */
+  /** The keys that were assigned to the consumer or revoked from it while the operation ran. */
   readonly rebalancedKeys?: readonly string[];
 }
 
 /**
- * Records that share a fate only by their outcome. An ack that promises nothing under the faults of the
- * run (acks 0 and 1, where leaders fail over) is an `info`.
+ * A non-transactional send of one or more records, which share an outcome but are not atomic.
+ * Record an ack as `info` if it guarantees nothing under the run's faults, e.g. acks=0 or acks=1
+ * with leader failover.
  */
 export interface SendOperation extends Common, WithSends {
   readonly kind: "send";
@@ -72,25 +80,28 @@ export interface PollOperation extends Common, WithPolls {
   readonly steps: readonly Poll[];
 }
 
-/** A transaction of the producer: all of its sends are there, or none. `fail` is an abort. */
+/**
+ * A producer transaction: either all of its sends take effect or none does. The outcome `fail`
+ * means that it aborted.
+ */
 export interface TransactionOperation extends Common, WithSends, WithPolls {
   readonly kind: "txn";
   readonly steps: readonly (Send | Poll)[];
 }
 
-/** What consumes and produces. */
+/** An operation that produces or consumes records. */
 export type DataOperation = SendOperation | PollOperation | TransactionOperation;
 
 export interface AssignOperation extends Common {
-  /** `subscribe` leaves it to the group which of the keys the consumer gets, and when. */
+  /** With `subscribe`, the consumer group decides which of the keys the consumer gets, and when. */
   readonly kind: "assign" | "subscribe";
-  /** All keys of the consumer from now on. One that it had already goes on from where it was. */
+  /** All keys of the consumer from now on. A key that it already had keeps its position. */
   readonly keys: readonly string[];
-  /** The consumer was set to other positions: nothing goes on from where it was. */
+  /** Whether the consumer also seeks, so that no key keeps its position. */
   readonly seeks?: boolean;
 }
 
-/** The client is gone with all that it knew; the process goes on with a new one. */
+/** A client crash. The client loses all its state, and the process continues with a new client. */
 export interface CrashOperation extends Common {
   readonly kind: "crash";
 }
@@ -102,10 +113,13 @@ export function isDataOperation(operation: Operation): operation is DataOperatio
   return kind === "send" || kind === "poll" || kind === "txn";
 }
 
-/** What is known of a key besides the history. */
+/** The retention and compaction state of a partition, which the history itself does not show. */
 export interface KeyFacts {
-  /** What lies below may have been deleted (retention, DeleteRecords). */
+  /** Records below this offset may have been deleted by retention or DeleteRecords. */
   readonly logStartOffset?: number;
-  /** A record may be gone once a later one has its record key. */
+  /**
+   * Whether the partition is compacted: a record may be removed once a later one has the same
+   * record key.
+   */
   readonly isCompacted?: boolean;
 }

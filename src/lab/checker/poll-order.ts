@@ -3,7 +3,7 @@ import type { Entry, OtherEntry } from "./indexed-history.ts";
 import type { DataEntry, KeyLog, Sighting } from "./key-log.ts";
 import type { OrderCase } from "./report.ts";
 
-/** Where a consumer stands in a key, and the operation that brought it there. */
+/** The last record that a consumer polled from a key, and the operation that polled it. */
 interface Place {
   readonly sighting: Sighting;
   readonly entry: DataEntry;
@@ -11,16 +11,25 @@ interface Place {
 
 interface Consumer {
   isSubscribed: boolean;
-  /** By key. Two where nobody knows whether the client went back when its transaction failed. */
+  /**
+   * The possible positions for each key. There are two after a transaction that did not succeed,
+   * because the client may or may not have rewound.
+   */
   readonly places: Map<string, readonly Place[]>;
 }
 
 export interface PollOrderOptions {
-  /** Every change of an assignment is in `rebalancedKeys`, so a subscription excuses nothing more. */
+  /**
+   * Whether `rebalancedKeys` records every assignment change. If so, a subscribed consumer may not
+   * skip or rewind at other times.
+   */
   readonly rebalancesAreLogged: boolean;
 }
 
-/** What consumers jump over, and where they go back: inside of an operation, and from one to the next. */
+/**
+ * Finds consumers that skip records or rewind, within one operation or between consecutive
+ * operations.
+ */
 export class PollOrder {
   readonly #options: PollOrderOptions;
   readonly #consumers = new Map<string, Consumer>();
@@ -42,7 +51,7 @@ export class PollOrder {
     if (kind === "crash") consumer.places.clear();
     if (kind === "crash" || outcome === "fail") return;
     consumer.isSubscribed = kind === "subscribe";
-    // Of an `info` nobody knows what the consumer goes by now.
+    // After an indeterminate assignment, the consumer's positions are unknown.
     const goesOn = outcome === "ok" && operation.seeks !== true;
     const kept = new Set(goesOn ? operation.keys : []);
     for (const key of consumer.places.keys()) if (!kept.has(key)) consumer.places.delete(key);
@@ -55,7 +64,7 @@ export class PollOrder {
     const rebalanced = new Set(operation.rebalancedKeys);
     for (const key of rebalanced) consumer.places.delete(key);
     for (const [log, sightings] of sightingsByLog(entry)) {
-      // Before or after which record the assignment changed, nobody knows.
+      // The history does not say at which record the assignment changed, so any order is possible.
       if (rebalanced.has(log.key)) continue;
       yield* insideErrors(log, sightings, entry);
       const [first] = sightings;
@@ -121,7 +130,7 @@ function jump(
   return { key: log.key, from: from.offset, to: to.offset, skipped };
 }
 
-/** What was polled of each key, over all polls of the operation. */
+/** Groups the records of all polls of an operation by key. */
 function sightingsByLog({ steps }: DataEntry): Map<KeyLog, readonly Sighting[]> {
   const byLog = new Map<KeyLog, readonly Sighting[]>();
   for (const step of steps) {

@@ -1,6 +1,9 @@
 import type { DataOperation } from "./operation.ts";
 
-/** The table of reliability.md, section 4, in its order; C21 and G2 are beside it (docs/simulation.md). */
+/**
+ * The anomaly types, in report order. Most names are those of Jepsen's Kafka workload; G0, G1a, G1c
+ * and G2 are Adya's. See docs/internals/simulator.md.
+ */
 export const ERROR_TYPES = [
   "inconsistent-offsets",
   "duplicate",
@@ -33,20 +36,22 @@ export type ErrorType = (typeof ERROR_TYPES)[number];
 
 interface Common {
   readonly isTolerated: boolean;
-  /** The operations that prove it, in the order in which the error reads. */
+  /**
+   * The operations that prove the anomaly, in the order in which its description refers to them.
+   */
   readonly operations: readonly DataOperation[];
 }
 
-/** One offset with several values. */
+/** An offset at which different values were observed. */
 export interface OffsetCase extends Common {
   readonly type: "inconsistent-offsets";
   readonly key: string;
   readonly offset: number;
-  /** At most `SHOWN`. */
+  /** The conflicting values, at most `MAX_SHOWN`. */
   readonly values: readonly string[];
 }
 
-/** Something about one value. */
+/** An anomaly that concerns a single value, such as a lost or duplicated record. */
 export interface ValueCase extends Common {
   readonly type:
     | "duplicate"
@@ -58,7 +63,10 @@ export interface ValueCase extends Common {
     | "precommitted-read";
   readonly key: string;
   readonly value: string;
-  /** Where it is, or was said to be: at most `SHOWN`, none if nobody knows. */
+  /**
+   * The offsets at which the value was polled or acknowledged, at most `MAX_SHOWN`. Empty if none
+   * is known.
+   */
   readonly offsets: readonly number[];
 }
 
@@ -69,7 +77,9 @@ export interface ProducerCase extends Common {
   readonly producerEpoch: number;
 }
 
-/** Two neighbours in what a client polled or sent, which are not neighbours in the log. */
+/**
+ * Two records that a client polled or sent consecutively, but that are not consecutive in the log.
+ */
 export interface OrderCase extends Common {
   readonly type:
     | "int-poll-skip"
@@ -82,23 +92,26 @@ export interface OrderCase extends Common {
   readonly key: string;
   readonly from: number;
   readonly to: number;
-  /** What lies between them: at most `SHOWN`. */
+  /** The values between the two offsets, at most `MAX_SHOWN`. */
   readonly skipped: readonly string[];
 }
 
 export interface DataStep {
   readonly kind: "ww" | "wr" | "rw";
   readonly key: string;
-  /** What the first operation wrote (or, of rw, polled last), */
+  /** The value that the first operation wrote or, for `rw`, last polled. */
   readonly value: string;
-  /** and what the second wrote on top, or polled. */
+  /** The value that the second operation wrote next or, for `wr`, polled. */
   readonly nextValue: string;
 }
 
-/** `process`: one client did the one after the other. `realtime`: the one had ended. */
+/**
+ * An edge of a dependency cycle. `realtime`: the first operation ended before the second began.
+ * `process`: the same, within one client.
+ */
 export type CycleStep = DataStep | { readonly kind: "process" | "realtime" };
 
-/** Each operation comes before the next, and the last before the first. */
+/** A dependency cycle: each operation precedes the next, and the last precedes the first. */
 export interface CycleCase extends Common {
   readonly type:
     | "G0"
@@ -114,9 +127,12 @@ export interface CycleCase extends Common {
   readonly steps: readonly CycleStep[];
 }
 
+/** One occurrence of an anomaly in a history. */
 export type Case = OffsetCase | ValueCase | ProducerCase | OrderCase | CycleCase;
 
-/** A lower bound of how long what a consumer had not got yet had been in the log when a poll began. */
+/**
+ * A lower bound on how long a consumer's first unread record had been in the log when a poll began.
+ */
 export interface Lag {
   readonly process: string;
   readonly key: string;
@@ -129,25 +145,32 @@ export interface Point {
   readonly value: number;
 }
 
+/** The result of checking a history. */
 export interface Report {
-  /** No case but tolerated ones. */
+  /** Whether every case found is tolerated. */
   readonly isValid: boolean;
-  /** The types that were found, in the order of `ERROR_TYPES`. */
+  /** The cases of each type that was found, in the order of `ERROR_TYPES`. */
   readonly cases: ReadonlyMap<ErrorType, readonly Case[]>;
-  /** Acked and not yet polled by anybody; its last point is the number of `unseen`. */
+  /**
+   * The number of acknowledged records that no consumer has polled yet, over time. The last point
+   * is the number of `unseen` cases.
+   */
   readonly unseenOverTime: readonly Point[];
-  /** realtime-lag: the worst of all consumers at each time. */
+  /** Jepsen's realtime-lag over time: at each poll, the consumer's max lag over its keys. */
   readonly lagOverTime: readonly Point[];
-  /** The worst of each consumer and key. */
+  /** The max lag for each consumer and key. */
   readonly lags: readonly Lag[];
-  /** worst-realtime-lag; null if nobody lagged. */
+  /** Jepsen's worst-realtime-lag; null if no consumer lagged. */
   readonly worstLag: Lag | null;
 }
 
-/** As many values and offsets does a case show at most, so that a report is never longer than a history. */
+/**
+ * Max number of values or offsets listed in one case. It keeps the size of a report linear in the
+ * size of the history.
+ */
 export const SHOWN = 8;
 
-/** One line for people. */
+/** Formats a case as one human-readable line. */
 export function describeCase(each: Case): string {
   const verdict = each.isTolerated ? `${each.type} (tolerated)` : each.type;
   return `${verdict}: ${what(each)}; ${each.operations.map(nameOf).join(", ")}`;

@@ -3,7 +3,7 @@ import type { Entry } from "./indexed-history.ts";
 import type { DataEntry, Sighting, Version } from "./key-log.ts";
 import type { OrderCase } from "./report.ts";
 
-/** By key: the last that a process sent and of which the place is known. */
+/** For each key, a process's last sent record whose offset is unambiguous. */
 type Lasts = Map<string, Sent>;
 
 interface Sent {
@@ -12,14 +12,17 @@ interface Sent {
   readonly entry: DataEntry;
 }
 
-/** Whether what one client sent to one partition is there in the order in which it was sent. */
+/**
+ * Checks that the records which one client sent to one partition are stored in the order in which
+ * they were sent.
+ */
 export function* sendErrors(entries: readonly Entry[]): Generator<OrderCase> {
   const lastsByProcess = new Map<string, Lasts>();
-  // A producer has several requests in flight: they are sent in the order in which they begin.
+  // A producer may have several requests in flight, so send order is the order of start times.
   const begun = [...entries].sort((a, b) => a.operation.startedMs - b.operation.startedMs);
   for (const entry of begun) {
     const { kind, process } = entry.operation;
-    // What the old client has sent may arrive after what the new one sends.
+    // A crashed client's requests may arrive after those of its successor.
     if (kind === "crash") lastsByProcess.delete(process);
     if (!isDataEntry(entry)) continue;
     const lasts = lastsByProcess.get(process) ?? new Map<string, Sent>();
@@ -30,7 +33,7 @@ export function* sendErrors(entries: readonly Entry[]): Generator<OrderCase> {
 
 function* onSends(entry: DataEntry, lasts: Lasts): Generator<OrderCase> {
   for (const step of entry.steps) {
-    // Of a value that was sent more than once, nobody knows which of them it is.
+    // Skip a value that was sent more than once: any of the attempts may have stored it.
     if (step.kind !== "send" || step.version.writer !== entry) continue;
     const { version } = step;
     const { place } = version;

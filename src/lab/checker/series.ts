@@ -1,15 +1,15 @@
 import type { Point } from "./report.ts";
 
-/** So many points does a series have at most. */
+/** The number of points at which a `Series` halves its resolution. */
 export const MAX_POINTS = 1024;
 
 /**
- * What rises and falls in the course of a run, in a bounded number of points: where it has more, each
- * stands for several, with the greatest of their values. The last one is always as it was added.
+ * A time series of bounded size. When it is full, adjacent points are merged, keeping the one with
+ * the max value. The most recent sample is always reported unchanged.
  */
 export class Series {
   #points: Point[] = [];
-  /** How many of what was added make one point. */
+  /** The number of samples that are merged into one point. */
   #width = 1;
   #inPoint = 0;
   #last: Point | null = null;

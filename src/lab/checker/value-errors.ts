@@ -7,7 +7,7 @@ import { SHOWN } from "./report.ts";
 import type { OffsetCase, Point, ProducerCase, ValueCase } from "./report.ts";
 import { Series } from "./series.ts";
 
-/** inconsistent-offsets: two clients, or one twice, were told different values of one offset. */
+/** Finds `inconsistent-offsets`: different values were observed at the same offset. */
 export function* inconsistentOffsets({ logs }: IndexedHistory): Generator<OffsetCase> {
   for (const { key, slots } of logs.values()) {
     for (const slot of slots) {
@@ -25,7 +25,10 @@ export function* inconsistentOffsets({ logs }: IndexedHistory): Generator<Offset
   }
 }
 
-/** All that can be said of a value without looking at its neighbours. */
+/**
+ * Finds the anomalies that concern a single value: duplicate, phantom, aborted, lost and unseen
+ * records.
+ */
 export function* valueErrors({ logs }: IndexedHistory): Generator<ValueCase> {
   for (const log of logs.values()) {
     for (const version of log.versions.values()) {
@@ -42,7 +45,10 @@ function* duplicate(version: Version): Generator<ValueCase> {
   yield valueCase("duplicate", version, [...entries], !version.isIdempotent);
 }
 
-/** C21: nobody sent it here. G1a: who sent it was told that it will not be there. */
+/**
+ * Finds `no-phantom-records` (a polled value was never sent to this key) and `G1a` (a polled
+ * value's send was rejected or aborted).
+ */
 function* readError(version: Version): Generator<ValueCase> {
   const { firstAttempt, reader } = version;
   if (reader === null) return;
@@ -54,7 +60,10 @@ function* readError(version: Version): Generator<ValueCase> {
   }
 }
 
-/** lost-write: others have read on, past it. unseen: it was promised, and nobody has read it. */
+/**
+ * Finds `lost-write` (consumers polled past a written value) and `unseen` (an acknowledged value
+ * was never polled).
+ */
 function* missing({ maxPolled }: KeyLog, version: Version): Generator<ValueCase> {
   if (version.reader !== null || version.writtenBy === null || mayBeGone(version)) return;
   const last = lastOffset(version);
@@ -65,8 +74,8 @@ function* missing({ maxPolled }: KeyLog, version: Version): Generator<ValueCase>
 }
 
 /**
- * lost-write: a record that some consumer polled earlier is missing from the final read. Without this
- * check, the loss of a log's tail goes unnoticed once its records have been polled.
+ * Finds `lost-write` where a record that was polled earlier is missing from the final read. Without
+ * this check, the loss of a log's tail goes unnoticed once its records have been polled.
  */
 export function* missingFromFinalRead(
   { logs, dataEntries }: IndexedHistory,
@@ -86,7 +95,10 @@ export function* missingFromFinalRead(
   }
 }
 
-/** records-unaltered: a poll returned a record with other bytes than the producer sent. */
+/**
+ * Finds `records-unaltered` violations: a poll returned a record whose bytes differ from those
+ * sent.
+ */
 export function* alteredRecords({ logs, dataEntries }: IndexedHistory): Generator<ValueCase> {
   for (const entry of dataEntries) {
     for (const step of entry.operation.steps) {
@@ -100,7 +112,10 @@ export function* alteredRecords({ logs, dataEntries }: IndexedHistory): Generato
   }
 }
 
-/** unique-producer-ids: two processes sent under the same producer id and epoch. One case per process. */
+/**
+ * Finds `unique-producer-ids` violations: two processes sent with the same producer id and epoch.
+ * Reports one case per additional process.
+ */
 export function* reusedProducerIds({ dataEntries }: IndexedHistory): Generator<ProducerCase> {
   /** By producer id and epoch: the first send of each process that used them. */
   const users = new Map<string, DataOperation[]>();
@@ -132,7 +147,7 @@ function lastOffset({ sightings }: Version): number | null {
   return sightings.length === 0 ? null : sightings.reduce((max, s) => Math.max(max, s.offset), -1);
 }
 
-/** precommitted-read: a transaction polled what itself had sent, before it could commit. */
+/** Finds `precommitted-read`: a transaction polled its own send before it committed. */
 export function* precommittedReads({ dataEntries }: IndexedHistory): Generator<ValueCase> {
   for (const entry of dataEntries) {
     const own = new Set<Version>();
@@ -148,7 +163,9 @@ export function* precommittedReads({ dataEntries }: IndexedHistory): Generator<V
   }
 }
 
-/** How many values were acked and not yet polled by anybody. */
+/**
+ * Returns the number of acknowledged values that no consumer has polled yet, after each operation.
+ */
 export function unseenOverTime({ dataEntries }: IndexedHistory): readonly Point[] {
   const series = new Series();
   const unseen = new Set<Version>();

@@ -1,11 +1,13 @@
 import { COURSES, type Course, type FaultKind, type Row } from "./cells.ts";
 import { expect, type Expectation, type Loss, type Rule } from "./expectation.ts";
 
-/** Rules that a broker may lack, and would then lose where ours does not. */
+/** The rules that a "no loss" cell names: a broker without them would lose records in that cell. */
 const OWED_TO: ReadonlySet<Rule> = new Set(["R4", "R5", "R6", "R10", "R11"]);
 const ORDER: readonly Loss[] = ["T", "W", "B", "D", "Z"];
 
-/** What may happen in a cell under one course of its fault, whichever of the row's settings holds. */
+/**
+ * Returns the combined expectation of all configurations of a row, under one variant of a fault.
+ */
 export function expectationOf(row: Row, kind: FaultKind, course: Course): Expectation {
   const all = row.settings.map((settings) => expect(settings, row.startIsr, { kind, course }));
   return {
@@ -16,7 +18,7 @@ export function expectationOf(row: Row, kind: FaultKind, course: Course): Expect
   };
 }
 
-/** A cell as the tables of docs/reliability.md have it. */
+/** Formats a cell's expected outcome as it appears in the tables of docs/guide/durability.md. */
 export function cellText(row: Row, kind: FaultKind): string {
   if (row.settings.every(({ acks }) => acks === 0)) return "n/a";
   const courses = COURSES[kind].map((course) => ({ course, ...expectationOf(row, kind, course) }));

@@ -1,29 +1,38 @@
 /**
- * The cells of the durability matrix (docs/reliability.md, section 2): settings, the state that a fault meets, and the
- * fault. Plain data, free of the simulator, so that real processes, tools and docs can use it.
+ * The rows (configurations) and faults of the durability matrix; see docs/guide/durability.md. This
+ * is plain data that does not depend on the simulator, so the trials on real processes use it too.
  */
 
 export type Acks = 0 | 1 | "all";
-/** log.flush.interval.messages and .ms: neither, a time, or a sync before every ack. */
+/**
+ * The flush policy: none, time-based (`flush.ms`), or an fsync before every ack
+ * (`flush.messages=1`).
+ */
 export type Flush = "never" | "interval" | "every";
 
-/** What a topic, its clients and its cluster are set to. */
+/**
+ * The producer, topic and cluster configs that determine which acknowledged records can be lost.
+ */
 export interface DurabilitySettings {
   readonly acks: Acks;
   readonly minInsyncReplicas: 1 | 2 | 3;
   readonly flush: Flush;
   readonly isUncleanElectionEnabled: boolean;
-  /** KIP-966, `eligible.leader.replicas.version`. */
+  /** Whether eligible leader replicas (KIP-966, `eligible.leader.replicas.version`) are enabled. */
   readonly isElrEnabled: boolean;
 }
 
-/** Of a partition: its leader, the follower that is the last to leave the ISR, and the one that leaves it first. */
+/**
+ * The three replicas of the partition under test. L is the initial leader. When the ISR shrinks,
+ * follower F2 leaves first (and so is the stalest), then follower F1.
+ */
 export const REPLICAS = ["L", "F1", "F2"] as const;
 export type Replica = (typeof REPLICAS)[number];
 
-/** How many are in the ISR when the fault comes: L alone, L and F1, or all. */
+/** The ISR size when the fault occurs: 1 is {L}, 2 is {L, F1}, 3 is all replicas. */
 export type StartIsr = 1 | 2 | 3;
 
+/** The faults of the matrix by name, each with a short description for reports. */
 export const FAULTS = {
   "kill-leader": "kill -9 L",
   "kill-all": "kill -9 all",
@@ -39,7 +48,7 @@ export const FAULTS = {
 export type FaultKind = keyof typeof FAULTS;
 export const FAULT_KINDS = Object.keys(FAULTS) as readonly FaultKind[];
 
-/** The ways that a fault of a kind can take, the mildest first: they differ in what is lost. */
+/** The variants of each fault, mildest first. Variants of one fault can lose different records. */
 export const COURSES = {
   "kill-leader": ["usual"],
   "kill-all": ["all return", "just F1 returns", "just F2 returns"],
@@ -49,9 +58,9 @@ export const COURSES = {
   "pause-leader": ["usual"],
   "disk-full": ["usual"],
   "fsync-error": ["usual"],
-  /** What is damaged is on the followers as well, or on L alone: acks=1, while they fetch it. */
+  /** Whether the followers have already replicated the corrupted batch. */
   "bit-flip": ["replicated", "not replicated"],
-  /** For longer than a leader may wait for its disk (R13), or not. */
+  /** Whether the stall is long enough for the leader to resign (rule `resign-on-disk-failure`). */
   "slow-disk": ["short", "long"],
 } as const satisfies Record<FaultKind, readonly string[]>;
 export type Course = (typeof COURSES)[FaultKind][number];
@@ -61,7 +70,9 @@ export interface Fault {
   readonly course: Course;
 }
 
-/** A line of a table: several settings, where the promise is the same under all of them. */
+/**
+ * A row of the matrix: an initial ISR size, and the configurations that share the same outcomes.
+ */
 export interface Row {
   readonly id: string;
   readonly startIsr: StartIsr;
@@ -102,7 +113,7 @@ function row(
   return { id, startIsr, settings };
 }
 
-/** Start ISR = {L, F1, F2}: A1, then acks 1 and all by min.insync.replicas, each with the three flush policies. */
+/** The rows in which all three replicas are in sync when the fault occurs. */
 export const TABLE_A: readonly Row[] = [
   row("A1", 3, { acks: [0], min: 2, flush: "every" }),
   ...(
@@ -123,7 +134,7 @@ const ALONE = { acks: [1, "all"], min: 1 } as const;
 const TOGETHER = { acks: ["all"], min: 2 } as const;
 const [OFF, ON] = [[false], [true]] as const;
 
-/** Start ISR = {L}. */
+/** The rows in which only the leader is in sync when the fault occurs. */
 export const TABLE_B: readonly Row[] = [
   row("B1", 1, { ...ALONE, flush: "never", unclean: OFF }),
   row("B2", 1, { ...ALONE, flush: "interval", unclean: OFF }),

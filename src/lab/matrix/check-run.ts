@@ -8,6 +8,7 @@ import {
 } from "./cells.ts";
 import { expect, type Expectation, type Loss, type Rule } from "./expectation.ts";
 
+/** A record for which the producer received a successful response. */
 export interface AckedRecord {
   readonly value: string;
   readonly offset: number;
@@ -15,45 +16,59 @@ export interface AckedRecord {
   readonly ackedBy: Replica;
 }
 
-/** What is known of one partition when a run is over, simulated or not. */
+/** The observations about one partition at the end of a run, simulated or on real processes. */
 export interface PartitionFacts {
   readonly settings: DurabilitySettings;
   readonly startIsr: StartIsr;
   readonly fault: Fault;
   readonly faultMs: number;
   readonly acked: readonly AckedRecord[];
-  /** The healed log, by offset. */
+  /** The record values in the log after recovery, by offset. */
   readonly found: ReadonlyMap<number, string>;
-  /** Who led first after the fault; null: nobody else did, or L. */
+  /** The first replica other than L to become leader after the fault, or null if none did. */
   readonly successor: Replica | null;
-  /** Where the synced part of each replica's log ended when the fault came; left out where nobody can know. */
+  /**
+   * The end offset of each replica's fsynced log at the time of the fault. Absent if it cannot be
+   * observed.
+   */
   readonly syncedEndOffsets?: Readonly<Record<Replica, number>>;
-  /** Whether somebody other than the failed got an ack while the fault lasted; null: it cannot be said. */
+  /**
+   * Whether writes were still acknowledged while the fault lasted, or null if the run cannot show
+   * that.
+   */
   readonly wentOn: boolean | null;
   readonly flushIntervalMs: number;
-  /** How long a leader acks that no controller hears (R15). */
+  /** How long a leader may acknowledge without reaching the controller (rule `leader-lease`). */
   readonly leaseMs: number;
 }
 
+/**
+ * An acknowledged record that is missing after recovery, with its loss class and the rule that
+ * explains it.
+ */
 export interface LostRecord {
   readonly offset: number;
   readonly loss: Loss;
   readonly rule: Rule;
 }
 
+/** The result of comparing one partition's observations with the matrix. */
 export interface Judgement {
   readonly expectation: Expectation;
   readonly lost: readonly LostRecord[];
-  /** What must not be; empty: all lies within what is allowed. */
+  /** Descriptions of broken guarantees. Empty if the run matches the expectation. */
   readonly violations: readonly string[];
 }
 
 const RULE_OF: Readonly<Record<Loss, Rule>> = { T: "R2", W: "R4", B: "R7", D: "R10", Z: "R15" };
 const LEAVES_L_ACKING: ReadonlySet<FaultKind> = new Set(["partition-leader", "pause-leader"]);
-/** A sync, and an ack on its way. */
+/** Tolerance on time bounds, for one fsync and the delivery of an ack. */
 const SLACK_MS = 200;
 
-/** Holds what was found against what may be. */
+/**
+ * Classifies each lost record, and reports every loss or availability that the matrix does not
+ * allow.
+ */
 export function judge(facts: PartitionFacts): Judgement {
   const { settings, startIsr, fault, acked, found, wentOn } = facts;
   const expectation = expect(settings, startIsr, fault);
@@ -86,12 +101,12 @@ export function judge(facts: PartitionFacts): Judgement {
   return { expectation, lost, violations };
 }
 
-/** Values may be long: the first word tells them apart. */
+/** Returns the first word of a record's value, which identifies it. The rest is filler. */
 function nameOf({ value }: AckedRecord): string {
   return value.split(" ", 1)[0] ?? value;
 }
 
-/** Why an acked record is gone, as far as the fault tells. */
+/** Infers the loss class of a missing record from the fault and the replica that was elected. */
 function lossOf(facts: PartitionFacts, { ackedBy, ackedMs }: AckedRecord): Loss {
   const { settings, fault, faultMs, successor } = facts;
   if (fault.kind === "bit-flip") return successor === null ? "D" : "T";
@@ -126,7 +141,10 @@ function problemOf(
   return null;
 }
 
-/** All that are asked for their logs (R11), or the one that leads without them. */
+/**
+ * Returns the offset below which fsynced records must survive. If all replicas return, the most
+ * complete log is elected (rule `best-log-election`); otherwise only the new leader's log counts.
+ */
 function syncedEndOffsetOfThoseLeft(facts: PartitionFacts): number {
   const { syncedEndOffsets, fault, successor } = facts;
   if (syncedEndOffsets === undefined) return 0;

@@ -7,7 +7,10 @@ import {
   type StartIsr,
 } from "./cells.ts";
 
-/** Why an acked record may be gone; the letters are those of docs/reliability.md, section 2.1. */
+/**
+ * The loss classes: the ways in which an acknowledged record can be lost. See
+ * docs/guide/durability.md.
+ */
 export const LOSSES = {
   T: "acked by the leader, and not yet on the replica that was elected",
   W: "acked, and synced on no copy that was left",
@@ -17,6 +20,7 @@ export const LOSSES = {
 } as const;
 export type Loss = keyof typeof LOSSES;
 
+/** The durability rules that the matrix depends on; see docs/internals/durability-rules.md. */
 export type Rule =
   | "R2"
   | "R3"
@@ -31,38 +35,44 @@ export type Rule =
   | "R13"
   | "R15";
 
+/** The predicted outcome of one configuration under one fault. */
 export interface Expectation {
-  /** Empty: no acked record is lost. */
+  /** The loss classes that may occur. Empty if every acknowledged record must survive. */
   readonly allowed: readonly Loss[];
-  /** What is lost of W is no older than the flush interval and one sync; of Z, no younger than the lease (R15). */
+  /**
+   * The time limit on the loss, if any. `unsynced` records are at most a flush interval plus one
+   * fsync old; a `deposed-leader-ack` can only happen until the lease expires (rule
+   * `leader-lease`).
+   */
   readonly bound: "flush interval" | "lease" | null;
-  /** Whether writes with these acks go on before what has failed is back. */
+  /** Whether writes with this `acks` value succeed while the fault lasts. */
   readonly availability: "goes on" | "stops";
-  /** What the promise rests on, or what takes the records. */
+  /** The rules that prevent a loss or, if one is allowed, that explain it. */
   readonly rules: readonly Rule[];
 }
 
-/** What is known of the replicas when the fault comes. */
+/** The state of the replicas at the time of the fault. */
 interface State {
   readonly settings: DurabilitySettings;
   readonly startIsr: StartIsr;
-  /** Have every acked record, the newest too. */
+  /** The replicas that are guaranteed to have every acknowledged record. */
   readonly holders: readonly Replica[];
-  /** ISR and ELR: have all that is committed, and may lead whatever the settings are. */
+  /** The ISR and ELR members. They have all committed records and can win a clean election. */
   readonly eligible: readonly Replica[];
 }
 
-/** What a fault does to L, and to its unsynced data. */
+/** The effect of a fault that takes the leader out of service. */
 interface LeaderLoss {
   readonly losesUnsynced: boolean;
-  /** It still runs, and does not hear that another leads. */
+  /** Whether the old leader keeps running without learning that it has been replaced. */
   readonly isCutOff: boolean;
   readonly rules: readonly Rule[];
 }
 
 /**
- * What the settings promise when the fault meets a partition of three replicas with so large an ISR. Followers that
- * are not in the ISR lack what L has acked alone; they are up, and no fault but this one is about.
+ * Predicts the outcome of a fault on a three-replica partition whose ISR has `startIsr` members.
+ * Assumes that this is the only fault, and that followers outside the ISR are running but lack the
+ * records that the leader acknowledged alone.
  */
 export function expect(
   settings: DurabilitySettings,
@@ -79,7 +89,8 @@ const OUTCOMES: Readonly<Record<FaultKind, (state: State, fault: Fault) => Expec
   "kill-leader": (state) => withoutLeader(state, UNHARMED),
   "kill-all": afterAll,
   "power-leader": (state) => {
-    // Back before it is missed it would lead on, with a shorter log, in the same epoch.
+    // Without fencing, a leader that restarted quickly would continue in the same epoch with a
+    // shorter log.
     const mayReuseOffsets = state.startIsr > 1 || state.settings.flush !== "every";
     const rules: readonly Rule[] = mayReuseOffsets ? ["R5"] : [];
     return withoutLeader(state, { losesUnsynced: true, isCutOff: false, rules });
@@ -87,7 +98,8 @@ const OUTCOMES: Readonly<Record<FaultKind, (state: State, fault: Fault) => Expec
   "power-all": afterAll,
   "partition-leader": (state) => {
     const outcome = cutOff(state);
-    // Where nobody else may lead, it goes on without the controller (R15).
+    // If no other replica can be elected, the leader continues without the controller (rule
+    // `leader-lease`).
     const isAlone = outcome.allowed.length === 0 && state.startIsr === 1 && canAckAlone(state);
     return isAlone ? { ...outcome, availability: "goes on" } : outcome;
   },
@@ -98,14 +110,16 @@ const OUTCOMES: Readonly<Record<FaultKind, (state: State, fault: Fault) => Expec
   "bit-flip": damaged,
   "slow-disk": (state, { course }) => {
     const { availability } = handedOver(state, []);
-    // When L gives up, those who follow it have had seconds for all that was written.
+    // By the time the leader resigns, its followers have had seconds to replicate everything it
+    // wrote.
     return nothing(course === "short" && isWritten(state) ? "goes on" : availability, ["R13"]);
   },
 };
 
 function stateOf(settings: DurabilitySettings, startIsr: StartIsr): State {
   const { acks, minInsyncReplicas: min, isElrEnabled } = settings;
-  // Who left the ISR when it fell below min.insync.replicas has all that is committed: nothing was since (R6).
+  // A replica that left the ISR as it fell below min.insync.replicas has all committed records,
+  // because nothing has been committed since (rule `strict-min-isr`).
   const committed = REPLICAS.slice(0, Math.max(startIsr, min));
   return {
     settings,
@@ -115,7 +129,10 @@ function stateOf(settings: DurabilitySettings, startIsr: StartIsr): State {
   };
 }
 
-/** L is gone, or not heard: another member leads, or a stale replica where that is allowed, or all wait for L. */
+/**
+ * Predicts the outcome when the leader is down or unreachable: an eligible replica is elected, or
+ * an out-of-sync one if unclean election is enabled, or the partition waits for the leader.
+ */
 function withoutLeader(state: State, { losesUnsynced, isCutOff, rules }: LeaderLoss): Expectation {
   const { settings, startIsr, eligible } = state;
   const { flush, isUncleanElectionEnabled } = settings;
@@ -128,14 +145,19 @@ function withoutLeader(state: State, { losesUnsynced, isCutOff, rules }: LeaderL
   return losesUnsynced ? unsynced(state, "stops", rules) : nothing("stops", rules);
 }
 
-/** L is there, and hands over to nobody who is stale, whatever the topic's settings are. */
+/**
+ * Predicts the outcome when the leader resigns but stays up. This never causes an unclean election.
+ */
 function handedOver(state: State, rules: readonly Rule[]): Expectation {
   if (!isWritten(state)) return nothing("stops", rules);
   const settings = { ...state.settings, isUncleanElectionEnabled: false };
   return withoutLeader({ ...state, settings }, { ...UNHARMED, rules });
 }
 
-/** Where L refuses all records, as too few are in sync, its disk has nothing to fail. */
+/**
+ * Whether the leader accepts writes. Below min ISR it rejects acks=all, so no write can hit a disk
+ * fault.
+ */
 function isWritten({ settings: { acks, minInsyncReplicas }, startIsr }: State): boolean {
   return acks !== "all" || startIsr >= minInsyncReplicas;
 }
@@ -144,7 +166,7 @@ function cutOff(state: State): Expectation {
   return withoutLeader(state, { losesUnsynced: false, isCutOff: true, rules: ["R8"] });
 }
 
-/** One of these leads, and the other one follows it. */
+/** Predicts the outcome when one of `candidates` is elected and two replicas remain in service. */
 function elected(
   state: State,
   candidates: readonly Replica[],
@@ -166,20 +188,21 @@ function elected(
   };
 }
 
-/** What is lost when this one leads. */
+/** Returns the loss that electing `replica` causes: none if it has every acknowledged record. */
 function lackOf({ holders, eligible }: State, replica: Replica): readonly Loss[] {
   if (holders.includes(replica)) return [];
   return eligible.includes(replica) ? ["T"] : ["B"];
 }
 
-/** Whether L gives acks that no follower has to know of. */
+/** Whether the leader can acknowledge a record that no follower has. */
 function canAckAlone({ settings, startIsr }: State): boolean {
   return settings.acks === 1 || (startIsr === 1 && settings.minInsyncReplicas === 1);
 }
 
 /**
- * All stop at once. The greatest log leads once all members are back (R11). Where one is back long before the others, L may be
- * missed while they are not yet: then a member leads without it; any other replica only by an unclean election.
+ * Predicts the outcome when all nodes stop at once. If all return, the most complete log is elected
+ * (rule `best-log-election`). If one follower returns long before the others, it is elected if it
+ * is eligible or unclean election is enabled.
  */
 function afterAll(state: State, { kind, course }: Fault): Expectation {
   const { settings, holders, eligible } = state;
@@ -197,7 +220,7 @@ function afterAll(state: State, { kind, course }: Fault): Expectation {
   return { ...outcome, allowed: [...outcome.allowed, ...lacking], rules: ["R7"] };
 }
 
-/** Of what is left of the logs after their unsynced ends are gone. */
+/** Predicts the outcome when every surviving copy loses the records that it had not fsynced. */
 function unsynced(
   { settings }: State,
   availability: Expectation["availability"],
@@ -208,7 +231,10 @@ function unsynced(
   return { allowed: ["W"], bound, availability, rules: ["R4"] };
 }
 
-/** Another member takes over, and the batch is fetched from whoever has it; where L had it alone, its tail is lost. */
+/**
+ * Predicts the outcome of a corrupt batch on the leader. The batch is repaired from another replica
+ * if one has it; otherwise it is lost.
+ */
 function damaged({ holders, startIsr }: State, { course }: Fault): Expectation {
   const isElsewhere = holders.length > 1 || (startIsr > 1 && course === "replicated");
   if (isElsewhere) return nothing("goes on", ["R10"]);

@@ -9,7 +9,7 @@ import type { SimNet } from "../runtime/net.ts";
 
 const MAX_FRAME_BYTES = 64 * 1024 * 1024;
 
-/** The broker has gone, or has closed the connection: what was in flight may or may not have happened. */
+/** The connection failed or was closed. Requests in flight may or may not have taken effect. */
 export class ConnectionLostError extends Error {
   override readonly name = "ConnectionLostError";
 }
@@ -19,13 +19,13 @@ interface Waiting {
   readonly settle: (frame: Buffer | null) => void;
 }
 
-/** One connection of a simulated client: it speaks frames, as any client does. */
+/** One Kafka protocol connection from a simulated client to a broker. */
 export class SimClient {
   readonly #connection: Connection;
   readonly #clientId: string;
   readonly #whenClosed: () => void;
   readonly #decoder = new FrameDecoder(MAX_FRAME_BYTES);
-  /** In the order of their requests, which is the order of the answers. */
+  /** Requests that await a response, in the order in which they were sent. */
   #waiting: Waiting[] = [];
   #nextCorrelationId = 0;
   #isOpen = true;
@@ -43,7 +43,7 @@ export class SimClient {
     });
   }
 
-  /** Connects and asks for the broker's versions. Throws ConnectionLostError. */
+  /** Connects and sends ApiVersions. Throws ConnectionLostError. */
   static async connect(
     net: SimNet,
     port: number,
@@ -71,14 +71,14 @@ export class SimClient {
     return this.#isOpen;
   }
 
-  /** A version that both ends speak: `wanted`, or the nearest to it. */
+  /** Returns the API version closest to `wanted` that both sides support. */
   version(api: Api, wanted: number): number {
     const served = must(this.#versions.get(api.key), `the broker serves ${api.name}`);
     const min = Math.max(served.min, api.minVersion);
     return Math.min(Math.max(wanted, min), served.max, api.maxVersion);
   }
 
-  /** Sends a request; resolves with its answer. Rejects with ConnectionLostError. */
+  /** Sends a request and resolves with its response. Rejects with ConnectionLostError. */
   request<Req extends Message, Res extends Message>(
     api: Api<Req, Res>,
     version: number,
@@ -101,7 +101,9 @@ export class SimClient {
     });
   }
 
-  /** Sends a request that is answered by nothing, as a Produce with acks 0. Throws ConnectionLostError. */
+  /**
+   * Sends a request that has no response, such as Produce with acks=0. Throws ConnectionLostError.
+   */
   tell<Req extends Message, Res extends Message>(
     api: Api<Req, Res>,
     version: number,
@@ -120,7 +122,7 @@ export class SimClient {
   #onData(chunk: Buffer): void {
     for (const frame of this.#decoder.push(chunk)) {
       const next = must(this.#waiting.shift(), "an answer belongs to a request");
-      // Answers leave in the order of the requests, whatever was finished first.
+      // The broker must respond in request order, whichever request finishes first.
       if (frame.readInt32BE(0) !== next.correlationId) {
         throw new Error(`answer ${frame.readInt32BE(0)} came instead of ${next.correlationId}`);
       }

@@ -11,7 +11,7 @@ import type { Verdict } from "../runtime/verdict.ts";
 import { ConnectionLostError, SimClient } from "./client.ts";
 import type { HistoryRecorder } from "./recorder.ts";
 
-/** How all clients of a workload behave. */
+/** Configuration shared by all clients of a workload. */
 export interface ClientConfig {
   /** Like request.timeout.ms. Also limits how long a connection attempt may take. */
   readonly requestTimeoutMs: number;
@@ -40,7 +40,10 @@ export const DEFAULT_CLIENT_CONFIG: ClientConfig = {
   expectedErrors: null,
 };
 
-/** What a simulated client runs on, and where it records what it did and saw. */
+/**
+ * The environment of a simulated client: its network, clock and config, and where it records
+ * operations and findings.
+ */
 export interface ClientWorld {
   readonly net: SimNet;
   readonly clock: SimClock;
@@ -50,14 +53,17 @@ export interface ClientWorld {
   readonly history: HistoryRecorder;
   /** Whether the workload's config and faults allow the loss of acknowledged records. */
   readonly mayLose: boolean;
-  /** As bootstrap.servers. */
+  /** The brokers' ports, like bootstrap.servers. */
   readonly bootstrapPorts: readonly number[];
   readonly sleep: (ms: number) => Promise<void>;
   /** The metadata that the controller quorum has committed; see `readsCommittedMetadata`. */
   readonly committedMetadata: () => MetadataImage;
   /** By broker id: the port that clients connect to. */
   readonly portOf: (brokerId: number) => number;
-  /** By name, where there are namesakes: others than these are not known. */
+  /**
+   * The expected topic id for each name, in workloads that recreate topics. A topic with another id
+   * is ignored.
+   */
   readonly topicIds?: ReadonlyMap<string, Uuid>;
 }
 
@@ -65,7 +71,7 @@ export interface ClientWorld {
 export interface ClientTopic {
   readonly name: string;
   readonly partitionCount: number;
-  /** What the history calls it; default: its name. */
+  /** The topic's name in the history. Default: `name`. */
   readonly label?: string;
 }
 
@@ -105,7 +111,7 @@ export function checkErrorCode(
 }
 
 export interface KnownLeader {
-  /** -1: nobody. */
+  /** The leader's broker id, or -1 if the partition has no leader. */
   readonly leaderId: number;
   readonly leaderEpoch: number;
 }
@@ -115,7 +121,10 @@ export interface KnownTopic {
   readonly leaders: readonly KnownLeader[];
 }
 
-/** What Kafka's clients share: a connection to each broker that is needed, and what they know of who leads. */
+/**
+ * The network layer of a simulated client: one lazily opened connection per broker, and a cache of
+ * partition leaders.
+ */
 export class ClusterClient {
   readonly #world: ClientWorld;
   readonly #name: string;
@@ -141,7 +150,10 @@ export class ClusterClient {
     return leader === undefined || !this.#ports.has(leader.leaderId) ? null : leader;
   }
 
-  /** What an answer has said of another leader (KIP-951). Older news than what is known is none. */
+  /**
+   * Applies a leader hint from a response (KIP-951). Returns false, and ignores the hint, unless
+   * its epoch is newer than the cached one.
+   */
   learn(topic: string, partitionIndex: number, leader: KnownLeader): boolean {
     const known = this.#topics.get(topic);
     const before = known?.leaders[partitionIndex];
@@ -152,19 +164,22 @@ export class ClusterClient {
     return true;
   }
 
-  /** The connection to the broker; opens one where there is none. Throws ConnectionLostError. */
+  /** Returns the connection to a broker, opening it if necessary. Throws ConnectionLostError. */
   broker(brokerId: number): Promise<SimClient> {
     return this.#connection(must(this.#ports.get(brokerId), "the broker is known"));
   }
 
-  /** To any broker. Throws ConnectionLostError. */
+  /** Returns a connection to a random bootstrap broker. Throws ConnectionLostError. */
   any(): Promise<SimClient> {
     const { random, bootstrapPorts } = this.#world;
     const port = bootstrapPorts[randomBelow(random, bootstrapPorts.length)];
     return this.#connection(must(port, "there are brokers"));
   }
 
-  /** An answer that does not come ends the connection. Throws ConnectionLostError. */
+  /**
+   * Sends a request, and closes the connection if the response times out. Throws
+   * ConnectionLostError.
+   */
   async request<Req extends Message, Res extends Message>(
     client: SimClient,
     api: Api<Req, Res>,
@@ -183,7 +198,10 @@ export class ClusterClient {
     }
   }
 
-  /** Asks for the leaders of these topics, until somebody has answered. One at a time. */
+  /**
+   * Refreshes the leaders of these topics, retrying until a broker responds. Concurrent calls share
+   * one refresh.
+   */
   refresh(topics: readonly string[]): Promise<void> {
     if (this.#world.config.readsCommittedMetadata) {
       for (const topic of topics) this.#staleTopics.add(topic);
@@ -241,10 +259,13 @@ export class ClusterClient {
     this.#takeOver(name, { topicId: topic.topicId, leaders });
   }
 
-  /** A broker that lags behind does not make us forget what we know. */
+  /**
+   * Updates the cached leaders of a topic. Stale metadata from a lagging broker never replaces a
+   * newer leader epoch.
+   */
   #takeOver(name: string, { topicId, leaders }: KnownTopic): void {
     const before = this.#topics.get(name);
-    // The history would take both for one.
+    // Ignore a recreated topic, because the history would confuse it with the original.
     if (topicId !== (this.#world.topicIds?.get(name) ?? topicId)) return;
     const newest = leaders.map(({ leaderId, leaderEpoch }, index) => {
       const known = before?.topicId === topicId ? before.leaders[index] : undefined;
@@ -273,7 +294,7 @@ export class ClusterClient {
     return await new Promise((resolve, reject) => {
       const timer = clock.schedule("io", config.requestTimeoutMs, () => {
         reject(new ConnectionLostError("no answer in time"));
-        // One that comes after all is of no use any more.
+        // Close the connection if it is established after the timeout.
         connecting.then(
           (client) => client.close(),
           () => undefined,

@@ -38,7 +38,7 @@ export interface ConsumerOptions {
   readonly skipsCorruptAfterMs?: number;
 }
 
-/** Where a consumer stands in a partition. */
+/** A consumer's position in one partition. */
 interface Position extends TopicPartition {
   offset: number;
 }
@@ -50,7 +50,7 @@ interface Fetched {
   readonly leader: KnownLeader;
   readonly records: readonly PolledRecord[];
   readonly isolation: "read_committed" | "read_uncommitted";
-  /** Where the next fetch goes on. */
+  /** The offset at which the next fetch starts. */
   readonly nextOffset: number;
 }
 
@@ -59,16 +59,19 @@ const VERSION = 13;
 const MAX_WAIT_MS = 500;
 const MAX_INFLATED_BYTES = 1_000_000;
 
-/** A consumer with an assignment of its own: all partitions, from their start. */
+/**
+ * A consumer without a group, which assigns itself all partitions and reads them from the
+ * beginning.
+ */
 export class SimConsumer {
   readonly #world: ConsumerWorld;
   readonly #name: string;
   readonly #skipsCorruptAfterMs: number;
   readonly #client: ClusterClient;
   readonly #positions: readonly Position[];
-  /** Brokers that are asked. */
+  /** Ids of the brokers that have a Fetch request in flight. */
   readonly #asked = new Set<number>();
-  /** Of each partition: the high watermark, as it was last told. */
+  /** By partition: the high watermark in the latest Fetch response. */
   readonly #ends = new Map<string, number>();
   /** By partition: since when fetches at the current position have failed with CORRUPT_MESSAGE. */
   readonly #corruptSinceMs = new Map<string, number>();
@@ -122,7 +125,10 @@ export class SimConsumer {
     });
   }
 
-  /** Asks each leader that is not asked yet, and waits for a little. */
+  /**
+   * Sends a Fetch to each leader that has none in flight, then waits for a response or the retry
+   * backoff.
+   */
   async #turn(): Promise<void> {
     const byLeader = new Map<number, Position[]>();
     for (const position of this.#positions) {
@@ -145,7 +151,7 @@ export class SimConsumer {
       const call = { brokerId, positions, maxWaitMs: MAX_WAIT_MS };
       const asked = new Map(positions.map((position) => [position, position.offset]));
       const all = await fetchFrom(this.#world, this.#client, call);
-      // The next leader may have answered first, and with more.
+      // A new leader may have responded first and already advanced the position further.
       const isOvertaken = ({ position, nextOffset }: Fetched): boolean =>
         position.offset !== asked.get(position) && nextOffset < position.offset;
       this.#take(
@@ -253,7 +259,7 @@ function recordPoll(
   });
 }
 
-/** One Fetch of partitions that the broker leads. Throws ConnectionLostError. */
+/** Sends one Fetch request for partitions that the broker leads. Throws ConnectionLostError. */
 async function fetchFrom(
   world: ClientWorld,
   client: ClusterClient,
@@ -327,7 +333,7 @@ function fetchedOf(
   const bytes = partition.records ?? Buffer.alloc(0);
   const records: PolledRecord[] = [];
   let nextOffset = offset;
-  // The last batch may be cut off by the bound; a client drops it.
+  // The size limit may truncate the last batch, which clients discard.
   const end = completeBatchesBytes(bytes);
   for (let at = 0; at < end; at += batchSizeBytes(bytes, at)) {
     const baseOffset = batchBaseOffset(bytes, at);

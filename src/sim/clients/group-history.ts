@@ -1,22 +1,31 @@
 import type { Rule } from "../runtime/verdict.ts";
 
-/** What a group's partition is made to show: an offset's id, or nothing (a deletion). */
+/**
+ * An attempt to change a group's committed offset for one partition. `id` identifies the commit, or
+ * is null for a deletion.
+ */
 export interface Write {
   readonly id: string | null;
   readonly sentAt: number;
   readonly sentMs: number;
-  /** After this it takes effect no more: it was answered, or the process it was sent to is gone. */
+  /**
+   * The tick after which the write can no longer take effect, because it was acknowledged or its
+   * coordinator restarted.
+   */
   endedAt: number | null;
   outcome: "open" | "acked" | "refused";
   readonly run: number;
 }
 
-/** Something that a member was told, and in which run of the broker. */
+/**
+ * The context of a group member's request: its member id and generation, and the coordinator run
+ * that it was sent to.
+ */
 export interface Told {
   readonly groupId: string;
   readonly memberId: string;
   readonly generationId: number;
-  /** When the request was sent: see `GroupHistory.tick`. */
+  /** The tick at which the request was sent. See `GroupHistory.tick`. */
   readonly sentAt: number;
   readonly run: number;
 }
@@ -24,9 +33,11 @@ export interface Told {
 interface Generation {
   readonly leader: string;
   readonly run: number;
-  /** Some member has its assignment: then the generation is in the log. */
+  /**
+   * Whether a member has received its assignment, which implies that the generation is in the log.
+   */
   isDurable: boolean;
-  /** By whom: what they were assigned. */
+  /** The assignment of each member, keyed by `ownerOf` its id. */
   readonly shares: Map<string, string>;
 }
 
@@ -40,35 +51,44 @@ interface Seen {
 interface GroupFacts {
   readonly generations: Map<number, Generation>;
   readonly seen: Seen[];
-  /** When somebody was first answered by the group in the current run, besides to a heartbeat. */
+  /**
+   * The tick of the first response in this run that proves the group is loaded. Heartbeat responses
+   * do not.
+   */
   loadedAt: number;
-  /** The newest member id of each static instance, since when, and those that have left. */
+  /** The newest member id of each static instance, and the tick at which it joined. */
   readonly current: Map<string, { readonly memberId: string; readonly at: number }>;
   readonly left: Map<string, number>;
 }
 
 export interface GroupHistoryOptions {
   readonly report: (rule: Rule, detail: string) => void;
-  /** A power cut may take what was acked. */
+  /** Whether a power loss may lose acknowledged commits. */
   readonly mayLose: boolean;
   readonly nowMs: () => number;
-  /** How long an offset is kept at least. */
+  /** Min time for which a committed offset is retained. */
   readonly retentionMs: number;
 }
 
 /**
- * What the clients of groups have done, been promised, and seen, and the rules of reliability.md that
- * it must keep: G1, G2, G3, G4, G7, G9, G10, G11. Times are ticks: each thing that a client does or
- * learns has its own, so that "before" is what every client would agree on.
+ * Records the requests and responses of consumer group clients, and checks the invariants on
+ * generations, assignments, fencing and committed offsets.
+ *
+ * Time is counted in ticks. Every client event gets its own tick, so events are totally ordered. A
+ * "register" is one group's committed offset for one partition. A "run" is the time between two
+ * restarts or failovers of the coordinator.
  */
 export class GroupHistory {
   readonly #options: GroupHistoryOptions;
   readonly #registers = new Map<string, Write[]>();
   readonly #groups = new Map<string, GroupFacts>();
-  /** Generations, of which nobody knows whether the coordinator before or after a failover has told. */
+  /**
+   * Generations from JoinGroup responses that span a failover, so that either coordinator may have
+   * sent them.
+   */
   readonly #joinedAcrossRuns = new Set<string>();
   #tick = 0;
-  /** Starts of the broker so far. */
+  /** Number of coordinator starts and failovers so far. */
   #run = 0;
   readonly counts = { acked: 0, refused: 0, reads: 0, generations: 0 };
 
@@ -80,18 +100,21 @@ export class GroupHistory {
     return this.#run;
   }
 
-  /** Nothing that was acked may be gone. */
+  /** Whether every acknowledged commit must survive. */
   get keepsAll(): boolean {
     return !this.#options.mayLose;
   }
 
-  /** Now, in the order of what clients do and learn. */
+  /** Advances the logical clock and returns the new tick. */
   tick(): number {
     this.#tick += 1;
     return this.#tick;
   }
 
-  /** The process is gone, another starts: what was under way has happened by now, or never will. */
+  /**
+   * Records a start of the coordinator's process. Writes in flight have either taken effect by now
+   * or never will.
+   */
   onStart(): void {
     this.#run += 1;
     const at = this.tick();
@@ -104,7 +127,10 @@ export class GroupHistory {
     this.#forgetMembers();
   }
 
-  /** Another node coordinates from now on. What the one before was asked may still come to be. */
+  /**
+   * Records that another node became the coordinator. Writes sent to the previous one may still
+   * take effect.
+   */
   onFailover(): void {
     this.#run += 1;
     this.#forgetMembers();
@@ -128,7 +154,7 @@ export class GroupHistory {
   onAck(write: Write): void {
     this.counts.acked += 1;
     write.endedAt ??= this.tick();
-    // An ack of a run that has ended since came late; what it promised may be gone.
+    // If loss is allowed, a late acknowledgement from an earlier run guarantees nothing.
     if (!this.#options.mayLose || write.run === this.#run) write.outcome = "acked";
   }
 
@@ -138,8 +164,9 @@ export class GroupHistory {
   }
 
   /**
-   * A read that began at `startedAt` showed this (G3, G4): the last that was acked before it began, or
-   * what was written while or after that. Where it may have expired (G10), nothing is right as well.
+   * Checks the result of an offset read that began at tick `startedAt`. It must be the last write
+   * acknowledged before the read, or a concurrent or later one (invariant `acked-commit-survives`).
+   * With `mayExpire`, an offset older than the retention time may also be missing.
    */
   onRead(
     register: string,
@@ -169,15 +196,18 @@ export class GroupHistory {
     return this.#options.nowMs() - sentMs >= this.#options.retentionMs;
   }
 
-  /** The group answered something that it cannot while it loads. */
+  /** Records a response that the coordinator can send only after it has loaded the group. */
   onServed({ groupId, run }: Pick<Told, "groupId" | "run">): void {
     const group = this.#group(groupId);
     if (run === this.#run && group.loadedAt === Infinity) group.loadedAt = this.tick();
   }
 
-  /** A JoinGroup was answered: the member is in this generation (G1, G7). */
+  /**
+   * Checks a successful JoinGroup response (invariants `generation-increases` and
+   * `one-assignment-per-generation`).
+   */
   onJoined(told: Told, leaderId: string, isNewInstance: boolean): void {
-    // Of a run that has ended since, nothing follows for the one that is.
+    // A response from an earlier run says nothing about the current one.
     if (told.run !== this.#run) {
       this.#joinedAcrossRuns.add(`${told.groupId}/${told.generationId}`);
       return;
@@ -206,7 +236,10 @@ export class GroupHistory {
     if (isNewInstance) group.current.set(ownerOf(memberId), { memberId, at });
   }
 
-  /** A SyncGroup was answered: this is the member's share of the generation (G7, G9). */
+  /**
+   * Checks the assignment in a successful SyncGroup response (invariants
+   * `one-assignment-per-generation` and `static-member-keeps-assignment`).
+   */
   onSynced(told: Told, assignment: string): void {
     if (told.run !== this.#run) return;
     const { groupId, generationId, memberId, run } = told;
@@ -234,17 +267,20 @@ export class GroupHistory {
     generation.shares.set(owner, assignment);
   }
 
-  /** The member was told that it is out. */
+  /** Records a successful LeaveGroup response. */
   onLeft(told: Told): void {
     if (told.run === this.#run) this.#group(told.groupId).left.set(told.memberId, this.tick());
   }
 
-  /** A commit or a heartbeat of a member was taken (G2, G11). */
+  /**
+   * Checks that the coordinator was right to accept a commit or heartbeat (invariants
+   * `stale-commit-rejected` and `departed-member-rejected`).
+   */
   onAccepted(told: Told, what: string): void {
     if (told.run !== this.#run) return;
     const { groupId, generationId, memberId, sentAt } = told;
     const group = this.#group(groupId);
-    // A group that loads takes all heartbeats.
+    // The coordinator accepts all heartbeats while it is loading the group.
     if (what === "heartbeat" && !(sentAt > group.loadedAt)) return;
     if (what !== "heartbeat") this.onServed(told);
     const complain = (rule: Rule, why: string): void => {
@@ -259,7 +295,7 @@ export class GroupHistory {
     }
   }
 
-  /** What no log holds is gone. */
+  /** Clears the membership state that does not survive a coordinator restart or failover. */
   #forgetMembers(): void {
     for (const group of this.#groups.values()) {
       group.loadedAt = Infinity;
@@ -268,14 +304,19 @@ export class GroupHistory {
     }
   }
 
-  /** The newest generation that was known to be when the request was sent, and holds still. */
+  /**
+   * Returns the newest generation that was known when the request was sent and that is still valid.
+   */
   #newestKnown({ groupId, sentAt }: Told): number {
     const { seen } = this.#group(groupId);
     const known = seen.filter((each) => each.at < sentAt && this.#holds(each));
     return known.reduce((newest, { generationId }) => Math.max(newest, generationId), 0);
   }
 
-  /** A generation that is not in the log ends with the process that made it. */
+  /**
+   * Whether a generation is still valid. One that is not in the log is lost when its coordinator's
+   * run ends.
+   */
   #holds({ run, isDurable }: { readonly run: number; readonly isDurable: boolean }): boolean {
     return run === this.#run || (isDurable && !this.#options.mayLose);
   }
@@ -296,7 +337,10 @@ export class GroupHistory {
   }
 }
 
-/** Who stands behind a member id: its instance, if it has one, whose ids change. */
+/**
+ * Returns the stable identity of a member: the instance id of a static member, whose member id
+ * changes, or else the member id.
+ */
 export function ownerOf(memberId: string): string {
   return /^(static-\d+)-/.exec(memberId)?.[1] ?? memberId;
 }

@@ -11,23 +11,23 @@ import type { SimClient } from "./client.ts";
 import type { ClientWorld, TopicFacts } from "./cluster-client.ts";
 import type { GroupHistory, Told, Write } from "./group-history.ts";
 
-/** What all clients of groups share. */
+/** The environment shared by all consumer group clients. */
 export interface GroupWorld extends ClientWorld {
   readonly groups: GroupHistory;
   readonly topics: readonly TopicFacts[];
-  /** A connection to the broker, however long that takes. */
+  /** Opens a connection to the coordinator's broker, retrying until it succeeds. */
   readonly connect: (clientId: string) => Promise<SimClient>;
 }
 
-/** The coordinator is not (yet, or any more) here: whoever asks again finds it. */
+/** Retriable errors which mean that the coordinator is loading or has moved. */
 export const COORDINATOR_AWAY: ReadonlySet<string> = new Set([
   "COORDINATOR_LOAD_IN_PROGRESS",
   "COORDINATOR_NOT_AVAILABLE",
   "NOT_COORDINATOR",
 ]);
-/** Of these nobody knows whether the commit is in the log. */
+/** Errors after which the commit may or may not be in the log. */
 const OPEN_ERRORS = new Set(["COORDINATOR_NOT_AVAILABLE", "NOT_COORDINATOR"]);
-/** What a commit may be refused with in this world. */
+/** Expected errors which mean that the commit was definitely not written. */
 const REFUSALS = new Set([
   "COORDINATOR_LOAD_IN_PROGRESS",
   "ILLEGAL_GENERATION",
@@ -35,7 +35,7 @@ const REFUSALS = new Set([
   "FENCED_INSTANCE_ID",
   "REBALANCE_IN_PROGRESS",
   "GROUP_ID_NOT_FOUND",
-  // A broker that has just begun to serve may not know all topics yet.
+  // A broker that has just started may not know all topics yet.
   "UNKNOWN_TOPIC_OR_PARTITION",
   "UNKNOWN_TOPIC_ID",
 ]);
@@ -46,20 +46,25 @@ export interface Commit {
   readonly memberId: string;
   readonly groupInstanceId: string | null;
   readonly topic: TopicFacts;
-  /** Partition -> offset. */
+  /** The offsets to commit, by partition index. */
   readonly offsets: ReadonlyMap<number, number>;
-  /** Unique; the metadata of all of them. */
+  /** Unique id of the commit, sent as the metadata of every offset. */
   readonly id: string;
-  /** See Told; default: the one that is. */
+  /**
+   * The coordinator run that the request is sent to (see GroupHistory). Default: the current run.
+   */
   readonly run?: number;
 }
 
-/** One partition's offset of a group, as the checker knows it. */
+/** Returns the key under which GroupHistory tracks a group's committed offset for one partition. */
 export function registerOf(groupId: string, topic: string, partitionIndex: number): string {
   return `${groupId}/${topic}-${partitionIndex}`;
 }
 
-/** Sends an OffsetCommit and tells the checker what came of it. Gives the error of the first partition. */
+/**
+ * Sends one OffsetCommit and records its outcome in the group history. Returns the error name of
+ * the first partition.
+ */
 export async function commitOnce(
   world: GroupWorld,
   client: SimClient,
@@ -109,7 +114,10 @@ function offsetCommitOf(version: number, commit: Commit): OffsetCommitRequest {
   };
 }
 
-/** What came of a write, as the checker must know it. */
+/**
+ * Records the outcome of a commit or deletion in the group history, and reports an unexpected error
+ * as a finding.
+ */
 export function settle(world: GroupWorld, write: Write, error: string, what: string): void {
   if (error === "NONE") world.groups.onAck(write);
   else if (REFUSALS.has(error)) world.groups.onRefusal(write);
@@ -123,8 +131,8 @@ interface OffsetQuery {
 }
 
 /**
- * Asks for what the group has committed for a topic, and lets the checker judge it. Gives the offsets by
- * partition (-1: none), or the error.
+ * Fetches a group's committed offsets for a topic and checks them against the group history.
+ * Returns the offsets by partition (-1 for none), or the error name.
  */
 export async function fetchCommitted(
   world: GroupWorld,
@@ -135,7 +143,7 @@ export async function fetchCommitted(
   const { groupId, topic } = query;
   const version = client.version(APIS.offsetFetch, 1 + randomBelow(random, 10));
   const requireStable = version >= 7 && randomBelow(random, 2) === 0;
-  // Who asks for all that the group has is not told of what is not there.
+  // A request for all topics omits partitions that have no committed offset.
   const isAll = version >= 2 && randomBelow(random, 4) === 0;
   const startedAt = groups.tick();
   const answer = await client.request(APIS.offsetFetch, version, {
@@ -193,12 +201,15 @@ function answerOf(
   const partitions = (group?.topics ?? [])
     .filter(({ name, topicId }) => name === topic.name || topicId === topic.topicId)
     .flatMap((each) => each.partitions);
-  // Version 1 has no error but those of the partitions.
+  // Version 1 has only partition-level errors.
   const code = [group?.errorCode, partitions[0]?.errorCode].find((each) => (each ?? 0) !== 0);
   return { error: errorName(code ?? 0), partitions };
 }
 
-/** FindCoordinator, alone or in a batch; false while there is none. */
+/**
+ * Sends FindCoordinator with a random version, batched from version 4 on. Returns whether the
+ * coordinator is available.
+ */
 export async function findCoordinator(
   world: GroupWorld,
   client: SimClient,

@@ -19,13 +19,13 @@ import {
 export interface MemberOptions {
   readonly groupId: string;
   readonly name: string;
-  /** "static-" and a number; null for a dynamic member. */
+  /** The group.instance.id, of the form `static-N`, or null for a dynamic member. */
   readonly groupInstanceId: string | null;
   readonly sessionTimeoutMs: number;
   readonly rebalanceTimeoutMs: number;
-  /** Only heartbeats and reads, in its own good time: it stays what it is. */
+  /** Whether the member only sends heartbeats after it has joined, and never misbehaves. */
   readonly isCalm: boolean;
-  /** It waits for so long at most between two turns. */
+  /** Max pause between two actions, in milliseconds. */
   readonly pauseMs: number;
   /** Whether only members commit for the group, so that a committed offset is never out of range. */
   readonly trustsCommittedOffsets: boolean;
@@ -33,7 +33,7 @@ export interface MemberOptions {
 
 export interface MemberWorld extends GroupWorld {
   isOver(): boolean;
-  /** See Told: what this connection leads to. */
+  /** Returns the coordinator run that this connection leads to (see GroupHistory). */
   runOf(client: SimClient | null): number;
 }
 
@@ -41,21 +41,21 @@ interface Position {
   readonly topic: TopicFacts;
   readonly partitionIndex: number;
   readonly key: string;
-  /** Null: what was committed is not known yet. */
+  /** The next offset to fetch, or null until the committed offset has been fetched. */
   offset: number | null;
 }
 
 interface Membership {
-  /** Unique for the member. */
+  /** Distinguishes this membership from the member's earlier ones. */
   readonly serial: number;
   readonly generationId: number;
   readonly positions: readonly Position[];
 }
 
 /**
- * A member of a group, by the classic protocol: it joins, reads what it is assigned from where the group has
- * committed, commits, and does what members do wrong: it is silent, restarts under its instance's name,
- * leaves, and speaks for a generation that is over.
+ * A consumer group member that uses the classic protocol. It joins, reads its partitions from the
+ * committed offsets, and commits. At random it also misses heartbeats, restarts, leaves, and sends
+ * requests for an old generation.
  */
 export class SimMember {
   readonly #world: MemberWorld;
@@ -66,7 +66,7 @@ export class SimMember {
   #isFound = false;
   #memberId = "";
   #membership: Membership | null = null;
-  /** One that is over, as far as it knows. */
+  /** The member id and generation of the previous membership, used to send stale requests. */
   #former: Told | null = null;
   #serial = 0;
 
@@ -76,7 +76,7 @@ export class SimMember {
     this.#fetcher = new ClusterClient(world, options.name);
   }
 
-  /** Resolves when the world is over: the member has left, or has vanished. */
+  /** Runs until the workload ends, then either leaves the group or just disconnects. */
   async run(): Promise<void> {
     while (!this.#world.isOver()) await this.#tryOnce(() => this.#turn());
     if (randomBelow(this.#world.random, 2) === 0) await this.#tryOnce(() => this.#leave());
@@ -216,7 +216,10 @@ export class SimMember {
     this.#membership = { serial: this.#serial, generationId: joined.generationId, positions };
   }
 
-  /** The author of the assignment, whom it is for, and the partitions. */
+  /**
+   * Computes the leader's round-robin assignment. Each one is text: a unique id of this
+   * computation, the member, and its partitions.
+   */
   #assign(members: JoinGroupResponse["members"]) {
     this.#serial += 1;
     const author = `${this.#options.name}:${this.#serial}`;
@@ -289,7 +292,10 @@ export class SimMember {
     else await this.#onError(error, "Heartbeat");
   }
 
-  /** What a client that hangs does when it comes back: it commits, or says that it lives (G2, G11). */
+  /**
+   * Sends a commit or heartbeat for the previous membership, as a client does after a long pause.
+   * The history checks that stale requests are rejected.
+   */
   async #speakForFormer(client: SimClient): Promise<void> {
     const { random, groups, topics } = this.#world;
     const former = this.#former;
@@ -332,11 +338,13 @@ export class SimMember {
     if (error === "NONE") this.#world.groups.onLeft(told);
     else if (COORDINATOR_AWAY.has(error)) return this.#pause(20);
     this.#forget();
-    // The heartbeat that was on its way, or a commit of its last words.
+    // Simulate a heartbeat or commit that was still in flight when the member left.
     if (randomBelow(this.#random, 2) === 0) await this.#speakForFormer(client);
   }
 
-  /** A new process of the same instance, or of nobody. */
+  /**
+   * Simulates a process restart: the member id is lost, and a static member keeps its instance id.
+   */
   #restart(): void {
     this.#forget();
   }
@@ -367,7 +375,7 @@ export class SimMember {
           this.#world.verdict.report("refusal", `${what} of ${this.#options.name}: ${error}`);
         }
         this.#isFound = false;
-        // Another node may be it.
+        // The coordinator may have moved to another broker.
         if (error === "NOT_COORDINATOR") this.#client?.close();
         await this.#pause(20);
     }

@@ -19,15 +19,18 @@ export interface OutsiderWorld extends GroupWorld {
 
 export interface OutsiderOptions {
   readonly name: string;
-  /** The group that it commits for, with others: nobody is a member of it. */
+  /**
+   * The group for which this client commits. It has no members, and other standalone clients share
+   * it.
+   */
   readonly groupId: string;
-  /** One that it looks at, which has committed and keeps what it has. */
+  /** A group that this client only reads. It has committed offsets, which never expire. */
   readonly otherGroupId: string;
 }
 
 /**
- * A client that is no member: it commits what it likes, up and down, deletes offsets and the whole group, and looks
- * at what groups have committed.
+ * A client that uses group APIs without joining a group. It commits random offsets, deletes offsets
+ * and the group itself, and fetches, lists and describes groups.
  */
 export class SimOutsider {
   readonly #world: OutsiderWorld;
@@ -40,7 +43,7 @@ export class SimOutsider {
     this.#options = options;
   }
 
-  /** Resolves when the world is over. */
+  /** Runs until the workload ends. */
   async run(): Promise<void> {
     while (!this.#world.isOver()) {
       try {
@@ -53,7 +56,7 @@ export class SimOutsider {
     this.#client?.close();
   }
 
-  /** Resolves when the group has committed something that was acked. */
+  /** Commits offsets for the group, retrying until a commit is acknowledged. */
   async commitFirst(groupId: string): Promise<void> {
     for (let error = ""; error !== "NONE";) {
       try {
@@ -149,7 +152,10 @@ export class SimOutsider {
     for (const write of writes) settle(this.#world, write, error, `DeleteGroups ${groupId}`);
   }
 
-  /** The other group has committed, so that it is there, with members or without. */
+  /**
+   * Checks that ListGroups includes the other group, which must exist because it has committed
+   * offsets.
+   */
   async #list(client: SimClient): Promise<void> {
     const { groups, verdict, random } = this.#world;
     const { otherGroupId } = this.#options;

@@ -31,7 +31,7 @@ export interface ProducerOptions {
   readonly name: string;
   readonly acks: -1 | 0 | 1;
   readonly isIdempotent: boolean;
-  /** How many batches it makes; each is one operation. */
+  /** Average rate at which batches are created. Each batch is one operation in the history. */
   readonly batchesPerSecond: number;
   /** Like compression.type; "random" picks a codec for each batch. Default: none. */
   readonly compression?: CompressionType | "random";
@@ -54,15 +54,18 @@ export interface ProducerOptions {
   readonly retries?: "until-timeout" | "forever" | "never";
 }
 
-/** A broker has said that a batch is there. */
+/** A broker's acknowledgement of one batch. */
 export interface Ack {
   readonly brokerId: number;
   readonly topicId: Uuid;
   readonly partitionIndex: number;
-  /** After the batch. */
+  /** The offset after the batch's last record. */
   readonly endOffset: number;
   readonly acks: -1 | 1;
-  /** So long ago it may have been given: the answer waits for all partitions of its request, and for all requests before it. */
+  /**
+   * Upper bound on how long ago the broker decided to acknowledge. A response waits for all
+   * partitions of its request and for earlier requests.
+   */
   readonly maxAgeMs: number;
 }
 
@@ -70,11 +73,17 @@ type PartitionResponse = ProduceResponse["responses"][number]["partitionResponse
 
 type AckSource = Pick<Ack, "brokerId" | "maxAgeMs">;
 
-/** As max.in.flight.requests.per.connection; a log knows as many of a producer's last batches again. */
+/**
+ * Like max.in.flight.requests.per.connection. A broker deduplicates the same number of a producer's
+ * latest batches.
+ */
 const MAX_IN_FLIGHT = 5;
-/** As delivery.timeout.ms, which is 120 s in Java. */
+/** Like delivery.timeout.ms, whose default in Java is 120 s. */
 const DELIVERY_TIMEOUT_MS = 30_000;
-/** Topics go by their ids, so that nothing comes into one that was made anew. */
+/**
+ * The first Produce version that names topics by id, so that records cannot reach a recreated
+ * topic.
+ */
 const VERSION = 13;
 const MIN_VERSION = 3;
 /** zstd needs Produce version 7 (KIP-110). */
@@ -91,7 +100,7 @@ const RANDOM_CODECS: readonly CompressionType[] = [
 ];
 const NO_PRODUCER = { producerId: -1, producerEpoch: -1 };
 
-/** After these a producer tries again, and asks who leads. */
+/** Errors after which the producer refreshes the leader and retries. */
 const RETRIABLE: ReadonlySet<ErrorName> = new Set<ErrorName>([
   "NOT_LEADER_OR_FOLLOWER",
   "LEADER_NOT_AVAILABLE",
@@ -103,7 +112,10 @@ const RETRIABLE: ReadonlySet<ErrorName> = new Set<ErrorName>([
   "NOT_ENOUGH_REPLICAS",
   "NOT_ENOUGH_REPLICAS_AFTER_APPEND",
 ]);
-/** What its sequence numbers say is not what the log knows. */
+/**
+ * Errors which mean that the producer's sequence or epoch does not match the broker's producer
+ * state.
+ */
 const OUT_OF_SEQUENCE: ReadonlySet<ErrorName> = new Set<ErrorName>([
   "OUT_OF_ORDER_SEQUENCE_NUMBER",
   "UNKNOWN_PRODUCER_ID",
@@ -116,38 +128,39 @@ interface Batch {
   readonly startedMs: number;
   /** The timestamp of records that have none of their own; set when the batch is encoded. */
   timestampMs: number;
-  /** Encoded when it is first sent, as its sequence number is given then. */
+  /** The encoded batch. Null until the first send, which assigns the sequence number. */
   bytes: Buffer | null;
-  /** The place among the batches that were given one. */
+  /** The batch's index among the partition's encoded batches. */
   number: number;
-  /** Whether a broker may have it. */
+  /** Whether the batch was sent at least once, so that a broker may have stored it. */
   isInDoubt: boolean;
   isSettled: boolean;
 }
 
-/** In one request. */
+/** One batch in a Produce request. */
 interface Sent {
   readonly lane: Lane;
   readonly batch: Batch;
   readonly bytes: Buffer;
 }
 
-/** The producer's side of one partition. */
+/** The producer's queue and sequence state for one partition. */
 interface Lane extends TopicPartition {
-  /** To be sent, in order. */
+  /** Batches to send, in order. */
   waiting: Batch[];
-  /** On their way. */
+  /** Batches that were sent and await a response. */
   flying: Batch[];
   producerEpoch: number;
   nextSequence: number;
   encodedCount: number;
-  /** Not before. */
+  /** The time before which nothing is sent, because of the retry backoff. */
   retryAtMs: number;
 }
 
 /**
- * A producer as Kafka's clients have it: batches wait by partition, go to whoever leads it, several at a time, and are
- * sent again, in their order if it is idempotent, until they are acked or too old.
+ * A producer modelled on Kafka's clients. It queues batches per partition, pipelines them to the
+ * leader, and retries them until they are acknowledged or expire. An idempotent producer retries in
+ * order.
  */
 export class SimProducer {
   /** Starts as in the options; a workload may change it while the producer runs. */
@@ -190,7 +203,7 @@ export class SimProducer {
     }));
   }
 
-  /** Makes batches until the run is over; resolves when all of them are settled. */
+  /** Creates batches until the workload ends, and resolves when every batch has an outcome. */
   async run(): Promise<void> {
     const { random, sleep, isOver } = this.#world;
     const { isIdempotent, maxRecords, maxPendingBatches } = this.#options;
@@ -208,7 +221,10 @@ export class SimProducer {
     this.#client.close();
   }
 
-  /** Its topics are gone: nobody will say what has become of the rest. */
+  /**
+   * Drops all unfinished batches. Call it when the producer's topics were deleted, since no
+   * acknowledgement will come.
+   */
   abandon(): void {
     for (const lane of this.#lanes) {
       for (const batch of [...lane.flying, ...lane.waiting]) this.#drop(lane, batch);
@@ -285,7 +301,7 @@ export class SimProducer {
     };
   }
 
-  /** Sends what can be sent. */
+  /** Sends the next batch of every partition that is ready, with one request per leader. */
   #pump(): void {
     const byLeader = new Map<number, Lane[]>();
     let isLost = false;
@@ -316,8 +332,9 @@ export class SimProducer {
   }
 
   /**
-   * What is sent again goes alone, so that it keeps its place. One that hangs at a broker holds back those that would
-   * push it out of what the next leader knows again.
+   * Whether the partition's next batch may be sent. An idempotent producer sends a retry alone to
+   * keep the order, unless `retries` is "forever". It also stays within MAX_IN_FLIGHT batches of
+   * the oldest one in flight, so that a new leader can still deduplicate that one.
    */
   #isSendable({ waiting: [first], flying, encodedCount, retryAtMs }: Lane): boolean {
     if (first === undefined || retryAtMs > this.#nowMs) return false;
@@ -339,7 +356,7 @@ export class SimProducer {
     this.#inFlight.set(brokerId, (this.#inFlight.get(brokerId) ?? 0) + 1);
     try {
       const client = await this.#client.broker(brokerId);
-      // Some may have been given up while there was no connection.
+      // Some batches may have expired while the connection was being opened.
       const sent = taken.filter(({ batch }) => !batch.isSettled);
       if (sent.length > 0) await this.#produce(client, brokerId, sent);
     } catch (error) {
@@ -433,7 +450,8 @@ export class SimProducer {
       const isHint = this.#client.learn(topic, partitionIndex, partition.currentLeader);
       if (!isHint) this.#refresh();
     } else if (OUT_OF_SEQUENCE.has(error) && !batch.isSettled) {
-      // Behind one that is sent again; else the log knows less than was acked.
+      // The error is expected behind an earlier batch that is being retried. Otherwise the broker
+      // has lost acknowledged batches.
       if ([...lane.flying, ...lane.waiting].some((other) => other.startedMs < batch.startedMs)) {
         this.#again(lane, batch);
         return;
@@ -453,7 +471,7 @@ export class SimProducer {
     this.#world.onAck?.({ topicId, partitionIndex, endOffset, acks, ...from });
   }
 
-  /** Back to its place, to be sent after a while. */
+  /** Requeues a batch in its original order, to be sent after the retry backoff. */
   #again(lane: Lane, batch: Batch): void {
     if (this.#options.retries === "never") this.#drop(lane, batch);
     if (batch.isSettled) return;
@@ -464,12 +482,16 @@ export class SimProducer {
     this.#pumpLater(this.#backoffMs);
   }
 
-  /** What is too old is given up, and nobody knows what has become of it if it was ever sent. */
+  /**
+   * Expires the partition's oldest batch after the delivery timeout. Its outcome is unknown if it
+   * was ever sent.
+   */
   #expire(lane: Lane): void {
     if (this.#options.retries === "forever") return;
     const oldest = lane.flying[0] ?? lane.waiting[0];
     if (oldest === undefined || this.#nowMs - oldest.startedMs < DELIVERY_TIMEOUT_MS) return;
-    // Also one that was never sent: its sequence numbers would be missing.
+    // An encoded batch has used sequence numbers, so dropping it leaves a gap even if it was never
+    // sent.
     if (this.#options.isIdempotent && oldest.bytes !== null) this.#giveUp(lane);
     else this.#drop(lane, oldest);
   }
@@ -478,7 +500,10 @@ export class SimProducer {
     this.#settle(lane, batch, batch.isInDoubt ? "info" : "fail");
   }
 
-  /** Of an idempotent producer: a gap in the sequence numbers ends the epoch (as Java has it since KIP-360). */
+  /**
+   * Bumps the producer epoch and resets the sequence after a gap, as the Java client does
+   * (KIP-360). Batches in doubt get an unknown outcome.
+   */
   #giveUp(lane: Lane): void {
     const inDoubt = [...lane.flying, ...lane.waiting].filter(({ isInDoubt }) => isInDoubt);
     for (const batch of inDoubt) this.#settle(lane, batch, "info");
@@ -536,7 +561,7 @@ export class SimProducer {
   }
 }
 
-/** The batch's records as a consumer must get them. */
+/** Returns the batch's records as a consumer must receive them. */
 function recordsOf({ records, timestampMs }: Batch): Required<NewRecord>[] {
   return records.map((record) => ({ headers: [], timestamp: timestampMs, ...record }));
 }

@@ -10,7 +10,7 @@ import {
 } from "../../lab/checker/report.ts";
 import type { Verdict } from "../runtime/verdict.ts";
 
-/** The most history errors that one run reports. */
+/** Max number of history errors that one run reports. */
 const MAX_CASES = 10;
 /** Errors that are wrong even in a run that may lose acknowledged records. */
 const NEVER_TOLERATED: ReadonlySet<ErrorType> = new Set<ErrorType>([
@@ -23,7 +23,7 @@ const NEVER_TOLERATED: ReadonlySet<ErrorType> = new Set<ErrorType>([
 /** The process name of the consumer that reads everything at the end of a run. */
 export const FINAL_READER = "last";
 
-/** A record whose producer was told that it is there. */
+/** A record that a broker acknowledged to its producer. */
 export interface AckedRecord {
   /** The partition, as `topic-0`. */
   readonly key: string;
@@ -37,11 +37,14 @@ export interface AckedRecord {
   readonly valueBytes: number;
 }
 
-/** What the clients of a run did and saw, as the history checker wants it. */
+/**
+ * Records the clients' operations in the format of the history checker, and the acknowledged
+ * records.
+ */
 export class HistoryRecorder {
   readonly operations: Operation[] = [];
   readonly acked: AckedRecord[] = [];
-  /** By outcome and kind, as `send ok`. */
+  /** Number of operations by kind and outcome, with keys such as `send ok`. */
   readonly counts = new Map<string, number>();
   ackedOperationCount = 0;
 
@@ -96,8 +99,8 @@ export class HistoryRecorder {
 }
 
 /**
- * How the history knows a record: `value` is the unique text before the first space of the record's
- * value (the rest is filler), and `digest` covers every byte and the timestamp.
+ * Identifies a record in the history. `value` is the unique text before the first space of the
+ * record's value (the rest is filler), and `digest` covers every byte and the timestamp.
  */
 export function identify(record: Required<NewRecord>): {
   readonly value: string;

@@ -2,10 +2,13 @@ import { type Random, randomBelow } from "../../base/random.ts";
 import { Partition } from "../../replica/partition/partition.ts";
 import type { ClusterWorld, Place } from "./world.ts";
 
-/** So long after the last fault everything must be well again. */
+/** Time the cluster has to recover fully after the last fault. */
 export const CONVERGENCE_MS = 60_000;
 
-/** Starts all nodes, one after the other; resolves when they are a cluster. */
+/**
+ * Starts all nodes at random times. Resolves when the quorum has a leader and every node has
+ * started.
+ */
 export async function formCluster(world: ClusterWorld, random: Random): Promise<void> {
   const { nodes, clock, verdict } = world;
   for (const node of nodes) {
@@ -15,7 +18,10 @@ export async function formCluster(world: ClusterWorld, random: Random): Promise<
   verdict.tell("the cluster is formed");
 }
 
-/** Whether there is one leader, all nodes are at its log's end, and all brokers are unfenced. */
+/**
+ * Whether all nodes agree on the quorum leader and have committed its whole log, and all brokers
+ * are unfenced.
+ */
 export function isWhole({ leader, nodes, brokers, reference }: ClusterWorld): boolean {
   if (leader === null) return false;
   const end = leader.process?.raft?.nextOffset;
@@ -31,7 +37,10 @@ export function isWhole({ leader, nodes, brokers, reference }: ClusterWorld): bo
   );
 }
 
-/** K3: what lies on the platters is the same, wherever it lies. */
+/**
+ * Checks that a metadata batch with a given offset and epoch has the same bytes on every node's
+ * disk (invariant `log-matching`).
+ */
 export function comparePlatters({ nodes, verdict }: ClusterWorld): void {
   const checksums = new Map<string, number>();
   for (const node of nodes) {
@@ -58,7 +67,10 @@ export async function waitFor(
   return true;
 }
 
-/** Whether the condition has come to hold in time; else that is a finding. */
+/**
+ * Waits for the condition and reports a finding if it times out. `what` completes "Timed out
+ * waiting for ...". Returns whether the condition came true.
+ */
 export async function until(
   world: ClusterWorld,
   condition: (world: ClusterWorld) => boolean,
@@ -87,7 +99,10 @@ function isFormed({ leader, nodes }: ClusterWorld): boolean {
   return leader !== null && nodes.every(({ process }) => process?.isStarted === true);
 }
 
-/** Whether all is well: one cluster, and of each partition all replicas are in sync to the last record. */
+/**
+ * Whether the quorum has converged and every replica of every partition is in the ISR and has
+ * committed the leader's whole log.
+ */
 export function isInSync(world: ClusterWorld): boolean {
   return isWhole(world) && world.places.every((place) => isPartitionInSync(world, place));
 }

@@ -6,10 +6,10 @@ import type { Finding } from "../runtime/verdict.ts";
 import type { ClusterPlan } from "./plan.ts";
 import { ClusterWorld, type WorldDependencies } from "./world.ts";
 
-/** A run that needs more has lost its way. */
+/** A run that needs more virtual time is reported as making no progress. */
 const MAX_VIRTUAL_MS = 600_000;
 
-/** What every workload needs to run one seed. */
+/** Options that every workload takes to run one seed. */
 export interface SeedOptions extends Pick<WorldDependencies, "offload" | "wrapPorts"> {
   readonly seed: number;
   /** Whether the trace keeps a readable line per event, to find where two runs diverge. */
@@ -30,22 +30,22 @@ export function createWorld(
   );
 }
 
-/** What has become of a world, whatever its workload. */
+/** The part of a run's result that all workloads share. */
 export interface DrivenWorld {
   readonly hash: string;
   readonly lines: readonly string[];
   readonly eventCount: number;
   readonly virtualMs: number;
-  /** Changes of partitions' leaders. */
+  /** Number of partition leader changes. */
   readonly electionCount: number;
-  /** By rule: how often it was looked at. */
+  /** Number of times each invariant was checked. */
   readonly looks: ReadonlyMap<string, number>;
   readonly story: readonly string[];
-  /** Empty when all went well. */
+  /** The violations found. Empty if the run passed. */
   readonly findings: readonly Finding[];
 }
 
-/** Lets the world's time pass until the scenario is over, or something is found. */
+/** Runs simulated events until the scenario finishes or a check reports a finding. */
 export async function driveWorld(
   world: ClusterWorld,
   random: Random,
@@ -74,7 +74,10 @@ export async function driveWorld(
   };
 }
 
-/** One event, drain the microtasks, look, next; until the scenario is over, or something is found. */
+/**
+ * The event loop: runs one event, yields so that microtasks drain, then checks the invariants.
+ * Stops when the scenario finishes or there is a finding.
+ */
 function* drive(world: ClusterWorld, random: Random, scenario: Promise<void>): Generator<void> {
   const { clock, verdict } = world;
   const { maxEvents, stallOneIn } = world.plan;
@@ -105,7 +108,10 @@ function* drive(world: ClusterWorld, random: Random, scenario: Promise<void>): G
   }
 }
 
-/** A rejection that nobody handles ends a real process. */
+/**
+ * Reports unhandled rejections as crashes, since they would end a real process. Returns a function
+ * that stops watching.
+ */
 function watchRejections({ verdict }: ClusterWorld): () => void {
   const onRejection = (reason: unknown): void => verdict.report("crash", textOf(reason));
   process.on("unhandledRejection", onRejection);

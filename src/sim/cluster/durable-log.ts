@@ -18,19 +18,23 @@ import type { MemoryDisk } from "../runtime/memory-disk.ts";
 
 const BATCH_HEADER_BYTES = 61;
 
+/** A metadata batch that is in durable storage. */
 export interface PlatterBatch {
   readonly baseOffset: number;
   readonly endOffset: number;
   readonly leaderEpoch: number;
-  /** Of all its bytes. */
+  /** CRC-32C of the whole batch, including the offset and epoch that the batch's own CRC omits. */
   readonly checksum: number;
 }
 
-/** What a power cut now would leave of the metadata log of a machine, by its directory. */
+/** A view of the part of a node's metadata log that would survive a power loss right now. */
 export class PlatterLog {
   readonly #platter: MemoryDisk;
   readonly #directory: string;
-  /** The sound batches of a file, as of the bytes that it had then. */
+  /**
+   * Parse cache by segment name: the valid batches, the bytes they were parsed from, and their end
+   * position.
+   */
   readonly #known = new Map<string, { bytes: Buffer; batches: PlatterBatch[]; end: number }>();
 
   #knownState: { readonly bytes: Buffer; readonly state: StoredQuorumState | null } = {
@@ -43,18 +47,18 @@ export class PlatterLog {
     this.#directory = `${logDirectory}/__cluster_metadata-0`;
   }
 
-  /** null: there is none that is whole. */
+  /** The durable quorum state, or null if the file is missing or corrupt. */
   state(): StoredQuorumState | null {
     const bytes = this.#platter.contentOf(`${this.#directory}/${QUORUM_STATE_FILE}`);
     if (bytes === null) return null;
-    // Asked for with each message that a node sends.
+    // Cached, because this is called for every message that a node sends.
     if (!this.#knownState.bytes.equals(bytes)) {
       this.#knownState = { bytes: Buffer.from(bytes), state: stateIn(bytes) };
     }
     return this.#knownState.state;
   }
 
-  /** Ascending. */
+  /** All durable batches in offset order. */
   batches(): readonly PlatterBatch[] {
     return this.#lists().flat();
   }
@@ -66,13 +70,13 @@ export class PlatterLog {
     });
   }
 
-  /** What is promised when a fetch asks for what comes then. */
+  /** The durable log end offset: the highest offset that the node may send as its fetch offset. */
   endOffset(): number {
     const ends = this.#lists().map((batches) => batches.at(-1)?.endOffset ?? 0);
     return Math.max(this.snapshotEnd(), ...ends);
   }
 
-  /** Where the newest snapshot ends; 0: there is none. */
+  /** The end offset of the newest snapshot, or 0 if there is none. */
   snapshotEnd(): number {
     const ends = this.#names().map((name) => snapshotIdOf(name)?.endOffset ?? 0);
     return Math.max(0, ...ends);
@@ -82,7 +86,7 @@ export class PlatterLog {
     return this.#platter.namesIn(this.#directory);
   }
 
-  /** The batches of each segment, in the segments' order. */
+  /** The batches of each segment, in segment order. */
   #lists(): readonly (readonly PlatterBatch[])[] {
     const names = this.#names().filter((name) => name.endsWith(".log"));
     return names.sort().map((name) => this.#batchesOf(name));
@@ -91,7 +95,7 @@ export class PlatterLog {
   #batchesOf(name: string): readonly PlatterBatch[] {
     const bytes = must(this.#platter.contentOf(`${this.#directory}/${name}`), "its name is there");
     const known = this.#known.get(name);
-    // Nearly always the file has grown, and only what is new is looked at.
+    // Usually the file has only grown, so parse just the new bytes.
     const isSame = known !== undefined && bytes.subarray(0, known.end).equals(known.bytes);
     const batches = isSame ? known.batches : [];
     let position = isSame ? known.end : 0;

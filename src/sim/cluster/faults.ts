@@ -4,10 +4,10 @@ import type { NewFaultRule } from "../../storage/disk/fault-rules.ts";
 import type { ClusterNode } from "./node.ts";
 import type { ClusterWorld } from "./world.ts";
 
-/** Resolves when it is undone. */
+/** Injects one fault. Resolves when the fault has been undone. */
 export type Fault = (schedule: FaultSchedule) => Promise<void>;
 
-/** By name, for whoever chooses among them. */
+/** The faults that apply to any cluster, by the name shown in the event log. */
 export const FAULTS: Readonly<Record<string, Fault>> = {
   "kill -9": (it) => it.reboot(it.any(), (node) => node.kill()),
   "kill of the leader": (it) => it.reboot(it.leader(), (node) => node.kill()),
@@ -35,6 +35,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   "damaged vote file": (it) => it.damageVote(),
 };
 
+/** Disk fault rules for a full disk: creating and writing files fail with ENOSPC. */
 export const FULL: readonly NewFaultRule[] = [
   {
     operations: ["create", "writev"],
@@ -42,24 +43,28 @@ export const FULL: readonly NewFaultRule[] = [
     fault: { kind: "error", code: "ENOSPC" },
   },
 ];
+/** Disk fault rules for a failing disk: every fsync fails with EIO. */
 export const BROKEN: readonly NewFaultRule[] = [
   { operations: ["datasync"], times: Infinity, fault: { kind: "error", code: "EIO" } },
 ];
 
 export interface FaultOptions {
-  /** What may go wrong. */
+  /** The faults to choose from, by name. */
   readonly faults: Readonly<Record<string, Fault>>;
-  /** Whether a controller's disk may be lost for good. */
+  /** Whether one controller may lose its disk permanently. */
   readonly mayWipe: boolean;
 }
 
-/** What goes wrong in a run, one after the other and several at once; and how it ends. */
+/**
+ * Injects randomly chosen, possibly overlapping faults into a cluster, and repairs everything at
+ * the end.
+ */
 export class FaultSchedule {
   readonly world: ClusterWorld;
   readonly counts = new Map<string, number>();
   readonly #options: FaultOptions;
   readonly #random: Random;
-  /** What must still be undone. */
+  /** Faults that have not been undone yet. */
   readonly #pending = new Set<Promise<void>>();
   #lostVoters = 0;
 
@@ -77,7 +82,7 @@ export class FaultSchedule {
     return randomBelow(this.#random, bound);
   }
 
-  /** Until `isEnough`. */
+  /** Injects faults at random intervals until `isEnough` returns true. */
   async run(isEnough: () => boolean): Promise<void> {
     const { faults } = this.#options;
     const names = Object.keys(faults);
@@ -90,12 +95,14 @@ export class FaultSchedule {
       const undone = must(faults[name], "a fault")(this);
       this.#pending.add(undone);
       void undone.then(() => this.#pending.delete(undone));
-      // Now and then all of it heals, so that the cluster gets on.
+      // Sometimes wait until all faults are undone, so that the cluster can make progress.
       if (this.below(4) === 0) await this.#allUndone();
     }
   }
 
-  /** Nothing goes wrong any more: all is whole, and every node runs. */
+  /**
+   * Waits for the active faults to end, heals the network, repairs the disks and starts every node.
+   */
   async mend(): Promise<void> {
     await this.#allUndone();
     const { rpc, nodes, verdict } = this.world;
@@ -139,7 +146,7 @@ export class FaultSchedule {
     );
   }
 
-  /** Before some call of the disk, wherever the program then is. */
+  /** Kills the process at a random disk call, in the middle of whatever it is doing. */
   async crashInside(node: ClusterNode): Promise<void> {
     this.#tell(node);
     const { process } = node;
@@ -162,7 +169,7 @@ export class FaultSchedule {
     this.world.start(node);
   }
 
-  /** Back before anybody has missed it (E4), twice. */
+  /** Powers the node off and restarts it before its broker session expires, twice in a row. */
   async fastReboot(node: ClusterNode): Promise<void> {
     this.#tell(node);
     for (let round = 0; round < 2; round += 1) {
@@ -178,7 +185,9 @@ export class FaultSchedule {
     return this.#mendLater(() => this.world.rpc.links.mend(from, to));
   }
 
-  /** Each node reaches its two neighbours only: every one sees another majority. */
+  /**
+   * Lets each node reach only its two neighbors in a ring, so that each sees a different majority.
+   */
   cutRing(): Promise<void> {
     const names = this.#shuffled(this.world.nodes).map(({ machine }) => machine);
     const cuts = names.flatMap((from, index) =>
@@ -187,7 +196,7 @@ export class FaultSchedule {
         return distance > 1 && distance < names.length - 1 ? [[from, to] as const] : [];
       }),
     );
-    // Of three nodes, one link is missing.
+    // A ring of three is fully connected, so block one link instead.
     const [a = "", b = ""] = names;
     const all = names.length > 3 ? cuts : [[a, b] as const, [b, a] as const];
     for (const [from, to] of all) this.world.rpc.links.cut(from, to);
@@ -258,7 +267,9 @@ export class FaultSchedule {
     return [{ operations: ["datasync"], times: Infinity, fault: { kind: "delay", ms } }];
   }
 
-  /** What waits for the disk then is lost. */
+  /**
+   * Stalls fsyncs and then powers the node off, so that the writes waiting for an fsync are lost.
+   */
   async cutPowerOfSlowDisk(node: ClusterNode): Promise<void> {
     const { process } = node;
     process?.faults.setRules(this.stall());
@@ -274,7 +285,10 @@ export class FaultSchedule {
     process?.faults.setRules([]);
   }
 
-  /** A failed sync is final (R9); the node is started again on another disk controller, so to say. */
+  /**
+   * Fails every fsync for a while, then restarts the node on a working disk. The restart is needed
+   * because a failed fsync is never retried (rule `fsync-failure-is-final`).
+   */
   async breakDisk(
     node: ClusterNode,
     end: (node: ClusterNode) => void = (broken) => broken.kill(),
@@ -285,7 +299,10 @@ export class FaultSchedule {
     this.world.start(node);
   }
 
-  /** One read of the metadata's log shows a bit that is not so: found by its checksum, read again, or the process ends. */
+  /**
+   * Flips one bit in one read of a log segment. The node must detect it by the checksum, and either
+   * read again or exit.
+   */
   async flipBit(node: ClusterNode): Promise<void> {
     const fault = { kind: "flipBit", position: null, bit: this.below(8) } as const;
     const rule = { operations: ["read"], path: "*.log", times: 1, fault } as const;
@@ -300,7 +317,10 @@ export class FaultSchedule {
     return Promise.resolve();
   }
 
-  /** At most one voter of a run, and not before its promises are others' as well. */
+  /**
+   * Replaces a node's disk with an empty one. At most one voter per run loses its state, so that
+   * committed metadata survives on the others.
+   */
   async wipe(): Promise<void> {
     const node = this.any();
     if (node.options.isController && !this.#mayLoseVoter()) return;
@@ -310,7 +330,10 @@ export class FaultSchedule {
     this.world.start(node);
   }
 
-  /** The file with its vote is damaged while the node is down (K18): it stays down until it is wiped. */
+  /**
+   * Corrupts a controller's quorum-state file while it is powered off. The node must not vote again
+   * until its disk is wiped (invariant `no-vote-without-state`).
+   */
   async damageVote(): Promise<void> {
     const { controllers } = this.world;
     const node = must(controllers[this.below(controllers.length)], "a controller");

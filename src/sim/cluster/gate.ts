@@ -6,7 +6,10 @@ import type { Ports } from "../../base/ports.ts";
 import type { Rpc, RpcService, RpcStream, RpcStreamListener } from "../../base/rpc.ts";
 import type { SimClock } from "../runtime/clock.ts";
 
-/** What reaches a process: while it is shut the process stands still, and all comes late, in its order. */
+/**
+ * Pauses a simulated process. All events for the process pass through its gate. While the gate is
+ * closed they queue up, and they are delivered in order when it opens.
+ */
 export class Gate {
   readonly #clock: SimClock;
   #waiting: (() => void)[] = [];
@@ -18,7 +21,10 @@ export class Gate {
     this.#clock = clock;
   }
 
-  /** Whether the process may be another than when this was asked last: one that stands still falls behind. */
+  /**
+   * Whether the process needs checking: it has run since the last call, or it is paused and may be
+   * falling behind. Resets the first condition.
+   */
   takeNews(): boolean {
     const hasNews = this.#hasRun || this.#isShut;
     this.#hasRun = false;
@@ -29,12 +35,12 @@ export class Gate {
     return this.#isShut;
   }
 
-  /** SIGSTOP, or a loop that is busy. */
+  /** Pauses the process, like SIGSTOP or a blocked event loop. */
   shut(): void {
     this.#isShut = true;
   }
 
-  /** SIGCONT: each event that waits has its own turn. */
+  /** Resumes the process, like SIGCONT. Each queued event runs in its own tick. */
   open(): void {
     this.#isShut = false;
     this.#passOne();
@@ -76,7 +82,9 @@ export class Gate {
   }
 }
 
-/** The ports of a process that can be made to stand still, and whose wall clock may be wrong. */
+/**
+ * Wraps a process's ports so that `gate` can pause it and its wall clock is off by `wallOffsetMs`.
+ */
 export function gated(ports: Ports, gate: Gate, wallOffsetMs: () => number): Ports {
   return {
     ...ports,
@@ -157,7 +165,10 @@ function gatedNet(net: Net, { pass, later }: Gate): Net {
   };
 }
 
-/** What comes before the process has looked at the connection waits as well. */
+/**
+ * Wraps a connection so that its events pass through the gate, including those that arrive before
+ * the process has attached a listener.
+ */
 function connectionGate(connection: Connection, pass: Gate["pass"]): Connection {
   let told: ConnectionListener | null = null;
   connection.listen({
@@ -197,7 +208,10 @@ function gatedRpc(rpc: Rpc, gate: Gate): Rpc {
   };
 }
 
-/** After `end` and `destroy` nothing is called, nor what has waited since before. */
+/**
+ * Returns wrappers that pass one RPC stream's events through the gate. After `end` or `destroy` no
+ * callback runs, not even a queued one.
+ */
 function gatedStream({ pass }: Gate) {
   let isOver = false;
   const unlessOver = (event: () => void): void =>
@@ -229,7 +243,10 @@ function gatedStream({ pass }: Gate) {
   };
 }
 
-/** Who is admitted is decided at once, even by a process that stands still: it is the same decision. */
+/**
+ * Wraps RPC services so that their streams pass through the gate. Admission is decided immediately
+ * even in a paused process, which would reach the same decision later.
+ */
 function gatedServices(
   services: ReadonlyMap<string, RpcService>,
   gate: Gate,

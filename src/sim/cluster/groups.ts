@@ -47,7 +47,7 @@ export class GroupClients {
   readonly #world: ClusterWorld;
   readonly #plan: GroupPlan;
   readonly #clients: ClientWorld;
-  /** Where a connection leads to. */
+  /** The id of the broker that each client is connected to. */
   readonly #brokers = new WeakMap<SimClient, number>();
   #hasFailed = false;
 
@@ -64,7 +64,7 @@ export class GroupClients {
   }
 
   onApplied(before: MetadataImage, after: MetadataImage): void {
-    // A leader that stays goes on with its groups in the next leader epoch.
+    // A broker that remains the leader keeps its groups across leader epochs.
     const leaderOf = ({ topicsByName, brokers }: MetadataImage): string | undefined => {
       const { leader } = topicsByName.get(OFFSETS.topic)?.partitions[OFFSETS.partitionIndex] ?? {};
       return brokers.get(leader ?? NO_LEADER)?.incarnationId;
@@ -73,7 +73,8 @@ export class GroupClients {
   }
 
   /**
-   * After each event. A shard begins anew when its log has healed: in the same leader epoch or, when
+   * Call after each event. Counts a failure or recovery of the offsets log as a failover, because
+   * the coordinator shard reloads once its log has recovered: in the same leader epoch or, if
    * records were lost, in the next.
    */
   look(): void {
@@ -235,7 +236,9 @@ export class GroupClients {
     return client !== null && this.#brokers.get(client) === this.#world.partition(OFFSETS)?.leader;
   }
 
-  /** To the group's coordinator, by way of any broker. */
+  /**
+   * Connects to the group coordinator, found through a random broker. Retries until it succeeds.
+   */
   async #connect(clientId: string): Promise<SimClient> {
     const { net, random, bootstrapPorts, sleep, config } = this.#clients;
     for (;;) {

@@ -12,14 +12,17 @@ import type { Verdict } from "../runtime/verdict.ts";
 import type { ClusterNode } from "./node.ts";
 import type { CommittedRecord } from "./reference-log.ts";
 
-/** The rules of the metadata, on each record and each batch that the cluster agrees on. */
+/** Checks the controller's invariants on every committed metadata record and batch. */
 export class ImageChecks {
   readonly #verdict: Verdict;
   readonly #nodes: readonly ClusterNode[];
   readonly #mayLose: boolean;
   readonly #topicIds = new Set<Uuid>();
   readonly #brokerEpochs = new Set<number>();
-  /** Of a broker that was not shut down cleanly: where it has still a place that it must lose (R5). */
+  /**
+   * For each broker that restarted uncleanly, the ISR and ELR memberships that it must lose before
+   * it is unfenced (rule `restart-fencing`). Entries are "topic id/partition/leader epoch".
+   */
   readonly #owed = new Map<number, Set<string>>();
   electionCount = 0;
   uncleanStartCount = 0;
@@ -80,7 +83,8 @@ export class ImageChecks {
     const node = this.#nodes.find(({ id }) => id === brokerId);
     if (node === undefined) return;
     const isUnclean = node.cleanStarts.every((isClean) => !isClean);
-    // A registration may be of a process before the last one, if it comes late.
+    // A delayed registration may come from an earlier process, so keep the latest start for the
+    // next one.
     node.cleanStarts = node.cleanStarts.slice(-1);
     if (!isUnclean) {
       this.#owed.delete(brokerId);
@@ -136,10 +140,11 @@ export class ImageChecks {
     );
     if (!isNewLeader || leader === NO_LEADER) return;
     this.electionCount += 1;
-    // Of those who were last known to have all, one may be elected when it is the only one (R11).
+    // A member of the last known ELR may also be elected (rule `best-log-election`).
     const { lastKnownElr } = old;
     const isKnown = [...old.isr, ...old.eligibleLeaderReplicas, ...lastKnownElr].includes(leader);
-    // Or a reassignment is complete: the leader before has asked for an ISR without itself, and with whoever leads now.
+    // So may a new replica when a reassignment completes: the old leader proposed an ISR that drops
+    // itself and includes the new leader.
     const isHandedOver = old.removingReplicas.includes(old.leader) && isReassigned(partition);
     this.#verdict.that("R-18", isKnown || isHandedOver || this.#mayBeUnclean(name, after), text);
   }
@@ -162,7 +167,10 @@ function isMember({ isr, eligibleLeaderReplicas }: PartitionImage, brokerId: num
   return isr.includes(brokerId) || eligibleLeaderReplicas.includes(brokerId);
 }
 
-/** Whether it has the place still, by the same leader's epoch. */
+/**
+ * Whether the broker is still in the ISR or ELR of the partition, in the leader epoch that
+ * `membership` names.
+ */
 function hasPlace(image: MetadataImage, brokerId: number, place: string): boolean {
   const [topicId, index, leaderEpoch] = place.split("/");
   const partition = findPartition(image, {

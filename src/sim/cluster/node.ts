@@ -19,13 +19,13 @@ import { traced } from "../runtime/traced-ports.ts";
 import { PlatterLog } from "./durable-log.ts";
 import { Gate, gated } from "./gate.ts";
 
-/** What looks at a node from inside. */
+/** Hooks through which the checkers observe a node's internals. */
 export interface NodeWatcher {
-  /** Stands between a process and its quorum's log. */
+  /** Wraps the Raft client of a starting process. */
   watchRaft(node: ClusterNode, raft: RaftClient): RaftClient;
-  /** Sees what a process sends to others, and gets from them. */
+  /** Wraps the RPC port of a starting process, to see the messages it sends and receives. */
   watchRpc(node: ClusterNode, rpc: Rpc): Rpc;
-  /** A process has given up: why. */
+  /** Called when a process fails to start. */
   onRefusal(node: ClusterNode, error: unknown): void;
   onLog(node: ClusterNode, level: string, facts: object, message: string): void;
 }
@@ -46,16 +46,17 @@ export interface ClusterNodeOptions {
   readonly nodeId: number;
   readonly isBroker: boolean;
   readonly isController: boolean;
-  /** Where clients reach it. */
+  /** The port of the client listener. */
   readonly clientPort: number;
   readonly logDirectory: string;
   readonly otherDirectories: readonly string[];
   readonly config: BrokerConfig;
-  /** See ClusterPlan. */
+  /** See `ClusterPlan.writebackAgeMs`. */
   readonly writebackAgeMs: number;
   readonly maxOffloadDelayMs: number;
 }
 
+/** One incarnation of a node, from its start until it exits or is killed. */
 export interface NodeProcess {
   readonly number: number;
   readonly clock: ProcessClock;
@@ -67,25 +68,37 @@ export interface NodeProcess {
   broker: Broker | null;
   raft: RaftClient | null;
   replicas: ReplicaManager | null;
-  /** Whether it serves. */
+  /** Whether startup has finished and the process serves requests. */
   isStarted: boolean;
   isStopping: boolean;
 }
 
-/** A machine of the cluster: shipped code on a disk, a network and a clock that can all go wrong. */
+/**
+ * One simulated machine. It runs the production broker code on a simulated disk, network and clock,
+ * into which faults can be injected.
+ */
 export class ClusterNode {
   readonly options: ClusterNodeOptions;
   readonly #dependencies: ClusterNodeDependencies;
   disk: SimDisk;
   platter: PlatterLog;
   process: NodeProcess | null = null;
-  /** Of the last process that had one; null: none yet. */
+  /**
+   * The directory id that the node last announced to a peer, or null if it has not announced one
+   * for this disk.
+   */
   directoryId: Uuid | null = null;
-  /** Of each start since a registration of this node was last committed: whether it may call itself clean. */
+  /**
+   * For each start since the node's last committed registration, whether it followed a clean
+   * shutdown.
+   */
   cleanStarts: boolean[] = [];
-  /** The vote file was damaged or lost: this disk must never vote again (K18). */
+  /**
+   * Whether the quorum-state file was corrupted. The node must never vote with this disk again
+   * (invariant `no-vote-without-state`).
+   */
   hasLostItsVote = false;
-  /** Its disk was wiped or rolled back: what it had promised is gone. */
+  /** Number of times the disk was wiped, losing the node's votes and acknowledged writes. */
   wipeCount = 0;
   wallOffsetMs = 0;
   startCount = 0;
@@ -101,7 +114,7 @@ export class ClusterNode {
     return this.options.nodeId;
   }
 
-  /** As its addresses have it. */
+  /** The host name in the node's peer address. */
   get machine(): string {
     return `n${this.id}`;
   }
@@ -110,7 +123,10 @@ export class ClusterNode {
     return this.process !== null;
   }
 
-  /** Starts a process on what the disk holds; resolves when it serves or has given up, never if it dies. */
+  /**
+   * Starts a process on the current disk contents. Resolves when it serves requests or has failed
+   * to start. Never resolves if the process is killed first.
+   */
   async start(): Promise<void> {
     const { random, offload, trace, watcher, wrapPorts } = this.#dependencies;
     if (this.process !== null) return;
@@ -182,14 +198,17 @@ export class ClusterNode {
     };
   }
 
-  /** kill -9: what the process had written is in the page cache, all else is gone. */
+  /** Simulates kill -9. Completed writes stay in the page cache; the process's memory is lost. */
   kill(): void {
     if (this.process === null) return;
     this.#dependencies.trace.add("kill", this.machine);
     this.#end("kill");
   }
 
-  /** The others see nothing of it until it is back, or they miss it. */
+  /**
+   * Simulates a power loss. Unsynced writes may be lost, and peers get no connection reset: they
+   * notice only when the node is back or a timeout expires.
+   */
   cutPower(): void {
     this.#dependencies.trace.add("power cut", this.machine);
     this.#end("power");
@@ -197,7 +216,7 @@ export class ClusterNode {
       this.#dependencies.trace.add("fate", path, survival);
   }
 
-  /** SIGTERM. */
+  /** Shuts the process down cleanly, as on SIGTERM. */
   async stop(): Promise<void> {
     const { process } = this;
     if (process === null || process.isStopping) return;
@@ -206,13 +225,16 @@ export class ClusterNode {
     try {
       await process.broker?.close();
     } catch (error) {
-      // Handled: what did not close as it should is recovered by the next start.
+      // Handled: the next start recovers whatever was not closed cleanly.
       this.#dependencies.watcher.onLog(this, "error", { error }, "Failed to shut down cleanly");
     }
     if (this.process === process) this.#end("kill");
   }
 
-  /** One bit of the vote's file is another; the machine has no power. False: there is no such file yet. */
+  /**
+   * Flips one bit, selected by `chance`, in the quorum-state file. The node must be powered off.
+   * Returns false if the file does not exist yet.
+   */
   damageVote(chance: number): boolean {
     const { platter } = this.disk;
     const path = `${this.options.logDirectory}/__cluster_metadata-0/quorum-state`;
@@ -226,7 +248,7 @@ export class ClusterNode {
     return true;
   }
 
-  /** A new disk in its place: the node has its id, and nothing of what it had promised. */
+  /** Kills the process and replaces the disk with an empty one. The node keeps only its id. */
   wipe(): void {
     this.kill();
     this.#dependencies.trace.add("wipe", this.machine);
@@ -249,7 +271,10 @@ export class ClusterNode {
     else process.rpc.kill();
   }
 
-  /** A process that dies before it has removed the mark has done nothing that would make it untrue. */
+  /**
+   * Whether the clean shutdown marker is on disk. A process that dies before removing the marker
+   * has changed nothing, so the marker is still accurate.
+   */
   #hasCleanMark(): boolean {
     return this.disk.platter.namesIn(this.options.logDirectory).includes(".kafka_cleanshutdown");
   }
@@ -284,7 +309,10 @@ export class ClusterNode {
   }
 }
 
-/** Work for threads that are busy: much may happen before it is done. */
+/**
+ * Delays each offloaded task by a random time, as busy worker threads would, so that other events
+ * can overtake it.
+ */
 function busyOffload(
   offload: Offload,
   { clock, random }: { readonly clock: Clock; readonly random: Random },

@@ -14,7 +14,7 @@ export interface PlannedNode {
 
 export interface PlannedTopic extends ClientTopic {
   readonly replicationFactor: number;
-  /** As CreateTopics is given it. */
+  /** Topic config overrides, as passed to CreateTopics. */
   readonly config: Readonly<Record<string, string>>;
   /** The broker ids of partition 0, preferred leader first. Default: the brokers in rotation. */
   readonly replicas?: readonly number[];
@@ -24,22 +24,27 @@ export interface PlannedTopic extends ClientTopic {
 export interface ClusterPlan {
   /** A single node runs without a controller listener, like the embedded broker. */
   readonly nodes: readonly PlannedNode[];
-  /** Of each node, beside its place in the cluster. */
+  /** Broker config for every node, in addition to its id, roles and listeners. */
   readonly settings: Readonly<Record<string, string>>;
-  /** Whether each node has a second disk, for partitions alone. */
+  /** Whether each node has a second log directory on its own disk, which holds only partitions. */
   readonly hasSecondDisk: boolean;
   /** The topics that `TopicAdmin.createAll` creates. */
   readonly topics: readonly PlannedTopic[];
   /** eligible.leader.replicas.version (KIP-966). */
   readonly isElrEnabled: boolean;
   readonly clients: ClientConfig;
-  /** Whether settings and faults together allow that acked records are lost: then that is counted, and is no finding. */
+  /**
+   * Whether the config and the faults permit losing acknowledged records. If so, a loss is counted
+   * but is not a finding.
+   */
   readonly mayLose: boolean;
   /** Whether a node may fail to start with a disk or protocol error without that being a finding. */
   readonly mayFailToStart: boolean;
   /** Whether a node may log at level error or fatal without that being a finding. */
   readonly mayLogErrors: boolean;
-  /** See SimNet. */
+  /**
+   * On average, one in this many writes on a client connection may arrive split into random chunks.
+   */
   readonly cutOneIn: number;
   /** The age at which the kernel writes dirty pages back without an fsync. */
   readonly writebackAgeMs: number;
@@ -62,19 +67,19 @@ export const DEFAULT_PLAN: ClusterPlan = {
   mayFailToStart: true,
   mayLogErrors: true,
   cutOneIn: 1,
-  // Short, so that a run meets both dirty pages and pages that were written back.
+  // Short, so that a run sees both dirty pages and pages that were written back.
   writebackAgeMs: 1_000,
   maxOffloadDelayMs: 200,
   stallOneIn: 20_000,
   maxEvents: 2_000_000,
 };
 
-/** Where a second disk is mounted. */
+/** The mount point of a node's second disk. */
 export const SECOND_DIRECTORY = "/mnt/second";
 const LOG_DIRECTORY = "/var/lib/holdfast";
 
 export const CLUSTER_ID = "SG9sZGZhc3Qtc2ltLTAwMQ";
-/** Where nodes reach each other. */
+/** The port for traffic between nodes. */
 const PEER_PORT = 9093;
 const FIRST_CLIENT_PORT = 19_000;
 

@@ -9,7 +9,10 @@ import type { ClusterNode, NodeProcess } from "./node.ts";
 import type { ReferenceLog } from "./reference-log.ts";
 import type { WireChecks } from "./wire-checks.ts";
 
-/** A majority is asked for every second; so much later a leader without one must be gone (K15). */
+/**
+ * A leader that has had no fetches from a majority for this long must have resigned (invariant
+ * `pre-vote-and-check-quorum`).
+ */
 const MAX_LONELY_MS = 4_500;
 
 const LOOK_INTERVAL_MS = 20;
@@ -21,10 +24,10 @@ interface State {
   readonly isLeader: boolean;
 }
 
-/** What is known of one process, as it was at the last look. */
+/** The Raft state of one process at its last check. */
 interface Look {
   readonly state: State;
-  /** Since when it leads, or its process goes on after a pause. */
+  /** When the process entered its current role and epoch, or last resumed from a pause. */
   readonly sinceMs: number;
   readonly atMs: number;
 }
@@ -34,22 +37,25 @@ interface Dependencies {
   readonly wire: WireChecks;
   readonly reference: ReferenceLog;
   readonly nowMs: () => number;
-  /** How many are configured: all of them found the cluster, or nobody. */
+  /** The number of configured voters. All of them must take part in bootstrapping the quorum. */
   readonly voterCount: number;
 }
 
-/** The rules of the quorum on what a node is given and does, and on how it stands after each event. */
+/**
+ * Checks the Raft invariants on each node's calls to and callbacks from its Raft client, and on its
+ * state after each event.
+ */
 export class RaftChecks {
   readonly #dependencies: Dependencies;
   readonly #looks = new WeakMap<NodeProcess, Look>();
-  /** Whose log has failed, once at least. */
+  /** Processes whose metadata log has failed at least once. */
   readonly #failed = new WeakSet<NodeProcess>();
 
   constructor(dependencies: Dependencies) {
     this.#dependencies = dependencies;
   }
 
-  /** Stands between a process and its log. */
+  /** Wraps a node's Raft client to check its snapshots, committed batches and leader changes. */
   watch(node: ClusterNode, raft: RaftClient): RaftClient {
     const { verdict, reference } = this.#dependencies;
     return {
@@ -173,7 +179,7 @@ export class RaftChecks {
     verdict.tell(`node ${node.id} begins with the snapshot to ${endOffset}`);
   }
 
-  /** After each event of the world, at those that have taken part in it. */
+  /** Checks the nodes that took part in the last event. */
   look(nodes: readonly ClusterNode[]): void {
     for (const node of nodes) if (node.process?.raft) this.#lookAt(node, node.process);
   }
@@ -187,7 +193,8 @@ export class RaftChecks {
     const epoch = leader.leaderEpoch;
     const isLeader = leader.leaderId === node.id;
     const now = { highWatermark, nextOffset, epoch, isLeader };
-    // Only the rules about time have to be looked at then, and now and then is enough.
+    // With the state unchanged, only the time-based invariants can fail, and checking those
+    // occasionally is enough.
     if (before && isSame(before.state, now) && nowMs() - before.atMs < LOOK_INTERVAL_MS) return;
     const sinceMs = this.#sinceMs(process, before, now);
     this.#looks.set(process, { state: now, sinceMs, atMs: nowMs() });
@@ -221,7 +228,8 @@ export class RaftChecks {
       () =>
         `the high watermark of ${node.id} falls from ${before.highWatermark} to ${now.highWatermark}`,
     );
-    // Of an epoch that a full disk did not take nobody was told; with room again the node begins without it.
+    // An epoch that could not be persisted on a full disk was never sent to a peer, so after
+    // recovery the node may fall back to the persisted one.
     const keptEpoch = this.#failed.has(process)
       ? (node.platter.state()?.leaderEpoch ?? 0)
       : Infinity;
@@ -238,7 +246,7 @@ export class RaftChecks {
     );
   }
 
-  /** K13: nobody changes the voters here. */
+  /** Checks that all nodes have the same, complete voter set. No workload changes the voters. */
   #lookAtVoters(node: ClusterNode, raft: RaftClient): void {
     const { verdict, wire } = this.#dependencies;
     const { voters } = raft.quorum;
@@ -286,10 +294,15 @@ function replayed(values: readonly Buffer[]): MetadataImage {
   return builder.build().image;
 }
 
-/** Each node that takes or loads a snapshot is held against the same image. */
+/**
+ * Cache for `imageText`: every node that takes or loads a snapshot is compared with the same image.
+ */
 const imageTexts = new WeakMap<MetadataImage, string>();
 
-/** All that an image holds but its place in the log, the same text for the same state. */
+/**
+ * A canonical text of the image's contents, excluding its offset and epoch. Equal states give equal
+ * texts.
+ */
 function imageText(image: MetadataImage): string {
   const text = imageTexts.get(image) ?? serialize(image);
   imageTexts.set(image, text);

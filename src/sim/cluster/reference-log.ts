@@ -5,7 +5,7 @@ import { EMPTY_IMAGE, type MetadataImage } from "../../server/metadata/image.ts"
 import { ImageBuilder } from "../../server/metadata/image-builder.ts";
 import type { ClusterNode } from "./node.ts";
 
-/** A record that has just been committed, with the states before and after it. */
+/** A metadata record that has just been committed, with the images before and after it. */
 export interface CommittedRecord {
   readonly offset: number;
   readonly entry: MetadataRecord;
@@ -16,17 +16,20 @@ export interface CommittedRecord {
 export interface ReferenceListener {
   onBatch(node: ClusterNode, batch: CommittedBatch): void;
   onRecord(record: CommittedRecord): void;
-  /** After all records of the batch. */
+  /** Called after all records of a batch, with the images before and after the batch. */
   onApplied(before: MetadataImage, after: MetadataImage): void;
 }
 
-/** What the cluster has agreed on, by whoever learned of it first. */
+/**
+ * The committed metadata log, against which all nodes are checked. Each batch is added by the first
+ * node that learns it is committed.
+ */
 export class ReferenceLog {
   readonly #listener: ReferenceListener;
   readonly #texts = new Map<number, string>();
-  /** By the offset after the batch. */
+  /** The image after each batch, by the batch's end offset. */
   readonly #images = new Map<number, MetadataImage>([[0, EMPTY_IMAGE]]);
-  /** Where the committed log ended when the last batch of an epoch was added. */
+  /** The committed end offset of each leader epoch. */
   readonly #endsOfEpochs = new Map<number, number>();
   #image: MetadataImage = EMPTY_IMAGE;
   #endOffset = 0;
@@ -44,7 +47,7 @@ export class ReferenceLog {
     return this.#endOffset;
   }
 
-  /** Batches that held records, one for each decision. */
+  /** The number of committed batches with metadata records: one per controller operation. */
   get commandCount(): number {
     return this.#commandCount;
   }
@@ -53,7 +56,7 @@ export class ReferenceLog {
     return must(this.#images.get(endOffset), "a snapshot ends where a batch does");
   }
 
-  /** Where what was committed in epochs before this one ends. */
+  /** The end offset of everything committed in epochs before `leaderEpoch`. */
   endBefore(leaderEpoch: number): number {
     const ends = [...this.#endsOfEpochs].filter(([epoch]) => epoch < leaderEpoch);
     return Math.max(0, ...ends.map(([, end]) => end));

@@ -20,7 +20,10 @@ const SAFE_DOWNGRADE = 2;
 const TIMEOUT_MS = 4_000;
 const PREFERRED = 0;
 
-/** Whoever makes topics, deletes them, and moves their replicas, as Kafka's tools do. */
+/**
+ * An admin client that creates and deletes topics and moves replicas, as Kafka's command-line tools
+ * do.
+ */
 export class TopicAdmin {
   readonly #cluster: ClusterWorld;
   readonly #world: ClientWorld;
@@ -30,7 +33,7 @@ export class TopicAdmin {
     this.#world = cluster.clientWorld(name);
   }
 
-  /** What is asked for beside the faults. */
+  /** Administrative operations that the fault schedule can mix in with the faults. */
   get changes(): Readonly<Record<string, Fault>> {
     return {
       "preferred election": () => this.#elect(null),
@@ -38,7 +41,10 @@ export class TopicAdmin {
     };
   }
 
-  /** The plan's topics. The first replica of partition 0 of the first topic is the first broker. */
+  /**
+   * Creates the plan's topics. The first broker is the preferred leader of the first topic's
+   * partition 0.
+   */
   async createAll(): Promise<void> {
     const { isElrEnabled, topics } = this.#cluster.plan;
     if (!isElrEnabled) await this.#disableElr();
@@ -46,8 +52,9 @@ export class TopicAdmin {
   }
 
   /**
-   * The first replica of partition 0 is the broker at that place. Resolves with its id; null: somebody has made it already,
-   * perhaps this request when its answer was lost.
+   * Creates a topic whose partition 0 prefers the broker at index `first`. Resolves with the topic
+   * id, or with null if the topic already exists, possibly from an earlier attempt whose response
+   * was lost.
    */
   async create(topic: PlannedTopic, first: number): Promise<Uuid | null> {
     const { name, partitionCount, replicationFactor, config } = topic;
@@ -85,13 +92,19 @@ export class TopicAdmin {
     });
   }
 
-  /** Has the partition led by the first of these replicas, if that is in sync. */
+  /**
+   * Reassigns the partition to `replicas` and requests a preferred election, which makes the first
+   * replica the leader if it is in sync.
+   */
   async lead(place: Place, replicas: readonly number[]): Promise<void> {
     await this.#move(place, replicas);
     await this.#elect([{ topic: place.topic, partitions: [place.partitionIndex] }]);
   }
 
-  /** Has some broker move its replica of a partition to the other of its log directories (KIP-113). */
+  /**
+   * Asks a random broker to move its replica of a random partition to a random log directory
+   * (KIP-113).
+   */
   async moveBetweenDisks(): Promise<void> {
     const { random } = this.#world;
     const { topic, partitionIndex } = pick(random, this.#cluster.places);
@@ -106,8 +119,8 @@ export class TopicAdmin {
   }
 
   /**
-   * Null: of all partitions. Whoever is refused has been so for the state of the cluster: the next time it may be
-   * another.
+   * Requests a preferred leader election; null means all partitions. Errors are ignored, because
+   * they only reflect the cluster's current state.
    */
   async #elect(topicPartitions: ElectLeadersRequest["topicPartitions"]): Promise<void> {
     await this.#tryOnce(async (client, connection) => {
@@ -116,7 +129,7 @@ export class TopicAdmin {
     });
   }
 
-  /** Other replicas for a partition, or the same in another order, or one less. */
+  /** Reassigns a random partition to two or three random brokers in random order. */
   async #reassign(): Promise<void> {
     const { random } = this.#world;
     const place = pick(random, this.#cluster.places);
@@ -158,7 +171,10 @@ export class TopicAdmin {
       await this.#world.sleep(this.#world.config.retryBackoffMs);
   }
 
-  /** null: the connection was lost, and nobody knows. */
+  /**
+   * Runs the change once on a new connection. Returns null if the connection was lost and the
+   * outcome is unknown.
+   */
   async #tryOnce<T>(change: Change<T>, world = this.#world): Promise<T | null> {
     const client = new ClusterClient(world, "admin");
     try {

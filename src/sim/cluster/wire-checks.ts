@@ -10,20 +10,23 @@ import type { ClusterNode, NodeProcess } from "./node.ts";
 
 type Vote = Extract<RaftMessage, { kind: "vote" }>;
 
-/** The rules of the quorum on what its nodes say to each other, and have on their platters as they say it. */
+/**
+ * Checks the Raft invariants on the messages between nodes, and on the sender's durable state at
+ * the time of sending.
+ */
 export class WireChecks {
   readonly #verdict: Verdict;
   readonly #clusterId: string;
-  /** Who the cluster was founded with; null: nobody has said so yet. */
+  /** The voters that the quorum was bootstrapped with, or null until a node reports them. */
   voters: readonly ReplicaKey[] | null = null;
-  /** By epoch. */
+  /** The leader id of each epoch. */
   readonly #leaders = new Map<number, number>();
-  /** By replica and epoch. */
+  /** The candidate that each replica voted for, keyed by "replica/epoch". */
   readonly #votes = new Map<string, number>();
   readonly #saidEpochs = new Map<string, { process: number; before: number; greatest: number }>();
-  /** Who has granted a process pre-votes since it last stood for election. */
+  /** The voters that have granted a process a pre-vote since it last became a candidate. */
   readonly #preVotes = new WeakMap<NodeProcess, Set<number>>();
-  /** When a process has heard a fetch of each voter. */
+  /** For each process, when it last received a fetch from each node. */
   readonly heardAtMs = new WeakMap<NodeProcess, Map<number, number>>();
   readonly #nowMs: () => number;
 
@@ -43,7 +46,8 @@ export class WireChecks {
       },
       send: (message) => {
         const target = to();
-        // What a process still does in the turn of its death reaches nobody.
+        // Ignore messages that a process sends in the tick in which it is killed: they are never
+        // delivered.
         if (node.process === process && target !== null) {
           this.#onSaid(node, process, target, decodeRaftMessage(message));
         }
@@ -94,7 +98,10 @@ export class WireChecks {
     };
   }
 
-  /** K1, wherever it is said or believed. */
+  /**
+   * Records that `source` regards `leaderId` as the leader of `epoch`, and checks that the epoch
+   * has no other leader (invariant `election-safety`).
+   */
   onLeader(teller: string, leaderId: number, epoch: number): void {
     const known = this.#leaders.get(epoch) ?? leaderId;
     this.#verdict.that(
@@ -148,7 +155,8 @@ export class WireChecks {
       durable >= epoch,
       () => `${key} says ${message.kind} ${epoch}, its disk ${durable}`,
     );
-    // Messages of one process may overtake each other; what an earlier one has said must hold for all.
+    // Messages of one process may be reordered, so compare only with the epochs that earlier
+    // processes sent.
     const said = this.#saidEpochs.get(key) ?? { process: 0, before: 0, greatest: 0 };
     if (said.process !== process.number) said.before = said.greatest;
     this.#verdict.that(

@@ -19,7 +19,7 @@ import { RaftChecks } from "./raft-checks.ts";
 import { type CommittedRecord, ReferenceLog } from "./reference-log.ts";
 import { WireChecks } from "./wire-checks.ts";
 
-/** One partition of the plan. */
+/** Identifies a partition by topic name and index. */
 export interface Place {
   readonly topic: string;
   readonly partitionIndex: number;
@@ -35,19 +35,25 @@ export interface WorldDependencies extends Pick<
   readonly clientRandom: Random;
 }
 
-/** Somebody else who watches. */
+/** Hooks through which a workload adds its own checks. */
 export interface WorldObserver {
-  /** After each event: at those whose process has done something in it. */
+  /** Called after each event with the nodes whose process ran in it or is paused. */
   look?(nodes: readonly ClusterNode[]): void;
-  /** The quorum has agreed on something. */
+  /** Called after a metadata batch is committed, with the images before and after it. */
   onApplied?(before: MetadataImage, after: MetadataImage): void;
-  /** As NodeWatcher. */
+  /** Wraps the RPC port of a starting process, like `NodeWatcher.watchRpc`. */
   watchRpc?(node: ClusterNode, rpc: Rpc): Rpc;
-  /** A node has logged a warning. Errors always go into the story; warnings only if the observer adds them. */
+  /**
+   * Called when a node logs a warning. Errors always go into the event log; warnings only if the
+   * observer adds them.
+   */
   onWarning?(text: string): void;
 }
 
-/** Several nodes, what lies between them, and all who watch them. */
+/**
+ * A simulated cluster: the nodes, the clock and networks they share, and the checkers that observe
+ * them.
+ */
 export class ClusterWorld implements NodeWatcher {
   readonly plan: ClusterPlan;
   readonly clock = new SimClock();
@@ -61,7 +67,9 @@ export class ClusterWorld implements NodeWatcher {
   readonly images: ImageChecks;
   readonly reference: ReferenceLog;
   readonly raft: RaftChecks;
-  /** Nodes whose damage explains that they will not start. */
+  /**
+   * Ids of the nodes whose files were corrupted on purpose, and which may therefore fail to start.
+   */
   readonly damaged = new Set<number>();
   /** Set by the workload, if it has one. */
   observer: WorldObserver = {};
@@ -110,7 +118,10 @@ export class ClusterWorld implements NodeWatcher {
     return this.nodes.filter(({ options }) => options.isController);
   }
 
-  /** Who leads, as far as it knows itself; the newest of several. */
+  /**
+   * The unpaused node that regards itself as the quorum leader, or null. If there are several, the
+   * one with the highest epoch.
+   */
   get leader(): ClusterNode | null {
     const leaders = this.nodes.filter(
       ({ id, process }) => process?.raft?.leader.leaderId === id && !process.gate.isShut,
@@ -125,7 +136,7 @@ export class ClusterWorld implements NodeWatcher {
     return partitionsOf(this.plan.topics);
   }
 
-  /** What a client needs of the world; each has its own chance. */
+  /** Returns the environment for one simulated client, with a random generator of its own. */
   clientWorld(name: string): ClientWorld {
     const { net, clock, verdict, history, brokers, plan } = this;
     return {
@@ -143,7 +154,7 @@ export class ClusterWorld implements NodeWatcher {
     };
   }
 
-  /** As the quorum has agreed; undefined: there is none. */
+  /** The partition's state in the committed metadata, or undefined if it does not exist. */
   partition({ topic, partitionIndex }: Place): PartitionImage | undefined {
     return this.reference.image.topicsByName.get(topic)?.partitions[partitionIndex];
   }
@@ -155,13 +166,16 @@ export class ClusterWorld implements NodeWatcher {
     );
   }
 
-  /** Who leads the partition, as the quorum has agreed; null: nobody. */
+  /** The partition's leader according to the committed metadata, or null if it has none. */
   partitionLeader(place: Place): ClusterNode | null {
     const { leader = -1 } = this.partition(place) ?? {};
     return leader < 0 ? null : this.node(leader);
   }
 
-  /** The replica as the node's process has it; undefined: it has none, or its disk has failed. */
+  /**
+   * The node's replica of the partition. Undefined if the node is down or hosts no such replica, or
+   * the replica is offline.
+   */
   replica(node: ClusterNode, place: Place): Partition | FollowedPartition | undefined {
     const topics = node.process?.replicas;
     const replica = topics?.topicByName(place.topic)?.partitions.get(place.partitionIndex);
@@ -170,7 +184,10 @@ export class ClusterWorld implements NodeWatcher {
       : undefined;
   }
 
-  /** Cuts the node off from all other nodes until the links are mended. Clients still reach it. */
+  /**
+   * Partitions the node from all other nodes until the links are healed. Clients can still reach
+   * it.
+   */
   isolate(node: ClusterNode): void {
     const others = this.nodes.filter((each) => each !== node).map(({ machine }) => machine);
     this.rpc.links.partition([[node.machine], others]);
@@ -180,7 +197,7 @@ export class ClusterWorld implements NodeWatcher {
     void node.start();
   }
 
-  /** After each event. */
+  /** Runs the invariant checks on the nodes that took part in the last event. */
   look(): void {
     const nodes = this.nodes.filter(({ process }) => process?.gate.takeNews());
     if (nodes.length === 0) return;
@@ -208,7 +225,7 @@ export class ClusterWorld implements NodeWatcher {
     this.verdict.tell(`node ${node.id} gives up: ${text}`);
     if (this.damaged.has(node.id)) return;
     const stack = error instanceof Error ? error.stack : "";
-    // With a disk that fails it has every right to.
+    // A node may legitimately fail to start on a failing disk.
     const isExplained = error instanceof Error && /DiskError|KafkaError/.test(error.name);
     if (isExplained && this.plan.mayFailToStart) return;
     this.verdict.report("crash", `node ${node.id} does not start: ${text}\n${stack ?? ""}`);
@@ -227,7 +244,10 @@ export class ClusterWorld implements NodeWatcher {
     this.verdict.report("complaint", error instanceof Error ? `${text}\n${error.stack}` : text);
   }
 
-  /** K9: a voter that was wiped since had kept its promise. */
+  /**
+   * Checks that a committed batch is durable on a majority of voters (invariant
+   * `majority-fsynced`). A wiped voter counts, because it may have had the batch before the wipe.
+   */
   #checkMajority(baseOffset: number, leaderEpoch: number): void {
     const voters = this.wire.voters ?? [];
     const kept = this.controllers.filter(({ wipeCount, platter }) => {

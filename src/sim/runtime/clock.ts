@@ -1,9 +1,9 @@
 import type { Clock, Timer } from "../../base/clock.ts";
 
-/** What an event stands for in Node's loop: timers run before what has arrived is read. */
+/** The phase of Node's event loop in which an event runs. Due timers run before pending I/O. */
 export type EventKind = "timer" | "io";
 
-/** Of a process: what it waits for ends with it. */
+/** The lifetime of a simulated process. Its pending events are discarded once it is over. */
 interface Life {
   isOver: boolean;
 }
@@ -31,16 +31,16 @@ class Event implements Timer {
   }
 }
 
-/** Of the world. */
+/** The lifetime of events that belong to the simulation itself and not to a process. */
 const ENDLESS: Life = { isOver: false };
 
-/** 2027-01-15: any fixed day does. */
+/** Wall-clock time at the start of every run: 2027-01-15, an arbitrary fixed date. */
 const START_WALL_MS = 1_800_000_000_000;
 
 /**
- * The time of a simulated world: a queue of events, run one at a time by whoever calls `next`. It
- * keeps to the phases of Node's loop: all due timers, then all due input, then what was put off by
- * `afterPoll`; only when nothing is due does time pass, and then straight to the next event.
+ * Virtual time: a queue of events that the caller of `next` runs one at a time. It follows the
+ * phases of Node's event loop: due timers, then due I/O, then `afterPoll` callbacks. Time advances
+ * only when nothing is due, and then jumps to the next event.
  */
 export class SimClock {
   readonly #queues: { readonly [kind in EventKind]: EventQueue } = {
@@ -48,7 +48,7 @@ export class SimClock {
     io: new EventQueue(),
   };
   readonly #polls: Event[] = [];
-  /** Those of `#polls` that were there when their phase began. */
+  /** The `afterPoll` callbacks that were queued when the current poll phase began. */
   readonly #pollsInTurn: Event[] = [];
   #phase: "timers" | "io" | "polls" = "timers";
   #nowMs = 0;
@@ -63,7 +63,7 @@ export class SimClock {
     return START_WALL_MS + Math.floor(this.#nowMs);
   }
 
-  /** Events run so far. */
+  /** Number of events run so far. */
   get eventCount(): number {
     return this.#eventCount;
   }
@@ -79,13 +79,16 @@ export class SimClock {
     this.#polls.push(new Event(this.#nowMs, this.#nextOrder++, callback, life));
   }
 
-  /** The loop is busy for so long: all that falls due meanwhile comes late, timers first. */
+  /**
+   * Simulates a blocked event loop: advances time by `ms`, so events due in that span run late,
+   * timers first.
+   */
   stall(ms: number): void {
     this.#nowMs += ms;
     this.#phase = "timers";
   }
 
-  /** The next event, or null when nothing will ever happen. Time is moved to it. */
+  /** Advances time to the next event and returns its callback, or null if no event is pending. */
   next(): (() => void) | null {
     for (;;) {
       const event = this.#nextDue();
@@ -94,7 +97,7 @@ export class SimClock {
         return event.callback;
       }
       const { timer, io } = this.#queues;
-      // What a poll has put off again has its turn before any time passes.
+      // A callback queued by another `afterPoll` callback runs before time advances.
       if (this.#polls.length + this.#pollsInTurn.length > 0) continue;
       const nextMs = Math.min(timer.firstMs(), io.firstMs());
       if (nextMs === Infinity) return null;
@@ -102,7 +105,7 @@ export class SimClock {
     }
   }
 
-  /** One pass through the phases, from where the last event was found. */
+  /** Finds the next due event in one pass through the phases, starting at the current phase. */
   #nextDue(): Event | null {
     for (let passed = 0; passed < 3; passed += 1) {
       const event = this.#nextOfPhase();
@@ -110,7 +113,7 @@ export class SimClock {
       if (this.#phase === "timers") this.#phase = "io";
       else if (this.#phase === "io") {
         this.#phase = "polls";
-        // A stall may have come before all of the last turn had run.
+        // Append, because a stall may have interrupted the previous poll phase.
         if (this.#polls.length > 0) this.#pollsInTurn.push(...this.#polls.splice(0));
       } else this.#phase = "timers";
     }
@@ -132,7 +135,7 @@ export class SimClock {
   }
 }
 
-/** The clock of one simulated process: what it has pending dies with it. */
+/** The clock of one simulated process. `kill` discards its pending timers and callbacks. */
 export class ProcessClock implements Clock {
   readonly #clock: SimClock;
   #life: Life = { isOver: false };
@@ -160,17 +163,18 @@ export class ProcessClock implements Clock {
 
   kill(): void {
     this.#life.isOver = true;
-    // Its code still runs to the end of this turn, and what that begins finds its ports closed.
+    // The killed process's code still runs to the end of this tick. Work that it starts then finds
+    // its ports closed.
     this.#life = { isOver: false };
   }
 }
 
 const MIN_SWEEP_COUNT = 32;
 
-/** A heap of events by (due time, order of scheduling). */
+/** A min-heap of events, ordered by due time and then by scheduling order. */
 class EventQueue {
   #heap: Event[] = [];
-  /** At this size what was cancelled is swept out: most events are timeouts that never come. */
+  /** Heap size at which cancelled events are removed. Most events are timeouts that never fire. */
   #sweepCount = MIN_SWEEP_COUNT;
 
   firstMs(): number {

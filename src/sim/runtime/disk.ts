@@ -17,20 +17,22 @@ import { ProcessClock, type SimClock } from "./clock.ts";
 
 export interface SimDiskOptions {
   readonly directories: readonly string[];
-  /** Age of what the kernel writes back by itself. */
+  /** Age at which the simulated kernel writes dirty pages back without an fsync. */
   readonly writebackAgeMs: number;
 }
 
-/** Delays in milliseconds: most operations take the first, one in a hundred up to the second. */
+/**
+ * Max latency in milliseconds, as [usual, rare]. One operation in a hundred uses the second bound.
+ */
 const DELAYS = {
   call: [0.05, 5],
   device: [0.4, 60],
 } as const;
 
 /**
- * The disk of a simulated machine: a platter (MemoryDisk), the kernel's page cache over it
- * (VolatileDisk, the same that real processes use), and a view for each process (`process`). Every
- * call of a process and of the kernel takes a seeded time, so the order of completion is chance.
+ * The disk of a simulated machine, in three layers: durable storage (MemoryDisk), the kernel's page
+ * cache (VolatileDisk, which real processes also use), and one view per process (`process`). Every
+ * call has a seeded random latency, so calls complete in random order.
  */
 export class SimDisk {
   readonly platter = new MemoryDisk();
@@ -56,12 +58,12 @@ export class SimDisk {
     this.#kernel = this.#bootKernel();
   }
 
-  /** Bytes that a power cut now would put at risk. */
+  /** Unsynced bytes in the page cache, which a power loss could destroy. */
   get dirtyBytes(): number {
     return this.#kernel.cache.dirtyBytes;
   }
 
-  /** The disk as a new process sees it. */
+  /** Creates the view of the disk for a new process. */
   process(): ProcessDisk {
     return new ProcessDisk(this.#kernel.cache, {
       delay: this.#delays("call"),
@@ -71,8 +73,8 @@ export class SimDisk {
   }
 
   /**
-   * The machine loses power and starts again: of what was not synced, what chance lets survive. The
-   * processes must have been killed. Returns how the bytes of each dirty file fared.
+   * Simulates a power loss and reboot: a random part of the unsynced changes survives. The caller
+   * must kill the machine's processes first. Returns the outcome for each dirty file.
    */
   cutPower(): { readonly path: string; readonly survival: Survival }[] {
     const { device, clock, cache } = this.#kernel;
@@ -86,7 +88,8 @@ export class SimDisk {
   #survive(root: VolatileRoot): { path: string; survival: Survival }[] {
     const { tree } = root;
     for (const change of survivingNames(tree.journal, this.#random)) {
-      // A directory that was synced before its own name was lies where the next start sweeps it.
+      // A directory whose contents were fsynced before its own entry goes to a temporary location,
+      // which the next start cleans up.
       for (const directory of directoriesOf(change)) {
         if (directory.location !== null) continue;
         const place = tree.temporaryLocation();
@@ -134,7 +137,7 @@ export class SimDisk {
     return { clock, device, cache };
   }
 
-  /** A source of chance of its own for each process and each boot. */
+  /** Creates an independent random source, so that each process and each boot has its own. */
   #fork(name: string): Random {
     this.#forkCount += 1;
     return this.#random.fork(`${name}-${this.#forkCount}`);
@@ -158,8 +161,9 @@ interface ProcessDiskOptions {
 }
 
 /**
- * A disk whose calls take effect after a while, until `kill`: then no call settles any more, a write
- * in flight happens in part or not at all, and files and locks are given back.
+ * One process's view of a disk, on which every call takes effect after a delay. After `kill`, no
+ * call settles, each write in flight is applied fully, partly or not at all, and files and locks
+ * are released.
  */
 export class ProcessDisk implements Disk {
   readonly #inner: Disk;
@@ -246,7 +250,8 @@ export class ProcessDisk implements Disk {
           return inner.writev(buffers, position);
         });
       },
-      // Starts now, so that it covers no write that comes after it; the device takes its time.
+      // The fsync starts immediately, so that it covers no later write. Only its completion is
+      // delayed.
       datasync: () => this.#alive(inner.datasync()).then((value) => this.#later(() => value)),
       truncate: (length) => this.#later(() => inner.truncate(length)),
       size: () => this.#later(() => inner.size()),
@@ -270,7 +275,7 @@ export class ProcessDisk implements Disk {
     return new Promise((resolve, reject) => this.#settle(promise, resolve, reject));
   }
 
-  /** What a dead process waits for never comes. */
+  /** Forwards the outcome of a call, unless the process has been killed. */
   #settle<T>(
     outcome: Promise<T>,
     resolve: (value: T) => void,

@@ -1,12 +1,12 @@
 import { syncBuiltinESMExports } from "node:module";
 
-/** A use of the machine's own time or chance by code that runs inside a simulation. */
+/** A use of real time or real randomness by code that runs inside a simulation. */
 export interface Violation {
   readonly what: string;
   readonly stack: string;
 }
 
-/** Frames of these are the test runner's own, which shares the process with us. */
+/** Matches stack frames of the test runner, which shares the process with the simulation. */
 const RUNNER_FRAMES = /node_modules\/(vitest|@vitest|tinypool|birpc|vite|tsx|esbuild)\//;
 
 type AnyFunction = (...values: unknown[]) => unknown;
@@ -14,20 +14,20 @@ type AnyFunction = (...values: unknown[]) => unknown;
 interface Patch {
   readonly owner: object;
   readonly name: string;
-  /** Undefined: the owner had inherited it. */
+  /** The original descriptor, or undefined if the property was inherited. */
   readonly descriptor: PropertyDescriptor | undefined;
 }
 
 /**
- * While it is on, time and chance that do not come through the ports are recorded: Date, performance,
- * timers, Math.random, and the random functions of node:crypto. They still work, so that the run goes
- * on to its end and all of them are seen. One guard at a time in a process.
+ * Detects nondeterminism by recording every use of time or randomness that bypasses the ports:
+ * Date, performance, timers, Math.random and the random functions of node:crypto. The calls still
+ * work, so one run finds all violations. Only one guard may be active in a process.
  */
 export class Guard {
   readonly violations: Violation[] = [];
   readonly #patches: Patch[] = [];
 
-  /** Runs `body` under guard; the originals are back when it has settled. */
+  /** Runs `body` with the globals patched, and restores them when it settles. */
   async run<T>(body: () => Promise<T>): Promise<T> {
     this.#install();
     try {
@@ -83,14 +83,17 @@ export class Guard {
       record();
       return Reflect.apply(original as AnyFunction, this, values);
     };
-    // promisify and the like find their symbols on the watched function, too.
+    // Copy the symbol properties that util.promisify and similar functions look for.
     const properties = Object.getOwnPropertyDescriptors(original);
     for (const key of ["length", "name", "prototype"]) Reflect.deleteProperty(properties, key);
     Object.defineProperties(watched, properties);
     this.#replace(owner, name, watched);
   }
 
-  /** `new Date(value)` and Date.UTC are harmless; `new Date()`, Date() and Date.now are not. */
+  /**
+   * Wraps Date to record `new Date()`, `Date()` and `Date.now()`. `new Date(value)` and `Date.UTC`
+   * are deterministic.
+   */
   #watchedDate(): unknown {
     const record = (what: string): void => this.#record(what);
     return new Proxy(globalThis.Date, {
@@ -115,7 +118,7 @@ export class Guard {
 
   #replace(owner: object, name: string, value: unknown): void {
     const descriptor = Object.getOwnPropertyDescriptor(owner, name);
-    // node:crypto has a few that cannot be replaced; they lead to those that are.
+    // A few functions of node:crypto cannot be replaced, but they call ones that can.
     if (descriptor?.configurable === false) return;
     this.#patches.push({ owner, name, descriptor });
     const enumerable = descriptor?.enumerable ?? true;
@@ -132,7 +135,7 @@ export class Guard {
   }
 }
 
-/** Whether only the test runner or Node itself is on the stack. */
+/** Whether the stack holds only frames of the test runner or of Node itself. */
 function isForeign(stack: string): boolean {
   const frames = stack
     .split("\n")

@@ -1,6 +1,6 @@
 import { type Random, randomBelow } from "../../base/random.ts";
 
-/** One way, in milliseconds. */
+/** Usual max one-way latency, in milliseconds. */
 const LATENCY_MS = 0.5;
 
 interface LinksListener {
@@ -8,11 +8,11 @@ interface LinksListener {
   onMended(): void;
 }
 
-/** What lies between machines, each direction by itself: whole, slow, or cut. */
+/** The network links between machines. Each direction can be delayed or blocked independently. */
 export class SimLinks {
   readonly #random: Random;
   readonly #listener: LinksListener;
-  /** By direction; how many times the same one has been cut before. */
+  /** Blocked directions, each with an id that distinguishes this block from earlier ones. */
   readonly #cuts = new Map<string, number>();
   readonly #delaysMs = new Map<string, number>();
   #cutCount = 0;
@@ -22,7 +22,10 @@ export class SimLinks {
     this.#listener = listener;
   }
 
-  /** Nothing goes this way any more: what is on it waits, and is delivered if it is mended in time. */
+  /**
+   * Blocks traffic in one direction. Messages in flight wait, and are delivered if the link heals
+   * in time.
+   */
   cut(from: string, to: string): void {
     const direction = directionOf(from, to);
     if (this.#cuts.has(direction)) return;
@@ -31,7 +34,10 @@ export class SimLinks {
     this.#listener.onCut(from, to);
   }
 
-  /** Machines of different groups reach each other no more; those in none of them reach all. */
+  /**
+   * Blocks traffic between machines of different groups. A machine in no group still reaches all
+   * others.
+   */
   partition(groups: readonly (readonly string[])[]): void {
     for (const [index, group] of groups.entries()) {
       for (const other of groups.flatMap((machines, at) => (at === index ? [] : machines))) {
@@ -44,14 +50,14 @@ export class SimLinks {
     if (this.#cuts.delete(directionOf(from, to))) this.#listener.onMended();
   }
 
-  /** No cut and no delay is left. */
+  /** Removes all blocks and delays. */
   mendAll(): void {
     this.#cuts.clear();
     this.#delaysMs.clear();
     this.#listener.onMended();
   }
 
-  /** Added to each message's way from now on; 0: none. */
+  /** Adds `delayMs` to the latency of later messages in this direction. 0 removes the delay. */
   delay(from: string, to: string, delayMs: number): void {
     this.#delaysMs.set(directionOf(from, to), delayMs);
   }
@@ -60,12 +66,15 @@ export class SimLinks {
     return this.#cuts.size > 0 && this.#cuts.has(directionOf(from, to));
   }
 
-  /** Which cut it is, of all that ever were; null: it is whole. */
+  /** Returns the unique id of the block on this direction, or null if it is not blocked. */
   cutOf(from: string, to: string): number | null {
     return this.#cuts.get(directionOf(from, to)) ?? null;
   }
 
-  /** Mostly short, sometimes ten times as long. */
+  /**
+   * Draws the latency of one message, including any added delay. One in 50 may take ten times as
+   * long as usual.
+   */
   latencyMs(from: string, to: string): number {
     const fraction = (this.#random.uint32() + 1) / 2 ** 32;
     const latencyMs = randomBelow(this.#random, 50) === 0 ? 10 * LATENCY_MS : LATENCY_MS;

@@ -9,7 +9,7 @@ import {
 
 interface FileNode {
   readonly kind: "file";
-  /** May be longer than the file. */
+  /** Backing memory, which may be longer than the file. */
   buffer: Buffer;
   length: number;
 }
@@ -21,12 +21,13 @@ interface DirectoryNode {
 
 type Node = FileNode | DirectoryNode;
 
-/** Nothing in a simulation comes near this; it is what statfs says. */
+/** The capacity that statfs reports. No simulation comes near it. */
 const TOTAL_BYTES = 2 ** 40;
 
 /**
- * A disk in memory on which all is durable at once: the platter under a simulated page cache. Every
- * call takes effect before it returns; errors are rejections, as with any Disk.
+ * An in-memory disk on which every change is immediately durable: the device below a simulated page
+ * cache. Every call takes effect before it returns. Errors are promise rejections, as with any
+ * Disk.
  */
 export class MemoryDisk implements Disk {
   readonly #root: DirectoryNode = directoryNode();
@@ -105,12 +106,12 @@ export class MemoryDisk implements Disk {
     });
   }
 
-  /** The process that held them has died. */
+  /** Releases all locks, as the death of the process that holds them would. */
   freeLocks(): void {
     this.#locks.clear();
   }
 
-  /** The file as it is; for the simulated power cut, which has no time to wait. */
+  /** Opens a file synchronously. A simulated power loss uses this because it cannot await. */
   openNow(path: string, options: OpenOptions = {}): MemoryFile {
     const { parent, name } = this.#slot(path, "open");
     let node = parent.entries.get(name);
@@ -125,19 +126,19 @@ export class MemoryDisk implements Disk {
     return file;
   }
 
-  /** The names in a directory, for checkers; none when it is not there. */
+  /** Lists a directory synchronously, for checkers. Returns an empty list if it does not exist. */
   namesIn(path: string): string[] {
     const node = this.#nodeAt(path);
     return node?.kind === "directory" ? [...node.entries.keys()] : [];
   }
 
-  /** All bytes of a file, for checkers; null: there is none. */
+  /** Returns a file's contents synchronously, for checkers, or null if it does not exist. */
   contentOf(path: string): Buffer | null {
     const node = this.#nodeAt(path);
     return node?.kind === "file" ? node.buffer.subarray(0, node.length) : null;
   }
 
-  /** All files by path, for checkers. */
+  /** Returns the contents of all files by path, for checkers. */
   files(): Map<string, Buffer> {
     const files = new Map<string, Buffer>();
     this.#visit((path, node) => {
@@ -192,7 +193,7 @@ export class MemoryDisk implements Disk {
   }
 }
 
-/** An open file of a MemoryDisk; as on Unix it stays usable when its name is removed. */
+/** An open file of a MemoryDisk. As on Unix, it stays usable after it is unlinked. */
 export class MemoryFile implements DiskFile {
   readonly path: string;
   readonly #node: FileNode;

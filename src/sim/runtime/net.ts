@@ -3,14 +3,14 @@ import type { Connection, ConnectionListener, Listener, Net, OnSent } from "../.
 import { randomBelow, type Random } from "../../base/random.ts";
 import type { SimClock } from "./clock.ts";
 
-/** Above this many unsent bytes `write` answers false. */
+/** `write` returns false above this many unsent bytes. */
 const HIGH_WATER_BYTES = 64 * 1024;
-/** One way, in milliseconds. */
+/** Usual max one-way latency, in milliseconds. */
 const LATENCY_MS = 0.5;
 
 type Address = { readonly host: string; readonly port: number };
 
-/** A refusal of the network, with the operating system's code. */
+/** A network error with an operating system error code, such as ECONNREFUSED. */
 export class NetError extends Error {
   override readonly name = "NetError";
   readonly code: string;
@@ -22,8 +22,8 @@ export class NetError extends Error {
 }
 
 /**
- * The network of a simulated world. A connection carries bytes in order; how long they take and how
- * they are cut into chunks is chance. `host` gives a process its Net, `connect` is for clients.
+ * The simulated network between clients and brokers. A connection delivers bytes in order, with
+ * random latency and in random chunks. `host` creates the Net of a process; clients use `connect`.
  */
 export class SimNet {
   readonly #clock: SimClock;
@@ -35,7 +35,7 @@ export class SimNet {
   >();
   #nextPort = 30_000;
 
-  /** `cutOneIn`: of so many writes one may arrive in odd chunks; default: each of them. */
+  /** One write in `splitOneIn` may be split into random chunks. By default every write may be. */
   constructor(
     dependencies: { readonly clock: SimClock; readonly random: Random },
     { cutOneIn = 1 }: { readonly cutOneIn?: number } = {},
@@ -45,7 +45,7 @@ export class SimNet {
     this.#cutOneIn = cutOneIn;
   }
 
-  /** The network as a new process sees it. */
+  /** Creates the view of the network for a new process. */
   host(): SimHost {
     return new SimHost({
       bind: (host, port, accept) => this.#bind(host, port, accept),
@@ -53,7 +53,10 @@ export class SimNet {
     });
   }
 
-  /** Opens a connection as a client. Rejects with NetError ECONNREFUSED when nobody listens. */
+  /**
+   * Opens a client connection. Rejects with NetError ECONNREFUSED if no process listens on the
+   * port.
+   */
   connect(port: number): Promise<Connection> {
     return new Promise((resolve, reject) => {
       this.#later(() => {
@@ -96,7 +99,7 @@ interface Ports {
   unbind(port: number): void;
 }
 
-/** The Net of one process. */
+/** The Net port of one simulated process. */
 export class SimHost implements Net {
   readonly #ports: Ports;
   readonly #bound = new Set<number>();
@@ -115,7 +118,7 @@ export class SimHost implements Net {
         host: address.host,
         port,
         close: () => {
-          // After its death the port may be another's.
+          // After this process was killed, another one may have bound the port.
           if (!this.#isDead && this.#bound.delete(port)) this.#ports.unbind(port);
           return Promise.resolve();
         },
@@ -127,7 +130,10 @@ export class SimHost implements Net {
     this.#connections.add(connection);
   }
 
-  /** The process dies: its ports are free, its peers see what was already sent, then a reset. */
+  /**
+   * Simulates the death of the process: frees its ports, and resets its connections after a random
+   * prefix of their unsent bytes.
+   */
   kill(): void {
     this.#isDead = true;
     for (const port of this.#bound) this.#ports.unbind(port);
@@ -163,10 +169,10 @@ class Endpoint implements Connection {
   readonly #cutOneIn: number;
   #peer: Endpoint | null = null;
   #listener: ConnectionListener | null = null;
-  /** Written here, not yet handed to the peer. */
+  /** Bytes written to this end and not yet delivered to the peer. */
   #unsent: Buffer[] = [];
   #unsentBytes = 0;
-  /** Told when `#unsent` is ours, and no more the writer's. */
+  /** Write callbacks, called once `#unsent` no longer refers to the writer's buffers. */
   #onTaken: OnSent[] = [];
   #isAboveHighWater = false;
   #isEnding = false;
@@ -197,7 +203,7 @@ class Endpoint implements Connection {
 
   listen(listener: ConnectionListener): void {
     this.#listener = listener;
-    // The peer may have died before we were told of the connection.
+    // The peer may have died before the listener was attached.
     if (this.#state === "closed") this.#later(() => listener.onClose(this.#closeError));
     else this.#far.#deliver();
   }
@@ -209,7 +215,7 @@ class Endpoint implements Connection {
     }
     for (const buffer of buffers) {
       if (buffer.length === 0) continue;
-      // Not a copy: a writer that changes its buffer before it was sent shall be found out.
+      // Deliberately not a copy, to expose a writer that reuses its buffer before it is sent.
       this.#unsent.push(Buffer.from(buffer.buffer, buffer.byteOffset, buffer.length));
       this.#unsentBytes += buffer.length;
     }
@@ -242,7 +248,10 @@ class Endpoint implements Connection {
     this.#far.#reset();
   }
 
-  /** The owner is dead: it is told nothing, the peer sees a reset. */
+  /**
+   * Simulates the death of the owning process. Its listener gets no more events, and the peer sees
+   * a reset.
+   */
   kill(): void {
     if (this.#state === "closed" || this.#state === "dead") return;
     this.#state = "dead";
@@ -255,7 +264,10 @@ class Endpoint implements Connection {
     return must(this.#peer, "a connection has two ends");
   }
 
-  /** What the kernel had already taken may still arrive, the rest never does. */
+  /**
+   * Keeps a random prefix of the unsent bytes, as if the kernel had already accepted it, and drops
+   * the rest.
+   */
   #dropSomeUnsent(): void {
     const bytes = Buffer.concat(this.#unsent);
     const kept = bytes.subarray(0, randomBelow(this.#random, bytes.length + 1));
@@ -264,14 +276,14 @@ class Endpoint implements Connection {
     this.#later(() => this.#tellTaken(new NetError("ECONNRESET")));
   }
 
-  /** The writer may have its buffers back. */
+  /** Calls the pending write callbacks, after which the writer may reuse its buffers. */
   #tellTaken(error: Error | null): void {
     for (const onSent of this.#onTaken.splice(0)) onSent(error);
   }
 
-  /** The peer has gone without an end. */
+  /** Closes this end with ECONNRESET after a delay, because the peer went away without a FIN. */
   #reset(): void {
-    // What the peer had sent before may come first.
+    // Bytes that the peer sent earlier may arrive before the reset.
     this.#far.#deliver();
     this.#clock.schedule("io", LATENCY_MS + 4 * latencyMs(this.#random), () => {
       if (this.#state === "dead") return;
@@ -279,7 +291,7 @@ class Endpoint implements Connection {
     });
   }
 
-  /** Sends the next chunk on its way, unless one is on it. */
+  /** Schedules delivery of the next chunk, unless one is already in flight. */
   #deliver(): void {
     if (this.#isDelivering || !this.#mayDeliver()) return;
     this.#isDelivering = true;
@@ -317,7 +329,7 @@ class Endpoint implements Connection {
   #chunkBytes(length: number): number {
     const random = this.#random;
     if (this.#cutOneIn > 1 && randomBelow(random, this.#cutOneIn) > 0) return length;
-    // Now and then a chunk of few bytes, which cuts frames in odd places.
+    // Sometimes deliver only a few bytes, to split frames at unusual positions.
     const most = randomBelow(random, 4) === 0 ? Math.min(length, 40) : length;
     return randomBelow(random, 3) === 0 ? 1 + randomBelow(random, most) : most;
   }
@@ -349,7 +361,7 @@ class Endpoint implements Connection {
   }
 }
 
-/** Mostly short, sometimes ten times as long. */
+/** Draws a one-way latency. One in 50 may take ten times as long as usual. */
 function latencyMs(random: Random): number {
   const fraction = (random.uint32() + 1) / 2 ** 32;
   return randomBelow(random, 50) === 0 ? 10 * LATENCY_MS * fraction : LATENCY_MS * fraction;

@@ -2,14 +2,14 @@ import { randomBelow, type Random } from "../../base/random.ts";
 import { type FileLayers, type Layer, pagesOf } from "../../storage/disk/file-layers.ts";
 import { dependenciesOf, type NameChange, type TreeNode } from "../../storage/disk/name-tree.ts";
 
-/** What one write to the platter can be cut into. */
+/** The sector size, which bounds the garbage that a torn write leaves. */
 const SECTOR_BYTES = 512;
 
-/** How the unsynced bytes of one file come out of a power cut. */
+/** The possible outcomes of a power loss for one file's unsynced bytes. See `surviveBytes`. */
 export const SURVIVALS = ["none", "whole", "prefix", "pages", "torn", "zeros"] as const;
 export type Survival = (typeof SURVIVALS)[number];
 
-/** A file on the platter, as the power cut writes to it. */
+/** Synchronous access to a file on durable storage, used to apply a power loss. */
 export interface PlatterFile {
   readonly length: number;
   writeNow(buffers: readonly Uint8Array[], position: number): void;
@@ -17,13 +17,14 @@ export interface PlatterFile {
 }
 
 /**
- * Brings to the platter what survives of a file's unsynced changes. Nothing promises any of it:
- * - none: as if nothing had been written since the last sync.
- * - whole: the kernel happened to have written all of it.
- * - prefix: up to some byte.
- * - pages: some pages, with holes of zeros or of old bytes between.
- * - torn: up to some page; the sector at the cut holds bytes that nobody wrote.
- * - zeros: the new length, but zeros instead of the new bytes.
+ * Applies a power loss to one file: chooses an outcome at random and writes the surviving unsynced
+ * changes to durable storage. Returns the outcome, or null if the file is clean.
+ * - none: everything since the last fsync is lost.
+ * - whole: the kernel had written everything back.
+ * - prefix: the data survives up to a random byte.
+ * - pages: random pages survive, with zeros or old bytes between them.
+ * - torn: a prefix survives, followed by garbage in its last sector.
+ * - zeros: the new length survives, but the new bytes read as zeros.
  */
 export function surviveBytes(
   layers: FileLayers,
@@ -47,8 +48,8 @@ export function surviveBytes(
 }
 
 /**
- * Which unsynced changes of names survive: of each directory the first few, in their order, and a
- * change only with those that it builds upon.
+ * Chooses which unsynced directory changes (create, rename, remove) survive a power loss: a prefix
+ * of each directory's changes, and never a change without those that it depends on.
  */
 export function survivingNames<T>(
   journal: readonly NameChange<T>[],
@@ -73,7 +74,7 @@ function applyLayer(layer: Layer, platter: PlatterFile, survives: () => boolean)
   if (platter.length < layer.length) platter.truncateNow(layer.length);
 }
 
-/** Whether one page of a file that fares so reaches the platter. */
+/** Decides whether one page reaches durable storage, given the file's outcome. */
 function isWritten(survival: Survival, random: Random): boolean {
   if (survival === "pages") return randomBelow(random, 2) === 1;
   return survival !== "zeros";

@@ -16,7 +16,7 @@ import {
 import type { SimClock } from "./clock.ts";
 import type { SimLinks } from "./links.ts";
 
-/** A process, as its connections know it: by itself, and by where it runs. */
+/** The process that owns one end of a connection. Owners are compared by identity. */
 export interface Owner {
   readonly machine: string;
 }
@@ -27,7 +27,10 @@ export interface ConnectionDependencies {
   readonly links: SimLinks;
 }
 
-/** What is at an address: who serves there, nobody, or no machine that could say so. */
+/**
+ * The state of an address: a process serves it, the machine refuses connections, or the machine is
+ * down and does not respond.
+ */
 export type Accepter =
   | {
       readonly kind: "served";
@@ -44,20 +47,20 @@ export interface ConnectionOptions {
   readonly opening: Buffer;
   readonly listener: RpcStreamListener;
   readonly maxMessageBytes: number;
-  /** Looked up when the opening arrives. */
+  /** Looks up the state of the address when the opening message arrives. */
   readonly accepter: () => Accepter;
   readonly hasPower: (machine: string) => boolean;
-  /** Neither side has anything more to do with it. */
+  /** Called when both ends are closed. */
   readonly onOver: () => void;
 }
 
-/** One connection with its one stream. */
+/** A simulated connection between two nodes, which carries exactly one RPC stream. */
 export class SimRpcConnection {
   readonly opener: StreamEnd;
   readonly #dependencies: ConnectionDependencies;
   readonly #options: ConnectionOptions;
   readonly #accepting: StreamEnd;
-  /** Without an owner until it is accepted. */
+  /** The process that accepted the connection, or null until one has. */
   #accepter: Owner | null = null;
 
   constructor(dependencies: ConnectionDependencies, options: ConnectionOptions) {
@@ -88,23 +91,26 @@ export class SimRpcConnection {
     return ends.includes(a) && ends.includes(b);
   }
 
-  /** The listener that accepted it is closed. */
+  /** Closes the accepting end if it belongs to `owner`, whose listener was closed. */
   onListenerClosed(owner: Owner): void {
     if (this.#accepter === owner) this.#accepting.die({ isSilent: false });
   }
 
-  /** What waited for a link to be mended goes on. */
+  /** Resumes delivery of messages that a blocked link held back. */
   resume(): void {
     this.opener.resume();
     this.#accepting.resume();
   }
 
-  /** The process has died: what its kernel had already taken may still arrive, and then the end. */
+  /**
+   * Handles the death of a process: a random prefix of its sent messages still arrives, and then
+   * the peer loses the stream.
+   */
   onProcessDeath(owner: Owner): void {
     for (const end of this.#endsOf(owner)) end.die({ isSilent: false });
   }
 
-  /** Its machine is without power: the other side notices only that nothing comes. */
+  /** Handles a power loss of the owner's machine. The peer notices only when its ping times out. */
   onPowerCut(owner: Owner): void {
     for (const end of this.#endsOf(owner)) {
       end.die({ isSilent: true });
@@ -112,17 +118,19 @@ export class SimRpcConnection {
     }
   }
 
-  /** Somebody between them resets it. */
+  /** Resets both ends, as a firewall or proxy might. */
   break(): void {
     this.opener.resetPeer();
     this.#accepting.resetPeer();
   }
 
-  /** A link between the two is cut: a ping or its answer will be missed by each of them. */
+  /**
+   * Handles a blocked link: both ends lose the stream by ping timeout, unless the link heals first.
+   */
   onCut(from: string, to: string): void {
     const { links } = this.#dependencies;
     const cut = links.cutOf(from, to);
-    // Before that there is only an opening, which has its own limit.
+    // A connection that is not accepted yet is covered by the open timeout.
     if (this.#accepter === null) return;
     for (const end of [this.opener, this.#accepting]) {
       this.#missAnswers(end, () => links.cutOf(from, to) === cut);
@@ -165,7 +173,9 @@ export class SimRpcConnection {
     this.#accepting.listen(admission.onStream(this.#accepting));
   }
 
-  /** Nobody has it on the other side. */
+  /**
+   * Fails the opening: closes the accepting end, which has no owner, and sends `end` to the opener.
+   */
   #answer(end: RpcEnd): void {
     this.#accepting.die({ isSilent: true });
     this.#accepting.pushEnd(end);
@@ -261,7 +271,7 @@ class StreamEnd implements RpcStream {
     this.resetPeer();
   }
 
-  /** The other side is admitted. */
+  /** Sends the response that admits the opener. */
   pushAnswer(answer: Buffer): void {
     this.#out.push(0, () => {
       if (this.peer.#state !== "open") return;
@@ -274,14 +284,16 @@ class StreamEnd implements RpcStream {
     this.#out.push(0, () => this.peer.finish(end));
   }
 
-  /** Comes to its end here, and its owner is told. */
+  /** Closes this end and notifies its listener. */
   finish(end: RpcEnd): void {
     if (this.#state !== "open") return;
     this.#close("closed");
     this.#listener?.onEnd(end);
   }
 
-  /** The owner is no more, and is told nothing. */
+  /**
+   * Closes this end without notifying its listener. If `isSilent`, the peer is not notified either.
+   */
   die({ isSilent }: { readonly isSilent: boolean }): void {
     if (this.#state === "dead" || this.#state === "deadInSilence") return;
     const wasOpen = this.#state === "open";
@@ -293,13 +305,13 @@ class StreamEnd implements RpcStream {
     this.#close(isSilent ? "deadInSilence" : "dead");
   }
 
-  /** The other side is reset, and what is on its way there is gone. */
+  /** Resets the peer and drops the messages in flight to it. */
   resetPeer(): void {
     this.#out.clear();
     this.pushEnd(LOST);
   }
 
-  /** No answer came in time. */
+  /** Closes this end after a timeout and resets the peer. */
   giveUp(end: RpcEnd): void {
     if (this.#state !== "open") return;
     this.resetPeer();
@@ -308,11 +320,11 @@ class StreamEnd implements RpcStream {
 
   #receive(message: Buffer): void {
     if (this.#state === "open") this.#listener?.onMessage(message);
-    // The machine that has come back knows of no such connection.
+    // A rebooted machine does not know the connection and resets it.
     else if (this.isDeadInSilence && this.#options.hasPower(this.machine)) this.pushEnd(LOST);
   }
 
-  /** The message is too long. */
+  /** Rejects a message that exceeds the size limit, and closes the stream. */
   #refuse(): void {
     if (this.#state !== "open") return;
     this.pushEnd({ kind: "rejected", message: "the message is too long" });
@@ -331,15 +343,15 @@ interface Parcel {
   readonly deliver: () => void;
 }
 
-/** One direction of a connection: parcels in order, each after its time. */
+/** One direction of a connection. It delivers packets in order, each with a random latency. */
 class Pipe {
   readonly from: string;
-  /** The last of what was sent has been delivered. */
+  /** Called when all queued bytes have been delivered. */
   onDrain: () => void = () => undefined;
   readonly #to: string;
   readonly #dependencies: ConnectionDependencies;
   #parcels: Parcel[] = [];
-  /** How many were due while the link was cut. */
+  /** Number of packets that became due while the link was blocked. */
   #heldCount = 0;
   #lastDueMs = 0;
   #queuedBytes = 0;
@@ -350,7 +362,7 @@ class Pipe {
     this.#dependencies = dependencies;
   }
 
-  /** On their way. */
+  /** Bytes sent and not yet delivered. */
   get queuedBytes(): number {
     return this.#queuedBytes;
   }
@@ -367,18 +379,18 @@ class Pipe {
     for (; this.#heldCount > 0; this.#heldCount -= 1) this.#schedule();
   }
 
-  /** What is on its way never arrives. */
+  /** Drops all packets in flight. */
   clear(): void {
     this.#keep(0);
   }
 
-  /** The last ones never arrive. */
+  /** Drops a random suffix of the packets in flight. */
   dropSome(): void {
     this.#keep(randomBelow(this.#dependencies.random, this.#parcels.length + 1));
   }
 
   #keep(count: number): void {
-    // Their places in the order stay, so that what is sent afterwards is not early.
+    // Dropped packets keep their slots in the queue, so that later packets do not arrive early.
     this.#parcels = this.#parcels.map((parcel, index) =>
       index < count ? parcel : { bytes: 0, deliver: () => undefined },
     );

@@ -6,7 +6,7 @@ import { SimLinks } from "./links.ts";
 import { NetError } from "./net.ts";
 import { type Accepter, SimRpcConnection } from "./rpc-connection.ts";
 
-/** As GrpcRpc has it. */
+/** Max message size, equal to that of the real transport. */
 const MAX_MESSAGE_BYTES = 128 * 1024 * 1024;
 
 interface Dependencies {
@@ -25,15 +25,15 @@ const NO_STREAM: RpcStream = {
 type Services = ReadonlyMap<string, RpcService>;
 
 /**
- * The way between the nodes of a simulated world. A machine goes by its name, which is the host of its
- * addresses. Messages of a stream keep their order, as over TCP; what the network does to packets shows as
- * delay, and at last as a broken connection.
+ * The simulated network between nodes. A machine's name is the host in its addresses. Messages of a
+ * stream stay in order, as over TCP: packet loss appears as delay and eventually as a broken
+ * connection.
  */
 export class SimRpcNet {
   readonly links: SimLinks;
   readonly #dependencies: Dependencies;
   readonly #maxMessageBytes: number;
-  /** By machine and port. */
+  /** Listeners by `machine:port`. */
   readonly #listeners = new Map<string, Accepter>();
   readonly #connections = new Set<SimRpcConnection>();
   readonly #machinesWithoutPower = new Set<string>();
@@ -49,12 +49,12 @@ export class SimRpcNet {
     });
   }
 
-  /** Streams that were opened so far, in vain or not. */
+  /** Number of attempts to open a stream so far, including failed ones. */
   get openedCount(): number {
     return this.#openedCount;
   }
 
-  /** A process that begins on the machine, which has power then. */
+  /** Creates the Rpc port for a new process on the machine, and marks the machine as powered on. */
   host(machine: string): SimRpcHost {
     this.#machinesWithoutPower.delete(machine);
     const host: SimRpcHost = new SimRpcHost(machine, {
@@ -71,7 +71,7 @@ export class SimRpcNet {
     return host;
   }
 
-  /** Every connection between the two is reset; what was on its way is gone. */
+  /** Resets every connection between two machines and drops their messages in flight. */
   breakConnections(a: string, b: string): void {
     this.#eachBetween(a, b, (connection) => connection.break());
   }
@@ -131,11 +131,11 @@ interface HostPorts {
   cutPower(): void;
 }
 
-/** The Rpc of one process. */
+/** The Rpc port of one simulated process. */
 export class SimRpcHost implements Rpc {
   readonly machine: string;
   readonly #ports: HostPorts;
-  /** The ports that it listens on. */
+  /** The ports that the process listens on. */
   readonly #bound = new Set<number>();
   #isDead = false;
 
@@ -169,18 +169,20 @@ export class SimRpcHost implements Rpc {
     opening: Buffer,
     listener: RpcStreamListener,
   ): RpcStream {
-    // What a dead process still does in the turn of its death reaches nobody.
+    // A killed process runs to the end of the current tick, but must not reach other nodes.
     if (this.#isDead) return NO_STREAM;
     return this.#ports.open(address, service, opening, listener);
   }
 
-  /** kill -9: the kernel closes what the process had open, and the others see it at once. */
+  /**
+   * Simulates kill -9: the kernel closes the process's connections, so peers notice immediately.
+   */
   kill(): void {
     this.#die();
     this.#ports.kill();
   }
 
-  /** The machine is gone: the others see nothing, until they miss its answers or it has come back. */
+  /** Simulates a power loss: peers notice nothing until a ping times out or the machine reboots. */
   cutPower(): void {
     this.#die();
     this.#ports.cutPower();

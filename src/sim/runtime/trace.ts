@@ -1,22 +1,22 @@
 import { createHash } from "node:crypto";
 
 const BUFFER_BYTES = 64 * 1024;
-/** Lines kept for a look at what happened last. */
+/** Max number of readable lines that a trace keeps. */
 const KEPT_LINES = 200_000;
 
 export type TraceValue = string | number | bigint | boolean | null | undefined | Uint8Array;
 
 /**
- * A running hash over all that passes through the ports of a simulated process: every call with its
- * arguments, every result, every event, every byte that is sent. Two runs are the same if and only if
- * their hashes are. With `keepsLines` it also keeps a readable line for each, to find where they part.
+ * A running hash of everything that passes through the ports of a simulated process: calls,
+ * arguments, results, events and bytes sent. Equal hashes mean identical runs. With `keepsLines`,
+ * it also keeps a readable line per entry, to find where two runs diverge.
  */
 export class Trace {
   readonly #hash = createHash("sha256");
   readonly #buffer = Buffer.allocUnsafe(BUFFER_BYTES);
   readonly #view = new DataView(this.#buffer.buffer, this.#buffer.byteOffset, BUFFER_BYTES);
   readonly #lines: string[] | null;
-  /** Texts come again and again: each is spelled out once, and goes by its number from then on. */
+  /** Interned strings. Each is hashed in full once and by its number afterwards. */
   readonly #textNumbers = new Map<string, number>();
   #usedBytes = 0;
   #count = 0;
@@ -25,7 +25,7 @@ export class Trace {
     this.#lines = keepsLines ? [] : null;
   }
 
-  /** Facts taken in so far. */
+  /** Number of entries added so far. */
   get count(): number {
     return this.#count;
   }
@@ -34,7 +34,7 @@ export class Trace {
     return this.#lines ?? [];
   }
 
-  /** Takes in one fact: a name and its values. */
+  /** Adds one entry: a name and its values. */
   add(name: string, ...values: readonly TraceValue[]): void {
     this.#count += 1;
     this.#text(name);
@@ -54,7 +54,7 @@ export class Trace {
     }
   }
 
-  /** The hash of all facts so far, in hex. The trace may go on. */
+  /** Returns the hash of all entries so far, in hex. More entries may be added afterwards. */
   digest(): string {
     this.#flush();
     return this.#hash.copy().digest("hex");

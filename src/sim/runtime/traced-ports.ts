@@ -8,7 +8,7 @@ import type { Random } from "../../base/random.ts";
 import type { OpenRpc, Rpc, RpcStream, RpcStreamListener } from "../../base/rpc.ts";
 import type { Trace, TraceValue } from "./trace.ts";
 
-/** The same ports, with every call, result and event told to the trace. */
+/** Wraps the ports so that every call, result and event is added to the trace. */
 export function traced(ports: Ports, trace: Trace): Ports {
   return {
     clock: tracedClock(ports.clock, trace),
@@ -212,7 +212,10 @@ function tracedOffload(offload: Offload, trace: Trace): Offload {
   };
 }
 
-/** What is logged is told by its sentence: facts may hold errors, whose stacks name this machine. */
+/**
+ * Traces only the level and message of a log entry. Its fields may hold errors, whose stacks
+ * contain machine-specific paths.
+ */
 function tracedLogger(logger: Logger, trace: Trace): Logger {
   const tell =
     (level: "debug" | "info" | "warn" | "error" | "fatal") =>
@@ -235,7 +238,7 @@ function told<T extends TraceValue>(trace: Trace, name: string, value: T): T {
   return value;
 }
 
-/** Tells of a call when it is made, and of its outcome when that comes. */
+/** Traces an asynchronous call when it starts, and its outcome when it settles. */
 async function toldLater<T>(
   trace: Trace,
   call: () => Promise<T>,
@@ -253,7 +256,7 @@ async function toldLater<T>(
   }
 }
 
-/** The way to other nodes, with every call, event and byte told to the trace. */
+/** Wraps the inter-node RPC port so that every call, event and message is added to the trace. */
 export function tracedOpenRpc(openRpc: OpenRpc, trace: Trace): OpenRpc {
   return async (options) => {
     trace.add("openRpc", options.tls !== null);

@@ -1,4 +1,7 @@
-/** Rules of docs/reliability.md, section 3, and of issue 6 that this workload looks at. */
+/**
+ * The invariants that are checked on the controller quorum and the metadata log, by name. See
+ * docs/internals/durability-rules.md.
+ */
 export const RULES = {
   K1: "an epoch has one leader, on the wire and in each process",
   K2: "a leader's log only grows while it leads",
@@ -32,7 +35,9 @@ export const RULES = {
   forwarding: "any broker takes any admin request: no client is told to look for the controller",
 } as const;
 
-/** What the workload of replicated partitions looks at besides. */
+/**
+ * The additional invariants that are checked on replicated partitions and consumer groups, by name.
+ */
 export const DATA_RULES = {
   "R-1": "one (offset, epoch) has the same bytes on all replicas, and the same batches before it",
   "R-2": "who leads has all that earlier leaders have exposed",
@@ -64,6 +69,7 @@ export const DATA_RULES = {
   X1: "a producer that keeps its order is never told of a gap",
 } as const;
 
+/** The name of a violated invariant, or the category of a finding that has no invariant. */
 export type Rule =
   | keyof typeof RULES
   | keyof typeof DATA_RULES
@@ -77,17 +83,18 @@ export type Rule =
   | "workload"
   | "history";
 
+/** One violation that a checker found. */
 export interface Finding {
   readonly rule: Rule;
   readonly detail: string;
 }
 
-/** What the checkers have looked at, and what they have found. */
+/** Collects the result of a run: the findings, the number of checks per rule, and an event log. */
 export class Verdict {
   readonly findings: Finding[] = [];
-  /** How often each rule was looked at. */
+  /** Number of times each rule was checked. */
   readonly looks = new Map<Rule, number>();
-  /** What happened, in short, for whoever looks for the cause. */
+  /** The event log: one timestamped line per notable event, for diagnosing a finding. */
   readonly story: string[] = [];
   readonly #nowMs: () => number;
 

@@ -13,7 +13,10 @@ beforeAll(async () => {
 
 const PLACE = { topic: "orders", partitionIndex: 0 };
 
-/** One bit of the third batch is another on the platter, whoever runs there. */
+/**
+ * Flips one bit of the log's third batch in the node's durable storage, whether or not the node is
+ * running.
+ */
 function rot(node: ClusterNode, byte = 65): void {
   const { platter } = node.disk;
   const directory = `${node.options.logDirectory}/${PLACE.topic}-${PLACE.partitionIndex}`;
@@ -28,7 +31,10 @@ function rot(node: ClusterNode, byte = 65): void {
 const damageOf = (world: ClusterWorld, node: ClusterNode) =>
   world.replica(node, PLACE)?.log.corruptRanges ?? [];
 
-/** Somebody reads all that the replica has. */
+/**
+ * Reads the replica's whole log. Resolves with the name of the first error, or null if there is
+ * none.
+ */
 async function readAll(world: ClusterWorld, node: ClusterNode): Promise<string | null> {
   const log = world.replica(node, PLACE)?.log;
   if (log === undefined) return "NOT_LEADER_OR_FOLLOWER";
@@ -46,14 +52,14 @@ async function readAll(world: ClusterWorld, node: ClusterNode): Promise<string |
 async function run(script: DataScript, seed = 3): Promise<void> {
   const result = await runDataSeed({
     ...{ seed, offload, script },
-    // What is read comes from the disk.
+    // Disable the tail cache, so that reads reach the disk.
     plan: (drawn) => ({
       ...drawn,
       hasSecondDisk: false,
       settings: { ...drawn.settings, "holdfast.tail.cache.bytes": "0" },
     }),
   });
-  // What was acked and is not served would be one.
+  // An acknowledged record that is never served would be reported as a finding.
   expect(result.findings).toEqual([]);
   expect(result.ackedOperationCount).toBeGreaterThan(50);
 }
@@ -67,7 +73,7 @@ test(
       await world.sleep(12_000);
       const leader = world.partitionLeader(PLACE)!;
       rot(leader);
-      // The reader is told to ask again, and finds another leader.
+      // The read fails with a retriable error, so a consumer would retry on the next leader.
       seen.push(await readAll(world, leader), damageOf(world, leader).length);
       await until(world, () => damageOf(world, leader).length === 0, "the leader's log is whole");
       seen.push(await readAll(world, leader), world.partitionLeader(PLACE) === leader);
@@ -104,7 +110,8 @@ test(
     await run(async ({ world, faults }) => {
       await world.sleep(15_000);
       for (const [index, node] of world.brokers.entries()) {
-        // In its length, in its checksum, in its records.
+        // Corrupt the batch's length on the first broker, its checksum on the second and its
+        // records on the third.
         rot(node, [9, 18, 70][index]);
         seen.rotten += 1;
         const rebooted = faults.reboot(faults.any(), (each) => each.cutPower());

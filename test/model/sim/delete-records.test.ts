@@ -10,7 +10,7 @@ import { PLACE, threeNodes } from "./support/three-nodes.ts";
 import { assignmentOf, batch, LOG_CONFIG } from "../../unit/replica/support.ts";
 import { diskWorld, LOG_DIRECTORY } from "../../support/sim-world.ts";
 
-// The records are of 1970.
+// Disable retention: the test records have timestamps from 1970.
 const CONFIG = { ...LOG_CONFIG, flushMessages: 1, segmentBytes: 500, retentionMs: Infinity };
 
 test.each(Array.from({ length: 20 }, (_, seed) => seed))(
@@ -44,7 +44,7 @@ test.each(Array.from({ length: 20 }, (_, seed) => seed))(
       const deletion = replicas.deletions.deleteBefore(partition, offset, 1_000);
       answered = (await run(deletion)).lowWatermark;
       expect(answered).toBe(offset);
-      // Begun, and not answered for: it may come to pass or not.
+      // This deletion is still in flight at the power loss, so it may or may not take effect.
       replicas.deletions.deleteBefore(partition, -1, 1_000).catch(() => undefined);
       cut();
     }

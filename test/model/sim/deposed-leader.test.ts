@@ -9,8 +9,9 @@ import { isInSync } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
 import { PLACE, runScript, threeNodes } from "./support/three-nodes.ts";
 
-// kafkajs knows no leader epochs, and librdkafka forgets them when it bootstraps again: either may come from the next leader
-// back to one that was cut off, and believes what that says.
+// kafkajs does not track leader epochs, and librdkafka forgets them when it bootstraps again.
+// Either client may therefore return from the new leader to a deposed one that is partitioned away,
+// and trust its responses.
 
 const { topic, partitionIndex } = PLACE;
 
@@ -48,7 +49,10 @@ const endOfNextEpoch: Ask = async (client, brokerId) => {
   return errorName(topics[0]!.partitions[0]!.errorCode);
 };
 
-/** A consumer that has read both records from the next leader continues at an offset beyond the deposed leader's log. */
+/**
+ * Fetches as a consumer that has read both records from the new leader: at an offset beyond the
+ * deposed leader's log end.
+ */
 const fetchAfterBoth: Ask = async (client, brokerId) => {
   const partitions = [{ partition: partitionIndex, fetchOffset: 2, partitionMaxBytes: 1_000 }];
   const limits = { maxWaitMs: 0, minBytes: 1, maxBytes: 1_000, isolationLevel: 0 };
@@ -68,7 +72,10 @@ const deleteBoth: Ask = async (client, brokerId) => {
   return errorName(topics[0]!.partitions[0]!.errorCode);
 };
 
-/** The leader takes sequence 0 and is cut off from the other nodes; the next one takes sequence 1. Resolves with the first. */
+/**
+ * Produces sequence 0 to the leader, partitions the leader from the other nodes, and produces
+ * sequence 1 to the new leader. Resolves with the id of the deposed leader.
+ */
 async function depose(world: ClusterWorld, client: ClusterClient): Promise<number> {
   const findLeader = async () => {
     await client.refresh([topic]);
@@ -93,7 +100,8 @@ describe.each([
   ["a fetch beyond its log end", fetchAfterBoth],
   ["a deletion of what the next leader has", deleteBoth],
 ])("a leader that was deposed unawares, asked for %s (R15)", (_what, ask) => {
-  // With the last two its heartbeat reaches a controller before the metadata reach it.
+  // With the last two seeds, the deposed leader's heartbeat reaches a controller before it receives
+  // the new metadata.
   test.each([1, 27, 51])(
     "sends the client on, while it is cut off and while it comes back: seed %i",
     async (seed) => {

@@ -8,7 +8,7 @@ import { type NodeRunResult, runNodeSeed } from "../../../src/sim/workloads/node
 let offload: InlineOffload;
 beforeAll(async () => {
   offload = await InlineOffload.open();
-  // What is imported at first use is there from now on.
+  // Warm-up run: loads the lazily imported modules, so that no later run waits for an import.
   await runNodeSeed({ seed: 0, offload });
 });
 
@@ -65,7 +65,7 @@ describe("a run of the simulator", () => {
   });
 });
 
-/** A disk that says it has synced the batches of topics, and has not. */
+/** Wraps a disk so that fsync of a topic's log segment reports success and does nothing. */
 function lying(disk: Disk): Disk {
   return {
     open: async (path, options) => {
@@ -86,7 +86,8 @@ function lying(disk: Disk): Disk {
 
 describe("the simulator can fail", () => {
   test("a broker whose syncs do nothing is found out by a power cut", async () => {
-    // Either acked records are missing, or the broker itself sees that durable ones are (R10).
+    // Either acknowledged records are missing, or the broker itself detects that fsynced data is
+    // gone (rule `repair-from-replica`).
     const found: string[] = [];
     for (let seed = 1; seed <= 20 && found.length === 0; seed += 1) {
       const result = await run(seed, (ports) => ({ ...ports, disk: lying(ports.disk) }));

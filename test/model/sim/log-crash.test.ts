@@ -16,12 +16,15 @@ const CONFIG: LogConfig = {
   timestampAfterMaxMs: Infinity,
 };
 
-/** One process after the other opens the same log, appends to it, and is killed or loses power. */
+/**
+ * Runs a series of processes on the same log. Each opens it, appends to it, and is then killed or
+ * loses power.
+ */
 async function crashes(seed: number, flushMessages: number): Promise<{ lostCount: number }> {
   const random = new SeededRandom(seed).fork("test");
   const world = diskWorld(seed, randomBelow(random, 2) === 0 ? 50 : Infinity);
   const { clock, run, steps } = world;
-  /** The batches of the log as this test believes it to be; the durable ones come first. */
+  /** The batches that the log is expected to hold, in offset order. */
   let batches: Buffer[] = [];
   let lostCount = 0;
   for (let life = 0; life < 6; life += 1) {
@@ -36,7 +39,8 @@ async function crashes(seed: number, flushMessages: number): Promise<{ lostCount
       return true;
     };
     if (randomBelow(random, 3) === 0) {
-      // S6: recovery itself is cut off, and the next one ends as it would have.
+      // Crash during recovery: the next recovery must reach the same result (invariant
+      // `recovery-is-idempotent`).
       await steps(randomBelow(random, 30));
       cut();
       continue;
@@ -62,7 +66,8 @@ async function crashes(seed: number, flushMessages: number): Promise<{ lostCount
     if (flushMessages === 1) expect(safeEndOffset).toBe(flushedEndOffset);
     const durableEndOffset = cut() ? flushedEndOffset : writtenEndOffset;
     const after = await run(reopened(world));
-    // S3, S4 and R1: a prefix of what was appended, with all in it that had to survive.
+    // The log must be a prefix of what was appended, with every batch that had to survive
+    // (invariants `recovery-yields-prefix` and `recovery-keeps-fsynced`, rule `write-before-ack`).
     expect(after.logEndOffset).toBeGreaterThanOrEqual(durableEndOffset);
     expect(after.logEndOffset).toBeLessThanOrEqual(batches.length);
     await expectContent(after, batches.slice(0, after.logEndOffset), run);
@@ -111,7 +116,7 @@ describe("a log that is killed and loses power, again and again", () => {
         throw new Error(`seed ${seed}`, { cause: error });
       }
     }
-    // Where nothing is synced something must be lost, or the test could not fail.
+    // Some batches must have been lost, or the test proves nothing.
     expect(lostCount).toBeGreaterThan(0);
   });
 });

@@ -10,7 +10,10 @@ const TOPICS = [
   "AAAAAAAAAAAAAAAAAAAAAg",
 ] as readonly string[] as readonly Uuid[];
 
-/** A topic is deleted and made anew at once, wherever its writer happens to be. */
+/**
+ * Repeatedly deletes a topic and recreates it at once, at varying points of its log writer's
+ * progress.
+ */
 async function deletions(seed: number): Promise<void> {
   const world = diskWorld(seed);
   const { run } = world;

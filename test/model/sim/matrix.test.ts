@@ -10,7 +10,7 @@ beforeAll(async () => {
   offload = await InlineOffload.open();
 });
 
-/** All rows that share the cell's start state, in each cluster that they need. */
+/** Runs the columns that contain a cell, and asserts that they have no violations. */
 async function run(cell: string, seed: number): Promise<readonly ColumnRun[]> {
   const runs: ColumnRun[] = [];
   for (const column of columnsOf(selectCells(cell))) {
@@ -22,7 +22,7 @@ async function run(cell: string, seed: number): Promise<readonly ColumnRun[]> {
   return runs;
 }
 
-/** Rows that have lost something. */
+/** Returns the names of the rows that lost records. */
 function losing(runs: readonly ColumnRun[]): readonly string[] {
   return runs.flatMap(({ cells }) =>
     cells.filter(({ lost }) => lost.length > 0).map(({ row }) => row.id),
@@ -33,15 +33,16 @@ test(
   "A8, A10: all lose power: only a sync before the ack keeps every record",
   TIMEOUT,
   async () => {
-    // A seed in which all come back: where the leader stays away, A4 may lose as well.
+    // With this seed all nodes return. If the leader stayed down, acks=1 could lose records despite
+    // the fsync.
     const runs = await run("A10/power-all", 4);
     const lost = losing(runs);
     expect(lost).toContain("A8");
-    // Exactly those that may: every row with a sync before each ack is whole.
+    // No row that fsyncs before every ack has lost a record.
     expect(lost.filter((id) => ["A4", "A7", "A10", "A13"].includes(id))).toEqual([]);
     const [again] = await run("A10/power-all", 4);
     expect(again?.hash).toBe(runs[0]?.hash);
-    // Of fourteen topics that ran together.
+    // The event log includes only the selected row's topic.
     const story = storyOf(again!, selectCells("A10/power-all")).join("\n");
     expect(story).toMatch(/ A10: .* power-all, .* A10: /s);
     expect(story).not.toContain(" A1: ");

@@ -1,6 +1,9 @@
 import type { PlantedBug } from "./planted-quorum-bugs.ts";
 
-/** Bugs of replication. Each begins with the rule of reliability.md, section 1, that it breaks. */
+/**
+ * Replication bugs that the data workload must find. A bug that breaks a rule of
+ * docs/internals/durability-rules.md starts with the rule's name.
+ */
 export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
   {
     name: "R1: acks=1 is given before the record is written",

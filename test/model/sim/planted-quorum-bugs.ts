@@ -1,13 +1,15 @@
-/** A mistake that somebody could make: a change of one place of the product. */
+/**
+ * A deliberate bug, planted by replacing the only occurrence of `from` in a source file with `to`.
+ */
 export interface PlantedBug {
   readonly name: string;
-  /** Below src. */
+  /** Path of the source file, relative to src. */
   readonly file: string;
   readonly from: string;
   readonly to: string;
 }
 
-/** Bugs that show where nodes, controllers and clients are together (issue 6). */
+/** Bugs in the metadata quorum and the controller that the quorum workload must find. */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "fenced broker elected",

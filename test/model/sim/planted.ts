@@ -33,8 +33,9 @@ const WORKLOADS: Readonly<Record<string, Workload>> = {
 };
 
 /**
- * `npm run test:model:sim:planted -- data|quorum N [name]`: how many seeds of the workload it takes to find each bug
- * that is planted in a copy of the product, N at most. Exits 1 when one is not found.
+ * Implements `npm run test:model:sim:planted -- data|quorum N [name]`. Plants each bug in a copy of
+ * the sources, runs up to N seeds of the workload, and prints the first seed that finds it. Returns
+ * exit code 1 if a bug is not found.
  */
 async function main([name = "", given = "100", only]: readonly string[]): Promise<number> {
   process.setSourceMapsEnabled(true);
@@ -66,12 +67,12 @@ async function find(
       path,
       source.replace(bug.from, () => bug.to),
     );
-    // In few files, as each bug has to be loaded anew.
+    // Bundle the copy: it is loaded again for every bug, and a few large files load faster.
     await build({
       entryPoints: [join(root, "src", workload.entry), join(root, "src/server/process/offload.ts")],
       ...{ outbase: join(root, "src"), outdir: join(root, "out"), bundle: true, splitting: true },
       ...{ format: "esm", platform: "node", packages: "external", logLevel: "warning" },
-      // The guard goes by the names of files.
+      // The determinism guard identifies callers by their source file names.
       sourcemap: "inline",
     });
     const load: Load = (file) =>

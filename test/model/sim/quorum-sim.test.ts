@@ -6,7 +6,7 @@ import { type QuorumRunResult, runQuorumSeed } from "../../../src/sim/workloads/
 let offload: InlineOffload;
 beforeAll(async () => {
   offload = await InlineOffload.open();
-  // What is imported at first use is there from now on.
+  // Warm-up run: loads the lazily imported modules, so that no later run waits for an import.
   await runQuorumSeed({ seed: 0, offload });
 }, 120_000);
 
@@ -16,7 +16,7 @@ function run(seed: number): Promise<QuorumRunResult> {
 
 const known = new Map<number, Promise<QuorumRunResult>>();
 
-/** Of one run for all tests: it takes seconds. */
+/** Returns the result of a seed. A run takes seconds, so all tests share it. */
 function resultOf(seed: number): Promise<QuorumRunResult> {
   const result = known.get(seed) ?? run(seed);
   known.set(seed, result);

@@ -243,7 +243,7 @@ describe("the simulator", { timeout: 60_000 }, () => {
       await append(world);
       // The high watermark rose in this very event, and the checks have not run since.
       expect([checkedHighWatermark, partition.highWatermark]).toEqual([0, 1]);
-      // Deleting the topic does the same.
+      // Deleting the topic would make the leader resign in the same way.
       partition.resign();
       await world.sleep(1);
       checks.onAck({

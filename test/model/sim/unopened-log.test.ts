@@ -11,7 +11,10 @@ beforeAll(async () => {
 
 const PLACE = { topic: "orders", partitionIndex: 0 };
 
-/** The file system refuses this one log, and nothing else in its directory. */
+/**
+ * Makes every operation on the segments of this one log fail. The rest of the log directory keeps
+ * working.
+ */
 function refuseLog({ process, options }: ClusterNode): void {
   const path = `${options.logDirectory}/${PLACE.topic}-${PLACE.partitionIndex}/*.log`;
   process!.faults.setRules([{ path, times: Infinity, fault: { kind: "error", code: "EUCLEAN" } }]);

@@ -4,7 +4,10 @@ import { type Fault, FAULTS, type FaultSchedule } from "../../cluster/faults.ts"
 import { type ClusterPlan, SECOND_DIRECTORY } from "../../cluster/plan.ts";
 import type { TopicAdmin } from "../../cluster/topic-admin.ts";
 
-/** A broker's session lasts for 9 s, and one that led the quorum notices only after some that it does no more. */
+/**
+ * Longer than the 9 s broker session, with a margin because an isolated quorum leader takes a few
+ * seconds to resign.
+ */
 const LONG_MS = 11_000;
 
 const WRITES = ["create", "writev"] as const;
@@ -12,7 +15,8 @@ const WRITES = ["create", "writev"] as const;
 /** The faults and administrative changes that the data workload draws from. */
 export function dataFaults(plan: ClusterPlan, admin: TopicAdmin): Readonly<Record<string, Fault>> {
   return {
-    // A disk that is lost for good is the metadata workload's; here it matters what a replica had on it.
+    // Permanent disk loss is left to the quorum workload: this one checks what each replica had on
+    // its disk.
     ...Object.fromEntries(Object.entries(FAULTS).filter(([name]) => !/wiped|vote/.test(name))),
     "power cut of a slow disk": (it) => it.cutPowerOfSlowDisk(it.any()),
     "power cut of a broken disk": (it) => it.breakDisk(it.any(), (node) => node.cutPower()),
@@ -22,7 +26,7 @@ export function dataFaults(plan: ClusterPlan, admin: TopicAdmin): Readonly<Recor
   };
 }
 
-/** What goes wrong with those who lead partitions. */
+/** Faults aimed at partition leaders. */
 function leaderFaults(admin: TopicAdmin): Readonly<Record<string, Fault>> {
   return {
     "partition leader cut off": (it) => cutOff(it),
@@ -30,7 +34,10 @@ function leaderFaults(admin: TopicAdmin): Readonly<Record<string, Fault>> {
   };
 }
 
-/** For longer than others wait for it (R15): clients still reach it, and another leads. */
+/**
+ * Isolates a partition leader for longer than its session, so that another broker is elected while
+ * clients can still reach the old one (rule `leader-lease`).
+ */
 async function cutOff(it: FaultSchedule): Promise<void> {
   const { world } = it;
   const place = must(world.places[it.below(world.places.length)], "a partition");
@@ -38,12 +45,13 @@ async function cutOff(it: FaultSchedule): Promise<void> {
 }
 
 /**
- * Another leads for a moment, and then the one before it again, who has heard nothing of that (KIP-279): either has
- * records that the other has not, in an epoch that the other does not know.
+ * Moves leadership to another replica and back while the two cannot reach each other (KIP-279).
+ * Each ends up with records that the other lacks, in an epoch that the other does not know.
  */
 async function leadToAndFro(it: FaultSchedule, admin: TopicAdmin): Promise<void> {
   const { world } = it;
-  // Whoever did not reach the active controller would not hear that it leads.
+  // Exclude the active controller: a broker that cannot reach it would not learn that it is the
+  // leader.
   const mayBeParted = (id: number): boolean => id >= 0 && id !== world.leader?.id;
   const choices = world.places.flatMap((place) => {
     const { leader = -1, isr = [], replicas = [] } = world.partition(place) ?? {};
@@ -66,12 +74,12 @@ async function leadToAndFro(it: FaultSchedule, admin: TopicAdmin): Promise<void>
   links.mend(two, one);
 }
 
-/** What goes wrong with a disk that holds partitions alone: its broker goes on without it. */
+/** Faults of the second disk, which holds only partitions. The broker keeps running without it. */
 function secondDiskFaults(admin: TopicAdmin): Readonly<Record<string, Fault>> {
   return {
     "second disk fails": (it) => fail(it),
     "second disk is full": (it) => {
-      // A sync that fails is final, whatever its reason.
+      // Fail only writes, because a failed fsync is final whatever its cause.
       const full = onSecondDisk({ kind: "error", code: "ENOSPC" }, WRITES);
       return it.disturb(it.any(), full, 500 + it.below(4_000));
     },
@@ -83,7 +91,10 @@ function secondDiskFaults(admin: TopicAdmin): Readonly<Record<string, Fault>> {
   };
 }
 
-/** Until the broker is started anew (R9). */
+/**
+ * Fails a node's second disk and then restarts the node, since the log directory stays offline
+ * until a restart (rule `fsync-failure-is-final`).
+ */
 async function fail(it: FaultSchedule): Promise<void> {
   const node = it.any();
   await it.disturb(node, onSecondDisk({ kind: "error", code: "EIO" }), 1_000 + it.below(8_000));

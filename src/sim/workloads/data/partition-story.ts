@@ -7,29 +7,32 @@ import {
 import type { PartitionImage } from "../../../server/metadata/image.ts";
 import type { Rule, Verdict } from "../../runtime/verdict.ts";
 
-/** A leader's high watermark has risen. */
+/** Describes one advance of a leader's high watermark. */
 export interface Committed {
   readonly highWatermark: number;
   readonly leaderEpoch: number;
-  /** As the leader knows it. */
+  /** The ISR as the leader knows it. */
   readonly isr: readonly number[];
-  /** What the quorum has agreed on, whether the leader has heard of it or not. */
+  /** The partition's state in the committed metadata, which the leader may not have applied yet. */
   readonly agreed: PartitionImage | undefined;
   readonly text: () => string;
 }
 
-/** What has become of one partition on all nodes, and the rules that compare them. */
+/**
+ * Tracks one partition across all nodes, with a shadow log per replica, and checks the replication
+ * invariants that compare replicas.
+ */
 export class PartitionStory {
   readonly name: string;
   readonly #verdict: Verdict;
   readonly #mayLose: boolean;
   readonly #batches = new GhostBatches();
   readonly #ghosts = new Map<number, GhostLog>();
-  /** By leader epoch. */
+  /** The leader's node id for each leader epoch. */
   readonly #leaders = new Map<number, number>();
-  /** By leader epoch: who has followed in it. */
+  /** The nodes that have been followers in each leader epoch. */
   readonly #followers = new Map<number, Set<number>>();
-  /** By leader epoch: the last batch that was exposed in it. */
+  /** The last batch committed in each leader epoch. */
   readonly #commits = new Map<number, GhostBatch>();
 
   constructor(
@@ -51,7 +54,7 @@ export class PartitionStory {
     this.name = `${name}-${partitionIndex} (${topicId})`;
   }
 
-  /** The greatest high watermark that any leader has had. */
+  /** The highest high watermark that any leader has reached. */
   get committedEndOffset(): number {
     return this.#lastCommitted()?.nextOffset ?? 0;
   }
@@ -65,7 +68,11 @@ export class PartitionStory {
     return ghost;
   }
 
-  /** S3, S4: what a start finds is what was there, cut where a batch ends, with all that counted as safe. */
+  /**
+   * Checks a log that a node has just opened: it must be a prefix of the earlier log that ends at a
+   * batch boundary and includes everything the replica had to keep (invariants
+   * `recovery-yields-prefix` and `recovery-keeps-fsynced`).
+   */
   onOpen(nodeId: number, logEndOffset: number): void {
     const ghost = this.ghost(nodeId);
     const { endOffset, promisedOffset } = ghost;
@@ -89,14 +96,19 @@ export class PartitionStory {
     );
   }
 
-  /** Whoever is no replica any more may delete its log, but may also lead until it hears of it. */
+  /**
+   * Releases the nodes that are no longer replicas from keeping their logs. Their shadow logs stay,
+   * because a removed replica may act as leader until it learns of the change.
+   */
   onReplicas(replicas: readonly number[]): void {
     for (const [nodeId, ghost] of this.#ghosts) {
       if (!replicas.includes(nodeId)) ghost.promisedOffset = 0;
     }
   }
 
-  /** R-1. */
+  /**
+   * Records an append and checks it against the other replicas (invariant `replica-log-matching`).
+   */
   onAppend(nodeId: number, bytes: Buffer): void {
     const ghost = this.ghost(nodeId);
     const baseOffset = batchBaseOffset(bytes);
@@ -106,7 +118,10 @@ export class PartitionStory {
     ghost.push(batch);
   }
 
-  /** A disk that was full had no room for it, so nobody else can have it; its offsets are given out again. */
+  /**
+   * Removes appends that the log rolled back because the disk was full. They were never written or
+   * replicated, and their offsets are assigned again.
+   */
   #takeBack(nodeId: number, endOffset: number): void {
     const { promisedOffset } = this.ghost(nodeId);
     this.#verdict.that(
@@ -121,7 +136,7 @@ export class PartitionStory {
     }
   }
 
-  /** R-11: nothing that is committed goes. */
+  /** Checks that a truncation removes no committed batch (invariant `no-committed-truncation`). */
   onCut(nodeId: number, endOffset: number): void {
     if (this.#mayLose) return;
     const ghost = this.ghost(nodeId);
@@ -140,7 +155,10 @@ export class PartitionStory {
     this.#followers.set(leaderEpoch, followers.add(nodeId));
   }
 
-  /** R-9, and R-2: it has all that leaders before it have exposed. */
+  /**
+   * Checks that a new leader is the only one in its epoch and has everything that earlier leaders
+   * committed (invariants `one-leader-per-epoch` and `committed-never-lost`).
+   */
   onLeader(nodeId: number, leaderEpoch: number): void {
     const known = this.#leaders.get(leaderEpoch) ?? nodeId;
     this.#verdict.that(
@@ -182,7 +200,10 @@ export class PartitionStory {
     if (committed.agreed !== undefined) this.#compareAgreed(committed, committed.agreed, batch);
   }
 
-  /** With what the quorum has agreed on, whether the leader has heard of it or not. */
+  /**
+   * Checks a committed batch against the ISR and ELR in the committed metadata, which the leader
+   * may not have applied yet.
+   */
   #compareAgreed(
     { leaderEpoch, text }: Committed,
     agreed: PartitionImage,
@@ -191,13 +212,14 @@ export class PartitionStory {
     for (const id of agreed.isr) {
       this.#has("R-4", id, batch, text);
       if (agreed.leaderEpoch === leaderEpoch) this.#has("R-5", id, batch, text);
-      // One that the leader has asked for, and has not heard of yet, counts as well.
+      // This includes a replica that the leader proposed and whose addition it has not yet seen
+      // confirmed.
       this.#has("R-7", id, batch, text);
     }
     for (const id of agreed.eligibleLeaderReplicas) this.#has("R-16", id, batch, text);
   }
 
-  /** Whether the node has all that was ever exposed. */
+  /** Checks that the node has every committed batch, and reports a violation of `rule` if not. */
   hasCommitted(rule: Rule, nodeId: number, text: () => string): void {
     const needed = this.#lastCommitted();
     if (needed !== null && !this.#mayLose) this.#has(rule, nodeId, needed, text);
@@ -211,7 +233,7 @@ export class PartitionStory {
     );
   }
 
-  /** Of all epochs, or of those before one. */
+  /** The last batch committed in any epoch before `leaderEpoch`, or null if there is none. */
   #lastCommitted(leaderEpoch = Infinity): GhostBatch | null {
     let last: GhostBatch | null = null;
     for (const [epoch, batch] of this.#commits) {
@@ -221,21 +243,30 @@ export class PartitionStory {
   }
 }
 
-/** One batch of a partition, the same object wherever it lies. Equal last batches mean equal logs before them. */
+/**
+ * One batch of a partition. All shadow logs that contain the batch share this object, so two logs
+ * with the same last batch are equal up to it.
+ */
 export interface GhostBatch {
   readonly baseOffset: number;
   readonly nextOffset: number;
   readonly leaderEpoch: number;
   readonly crc: number;
-  /** null: nobody knows, as a log begins here. */
+  /** The preceding batch, or null if every log seen with this batch starts with it. */
   previous: GhostBatch | null;
 }
 
-/** All batches that replicas of a partition have ever been given. */
+/**
+ * All batches ever appended to any replica of a partition, one object per base offset and leader
+ * epoch.
+ */
 class GhostBatches {
   readonly #byOffset = new Map<number, GhostBatch[]>();
 
-  /** The batch as it is known; `problem` says what contradicts it (R-1). */
+  /**
+   * Returns the shared object for a batch, creating it if it is new. `problem` describes any
+   * conflict with an earlier batch of the same offset and epoch (invariant `replica-log-matching`).
+   */
   note(
     bytes: Buffer,
     previous: GhostBatch | null,
@@ -261,7 +292,7 @@ class GhostBatches {
     return { batch: found, problem: `${baseOffset}/${leaderEpoch} ${what}` };
   }
 
-  /** It was never written, and nobody else has heard of it. */
+  /** Forgets a batch that was rolled back before it was written or replicated. */
   forget({ baseOffset, leaderEpoch }: GhostBatch): void {
     const known = this.#byOffset.get(baseOffset) ?? [];
     this.#byOffset.set(
@@ -271,11 +302,16 @@ class GhostBatches {
   }
 }
 
-/** What one replica's log holds, as its calls tell. */
+/**
+ * A model of one replica's log, kept up to date by observing the calls to the real log. It outlives
+ * the process, so recovery can be checked against it.
+ */
 export class GhostLog {
   #batches: GhostBatch[] = [];
   #startOffset = 0;
-  /** What it has said to be safe: no crash may take that, with the settings of the run. */
+  /**
+   * The offset up to which the replica must keep its log through any crash, given the run's config.
+   */
   promisedOffset = 0;
 
   get endOffset(): number {
@@ -290,7 +326,7 @@ export class GhostLog {
     this.#batches.push(batch);
   }
 
-  /** Without what reaches beyond the offset, which is returned. */
+  /** Removes and returns the batches that end after `endOffset`. */
   cutTo(endOffset: number): readonly GhostBatch[] {
     let count = this.#batches.length;
     while (count > 0 && (this.#batches[count - 1]?.nextOffset ?? 0) > endOffset) count -= 1;
@@ -298,15 +334,15 @@ export class GhostLog {
     return this.#batches.splice(count);
   }
 
-  /** Empty, and goes on there. */
+  /** Empties the log and restarts it at `offset`. */
   beginAt(offset: number): void {
     this.#batches = [];
     this.#startOffset = offset;
   }
 
-  /** The batch that ends there; null: there is none. */
+  /** The batch whose next offset is `offset`, or null if there is none. */
   endingAt(offset: number): GhostBatch | null {
-    // Nearly always it is one of the last.
+    // Search backwards: it is almost always one of the last batches.
     for (let index = this.#batches.length - 1; index >= 0; index -= 1) {
       const batch = this.#batches[index];
       if (batch === undefined || batch.nextOffset < offset) return null;
@@ -315,7 +351,10 @@ export class GhostLog {
     return null;
   }
 
-  /** Whether it has the batch, and so all before it. What lies below its start is taken for granted. */
+  /**
+   * Whether the log contains the batch, and therefore all earlier ones. Batches below the log start
+   * offset count as present.
+   */
   has(batch: GhostBatch): boolean {
     if (this.endingAt(batch.nextOffset) === batch) return true;
     return batch.nextOffset <= (this.#batches[0]?.baseOffset ?? this.#startOffset);

@@ -3,23 +3,24 @@ import type { ProducerOptions } from "../../clients/producer.ts";
 import type { GroupPlan } from "../../cluster/groups.ts";
 import { type ClusterPlan, DEFAULT_PLAN, type PlannedNode } from "../../cluster/plan.ts";
 
-/** What a run of the data workload stands for, but for the faults. */
+/** The cluster and clients of one run of the data workload. Faults are chosen separately. */
 export interface DataPlan extends ClusterPlan {
   readonly producers: readonly ProducerOptions[];
-  /** Each reads all partitions, from their start on. */
+  /** The number of consumers. Each reads all partitions from the beginning. */
   readonly readerCount: number;
   readonly groups: GroupPlan;
-  /** Whether a topic comes and goes all the time. */
+  /** Whether an extra topic is repeatedly created and deleted during the run. */
   readonly hasFleetingTopic: boolean;
 }
 
-/** What each seed draws; callers with a case of their own spread it and replace what they want. */
+/** Draws a random plan. Callers that need a specific case spread the result and override fields. */
 export function planOf(random: Random): DataPlan {
   const nodeCount = randomBelow(random, 4) === 0 ? 5 : 3;
   const nodes = Array.from({ length: nodeCount }, (_, index): PlannedNode => {
     return { nodeId: index + 1, isBroker: true, isController: index < 3 };
   });
-  // Where batches are opened or packed anew, much may happen before they are appended.
+  // These topics make the broker decompress or recompress batches, so other events can happen
+  // between receiving a batch and appending it.
   const unpacked = { "min.insync.replicas": "2", "compression.type": "uncompressed" };
   const packed = { "min.insync.replicas": "2", "compression.type": "lz4" };
   return {
@@ -47,7 +48,7 @@ export function planOf(random: Random): DataPlan {
       memberCount: randomBelow(random, 4),
       staticCount: 1,
       outsiderCount: 0,
-      // Two or three operations a second of each member.
+      // Each member performs two or three operations per second.
       pauseMs: 700,
       sessionTimeoutMs: 3_000,
       rebalanceTimeoutMs: 2_000,
@@ -58,12 +59,14 @@ export function planOf(random: Random): DataPlan {
     settings: {
       "log.flush.interval.messages": "1",
       "min.insync.replicas": "2",
-      // Shorter than many faults, so that leaders shrink ISRs as well.
+      // Shorter than many faults, so that leaders also shrink the ISR.
       "replica.lag.time.max.ms": "4000",
       "group.min.session.timeout.ms": "1000",
-      // All that is read comes from the disk (R10).
+      // Without the tail cache, every read goes to the disk and can hit corruption (rule
+      // `repair-from-replica`).
       ...(randomBelow(random, 2) === 0 && { "holdfast.tail.cache.bytes": "0" }),
-      // Whoever was away goes on with a snapshot, which does not say what was deleted (E16).
+      // With frequent snapshots, a returning node loads one, and a snapshot does not list deleted
+      // topics (invariant `deleted-topic-stays-deleted`).
       ...(randomBelow(random, 2) === 0 && {
         "metadata.log.max.record.bytes.between.snapshots": "300",
       }),
@@ -72,7 +75,10 @@ export function planOf(random: Random): DataPlan {
   };
 }
 
-/** The same with so many batches a second, none of which is opened or packed anew: the threads for that are slow here. */
+/**
+ * Returns the plan with its producers scaled to a total of `batchesPerSecond`. Compression is
+ * turned off, because the simulated worker threads are slow.
+ */
 export function underLoad(plan: DataPlan, batchesPerSecond: number): DataPlan {
   const usual = plan.producers.reduce((sum, producer) => sum + producer.batchesPerSecond, 0);
   return {

@@ -23,12 +23,12 @@ import type { ClusterNode, NodeProcess } from "../../cluster/node.ts";
 import type { ClusterWorld, Place } from "../../cluster/world.ts";
 import { PartitionStory } from "./partition-story.ts";
 
-/** broker.session.timeout.ms less two seconds (R15). */
+/** The leader lease: broker.session.timeout.ms minus two seconds (rule `leader-lease`). */
 const LEASE_MS = 7_000;
-/** An ack takes its time, and a loop may stall on the way. */
+/** Allowance for the time an acknowledgement is in transit, including event loop stalls. */
 const SLACK_MS = 1_000;
 
-/** What a replica was like at the last look. */
+/** The state of a replica at its last check. */
 interface Seen {
   readonly story: PartitionStory;
   log: PartitionLog;
@@ -36,12 +36,15 @@ interface Seen {
   leaderEpoch: number;
 }
 
-/** The rules of replication (reliability.md, section 3) on all replicas, after each event of the world. */
+/** Checks the replication invariants on all replicas after each simulated event. */
 export class ReplicaChecks {
   readonly #world: ClusterWorld;
-  /** Settings and faults allow that what was committed is lost: then only what holds even so is looked at. */
+  /**
+   * Whether the config and the faults permit losing committed records. If so, only the invariants
+   * that still hold are checked.
+   */
   readonly #mayLose: boolean;
-  /** By topic id and partition index. */
+  /** Keyed by "topic id/partition index". */
   readonly #stories = new Map<string, PartitionStory>();
   readonly #seen = new WeakMap<Replica, Seen>();
   readonly #leases = new LeaseWatch(() => this.#world.clock.nowMs);
@@ -56,7 +59,7 @@ export class ReplicaChecks {
     for (const node of nodes) {
       const { process } = node;
       if (process === null || process.replicas === null) continue;
-      // Who leads the quorum is its own controller.
+      // The quorum leader is the active controller, so its own lease needs no heartbeat.
       if (process.raft?.leader.leaderId === node.id) this.#leases.confirm(process);
       for (const topic of process.replicas.topics) {
         for (const [partitionIndex, hosted] of topic.partitions) {
@@ -70,7 +73,11 @@ export class ReplicaChecks {
     return this.#leases.watch(node, rpc);
   }
 
-  /** R-17, and R1: what is acked is written, and with acks=all committed; by a leader that a controller still knows. */
+  /**
+   * Checks an acknowledgement that a producer received: the batch is written (rule
+   * `write-before-ack`), with acks=all it is committed, and the leader's lease was valid (invariant
+   * `no-deposed-leader-ack`).
+   */
   onAck(ack: Ack): void {
     const { brokerId, topicId, partitionIndex, endOffset, acks } = ack;
     const { verdict, nodes } = this.#world;
@@ -90,14 +97,18 @@ export class ReplicaChecks {
     const { topicId, partitionIndex, endOffset, maxAgeMs } = ack;
     const hosted = process.replicas?.replica(topicId, partitionIndex);
     if (!(hosted instanceof Partition) || !hosted.isLeader) return;
-    // Of an older ack: the log may have been cut since, and this broker leads again.
+    // Skip a delayed acknowledgement: since it was sent, the broker may have truncated its log and
+    // become the leader again.
     const isWritten = maxAgeMs > 0 || hosted.log.writtenEndOffset >= endOffset;
     this.#world.verdict.that("R1", isWritten, text);
-    // Nobody else could have been elected where there is nobody else.
+    // If the leader is the only ISR member, no other broker can have been elected.
     if (hosted.isr.length > 1) this.#checkLease(process, maxAgeMs, text);
   }
 
-  /** R15. */
+  /**
+   * Checks that the controller had confirmed the broker recently enough when it acknowledged (rule
+   * `leader-lease`).
+   */
   #checkLease(process: NodeProcess, maxAgeMs: number, text: () => string): void {
     const { verdict, clock } = this.#world;
     const silentMs = clock.nowMs - this.#leases.confirmedMs(process);
@@ -108,7 +119,10 @@ export class ReplicaChecks {
     );
   }
 
-  /** R-12, R-16 and R-20, when the quorum has agreed on something. */
+  /**
+   * Checks the ISR, ELR and replica changes in a committed metadata batch (invariants
+   * `isr-join-caught-up`, `elr-has-committed` and `reassignment-keeps-replicas`).
+   */
   onApplied(before: MetadataImage, after: MetadataImage): void {
     for (const topic of after.topicsById.values()) {
       const known = before.topicsById.get(topic.topicId);
@@ -172,7 +186,10 @@ export class ReplicaChecks {
     return seen;
   }
 
-  /** What a leader commits in the event in which it ends, no look after that event sees. */
+  /**
+   * Checks the high watermark when a leader resigns. The check after the event would miss an
+   * advance made in the same event.
+   */
   #watchEnd(node: ClusterNode, seen: Seen, partition: Partition): void {
     const resign = partition.resign.bind(partition);
     partition.resign = () => {
@@ -192,13 +209,17 @@ export class ReplicaChecks {
     };
   }
 
-  /** R-12: whoever its leader wants in the ISR has all that is committed, and has it safe (R4). */
+  /**
+   * Checks that a replica proposed for the ISR has every committed record, fsynced if the flush
+   * policy requires it (invariant `isr-join-caught-up`, rule `flush-on-followers`).
+   */
   #onProposed(story: PartitionStory, partition: Partition, nodeId: number): void {
     const { topicId, partitionIndex, leaderEpoch } = partition;
-    // A controller refuses whoever leads no more.
+    // The controller rejects proposals from a deposed leader.
     if (this.#mayLose || this.#agreed(partition)?.leaderEpoch !== leaderEpoch) return;
     const replica = this.#replica(nodeId, topicId, partitionIndex);
-    // One that has died since is refused, or loses the place again (R5).
+    // A replica that has crashed since is rejected, or is removed from the ISR again (rule
+    // `restart-fencing`).
     if (replica === undefined) return;
     const { safeEndOffset } = replica.log;
     const { committedEndOffset, name } = story;
@@ -214,7 +235,7 @@ export class ReplicaChecks {
     return node?.process?.replicas?.replica(topicId, partitionIndex);
   }
 
-  /** From now on the ghost does what the log does. */
+  /** Intercepts the log's appends and truncations and mirrors them in the replica's shadow log. */
   #watchLog(node: ClusterNode, seen: Seen, hosted: Replica): void {
     const { log, topicId, partitionIndex } = hosted;
     seen.log = log;
@@ -254,7 +275,10 @@ export class ReplicaChecks {
     };
   }
 
-  /** S2: nobody is given what is damaged, whether it was read for a client or for a follower. */
+  /**
+   * Checks that no read, for a client or a follower, returns a corrupt batch (invariant
+   * `batch-checksum-valid`).
+   */
   #watchReads(node: ClusterNode, { story }: Seen, log: PartitionLog): void {
     const read = log.read.bind(log);
     log.read = async (options) => {
@@ -276,7 +300,10 @@ export class ReplicaChecks {
     seen.story.onLeader(node.id, partition.leaderEpoch);
   }
 
-  /** R-14. */
+  /**
+   * Checks that a follower's high watermark does not exceed what a leader has committed (invariant
+   * `follower-high-watermark-bounded`).
+   */
   #onFollowerMark(node: ClusterNode, { story }: Seen, highWatermark: number): void {
     const { committedEndOffset } = story;
     if (this.#mayLose) return;
@@ -318,7 +345,7 @@ export class ReplicaChecks {
     for (const id of partition.eligibleLeaderReplicas) story.hasCommitted("R-16", id, text);
     const gone = old.replicas.filter((id) => !partition.replicas.includes(id));
     const wasNew = (id: number): boolean => old.addingReplicas.includes(id);
-    // Nobody has, or those who were new, as it was called off.
+    // No replica was removed, or only those being added, because the reassignment was cancelled.
     if (gone.every(wasNew)) return;
     const added = partition.replicas.filter((id) => !old.replicas.includes(id) || wasNew(id));
     const awaited = added.length < gone.length ? partition.replicas : added;
@@ -330,7 +357,10 @@ export class ReplicaChecks {
   }
 }
 
-/** When a process has sent the last heartbeat that a controller has answered (R15), as its streams tell. */
+/**
+ * Tracks, from each process's RPC traffic, when it sent the last heartbeat that the controller
+ * responded to (rule `leader-lease`).
+ */
 class LeaseWatch {
   readonly #confirmedMs = new WeakMap<NodeProcess, number>();
   readonly #nowMs: () => number;
@@ -339,12 +369,12 @@ class LeaseWatch {
     this.#nowMs = nowMs;
   }
 
-  /** A controller knows it now. */
+  /** Records that the process's lease is confirmed as of now. */
   confirm(process: NodeProcess): void {
     this.#confirmedMs.set(process, this.#nowMs());
   }
 
-  /** -Infinity: none was answered. */
+  /** When the last confirmed heartbeat was sent, or -Infinity if there is none. */
   confirmedMs(process: NodeProcess): number {
     return this.#confirmedMs.get(process) ?? -Infinity;
   }
@@ -399,8 +429,9 @@ class LeaseWatch {
 const MAX_BYTES = 1_000_000;
 
 /**
- * R-1, R-2: replicas are equal, byte for byte, from the greatest of their starts to the least of their high
- * watermarks. To be called when all is in sync.
+ * Checks that the replicas of each partition are byte-for-byte equal, from the highest log start
+ * offset to the lowest high watermark (invariant `replica-log-matching`). Call it once all replicas
+ * are in sync.
  */
 export async function compareReplicas(world: ClusterWorld): Promise<void> {
   for (const place of world.places) await comparePlace(world, place);

@@ -22,42 +22,47 @@ import { dataFaults } from "./faults.ts";
 import { type DataPlan, planOf } from "./plan.ts";
 import { compareReplicas, ReplicaChecks } from "./replica-checks.ts";
 
-/** Faults go on for so long at least, and until so many operations are acked. */
+/** Faults continue for at least this long, and until `MIN_ACKED` and `MIN_FAULTS` are reached. */
 const FAULTY_MS = 60_000;
 const MIN_ACKED = 500;
 const MIN_FAULTS = 3;
-/** Longer, and the cluster does not get on. */
+/** A run that has not reached the minimums after this long is reported as making no progress. */
 const MAX_FAULTY_MS = 240_000;
-/** Of a broker whose process has died: two refused connections within 300 ms, and a decision. */
+/**
+ * Time allowed to fence a killed broker: two refused connections within 300 ms, plus the
+ * controller's commit.
+ */
 const MAX_DETECTION_MS = 1_500;
 const FLEETING = "fleeting";
 
-/** What goes wrong instead of the random faults. All heals when it resolves. */
+/**
+ * A scripted scenario that replaces the random faults. All faults are repaired when it resolves.
+ */
 export type DataScript = (controls: {
   readonly world: ClusterWorld;
   readonly faults: FaultSchedule;
 }) => Promise<void>;
 
 export interface DataRunOptions extends SeedOptions {
-  /** What the run stands for, from what the seed has drawn; default: just that. */
+  /** Adjusts the plan drawn from the seed. Default: use it unchanged. */
   readonly plan?: (drawn: DataPlan) => DataPlan;
-  /** What goes wrong; default: faults by chance. */
+  /** The scenario to run. Default: random faults. */
   readonly script?: DataScript;
 }
 
 export interface DataRunResult extends DrivenWorld {
   readonly plan: DataPlan;
-  /** How long faults went on. */
+  /** Duration of the fault phase, in virtual milliseconds. */
   readonly faultyMs: number;
   readonly faults: Readonly<Record<string, number>>;
-  /** Produces that were acked, with acks 1 or all. */
+  /** Number of produce operations acknowledged with acks=1 or acks=all. */
   readonly ackedOperationCount: number;
   readonly acked: readonly AckedRecord[];
   /** Acknowledged records that the final read did not find. That is legal with acks=1 or `mayLose`. */
   readonly lost: readonly AckedRecord[];
-  /** By kind and outcome. */
+  /** Number of client operations by kind and outcome. */
   readonly operations: ReadonlyMap<string, number>;
-  /** What the history checker says; null: the run has not come so far. */
+  /** The history checker's report, or null if the run ended before that check. */
   readonly report: Report | null;
 }
 
@@ -84,7 +89,10 @@ export async function runDataSeed(options: DataRunOptions): Promise<DataRunResul
   };
 }
 
-/** One run: clients produce and consume while all goes wrong; then nothing does, and all is read and compared. */
+/**
+ * One run of the data workload. Clients produce and consume while faults are injected. Then the
+ * faults are repaired, and all data is read back and checked.
+ */
 class DataScenario {
   readonly faults: FaultSchedule;
   readonly #world: ClusterWorld;
@@ -93,7 +101,7 @@ class DataScenario {
   readonly #groups: GroupClients;
   readonly #checks: ReplicaChecks;
   readonly #admin: TopicAdmin;
-  /** The history's names for the partitions of all fleeting topics so far. */
+  /** The history keys of the partitions of every incarnation of the recreated topic. */
   readonly #deletedKeys: string[] = [];
   faultyMs = 0;
   report: Report | null = null;
@@ -194,8 +202,9 @@ class DataScenario {
   }
 
   /**
-   * A topic that is deleted and made anew, again and again, each time with clients of its own (E16): what the
-   * ones before have sent is another partition for the checker, and must not come back.
+   * Repeatedly creates and deletes a topic, with new clients each time. The checker treats each
+   * incarnation as a separate partition, so records of an earlier one must not reappear (invariant
+   * `deleted-topic-stays-deleted`).
    */
   async #runFleetingTopic(): Promise<void> {
     const admin = new TopicAdmin(this.#world, FLEETING);
@@ -216,7 +225,7 @@ class DataScenario {
       const clients = [producer.run(), consumer.run(shared.isOver)];
       await sleep(1_000 + randomBelow(random, 8_000));
       isDone = true;
-      // Under a producer that still waits for acks, whichever node is away.
+      // Delete while the producer still waits for acknowledgements, even if some nodes are down.
       await admin.delete(FLEETING);
       producer.abandon();
       await Promise.all(clients);
@@ -224,7 +233,11 @@ class DataScenario {
   }
 }
 
-/** One whose id is known: brokers that lag behind tell of those before, and a request that comes late may make another. */
+/**
+ * Creates the topic and returns its id, deleting and retrying if it already exists. Clients need
+ * the id, because lagging brokers report earlier incarnations and a delayed request may create
+ * another.
+ */
 async function createAnew(admin: TopicAdmin, topic: PlannedTopic, random: Random): Promise<Uuid> {
   for (;;) {
     const topicId = await admin.create(topic, randomBelow(random, 3));
@@ -244,7 +257,8 @@ export async function checkKillIsDetected(world: ClusterWorld, node: ClusterNode
   node.kill();
   let sinceMs = clock.nowMs;
   while (!isMissed() && clock.nowMs < sinceMs + MAX_DETECTION_MS) {
-    // While a disk of the last fault still stalls there may be no majority to decide it.
+    // A disk that is still stalled by the last fault may keep the quorum from committing, so
+    // restart the timer.
     if (controllers.some(({ process }) => process?.faults.isDelaying)) sinceMs = clock.nowMs;
     await world.sleep(20);
   }

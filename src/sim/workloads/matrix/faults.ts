@@ -6,41 +6,57 @@ import { BROKEN, FULL } from "../../cluster/faults.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import type { ClusterWorld } from "../../cluster/world.ts";
 
-/** The node ids of L, F1 and F2. */
+/** The node ids of the initial leader (L) and the two followers (F1, F2), in that order. */
 export const BROKER_IDS = [1, 2, 3] as const;
-/** The controller is a node of its own, so that a broker can be cut off from the other brokers and still reach it. */
+/**
+ * The node id of the dedicated controller. A broker can be partitioned from the other brokers and
+ * still reach it.
+ */
 export const CONTROLLER_ID = 4;
 
-/** Longer than a broker's session, so that who is silent is missed; and time for others to write. */
+/**
+ * Duration of a fault that only a session timeout detects. It includes time to write to the new
+ * leader.
+ */
 const SILENT_MS = 5_500;
 /**
  * A leader resigns up to 4 s after its disk stalls. A producer may then wait for it for one more request
  * timeout (1.5 s), and needs time to write to the new leader.
  */
 const SLOW_DISK_MS = 6_500;
-/** A death is found out at once (R16). */
+/** Duration of a process crash, which is detected immediately (rule `fast-failure-detection`). */
 const DEAD_MS = 2_000;
-/** So is a failed directory, whose owner is waited for a while (R11). */
+/**
+ * Duration of an fsync failure. The controller waits for the failed replica before it elects
+ * another (rule `best-log-election`).
+ */
 const FAILED_MS = 3_500;
-/** Until a stale replica that is back alone leads, if it may. */
+/** How long the first replica to return runs alone: long enough to be elected, if it may be. */
 const ALONE_MS = 7_000;
 
-/** Shorter than a follower may lag. */
+/**
+ * How long replication is blocked before a bit flip. Shorter than replica.lag.time.max.ms, so the
+ * ISR stays full.
+ */
 const UNREPLICATED_MS = 300;
 
+/** The cluster and the topics that a fault is injected into. */
 export interface Injection {
   readonly world: ClusterWorld;
   readonly random: Random;
   readonly topics: readonly string[];
 }
 
-/** L, F1 and F2. */
+/** Returns the nodes of the initial leader (L) and the two followers (F1, F2). */
 export function replicasOf(world: ClusterWorld): readonly [ClusterNode, ClusterNode, ClusterNode] {
   const [leader, first, last] = BROKER_IDS;
   return [world.node(leader), world.node(first), world.node(last)];
 }
 
-/** Brings a fault on, at once; resolves when it has lasted long enough to be seen, and what it needs is undone. */
+/**
+ * Injects a fault immediately. Resolves once it has lasted long enough to take effect and the nodes
+ * are restarting or resumed. The caller heals network partitions.
+ */
 export function inject({ world, random, topics }: Injection, fault: Fault): Promise<void> {
   const [leader] = replicasOf(world);
   switch (fault.kind) {
@@ -78,7 +94,10 @@ async function away(
   void node.start();
 }
 
-/** All at the same moment; some may be back long before the others. */
+/**
+ * Stops all nodes at the same instant, then restarts them. In some variants one follower returns
+ * long before the rest.
+ */
 async function allAway(
   world: ClusterWorld,
   { course }: Fault,
@@ -93,7 +112,8 @@ async function allAway(
     void alone.start();
     await world.sleep(ALONE_MS);
   }
-  // The controller first: whoever asks a machine without power waits for seconds, and is not back in time.
+  // Start the controller first: a broker that connects to a powered-off machine waits for seconds,
+  // and would miss the election.
   void world.node(CONTROLLER_ID).start();
   await Promise.all(
     world.brokers.map(async (broker) => {
@@ -103,13 +123,15 @@ async function allAway(
   );
 }
 
-/** From all other nodes; clients still reach it. */
+/** Isolates a node from all other nodes. Clients can still reach it. */
 async function partition(world: ClusterWorld, node: ClusterNode): Promise<void> {
   world.isolate(node);
   await world.sleep(SILENT_MS);
 }
 
-/** The whole machine: what it had sent and was lost on the way is not sent again. */
+/**
+ * Freezes a whole machine, including its network stack, so that lost packets are not retransmitted.
+ */
 async function pause(world: ClusterWorld, node: ClusterNode): Promise<void> {
   const { process } = node;
   process?.gate.shut();
@@ -129,7 +151,10 @@ async function disturb(
   process?.faults.setRules([]);
 }
 
-/** What a kernel could not write is gone, and the machine is started anew (R9). */
+/**
+ * Fails fsyncs, then reboots the machine, which discards the pages that the kernel could not write
+ * (rule `fsync-failure-is-final`).
+ */
 async function failSyncs(world: ClusterWorld, node: ClusterNode): Promise<void> {
   await disturb(world, node, BROKEN, FAILED_MS);
   node.cutPower();
@@ -137,7 +162,10 @@ async function failSyncs(world: ClusterWorld, node: ClusterNode): Promise<void> 
   void node.start();
 }
 
-/** Of each topic, one bit of a batch that is on L's disk: a late one, or one that L has alone. */
+/**
+ * Flips one bit per topic on the leader's disk, in a recent batch or in one that is not yet
+ * replicated.
+ */
 async function flipBits(
   world: ClusterWorld,
   { course }: Fault,
@@ -148,7 +176,7 @@ async function flipBits(
   if (isAlone) {
     world.rpc.links.partition([[leader.machine], followers.map(({ machine }) => machine)]);
     await world.sleep(UNREPLICATED_MS);
-    // What is still on its way would arrive later.
+    // Drop the data in flight, which would otherwise arrive after the partition heals.
     for (const { machine } of followers) world.rpc.breakConnections(leader.machine, machine);
   }
   for (const topic of topics) await flipBit(leader, topic, isAlone ? 1 : 0.8);
@@ -156,7 +184,10 @@ async function flipBits(
   await world.sleep(DEAD_MS);
 }
 
-/** Under the process, as the disk would: whether the bytes are synced or not. */
+/**
+ * Corrupts a batch directly on the disk, whether or not it is fsynced. `fraction` selects the
+ * batch: 0 is the first, 1 the last.
+ */
 async function flipBit(
   { disk, options }: ClusterNode,
   topic: string,
@@ -171,7 +202,7 @@ async function flipBit(
   const end = completeBatchesBytes(bytes);
   for (let at = 0; at < end; at += batchSizeBytes(bytes, at)) positions.push(at);
   const batch = positions[Math.floor((positions.length - 1) * place)] ?? 0;
-  // Within its records: lengths and offsets stay as they are.
+  // Flip a bit in the records, so that the length and offset fields stay intact.
   const at = batch + batchSizeBytes(bytes, batch) - 1;
   await file.writev([Buffer.of((bytes[at] ?? 0) ^ 1)], at);
   await file.close();

@@ -10,40 +10,50 @@ import {
 import type { Loss } from "../../../lab/matrix/expectation.ts";
 import type { CellRun, Column, ColumnRun } from "./run.ts";
 
-/** A row under a fault, as `A8/power-all`. */
+/** One cell of the durability matrix: a row (configuration) under a fault. */
 export interface Cell {
   readonly row: Row;
   readonly kind: FaultKind;
 }
 
+/** The result of comparing all runs of a cell with its prediction. */
 export type CellVerdict =
   | "as predicted"
-  /** What was lost, or the end of writes, is not within what is promised. */
+  /**
+   * A run lost records that should have survived, or its availability differed from the prediction.
+   */
   | "VIOLATION"
-  /** Loss is allowed, and no run has lost anything: the fault does not come where it hurts, or the page is wrong. */
+  /**
+   * A loss is allowed, but no run showed it: either the fault's timing or the prediction is wrong.
+   */
   | "not seen";
 
-/** What all runs of a cell came to. */
+/** The summary of all runs of one cell. */
 export interface CellReport extends Cell {
   readonly expected: string;
-  /** How many runs lost something in this way. */
+  /** The number of runs that lost records, by loss class. */
   readonly observed: ReadonlyMap<Loss, number>;
   readonly verdict: CellVerdict;
-  /** The first seed that shows the violation, or else the loss. */
+  /** The first seed with a violation or, if there is none, with a loss. */
   readonly witnessSeed: number | null;
   readonly runs: readonly SeedRun[];
 }
 
+/** One seed's run of a cell, with the column run that it was part of. */
 export interface SeedRun {
   readonly column: ColumnRun;
   readonly cell: CellRun;
 }
 
+/** Returns `CONFIG/FAULT`, for example `acks=all,min-isr=2,flush=never/power-loss-all`. */
 export function cellName({ row, kind }: Cell): string {
   return `${row.id}/${kind}`;
 }
 
-/** The cells of `A8/power-all`, `A8` or `power-all`; all without a name. Empty: there is none. */
+/**
+ * Returns the cells that match `CONFIG/FAULT`, `CONFIG` or `FAULT`, or all cells if `name` is
+ * undefined.
+ */
 export function selectCells(name: string | undefined): readonly Cell[] {
   const all = FAULT_KINDS.flatMap((kind) => ROWS.map((row) => ({ row, kind })));
   return all.filter(
@@ -52,14 +62,14 @@ export function selectCells(name: string | undefined): readonly Cell[] {
 }
 
 /**
- * Rows that one run can show together. All of a start state are in it, whichever are asked for, so that a seed is the same run
- * whatever is asked.
+ * Returns the columns needed to run the given cells. A column always has every row with its initial
+ * state, so that a seed produces the same run whichever cells are selected.
  */
 export function columnsOf(cells: readonly Cell[]): readonly Column[] {
   return FAULT_KINDS.flatMap((kind) =>
     ([3, 1] as const).flatMap((startIsr) =>
       [true, false].flatMap((isElrEnabled): Column[] => {
-        // While all are in the ISR the ELR is empty: once is enough.
+        // With a full ISR the ELR is empty, so disabling it would change nothing.
         if (startIsr === 3 && !isElrEnabled) return [];
         const rows = ROWS.filter(
           (row) =>
@@ -73,6 +83,7 @@ export function columnsOf(cells: readonly Cell[]): readonly Column[] {
   );
 }
 
+/** Summarizes the runs of one cell. */
 export function reportOf(cell: Cell, columns: readonly ColumnRun[]): CellReport {
   const runs = columns
     .filter(({ column }) => column.kind === cell.kind)
@@ -104,18 +115,22 @@ export function reportOf(cell: Cell, columns: readonly ColumnRun[]): CellReport 
   };
 }
 
-/** What happened in a run, but for the topics of rows that are not among these cells. */
+/** Returns a run's event log, without the events of rows that are not among `cells`. */
 export function storyOf({ column, story }: ColumnRun, cells: readonly Cell[]): readonly string[] {
   const others = column.rows.filter((row) => !cells.some((cell) => cell.row === row));
   return story.filter((event) => !others.some(({ id }) => event.includes(` ${id}: `)));
 }
 
+/** An amount of acknowledged data that a replica had not fsynced. */
 export interface Exposure {
   readonly records: number;
   readonly bytes: number;
 }
 
-/** What was acked and not yet synced when the fault came, by replica. */
+/**
+ * Returns, for each replica, the acknowledged data that it had not fsynced at the time of the
+ * fault.
+ */
 export function exposureOf({ outcome }: CellRun): Readonly<Record<Replica, Exposure>> {
   const { acked, faultMs, syncedEndOffsets } = outcome;
   const before = acked.filter(({ ackedMs }) => ackedMs <= faultMs);

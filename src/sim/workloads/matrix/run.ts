@@ -17,7 +17,10 @@ import {
   type PartitionOutcome,
 } from "./scenario.ts";
 
-/** Cells that one run can show: one fault, and rows whose start states are the same. */
+/**
+ * The cells that one simulated cluster runs together: one fault, and all rows with the same initial
+ * state.
+ */
 export interface Column {
   readonly kind: FaultKind;
   readonly startIsr: StartIsr;
@@ -25,11 +28,13 @@ export interface Column {
   readonly rows: readonly Row[];
 }
 
+/** The checked outcome of one row in one run. */
 export interface CellRun extends Judgement {
   readonly row: Row;
   readonly outcome: PartitionOutcome;
 }
 
+/** The result of running a column with one seed. */
 export interface ColumnRun {
   readonly column: Column;
   readonly course: Course;
@@ -37,12 +42,12 @@ export interface ColumnRun {
   readonly hash: string;
   readonly eventCount: number;
   readonly cells: readonly CellRun[];
-  /** What must not be, and belongs to no single cell. */
+  /** Invariant violations that do not belong to a single cell. */
   readonly findings: readonly string[];
   readonly story: readonly string[];
 }
 
-/** One fault of a seed, in a world of its own. The same seed gives the same result. */
+/** Runs a column in a new simulated cluster. The same seed always gives the same result. */
 export async function runColumn(
   column: Column,
   seed: number,
@@ -72,7 +77,10 @@ export async function runColumn(
   };
 }
 
-/** The courses of the fault take turns, and so do the settings that a row stands for. */
+/**
+ * Plans a run. Consecutive seeds rotate through the fault's variants, then through each row's
+ * configurations.
+ */
 function planOf({ kind, startIsr, isElrEnabled, rows }: Column, seed: number): ColumnPlan {
   const courses: readonly Course[] = COURSES[kind];
   const turn = seed - 1;
@@ -80,7 +88,8 @@ function planOf({ kind, startIsr, isElrEnabled, rows }: Column, seed: number): C
   const course = must(courses[courseIndex], "a fault has a course");
   const topics = rows.map(({ id, settings }) => {
     const possible = settings.filter((each) => each.isElrEnabled === isElrEnabled);
-    // What is lost by another course than the usual one takes an unclean election: those settings come last.
+    // The later variants mostly need an unclean election to lose records, so start with the last
+    // configuration, which enables it.
     const first = courseIndex > 0 ? possible.length - 1 : 0;
     const index = (first + Math.floor(turn / courses.length)) % possible.length;
     return { name: id, settings: must(possible[index], "a row has settings") };

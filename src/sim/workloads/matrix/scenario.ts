@@ -35,41 +35,44 @@ import { BROKER_IDS, CONTROLLER_ID, inject, replicasOf } from "./faults.ts";
 const FLUSH_INTERVAL_MS = 300;
 const LAG_MAX_MS = 800;
 const SESSION_MS = 3_000;
-/** R15. */
+/** The leader lease that results from the session timeout (rule `leader-lease`). */
 const LEASE_MS = SESSION_MS - 2_000;
 const FORMATION_MS = 20_000;
 const HEALING_MS = 90_000;
 const DAMAGED_MS = 5_000;
-/** So many of each topic are older than the fault. */
+/** Min number of acknowledged records per topic before the fault. */
 const MIN_ACKS = 5;
 /**
  * A leader checks for a full disk every 500 ms, and records are lost only if it resigns before they reach the
  * followers. A random delay of up to one such period lets the fault come at any phase of the brokers' timers.
  */
 const MAX_START_DELAY_MS = 500;
-/** Records per second to each topic: at first, in the moments before the fault, and after it. */
+/** Records per second to each topic: initially, just before the fault, and after it. */
 const RATES = { start: 20, busy: 250, after: 5 };
-/** A record that is refused as damaged for so long stays so: a client that wants the rest seeks past it. */
+/** How long the final reader retries a corrupt batch before it seeks past it. */
 const SKIP_CORRUPT_MS = 3_000;
 
+/** The topic that tests one row of the matrix. */
 export interface RowTopic {
   readonly name: string;
   readonly settings: DurabilitySettings;
 }
 
+/** The parameters of one matrix run. */
 export interface ColumnPlan {
   readonly startIsr: StartIsr;
   readonly isElrEnabled: boolean;
   readonly fault: Fault;
-  /** Whether the followers' network is slow when the fault comes. */
+  /** Whether replication to the followers has a high latency at the time of the fault. */
   readonly isSlow: boolean;
   readonly topics: readonly RowTopic[];
 }
 
+/** The observations about one row's partition, with extra measurements for the report. */
 export interface PartitionOutcome extends PartitionFacts {
   readonly acked: readonly (AckedRecord & { readonly valueBytes: number })[];
   readonly sentCount: number;
-  /** From the last ack before the fault to the next one. */
+  /** Time from the last ack before the fault to the first ack after it. */
   readonly writeGapMs: number;
 }
 
@@ -88,9 +91,10 @@ export function clusterPlanOf({ fault: { kind }, isElrEnabled, topics }: ColumnP
       "broker.session.timeout.ms": String(SESSION_MS),
       "broker.heartbeat.interval.ms": "150",
       "default.replication.factor": "3",
-      // What is read comes from the disk, where the damage is.
+      // Disable the cache so that reads hit the corrupted bytes on disk.
       ...(kind === "bit-flip" && { "holdfast.tail.cache.bytes": "0" }),
-      // The last one that had everything is waited for before an unclean election (R11): not for longer than the fault.
+      // Before an unclean election the controller waits for the last known leader (rule
+      // `best-log-election`). That wait must end before the fault does.
       ...(kind === "fsync-error" && { "holdfast.recovery.wait.ms": "1000" }),
     },
     topics: topics.map(({ name, settings }) => ({
@@ -98,7 +102,7 @@ export function clusterPlanOf({ fault: { kind }, isElrEnabled, topics }: ColumnP
       partitionCount: 1,
       replicationFactor: 3,
       config: topicSettings(settings),
-      // Where anybody may lead, the stalest does.
+      // List F2 before F1, so that an unclean election picks the stalest replica.
       replicas: [leaderId, last, first],
     })),
     isElrEnabled,
@@ -112,7 +116,7 @@ export function clusterPlanOf({ fault: { kind }, isElrEnabled, topics }: ColumnP
     // Each row is checked against its own expectation afterwards.
     mayLose: true,
     mayFailToStart: false,
-    // As Linux's dirty_expire_centisecs.
+    // The default of Linux's dirty_expire_centisecs.
     writebackAgeMs: 30_000,
     stallOneIn: null,
     maxEvents: 400_000,
@@ -124,16 +128,19 @@ interface StateBefore {
   readonly syncedEndOffsets: Readonly<Record<Replica, number>>;
 }
 
-/** One fault that meets many topics at once, each with settings of its own: all in the same state, all being written. */
+/**
+ * Injects one fault into a cluster with one topic per row. All topics have the same ISR and are
+ * being written to.
+ */
 export class MatrixScenario {
-  /** By topic. Filled at the end of the run. */
+  /** The outcomes by topic name. Filled at the end of the run. */
   readonly outcomes = new Map<string, PartitionOutcome>();
   readonly #world: ClusterWorld;
   readonly #plan: ColumnPlan;
   readonly #random: Random;
-  /** By topic. */
+  /** The producers by topic name. */
   readonly #producers: ReadonlyMap<string, SimProducer>;
-  /** Who came to lead each topic's partition, one after the other, and was there to do it. */
+  /** The elected leaders of each topic in order, excluding those that were down when elected. */
   readonly #leaderships: {
     readonly topic: string;
     readonly leader: number;
@@ -178,7 +185,8 @@ export class MatrixScenario {
     await lasting;
     world.rpc.links.mendAll();
     const healedMs = world.clock.nowMs;
-    // What is damaged for good is as far as a follower comes.
+    // A follower cannot replicate past an unrepairable batch, so the ISR may never become full
+    // again.
     if (fault.kind === "bit-flip") await waitFor(world, () => this.#isWhole(), DAMAGED_MS);
     else await until(world, () => this.#isWhole(), "all replicas are in sync again", HEALING_MS);
     this.#isOver = true;
@@ -188,7 +196,10 @@ export class MatrixScenario {
     world.history.check(world.verdict, world.plan);
   }
 
-  /** A producer of single records that never retries, so that only the ack says that a record is stored. */
+  /**
+   * Creates a producer of single-record batches. It never retries, so each record is sent exactly
+   * once.
+   */
   #producer(
     topic: string,
     options: Pick<ProducerOptions, "name" | "acks">,
@@ -228,7 +239,10 @@ export class MatrixScenario {
     }
   }
 
-  /** F2 is cut off first, then F1, each until no ISR has it; L is written to all the time. */
+  /**
+   * Shrinks the ISR to the planned size by partitioning F2, then F1, from the leader while the
+   * producers keep writing.
+   */
   async #reachStartState(): Promise<void> {
     const world = this.#world;
     const heard = this.#plan.topics.filter(({ settings }) => settings.acks !== 0);
@@ -244,14 +258,15 @@ export class MatrixScenario {
       await until(world, isOut, `node ${follower.id} is in no ISR`, FORMATION_MS);
       await this.#world.sleep(100 + randomBelow(this.#random, 200));
     }
-    // What L has is not at once on the others; in every other run they take over before it arrives.
+    // Delay replication, so that the leader has an unreplicated tail. In slow runs a follower takes
+    // over before the tail arrives.
     const lagMs = this.#plan.isSlow ? 250 : 20 + randomBelow(this.#random, 20);
     for (const { machine } of followers) {
       this.#world.rpc.links.delay(leader.machine, machine, lagMs);
     }
   }
 
-  /** Resolves in the very event in which some client is told that its record is kept. */
+  /** Resolves in the same simulator event in which a producer receives a randomly chosen ack. */
   async #closeToAnAck(): Promise<void> {
     let left = 20 + randomBelow(this.#random, 60);
     const acked = new Promise<void>((resolve) => {
@@ -260,7 +275,7 @@ export class MatrixScenario {
         if (left === 0) resolve();
       };
     });
-    // Where hardly anybody gets an ack any more.
+    // The timeout covers configurations in which few writes are acknowledged.
     await Promise.race([acked, this.#world.sleep(250)]);
     this.#onAck = () => undefined;
   }
@@ -300,7 +315,7 @@ export class MatrixScenario {
         ...record,
         ackedBy: replicaOf(record.brokerId),
       }));
-      // Who took over from L first.
+      // The first follower that took over from the initial leader.
       const next = this.#leaderships.find(
         ({ topic, leader, epoch }) =>
           topic === name && epoch > leaderEpoch && leader !== BROKER_IDS[0],
@@ -357,7 +372,7 @@ export class MatrixScenario {
   }
 }
 
-/** Before the end of a fault that lasts long enough for others to take over. */
+/** Writes count as available if one is acknowledged within this time before the fault ends. */
 const LAST_MS = 1_000;
 const SHOWS_AVAILABILITY: ReadonlySet<FaultKind> = new Set([
   "kill-leader",
@@ -392,7 +407,10 @@ function writeGapOf(acked: readonly AckedRecord[], faultMs: number, healedMs: nu
   return next - last;
 }
 
-/** Where the log in a directory would end if the machine lost power now and nothing unsynced survived. */
+/**
+ * Returns the end offset that the log in `directory` would have after a power loss that discards
+ * all unsynced writes.
+ */
 function syncedEndOffset(platter: MemoryDisk, directory: string): number {
   let endOffset = 0;
   for (const [path, bytes] of platter.files()) {

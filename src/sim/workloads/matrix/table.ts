@@ -59,20 +59,23 @@ export function lineOf(report: CellReport, colours: Colours): string {
   return `${line}\n    ${colours.bad(violation)}\n    repeat it with: ${repeat}`;
 }
 
-/** What the letters of the losses that were seen stand for. */
+/** Returns a one-line definition of each loss class that was observed. */
 export function legendOf(reports: readonly CellReport[]): readonly string[] {
   const seen = new Set(reports.flatMap(({ observed }) => [...observed.keys()]));
   return [...seen].map((loss) => `${loss}: ${LOSSES[loss]}`);
 }
 
-/** Of acks=0 nothing is promised, so what is not there is a figure. */
+/** Summarizes acks=0 runs. Nothing is guaranteed, so missing records are only counted. */
 function unackedText(runs: CellReport["runs"]): string {
   const sent = runs.reduce((sum, { cell }) => sum + cell.outcome.sentCount, 0);
   const missing = runs.reduce((sum, { cell }) => sum + missingOf(cell.outcome), 0);
   return `${missing} of ${sent} sent are not there`;
 }
 
-/** One more than was sent is there: the last record of a run. */
+/**
+ * Returns the number of sent records that are not in the log. The log also has the final marker
+ * record.
+ */
 function missingOf({ sentCount, found }: CellReport["runs"][number]["cell"]["outcome"]): number {
   return sentCount + 1 - found.size;
 }

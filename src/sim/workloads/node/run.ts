@@ -74,9 +74,9 @@ export interface NodePlan extends ClusterPlan {
   readonly recordsPerProducer: number;
   readonly maxValueBytes: number;
   readonly groups: GroupPlan;
-  /** How many actions each group member and outsider takes. */
+  /** The number of actions that each group member and outsider takes. */
   readonly groupActionCount: number;
-  /** Crashes while the clients are busy. More follow when they have finished. */
+  /** The number of crashes while the clients are busy. More follow when they have finished. */
   readonly crashCount: number;
   readonly mayCutPower: boolean;
   /** Whether every batch is fsynced before it is acknowledged. */
@@ -85,7 +85,7 @@ export interface NodePlan extends ClusterPlan {
 
 export interface NodeRunResult extends DrivenWorld {
   readonly plan: NodePlan;
-  /** How long the clients ran among crashes. */
+  /** Duration of the phase with clients and crashes, in virtual milliseconds. */
   readonly faultyMs: number;
   readonly faults: Readonly<Record<string, number>>;
   readonly sentCount: number;
@@ -308,7 +308,8 @@ function planOf(random: Random): NodePlan {
     nodes: [{ nodeId: 1, isBroker: true, isController: true }],
     hasSecondDisk: randomBelow(random, 2) === 0,
     settings: {
-      // Segments roll by time, and with large values by size: the smallest that is allowed is 1 MiB.
+      // Segments roll by time, and by size only with large values, because the minimum segment size
+      // is 1 MiB.
       "log.roll.ms": pick(random, ["604800000", "2000", "500"]),
       "log.index.interval.bytes": pick(random, ["4096", "500"]),
       ...(flushesEveryBatch && { "log.flush.interval.messages": "1" }),
@@ -359,7 +360,10 @@ function groupPlanOf(random: Random, mayLose: boolean): GroupPlan {
   };
 }
 
-/** Groups move fast here; in every other run __consumer_offsets is compacted all the time. */
+/**
+ * Broker config for fast rebalances. In half of the runs, __consumer_offsets is also compacted
+ * continuously.
+ */
 function groupSettings(random: Random, plan: GroupPlan): Record<string, string> {
   return {
     "offsets.topic.num.partitions": String(1 + randomBelow(random, 3)),
@@ -378,10 +382,14 @@ function groupSettings(random: Random, plan: GroupPlan): Record<string, string> 
   };
 }
 
-/** After a clean stop every segment on the platter is whole batches, whose offsets rise (S1, S2). */
+/**
+ * Checks that after a clean shutdown every segment on disk consists of complete, valid batches with
+ * increasing offsets (invariants `offsets-increase` and `batch-checksum-valid`).
+ */
 function checkSegments({ disk }: ClusterNode, verdict: Verdict): void {
   for (const [path, bytes] of disk.platter.files()) {
-    // A directory that was moved aside, or waits to be removed, is as the power cut left it.
+    // Stray directories and those awaiting deletion are not recovered, so they may still have torn
+    // writes.
     if (!/\/\d{20}\.log$/.test(path) || /-(stray|delete)\//.test(path)) continue;
     const end = completeBatchesBytes(bytes);
     if (end !== bytes.length)

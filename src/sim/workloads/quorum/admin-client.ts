@@ -12,7 +12,7 @@ export interface AdminWorld {
   readonly net: SimNet;
   readonly random: Random;
   readonly history: AdminHistory;
-  /** Where brokers listen for clients. */
+  /** The client ports of the brokers. */
   readonly ports: readonly number[];
   readonly brokerCount: number;
   readonly sleep: (ms: number) => Promise<void>;
@@ -21,16 +21,19 @@ export interface AdminWorld {
 }
 
 const TIMEOUT_MS = 5_000;
-/** Live topics of a client: more make each node slow, and the rest of the run short. */
+/**
+ * Max live topics per client. More would slow down every node and leave less of the run for faults.
+ */
 const MAX_TOPICS = 8;
 const SET = 0;
 
-/** What the cluster has said to a change. */
+/** The outcome of an admin request, as far as the client can tell. */
 type Answer = "done" | "refused" | "unknown";
 
 /**
- * The change is refused for what it is, or for the state of the cluster. That a topic is there already may be
- * by the very request, which brokers forward again when an answer of the controller is lost, as Kafka's do.
+ * Errors that mean the change was definitely not applied. TOPIC_ALREADY_EXISTS is not among them:
+ * the same request may have created the topic, because brokers, like Kafka's, forward it again when
+ * the controller's response is lost.
  */
 const REFUSALS = new Set([
   "INVALID_REPLICATION_FACTOR",
@@ -38,7 +41,10 @@ const REFUSALS = new Set([
   "INVALID_PARTITIONS",
 ]);
 
-/** A client that changes topics of its own through any broker, and remembers what it was told. */
+/**
+ * A client that creates, alters and deletes its own topics through random brokers, and records the
+ * outcomes in the history.
+ */
 export class AdminClient {
   readonly #world: AdminWorld;
   readonly #name: string;
@@ -59,7 +65,7 @@ export class AdminClient {
     this.#client?.close();
   }
 
-  /** A new topic, whatever it takes. False: not within the time. */
+  /** Tries to create a new topic until it succeeds. Returns false if the deadline passes first. */
   async createAtLast(deadlineMs: number): Promise<boolean> {
     while (this.#world.nowMs() < deadlineMs) {
       const facts = this.#newTopic();
@@ -70,7 +76,7 @@ export class AdminClient {
     return false;
   }
 
-  /** What the broker at the port tells its clients. Throws ConnectionLostError. */
+  /** Fetches the metadata of all topics from the broker at `port`. Throws ConnectionLostError. */
   async served(port: number) {
     const client = await SimClient.connect(this.#world.net, port, this.#name);
     const request = { topics: null, includeTopicAuthorizedOperations: false };
@@ -96,7 +102,10 @@ export class AdminClient {
     else await this.#answered("producer id", null, () => this.#producerId());
   }
 
-  /** Now and then a name comes back that was deleted (E16). */
+  /**
+   * Picks the topic to create: usually a new name, sometimes a deleted one (invariant
+   * `deleted-topic-stays-deleted`).
+   */
   #topicToCreate(): TopicFacts {
     const { random, history } = this.#world;
     const gone = history.topics.filter(
@@ -111,7 +120,7 @@ export class AdminClient {
     return this.#world.history.newTopic(`${this.#name}-${this.#topicCount}`);
   }
 
-  /** One request on whatever connection there is. A lost answer leaves it open what has happened. */
+  /** Runs one change and records its outcome. If the response is lost, the outcome is unknown. */
   async #answered(
     what: string,
     facts: TopicFacts | null,
@@ -131,7 +140,7 @@ export class AdminClient {
     }
     if (answer === "unknown") {
       history.unknownCount += 1;
-      // Another node may know more.
+      // Sometimes switch brokers: another one may be able to reach the controller.
       if (randomBelow(this.#world.random, 2) === 0) this.#client = null;
     }
     if (answer === "refused") history.refusedCount += 1;
@@ -190,7 +199,7 @@ export class AdminClient {
     );
     const result = must(responses[0], "one topic was named");
     const name = errorName(result.errorCode);
-    // That it is not there any more is what an earlier, lost answer may have said.
+    // An earlier attempt whose response was lost may have deleted the topic.
     if (name === "UNKNOWN_TOPIC_OR_PARTITION") return "unknown";
     const answer = this.#answerOf(result.errorCode);
     if (answer !== "unknown") openChanges.delete = wasOpen;
@@ -247,14 +256,14 @@ export class AdminClient {
     if (answer !== "unknown") openChanges.retentions.delete(value);
     if (answer !== "done") return answer;
     facts.retentions = new Set([value, ...openChanges.retentions]);
-    // One that is made anew by a lost request begins without.
+    // A create request with an unknown outcome may still recreate the topic without the override.
     if (openChanges.create) facts.retentions.add(null);
     facts.mayBeGone = openChanges.delete;
     this.#world.history.onAnswer(facts);
     return answer;
   }
 
-  /** Preferred leaders; where there is none to elect, nothing happens. */
+  /** Requests a preferred leader election for partition 0, which may be a no-op. */
   async #elect({ name }: TopicFacts): Promise<Answer> {
     const client = await this.#connected();
     const { errorCode } = await this.#within(
@@ -292,7 +301,7 @@ export class AdminClient {
     try {
       this.#client = await this.#within(connecting);
     } catch (error) {
-      // One that comes after all is of no use any more.
+      // Close the connection if it is established after the timeout.
       void connecting.then(
         (client) => client.close(),
         () => undefined,
@@ -302,7 +311,10 @@ export class AdminClient {
     return this.#client;
   }
 
-  /** Nobody waits for ever for a process that stands still. */
+  /**
+   * Rejects with ConnectionLostError if the promise takes too long, for example because the broker
+   * is paused.
+   */
   async #within<T>(promise: Promise<T>): Promise<T> {
     const late = this.#world.sleep(2 * TIMEOUT_MS).then(() => {
       throw new ConnectionLostError("no answer in time");
@@ -311,7 +323,7 @@ export class AdminClient {
     return Promise.race([promise, late]);
   }
 
-  /** What an error means for a change. */
+  /** Maps an error code to the outcome of the change. */
   #answerOf(errorCode: number): Answer {
     this.#world.history.onErrorCode(errorCode);
     if (errorCode === 0) return "done";

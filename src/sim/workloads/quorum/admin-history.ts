@@ -4,23 +4,32 @@ import { type MetadataImage, topicOverrides } from "../../../server/metadata/ima
 import type { Verdict } from "../../runtime/verdict.ts";
 import type { ReferenceLog } from "../../cluster/reference-log.ts";
 
-/** What the one client that touches a topic knows of it. Several values: one of them, as an answer was lost. */
+/**
+ * The states that a topic may be in, according to the only client that changes it. A set has
+ * several values when a lost response leaves the outcome unknown.
+ */
 export interface TopicFacts {
   readonly name: string;
-  /** Whether it may be there, and whether it may not be. */
+  /** Whether the topic may exist. `mayBeGone` is whether it may be absent; both can be true. */
   mayExist: boolean;
   mayBeGone: boolean;
   topicId: Uuid | null;
   partitionCounts: Set<number>;
-  /** Of retention.ms; null: not set. */
+  /** The possible values of retention.ms. Null means that it is not set. */
   retentions: Set<string | null>;
-  /** Whose answer was lost: they may still be done, at any time (a client that hangs up withdraws nothing). */
+  /**
+   * Changes with an unknown outcome. They may still be applied at any time, because disconnecting
+   * does not cancel a request.
+   */
   readonly openChanges: { create: boolean; delete: boolean; readonly retentions: Set<string> };
-  /** What was asked and answered, for whoever looks for the cause. */
+  /** The requests and outcomes for this topic, included in findings. */
   readonly events: string[];
 }
 
-/** What the cluster has answered to its clients, and the verdict on what it keeps of it. */
+/**
+ * Records the responses that admin clients received, and checks that the cluster metadata reflects
+ * them.
+ */
 export class AdminHistory {
   readonly topics: TopicFacts[] = [];
   readonly deletedIds = new Set<Uuid>();
@@ -51,7 +60,10 @@ export class AdminHistory {
     return facts;
   }
 
-  /** Whoever is asked has the active controller answer. */
+  /**
+   * Checks that no client sees NOT_CONTROLLER: every broker must forward admin requests to the
+   * active controller.
+   */
   onErrorCode(errorCode: number): void {
     const error = errorName(errorCode);
     this.#verdict.that("forwarding", error !== "NOT_CONTROLLER", () => `a client is told ${error}`);
@@ -68,13 +80,19 @@ export class AdminHistory {
     );
   }
 
-  /** E15: when something is answered, the cluster has agreed on it, and never forgets it. */
+  /**
+   * Checks that a change is already committed when it is acknowledged (invariant
+   * `acked-metadata-survives`).
+   */
   onAnswer(facts: TopicFacts): void {
     this.answeredCount += 1;
     this.#judge(facts, this.#reference.image, "when it was answered");
   }
 
-  /** Of what a node serves, or what all have agreed on. */
+  /**
+   * Checks `image` against all acknowledged changes. `where` says in findings when the check was
+   * made.
+   */
   judgeAll(image: MetadataImage, where: string): void {
     for (const facts of this.topics) this.#judge(facts, image, where);
     for (const id of this.deletedIds) {

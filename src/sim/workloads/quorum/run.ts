@@ -20,18 +20,20 @@ import type { ClusterWorld } from "../../cluster/world.ts";
 import { AdminClient } from "./admin-client.ts";
 import { AdminHistory } from "./admin-history.ts";
 
-/** Faults go on for so long at least, and until so many commands are committed. */
+/**
+ * Faults continue for at least this long, and until `MIN_COMMANDS` and `MIN_FAULTS` are reached.
+ */
 const FAULTY_MS = 60_000;
 const MIN_COMMANDS = 200;
 const MIN_FAULTS = 3;
-/** Longer, and the cluster does not get on. */
+/** A run that has not reached the minimums after this long is reported as making no progress. */
 const MAX_FAULTY_MS = 240_000;
-/** And so long after that each broker has applied it. */
+/** Time that each broker has to apply and serve the final committed metadata. */
 const SERVED_MS = 20_000;
 
 export interface QuorumRunResult extends DrivenWorld {
   readonly plan: QuorumPlan;
-  /** How long faults went on. */
+  /** Duration of the fault phase, in virtual milliseconds. */
   readonly faultyMs: number;
   readonly commandCount: number;
   readonly faults: Readonly<Record<string, number>>;
@@ -41,7 +43,10 @@ export interface QuorumRunResult extends DrivenWorld {
   readonly uncleanStartCount: number;
 }
 
-/** Runs the workload of several nodes in a world of its own. The same seed gives the same result. */
+/**
+ * Runs the metadata quorum workload in a new simulated cluster. The same seed gives the same
+ * result.
+ */
 export async function runQuorumSeed(options: SeedOptions): Promise<QuorumRunResult> {
   const random = new SeededRandom(`quorum-${options.seed}`);
   const plan = planOf(random.fork("plan"));
@@ -61,14 +66,17 @@ export async function runQuorumSeed(options: SeedOptions): Promise<QuorumRunResu
   };
 }
 
-/** What a seed stands for, but for the faults. */
+/** The cluster and clients of one run of the quorum workload. Faults are chosen separately. */
 export interface QuorumPlan extends ClusterPlan {
   readonly clientCount: number;
-  /** Whether a controller's disk may be lost for good. */
+  /** Whether one controller may lose its disk permanently. */
   readonly mayWipe: boolean;
 }
 
-/** Mostly three nodes that are all; sometimes five, or controllers and brokers of their own. */
+/**
+ * Draws a random plan: usually three combined nodes, sometimes five nodes with combined or separate
+ * roles.
+ */
 function planOf(random: Random): QuorumPlan {
   const draw = randomBelow(random, 10);
   const both = (nodeId: number): PlannedNode => ({ nodeId, isBroker: true, isController: true });
@@ -100,7 +108,10 @@ function planOf(random: Random): QuorumPlan {
   };
 }
 
-/** One run: clients change the metadata while all goes wrong; then nothing does, and all is compared. */
+/**
+ * One run of the quorum workload. Admin clients change the metadata while faults are injected. Then
+ * the faults are repaired and all nodes are compared.
+ */
 class QuorumScenario {
   readonly #world: ClusterWorld;
   readonly #plan: QuorumPlan;
@@ -169,7 +180,10 @@ class QuorumScenario {
     );
   }
 
-  /** One leader, all nodes at its log's end, all brokers unfenced; then a new topic can be made. */
+  /**
+   * Waits for the quorum to converge, checks that a topic can still be created, and compares the
+   * metadata on all nodes.
+   */
   async #converge(): Promise<void> {
     const { clock, verdict, reference } = this.#world;
     if (!(await until(this.#world, isWhole, "one cluster"))) return;
@@ -182,13 +196,16 @@ class QuorumScenario {
     for (const node of this.#world.brokers) await this.#compareServed(client, node);
   }
 
-  /** K16, E15: each broker comes to serve what all have agreed on. */
+  /**
+   * Checks that the broker eventually serves the committed brokers and topics (invariants
+   * `fencing-follows-log` and `acked-metadata-survives`).
+   */
   async #compareServed(client: AdminClient, node: ClusterNode): Promise<void> {
     const { clock, verdict, reference } = this.#world;
     const agreed = agreedText(reference.image);
     const deadlineMs = clock.nowMs + SERVED_MS;
     let served = await this.#servedText(client, node);
-    // What is agreed on is applied a little later.
+    // Brokers apply committed metadata with a delay.
     while (served.text !== agreed && clock.nowMs < deadlineMs) {
       await this.#world.sleep(50);
       served = await this.#servedText(client, node);

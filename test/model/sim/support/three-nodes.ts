@@ -9,16 +9,19 @@ import { TopicAdmin } from "../../../../src/sim/cluster/topic-admin.ts";
 import { ClusterWorld, type Place } from "../../../../src/sim/cluster/world.ts";
 import { planOf } from "../../../../src/sim/workloads/data/plan.ts";
 
-/** The one partition of the cluster's one topic. */
+/** The only partition of the cluster's only topic. */
 export const PLACE: Place = { topic: "orders", partitionIndex: 0 };
 
-/** Three nodes that all have the partition, and nothing else to do. `overrides` changes any part of that plan. */
+/**
+ * Creates an idle three-node cluster in which every node is a replica of `PARTITION`. `overrides`
+ * replaces parts of that plan.
+ */
 export async function threeNodes(
   random: Random,
   overrides: Partial<ClusterPlan> = {},
 ): Promise<ClusterWorld> {
   const drawn = planOf(random);
-  // Whoever is there leads soon.
+  // Allow unclean elections, so that any running replica soon becomes the leader.
   const config = { "min.insync.replicas": "2", "unclean.leader.election.enable": "true" };
   const plan = {
     ...drawn,
@@ -32,8 +35,8 @@ export async function threeNodes(
 }
 
 /**
- * Starts the cluster, creates its topics, and runs the script in virtual time. Fails the test on any
- * finding; an assertion that fails inside the script is one.
+ * Starts the cluster, creates its topics, and runs the script in virtual time. Fails the test on
+ * any finding; an assertion that fails inside the script counts as a finding.
  */
 export async function runScript(
   world: ClusterWorld,

@@ -9,7 +9,7 @@ beforeEach(() => {
   story = new Story();
 });
 
-/** The only thing that is wrong is this. */
+/** Asserts that the history has exactly one anomaly, of the given type, and returns it. */
 function only(type: ErrorType, options: Parameters<Story["check"]>[0] = {}): Case {
   const { cases } = story.check(options);
   expect([...cases.keys()]).toEqual([type]);
@@ -17,7 +17,7 @@ function only(type: ErrorType, options: Parameters<Story["check"]>[0] = {}): Cas
   return cases.get(type)![0]!;
 }
 
-/** Nothing is wrong, and there is something that could be. */
+/** Asserts that the history is not empty and has no anomalies. */
 function clean(options: Parameters<Story["check"]>[0] = {}): void {
   expect(story.operations.length).toBeGreaterThan(0);
   expect(story.types(options)).toEqual([]);
@@ -222,7 +222,7 @@ describe("lost-write and unseen", () => {
       sends("k", `${value}@${offset}`).map((send) => ({ ...send, recordKey }));
     const all = [...keyed("a", 0, "x"), ...keyed("b", 1, "y"), ...keyed("c", 2, "x")];
     story.send("p", all, { startedMs: 0 });
-    // A poll may be over before the ack of what it shows.
+    // The poll may end before the send that it observes is acknowledged.
     story.poll("c", polls("k", "b@1 c@2"), { startedMs: 1, endedMs: 2 });
     clean({ keys: new Map([["k", { isCompacted: true }]]) });
     expect(story.types()).toEqual(["lost-write", "unseen"]);
@@ -507,7 +507,8 @@ describe("send order", () => {
     story.poll("c", polls("k", "a@0 b@1 c@2"), { startedMs: 100, endedMs: 101 });
     const { cases } = story.check();
     has(cases.get("int-send-skip")![0]!, { from: 0, to: 2, skipped: ["b"] }, [sent], true);
-    // Before the one and after the other: a cycle of writes, which may be too.
+    // The other send is after one write of the transaction and before the next: a write cycle,
+    // which is also tolerated.
     expect(story.types()).toEqual(["(int-send-skip)", "(G0)"]);
   });
 

@@ -9,7 +9,7 @@ beforeEach(() => {
   story = new Story();
 });
 
-/** All operations at once: real time orders nothing. */
+/** Timing that makes operations concurrent, so that there are no real-time edges between them. */
 const AT_ONCE = { startedMs: 0, endedMs: 1_000 } as const;
 
 const CYCLES: readonly ErrorType[] = [
@@ -29,7 +29,7 @@ function cycles(options: CheckOptions = {}): CycleCase[] {
   return CYCLES.flatMap((type) => (cases.get(type) ?? []) as CycleCase[]);
 }
 
-/** The one cycle there is, told from the given operation on. */
+/** Asserts that there is exactly one cycle, and returns it rotated to start at `first`. */
 function theCycle(first: DataOperation, options: CheckOptions = {}) {
   const found = cycles(options);
   expect(found).toHaveLength(1);
@@ -44,7 +44,7 @@ function text(step: CycleStep): string {
   return "key" in step ? `${step.kind} ${step.key}:${step.value}>${step.nextValue}` : step.kind;
 }
 
-/** What all sends say is true: somebody polls all of it. */
+/** Polls the given records, which confirms their offsets. */
 function pollAll(...texts: [string, string][]): void {
   story.poll(
     "all",

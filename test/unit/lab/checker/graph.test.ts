@@ -15,7 +15,7 @@ function graphOf(list: EdgeList) {
   return edges.toGraph(NODES);
 }
 
-/** By trying: what can be reached from a node. */
+/** Returns the nodes reachable from `from`, by brute force. */
 function reach(list: EdgeList, from: number, mask: number): Set<number> {
   const reached = new Set<number>();
   const queue = [from];

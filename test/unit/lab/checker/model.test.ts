@@ -40,7 +40,7 @@ describe("histories of a broker that makes no mistake", () => {
         0,
       );
     }
-    // What Kafka allows does happen in them.
+    // The histories do contain the anomalies that Kafka allows.
     expect([...types]).toEqual(expect.arrayContaining(["G1a", "int-send-skip", "G0", "G1c"]));
   });
 

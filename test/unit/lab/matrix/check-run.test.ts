@@ -4,7 +4,10 @@ import { judge, type PartitionFacts } from "../../../../src/lab/matrix/check-run
 
 const FAULT_MS = 10_000;
 
-/** Three records, acked by L 30, 20 and 10 ms before the fault, all there in the end; three replicas, min 2, unsynced. */
+/**
+ * Returns a run with min ISR 2 and no flush policy, in which three records were acknowledged 30, 20
+ * and 10 ms before the fault and all survived.
+ */
 function facts(changes: Partial<PartitionFacts> = {}): PartitionFacts {
   const acked = [0, 1, 2].map((offset) => ({
     ...{ value: `r${offset}`, offset, ackedMs: FAULT_MS - 30 + 10 * offset },

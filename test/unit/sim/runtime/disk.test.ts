@@ -89,7 +89,7 @@ describe("SimDisk", () => {
       const after = disk.process();
       const names = await run(after.list(LOG_DIRECTORY));
       const content = await run(contentOf(after, "old"));
-      // Whatever survived, no name leads to less than was synced.
+      // Whichever entries survive, every file has all of its fsynced content.
       outcomes.add(`${names.join("+")}:${String(content)}`);
     }
     expect([...outcomes].sort()).toEqual(["new+old:old", "old:new", "old:old"]);

@@ -17,7 +17,7 @@ function world(seed: number) {
   return { clock, net, settle };
 }
 
-/** Listens, and keeps what happens. */
+/** Listens on a connection and records its data and events. */
 function watch(connection: Connection) {
   const seen = { chunks: [] as Buffer[], events: [] as string[] };
   connection.listen({

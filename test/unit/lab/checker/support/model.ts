@@ -6,7 +6,7 @@ import type {
   TransactionOperation,
 } from "../../../../../src/lab/checker/operation.ts";
 
-/** A record of the model's log; `open` until its transaction ends. */
+/** A record in the model's log. Its state is `open` until its transaction ends. */
 interface ModelRecord {
   readonly offset: number;
   readonly value: string;
@@ -39,37 +39,42 @@ class ModelLog {
 interface Client {
   readonly name: string;
   readonly isDirty: boolean;
-  /** What it does now: one element for each thing that happens, the last ends it. */
+  /**
+   * The remaining steps of the client's current operation. The last step completes the operation.
+   */
   work: (() => void)[];
   isSubscribed: boolean;
   positions: Map<string, number>;
-  /** Where it goes back to when a transaction fails. */
+  /** The positions to which the client rewinds when a transaction fails. */
   settled: Map<string, number>;
   rebalanced: Set<string>;
-  /** Sends of unknown outcome, which it may repeat: where they are, if anywhere. */
+  /** Indeterminate sends that the client may retry. `record` is null if the send was not stored. */
   unknown: { readonly key: string; readonly value: string; readonly record: ModelRecord | null }[];
   sentCount: number;
 }
 
-/** All that a model run leaves: a history in which everything is as it should be. */
+/** The result of a model run: a history without errors, and the logs that it produced. */
 export interface ModelRun {
   readonly operations: Operation[];
   readonly facts: ReadonlyMap<string, KeyFacts>;
   readonly logs: ReadonlyMap<string, ModelLog>;
-  /** Later than all of it. */
+  /** A time after the end of every operation. */
   readonly endMs: number;
 }
 
-/** Keys: the first loses its oldest records now and then, the second is compacted. */
+/** The model's partitions. Retention applies to the first and compaction to the second. */
 const KEYS = ["deleted", "compacted", "k", "l"];
 const RECORD_KEYS = ["x", "y", "z"];
 
-/** A broker that makes no mistake, and clients of all kinds, from one seed. */
+/**
+ * Generates a history from a seed by running a correct in-memory broker with several kinds of
+ * clients.
+ */
 export function runModel(seed: number, steps: number): ModelRun {
   return new Model(seed).run(steps);
 }
 
-/** mulberry32. */
+/** Returns a seeded generator (mulberry32) of integers from 0 to `below` - 1. */
 export function randomOf(seed: number): (below: number) => number {
   let state = seed;
   return (below) => {
@@ -85,10 +90,10 @@ class Model {
   readonly #logs = new Map(KEYS.map((key) => [key, new ModelLog(key)]));
   readonly #operations: Operation[] = [];
   readonly #clients: Client[];
-  /** Who has a key of the group, and what the group has committed. */
+  /** The consumer group's state by key: the member that owns it, and its committed offset. */
   readonly #owners = new Map<string, Client>();
   readonly #committed = new Map<string, number>();
-  /** Requests of clients that are gone, which arrive later. */
+  /** Requests of crashed clients that have yet to reach the broker. */
   readonly #late: (() => void)[] = [];
   #nowMs = 0;
 
@@ -164,7 +169,7 @@ class Model {
         const isWritten = fate === "ok" || fate === "acklost";
         const record = isWritten ? write(draft) : null;
         if (fate === "late") this.#late.push(() => void write(draft));
-        // Now and then an ack does not say where it is.
+        // Some acks carry no offset.
         const isTold = fate === "ok" && this.#random(5) > 0;
         steps.push(isTold && record !== null ? { ...draft, offset: record.offset } : draft);
         if (fate === "acklost" || fate === "lost") client.unknown.push({ ...draft, record });
@@ -177,7 +182,7 @@ class Model {
     });
   }
 
-  /** The client sends again what it does not know to be there: the broker knows it, or not. */
+  /** Retries an indeterminate send. The broker deduplicates it if the first attempt was stored. */
   #repeat(client: Client): void {
     const unknown = client.unknown.shift();
     if (unknown === undefined) return;
@@ -208,7 +213,7 @@ class Model {
       const fate = this.#pick(["ok", "ok", "ok", "fail", "info", "info"] as const);
       const isCommitted = fate === "ok" || (fate === "info" && this.#random(2) === 0);
       for (const record of open) record.state = isCommitted ? "committed" : "aborted";
-      // The marker takes an offset.
+      // The transaction marker takes an offset.
       for (const key of new Set(steps.map((step) => step.key))) this.#log(key).nextOffset += 1;
       const operation: TransactionOperation = {
         kind: "txn",
@@ -268,7 +273,7 @@ class Model {
     const seeks = client.isSubscribed || this.#random(4) === 0;
     this.#leave(client);
     const before = seeks ? new Map<string, number>() : client.positions;
-    // A key that is new begins where the client likes.
+    // A newly assigned key starts at a random position.
     const positionOf = (key: string): number =>
       before.get(key) ?? this.#random(this.#log(key).nextOffset + 1);
     client.positions = new Map(keys.map((key) => [key, positionOf(key)]));
@@ -301,7 +306,7 @@ class Model {
     for (const [key, owner] of this.#owners) if (owner === client) this.#owners.delete(key);
   }
 
-  /** A key of the group goes to another member, which begins where the group has committed. */
+  /** Moves one key to a random group member, which starts at the committed offset. */
   #rebalance(): void {
     const members = this.#clients.filter(({ isSubscribed }) => isSubscribed);
     if (members.length === 0) return;
@@ -318,7 +323,7 @@ class Model {
     next.rebalanced.add(key);
   }
 
-  /** Retention of one key, compaction of another. */
+  /** Applies retention to one key and compaction to another. */
   #clean(): void {
     const deleted = this.#log("deleted");
     const [low, high] = [deleted.startOffset, deleted.lastStableOffset];
@@ -336,7 +341,7 @@ class Model {
     }
   }
 
-  /** As Jepsen's final polls: somebody reads everything, in many small polls. */
+  /** Reads every key to its end in many small polls, like Jepsen's final polls. */
   #readAll(): void {
     const final = { ...this.#clients[0]!, name: "final", rebalanced: new Set<string>() };
     final.positions = new Map(KEYS.map((key) => [key, 0]));
@@ -360,7 +365,10 @@ class Model {
     return { kind: "send", key: this.#pick(KEYS), value, recordKey: this.#pick(RECORD_KEYS) };
   }
 
-  /** Ends now; so that no two operations ever touch, by the half of a tick. */
+  /**
+   * Returns the timing of an operation that ends now. The extra half tick keeps end times distinct
+   * from start times.
+   */
   #since(startedMs: number) {
     return { startedMs, endedMs: this.#nowMs + 0.5 };
   }
@@ -385,7 +393,10 @@ function takeRebalanced(client: Client): { readonly rebalancedKeys?: readonly st
   return { rebalancedKeys };
 }
 
-/** After a transaction that came to nothing: to where the last one that succeeded had ended. */
+/**
+ * Rewinds the client after a failed transaction, to its positions after the last successful
+ * operation.
+ */
 function goBack(client: Client, steps: readonly (Send | Poll)[]): void {
   for (const step of steps) {
     const position = step.kind === "poll" ? client.settled.get(step.key) : undefined;

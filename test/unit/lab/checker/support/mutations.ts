@@ -11,7 +11,10 @@ import { randomOf } from "./model.ts";
 import type { ModelRun } from "./model.ts";
 import { polls, sends } from "./story.ts";
 
-/** What a mutation has planted: a case that has these facts, and that this operation is part of. */
+/**
+ * The case that the checker must report for a planted anomaly: it has these `fields`, and `witness`
+ * is among its operations.
+ */
 export interface Planted {
   readonly type: ErrorType;
   readonly facts: Readonly<Record<string, unknown>>;
@@ -24,10 +27,10 @@ interface PollPlace {
   readonly step: Poll;
 }
 
-/** Keys that no record is missing of for good reason. */
+/** The keys without retention or compaction, from which no record may be missing. */
 const WHOLE = ["k", "l"];
 
-/** One history that is as it should be, into which one thing that must not be is planted. */
+/** Plants one anomaly of a chosen type in a copy of a correct history. */
 export class Garden {
   readonly operations: Operation[];
   readonly #run: ModelRun;
@@ -52,7 +55,7 @@ export class Garden {
         outcome: "info",
         steps: sends(place.step.key, "x"),
       });
-      // Another reader, who keeps to the order, was shown another value.
+      // A new consumer polls a different value at that offset, which causes no ordering anomaly.
       const witness = this.#reads("y", place.step.key, `x@${offset}`);
       return { type: "inconsistent-offsets", facts: { key: place.step.key, offset }, witness };
     },
@@ -116,7 +119,7 @@ export class Garden {
       const { key, records } = place.step;
       const at = 1 + this.#random(records.length - 2);
       const witness = this.#replace(place, records.toSpliced(at, 1));
-      // Else it would be lost as well.
+      // Another consumer polls the skipped record, or it would also count as lost.
       this.#reads("y", key, `${records[at]!.value}@${records[at]!.offset}`);
       const [from, to] = [records[at - 1]!.offset, records[at + 1]!.offset];
       return { type: "int-poll-skip", facts: { key, from, to }, witness };
@@ -194,7 +197,10 @@ export class Garden {
     "G2-realtime": () => this.#staleRead("x", "y", "G2-realtime"),
   };
 
-  /** What one process wrote, or another after it, lies before what a third made of it. */
+  /**
+   * Plants a write cycle: two consecutive sends, and a concurrent transaction that writes before
+   * the first and after the second.
+   */
   #writesInTurn(first: string, second: string, type: ErrorType): Planted {
     const startedMs = this.#nowMs;
     const witness = this.#sent(first, "m", "a@1");
@@ -222,7 +228,7 @@ export class Garden {
     return { type, facts: { isTolerated: true }, witness };
   }
 
-  /** An acked record that nobody polled, though all went on. */
+  /** Plants a lost write: removes an acknowledged record from all polls, which continue past it. */
   #forget(): Planted {
     const written = this.operations.flatMap((operation) =>
       operation.kind !== "crash" && "steps" in operation && operation.outcome === "ok"
@@ -244,13 +250,16 @@ export class Garden {
           ? { ...step, records: step.records.filter(({ value }) => value !== send.value) }
           : step,
       );
-      // The cast says what the map above keeps: polls stay polls.
+      // The cast is safe: the mapping above preserves the kind of each step.
       if (operation !== witness) this.operations[index] = { ...operation, steps } as Operation;
     }
     return { type: "lost-write", facts: { key: send.key, value: send.value }, witness };
   }
 
-  /** Polls that follow each other of one reader and key, the second of at least so many records. */
+  /**
+   * Picks two consecutive polls of one key by the final reader. The second has at least
+   * `minRecords` records.
+   */
   #neighbours(least: number): [PollPlace, PollPlace] {
     const pairs = WHOLE.flatMap((key) => {
       const places = this.#pollsOf("final", 1, key);
@@ -303,7 +312,7 @@ export class Garden {
     return this.#since({ kind: "txn", process, outcome: "ok", steps }, this.#run.endMs);
   }
 
-  /** An operation that ends now, and began just before, if not at the given time. */
+  /** Adds an operation that ends now. It starts at `startedMs`, by default just before its end. */
   #since(
     operation:
       | Omit<PollOperation, "startedMs" | "endedMs">

@@ -13,7 +13,10 @@ import type {
 
 type Loose<T extends Operation> = Partial<Omit<T, "kind" | "process" | "steps">>;
 
-/** `value@offset`, or `value` alone where no offset is known. */
+/**
+ * Parses space-separated sends to one key. Each is `value@offset`, or `value` if the offset is
+ * unknown.
+ */
 export function sends(key: string, text: string): Send[] {
   return words(text).map((word) => {
     const [value = "", offset] = word.split("@");
@@ -21,7 +24,7 @@ export function sends(key: string, text: string): Send[] {
   });
 }
 
-/** `value@offset`, one poll of one key. */
+/** Parses space-separated `value@offset` records into one poll of one key. */
 export function polls(key: string, text: string): Poll[] {
   const records = words(text).map((word) => {
     const [value = "", offset = ""] = word.split("@");
@@ -34,7 +37,10 @@ function words(text: string): string[] {
   return text.split(" ").filter((word) => word !== "");
 }
 
-/** A history that is told in order: each operation ends before the next begins, unless it says so. */
+/**
+ * Builds a history for a test. By default each operation succeeds and ends before the next one
+ * begins.
+ */
 export class Story {
   readonly operations: Operation[] = [];
   #nowMs = 0;
@@ -71,7 +77,7 @@ export class Story {
     return checkHistory(this.operations, options);
   }
 
-  /** The types that are found; in brackets those that are tolerated only. */
+  /** Returns the anomaly types found. A type is in parentheses if all its cases are tolerated. */
   types(options: CheckOptions = {}): string[] {
     return [...this.check(options).cases].map(([type, cases]) =>
       cases.every(({ isTolerated }) => isTolerated) ? `(${type})` : type,
