@@ -69,7 +69,7 @@ export class SimHost {
   /** Kills the process and loses the page cache. */
   losePower(): void {
     this.kill();
-    this.disk.cutPower();
+    this.disk.powerOff();
   }
 }
 

@@ -5,7 +5,7 @@ import { InlineOffload } from "../../server/process/offload.ts";
 import { selectCells } from "../../sim/workloads/matrix/grid.ts";
 import { runNodeSeed } from "../../sim/workloads/node/run.ts";
 import { runMatrix } from "./matrix.ts";
-import { judgeSeed, runSeeds } from "./run-seeds.ts";
+import { checkSeed, runSeeds } from "./run-seeds.ts";
 import { serveSeeds, WORKER } from "./seed-processes.ts";
 import { WORKLOADS } from "./workloads.ts";
 
@@ -44,11 +44,11 @@ async function main(args: readonly string[]): Promise<number> {
     },
   });
   const isMatrix = values.matrix === true;
-  const usualSeeds = isMatrix ? "20" : WORKLOADS[values.workload]?.usualSeeds;
-  const seeds = seedsOf(values, usualSeeds);
+  const defaultSeeds = isMatrix ? "20" : WORKLOADS[values.workload]?.defaultSeeds;
+  const seeds = seedsOf(values, defaultSeeds);
   const cells = selectCells(values.cell);
   const jobCount = Number(values.jobs);
-  const isKnown = usualSeeds !== undefined && cells.length > 0 && jobCount >= 1;
+  const isKnown = defaultSeeds !== undefined && cells.length > 0 && jobCount >= 1;
   if (values.help === true || seeds === null || !isKnown) {
     console.log(USAGE);
     return values.help === true ? 0 : 2;
@@ -79,7 +79,7 @@ async function serve([workloadName = "data", once]: readonly string[]): Promise<
   const options = { offload: await InlineOffload.open(), isOnce: once === "true" };
   // Warm up first. Otherwise lazily loaded modules would take real time in the first run only.
   const isWarm = runNodeSeed({ seed: 0, offload: options.offload });
-  serveSeeds((seed) => isWarm.then(() => judgeSeed(workload, seed, options)));
+  serveSeeds((seed) => isWarm.then(() => checkSeed(workload, seed, options)));
 }
 
 /**
@@ -87,10 +87,10 @@ async function serve([workloadName = "data", once]: readonly string[]): Promise<
  * count.
  */
 function seedsOf(
-  asked: { readonly seed?: string; readonly replay?: string; readonly seeds?: string },
-  usualSeeds = "",
+  values: { readonly seed?: string; readonly replay?: string; readonly seeds?: string },
+  defaultSeeds = "",
 ): number[] | null {
-  const { replay, seed = replay, seeds = usualSeeds } = asked;
+  const { replay, seed = replay, seeds = defaultSeeds } = values;
   const range = seed === undefined ? seeds.replace(/^\d+$/, "1-$&") : `${seed}-${seed}`;
   const match = /^(\d+)-(\d+)$/.exec(range);
   const [from, to] = [Number(match?.[1] ?? NaN), Number(match?.[2] ?? NaN)];

@@ -5,11 +5,11 @@ import {
   type Cell,
   cellName,
   type CellReport,
-  type CellVerdict,
+  type CellResult,
   columnsOf,
   exposureOf,
   reportOf,
-  storyOf,
+  eventsOf,
 } from "../../sim/workloads/matrix/grid.ts";
 import { type Column, type ColumnRun, runColumn } from "../../sim/workloads/matrix/run.ts";
 import {
@@ -29,7 +29,7 @@ export interface MatrixOptions {
 }
 
 /** With at least this many seeds, an allowed loss that no run shows fails the command. */
-const SEEDS_TO_SEE = 20;
+const MIN_SEEDS_TO_REQUIRE_LOSS = 20;
 
 /** Runs each cell with every seed and prints a report. Returns the exit code. */
 export async function runMatrix(
@@ -46,22 +46,22 @@ export async function runMatrix(
   const reports: CellReport[] = [];
   const findings: string[] = [];
   for (const kind of new Set(cells.map((cell) => cell.kind))) {
-    const asked = cells.filter((cell) => cell.kind === kind);
-    const runs = await runAll(columnsOf(asked), seeds, options.offload);
+    const selected = cells.filter((cell) => cell.kind === kind);
+    const runs = await runAll(columnsOf(selected), seeds, options.offload);
     findings.push(...runs.flatMap((run) => run.findings.map((text) => `${nameOf(run)}: ${text}`)));
     for (const run of options.isVerbose ? runs : []) {
       print(`\n${nameOf(run)}`);
-      for (const event of storyOf(run, asked)) print(`    ${event}`);
+      for (const event of eventsOf(run, selected)) print(`    ${event}`);
     }
     print(headOf(FAULTS[kind], colours));
-    const ofKind = asked.map((cell) => reportOf(cell, runs));
+    const ofKind = selected.map((cell) => reportOf(cell, runs));
     for (const report of ofKind) print(lineOf(report, colours));
     reports.push(...ofKind);
   }
   const legend = legendOf(reports);
   if (legend.length > 0) print(`\n${legend.join("\n")}`);
   for (const finding of findings) print(`\nFINDING ${finding}`);
-  const count = (verdict: CellVerdict): number =>
+  const count = (verdict: CellResult): number =>
     reports.filter((report) => report.verdict === verdict).length;
   const summary = {
     cells: reports.length,
@@ -79,7 +79,8 @@ export async function runMatrix(
     `\n${reports.length} cells, ${seeds.length} seeds in ${seconds.toFixed(1)} s: ${violations} violations, ` +
       `${notSeen} cells whose loss was not seen, ${findings.length} other findings`,
   );
-  const failedCount = violations + findings.length + (seeds.length < SEEDS_TO_SEE ? 0 : notSeen);
+  const failedCount =
+    violations + findings.length + (seeds.length < MIN_SEEDS_TO_REQUIRE_LOSS ? 0 : notSeen);
   return failedCount === 0 ? 0 : 1;
 }
 

@@ -1,6 +1,6 @@
 import { SystemClock } from "../../base/clock.ts";
 import type { Offload } from "../../base/offload.ts";
-import type { DrivenWorld, SeedOptions } from "../../sim/cluster/drive.ts";
+import type { WorldRunResult, SeedOptions } from "../../sim/cluster/drive.ts";
 import { SeedProcesses } from "./seed-processes.ts";
 
 /** The command-line options for running a workload. */
@@ -13,7 +13,7 @@ export interface CommandOptions {
 }
 
 /** The fields that the results of all workloads share. */
-export interface SeedResult extends DrivenWorld {
+export interface SeedResult extends WorldRunResult {
   readonly faultyMs: number;
   readonly faults: Readonly<Record<string, number>>;
 }
@@ -21,7 +21,7 @@ export interface SeedResult extends DrivenWorld {
 /** A workload that `--workload` can select: how to run a seed and summarize its result. */
 export interface Workload<Result extends SeedResult> {
   /** The seeds to run if none are given, chosen to take a minute or two. */
-  readonly usualSeeds: string;
+  readonly defaultSeeds: string;
   run(options: SeedOptions): Promise<Result>;
   /** Returns a one-line summary of a run, printed after the seed and its hash. */
   describe(result: Result): string;
@@ -52,7 +52,7 @@ const LAST_EVENTS = 40;
  * Runs a seed and collects its violations. Unless `isOnce` is set, runs it again to check
  * determinism.
  */
-export async function judgeSeed<Result extends SeedResult>(
+export async function checkSeed<Result extends SeedResult>(
   workload: Workload<Result>,
   seed: number,
   { offload, isOnce }: { readonly offload: Offload; readonly isOnce: boolean },
@@ -62,14 +62,14 @@ export async function judgeSeed<Result extends SeedResult>(
   const first = await run(false);
   const second = isOnce ? first : await run(false);
   const { user, system } = process.cpuUsage(started);
-  const { hash, virtualMs, faultyMs, faults, story } = first;
+  const { hash, virtualMs, faultyMs, faults, events } = first;
   return {
     seed,
     hash,
     virtualMs,
     faultyMs,
     faults,
-    story,
+    story: events,
     description: workload.describe(first),
     counts: { faults: faultCountOf(first), ...workload.countsOf(first) },
     problems: [
@@ -118,11 +118,11 @@ export async function runSeeds(
  * not drive the run.
  */
 function withHashCheck(outcome: SeedOutcome, earlier: readonly SeedOutcome[]): SeedOutcome {
-  const twin = earlier.find(({ hash }) => hash === outcome.hash);
-  if (twin === undefined) return outcome;
+  const duplicate = earlier.find(({ hash }) => hash === outcome.hash);
+  if (duplicate === undefined) return outcome;
   return {
     ...outcome,
-    problems: [...outcome.problems, `the hash is the same as that of seed ${twin.seed}`],
+    problems: [...outcome.problems, `the hash is the same as that of seed ${duplicate.seed}`],
   };
 }
 
@@ -140,15 +140,15 @@ function report(workloadName: string, outcome: SeedOutcome, isVerbose: boolean):
 function summaryOf(outcomes: readonly SeedOutcome[], seconds: number): readonly string[] {
   const sum = (of: (outcome: SeedOutcome) => number): number =>
     outcomes.reduce((total, outcome) => total + of(outcome), 0);
-  const least = (of: (outcome: SeedOutcome) => number | undefined): number =>
+  const min = (of: (outcome: SeedOutcome) => number | undefined): number =>
     Math.min(...outcomes.map((outcome) => of(outcome) ?? 0));
   const names = Object.keys(outcomes[0]?.counts ?? {});
-  const counts = names.map((name) => `${least((outcome) => outcome.counts[name])} ${name}`);
+  const counts = names.map((name) => `${min((outcome) => outcome.counts[name])} ${name}`);
   const virtualSeconds = sum(({ virtualMs }) => virtualMs) / 1000;
   const times = (realSeconds: number): string => (virtualSeconds / realSeconds).toFixed(0);
   return [
     `faults: ${faultsText(outcomes)}`,
-    `the least of a seed: ${Math.floor(least(({ faultyMs }) => faultyMs) / 1000)} s of faults, ${counts.join(", ")}`,
+    `the least of a seed: ${Math.floor(min(({ faultyMs }) => faultyMs) / 1000)} s of faults, ${counts.join(", ")}`,
     `${times(seconds)} times as fast as real time, ${times(sum(({ cpuSeconds }) => cpuSeconds))} by processor time`,
   ];
 }
@@ -173,9 +173,9 @@ function faultsText(results: readonly Pick<SeedResult, "faults">[]): string {
  * the seed and keeps its trace.
  */
 async function differencesOf(
-  first: DrivenWorld,
-  second: DrivenWorld,
-  run: () => Promise<DrivenWorld>,
+  first: WorldRunResult,
+  second: WorldRunResult,
+  run: () => Promise<WorldRunResult>,
 ): Promise<string[]> {
   if (first.hash === second.hash) return [];
   const { lines: one } = await run();

@@ -30,7 +30,7 @@ export class SeedProcesses<Outcome> {
   async run(seed: number): Promise<Outcome> {
     const worker = this.#idle.pop() ?? (await this.#whenIdle());
     try {
-      return await ask<Outcome>(worker, seed);
+      return await runOnWorker<Outcome>(worker, seed);
     } finally {
       const next = this.#waiting.shift();
       if (next === undefined) this.#idle.push(worker);
@@ -49,7 +49,7 @@ export class SeedProcesses<Outcome> {
   }
 }
 
-function ask<Outcome>(worker: ChildProcess, seed: number): Promise<Outcome> {
+function runOnWorker<Outcome>(worker: ChildProcess, seed: number): Promise<Outcome> {
   return new Promise((resolve, reject) => {
     const timer = new SystemClock().after(MAX_SEED_MS, () => {
       reject(

@@ -8,7 +8,7 @@ import { faultCountOf, type SeedResult, type Workload } from "./run-seeds.ts";
  * `--workload data`: clients produce to and consume from replicated partitions under random faults.
  */
 const DATA_WORKLOAD: Workload<DataRunResult> = {
-  usualSeeds: "1-20",
+  defaultSeeds: "1-20",
   run: runDataSeed,
   describe: (result) => {
     const operations = [...result.operations].map(([name, count]) => `${count} ${name}`);
@@ -25,13 +25,13 @@ const DATA_WORKLOAD: Workload<DataRunResult> = {
 /** `--workload load`: the data workload at 500 operations per second. */
 const LOAD_WORKLOAD: Workload<DataRunResult> = {
   ...DATA_WORKLOAD,
-  usualSeeds: "1-5",
+  defaultSeeds: "1-5",
   run: (options) => runDataSeed({ ...options, plan: (drawn) => underLoad(drawn, 500) }),
 };
 
 /** `--workload quorum`: clients change the cluster metadata under random faults. */
 const QUORUM_WORKLOAD: Workload<QuorumRunResult> = {
-  usualSeeds: "1-20",
+  defaultSeeds: "1-20",
   run: runQuorumSeed,
   describe: (result) => {
     const { nodes } = result.plan;
@@ -40,19 +40,19 @@ const QUORUM_WORKLOAD: Workload<QuorumRunResult> = {
       `${nodes.length} nodes, ${voterCount} voters, ` +
       `${result.eventCount} events, ${Math.round(result.virtualMs / 1000)} s, ` +
       `${faultCountOf(result)} faults, ${result.epochCount} leaders, ${result.commandCount} commands, ` +
-      `${result.answeredCount} changes answered, ${result.unknownCount} not, ` +
+      `${result.ackedCount} changes answered, ${result.unknownCount} not, ` +
       `${result.electionCount} elections, ${result.uncleanStartCount} unclean restarts`
     );
   },
-  countsOf: ({ commandCount, answeredCount }) => ({
+  countsOf: ({ commandCount, ackedCount }) => ({
     commands: commandCount,
-    "answered changes": answeredCount,
+    "answered changes": ackedCount,
   }),
 };
 
 /** `--workload node`: a single node crashes and loses power while clients produce and consume. */
 const NODE_WORKLOAD: Workload<NodeRunResult> = {
-  usualSeeds: "1-100",
+  defaultSeeds: "1-100",
   run: runNodeSeed,
   describe: (result) => {
     const { plan, faults, groups } = result;

@@ -1,7 +1,7 @@
 import { findCycles } from "./cycles.ts";
 import { IndexedHistory } from "./indexed-history.ts";
 import { lagsOf } from "./lag.ts";
-import type { KeyFacts, Operation } from "./operation.ts";
+import type { KeyRetention, Operation } from "./operation.ts";
 import { PollOrder } from "./poll-order.ts";
 import { ERROR_TYPES } from "./report.ts";
 import type { Case, ErrorType, Report } from "./report.ts";
@@ -20,7 +20,7 @@ export interface CheckOptions {
   /**
    * Retention and compaction state by partition. It explains records that are legitimately missing.
    */
-  readonly keys?: ReadonlyMap<string, KeyFacts>;
+  readonly keys?: ReadonlyMap<string, KeyRetention>;
   /**
    * Whether `rebalancedKeys` records every assignment change. If not, a subscribed consumer is
    * allowed to skip records or rewind between two polls.
@@ -53,7 +53,7 @@ export interface CheckOptions {
  */
 export function checkHistory(operations: readonly Operation[], options: CheckOptions = {}): Report {
   const { rebalancesAreLogged = false, antiDependencies = false } = options;
-  const history = new IndexedHistory(operations, options.keys ?? new Map<string, KeyFacts>());
+  const history = new IndexedHistory(operations, options.keys ?? new Map<string, KeyRetention>());
   const found = new Map<ErrorType, Case[]>(ERROR_TYPES.map((type) => [type, []]));
   const alsoTolerated = new Set(options.alsoTolerated);
   const report = (cases: Iterable<Case>): void => {

@@ -14,7 +14,7 @@ interface Family {
    * at least one `required` edge.
    */
   readonly mask: number;
-  readonly wanted: number;
+  readonly required: number;
   /**
    * Indexes into `FAMILIES`. A component is skipped if one of these families already has a cycle in
    * it.
@@ -27,10 +27,10 @@ interface Family {
  * with those that it allows.
  */
 const FAMILIES: readonly Family[] = [
-  { name: "G0", mask: WW, wanted: WW, impliedBy: [0] },
-  { name: "G1c", mask: WR, wanted: WR, impliedBy: [1] },
-  { name: "G1c", mask: WW | WR | DIRTY, wanted: WR | DIRTY, impliedBy: [1, 2] },
-  { name: "G2", mask: WW | WR | DIRTY | RW, wanted: RW, impliedBy: [3] },
+  { name: "G0", mask: WW, required: WW, impliedBy: [0] },
+  { name: "G1c", mask: WR, required: WR, impliedBy: [1] },
+  { name: "G1c", mask: WW | WR | DIRTY, required: WR | DIRTY, impliedBy: [1, 2] },
+  { name: "G2", mask: WW | WR | DIRTY | RW, required: RW, impliedBy: [3] },
 ];
 
 /**
@@ -74,7 +74,7 @@ export function findCycles(
   for (const [index, region] of regions.entries()) {
     for (const node of region) labels[node] = index + 1;
   }
-  const search = new Search(dependencies, graph);
+  const search = new CycleSearch(dependencies, graph);
   // The time nodes of process order are in no region, but they connect operations that are.
   const isInside = (node: number): boolean =>
     labels[node] !== 0 || dependencies.entry(node) === undefined;
@@ -84,12 +84,12 @@ export function findCycles(
       const mask = family.mask | level.order;
       return graph
         .components(mask, members, isInside)
-        .flatMap((component) => search.inside(component, index, level));
+        .flatMap((component) => search.findIn(component, index, level));
     }),
   );
 }
 
-class Search {
+class CycleSearch {
   readonly #dependencies: Dependencies;
   readonly #graph: Graph;
   /** For each family, one node of every cycle found so far. */
@@ -100,7 +100,7 @@ class Search {
     this.#graph = graph;
   }
 
-  inside(
+  findIn(
     component: readonly number[],
     index: number,
     { suffix, order }: (typeof LEVELS)[number],
@@ -119,10 +119,10 @@ class Search {
    * has no such edge. The cycle includes an edge of `order`: otherwise an earlier level would have
    * found it.
    */
-  #cycle(component: ReadonlySet<number>, { mask, wanted }: Family, order: number): Link[] | null {
+  #cycle(component: ReadonlySet<number>, { mask, required }: Family, order: number): Link[] | null {
     const isInside = (node: number): boolean => component.has(node);
     for (const from of component) {
-      for (const hop of this.#graph.hops(from, wanted)) {
+      for (const hop of this.#graph.hops(from, required)) {
         if (!isInside(hop.node)) continue;
         const ends = { from: hop.node, to: from };
         const back = shortestPath(this.#graph, ends, mask | order, isInside);

@@ -3,7 +3,7 @@ import { Edges } from "./graph.ts";
 import type { Graph } from "./graph.ts";
 import { isCommittedRead, isDataEntry } from "./indexed-history.ts";
 import type { Entry, IndexedHistory } from "./indexed-history.ts";
-import type { DataEntry, KeyLog, Sighting, Version } from "./key-log.ts";
+import type { DataEntry, KeyLog, Observation, Version } from "./key-log.ts";
 import type { DataStep } from "./report.ts";
 
 /** Write-write edge: both operations wrote to one key, the second at the next known offset. */
@@ -107,23 +107,23 @@ export class Dependencies {
    */
   #edgesOf(entry: DataEntry, onEdge: OnEdge): void {
     for (const step of entry.steps) {
-      if (step.kind === "poll") readEdges(entry, step.sightings, onEdge);
+      if (step.kind === "poll") readEdges(entry, step.observations, onEdge);
       else if (step.version.writer === entry) this.#writeEdge(entry, step.version, onEdge);
     }
     if (this.#antiDependencies) this.#antiDependenciesOf(entry, onEdge);
   }
 
   #writeEdge(entry: DataEntry, version: Version, onEdge: OnEdge): void {
-    if (version.place === null) return;
-    const previous = this.#neighbours.get(version.log)?.previous[version.place.slot];
+    if (version.location === null) return;
+    const previous = this.#neighbours.get(version.log)?.previous[version.location.slot];
     if (previous?.writer) onEdge(WW, previous.writer, entry, previous, version);
   }
 
   #antiDependenciesOf(entry: DataEntry, onEdge: OnEdge): void {
-    const last = new Map<KeyLog, Sighting>();
+    const last = new Map<KeyLog, Observation>();
     for (const step of entry.steps) {
       if (step.kind === "send") continue;
-      for (const sighting of step.sightings) {
+      for (const sighting of step.observations) {
         if (sighting.offset > (last.get(step.log)?.offset ?? -1)) last.set(step.log, sighting);
       }
     }
@@ -153,27 +153,27 @@ export class Dependencies {
     const begun = [...ended].sort((a, b) => a.operation.startedMs - b.operation.startedMs);
     const certain = ended.filter(({ operation }) => operation.outcome === "ok");
     let count = 0;
-    let moment: number | null = null;
+    let timeNode: number | null = null;
     for (const { index, operation } of begun) {
       const first = count;
       while ((certain[count]?.operation.endedMs ?? Infinity) < operation.startedMs) count += 1;
-      if (count > first) moment = this.#addMoment(certain.slice(first, count), moment, kind);
-      if (moment !== null) this.#edges.add(moment, index, kind);
+      if (count > first) timeNode = this.#addTimeNode(certain.slice(first, count), timeNode, kind);
+      if (timeNode !== null) this.#edges.add(timeNode, index, kind);
     }
   }
 
-  #addMoment(ended: readonly DataEntry[], last: number | null, kind: number): number {
-    const moment = this.#nodeCount;
+  #addTimeNode(ended: readonly DataEntry[], last: number | null, kind: number): number {
+    const timeNode = this.#nodeCount;
     this.#nodeCount += 1;
-    if (last !== null) this.#edges.add(last, moment, kind);
-    for (const { index } of ended) this.#edges.add(index, moment, kind);
-    return moment;
+    if (last !== null) this.#edges.add(last, timeNode, kind);
+    for (const { index } of ended) this.#edges.add(index, timeNode, kind);
+    return timeNode;
   }
 }
 
 function neighboursOf({ slots }: KeyLog): Neighbours {
   const known = slots.map(({ version }) =>
-    version.place === null || version.writer === null ? null : version,
+    version.location === null || version.writer === null ? null : version,
   );
   return { previous: lastBefore(known), next: lastBefore(known.toReversed()).reverse() };
 }
@@ -192,10 +192,10 @@ function lastBefore(versions: readonly (Version | null)[]): (Version | null)[] {
  * Reports an edge from the writer of each polled record. Consecutive records of one writer share an
  * edge.
  */
-function readEdges(entry: DataEntry, sightings: readonly Sighting[], onEdge: OnEdge): void {
+function readEdges(entry: DataEntry, observations: readonly Observation[], onEdge: OnEdge): void {
   const kind = isCommittedRead(entry) ? WR : DIRTY;
   let last: DataEntry | null = null;
-  for (const { version } of sightings) {
+  for (const { version } of observations) {
     const { writer } = version;
     if (writer !== null && writer !== last) onEdge(kind, writer, entry, version, version);
     last = writer;

@@ -21,7 +21,8 @@ export class Edges {
 
   toGraph(nodeCount: number): Graph {
     const starts = new Int32Array(nodeCount + 1);
-    for (let edge = 0; edge < this.#count; edge += 1) bump(starts, at(this.#from, edge) + 1);
+    for (let edge = 0; edge < this.#count; edge += 1)
+      postIncrement(starts, at(this.#from, edge) + 1);
     for (let node = 0; node < nodeCount; node += 1) {
       starts[node + 1] = at(starts, node + 1) + at(starts, node);
     }
@@ -29,9 +30,9 @@ export class Edges {
     const targets = new Int32Array(this.#count);
     const kinds = new Uint8Array(this.#count);
     for (let edge = 0; edge < this.#count; edge += 1) {
-      const place = bump(next, at(this.#from, edge));
-      targets[place] = at(this.#to, edge);
-      kinds[place] = at(this.#kinds, edge);
+      const position = postIncrement(next, at(this.#from, edge));
+      targets[position] = at(this.#to, edge);
+      kinds[position] = at(this.#kinds, edge);
     }
     return new Graph(starts, targets, kinds);
   }
@@ -113,7 +114,7 @@ export class Graph {
       if (at(order, root) !== 0) continue;
       enter(root);
       for (let node = path.at(-1); node !== undefined; node = path.at(-1)) {
-        const edge = bump(edges, node);
+        const edge = postIncrement(edges, node);
         if (edge >= at(this.#starts, node + 1)) {
           leave(node);
           continue;
@@ -171,7 +172,7 @@ function at(array: Int32Array | Uint8Array, index: number): number {
 }
 
 /** Increments an array element and returns its previous value. */
-function bump(array: Int32Array, index: number): number {
+function postIncrement(array: Int32Array, index: number): number {
   const before = at(array, index);
   array[index] = before + 1;
   return before;

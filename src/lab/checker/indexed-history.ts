@@ -1,11 +1,11 @@
 import { KeyLog } from "./key-log.ts";
-import type { DataEntry, Sighting, Step, Version } from "./key-log.ts";
+import type { DataEntry, Observation, Step, Version } from "./key-log.ts";
 import { isDataOperation } from "./operation.ts";
 import type {
   AssignOperation,
   CrashOperation,
   DataOperation,
-  KeyFacts,
+  KeyRetention,
   Operation,
   Poll,
   Send,
@@ -25,29 +25,31 @@ export class IndexedHistory {
   readonly entries: readonly Entry[];
   readonly dataEntries: readonly DataEntry[];
   readonly logs = new Map<string, KeyLog>();
-  readonly #facts: ReadonlyMap<string, KeyFacts>;
+  readonly #retention: ReadonlyMap<string, KeyRetention>;
 
-  constructor(operations: readonly Operation[], facts: ReadonlyMap<string, KeyFacts>) {
-    this.#facts = facts;
+  constructor(operations: readonly Operation[], retention: ReadonlyMap<string, KeyRetention>) {
+    this.#retention = retention;
     const ended = [...operations].sort((a, b) => a.endedMs - b.endedMs);
     this.entries = ended.map((operation, index) =>
-      isDataOperation(operation) ? this.#note(operation, index) : { operation, index },
+      isDataOperation(operation) ? this.#index(operation, index) : { operation, index },
     );
     this.dataEntries = this.entries.filter(isDataEntry);
-    for (const entry of this.dataEntries) believe(entry);
+    for (const entry of this.dataEntries) confirmSends(entry);
     for (const log of this.logs.values()) log.finish();
   }
 
-  #note(operation: DataOperation, index: number): DataEntry {
+  #index(operation: DataOperation, index: number): DataEntry {
     const steps: Step[] = [];
     const entry: DataEntry = { index, operation, steps };
     for (const step of operation.steps) {
-      steps.push(step.kind === "send" ? this.#noteSend(step, entry) : this.#notePoll(step, entry));
+      steps.push(
+        step.kind === "send" ? this.#indexSend(step, entry) : this.#indexPoll(step, entry),
+      );
     }
     return entry;
   }
 
-  #noteSend({ key, value, offset, recordKey, digest }: Send, entry: DataEntry): Step {
+  #indexSend({ key, value, offset, recordKey, digest }: Send, entry: DataEntry): Step {
     const { operation } = entry;
     const version = this.#log(key).version(value);
     version.firstAttempt ??= entry;
@@ -67,24 +69,24 @@ export class IndexedHistory {
    * Indexes a poll. Its records count even if the enclosing operation failed, because the broker
    * did return them.
    */
-  #notePoll({ key, records }: Poll, entry: DataEntry): Step {
+  #indexPoll({ key, records }: Poll, entry: DataEntry): Step {
     const log = this.#log(key);
     const isCommitted = isCommittedRead(entry);
-    const sightings: Sighting[] = [];
+    const observations: Observation[] = [];
     for (const { offset, value } of records) {
       const version = log.version(value);
       version.reader ??= entry;
       if (isCommitted) version.committedReader ??= entry;
-      sightings.push(log.see(version, offset, entry));
+      observations.push(log.observe(version, offset, entry));
       if (offset > (log.maxPolled?.offset ?? -1)) log.maxPolled = { offset, entry };
     }
-    return { kind: "poll", log, sightings };
+    return { kind: "poll", log, observations };
   }
 
   #log(key: string): KeyLog {
     let log = this.logs.get(key);
     if (log === undefined) {
-      log = new KeyLog(key, this.#facts.get(key) ?? {});
+      log = new KeyLog(key, this.#retention.get(key) ?? {});
       this.logs.set(key, log);
     }
     return log;
@@ -103,15 +105,15 @@ export function isCommittedRead({ operation }: DataEntry): boolean {
  * Marks the entry's sends that certainly took effect as written, and records the offsets of those
  * known to be in the log.
  */
-function believe(entry: DataEntry): void {
+function confirmSends(entry: DataEntry): void {
   const { outcome, kind } = entry.operation;
-  const isWhole = outcome === "ok" || (outcome === "info" && isCommitted(entry));
+  const tookEffect = outcome === "ok" || (outcome === "info" && isCommitted(entry));
   for (const step of entry.steps) {
     if (step.kind !== "send") continue;
     const { version, offset } = step;
-    if (isWhole) version.writtenBy ??= entry;
-    const isThere = isWhole || (kind === "send" && isSeen(version, entry));
-    if (offset !== undefined && isThere) version.log.see(version, offset, entry);
+    if (tookEffect) version.writtenBy ??= entry;
+    const isStored = tookEffect || (kind === "send" && wasPolled(version, entry));
+    if (offset !== undefined && isStored) version.log.observe(version, offset, entry);
   }
 }
 
@@ -119,7 +121,7 @@ function believe(entry: DataEntry): void {
  * Whether this entry's send was polled. Never true for a non-idempotent producer: the polled record
  * may be another copy.
  */
-function isSeen({ writer, isIdempotent, reader }: Version, entry: DataEntry): boolean {
+function wasPolled({ writer, isIdempotent, reader }: Version, entry: DataEntry): boolean {
   return writer === entry && isIdempotent && reader !== null;
 }
 

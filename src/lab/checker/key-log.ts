@@ -1,6 +1,6 @@
 import { assert } from "../../base/assert.ts";
-import type { DataOperation, KeyFacts } from "./operation.ts";
-import { SHOWN } from "./report.ts";
+import type { DataOperation, KeyRetention } from "./operation.ts";
+import { MAX_SHOWN } from "./report.ts";
 
 /**
  * A send, poll or transaction, with its steps resolved to the versions and logs that they refer to.
@@ -14,7 +14,7 @@ export interface DataEntry {
 
 export type Step =
   | { readonly kind: "send"; readonly version: Version; readonly offset: number | undefined }
-  | { readonly kind: "poll"; readonly log: KeyLog; readonly sightings: readonly Sighting[] };
+  | { readonly kind: "poll"; readonly log: KeyLog; readonly observations: readonly Observation[] };
 
 /**
  * One value of one key: the operations that tried to write it, its offsets, and the operations that
@@ -42,9 +42,9 @@ export class Version {
   reader: DataEntry | null = null;
   committedReader: DataEntry | null = null;
   /** One observation per offset at which the value appeared. More than one means a duplicate. */
-  readonly sightings: Sighting[] = [];
+  readonly observations: Observation[] = [];
   /** An index of `observations`, created only for a duplicate. */
-  #byOffset: Map<number, Sighting> | null = null;
+  #byOffset: Map<number, Observation> | null = null;
 
   constructor(log: KeyLog, value: string) {
     this.log = log;
@@ -52,7 +52,7 @@ export class Version {
   }
 
   /** Whether the value was sent and every attempt failed. */
-  get isRefused(): boolean {
+  get isRejected(): boolean {
     return this.firstAttempt !== null && this.liveAttempts === 0;
   }
 
@@ -60,26 +60,26 @@ export class Version {
    * The value's only observation; null unless it has exactly one offset and shares it with no other
    * value.
    */
-  get place(): Sighting | null {
-    const [sighting] = this.sightings;
-    return sighting?.isAlone === true && this.sightings.length === 1 ? sighting : null;
+  get location(): Observation | null {
+    const [sighting] = this.observations;
+    return sighting?.isAlone === true && this.observations.length === 1 ? sighting : null;
   }
 
-  at(offset: number): Sighting | undefined {
-    const [first] = this.sightings;
+  at(offset: number): Observation | undefined {
+    const [first] = this.observations;
     return first?.offset === offset ? first : this.#byOffset?.get(offset);
   }
 
-  add(sighting: Sighting): void {
-    this.sightings.push(sighting);
-    if (this.sightings.length < 2) return;
+  add(sighting: Observation): void {
+    this.observations.push(sighting);
+    if (this.observations.length < 2) return;
     this.#byOffset ??= new Map();
     this.#byOffset.set(sighting.offset, sighting);
   }
 }
 
 /** A value at an offset, with the first operation that reported it there. */
-export interface Sighting {
+export interface Observation {
   readonly offset: number;
   readonly version: Version;
   readonly entry: DataEntry;
@@ -88,7 +88,7 @@ export interface Sighting {
    * observations, starting at the first.
    */
   isAlone: boolean;
-  rival: Sighting | null;
+  rival: Observation | null;
   /** The index of this offset in `KeyLog.slots`. */
   slot: number;
   /** The number of lower offsets that a consumer must not skip. */
@@ -100,18 +100,18 @@ export class KeyLog {
   readonly key: string;
   readonly versions = new Map<string, Version>();
   /** The first observation of each offset. Sorted by offset once `finish` has run. */
-  readonly slots: Sighting[] = [];
+  readonly slots: Observation[] = [];
   /** The slots that a consumer must not skip: certainly committed, and certainly not deleted. */
-  readonly #visible: Sighting[] = [];
-  readonly #byOffset = new Map<number, Sighting>();
-  readonly #facts: KeyFacts;
+  readonly #visible: Observation[] = [];
+  readonly #byOffset = new Map<number, Observation>();
+  readonly #retention: KeyRetention;
   /** The highest offset of each record key. Filled only for a compacted log. */
   readonly #newest = new Map<string, number>();
   maxPolled: { readonly offset: number; readonly entry: DataEntry } | null = null;
 
-  constructor(key: string, facts: KeyFacts) {
+  constructor(key: string, retention: KeyRetention) {
     this.key = key;
-    this.#facts = facts;
+    this.#retention = retention;
   }
 
   version(value: string): Version {
@@ -123,11 +123,11 @@ export class KeyLog {
     return version;
   }
 
-  see(version: Version, offset: number, entry: DataEntry): Sighting {
+  observe(version: Version, offset: number, entry: DataEntry): Observation {
     return version.at(offset) ?? this.#add(version, offset, entry);
   }
 
-  #add(version: Version, offset: number, entry: DataEntry): Sighting {
+  #add(version: Version, offset: number, entry: DataEntry): Observation {
     const isOffset = Number.isSafeInteger(offset) && offset >= 0;
     assert(isOffset, "an offset", () => ({ key: this.key, offset, ...entry.operation }));
     const first = this.#byOffset.get(offset);
@@ -150,22 +150,22 @@ export class KeyLog {
   /** Sorts and ranks the observations. Call it once, after the whole history is indexed. */
   finish(): void {
     this.slots.sort((a, b) => a.offset - b.offset);
-    if (this.#facts.isCompacted === true) this.#noteRecordKeys();
+    if (this.#retention.isCompacted === true) this.#indexRecordKeys();
     for (const [index, slot] of this.slots.entries()) {
       for (const sighting of atOffset(slot)) {
         sighting.slot = index;
         sighting.rank = this.#visible.length;
       }
-      if (isThere(slot.version) && !this.mayBeGone(slot.version, slot.offset)) {
+      if (mustBeVisible(slot.version) && !this.mayBeDeleted(slot.version, slot.offset)) {
         this.#visible.push(slot);
       }
     }
   }
 
-  #noteRecordKeys(): void {
+  #indexRecordKeys(): void {
     for (const { version, offset } of this.slots) {
       const { recordKey } = version;
-      if (recordKey !== null && isThere(version)) this.#newest.set(recordKey, offset);
+      if (recordKey !== null && mustBeVisible(version)) this.#newest.set(recordKey, offset);
     }
   }
 
@@ -173,8 +173,8 @@ export class KeyLog {
    * Whether retention or compaction may have removed the record. An unknown offset (null) counts as
    * lower than all others.
    */
-  mayBeGone({ recordKey }: Version, offset: number | null): boolean {
-    const { logStartOffset = 0 } = this.#facts;
+  mayBeDeleted({ recordKey }: Version, offset: number | null): boolean {
+    const { logStartOffset = 0 } = this.#retention;
     if ((offset ?? -1) < logStartOffset && logStartOffset > 0) return true;
     return recordKey !== null && (this.#newest.get(recordKey) ?? -1) > (offset ?? -1);
   }
@@ -183,16 +183,16 @@ export class KeyLog {
    * Returns the records between two observations that a consumer must not skip, at most
    * `MAX_SHOWN`.
    */
-  between(from: Sighting, to: Sighting): readonly Sighting[] {
+  between(from: Observation, to: Observation): readonly Observation[] {
     const begin = this.#visible[from.rank]?.offset === from.offset ? from.rank + 1 : from.rank;
-    return this.#visible.slice(begin, Math.min(to.rank, begin + SHOWN));
+    return this.#visible.slice(begin, Math.min(to.rank, begin + MAX_SHOWN));
   }
 
   /**
    * Whether a consumer may poll `to` right after `from`: its offset is higher, and every record in
    * between may be skipped.
    */
-  isNext(from: Sighting, to: Sighting): boolean {
+  isNext(from: Observation, to: Observation): boolean {
     if (to.offset <= from.offset) return false;
     if (to.rank === from.rank) return true;
     return to.rank === from.rank + 1 && this.#visible[from.rank]?.offset === from.offset;
@@ -200,16 +200,16 @@ export class KeyLog {
 }
 
 /** Yields all observations of an offset, given the first one. */
-export function* atOffset(first: Sighting): Generator<Sighting> {
-  for (let each: Sighting | null = first; each !== null; each = each.rival) yield each;
+export function* atOffset(first: Observation): Generator<Observation> {
+  for (let each: Observation | null = first; each !== null; each = each.rival) yield each;
 }
 
 /**
  * Whether the value is certainly committed, so that a read_committed consumer must receive it
  * unless it was deleted.
  */
-export function isThere(version: Version): boolean {
-  if (version.isRefused) return false;
+export function mustBeVisible(version: Version): boolean {
+  if (version.isRejected) return false;
   if (version.writtenBy !== null || version.committedReader !== null) return true;
   // A non-transactional send cannot be aborted, so a read_uncommitted poll is proof enough.
   return version.reader !== null && version.writer?.operation.kind === "send";

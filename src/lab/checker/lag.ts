@@ -9,19 +9,19 @@ import { Series } from "./series.ts";
  * For each key, the times at which its highest known offset increased. Offsets and times both
  * ascend.
  */
-type Known = Map<string, { readonly offset: number; readonly atMs: number }[]>;
+type KnownOffsets = Map<string, { readonly offset: number; readonly atMs: number }[]>;
 
 /**
  * The last offset that a consumer polled, and the time since which a later record is known to
  * exist.
  */
-interface Place {
+interface Position {
   readonly offset: number;
   readonly sinceMs: number;
 }
 
 /** The position before the first record. */
-const NOTHING = -1;
+const NO_OFFSET = -1;
 
 /**
  * Computes Jepsen's realtime-lag: at the start of each poll, how long the consumer's first unread
@@ -36,12 +36,12 @@ export function lagsOf(history: IndexedHistory): Pick<Report, "lags" | "worstLag
     const { process, endedMs } = entry.operation;
     const consumer = consumers.get(process) ?? new Consumer(process, known);
     consumers.set(process, consumer);
-    const lagMs = consumer.on(entry);
+    const lagMs = consumer.apply(entry);
     if (lagMs !== null) series.add(endedMs, lagMs);
   }
   const lags = [...consumers.values()].flatMap((consumer) => [...consumer.worst.values()]);
   const worstLag = lags.reduce<Lag | null>(
-    (most, lag) => (most === null || lag.lagMs > most.lagMs ? lag : most),
+    (max, lag) => (max === null || lag.lagMs > max.lagMs ? lag : max),
     null,
   );
   return { lags, worstLag, lagOverTime: series.points() };
@@ -51,10 +51,10 @@ class Consumer {
   /** The consumer's max lag for each key. */
   readonly worst = new Map<string, Lag>();
   readonly #process: string;
-  readonly #known: Known;
-  readonly #places = new Map<string, Place>();
+  readonly #known: KnownOffsets;
+  readonly #positions = new Map<string, Position>();
 
-  constructor(process: string, known: Known) {
+  constructor(process: string, known: KnownOffsets) {
     this.#process = process;
     this.#known = known;
   }
@@ -63,7 +63,7 @@ class Consumer {
    * Applies an operation. Returns the max lag over the consumer's keys, or null if the operation
    * gives no measurement.
    */
-  on(entry: Entry): number | null {
+  apply(entry: Entry): number | null {
     if (isDataEntry(entry)) return this.#onData(entry);
     this.#onAssignment(entry);
     return null;
@@ -71,44 +71,44 @@ class Consumer {
 
   #onData({ operation, steps }: DataEntry): number | null {
     if (operation.kind === "send") return null;
-    for (const key of operation.rebalancedKeys ?? []) this.#places.delete(key);
+    for (const key of operation.rebalancedKeys ?? []) this.#positions.delete(key);
     if (operation.outcome !== "ok") return null;
     for (const step of steps) {
       if (step.kind !== "poll") continue;
-      this.#reach(step.log.key, highest(step.sightings));
+      this.#advance(step.log.key, highest(step.observations));
     }
     return this.#measure(operation.startedMs);
   }
 
-  #reach(key: string, offset: number): void {
-    const before = this.#places.get(key)?.offset ?? NOTHING;
-    if (offset > before) this.#places.set(key, this.#place(key, offset));
+  #advance(key: string, offset: number): void {
+    const before = this.#positions.get(key)?.offset ?? NO_OFFSET;
+    if (offset > before) this.#positions.set(key, this.#position(key, offset));
   }
 
   #measure(atMs: number): number | null {
-    let greatest: number | null = null;
-    for (const [key, { sinceMs }] of this.#places) {
+    let maxLagMs: number | null = null;
+    for (const [key, { sinceMs }] of this.#positions) {
       const lagMs = Math.max(0, atMs - sinceMs);
-      greatest = Math.max(greatest ?? 0, lagMs);
+      maxLagMs = Math.max(maxLagMs ?? 0, lagMs);
       if (lagMs > (this.worst.get(key)?.lagMs ?? 0)) {
         this.worst.set(key, { process: this.#process, key, atMs, lagMs });
       }
     }
-    return greatest;
+    return maxLagMs;
   }
 
   #onAssignment({ operation }: OtherEntry): void {
     if (operation.outcome === "fail" && operation.kind !== "crash") return;
-    const before = new Map(this.#places);
-    this.#places.clear();
+    const before = new Map(this.#positions);
+    this.#positions.clear();
     if (operation.kind !== "assign" || operation.outcome !== "ok" || operation.seeks === true)
       return;
     for (const key of operation.keys) {
-      this.#places.set(key, before.get(key) ?? this.#place(key, NOTHING));
+      this.#positions.set(key, before.get(key) ?? this.#position(key, NO_OFFSET));
     }
   }
 
-  #place(key: string, offset: number): Place {
+  #position(key: string, offset: number): Position {
     const known = this.#known.get(key) ?? [];
     let low = 0;
     let high = known.length;
@@ -121,8 +121,8 @@ class Consumer {
   }
 }
 
-function knownByKey({ dataEntries }: IndexedHistory): Known {
-  const known: Known = new Map();
+function knownByKey({ dataEntries }: IndexedHistory): KnownOffsets {
+  const known: KnownOffsets = new Map();
   for (const entry of dataEntries) {
     const { outcome, endedMs } = entry.operation;
     const isCommitted = isCommittedRead(entry);
@@ -130,15 +130,15 @@ function knownByKey({ dataEntries }: IndexedHistory): Known {
       const isSend = step.kind === "send";
       if (isSend ? outcome !== "ok" : !isCommitted) continue;
       const { key } = isSend ? step.version.log : step.log;
-      const offset = isSend ? (step.offset ?? NOTHING) : highest(step.sightings);
+      const offset = isSend ? (step.offset ?? NO_OFFSET) : highest(step.observations);
       const ofKey = known.get(key) ?? [];
       known.set(key, ofKey);
-      if (offset > (ofKey.at(-1)?.offset ?? NOTHING)) ofKey.push({ offset, atMs: endedMs });
+      if (offset > (ofKey.at(-1)?.offset ?? NO_OFFSET)) ofKey.push({ offset, atMs: endedMs });
     }
   }
   return known;
 }
 
-function highest(sightings: readonly { readonly offset: number }[]): number {
-  return sightings.reduce((max, { offset }) => Math.max(max, offset), NOTHING);
+function highest(observations: readonly { readonly offset: number }[]): number {
+  return observations.reduce((max, { offset }) => Math.max(max, offset), NO_OFFSET);
 }

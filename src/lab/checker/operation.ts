@@ -114,7 +114,7 @@ export function isDataOperation(operation: Operation): operation is DataOperatio
 }
 
 /** The retention and compaction state of a partition, which the history itself does not show. */
-export interface KeyFacts {
+export interface KeyRetention {
   /** Records below this offset may have been deleted by retention or DeleteRecords. */
   readonly logStartOffset?: number;
   /**

@@ -1,11 +1,11 @@
 import { isDataEntry } from "./indexed-history.ts";
 import type { Entry, OtherEntry } from "./indexed-history.ts";
-import type { DataEntry, KeyLog, Sighting } from "./key-log.ts";
+import type { DataEntry, KeyLog, Observation } from "./key-log.ts";
 import type { OrderCase } from "./report.ts";
 
 /** The last record that a consumer polled from a key, and the operation that polled it. */
-interface Place {
-  readonly sighting: Sighting;
+interface Position {
+  readonly sighting: Observation;
   readonly entry: DataEntry;
 }
 
@@ -15,7 +15,7 @@ interface Consumer {
    * The possible positions for each key. There are two after a transaction that did not succeed,
    * because the client may or may not have rewound.
    */
-  readonly places: Map<string, readonly Place[]>;
+  readonly positions: Map<string, readonly Position[]>;
 }
 
 export interface PollOrderOptions {
@@ -48,13 +48,13 @@ export class PollOrder {
   #onAssignment({ operation }: OtherEntry): void {
     const { kind, process, outcome } = operation;
     const consumer = this.#consumer(process);
-    if (kind === "crash") consumer.places.clear();
+    if (kind === "crash") consumer.positions.clear();
     if (kind === "crash" || outcome === "fail") return;
     consumer.isSubscribed = kind === "subscribe";
     // After an indeterminate assignment, the consumer's positions are unknown.
-    const goesOn = outcome === "ok" && operation.seeks !== true;
-    const kept = new Set(goesOn ? operation.keys : []);
-    for (const key of consumer.places.keys()) if (!kept.has(key)) consumer.places.delete(key);
+    const keepsPositions = outcome === "ok" && operation.seeks !== true;
+    const kept = new Set(keepsPositions ? operation.keys : []);
+    for (const key of consumer.positions.keys()) if (!kept.has(key)) consumer.positions.delete(key);
   }
 
   *#onPolls(entry: DataEntry): Generator<OrderCase> {
@@ -62,34 +62,34 @@ export class PollOrder {
     if (operation.kind === "send") return;
     const consumer = this.#consumer(operation.process);
     const rebalanced = new Set(operation.rebalancedKeys);
-    for (const key of rebalanced) consumer.places.delete(key);
-    for (const [log, sightings] of sightingsByLog(entry)) {
+    for (const key of rebalanced) consumer.positions.delete(key);
+    for (const [log, observations] of observationsByLog(entry)) {
       // The history does not say at which record the assignment changed, so any order is possible.
       if (rebalanced.has(log.key)) continue;
-      yield* insideErrors(log, sightings, entry);
-      const [first] = sightings;
-      const last = sightings.at(-1);
+      yield* insideErrors(log, observations, entry);
+      const [first] = observations;
+      const last = observations.at(-1);
       if (first === undefined || last === undefined) continue;
-      const before = consumer.places.get(log.key) ?? [];
+      const before = consumer.positions.get(log.key) ?? [];
       yield* this.#betweenErrors(log, before, { sighting: first, entry }, consumer);
-      const place = { sighting: last, entry };
-      if (operation.outcome === "ok") consumer.places.set(log.key, [place]);
-      else if (before[0] !== undefined) consumer.places.set(log.key, [before[0], place]);
+      const position = { sighting: last, entry };
+      if (operation.outcome === "ok") consumer.positions.set(log.key, [position]);
+      else if (before[0] !== undefined) consumer.positions.set(log.key, [before[0], position]);
     }
   }
 
   *#betweenErrors(
     log: KeyLog,
-    before: readonly Place[],
-    to: Place,
+    before: readonly Position[],
+    to: Position,
     { isSubscribed }: Consumer,
   ): Generator<OrderCase> {
     const [settled] = before;
     if (settled === undefined) return;
     if (before.some(({ sighting }) => log.isNext(sighting, to.sighting))) return;
-    const isBack = to.sighting.offset <= settled.sighting.offset;
+    const isRewind = to.sighting.offset <= settled.sighting.offset;
     yield {
-      type: isBack ? "nonmonotonic-poll" : "poll-skip",
+      type: isRewind ? "nonmonotonic-poll" : "poll-skip",
       isTolerated: isSubscribed && !this.#options.rebalancesAreLogged,
       ...jump(log, settled.sighting, to.sighting),
       operations: [settled.entry.operation, to.entry.operation],
@@ -99,7 +99,7 @@ export class PollOrder {
   #consumer(process: string): Consumer {
     let consumer = this.#consumers.get(process);
     if (consumer === undefined) {
-      consumer = { isSubscribed: false, places: new Map() };
+      consumer = { isSubscribed: false, positions: new Map() };
       this.#consumers.set(process, consumer);
     }
     return consumer;
@@ -108,11 +108,11 @@ export class PollOrder {
 
 function* insideErrors(
   log: KeyLog,
-  sightings: readonly Sighting[],
+  observations: readonly Observation[],
   { operation }: DataEntry,
 ): Generator<OrderCase> {
-  let from: Sighting | null = null;
-  for (const to of sightings) {
+  let from: Observation | null = null;
+  for (const to of observations) {
     if (from !== null && !log.isNext(from, to)) {
       const type = to.offset <= from.offset ? "int-nonmonotonic-poll" : "int-poll-skip";
       yield { type, isTolerated: false, ...jump(log, from, to), operations: [operation] };
@@ -123,20 +123,23 @@ function* insideErrors(
 
 function jump(
   log: KeyLog,
-  from: Sighting,
-  to: Sighting,
+  from: Observation,
+  to: Observation,
 ): Pick<OrderCase, "key" | "from" | "to" | "skipped"> {
   const skipped = log.between(from, to).map(({ version }) => version.value);
   return { key: log.key, from: from.offset, to: to.offset, skipped };
 }
 
 /** Groups the records of all polls of an operation by key. */
-function sightingsByLog({ steps }: DataEntry): Map<KeyLog, readonly Sighting[]> {
-  const byLog = new Map<KeyLog, readonly Sighting[]>();
+function observationsByLog({ steps }: DataEntry): Map<KeyLog, readonly Observation[]> {
+  const byLog = new Map<KeyLog, readonly Observation[]>();
   for (const step of steps) {
     if (step.kind !== "poll") continue;
     const before = byLog.get(step.log);
-    byLog.set(step.log, before === undefined ? step.sightings : [...before, ...step.sightings]);
+    byLog.set(
+      step.log,
+      before === undefined ? step.observations : [...before, ...step.observations],
+    );
   }
   return byLog;
 }

@@ -168,15 +168,15 @@ export interface Report {
  * Max number of values or offsets listed in one case. It keeps the size of a report linear in the
  * size of the history.
  */
-export const SHOWN = 8;
+export const MAX_SHOWN = 8;
 
 /** Formats a case as one human-readable line. */
 export function describeCase(each: Case): string {
-  const verdict = each.isTolerated ? `${each.type} (tolerated)` : each.type;
-  return `${verdict}: ${what(each)}; ${each.operations.map(nameOf).join(", ")}`;
+  const label = each.isTolerated ? `${each.type} (tolerated)` : each.type;
+  return `${label}: ${detailsOf(each)}; ${each.operations.map(nameOf).join(", ")}`;
 }
 
-function what(each: Case): string {
+function detailsOf(each: Case): string {
   if ("steps" in each) return each.steps.map(stepText).join(", ");
   if ("producerId" in each) return `producer id ${each.producerId}, epoch ${each.producerEpoch}`;
   if ("values" in each) return `${each.key}@${each.offset} is ${each.values.join(" and ")}`;

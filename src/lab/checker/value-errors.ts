@@ -1,9 +1,9 @@
 import { isCommittedRead } from "./indexed-history.ts";
 import type { IndexedHistory } from "./indexed-history.ts";
-import { atOffset, isThere } from "./key-log.ts";
+import { atOffset, mustBeVisible } from "./key-log.ts";
 import type { DataEntry, KeyLog, Version } from "./key-log.ts";
 import type { DataOperation } from "./operation.ts";
-import { SHOWN } from "./report.ts";
+import { MAX_SHOWN } from "./report.ts";
 import type { OffsetCase, Point, ProducerCase, ValueCase } from "./report.ts";
 import { Series } from "./series.ts";
 
@@ -12,14 +12,14 @@ export function* inconsistentOffsets({ logs }: IndexedHistory): Generator<Offset
   for (const { key, slots } of logs.values()) {
     for (const slot of slots) {
       if (slot.isAlone) continue;
-      const sightings = [...atOffset(slot)].slice(0, SHOWN);
+      const observations = [...atOffset(slot)].slice(0, MAX_SHOWN);
       yield {
         type: "inconsistent-offsets",
         isTolerated: false,
         key,
         offset: slot.offset,
-        values: sightings.map(({ version }) => version.value),
-        operations: sightings.map(({ entry }) => entry.operation),
+        values: observations.map(({ version }) => version.value),
+        operations: observations.map(({ entry }) => entry.operation),
       };
     }
   }
@@ -40,8 +40,8 @@ export function* valueErrors({ logs }: IndexedHistory): Generator<ValueCase> {
 }
 
 function* duplicate(version: Version): Generator<ValueCase> {
-  if (version.sightings.length < 2) return;
-  const entries = new Set(version.sightings.slice(0, SHOWN).map(({ entry }) => entry));
+  if (version.observations.length < 2) return;
+  const entries = new Set(version.observations.slice(0, MAX_SHOWN).map(({ entry }) => entry));
   yield valueCase("duplicate", version, [...entries], !version.isIdempotent);
 }
 
@@ -53,7 +53,7 @@ function* readError(version: Version): Generator<ValueCase> {
   const { firstAttempt, reader } = version;
   if (reader === null) return;
   if (firstAttempt === null) yield valueCase("C21", version, [reader]);
-  else if (version.isRefused) {
+  else if (version.isRejected) {
     const proof = version.committedReader ?? reader;
     const isTolerated = !isCommittedRead(proof) && firstAttempt.operation.kind === "txn";
     yield valueCase("G1a", version, [firstAttempt, proof], isTolerated);
@@ -65,7 +65,7 @@ function* readError(version: Version): Generator<ValueCase> {
  * was never polled).
  */
 function* missing({ maxPolled }: KeyLog, version: Version): Generator<ValueCase> {
-  if (version.reader !== null || version.writtenBy === null || mayBeGone(version)) return;
+  if (version.reader !== null || version.writtenBy === null || mayBeDeleted(version)) return;
   const last = lastOffset(version);
   if (last !== null && maxPolled !== null && last <= maxPolled.offset) {
     yield valueCase("lost-write", version, [version.writtenBy, maxPolled.entry]);
@@ -81,14 +81,16 @@ export function* missingFromFinalRead(
   { logs, dataEntries }: IndexedHistory,
   finalReader: string,
 ): Generator<ValueCase> {
-  const sightings = dataEntries
+  const observations = dataEntries
     .filter(({ operation }) => operation.process === finalReader)
-    .flatMap(({ steps }) => steps.flatMap((step) => (step.kind === "poll" ? step.sightings : [])));
-  const found = new Set(sightings.map(({ version }) => version));
+    .flatMap(({ steps }) =>
+      steps.flatMap((step) => (step.kind === "poll" ? step.observations : [])),
+    );
+  const found = new Set(observations.map(({ version }) => version));
   for (const log of logs.values()) {
     for (const version of log.versions.values()) {
       if (version.reader === null || found.has(version)) continue;
-      if (isThere(version) && !mayBeGone(version)) {
+      if (mustBeVisible(version) && !mayBeDeleted(version)) {
         yield valueCase("lost-write", version, [version.reader]);
       }
     }
@@ -139,12 +141,14 @@ export function* reusedProducerIds({ dataEntries }: IndexedHistory): Generator<P
   }
 }
 
-function mayBeGone(version: Version): boolean {
-  return version.log.mayBeGone(version, lastOffset(version));
+function mayBeDeleted(version: Version): boolean {
+  return version.log.mayBeDeleted(version, lastOffset(version));
 }
 
-function lastOffset({ sightings }: Version): number | null {
-  return sightings.length === 0 ? null : sightings.reduce((max, s) => Math.max(max, s.offset), -1);
+function lastOffset({ observations }: Version): number | null {
+  return observations.length === 0
+    ? null
+    : observations.reduce((max, s) => Math.max(max, s.offset), -1);
 }
 
 /** Finds `precommitted-read`: a transaction polled its own send before it committed. */
@@ -155,7 +159,7 @@ export function* precommittedReads({ dataEntries }: IndexedHistory): Generator<V
     if (own.size === 0) continue;
     for (const step of entry.steps) {
       if (step.kind !== "poll") continue;
-      for (const { version } of step.sightings) {
+      for (const { version } of step.observations) {
         if (!own.delete(version)) continue;
         yield valueCase("precommitted-read", version, [entry], !isCommittedRead(entry));
       }
@@ -173,12 +177,12 @@ export function unseenOverTime({ dataEntries }: IndexedHistory): readonly Point[
     const { index, operation } = entry;
     for (const step of entry.steps) {
       if (step.kind === "poll") {
-        for (const { version } of step.sightings) {
+        for (const { version } of step.observations) {
           if (version.reader === entry) unseen.delete(version);
         }
       } else if (operation.outcome === "ok") {
         const isPolled = (step.version.reader?.index ?? Infinity) <= index;
-        if (!isPolled && !mayBeGone(step.version)) unseen.add(step.version);
+        if (!isPolled && !mayBeDeleted(step.version)) unseen.add(step.version);
       }
     }
     series.add(operation.endedMs, unseen.size);
@@ -192,8 +196,8 @@ function valueCase(
   entries: readonly DataEntry[],
   isTolerated = false,
 ): ValueCase {
-  const { log, value, sightings } = version;
-  const offsets = sightings.slice(0, SHOWN).map(({ offset }) => offset);
+  const { log, value, observations } = version;
+  const offsets = observations.slice(0, MAX_SHOWN).map(({ offset }) => offset);
   const operations = entries.map(({ operation }) => operation);
   return { type, isTolerated, key: log.key, value, offsets, operations };
 }

@@ -13,7 +13,7 @@ export type Flush = "never" | "interval" | "every";
 /**
  * The producer, topic and cluster configs that determine which acknowledged records can be lost.
  */
-export interface DurabilitySettings {
+export interface DurabilityConfig {
   readonly acks: Acks;
   readonly minInsyncReplicas: 1 | 2 | 3;
   readonly flush: Flush;
@@ -76,7 +76,7 @@ export interface Fault {
 export interface Row {
   readonly id: string;
   readonly startIsr: StartIsr;
-  readonly settings: readonly DurabilitySettings[];
+  readonly settings: readonly DurabilityConfig[];
 }
 
 const EITHER = [false, true] as const;
@@ -114,7 +114,7 @@ function row(
 }
 
 /** The rows in which all three replicas are in sync when the fault occurs. */
-export const TABLE_A: readonly Row[] = [
+export const FULL_ISR_ROWS: readonly Row[] = [
   row("A1", 3, { acks: [0], min: 2, flush: "every" }),
   ...(
     [
@@ -130,22 +130,22 @@ export const TABLE_A: readonly Row[] = [
   ),
 ];
 
-const ALONE = { acks: [1, "all"], min: 1 } as const;
-const TOGETHER = { acks: ["all"], min: 2 } as const;
+const MIN_ISR_1 = { acks: [1, "all"], min: 1 } as const;
+const MIN_ISR_2 = { acks: ["all"], min: 2 } as const;
 const [OFF, ON] = [[false], [true]] as const;
 
 /** The rows in which only the leader is in sync when the fault occurs. */
-export const TABLE_B: readonly Row[] = [
-  row("B1", 1, { ...ALONE, flush: "never", unclean: OFF }),
-  row("B2", 1, { ...ALONE, flush: "interval", unclean: OFF }),
-  row("B3", 1, { ...ALONE, flush: "every", unclean: OFF }),
-  row("B4", 1, { ...ALONE, flush: "never", unclean: ON }),
-  row("B5", 1, { ...ALONE, flush: "every", unclean: ON }),
-  row("B6", 1, { ...TOGETHER, flush: "never", unclean: OFF, elr: ON }),
-  row("B7", 1, { ...TOGETHER, flush: "never", unclean: OFF, elr: OFF }),
-  row("B8", 1, { ...TOGETHER, flush: "every", unclean: OFF, elr: ON }),
-  row("B9", 1, { ...TOGETHER, flush: "every", unclean: ON, elr: ON }),
-  row("B10", 1, { ...TOGETHER, flush: "every", unclean: ON, elr: OFF }),
+export const LEADER_ONLY_ROWS: readonly Row[] = [
+  row("B1", 1, { ...MIN_ISR_1, flush: "never", unclean: OFF }),
+  row("B2", 1, { ...MIN_ISR_1, flush: "interval", unclean: OFF }),
+  row("B3", 1, { ...MIN_ISR_1, flush: "every", unclean: OFF }),
+  row("B4", 1, { ...MIN_ISR_1, flush: "never", unclean: ON }),
+  row("B5", 1, { ...MIN_ISR_1, flush: "every", unclean: ON }),
+  row("B6", 1, { ...MIN_ISR_2, flush: "never", unclean: OFF, elr: ON }),
+  row("B7", 1, { ...MIN_ISR_2, flush: "never", unclean: OFF, elr: OFF }),
+  row("B8", 1, { ...MIN_ISR_2, flush: "every", unclean: OFF, elr: ON }),
+  row("B9", 1, { ...MIN_ISR_2, flush: "every", unclean: ON, elr: ON }),
+  row("B10", 1, { ...MIN_ISR_2, flush: "every", unclean: ON, elr: OFF }),
 ];
 
-export const ROWS: readonly Row[] = [...TABLE_A, ...TABLE_B];
+export const ROWS: readonly Row[] = [...FULL_ISR_ROWS, ...LEADER_ONLY_ROWS];

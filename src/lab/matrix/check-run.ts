@@ -1,5 +1,5 @@
 import {
-  type DurabilitySettings,
+  type DurabilityConfig,
   type Fault,
   type FaultKind,
   type Replica,
@@ -17,8 +17,8 @@ export interface AckedRecord {
 }
 
 /** The observations about one partition at the end of a run, simulated or on real processes. */
-export interface PartitionFacts {
-  readonly settings: DurabilitySettings;
+export interface PartitionObservation {
+  readonly settings: DurabilityConfig;
   readonly startIsr: StartIsr;
   readonly fault: Fault;
   readonly faultMs: number;
@@ -53,7 +53,7 @@ export interface LostRecord {
 }
 
 /** The result of comparing one partition's observations with the matrix. */
-export interface Judgement {
+export interface CheckResult {
   readonly expectation: Expectation;
   readonly lost: readonly LostRecord[];
   /** Descriptions of broken guarantees. Empty if the run matches the expectation. */
@@ -61,7 +61,7 @@ export interface Judgement {
 }
 
 const RULE_OF: Readonly<Record<Loss, Rule>> = { T: "R2", W: "R4", B: "R7", D: "R10", Z: "R15" };
-const LEAVES_L_ACKING: ReadonlySet<FaultKind> = new Set(["partition-leader", "pause-leader"]);
+const OLD_LEADER_SURVIVES: ReadonlySet<FaultKind> = new Set(["partition-leader", "pause-leader"]);
 /** Tolerance on time bounds, for one fsync and the delivery of an ack. */
 const SLACK_MS = 200;
 
@@ -69,8 +69,8 @@ const SLACK_MS = 200;
  * Classifies each lost record, and reports every loss or availability that the matrix does not
  * allow.
  */
-export function judge(facts: PartitionFacts): Judgement {
-  const { settings, startIsr, fault, acked, found, wentOn } = facts;
+export function checkRun(observation: PartitionObservation): CheckResult {
+  const { settings, startIsr, fault, acked, found, wentOn } = observation;
   const expectation = expect(settings, startIsr, fault);
   const offsets = new Map([...found].map(([offset, value]) => [value, offset]));
   const violations: string[] = [];
@@ -83,11 +83,11 @@ export function judge(facts: PartitionFacts): Judgement {
       violations.push(`${nameOf(record)} was acked at ${record.offset}, and is at ${at}`);
       continue;
     }
-    const loss = lossOf(facts, record);
+    const loss = classifyLoss(observation, record);
     lost.push({ offset: record.offset, loss, rule: RULE_OF[loss] });
-    const problem = problemOf(facts, expectation, record, loss);
+    const problem = violationOf(observation, expectation, record, loss);
     if (problem !== null) {
-      const ageMs = Math.round(facts.faultMs - record.ackedMs);
+      const ageMs = Math.round(observation.faultMs - record.ackedMs);
       violations.push(
         `${nameOf(record)}, acked at ${record.offset} ${ageMs} ms before the fault, is lost (${loss}): ${problem}`,
       );
@@ -107,31 +107,31 @@ function nameOf({ value }: AckedRecord): string {
 }
 
 /** Infers the loss class of a missing record from the fault and the replica that was elected. */
-function lossOf(facts: PartitionFacts, { ackedBy, ackedMs }: AckedRecord): Loss {
-  const { settings, fault, faultMs, successor } = facts;
+function classifyLoss(observation: PartitionObservation, { ackedBy, ackedMs }: AckedRecord): Loss {
+  const { settings, fault, faultMs, successor } = observation;
   if (fault.kind === "bit-flip") return successor === null ? "D" : "T";
   if (successor === null || fault.course === "all return") return "W";
-  if (LEAVES_L_ACKING.has(fault.kind) && ackedBy === "L" && ackedMs > faultMs + 1) return "Z";
-  if (!isEligible(facts, successor)) return "B";
+  if (OLD_LEADER_SURVIVES.has(fault.kind) && ackedBy === "L" && ackedMs > faultMs + 1) return "Z";
+  if (!isEligible(observation, successor)) return "B";
   return settings.acks === 1 || fault.kind !== "power-all" ? "T" : "W";
 }
 
 /** Whether the replica was in the ISR or the ELR. */
-function isEligible({ startIsr, settings }: PartitionFacts, replica: Replica): boolean {
+function isEligible({ startIsr, settings }: PartitionObservation, replica: Replica): boolean {
   const { isElrEnabled, minInsyncReplicas } = settings;
   const eligibleCount = isElrEnabled ? Math.max(startIsr, minInsyncReplicas) : startIsr;
   return REPLICAS.indexOf(replica) < eligibleCount;
 }
 
-function problemOf(
-  facts: PartitionFacts,
+function violationOf(
+  observation: PartitionObservation,
   { allowed, bound }: Expectation,
   { offset, ackedMs }: AckedRecord,
   loss: Loss,
 ): string | null {
-  const { faultMs, flushIntervalMs, leaseMs } = facts;
+  const { faultMs, flushIntervalMs, leaseMs } = observation;
   if (!allowed.includes(loss)) return allowed.length === 0 ? "nothing may be" : "not allowed";
-  if (loss === "W" && offset < syncedEndOffsetOfThoseLeft(facts)) {
+  if (loss === "W" && offset < survivingSyncedEndOffset(observation)) {
     return "a copy that was left had synced it";
   }
   if (loss === "W" && bound !== null && faultMs - ackedMs > 2 * flushIntervalMs + SLACK_MS) {
@@ -145,8 +145,8 @@ function problemOf(
  * Returns the offset below which fsynced records must survive. If all replicas return, the most
  * complete log is elected (rule `best-log-election`); otherwise only the new leader's log counts.
  */
-function syncedEndOffsetOfThoseLeft(facts: PartitionFacts): number {
-  const { syncedEndOffsets, fault, successor } = facts;
+function survivingSyncedEndOffset(observation: PartitionObservation): number {
+  const { syncedEndOffsets, fault, successor } = observation;
   if (syncedEndOffsets === undefined) return 0;
   if (fault.course === "all return") return Math.max(...Object.values(syncedEndOffsets));
   return syncedEndOffsets[successor ?? "L"];

@@ -1,5 +1,5 @@
 import {
-  type DurabilitySettings,
+  type DurabilityConfig,
   type Fault,
   type FaultKind,
   type Replica,
@@ -53,7 +53,7 @@ export interface Expectation {
 
 /** The state of the replicas at the time of the fault. */
 interface State {
-  readonly settings: DurabilitySettings;
+  readonly settings: DurabilityConfig;
   readonly startIsr: StartIsr;
   /** The replicas that are guaranteed to have every acknowledged record. */
   readonly holders: readonly Replica[];
@@ -65,7 +65,7 @@ interface State {
 interface LeaderLoss {
   readonly losesUnsynced: boolean;
   /** Whether the old leader keeps running without learning that it has been replaced. */
-  readonly isCutOff: boolean;
+  readonly isIsolated: boolean;
   readonly rules: readonly Rule[];
 }
 
@@ -74,49 +74,45 @@ interface LeaderLoss {
  * Assumes that this is the only fault, and that followers outside the ISR are running but lack the
  * records that the leader acknowledged alone.
  */
-export function expect(
-  settings: DurabilitySettings,
-  startIsr: StartIsr,
-  fault: Fault,
-): Expectation {
-  if (settings.acks === 0) return nothing("goes on", []);
+export function expect(settings: DurabilityConfig, startIsr: StartIsr, fault: Fault): Expectation {
+  if (settings.acks === 0) return noLoss("goes on", []);
   return OUTCOMES[fault.kind](stateOf(settings, startIsr), fault);
 }
 
-const UNHARMED: LeaderLoss = { losesUnsynced: false, isCutOff: false, rules: [] };
+const CLEAN_STOP: LeaderLoss = { losesUnsynced: false, isIsolated: false, rules: [] };
 
 const OUTCOMES: Readonly<Record<FaultKind, (state: State, fault: Fault) => Expectation>> = {
-  "kill-leader": (state) => withoutLeader(state, UNHARMED),
-  "kill-all": afterAll,
+  "kill-leader": (state) => withoutLeader(state, CLEAN_STOP),
+  "kill-all": afterFullOutage,
   "power-leader": (state) => {
     // Without fencing, a leader that restarted quickly would continue in the same epoch with a
     // shorter log.
     const mayReuseOffsets = state.startIsr > 1 || state.settings.flush !== "every";
     const rules: readonly Rule[] = mayReuseOffsets ? ["R5"] : [];
-    return withoutLeader(state, { losesUnsynced: true, isCutOff: false, rules });
+    return withoutLeader(state, { losesUnsynced: true, isIsolated: false, rules });
   },
-  "power-all": afterAll,
+  "power-all": afterFullOutage,
   "partition-leader": (state) => {
-    const outcome = cutOff(state);
+    const outcome = afterIsolation(state);
     // If no other replica can be elected, the leader continues without the controller (rule
     // `leader-lease`).
     const isAlone = outcome.allowed.length === 0 && state.startIsr === 1 && canAckAlone(state);
     return isAlone ? { ...outcome, availability: "goes on" } : outcome;
   },
-  "pause-leader": cutOff,
-  "disk-full": (state) => handedOver(state, []),
+  "pause-leader": afterIsolation,
+  "disk-full": (state) => afterResignation(state, []),
   "fsync-error": (state) =>
-    withoutLeader(state, { losesUnsynced: true, isCutOff: false, rules: ["R9"] }),
-  "bit-flip": damaged,
+    withoutLeader(state, { losesUnsynced: true, isIsolated: false, rules: ["R9"] }),
+  "bit-flip": afterCorruption,
   "slow-disk": (state, { course }) => {
-    const { availability } = handedOver(state, []);
+    const { availability } = afterResignation(state, []);
     // By the time the leader resigns, its followers have had seconds to replicate everything it
     // wrote.
-    return nothing(course === "short" && isWritten(state) ? "goes on" : availability, ["R13"]);
+    return noLoss(course === "short" && acceptsWrites(state) ? "goes on" : availability, ["R13"]);
   },
 };
 
-function stateOf(settings: DurabilitySettings, startIsr: StartIsr): State {
+function stateOf(settings: DurabilityConfig, startIsr: StartIsr): State {
   const { acks, minInsyncReplicas: min, isElrEnabled } = settings;
   // A replica that left the ISR as it fell below min.insync.replicas has all committed records,
   // because nothing has been committed since (rule `strict-min-isr`).
@@ -133,53 +129,56 @@ function stateOf(settings: DurabilitySettings, startIsr: StartIsr): State {
  * Predicts the outcome when the leader is down or unreachable: an eligible replica is elected, or
  * an out-of-sync one if unclean election is enabled, or the partition waits for the leader.
  */
-function withoutLeader(state: State, { losesUnsynced, isCutOff, rules }: LeaderLoss): Expectation {
+function withoutLeader(
+  state: State,
+  { losesUnsynced, isIsolated, rules }: LeaderLoss,
+): Expectation {
   const { settings, startIsr, eligible } = state;
   const { flush, isUncleanElectionEnabled } = settings;
   const [next, ...others] = eligible.filter((replica) => replica !== "L");
   if (next !== undefined) {
     const isByElr = startIsr === 1 && losesUnsynced && flush !== "every";
-    return elected(state, [next, ...others], isCutOff, isByElr ? [...rules, "R6"] : rules);
+    return elected(state, [next, ...others], isIsolated, isByElr ? [...rules, "R6"] : rules);
   }
-  if (isUncleanElectionEnabled) return elected(state, ["F1", "F2"], isCutOff, []);
-  return losesUnsynced ? unsynced(state, "stops", rules) : nothing("stops", rules);
+  if (isUncleanElectionEnabled) return elected(state, ["F1", "F2"], isIsolated, []);
+  return losesUnsynced ? unsynced(state, "stops", rules) : noLoss("stops", rules);
 }
 
 /**
  * Predicts the outcome when the leader resigns but stays up. This never causes an unclean election.
  */
-function handedOver(state: State, rules: readonly Rule[]): Expectation {
-  if (!isWritten(state)) return nothing("stops", rules);
+function afterResignation(state: State, rules: readonly Rule[]): Expectation {
+  if (!acceptsWrites(state)) return noLoss("stops", rules);
   const settings = { ...state.settings, isUncleanElectionEnabled: false };
-  return withoutLeader({ ...state, settings }, { ...UNHARMED, rules });
+  return withoutLeader({ ...state, settings }, { ...CLEAN_STOP, rules });
 }
 
 /**
  * Whether the leader accepts writes. Below min ISR it rejects acks=all, so no write can hit a disk
  * fault.
  */
-function isWritten({ settings: { acks, minInsyncReplicas }, startIsr }: State): boolean {
+function acceptsWrites({ settings: { acks, minInsyncReplicas }, startIsr }: State): boolean {
   return acks !== "all" || startIsr >= minInsyncReplicas;
 }
 
-function cutOff(state: State): Expectation {
-  return withoutLeader(state, { losesUnsynced: false, isCutOff: true, rules: ["R8"] });
+function afterIsolation(state: State): Expectation {
+  return withoutLeader(state, { losesUnsynced: false, isIsolated: true, rules: ["R8"] });
 }
 
 /** Predicts the outcome when one of `candidates` is elected and two replicas remain in service. */
 function elected(
   state: State,
   candidates: readonly Replica[],
-  isCutOff: boolean,
+  isIsolated: boolean,
   rules: readonly Rule[],
 ): Expectation {
   const { acks, minInsyncReplicas } = state.settings;
   const availability = acks !== "all" || minInsyncReplicas <= 2 ? "goes on" : "stops";
-  const lossOf = (one: Replica): readonly Loss[] => lackOf(state, one);
+  const lossOf = (one: Replica): readonly Loss[] => lossIfElected(state, one);
   const lacking = candidates.flatMap(lossOf);
   const [loss] = lacking;
-  if (loss === undefined) return nothing(availability, rules);
-  const hasZombie = isCutOff && canAckAlone(state);
+  if (loss === undefined) return noLoss(availability, rules);
+  const hasZombie = isIsolated && canAckAlone(state);
   return {
     allowed: hasZombie ? [loss, "Z"] : [loss],
     bound: hasZombie ? "lease" : null,
@@ -189,7 +188,7 @@ function elected(
 }
 
 /** Returns the loss that electing `replica` causes: none if it has every acknowledged record. */
-function lackOf({ holders, eligible }: State, replica: Replica): readonly Loss[] {
+function lossIfElected({ holders, eligible }: State, replica: Replica): readonly Loss[] {
   if (holders.includes(replica)) return [];
   return eligible.includes(replica) ? ["T"] : ["B"];
 }
@@ -204,18 +203,18 @@ function canAckAlone({ settings, startIsr }: State): boolean {
  * (rule `best-log-election`). If one follower returns long before the others, it is elected if it
  * is eligible or unclean election is enabled.
  */
-function afterAll(state: State, { kind, course }: Fault): Expectation {
+function afterFullOutage(state: State, { kind, course }: Fault): Expectation {
   const { settings, holders, eligible } = state;
   const isPower = kind === "power-all";
   const lacking = REPLICAS.filter((one) => course === `just ${one} returns`)
     .filter((first) => settings.isUncleanElectionEnabled || eligible.includes(first))
-    .flatMap((first) => lackOf(state, first));
+    .flatMap((first) => lossIfElected(state, first));
   const others = settings.isUncleanElectionEnabled ? REPLICAS : eligible;
   const byBestLog: readonly Rule[] = others.every((one) => holders.includes(one)) ? [] : ["R11"];
   const byFlush: readonly Rule[] =
     isPower && holders.length > 1 && state.startIsr > 1 ? ["R4", "R5"] : [];
   const rules = [...byFlush, ...byBestLog];
-  const outcome = isPower ? unsynced(state, "stops", rules) : nothing("stops", rules);
+  const outcome = isPower ? unsynced(state, "stops", rules) : noLoss("stops", rules);
   if (lacking.length === 0) return outcome;
   return { ...outcome, allowed: [...outcome.allowed, ...lacking], rules: ["R7"] };
 }
@@ -226,7 +225,7 @@ function unsynced(
   availability: Expectation["availability"],
   rules: readonly Rule[],
 ): Expectation {
-  if (settings.flush === "every") return nothing(availability, rules);
+  if (settings.flush === "every") return noLoss(availability, rules);
   const bound = settings.flush === "interval" ? "flush interval" : null;
   return { allowed: ["W"], bound, availability, rules: ["R4"] };
 }
@@ -235,13 +234,13 @@ function unsynced(
  * Predicts the outcome of a corrupt batch on the leader. The batch is repaired from another replica
  * if one has it; otherwise it is lost.
  */
-function damaged({ holders, startIsr }: State, { course }: Fault): Expectation {
+function afterCorruption({ holders, startIsr }: State, { course }: Fault): Expectation {
   const isElsewhere = holders.length > 1 || (startIsr > 1 && course === "replicated");
-  if (isElsewhere) return nothing("goes on", ["R10"]);
+  if (isElsewhere) return noLoss("goes on", ["R10"]);
   const loss = startIsr > 1 ? "T" : "D";
   return { allowed: [loss], bound: null, availability: "goes on", rules: ["R10"] };
 }
 
-function nothing(availability: Expectation["availability"], rules: readonly Rule[]): Expectation {
+function noLoss(availability: Expectation["availability"], rules: readonly Rule[]): Expectation {
   return { allowed: [], bound: null, availability, rules };
 }

@@ -14,7 +14,7 @@ export class ConnectionLostError extends Error {
   override readonly name = "ConnectionLostError";
 }
 
-interface Waiting {
+interface PendingRequest {
   readonly correlationId: number;
   readonly settle: (frame: Buffer | null) => void;
 }
@@ -26,7 +26,7 @@ export class SimClient {
   readonly #whenClosed: () => void;
   readonly #decoder = new FrameDecoder(MAX_FRAME_BYTES);
   /** Requests that await a response, in the order in which they were sent. */
-  #waiting: Waiting[] = [];
+  #waiting: PendingRequest[] = [];
   #nextCorrelationId = 0;
   #isOpen = true;
   #versions = new Map<number, { readonly min: number; readonly max: number }>();
@@ -57,11 +57,11 @@ export class SimClient {
       throw new ConnectionLostError("refused", { cause: error });
     }
     const client = new SimClient(connection, clientId, whenClosed);
-    const answer = await client.request(APIS.apiVersions, 3, {
+    const response = await client.request(APIS.apiVersions, 3, {
       clientSoftwareName: "holdfast-sim",
       clientSoftwareVersion: "1",
     });
-    for (const { apiKey, minVersion, maxVersion } of answer.apiKeys) {
+    for (const { apiKey, minVersion, maxVersion } of response.apiKeys) {
       client.#versions.set(apiKey, { min: minVersion, max: maxVersion });
     }
     return client;
@@ -104,7 +104,7 @@ export class SimClient {
   /**
    * Sends a request that has no response, such as Produce with acks=0. Throws ConnectionLostError.
    */
-  tell<Req extends Message, Res extends Message>(
+  sendOneWay<Req extends Message, Res extends Message>(
     api: Api<Req, Res>,
     version: number,
     body: Encodable<Req>,

@@ -7,7 +7,7 @@ import { errorName, type ErrorName } from "../../protocol/errors/kafka-error.ts"
 import type { MetadataImage } from "../../server/metadata/image.ts";
 import type { SimClock } from "../runtime/clock.ts";
 import type { SimNet } from "../runtime/net.ts";
-import type { Verdict } from "../runtime/verdict.ts";
+import type { CheckResult } from "../runtime/check-result.ts";
 import { ConnectionLostError, SimClient } from "./client.ts";
 import type { HistoryRecorder } from "./recorder.ts";
 
@@ -49,7 +49,7 @@ export interface ClientWorld {
   readonly clock: SimClock;
   readonly random: Random;
   readonly config: ClientConfig;
-  readonly verdict: Verdict;
+  readonly result: CheckResult;
   readonly history: HistoryRecorder;
   /** Whether the workload's config and faults allow the loss of acknowledged records. */
   readonly mayLose: boolean;
@@ -76,7 +76,7 @@ export interface ClientTopic {
 }
 
 /** A topic whose id is known. */
-export interface TopicFacts extends ClientTopic {
+export interface ResolvedTopic extends ClientTopic {
   readonly topicId: Uuid;
 }
 
@@ -99,15 +99,11 @@ export function partitionsOf(topics: readonly ClientTopic[]): TopicPartition[] {
 }
 
 /** Reports a finding if the workload lists its expected errors and this one is not among them. */
-export function checkErrorCode(
-  { config, verdict }: ClientWorld,
-  api: Api,
-  errorCode: number,
-): void {
+export function checkErrorCode({ config, result }: ClientWorld, api: Api, errorCode: number): void {
   if (errorCode === 0 || config.expectedErrors === null) return;
   const error = errorName(errorCode);
   if (config.expectedErrors[api.name]?.includes(error) === true) return;
-  verdict.report("refusal", `${api.name} failed with the unexpected error ${error}`);
+  result.report("refusal", `${api.name} failed with the unexpected error ${error}`);
 }
 
 export interface KnownLeader {
@@ -154,7 +150,7 @@ export class ClusterClient {
    * Applies a leader hint from a response (KIP-951). Returns false, and ignores the hint, unless
    * its epoch is newer than the cached one.
    */
-  learn(topic: string, partitionIndex: number, leader: KnownLeader): boolean {
+  applyLeaderHint(topic: string, partitionIndex: number, leader: KnownLeader): boolean {
     const known = this.#topics.get(topic);
     const before = known?.leaders[partitionIndex];
     if (known === undefined || before === undefined) return false;
@@ -231,13 +227,13 @@ export class ClusterClient {
           includeTopicAuthorizedOperations: false,
         };
         const client = await this.any();
-        const answer = await this.request(client, APIS.metadata, { version: 12, body });
-        for (const { nodeId, port } of answer.brokers) this.#ports.set(nodeId, port);
-        for (const { name, topicId, errorCode, partitions } of answer.topics) {
+        const response = await this.request(client, APIS.metadata, { version: 12, body });
+        for (const { nodeId, port } of response.brokers) this.#ports.set(nodeId, port);
+        for (const { name, topicId, errorCode, partitions } of response.topics) {
           checkErrorCode(this.#world, APIS.metadata, errorCode);
           if (errorCode !== 0 || name === null) continue;
           const leaders = partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex);
-          this.#takeOver(name, { topicId, leaders });
+          this.#updateLeaders(name, { topicId, leaders });
         }
         return;
       } catch (error) {
@@ -256,14 +252,14 @@ export class ClusterClient {
       leaderId,
       leaderEpoch,
     }));
-    this.#takeOver(name, { topicId: topic.topicId, leaders });
+    this.#updateLeaders(name, { topicId: topic.topicId, leaders });
   }
 
   /**
    * Updates the cached leaders of a topic. Stale metadata from a lagging broker never replaces a
    * newer leader epoch.
    */
-  #takeOver(name: string, { topicId, leaders }: KnownTopic): void {
+  #updateLeaders(name: string, { topicId, leaders }: KnownTopic): void {
     const before = this.#topics.get(name);
     // Ignore a recreated topic, because the history would confuse it with the original.
     if (topicId !== (this.#world.topicIds?.get(name) ?? topicId)) return;

@@ -14,7 +14,7 @@ import {
 import { decompressSync } from "../../protocol/records/compression.ts";
 import { batchBody, iterateBatchRecords } from "../../protocol/records/record.ts";
 import type { Poll, PolledRecord } from "../../lab/checker/operation.ts";
-import type { Verdict } from "../runtime/verdict.ts";
+import type { CheckResult } from "../runtime/check-result.ts";
 import { ConnectionLostError } from "./client.ts";
 import {
   checkErrorCode,
@@ -57,7 +57,7 @@ interface Fetched {
 /** The first Fetch version that names topics by id. */
 const VERSION = 13;
 const MAX_WAIT_MS = 500;
-const MAX_INFLATED_BYTES = 1_000_000;
+const MAX_DECOMPRESSED_BYTES = 1_000_000;
 
 /**
  * A consumer without a group, which assigns itself all partitions and reads them from the
@@ -70,9 +70,9 @@ export class SimConsumer {
   readonly #client: ClusterClient;
   readonly #positions: readonly Position[];
   /** Ids of the brokers that have a Fetch request in flight. */
-  readonly #asked = new Set<number>();
+  readonly #fetchingBrokers = new Set<number>();
   /** By partition: the high watermark in the latest Fetch response. */
-  readonly #ends = new Map<string, number>();
+  readonly #highWatermarks = new Map<string, number>();
   /** By partition: since when fetches at the current position have failed with CORRUPT_MESSAGE. */
   readonly #corruptSinceMs = new Map<string, number>();
 
@@ -87,7 +87,7 @@ export class SimConsumer {
   /** Reads until `isOver` returns true. */
   async run(isOver: () => boolean): Promise<void> {
     await this.#begin();
-    while (!isOver()) await this.#turn();
+    while (!isOver()) await this.#poll();
     this.#client.close();
   }
 
@@ -96,14 +96,14 @@ export class SimConsumer {
    * finding if that takes longer than `timeoutMs`.
    */
   async readAll(timeoutMs: number, endOffsets?: ReadonlyMap<string, number>): Promise<void> {
-    const { clock, verdict } = this.#world;
+    const { clock, result } = this.#world;
     const deadlineMs = clock.nowMs + timeoutMs;
-    const ends = endOffsets ?? this.#ends;
+    const ends = endOffsets ?? this.#highWatermarks;
     const unread = (): Position[] =>
       this.#positions.filter(({ key, offset }) => offset < (ends.get(key) ?? Infinity));
     await this.run(() => unread().length === 0 || clock.nowMs >= deadlineMs);
     for (const { key, offset } of unread()) {
-      verdict.report("convergence", `${this.#name} could not read ${key} beyond offset ${offset}`);
+      result.report("convergence", `${this.#name} could not read ${key} beyond offset ${offset}`);
     }
   }
 
@@ -129,7 +129,7 @@ export class SimConsumer {
    * Sends a Fetch to each leader that has none in flight, then waits for a response or the retry
    * backoff.
    */
-  async #turn(): Promise<void> {
+  async #poll(): Promise<void> {
     const byLeader = new Map<number, Position[]>();
     for (const position of this.#positions) {
       const leader = this.#client.leaderOf(position.topic, position.partitionIndex);
@@ -139,22 +139,22 @@ export class SimConsumer {
       }
     }
     const fetches = [...byLeader].flatMap(([brokerId, positions]) =>
-      this.#asked.has(brokerId) ? [] : [this.#fetch(brokerId, positions)],
+      this.#fetchingBrokers.has(brokerId) ? [] : [this.#fetch(brokerId, positions)],
     );
     await Promise.race([...fetches, this.#world.sleep(this.#world.config.retryBackoffMs)]);
   }
 
   async #fetch(brokerId: number, positions: readonly Position[]): Promise<void> {
-    this.#asked.add(brokerId);
+    this.#fetchingBrokers.add(brokerId);
     const startedMs = this.#world.clock.nowMs;
     try {
       const call = { brokerId, positions, maxWaitMs: MAX_WAIT_MS };
-      const asked = new Map(positions.map((position) => [position, position.offset]));
+      const fetchOffsets = new Map(positions.map((position) => [position, position.offset]));
       const all = await fetchFrom(this.#world, this.#client, call);
       // A new leader may have responded first and already advanced the position further.
       const isOvertaken = ({ position, nextOffset }: Fetched): boolean =>
-        position.offset !== asked.get(position) && nextOffset < position.offset;
-      this.#take(
+        position.offset !== fetchOffsets.get(position) && nextOffset < position.offset;
+      this.#onFetched(
         all.filter((each) => !isOvertaken(each)),
         startedMs,
       );
@@ -165,10 +165,10 @@ export class SimConsumer {
       this.#refresh();
       await this.#world.sleep(this.#world.config.retryBackoffMs);
     }
-    this.#asked.delete(brokerId);
+    this.#fetchingBrokers.delete(brokerId);
   }
 
-  #take(all: readonly Fetched[], startedMs: number): void {
+  #onFetched(all: readonly Fetched[], startedMs: number): void {
     recordPoll(this.#world, this.#name, startedMs, all);
     for (const { position, error, ...found } of all) {
       const { key, offset } = position;
@@ -177,11 +177,13 @@ export class SimConsumer {
       else this.#corruptSinceMs.delete(key);
       if (error === "NONE") {
         position.offset = found.nextOffset;
-        this.#ends.set(position.key, found.highWatermark);
+        this.#highWatermarks.set(position.key, found.highWatermark);
       } else if (error === "OFFSET_OUT_OF_RANGE") {
         position.offset = 0;
         this.#assign(true);
-      } else if (!this.#client.learn(position.topic, position.partitionIndex, found.leader)) {
+      } else if (
+        !this.#client.applyLeaderHint(position.topic, position.partitionIndex, found.leader)
+      ) {
         this.#refresh();
       }
     }
@@ -231,7 +233,7 @@ export async function pollOnce(
 
 /** An offset that a consumer has reached must stay in range (invariant `no-consumer-rewind`). */
 export function checkInRange(world: ClientWorld, error: ErrorName, detail: () => string): void {
-  if (!world.mayLose) world.verdict.that("R-19", error !== "OFFSET_OUT_OF_RANGE", detail);
+  if (!world.mayLose) world.result.check("R-19", error !== "OFFSET_OUT_OF_RANGE", detail);
 }
 
 function recordPoll(
@@ -290,17 +292,17 @@ async function fetchFrom(
     forgottenTopicsData: [],
   };
   const connection = await client.broker(brokerId);
-  const answer = await client.request(connection, APIS.fetch, { version, body });
-  checkErrorCode(world, APIS.fetch, answer.errorCode);
+  const fetchResponse = await client.request(connection, APIS.fetch, { version, body });
+  checkErrorCode(world, APIS.fetch, fetchResponse.errorCode);
   const isolation = limits.isolationLevel === 0 ? "read_uncommitted" : "read_committed";
   return positions.flatMap((position) => {
     const topicId = client.topic(position.topic)?.topicId;
-    const found = answer.responses
+    const found = fetchResponse.responses
       .find((response) => response.topicId === topicId || response.topic === position.topic)
       ?.partitions.find(({ partitionIndex }) => partitionIndex === position.partitionIndex);
     if (found === undefined) return [];
     checkErrorCode(world, APIS.fetch, found.errorCode);
-    return [{ ...fetchedOf(position, found, world.verdict), isolation }];
+    return [{ ...fetchedOf(position, found, world.result), isolation }];
   });
 }
 
@@ -326,7 +328,7 @@ function fetchParameters({ config, random }: ClientWorld, maxWaitMs: number) {
 function fetchedOf(
   position: Position,
   partition: FetchResponse["responses"][number]["partitions"][number],
-  verdict: Verdict,
+  result: CheckResult,
 ): Omit<Fetched, "isolation"> {
   const { key, offset } = position;
   const { highWatermark, currentLeader: leader } = partition;
@@ -338,19 +340,19 @@ function fetchedOf(
   for (let at = 0; at < end; at += batchSizeBytes(bytes, at)) {
     const baseOffset = batchBaseOffset(bytes, at);
     const before = at === 0 ? baseOffset : nextOffset;
-    verdict.that("S1", baseOffset >= before, () => `${key}: ${baseOffset} after ${before}`);
-    verdict.that("S2", isBatchCrcValid(bytes, at), () => `${key}: at ${baseOffset}`);
+    result.check("S1", baseOffset >= before, () => `${key}: ${baseOffset} after ${before}`);
+    result.check("S2", isBatchCrcValid(bytes, at), () => `${key}: at ${baseOffset}`);
     nextOffset = batchNextOffset(bytes, at);
     if (isControl(bytes, at)) continue;
     const { type, body } = batchBody(bytes, at);
-    const inflated = decompressSync(type, body, MAX_INFLATED_BYTES);
-    for (const record of iterateBatchRecords(bytes, at, inflated)) {
+    const decompressed = decompressSync(type, body, MAX_DECOMPRESSED_BYTES);
+    for (const record of iterateBatchRecords(bytes, at, decompressed)) {
       if (record.offset < offset) continue;
       records.push({ offset: record.offset, ...identify(record) });
     }
   }
   const isCommitted = records.length === 0 || nextOffset <= highWatermark;
-  verdict.that("S18", isCommitted, () => `${key}: ${nextOffset} is read of ${highWatermark}`);
+  result.check("S18", isCommitted, () => `${key}: ${nextOffset} is read of ${highWatermark}`);
   const error = errorName(partition.errorCode);
   return { position, error, highWatermark, leader, records, nextOffset };
 }

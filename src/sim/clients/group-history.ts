@@ -1,4 +1,4 @@
-import type { Rule } from "../runtime/verdict.ts";
+import type { Rule } from "../runtime/check-result.ts";
 
 /**
  * An attempt to change a group's committed offset for one partition. `id` identifies the commit, or
@@ -21,7 +21,7 @@ export interface Write {
  * The context of a group member's request: its member id and generation, and the coordinator run
  * that it was sent to.
  */
-export interface Told {
+export interface MemberRequest {
   readonly groupId: string;
   readonly memberId: string;
   readonly generationId: number;
@@ -48,7 +48,7 @@ interface Seen {
   readonly isDurable: boolean;
 }
 
-interface GroupFacts {
+interface GroupState {
   readonly generations: Map<number, Generation>;
   readonly seen: Seen[];
   /**
@@ -81,7 +81,7 @@ export interface GroupHistoryOptions {
 export class GroupHistory {
   readonly #options: GroupHistoryOptions;
   readonly #registers = new Map<string, Write[]>();
-  readonly #groups = new Map<string, GroupFacts>();
+  readonly #groups = new Map<string, GroupState>();
   /**
    * Generations from JoinGroup responses that span a failover, so that either coordinator may have
    * sent them.
@@ -158,7 +158,7 @@ export class GroupHistory {
     if (!this.#options.mayLose || write.run === this.#run) write.outcome = "acked";
   }
 
-  onRefusal(write: Write): void {
+  onRejection(write: Write): void {
     this.counts.refused += 1;
     write.outcome = "refused";
   }
@@ -181,10 +181,10 @@ export class GroupHistory {
     const blockers = writes.filter(
       ({ outcome, endedAt }) => outcome === "acked" && (endedAt ?? Infinity) < startedAt,
     );
-    const isShowable = [...begin, ...candidates].some(
+    const isAllowed = [...begin, ...candidates].some(
       ({ endedAt }) => !blockers.some(({ sentAt }) => sentAt > (endedAt ?? Infinity)),
     );
-    if (isShowable) return;
+    if (isAllowed) return;
     if (id === null && mayExpire && blockers.every((write) => this.#isExpired(write))) return;
     const last = blockers.at(-1)?.id;
     const known = writes.some((write) => write.id === id);
@@ -197,7 +197,7 @@ export class GroupHistory {
   }
 
   /** Records a response that the coordinator can send only after it has loaded the group. */
-  onServed({ groupId, run }: Pick<Told, "groupId" | "run">): void {
+  onServed({ groupId, run }: Pick<MemberRequest, "groupId" | "run">): void {
     const group = this.#group(groupId);
     if (run === this.#run && group.loadedAt === Infinity) group.loadedAt = this.tick();
   }
@@ -206,22 +206,22 @@ export class GroupHistory {
    * Checks a successful JoinGroup response (invariants `generation-increases` and
    * `one-assignment-per-generation`).
    */
-  onJoined(told: Told, leaderId: string, isNewInstance: boolean): void {
+  onJoined(request: MemberRequest, leaderId: string, isNewInstance: boolean): void {
     // A response from an earlier run says nothing about the current one.
-    if (told.run !== this.#run) {
-      this.#joinedAcrossRuns.add(`${told.groupId}/${told.generationId}`);
+    if (request.run !== this.#run) {
+      this.#joinedAcrossRuns.add(`${request.groupId}/${request.generationId}`);
       return;
     }
-    this.onServed(told);
-    const { groupId, generationId, memberId, run } = told;
+    this.onServed(request);
+    const { groupId, generationId, memberId, run } = request;
     const group = this.#group(groupId);
-    const newest = this.#newestKnown(told);
+    const newest = this.#newestKnown(request);
     if (generationId < newest) {
       this.#options.report("G1", `${groupId}: generation ${generationId} after ${newest}`);
     }
     const leader = ownerOf(leaderId);
     const existing = group.generations.get(generationId);
-    const isSame = existing !== undefined && this.#holds(existing);
+    const isSame = existing !== undefined && this.#isStillValid(existing);
     if (isSame && existing.leader !== leader) {
       const both = `${existing.leader} and ${leader}`;
       this.#options.report("G7", `${groupId}: ${both} lead generation ${generationId}`);
@@ -240,9 +240,9 @@ export class GroupHistory {
    * Checks the assignment in a successful SyncGroup response (invariants
    * `one-assignment-per-generation` and `static-member-keeps-assignment`).
    */
-  onSynced(told: Told, assignment: string): void {
-    if (told.run !== this.#run) return;
-    const { groupId, generationId, memberId, run } = told;
+  onSynced(request: MemberRequest, assignment: string): void {
+    if (request.run !== this.#run) return;
+    const { groupId, generationId, memberId, run } = request;
     const group = this.#group(groupId);
     const generation = group.generations.get(generationId);
     if (generation === undefined) {
@@ -254,11 +254,14 @@ export class GroupHistory {
     group.seen.push({ at: this.tick(), run, generationId, isDurable: true });
     const owner = ownerOf(memberId);
     const [author] = assignment.split(" ");
-    for (const [other, share] of generation.shares) {
-      const isRight = other === owner ? share === assignment : share.split(" ", 1)[0] === author;
+    for (const [other, otherAssignment] of generation.shares) {
+      const isRight =
+        other === owner
+          ? otherAssignment === assignment
+          : otherAssignment.split(" ", 1)[0] === author;
       if (isRight) continue;
       const rule = other === owner ? "G9" : "G7";
-      const text = `"${assignment}" for ${owner} after "${share}" for ${other}`;
+      const text = `"${assignment}" for ${owner} after "${otherAssignment}" for ${other}`;
       this.#options.report(rule, `${groupId}, generation ${generationId}: ${text}`);
     }
     if (assignment.split(" ")[1] !== owner) {
@@ -268,30 +271,31 @@ export class GroupHistory {
   }
 
   /** Records a successful LeaveGroup response. */
-  onLeft(told: Told): void {
-    if (told.run === this.#run) this.#group(told.groupId).left.set(told.memberId, this.tick());
+  onLeft(request: MemberRequest): void {
+    if (request.run === this.#run)
+      this.#group(request.groupId).left.set(request.memberId, this.tick());
   }
 
   /**
    * Checks that the coordinator was right to accept a commit or heartbeat (invariants
    * `stale-commit-rejected` and `departed-member-rejected`).
    */
-  onAccepted(told: Told, what: string): void {
-    if (told.run !== this.#run) return;
-    const { groupId, generationId, memberId, sentAt } = told;
+  onAccepted(request: MemberRequest, what: string): void {
+    if (request.run !== this.#run) return;
+    const { groupId, generationId, memberId, sentAt } = request;
     const group = this.#group(groupId);
     // The coordinator accepts all heartbeats while it is loading the group.
     if (what === "heartbeat" && !(sentAt > group.loadedAt)) return;
-    if (what !== "heartbeat") this.onServed(told);
-    const complain = (rule: Rule, why: string): void => {
+    if (what !== "heartbeat") this.onServed(request);
+    const report = (rule: Rule, why: string): void => {
       this.#options.report(rule, `${groupId}: ${what} of ${memberId} was taken, ${why}`);
     };
-    const newest = this.#newestKnown(told);
-    if (generationId < newest) complain("G2", `generation ${generationId} after ${newest}`);
-    if ((group.left.get(memberId) ?? Infinity) < sentAt) complain("G11", "which had left");
+    const newest = this.#newestKnown(request);
+    if (generationId < newest) report("G2", `generation ${generationId} after ${newest}`);
+    if ((group.left.get(memberId) ?? Infinity) < sentAt) report("G11", "which had left");
     const current = group.current.get(ownerOf(memberId));
     if (current !== undefined && current.memberId !== memberId && current.at < sentAt) {
-      complain("G2", `which ${current.memberId} had fenced`);
+      report("G2", `which ${current.memberId} had fenced`);
     }
   }
 
@@ -307,9 +311,9 @@ export class GroupHistory {
   /**
    * Returns the newest generation that was known when the request was sent and that is still valid.
    */
-  #newestKnown({ groupId, sentAt }: Told): number {
+  #newestKnown({ groupId, sentAt }: MemberRequest): number {
     const { seen } = this.#group(groupId);
-    const known = seen.filter((each) => each.at < sentAt && this.#holds(each));
+    const known = seen.filter((each) => each.at < sentAt && this.#isStillValid(each));
     return known.reduce((newest, { generationId }) => Math.max(newest, generationId), 0);
   }
 
@@ -317,11 +321,17 @@ export class GroupHistory {
    * Whether a generation is still valid. One that is not in the log is lost when its coordinator's
    * run ends.
    */
-  #holds({ run, isDurable }: { readonly run: number; readonly isDurable: boolean }): boolean {
+  #isStillValid({
+    run,
+    isDurable,
+  }: {
+    readonly run: number;
+    readonly isDurable: boolean;
+  }): boolean {
     return run === this.#run || (isDurable && !this.#options.mayLose);
   }
 
-  #group(groupId: string): GroupFacts {
+  #group(groupId: string): GroupState {
     let group = this.#groups.get(groupId);
     if (group === undefined) {
       group = {

@@ -8,27 +8,27 @@ import type {
   OffsetFetchResponse,
 } from "../../protocol/messages/09-offset-fetch.ts";
 import type { SimClient } from "./client.ts";
-import type { ClientWorld, TopicFacts } from "./cluster-client.ts";
-import type { GroupHistory, Told, Write } from "./group-history.ts";
+import type { ClientWorld, ResolvedTopic } from "./cluster-client.ts";
+import type { GroupHistory, MemberRequest, Write } from "./group-history.ts";
 
 /** The environment shared by all consumer group clients. */
 export interface GroupWorld extends ClientWorld {
   readonly groups: GroupHistory;
-  readonly topics: readonly TopicFacts[];
+  readonly topics: readonly ResolvedTopic[];
   /** Opens a connection to the coordinator's broker, retrying until it succeeds. */
   readonly connect: (clientId: string) => Promise<SimClient>;
 }
 
 /** Retriable errors which mean that the coordinator is loading or has moved. */
-export const COORDINATOR_AWAY: ReadonlySet<string> = new Set([
+export const COORDINATOR_RETRY_ERRORS: ReadonlySet<string> = new Set([
   "COORDINATOR_LOAD_IN_PROGRESS",
   "COORDINATOR_NOT_AVAILABLE",
   "NOT_COORDINATOR",
 ]);
 /** Errors after which the commit may or may not be in the log. */
-const OPEN_ERRORS = new Set(["COORDINATOR_NOT_AVAILABLE", "NOT_COORDINATOR"]);
+const INDEFINITE_ERRORS = new Set(["COORDINATOR_NOT_AVAILABLE", "NOT_COORDINATOR"]);
 /** Expected errors which mean that the commit was definitely not written. */
-const REFUSALS = new Set([
+const DEFINITE_ERRORS = new Set([
   "COORDINATOR_LOAD_IN_PROGRESS",
   "ILLEGAL_GENERATION",
   "UNKNOWN_MEMBER_ID",
@@ -45,7 +45,7 @@ export interface Commit {
   readonly generationId: number;
   readonly memberId: string;
   readonly groupInstanceId: string | null;
-  readonly topic: TopicFacts;
+  readonly topic: ResolvedTopic;
   /** The offsets to commit, by partition index. */
   readonly offsets: ReadonlyMap<number, number>;
   /** Unique id of the commit, sent as the metadata of every offset. */
@@ -72,23 +72,34 @@ export async function commitOnce(
 ): Promise<string> {
   const { groups, random } = world;
   const { groupId, topic, id } = commit;
-  const lowest = commit.groupInstanceId === null ? 2 : 7;
-  const version = client.version(APIS.offsetCommit, lowest + randomBelow(random, 11 - lowest));
+  const minVersion = commit.groupInstanceId === null ? 2 : 7;
+  const version = client.version(
+    APIS.offsetCommit,
+    minVersion + randomBelow(random, 11 - minVersion),
+  );
   const writes = new Map<number, Write>();
   for (const partitionIndex of commit.offsets.keys()) {
     const register = registerOf(groupId, topic.name, partitionIndex);
     writes.set(partitionIndex, groups.startWrite(register, id));
   }
-  const told: Told = { ...commit, sentAt: groups.tick(), run: commit.run ?? groups.run };
-  const answer = await client.request(APIS.offsetCommit, version, offsetCommitOf(version, commit));
+  const request: MemberRequest = {
+    ...commit,
+    sentAt: groups.tick(),
+    run: commit.run ?? groups.run,
+  };
+  const response = await client.request(
+    APIS.offsetCommit,
+    version,
+    offsetCommitOf(version, commit),
+  );
   let first: string | null = null;
-  for (const { partitionIndex, errorCode } of answer.topics[0]?.partitions ?? []) {
+  for (const { partitionIndex, errorCode } of response.topics[0]?.partitions ?? []) {
     const error = errorName(errorCode);
     first ??= error;
     const write = writes.get(partitionIndex);
-    if (write !== undefined) settle(world, write, error, `OffsetCommit for ${groupId}`);
+    if (write !== undefined) recordOutcome(world, write, error, `OffsetCommit for ${groupId}`);
   }
-  if (first === "NONE" && commit.generationId >= 0) groups.onAccepted(told, "commit");
+  if (first === "NONE" && commit.generationId >= 0) groups.onAccepted(request, "commit");
   return first ?? "NONE";
 }
 
@@ -118,15 +129,16 @@ function offsetCommitOf(version: number, commit: Commit): OffsetCommitRequest {
  * Records the outcome of a commit or deletion in the group history, and reports an unexpected error
  * as a finding.
  */
-export function settle(world: GroupWorld, write: Write, error: string, what: string): void {
+export function recordOutcome(world: GroupWorld, write: Write, error: string, what: string): void {
   if (error === "NONE") world.groups.onAck(write);
-  else if (REFUSALS.has(error)) world.groups.onRefusal(write);
-  else if (!OPEN_ERRORS.has(error)) world.verdict.report("refusal", `${what} answered ${error}`);
+  else if (DEFINITE_ERRORS.has(error)) world.groups.onRejection(write);
+  else if (!INDEFINITE_ERRORS.has(error))
+    world.result.report("refusal", `${what} answered ${error}`);
 }
 
 interface OffsetQuery {
   readonly groupId: string;
-  readonly topic: TopicFacts;
+  readonly topic: ResolvedTopic;
   readonly mayExpire: boolean;
 }
 
@@ -139,21 +151,24 @@ export async function fetchCommitted(
   client: SimClient,
   query: OffsetQuery,
 ): Promise<Map<number, number> | string> {
-  const { groups, verdict, random } = world;
+  const { groups, result, random } = world;
   const { groupId, topic } = query;
   const version = client.version(APIS.offsetFetch, 1 + randomBelow(random, 10));
   const requireStable = version >= 7 && randomBelow(random, 2) === 0;
   // A request for all topics omits partitions that have no committed offset.
   const isAll = version >= 2 && randomBelow(random, 4) === 0;
   const startedAt = groups.tick();
-  const answer = await client.request(APIS.offsetFetch, version, {
+  const response = await client.request(APIS.offsetFetch, version, {
     ...offsetFetchOf(version, query, isAll),
     requireStable,
   });
-  const { error, partitions } = answerOf(version < 8 ? answer : answer.groups[0], topic);
+  const { error, partitions } = parseOffsetFetch(
+    version < 8 ? response : response.groups[0],
+    topic,
+  );
   if (error !== "NONE") {
-    const isExpected = COORDINATOR_AWAY.has(error) || error === "UNKNOWN_TOPIC_ID";
-    if (!isExpected) verdict.report("refusal", `OffsetFetch of ${groupId} answered ${error}`);
+    const isExpected = COORDINATOR_RETRY_ERRORS.has(error) || error === "UNKNOWN_TOPIC_ID";
+    if (!isExpected) result.report("refusal", `OffsetFetch of ${groupId} answered ${error}`);
     return error;
   }
   const shown = new Map(partitions.map((each) => [each.partitionIndex, each]));
@@ -194,9 +209,9 @@ type FetchedTopics = readonly {
   readonly partitions: OffsetFetchResponse["groups"][number]["topics"][number]["partitions"];
 }[];
 
-function answerOf(
+function parseOffsetFetch(
   group: { readonly errorCode: number; readonly topics: FetchedTopics } | undefined,
-  topic: TopicFacts,
+  topic: ResolvedTopic,
 ) {
   const partitions = (group?.topics ?? [])
     .filter(({ name, topicId }) => name === topic.name || topicId === topic.topicId)
@@ -216,15 +231,15 @@ export async function findCoordinator(
   groupId: string,
 ): Promise<boolean> {
   const version = client.version(APIS.findCoordinator, randomBelow(world.random, 7));
-  const answer = await client.request(APIS.findCoordinator, version, {
+  const response = await client.request(APIS.findCoordinator, version, {
     key: version < 4 ? groupId : "",
     keyType: 0,
     coordinatorKeys: version < 4 ? [] : [groupId, `${groupId}-other`],
   });
-  const found = version < 4 ? answer : answer.coordinators[0];
+  const found = version < 4 ? response : response.coordinators[0];
   const error = errorName(found?.errorCode ?? 0);
-  if (error !== "NONE" && !COORDINATOR_AWAY.has(error)) {
-    world.verdict.report("refusal", `FindCoordinator answered ${error}`);
+  if (error !== "NONE" && !COORDINATOR_RETRY_ERRORS.has(error)) {
+    world.result.report("refusal", `FindCoordinator answered ${error}`);
   }
   return error === "NONE";
 }

@@ -5,12 +5,12 @@ import { errorName } from "../../protocol/errors/kafka-error.ts";
 import type { JoinGroupResponse } from "../../protocol/messages/11-join-group.ts";
 import { consumerProtocolSubscription } from "../../protocol/messages/internal/consumer-protocol.ts";
 import { ConnectionLostError, type SimClient } from "./client.ts";
-import { ClusterClient, type TopicFacts } from "./cluster-client.ts";
+import { ClusterClient, type ResolvedTopic } from "./cluster-client.ts";
 import { checkInRange, pollOnce } from "./consumer.ts";
-import { ownerOf, type Told } from "./group-history.ts";
+import { ownerOf, type MemberRequest } from "./group-history.ts";
 import {
   commitOnce,
-  COORDINATOR_AWAY,
+  COORDINATOR_RETRY_ERRORS,
   fetchCommitted,
   findCoordinator,
   type GroupWorld,
@@ -24,7 +24,7 @@ export interface MemberOptions {
   readonly sessionTimeoutMs: number;
   readonly rebalanceTimeoutMs: number;
   /** Whether the member only sends heartbeats after it has joined, and never misbehaves. */
-  readonly isCalm: boolean;
+  readonly isPassive: boolean;
   /** Max pause between two actions, in milliseconds. */
   readonly pauseMs: number;
   /** Whether only members commit for the group, so that a committed offset is never out of range. */
@@ -38,7 +38,7 @@ export interface MemberWorld extends GroupWorld {
 }
 
 interface Position {
-  readonly topic: TopicFacts;
+  readonly topic: ResolvedTopic;
   readonly partitionIndex: number;
   readonly key: string;
   /** The next offset to fetch, or null until the committed offset has been fetched. */
@@ -63,11 +63,11 @@ export class SimMember {
   /** Fetches from partition leaders; `#client` is the connection to the group coordinator. */
   readonly #fetcher: ClusterClient;
   #client: SimClient | null = null;
-  #isFound = false;
+  #hasCoordinator = false;
   #memberId = "";
   #membership: Membership | null = null;
   /** The member id and generation of the previous membership, used to send stale requests. */
-  #former: Told | null = null;
+  #former: MemberRequest | null = null;
   #serial = 0;
 
   constructor(world: MemberWorld, options: MemberOptions) {
@@ -78,7 +78,7 @@ export class SimMember {
 
   /** Runs until the workload ends, then either leaves the group or just disconnects. */
   async run(): Promise<void> {
-    while (!this.#world.isOver()) await this.#tryOnce(() => this.#turn());
+    while (!this.#world.isOver()) await this.#tryOnce(() => this.#step());
     if (randomBelow(this.#world.random, 2) === 0) await this.#tryOnce(() => this.#leave());
     this.#client?.close();
   }
@@ -92,14 +92,14 @@ export class SimMember {
     }
   }
 
-  async #turn(): Promise<void> {
+  async #step(): Promise<void> {
     const client = await this.#connected();
-    if (!this.#isFound) {
-      this.#isFound = await findCoordinator(this.#world, client, this.#groupId);
-      if (!this.#isFound) await this.#pause(20);
+    if (!this.#hasCoordinator) {
+      this.#hasCoordinator = await findCoordinator(this.#world, client, this.#groupId);
+      if (!this.#hasCoordinator) await this.#pause(20);
     } else if (this.#membership === null) {
       await this.#join(client);
-    } else if (this.#options.isCalm) {
+    } else if (this.#options.isPassive) {
       await this.#heartbeat(client, this.#membership.generationId);
       await this.#pause(this.#options.sessionTimeoutMs / 2);
     } else {
@@ -113,7 +113,7 @@ export class SimMember {
     const draw = randomBelow(random, 24);
     if (draw < 14) await this.#readAndCommit(client, membership);
     else if (draw < 17) await this.#heartbeat(client, membership.generationId);
-    else if (draw < 18) await this.#speakForFormer(client);
+    else if (draw < 18) await this.#sendStaleRequest(client);
     else if (draw < 19) await this.#pause(2 * this.#options.sessionTimeoutMs);
     else if (draw < 20) await this.#leave();
     else if (draw < 21) this.#restart();
@@ -132,7 +132,7 @@ export class SimMember {
   async #connected(): Promise<SimClient> {
     if (this.#client?.isOpen !== true) {
       this.#client = await this.#world.connect(this.#options.name);
-      this.#isFound = false;
+      this.#hasCoordinator = false;
     }
     return this.#client;
   }
@@ -141,7 +141,7 @@ export class SimMember {
     return this.#world.sleep(1 + randomBelow(this.#random, Math.ceil(ms)));
   }
 
-  #told(generationId: number): Told {
+  #requestContext(generationId: number): MemberRequest {
     const { groups } = this.#world;
     const sentAt = groups.tick();
     return {
@@ -155,10 +155,13 @@ export class SimMember {
 
   async #join(client: SimClient): Promise<void> {
     const { groupInstanceId, sessionTimeoutMs, rebalanceTimeoutMs } = this.#options;
-    const lowest = groupInstanceId === null ? 0 : 5;
-    const version = client.version(APIS.joinGroup, lowest + randomBelow(this.#random, 10 - lowest));
-    const told = this.#told(-1);
-    const answer = await client.request(APIS.joinGroup, version, {
+    const minVersion = groupInstanceId === null ? 0 : 5;
+    const version = client.version(
+      APIS.joinGroup,
+      minVersion + randomBelow(this.#random, 10 - minVersion),
+    );
+    const context = this.#requestContext(-1);
+    const response = await client.request(APIS.joinGroup, version, {
       groupId: this.#groupId,
       sessionTimeoutMs,
       rebalanceTimeoutMs: version < 1 ? -1 : rebalanceTimeoutMs,
@@ -167,16 +170,16 @@ export class SimMember {
       protocolType: "consumer",
       protocols: [{ name: "range", metadata: this.#subscription() }],
     });
-    const error = errorName(answer.errorCode);
+    const error = errorName(response.errorCode);
     if (error === "NONE") {
-      const { generationId, memberId } = answer;
+      const { generationId, memberId } = response;
       const isNewInstance = groupInstanceId !== null && this.#memberId === "";
       this.#memberId = memberId;
-      const joined = { ...told, memberId, generationId };
-      this.#world.groups.onJoined(joined, answer.leader, isNewInstance);
-      await this.#sync(client, joined, answer);
+      const joined = { ...context, memberId, generationId };
+      this.#world.groups.onJoined(joined, response.leader, isNewInstance);
+      await this.#sync(client, joined, response);
     } else if (error === "MEMBER_ID_REQUIRED") {
-      this.#memberId = answer.memberId;
+      this.#memberId = response.memberId;
     } else {
       await this.#onError(error, "JoinGroup");
     }
@@ -188,12 +191,19 @@ export class SimMember {
     return Buffer.concat([Buffer.from([0, 0]), body]);
   }
 
-  async #sync(client: SimClient, joined: Told, answer: JoinGroupResponse): Promise<void> {
+  async #sync(
+    client: SimClient,
+    joined: MemberRequest,
+    response: JoinGroupResponse,
+  ): Promise<void> {
     const { groupInstanceId } = this.#options;
-    const lowest = groupInstanceId === null ? 0 : 3;
-    const version = client.version(APIS.syncGroup, lowest + randomBelow(this.#random, 6 - lowest));
-    const told = { ...joined, ...this.#told(joined.generationId) };
-    const leads = answer.leader === joined.memberId && !answer.skipAssignment;
+    const minVersion = groupInstanceId === null ? 0 : 3;
+    const version = client.version(
+      APIS.syncGroup,
+      minVersion + randomBelow(this.#random, 6 - minVersion),
+    );
+    const context = { ...joined, ...this.#requestContext(joined.generationId) };
+    const leads = response.leader === joined.memberId && !response.skipAssignment;
     const synced = await client.request(APIS.syncGroup, version, {
       groupId: this.#groupId,
       generationId: joined.generationId,
@@ -201,7 +211,7 @@ export class SimMember {
       groupInstanceId,
       protocolType: version < 5 ? null : "consumer",
       protocolName: version < 5 ? null : "range",
-      assignments: leads ? this.#assign(answer.members) : [],
+      assignments: leads ? this.#assign(response.members) : [],
     });
     const error = errorName(synced.errorCode);
     if (error !== "NONE") {
@@ -209,9 +219,9 @@ export class SimMember {
       return;
     }
     const text = synced.assignment.toString();
-    this.#world.groups.onSynced(told, text);
-    const places = new Set(text.split(" ")[2]?.split(",") ?? []);
-    const positions = this.#all().filter(({ key }) => places.has(key));
+    this.#world.groups.onSynced(context, text);
+    const assignedKeys = new Set(text.split(" ")[2]?.split(",") ?? []);
+    const positions = this.#allPartitions().filter(({ key }) => assignedKeys.has(key));
     this.#serial += 1;
     this.#membership = { serial: this.#serial, generationId: joined.generationId, positions };
   }
@@ -224,15 +234,15 @@ export class SimMember {
     this.#serial += 1;
     const author = `${this.#options.name}:${this.#serial}`;
     return members.map(({ memberId }, index) => {
-      const keys = this.#all()
-        .filter((_, place) => place % members.length === index)
+      const keys = this.#allPartitions()
+        .filter((_, position) => position % members.length === index)
         .map(({ key }) => key);
       const text = `${author} ${ownerOf(memberId)} ${keys.join(",")}`;
       return { memberId, assignment: Buffer.from(text) };
     });
   }
 
-  #all(): Position[] {
+  #allPartitions(): Position[] {
     return this.#world.topics.flatMap((topic) =>
       Array.from({ length: topic.partitionCount }, (_, partitionIndex) => ({
         topic,
@@ -263,7 +273,7 @@ export class SimMember {
     at.offset = fetched.nextOffset;
     this.#serial += 1;
     const error = await commitOnce(this.#world, client, {
-      ...this.#told(membership.generationId),
+      ...this.#requestContext(membership.generationId),
       groupInstanceId: this.#options.groupInstanceId,
       topic: at.topic,
       offsets: new Map([[at.partitionIndex, at.offset]]),
@@ -281,14 +291,17 @@ export class SimMember {
 
   async #heartbeat(client: SimClient, generationId: number): Promise<void> {
     const { groupInstanceId } = this.#options;
-    const lowest = groupInstanceId === null ? 0 : 3;
-    const version = client.version(APIS.heartbeat, lowest + randomBelow(this.#random, 5 - lowest));
-    const told = this.#told(generationId);
-    const { memberId } = told;
+    const minVersion = groupInstanceId === null ? 0 : 3;
+    const version = client.version(
+      APIS.heartbeat,
+      minVersion + randomBelow(this.#random, 5 - minVersion),
+    );
+    const context = this.#requestContext(generationId);
+    const { memberId } = context;
     const request = { groupId: this.#groupId, generationId, memberId, groupInstanceId };
-    const answer = await client.request(APIS.heartbeat, version, request);
-    const error = errorName(answer.errorCode);
-    if (error === "NONE") this.#world.groups.onAccepted(told, "heartbeat");
+    const response = await client.request(APIS.heartbeat, version, request);
+    const error = errorName(response.errorCode);
+    if (error === "NONE") this.#world.groups.onAccepted(context, "heartbeat");
     else await this.#onError(error, "Heartbeat");
   }
 
@@ -296,28 +309,28 @@ export class SimMember {
    * Sends a commit or heartbeat for the previous membership, as a client does after a long pause.
    * The history checks that stale requests are rejected.
    */
-  async #speakForFormer(client: SimClient): Promise<void> {
+  async #sendStaleRequest(client: SimClient): Promise<void> {
     const { random, groups, topics } = this.#world;
     const former = this.#former;
     const topic = topics[randomBelow(random, topics.length)];
     if (former === null || topic === undefined) return;
     const groupInstanceId = this.#options.groupInstanceId;
-    const told = { ...former, sentAt: groups.tick(), run: this.#world.runOf(client) };
+    const context = { ...former, sentAt: groups.tick(), run: this.#world.runOf(client) };
     if (randomBelow(random, 2) === 0) {
-      const { groupId, generationId, memberId } = told;
+      const { groupId, generationId, memberId } = context;
       const request = { groupId, generationId, memberId, groupInstanceId };
-      const answer = await client.request(
+      const response = await client.request(
         APIS.heartbeat,
         client.version(APIS.heartbeat, 4),
         request,
       );
-      if (errorName(answer.errorCode) === "NONE") groups.onAccepted(told, "heartbeat");
+      if (errorName(response.errorCode) === "NONE") groups.onAccepted(context, "heartbeat");
       return;
     }
     this.#serial += 1;
     const id = `${this.#options.name}:${this.#serial}`;
     const offsets = new Map([[randomBelow(random, topic.partitionCount), 0]]);
-    await commitOnce(this.#world, client, { ...told, groupInstanceId, topic, offsets, id });
+    await commitOnce(this.#world, client, { ...context, groupInstanceId, topic, offsets, id });
   }
 
   async #leave(): Promise<void> {
@@ -325,37 +338,41 @@ export class SimMember {
     const client = await this.#connected();
     const { groupInstanceId } = this.#options;
     const isByInstance = groupInstanceId !== null && randomBelow(this.#random, 2) === 0;
-    const lowest = isByInstance ? 3 : 0;
-    const version = client.version(APIS.leaveGroup, lowest + randomBelow(this.#random, 6 - lowest));
-    const told = this.#told(-1);
-    const memberId = isByInstance ? "" : told.memberId;
-    const answer = await client.request(APIS.leaveGroup, version, {
+    const minVersion = isByInstance ? 3 : 0;
+    const version = client.version(
+      APIS.leaveGroup,
+      minVersion + randomBelow(this.#random, 6 - minVersion),
+    );
+    const context = this.#requestContext(-1);
+    const memberId = isByInstance ? "" : context.memberId;
+    const response = await client.request(APIS.leaveGroup, version, {
       groupId: this.#groupId,
       memberId: version < 3 ? memberId : "",
       members: version < 3 ? [] : [{ memberId, groupInstanceId }],
     });
-    const error = errorName(answer.members[0]?.errorCode ?? answer.errorCode);
-    if (error === "NONE") this.#world.groups.onLeft(told);
-    else if (COORDINATOR_AWAY.has(error)) return this.#pause(20);
-    this.#forget();
+    const error = errorName(response.members[0]?.errorCode ?? response.errorCode);
+    if (error === "NONE") this.#world.groups.onLeft(context);
+    else if (COORDINATOR_RETRY_ERRORS.has(error)) return this.#pause(20);
+    this.#resetMemberId();
     // Simulate a heartbeat or commit that was still in flight when the member left.
-    if (randomBelow(this.#random, 2) === 0) await this.#speakForFormer(client);
+    if (randomBelow(this.#random, 2) === 0) await this.#sendStaleRequest(client);
   }
 
   /**
    * Simulates a process restart: the member id is lost, and a static member keeps its instance id.
    */
   #restart(): void {
-    this.#forget();
+    this.#resetMemberId();
   }
 
-  #forget(): void {
+  #resetMemberId(): void {
     this.#rejoin();
     this.#memberId = "";
   }
 
   #rejoin(): void {
-    if (this.#membership !== null) this.#former = this.#told(this.#membership.generationId);
+    if (this.#membership !== null)
+      this.#former = this.#requestContext(this.#membership.generationId);
     this.#membership = null;
   }
 
@@ -368,13 +385,13 @@ export class SimMember {
       case "UNKNOWN_MEMBER_ID":
       case "FENCED_INSTANCE_ID":
       case "GROUP_ID_NOT_FOUND":
-        this.#forget();
+        this.#resetMemberId();
         break;
       default:
-        if (!COORDINATOR_AWAY.has(error) && !error.startsWith("UNKNOWN_TOPIC")) {
-          this.#world.verdict.report("refusal", `${what} of ${this.#options.name}: ${error}`);
+        if (!COORDINATOR_RETRY_ERRORS.has(error) && !error.startsWith("UNKNOWN_TOPIC")) {
+          this.#world.result.report("refusal", `${what} of ${this.#options.name}: ${error}`);
         }
-        this.#isFound = false;
+        this.#hasCoordinator = false;
         // The coordinator may have moved to another broker.
         if (error === "NOT_COORDINATOR") this.#client?.close();
         await this.#pause(20);

@@ -139,13 +139,13 @@ interface Batch {
 
 /** One batch in a Produce request. */
 interface Sent {
-  readonly lane: Lane;
+  readonly queue: PartitionQueue;
   readonly batch: Batch;
   readonly bytes: Buffer;
 }
 
 /** The producer's queue and sequence state for one partition. */
-interface Lane extends TopicPartition {
+interface PartitionQueue extends TopicPartition {
   /** Batches to send, in order. */
   waiting: Batch[];
   /** Batches that were sent and await a response. */
@@ -170,12 +170,12 @@ export class SimProducer {
   readonly #world: ProducerWorld;
   readonly #options: Required<ProducerOptions>;
   readonly #client: ClusterClient;
-  readonly #lanes: readonly Lane[];
+  readonly #queues: readonly PartitionQueue[];
   readonly #inFlight = new Map<number, number>();
   readonly #names: readonly string[];
   #producer = NO_PRODUCER;
-  #madeCount = 0;
-  #isPumpDue = false;
+  #createdCount = 0;
+  #isSendScheduled = false;
 
   constructor(world: ProducerWorld, options: ProducerOptions) {
     this.#world = world;
@@ -192,7 +192,7 @@ export class SimProducer {
     this.batchesPerSecond = options.batchesPerSecond;
     this.#client = new ClusterClient(world, options.name);
     this.#names = world.topics.map(({ name }) => name);
-    this.#lanes = partitionsOf(world.topics).map((partition) => ({
+    this.#queues = partitionsOf(world.topics).map((partition) => ({
       ...partition,
       waiting: [],
       flying: [],
@@ -209,14 +209,14 @@ export class SimProducer {
     const { isIdempotent, maxRecords, maxPendingBatches } = this.#options;
     await this.#client.refresh(this.#names);
     if (isIdempotent) await this.#findProducerId();
-    while (!isOver() && this.#madeCount < maxRecords) {
-      if (this.#pendingCount < maxPendingBatches) this.#make();
-      this.#pump();
+    while (!isOver() && this.#createdCount < maxRecords) {
+      if (this.#pendingCount < maxPendingBatches) this.#createBatch();
+      this.#sendReady();
       await sleep(2 * (1_000 / this.batchesPerSecond) * fraction(random) + 0.001);
     }
     while (this.#pendingCount > 0) {
       await sleep(this.#backoffMs);
-      this.#pump();
+      this.#sendReady();
     }
     this.#client.close();
   }
@@ -226,8 +226,8 @@ export class SimProducer {
    * acknowledgement will come.
    */
   abandon(): void {
-    for (const lane of this.#lanes) {
-      for (const batch of [...lane.flying, ...lane.waiting]) this.#drop(lane, batch);
+    for (const queue of this.#queues) {
+      for (const batch of [...queue.flying, ...queue.waiting]) this.#drop(queue, batch);
     }
   }
 
@@ -240,7 +240,7 @@ export class SimProducer {
   }
 
   get #pendingCount(): number {
-    return this.#lanes.reduce(
+    return this.#queues.reduce(
       (sum, { waiting, flying }) => sum + waiting.length + flying.length,
       0,
     );
@@ -251,14 +251,17 @@ export class SimProducer {
       try {
         const body = { transactionalId: null, transactionTimeoutMs: 60_000 };
         const client = await this.#client.any();
-        const answer = await this.#client.request(client, APIS.initProducerId, {
+        const response = await this.#client.request(client, APIS.initProducerId, {
           version: 4,
           body,
         });
-        checkErrorCode(this.#world, APIS.initProducerId, answer.errorCode);
-        if (answer.errorCode === 0) {
-          this.#producer = { producerId: answer.producerId, producerEpoch: answer.producerEpoch };
-          for (const lane of this.#lanes) lane.producerEpoch = answer.producerEpoch;
+        checkErrorCode(this.#world, APIS.initProducerId, response.errorCode);
+        if (response.errorCode === 0) {
+          this.#producer = {
+            producerId: response.producerId,
+            producerEpoch: response.producerEpoch,
+          };
+          for (const queue of this.#queues) queue.producerEpoch = response.producerEpoch;
           return;
         }
       } catch (error) {
@@ -268,13 +271,16 @@ export class SimProducer {
     }
   }
 
-  #make(): void {
+  #createBatch(): void {
     const { random } = this.#world;
     const { maxBatchRecords, maxFillerBytes, maxRecords, compression } = this.#options;
-    const lane = pick(random, this.#lanes);
-    const count = Math.min(1 + randomBelow(random, maxBatchRecords), maxRecords - this.#madeCount);
+    const queue = pick(random, this.#queues);
+    const count = Math.min(
+      1 + randomBelow(random, maxBatchRecords),
+      maxRecords - this.#createdCount,
+    );
     const fillerBytes = randomBelow(random, maxFillerBytes);
-    lane.waiting.push({
+    queue.waiting.push({
       records: Array.from({ length: count }, () => this.#makeRecord(fillerBytes)),
       compression: compression === "random" ? pick(random, RANDOM_CODECS) : compression,
       startedMs: this.#nowMs,
@@ -289,9 +295,9 @@ export class SimProducer {
   #makeRecord(fillerBytes: number): NewRecord {
     const { random, clock } = this.#world;
     const { name, variesRecords } = this.#options;
-    this.#madeCount += 1;
+    this.#createdCount += 1;
     const filler = Buffer.alloc(fillerBytes, variesRecords ? random.bytes(97) : ".");
-    const value = Buffer.concat([Buffer.from(`${name}:${this.#madeCount} `), filler]);
+    const value = Buffer.concat([Buffer.from(`${name}:${this.#createdCount} `), filler]);
     if (!variesRecords) return { key: null, value };
     return {
       key: randomBelow(random, 4) === 0 ? null : random.bytes(randomBelow(random, 10)),
@@ -302,33 +308,33 @@ export class SimProducer {
   }
 
   /** Sends the next batch of every partition that is ready, with one request per leader. */
-  #pump(): void {
-    const byLeader = new Map<number, Lane[]>();
-    let isLost = false;
-    for (const lane of this.#lanes) {
-      this.#expire(lane);
-      if (!this.#isSendable(lane)) continue;
-      const leader = this.#client.leaderOf(lane.topic, lane.partitionIndex);
-      if (leader === null) isLost = true;
-      else byLeader.set(leader.leaderId, [...(byLeader.get(leader.leaderId) ?? []), lane]);
+  #sendReady(): void {
+    const byLeader = new Map<number, PartitionQueue[]>();
+    let isLeaderUnknown = false;
+    for (const queue of this.#queues) {
+      this.#expire(queue);
+      if (!this.#isSendable(queue)) continue;
+      const leader = this.#client.leaderOf(queue.topic, queue.partitionIndex);
+      if (leader === null) isLeaderUnknown = true;
+      else byLeader.set(leader.leaderId, [...(byLeader.get(leader.leaderId) ?? []), queue]);
     }
-    if (isLost) this.#refresh();
-    for (const [brokerId, lanes] of byLeader) {
-      if ((this.#inFlight.get(brokerId) ?? 0) < MAX_IN_FLIGHT) void this.#send(brokerId, lanes);
+    if (isLeaderUnknown) this.#refresh();
+    for (const [brokerId, queues] of byLeader) {
+      if ((this.#inFlight.get(brokerId) ?? 0) < MAX_IN_FLIGHT) void this.#send(brokerId, queues);
     }
   }
 
-  #pumpLater(ms: number): void {
-    if (this.#isPumpDue) return;
-    this.#isPumpDue = true;
+  #sendReadyLater(ms: number): void {
+    if (this.#isSendScheduled) return;
+    this.#isSendScheduled = true;
     this.#world.clock.schedule("io", ms, () => {
-      this.#isPumpDue = false;
-      this.#pump();
+      this.#isSendScheduled = false;
+      this.#sendReady();
     });
   }
 
   #refresh(): void {
-    void this.#client.refresh(this.#names).then(() => this.#pumpLater(this.#backoffMs));
+    void this.#client.refresh(this.#names).then(() => this.#sendReadyLater(this.#backoffMs));
   }
 
   /**
@@ -336,7 +342,7 @@ export class SimProducer {
    * keep the order, unless `retries` is "forever". It also stays within MAX_IN_FLIGHT batches of
    * the oldest one in flight, so that a new leader can still deduplicate that one.
    */
-  #isSendable({ waiting: [first], flying, encodedCount, retryAtMs }: Lane): boolean {
+  #isSendable({ waiting: [first], flying, encodedCount, retryAtMs }: PartitionQueue): boolean {
     if (first === undefined || retryAtMs > this.#nowMs) return false;
     const [oldest] = flying;
     if (!this.#options.isIdempotent || oldest === undefined) return true;
@@ -346,12 +352,12 @@ export class SimProducer {
     );
   }
 
-  async #send(brokerId: number, lanes: readonly Lane[]): Promise<void> {
-    const taken = lanes.map((lane) => {
-      const batch = must(lane.waiting.shift(), "what is sendable has a batch");
-      lane.flying.push(batch);
-      batch.bytes ??= this.#encode(lane, batch);
-      return { lane, batch, bytes: batch.bytes };
+  async #send(brokerId: number, queues: readonly PartitionQueue[]): Promise<void> {
+    const taken = queues.map((queue) => {
+      const batch = must(queue.waiting.shift(), "what is sendable has a batch");
+      queue.flying.push(batch);
+      batch.bytes ??= this.#encode(queue, batch);
+      return { queue, batch, bytes: batch.bytes };
     });
     this.#inFlight.set(brokerId, (this.#inFlight.get(brokerId) ?? 0) + 1);
     try {
@@ -361,11 +367,11 @@ export class SimProducer {
       if (sent.length > 0) await this.#produce(client, brokerId, sent);
     } catch (error) {
       if (!(error instanceof ConnectionLostError)) throw error;
-      for (const { lane, batch } of taken) this.#again(lane, batch);
+      for (const { queue, batch } of taken) this.#retry(queue, batch);
       this.#refresh();
     }
     this.#inFlight.set(brokerId, (this.#inFlight.get(brokerId) ?? 1) - 1);
-    this.#pump();
+    this.#sendReady();
   }
 
   async #produce(client: SimClient, brokerId: number, sent: readonly Sent[]): Promise<void> {
@@ -380,15 +386,15 @@ export class SimProducer {
       topicData: topicsOf(sent, (topic) => this.#client.topic(topic)?.topicId),
     };
     if (this.#options.acks === 0) {
-      client.tell(APIS.produce, client.version(APIS.produce, version), body);
-      for (const { lane, batch } of sent) this.#settle(lane, batch, "info");
+      client.sendOneWay(APIS.produce, client.version(APIS.produce, version), body);
+      for (const { queue, batch } of sent) this.#settle(queue, batch, "info");
       return;
     }
     const sentMs = this.#nowMs;
     const isAlone = sent.length === 1 && this.#inFlight.get(brokerId) === 1;
-    const answer = await this.#client.request(client, APIS.produce, { version, body });
+    const response = await this.#client.request(client, APIS.produce, { version, body });
     const from = { brokerId, maxAgeMs: isAlone ? 0 : this.#nowMs - sentMs };
-    for (const { lane, batch } of sent) this.#onAnswer(from, lane, batch, answer);
+    for (const { queue, batch } of sent) this.#onResponse(from, queue, batch, response);
   }
 
   #versionFor(sent: readonly Sent[]): number {
@@ -400,15 +406,15 @@ export class SimProducer {
     return min + randomBelow(random, VERSION + 1 - min);
   }
 
-  #encode(lane: Lane, batch: Batch): Buffer {
+  #encode(queue: PartitionQueue, batch: Batch): Buffer {
     const { records, compression } = batch;
-    const baseSequence = lane.nextSequence;
-    lane.nextSequence += records.length;
-    batch.number = lane.encodedCount;
+    const baseSequence = queue.nextSequence;
+    queue.nextSequence += records.length;
+    batch.number = queue.encodedCount;
     batch.timestampMs = this.#world.clock.wallMs;
-    lane.encodedCount += 1;
+    queue.encodedCount += 1;
     const { producerId } = this.#producer;
-    const { producerEpoch } = lane;
+    const { producerEpoch } = queue;
     return buildBatch({
       records,
       timestampMs: batch.timestampMs,
@@ -417,54 +423,59 @@ export class SimProducer {
     });
   }
 
-  #onAnswer(from: AckSource, lane: Lane, batch: Batch, { responses }: ProduceResponse): void {
-    const topicId = this.#client.topic(lane.topic)?.topicId;
+  #onResponse(
+    from: AckSource,
+    queue: PartitionQueue,
+    batch: Batch,
+    { responses }: ProduceResponse,
+  ): void {
+    const topicId = this.#client.topic(queue.topic)?.topicId;
     const partition = responses
-      .find((topic) => topic.topicId === topicId || topic.name === lane.topic)
-      ?.partitionResponses.find(({ index }) => index === lane.partitionIndex);
+      .find((topic) => topic.topicId === topicId || topic.name === queue.topic)
+      ?.partitionResponses.find(({ index }) => index === queue.partitionIndex);
     if (partition === undefined) {
-      this.#world.verdict.report("X1", `${lane.key} is missing in the answer to a Produce`);
+      this.#world.result.report("X1", `${queue.key} is missing in the answer to a Produce`);
       return;
     }
     const { errorCode, baseOffset } = partition;
     if (errorCode !== 0) {
       checkErrorCode(this.#world, APIS.produce, errorCode);
-      this.#onError(lane, batch, partition);
+      this.#onError(queue, batch, partition);
       return;
     }
-    this.#onAck(from, lane, baseOffset + batch.records.length);
+    this.#onAck(from, queue, baseOffset + batch.records.length);
     // With several brokers, a leader failover may lose a record that was acknowledged with acks=1.
     const isCertain = this.#options.acks === -1 || this.#world.bootstrapPorts.length === 1;
-    this.#settle(lane, batch, isCertain ? "ok" : "info", { baseOffset, brokerId: from.brokerId });
+    this.#settle(queue, batch, isCertain ? "ok" : "info", { baseOffset, brokerId: from.brokerId });
   }
 
-  #onError(lane: Lane, batch: Batch, partition: PartitionResponse): void {
-    const { verdict, mayLose } = this.#world;
+  #onError(queue: PartitionQueue, batch: Batch, partition: PartitionResponse): void {
+    const { result, mayLose } = this.#world;
     const error = errorName(partition.errorCode);
     if (this.#options.retries === "never") {
-      this.#drop(lane, batch);
+      this.#drop(queue, batch);
       this.#refresh();
     } else if (RETRIABLE.has(error)) {
-      this.#again(lane, batch);
-      const { topic, partitionIndex } = lane;
-      const isHint = this.#client.learn(topic, partitionIndex, partition.currentLeader);
+      this.#retry(queue, batch);
+      const { topic, partitionIndex } = queue;
+      const isHint = this.#client.applyLeaderHint(topic, partitionIndex, partition.currentLeader);
       if (!isHint) this.#refresh();
     } else if (OUT_OF_SEQUENCE.has(error) && !batch.isSettled) {
       // The error is expected behind an earlier batch that is being retried. Otherwise the broker
       // has lost acknowledged batches.
-      if ([...lane.flying, ...lane.waiting].some((other) => other.startedMs < batch.startedMs)) {
-        this.#again(lane, batch);
+      if ([...queue.flying, ...queue.waiting].some((other) => other.startedMs < batch.startedMs)) {
+        this.#retry(queue, batch);
         return;
       }
-      if (!mayLose) verdict.report("X1", textOf(lane, batch, partition));
-      this.#giveUp(lane);
+      if (!mayLose) result.report("X1", describeError(queue, batch, partition));
+      this.#bumpEpoch(queue);
     } else if (!batch.isSettled) {
-      verdict.report("X1", textOf(lane, batch, partition));
-      this.#settle(lane, batch, "info");
+      result.report("X1", describeError(queue, batch, partition));
+      this.#settle(queue, batch, "info");
     }
   }
 
-  #onAck(from: AckSource, { topic, partitionIndex }: Lane, endOffset: number): void {
+  #onAck(from: AckSource, { topic, partitionIndex }: PartitionQueue, endOffset: number): void {
     const { acks } = this.#options;
     const { topicId } = this.#client.topic(topic) ?? {};
     if (acks === 0 || topicId === undefined) return;
@@ -472,66 +483,66 @@ export class SimProducer {
   }
 
   /** Requeues a batch in its original order, to be sent after the retry backoff. */
-  #again(lane: Lane, batch: Batch): void {
-    if (this.#options.retries === "never") this.#drop(lane, batch);
+  #retry(queue: PartitionQueue, batch: Batch): void {
+    if (this.#options.retries === "never") this.#drop(queue, batch);
     if (batch.isSettled) return;
-    lane.flying = lane.flying.filter((other) => other !== batch);
-    const place = lane.waiting.findIndex(({ startedMs }) => startedMs > batch.startedMs);
-    lane.waiting.splice(place < 0 ? lane.waiting.length : place, 0, batch);
-    lane.retryAtMs = this.#nowMs + this.#backoffMs;
-    this.#pumpLater(this.#backoffMs);
+    queue.flying = queue.flying.filter((other) => other !== batch);
+    const index = queue.waiting.findIndex(({ startedMs }) => startedMs > batch.startedMs);
+    queue.waiting.splice(index < 0 ? queue.waiting.length : index, 0, batch);
+    queue.retryAtMs = this.#nowMs + this.#backoffMs;
+    this.#sendReadyLater(this.#backoffMs);
   }
 
   /**
    * Expires the partition's oldest batch after the delivery timeout. Its outcome is unknown if it
    * was ever sent.
    */
-  #expire(lane: Lane): void {
+  #expire(queue: PartitionQueue): void {
     if (this.#options.retries === "forever") return;
-    const oldest = lane.flying[0] ?? lane.waiting[0];
+    const oldest = queue.flying[0] ?? queue.waiting[0];
     if (oldest === undefined || this.#nowMs - oldest.startedMs < DELIVERY_TIMEOUT_MS) return;
     // An encoded batch has used sequence numbers, so dropping it leaves a gap even if it was never
     // sent.
-    if (this.#options.isIdempotent && oldest.bytes !== null) this.#giveUp(lane);
-    else this.#drop(lane, oldest);
+    if (this.#options.isIdempotent && oldest.bytes !== null) this.#bumpEpoch(queue);
+    else this.#drop(queue, oldest);
   }
 
-  #drop(lane: Lane, batch: Batch): void {
-    this.#settle(lane, batch, batch.isInDoubt ? "info" : "fail");
+  #drop(queue: PartitionQueue, batch: Batch): void {
+    this.#settle(queue, batch, batch.isInDoubt ? "info" : "fail");
   }
 
   /**
    * Bumps the producer epoch and resets the sequence after a gap, as the Java client does
    * (KIP-360). Batches in doubt get an unknown outcome.
    */
-  #giveUp(lane: Lane): void {
-    const inDoubt = [...lane.flying, ...lane.waiting].filter(({ isInDoubt }) => isInDoubt);
-    for (const batch of inDoubt) this.#settle(lane, batch, "info");
+  #bumpEpoch(queue: PartitionQueue): void {
+    const inDoubt = [...queue.flying, ...queue.waiting].filter(({ isInDoubt }) => isInDoubt);
+    for (const batch of inDoubt) this.#settle(queue, batch, "info");
     if (this.#options.retries === "forever") {
       // The same records are sent again in new batches, which the history knows as second attempts.
-      lane.waiting.push(
+      queue.waiting.push(
         ...inDoubt.map((batch) => ({ ...batch, records: recordsOf(batch), isSettled: false })),
       );
-      lane.waiting.sort((a, b) => a.startedMs - b.startedMs);
+      queue.waiting.sort((a, b) => a.startedMs - b.startedMs);
     }
-    lane.producerEpoch += 1;
-    lane.nextSequence = 0;
-    for (const batch of lane.waiting) batch.bytes = null;
+    queue.producerEpoch += 1;
+    queue.nextSequence = 0;
+    for (const batch of queue.waiting) batch.bytes = null;
   }
 
   #settle(
-    lane: Lane,
+    queue: PartitionQueue,
     batch: Batch,
     outcome: Outcome,
     ack?: { readonly baseOffset: number; readonly brokerId: number },
   ): void {
     if (batch.isSettled) return;
     batch.isSettled = true;
-    lane.flying = lane.flying.filter((other) => other !== batch);
-    lane.waiting = lane.waiting.filter((other) => other !== batch);
+    queue.flying = queue.flying.filter((other) => other !== batch);
+    queue.waiting = queue.waiting.filter((other) => other !== batch);
     const { history } = this.#world;
     const { name: producer, acks, isIdempotent } = this.#options;
-    const { key } = lane;
+    const { key } = queue;
     const endedMs = this.#nowMs;
     const steps = recordsOf(batch).map((record, index): Send => ({
       kind: "send",
@@ -566,19 +577,23 @@ function recordsOf({ records, timestampMs }: Batch): Required<NewRecord>[] {
   return records.map((record) => ({ headers: [], timestamp: timestampMs, ...record }));
 }
 
-function textOf(lane: Lane, batch: Batch, { errorCode, errorMessage }: PartitionResponse): string {
+function describeError(
+  queue: PartitionQueue,
+  batch: Batch,
+  { errorCode, errorMessage }: PartitionResponse,
+): string {
   const values = recordsOf(batch).map((record) => identify(record).value);
-  const what = `${values.length} records from ${values[0]} on, in epoch ${lane.producerEpoch}`;
-  return `${lane.key}: ${errorName(errorCode)} for ${what}: ${errorMessage ?? ""}`;
+  const what = `${values.length} records from ${values[0]} on, in epoch ${queue.producerEpoch}`;
+  return `${queue.key}: ${errorName(errorCode)} for ${what}: ${errorMessage ?? ""}`;
 }
 
 function topicsOf(sent: readonly Sent[], idOf: (topic: string) => Uuid | undefined) {
-  return [...new Set(sent.map(({ lane }) => lane.topic))].map((name) => ({
+  return [...new Set(sent.map(({ queue }) => queue.topic))].map((name) => ({
     name,
     topicId: idOf(name),
     partitionData: sent
-      .filter(({ lane }) => lane.topic === name)
-      .map(({ lane, bytes }) => ({ index: lane.partitionIndex, records: bytes })),
+      .filter(({ queue }) => queue.topic === name)
+      .map(({ queue, bytes }) => ({ index: queue.partitionIndex, records: bytes })),
   }));
 }
 

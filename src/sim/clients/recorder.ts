@@ -8,7 +8,7 @@ import {
   type ErrorType,
   type Report,
 } from "../../lab/checker/report.ts";
-import type { Verdict } from "../runtime/verdict.ts";
+import type { CheckResult } from "../runtime/check-result.ts";
 
 /** Max number of history errors that one run reports. */
 const MAX_CASES = 10;
@@ -81,7 +81,7 @@ export class HistoryRecorder {
    * finished. `deletedKeys` are partitions of deleted topics, whose records may be gone.
    */
   check(
-    verdict: Verdict,
+    result: CheckResult,
     {
       mayLose,
       deletedKeys = [],
@@ -93,7 +93,7 @@ export class HistoryRecorder {
       alsoTolerated: mayLose ? ERROR_TYPES.filter((type) => !NEVER_TOLERATED.has(type)) : [],
     });
     const errors = [...report.cases.values()].flat().filter(({ isTolerated }) => !isTolerated);
-    for (const error of errors.slice(0, MAX_CASES)) verdict.report("history", describeCase(error));
+    for (const error of errors.slice(0, MAX_CASES)) result.report("history", describeCase(error));
     return report;
   }
 }

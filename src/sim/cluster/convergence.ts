@@ -1,6 +1,6 @@
 import { type Random, randomBelow } from "../../base/random.ts";
 import { Partition } from "../../replica/partition/partition.ts";
-import type { ClusterWorld, Place } from "./world.ts";
+import type { ClusterWorld, PartitionRef } from "./world.ts";
 
 /** Time the cluster has to recover fully after the last fault. */
 export const CONVERGENCE_MS = 60_000;
@@ -15,14 +15,14 @@ export async function formCluster(world: ClusterWorld, random: Random): Promise<
     clock.schedule("io", randomBelow(random, 3_000), () => world.start(node));
   }
   await until(world, isFormed, "forming a cluster");
-  verdict.tell("the cluster is formed");
+  verdict.logEvent("the cluster is formed");
 }
 
 /**
  * Whether all nodes agree on the quorum leader and have committed its whole log, and all brokers
  * are unfenced.
  */
-export function isWhole({ leader, nodes, brokers, reference }: ClusterWorld): boolean {
+export function isQuorumConverged({ leader, nodes, brokers, reference }: ClusterWorld): boolean {
   if (leader === null) return false;
   const end = leader.process?.raft?.nextOffset;
   const isAtEnd = nodes.every(({ process }) => {
@@ -41,14 +41,14 @@ export function isWhole({ leader, nodes, brokers, reference }: ClusterWorld): bo
  * Checks that a metadata batch with a given offset and epoch has the same bytes on every node's
  * disk (invariant `log-matching`).
  */
-export function comparePlatters({ nodes, verdict }: ClusterWorld): void {
+export function compareDurableLogs({ nodes, verdict }: ClusterWorld): void {
   const checksums = new Map<string, number>();
   for (const node of nodes) {
-    for (const { baseOffset, leaderEpoch, checksum } of node.platter.batches()) {
-      const place = `${baseOffset}/${leaderEpoch}`;
-      const known = checksums.get(place) ?? checksum;
-      verdict.that("K3", known === checksum, () => `${place} is another on node ${node.id}`);
-      checksums.set(place, known);
+    for (const { baseOffset, leaderEpoch, checksum } of node.durableLog.batches()) {
+      const position = `${baseOffset}/${leaderEpoch}`;
+      const known = checksums.get(position) ?? checksum;
+      verdict.check("K3", known === checksum, () => `${position} is another on node ${node.id}`);
+      checksums.set(position, known);
     }
   }
 }
@@ -104,15 +104,18 @@ function isFormed({ leader, nodes }: ClusterWorld): boolean {
  * committed the leader's whole log.
  */
 export function isInSync(world: ClusterWorld): boolean {
-  return isWhole(world) && world.places.every((place) => isPartitionInSync(world, place));
+  return (
+    isQuorumConverged(world) &&
+    world.partitions.every((topicPartition) => isPartitionInSync(world, topicPartition))
+  );
 }
 
 function describePartitions(world: ClusterWorld): string {
-  return world.places
-    .map((place) => {
-      const image = world.partition(place);
+  return world.partitions
+    .map((topicPartition) => {
+      const image = world.partition(topicPartition);
       const replicas = (image?.replicas ?? []).map((id) => {
-        const replica = world.replica(world.node(id), place);
+        const replica = world.replica(world.node(id), topicPartition);
         const role = replica instanceof Partition ? "leads" : "follows";
         const { logEndOffset, writtenEndOffset, safeEndOffset, failure } = replica?.log ?? {};
         return `${id} ${role} ${JSON.stringify({
@@ -123,22 +126,22 @@ function describePartitions(world: ClusterWorld): string {
           failure: failure?.message,
         })}`;
       });
-      return `${place.topic}-${place.partitionIndex}: ${JSON.stringify(image)}\n  ${replicas.join("\n  ")}`;
+      return `${topicPartition.topic}-${topicPartition.partitionIndex}: ${JSON.stringify(image)}\n  ${replicas.join("\n  ")}`;
     })
     .join("\n");
 }
 
-function isPartitionInSync(world: ClusterWorld, place: Place): boolean {
-  const image = world.partition(place);
+function isPartitionInSync(world: ClusterWorld, topicPartition: PartitionRef): boolean {
+  const image = world.partition(topicPartition);
   if (image === undefined || image.leader < 0) return false;
   const { addingReplicas, removingReplicas } = image;
   if (addingReplicas.length + removingReplicas.length > 0) return false;
   if (image.isr.length !== image.replicas.length) return false;
-  const leader = world.replica(world.node(image.leader), place);
+  const leader = world.replica(world.node(image.leader), topicPartition);
   if (!(leader instanceof Partition) || leader.leaderEpoch !== image.leaderEpoch) return false;
   const { logEndOffset } = leader;
   return image.replicas.every((id) => {
-    const replica = world.replica(world.node(id), place);
+    const replica = world.replica(world.node(id), topicPartition);
     if (replica?.log.failure !== null) return false;
     return replica.log.logEndOffset === logEndOffset && replica.highWatermark === logEndOffset;
   });

@@ -2,7 +2,7 @@ import { runOneStepPerTick } from "../../base/clock.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
 import { Guard } from "../runtime/guard.ts";
 import { Trace } from "../runtime/trace.ts";
-import type { Finding } from "../runtime/verdict.ts";
+import type { Finding } from "../runtime/check-result.ts";
 import type { ClusterPlan } from "./plan.ts";
 import { ClusterWorld, type WorldDependencies } from "./world.ts";
 
@@ -31,7 +31,7 @@ export function createWorld(
 }
 
 /** The part of a run's result that all workloads share. */
-export interface DrivenWorld {
+export interface WorldRunResult {
   readonly hash: string;
   readonly lines: readonly string[];
   readonly eventCount: number;
@@ -39,8 +39,8 @@ export interface DrivenWorld {
   /** Number of partition leader changes. */
   readonly electionCount: number;
   /** Number of times each invariant was checked. */
-  readonly looks: ReadonlyMap<string, number>;
-  readonly story: readonly string[];
+  readonly checkCounts: ReadonlyMap<string, number>;
+  readonly events: readonly string[];
   /** The violations found. Empty if the run passed. */
   readonly findings: readonly Finding[];
 }
@@ -50,7 +50,7 @@ export async function driveWorld(
   world: ClusterWorld,
   random: Random,
   scenario: () => Promise<void>,
-): Promise<DrivenWorld> {
+): Promise<WorldRunResult> {
   const guard = new Guard();
   const stop = watchRejections(world);
   try {
@@ -68,8 +68,8 @@ export async function driveWorld(
     eventCount: clock.eventCount,
     virtualMs: clock.nowMs,
     electionCount: images.electionCount,
-    looks: verdict.looks,
-    story: verdict.story,
+    checkCounts: verdict.checkCounts,
+    events: verdict.events,
     findings: verdict.findings,
   };
 }
@@ -90,8 +90,8 @@ function* drive(world: ClusterWorld, random: Random, scenario: Promise<void>): G
   yield;
   while (!state.isOver && verdict.findings.length === 0) {
     const event = clock.next();
-    const isLost = clock.eventCount > maxEvents || clock.nowMs > MAX_VIRTUAL_MS;
-    if (event === null || isLost) {
+    const isOverLimit = clock.eventCount > maxEvents || clock.nowMs > MAX_VIRTUAL_MS;
+    if (event === null || isOverLimit) {
       verdict.report("convergence", `no end after ${clock.eventCount} events`);
       return;
     }
@@ -102,7 +102,7 @@ function* drive(world: ClusterWorld, random: Random, scenario: Promise<void>): G
       return;
     }
     yield;
-    world.look();
+    world.afterEvent();
     if (stallOneIn !== null && randomBelow(random, stallOneIn) === 0)
       clock.stall(20 + randomBelow(random, 400));
   }

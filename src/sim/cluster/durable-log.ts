@@ -19,7 +19,7 @@ import type { MemoryDisk } from "../runtime/memory-disk.ts";
 const BATCH_HEADER_BYTES = 61;
 
 /** A metadata batch that is in durable storage. */
-export interface PlatterBatch {
+export interface DurableBatch {
   readonly baseOffset: number;
   readonly endOffset: number;
   readonly leaderEpoch: number;
@@ -28,43 +28,43 @@ export interface PlatterBatch {
 }
 
 /** A view of the part of a node's metadata log that would survive a power loss right now. */
-export class PlatterLog {
-  readonly #platter: MemoryDisk;
+export class DurableLog {
+  readonly #durable: MemoryDisk;
   readonly #directory: string;
   /**
    * Parse cache by segment name: the valid batches, the bytes they were parsed from, and their end
    * position.
    */
-  readonly #known = new Map<string, { bytes: Buffer; batches: PlatterBatch[]; end: number }>();
+  readonly #known = new Map<string, { bytes: Buffer; batches: DurableBatch[]; end: number }>();
 
   #knownState: { readonly bytes: Buffer; readonly state: StoredQuorumState | null } = {
     bytes: Buffer.alloc(0),
     state: null,
   };
 
-  constructor(platter: MemoryDisk, logDirectory: string) {
-    this.#platter = platter;
+  constructor(durable: MemoryDisk, logDirectory: string) {
+    this.#durable = durable;
     this.#directory = `${logDirectory}/__cluster_metadata-0`;
   }
 
   /** The durable quorum state, or null if the file is missing or corrupt. */
   state(): StoredQuorumState | null {
-    const bytes = this.#platter.contentOf(`${this.#directory}/${QUORUM_STATE_FILE}`);
+    const bytes = this.#durable.contentOf(`${this.#directory}/${QUORUM_STATE_FILE}`);
     if (bytes === null) return null;
     // Cached, because this is called for every message that a node sends.
     if (!this.#knownState.bytes.equals(bytes)) {
-      this.#knownState = { bytes: Buffer.from(bytes), state: stateIn(bytes) };
+      this.#knownState = { bytes: Buffer.from(bytes), state: parseStateOrNull(bytes) };
     }
     return this.#knownState.state;
   }
 
   /** All durable batches in offset order. */
-  batches(): readonly PlatterBatch[] {
-    return this.#lists().flat();
+  batches(): readonly DurableBatch[] {
+    return this.#batchesBySegment().flat();
   }
 
-  holds({ baseOffset, leaderEpoch }: Pick<PlatterBatch, "baseOffset" | "leaderEpoch">): boolean {
-    return this.#lists().some((batches) => {
+  holds({ baseOffset, leaderEpoch }: Pick<DurableBatch, "baseOffset" | "leaderEpoch">): boolean {
+    return this.#batchesBySegment().some((batches) => {
       const batch = batches.findLast((each) => each.baseOffset <= baseOffset);
       return batch?.baseOffset === baseOffset && batch.leaderEpoch === leaderEpoch;
     });
@@ -72,7 +72,7 @@ export class PlatterLog {
 
   /** The durable log end offset: the highest offset that the node may send as its fetch offset. */
   endOffset(): number {
-    const ends = this.#lists().map((batches) => batches.at(-1)?.endOffset ?? 0);
+    const ends = this.#batchesBySegment().map((batches) => batches.at(-1)?.endOffset ?? 0);
     return Math.max(this.snapshotEnd(), ...ends);
   }
 
@@ -83,17 +83,17 @@ export class PlatterLog {
   }
 
   #names(): readonly string[] {
-    return this.#platter.namesIn(this.#directory);
+    return this.#durable.namesIn(this.#directory);
   }
 
   /** The batches of each segment, in segment order. */
-  #lists(): readonly (readonly PlatterBatch[])[] {
+  #batchesBySegment(): readonly (readonly DurableBatch[])[] {
     const names = this.#names().filter((name) => name.endsWith(".log"));
     return names.sort().map((name) => this.#batchesOf(name));
   }
 
-  #batchesOf(name: string): readonly PlatterBatch[] {
-    const bytes = must(this.#platter.contentOf(`${this.#directory}/${name}`), "its name is there");
+  #batchesOf(name: string): readonly DurableBatch[] {
+    const bytes = must(this.#durable.contentOf(`${this.#directory}/${name}`), "its name is there");
     const known = this.#known.get(name);
     // Usually the file has only grown, so parse just the new bytes.
     const isSame = known !== undefined && bytes.subarray(0, known.end).equals(known.bytes);
@@ -121,7 +121,7 @@ export class PlatterLog {
   }
 }
 
-function stateIn(bytes: Buffer): StoredQuorumState | null {
+function parseStateOrNull(bytes: Buffer): StoredQuorumState | null {
   try {
     return parseQuorumState(bytes.toString("utf8"), QUORUM_STATE_FILE);
   } catch (error) {

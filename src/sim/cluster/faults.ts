@@ -9,34 +9,36 @@ export type Fault = (schedule: FaultSchedule) => Promise<void>;
 
 /** The faults that apply to any cluster, by the name shown in the event log. */
 export const FAULTS: Readonly<Record<string, Fault>> = {
-  "kill -9": (it) => it.reboot(it.any(), (node) => node.kill()),
-  "kill of the leader": (it) => it.reboot(it.leader(), (node) => node.kill()),
-  "power cut of one": (it) => it.reboot(it.any(), (node) => node.cutPower()),
-  "power cut of a majority": (it) => it.rebootSeveral(it.majority()),
-  "power cut of all": (it) => it.rebootSeveral(it.world.nodes),
-  "crash at an await": (it) => it.crashInside(it.any()),
-  "clean restart": (it) => it.restart(it.any()),
-  "fast reboot": (it) => it.fastReboot(it.any()),
-  "one-way cut": (it) => it.cutOneWay(),
-  "ring partition": (it) => it.cutRing(),
-  partition: (it) => it.partition(),
-  "leader cut off": (it) => it.isolate(it.leader()),
-  flapping: (it) => it.flap(),
-  "broken connections": (it) => it.breakConnections(),
-  "slow links": (it) => it.slowDown(),
-  pause: (it) => it.pause(it.any(), 100 + it.below(8_000)),
-  "loop stalls": (it) => it.stallLoop(it.any()),
-  "disk stall": (it) => it.disturb(it.any(), it.stall(), 500 + it.below(8_000)),
-  EIO: (it) => it.breakDisk(it.any()),
-  ENOSPC: (it) => it.disturb(it.any(), FULL, 500 + it.below(4_000)),
-  "bit flip": (it) => it.flipBit(it.any()),
-  "clock jump": (it) => it.jumpClock(it.any()),
-  "wiped disk": (it) => it.wipe(),
-  "damaged vote file": (it) => it.damageVote(),
+  "kill -9": (schedule) => schedule.reboot(schedule.anyNode(), (node) => node.kill()),
+  "kill of the leader": (schedule) => schedule.reboot(schedule.leader(), (node) => node.kill()),
+  "power cut of one": (schedule) => schedule.reboot(schedule.anyNode(), (node) => node.powerOff()),
+  "power cut of a majority": (schedule) => schedule.rebootSeveral(schedule.majority()),
+  "power cut of all": (schedule) => schedule.rebootSeveral(schedule.world.nodes),
+  "crash at an await": (schedule) => schedule.crashAtDiskCall(schedule.anyNode()),
+  "clean restart": (schedule) => schedule.restart(schedule.anyNode()),
+  "fast reboot": (schedule) => schedule.fastReboot(schedule.anyNode()),
+  "one-way cut": (schedule) => schedule.blockOneWay(),
+  "ring partition": (schedule) => schedule.partitionIntoRing(),
+  partition: (schedule) => schedule.partition(),
+  "leader cut off": (schedule) => schedule.isolate(schedule.leader()),
+  flapping: (schedule) => schedule.flap(),
+  "broken connections": (schedule) => schedule.breakConnections(),
+  "slow links": (schedule) => schedule.slowDown(),
+  pause: (schedule) => schedule.pause(schedule.anyNode(), 100 + schedule.below(8_000)),
+  "loop stalls": (schedule) => schedule.stallLoop(schedule.anyNode()),
+  "disk stall": (schedule) =>
+    schedule.injectDiskFaults(schedule.anyNode(), schedule.stall(), 500 + schedule.below(8_000)),
+  EIO: (schedule) => schedule.breakDisk(schedule.anyNode()),
+  ENOSPC: (schedule) =>
+    schedule.injectDiskFaults(schedule.anyNode(), DISK_FULL, 500 + schedule.below(4_000)),
+  "bit flip": (schedule) => schedule.flipBit(schedule.anyNode()),
+  "clock jump": (schedule) => schedule.jumpClock(schedule.anyNode()),
+  "wiped disk": (schedule) => schedule.wipe(),
+  "damaged vote file": (schedule) => schedule.corruptVoteFile(),
 };
 
 /** Disk fault rules for a full disk: creating and writing files fail with ENOSPC. */
-export const FULL: readonly NewFaultRule[] = [
+export const DISK_FULL: readonly NewFaultRule[] = [
   {
     operations: ["create", "writev"],
     times: Infinity,
@@ -44,7 +46,7 @@ export const FULL: readonly NewFaultRule[] = [
   },
 ];
 /** Disk fault rules for a failing disk: every fsync fails with EIO. */
-export const BROKEN: readonly NewFaultRule[] = [
+export const FSYNC_FAILS: readonly NewFaultRule[] = [
   { operations: ["datasync"], times: Infinity, fault: { kind: "error", code: "EIO" } },
 ];
 
@@ -89,7 +91,7 @@ export class FaultSchedule {
     while (!isEnough()) {
       await this.world.sleep(300 + this.below(4_000));
       const name = must(names[this.below(names.length)], "a fault");
-      this.world.verdict.tell(name);
+      this.world.verdict.logEvent(name);
       this.world.trace.add("fault", name);
       this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
       const undone = must(faults[name], "a fault")(this);
@@ -103,25 +105,25 @@ export class FaultSchedule {
   /**
    * Waits for the active faults to end, heals the network, repairs the disks and starts every node.
    */
-  async mend(): Promise<void> {
+  async repairAll(): Promise<void> {
     await this.#allUndone();
     const { rpc, nodes, verdict } = this.world;
-    rpc.links.mendAll();
+    rpc.links.healAll();
     for (const node of nodes) {
       node.process?.faults.setRules([]);
       node.process?.gate.open();
-      if (this.world.damaged.delete(node.id)) node.wipe();
+      if (this.world.corruptedNodes.delete(node.id)) node.wipe();
       this.world.start(node);
     }
-    verdict.tell("nothing goes wrong any more");
+    verdict.logEvent("nothing goes wrong any more");
   }
 
-  any(): ClusterNode {
+  anyNode(): ClusterNode {
     return must(this.world.nodes[this.below(this.world.nodes.length)], "a node");
   }
 
   leader(): ClusterNode {
-    return this.world.leader ?? this.any();
+    return this.world.leader ?? this.anyNode();
   }
 
   majority(): readonly ClusterNode[] {
@@ -130,14 +132,14 @@ export class FaultSchedule {
   }
 
   async reboot(node: ClusterNode, end: (node: ClusterNode) => void): Promise<void> {
-    this.#tell(node);
+    this.#logTarget(node);
     end(node);
     await this.world.sleep(this.below(12_000));
     this.world.start(node);
   }
 
   async rebootSeveral(nodes: readonly ClusterNode[]): Promise<void> {
-    for (const node of nodes) node.cutPower();
+    for (const node of nodes) node.powerOff();
     await Promise.all(
       this.#shuffled(nodes).map(async (node) => {
         await this.world.sleep(this.below(5_000));
@@ -147,8 +149,8 @@ export class FaultSchedule {
   }
 
   /** Kills the process at a random disk call, in the middle of whatever it is doing. */
-  async crashInside(node: ClusterNode): Promise<void> {
-    this.#tell(node);
+  async crashAtDiskCall(node: ClusterNode): Promise<void> {
+    this.#logTarget(node);
     const { process } = node;
     let left = this.below(60);
     process?.faults.setRecorder(() => {
@@ -161,7 +163,7 @@ export class FaultSchedule {
   }
 
   async restart(node: ClusterNode): Promise<void> {
-    this.#tell(node);
+    this.#logTarget(node);
     const { process } = node;
     await Promise.race([node.stop(), this.world.sleep(20_000)]);
     if (node.process === process) node.kill();
@@ -171,26 +173,26 @@ export class FaultSchedule {
 
   /** Powers the node off and restarts it before its broker session expires, twice in a row. */
   async fastReboot(node: ClusterNode): Promise<void> {
-    this.#tell(node);
+    this.#logTarget(node);
     for (let round = 0; round < 2; round += 1) {
-      node.cutPower();
+      node.powerOff();
       this.world.start(node);
       await this.world.sleep(this.below(1_500));
     }
   }
 
-  cutOneWay(): Promise<void> {
-    const [from, to] = this.#two();
-    this.world.rpc.links.cut(from, to);
-    return this.#mendLater(() => this.world.rpc.links.mend(from, to));
+  blockOneWay(): Promise<void> {
+    const [from, to] = this.#twoMachines();
+    this.world.rpc.links.block(from, to);
+    return this.#healLater(() => this.world.rpc.links.heal(from, to));
   }
 
   /**
    * Lets each node reach only its two neighbors in a ring, so that each sees a different majority.
    */
-  cutRing(): Promise<void> {
+  partitionIntoRing(): Promise<void> {
     const names = this.#shuffled(this.world.nodes).map(({ machine }) => machine);
-    const cuts = names.flatMap((from, index) =>
+    const blocked = names.flatMap((from, index) =>
       names.flatMap((to, at) => {
         const distance = (at - index + names.length) % names.length;
         return distance > 1 && distance < names.length - 1 ? [[from, to] as const] : [];
@@ -198,40 +200,40 @@ export class FaultSchedule {
     );
     // A ring of three is fully connected, so block one link instead.
     const [a = "", b = ""] = names;
-    const all = names.length > 3 ? cuts : [[a, b] as const, [b, a] as const];
-    for (const [from, to] of all) this.world.rpc.links.cut(from, to);
-    return this.#mendLater(() => {
-      for (const [from, to] of all) this.world.rpc.links.mend(from, to);
+    const all = names.length > 3 ? blocked : [[a, b] as const, [b, a] as const];
+    for (const [from, to] of all) this.world.rpc.links.block(from, to);
+    return this.#healLater(() => {
+      for (const [from, to] of all) this.world.rpc.links.heal(from, to);
     });
   }
 
   partition(): Promise<void> {
     const names = this.#shuffled(this.world.nodes).map(({ machine }) => machine);
     const at = 1 + this.below(names.length - 1);
-    return this.#part([names.slice(0, at), names.slice(at)]);
+    return this.#partitionInto([names.slice(0, at), names.slice(at)]);
   }
 
   isolate(node: ClusterNode, forMs?: number): Promise<void> {
-    this.#tell(node);
+    this.#logTarget(node);
     const others = this.world.nodes.filter((other) => other !== node);
-    return this.#part([[node.machine], others.map(({ machine }) => machine)], forMs);
+    return this.#partitionInto([[node.machine], others.map(({ machine }) => machine)], forMs);
   }
 
   async flap(): Promise<void> {
-    const [from, to] = this.#two();
+    const [from, to] = this.#twoMachines();
     const { links } = this.world.rpc;
     for (let round = 0; round < 15; round += 1) {
-      links.cut(from, to);
-      links.cut(to, from);
+      links.block(from, to);
+      links.block(to, from);
       await this.world.sleep(200);
-      links.mend(from, to);
-      links.mend(to, from);
+      links.heal(from, to);
+      links.heal(to, from);
       await this.world.sleep(200);
     }
   }
 
   breakConnections(): Promise<void> {
-    const [a, b] = this.#two();
+    const [a, b] = this.#twoMachines();
     this.world.rpc.breakConnections(a, b);
     return Promise.resolve();
   }
@@ -242,15 +244,15 @@ export class FaultSchedule {
     const delayMs = 20 + this.below(600);
     const directions = names.flatMap((from) => names.map((to) => [from, to] as const));
     for (const [from, to] of directions) links.delay(from, to, this.below(delayMs));
-    return this.#mendLater(() => {
+    return this.#healLater(() => {
       for (const [from, to] of directions) links.delay(from, to, 0);
     });
   }
 
   async pause(node: ClusterNode, ms: number): Promise<void> {
-    this.#tell(node);
+    this.#logTarget(node);
     const { process } = node;
-    process?.gate.shut();
+    process?.gate.close();
     await this.world.sleep(ms);
     process?.gate.open();
   }
@@ -270,15 +272,19 @@ export class FaultSchedule {
   /**
    * Stalls fsyncs and then powers the node off, so that the writes waiting for an fsync are lost.
    */
-  async cutPowerOfSlowDisk(node: ClusterNode): Promise<void> {
+  async powerOffWithSlowDisk(node: ClusterNode): Promise<void> {
     const { process } = node;
     process?.faults.setRules(this.stall());
     await this.world.sleep(100 + this.below(3_000));
-    await this.reboot(node, (slow) => slow.cutPower());
+    await this.reboot(node, (slow) => slow.powerOff());
   }
 
-  async disturb(node: ClusterNode, rules: readonly NewFaultRule[], ms: number): Promise<void> {
-    this.#tell(node);
+  async injectDiskFaults(
+    node: ClusterNode,
+    rules: readonly NewFaultRule[],
+    ms: number,
+  ): Promise<void> {
+    this.#logTarget(node);
     const { process } = node;
     process?.faults.setRules(rules);
     await this.world.sleep(ms);
@@ -293,7 +299,7 @@ export class FaultSchedule {
     node: ClusterNode,
     end: (node: ClusterNode) => void = (broken) => broken.kill(),
   ): Promise<void> {
-    await this.disturb(node, BROKEN, 1_000 + this.below(3_000));
+    await this.injectDiskFaults(node, FSYNC_FAILS, 1_000 + this.below(3_000));
     end(node);
     await this.world.sleep(this.below(1_000));
     this.world.start(node);
@@ -306,12 +312,12 @@ export class FaultSchedule {
   async flipBit(node: ClusterNode): Promise<void> {
     const fault = { kind: "flipBit", position: null, bit: this.below(8) } as const;
     const rule = { operations: ["read"], path: "*.log", times: 1, fault } as const;
-    await this.disturb(node, [rule], 5_000);
+    await this.injectDiskFaults(node, [rule], 5_000);
     this.world.start(node);
   }
 
   jumpClock(node: ClusterNode): Promise<void> {
-    this.#tell(node);
+    this.#logTarget(node);
     const jumps = [3_600_000, -3_600_000, 86_400_000, 500, -500, 0];
     node.wallOffsetMs = must(jumps[this.below(jumps.length)], "a jump");
     return Promise.resolve();
@@ -322,9 +328,9 @@ export class FaultSchedule {
    * committed metadata survives on the others.
    */
   async wipe(): Promise<void> {
-    const node = this.any();
+    const node = this.anyNode();
     if (node.options.isController && !this.#mayLoseVoter()) return;
-    this.#tell(node);
+    this.#logTarget(node);
     node.wipe();
     await this.world.sleep(this.below(5_000));
     this.world.start(node);
@@ -334,14 +340,14 @@ export class FaultSchedule {
    * Corrupts a controller's quorum-state file while it is powered off. The node must not vote again
    * until its disk is wiped (invariant `no-vote-without-state`).
    */
-  async damageVote(): Promise<void> {
+  async corruptVoteFile(): Promise<void> {
     const { controllers } = this.world;
     const node = must(controllers[this.below(controllers.length)], "a controller");
     if (!this.#mayLoseVoter()) return;
-    this.#tell(node);
-    node.cutPower();
-    const isDamaged = node.damageVote(this.below(1_000));
-    if (isDamaged) this.world.damaged.add(node.id);
+    this.#logTarget(node);
+    node.powerOff();
+    const isCorrupted = node.corruptVoteFile(this.below(1_000));
+    if (isCorrupted) this.world.corruptedNodes.add(node.id);
     this.world.start(node);
     await this.world.sleep(3_000 + this.below(5_000));
     this.world.start(node);
@@ -353,28 +359,28 @@ export class FaultSchedule {
     return true;
   }
 
-  #part(groups: readonly (readonly string[])[], forMs?: number): Promise<void> {
+  #partitionInto(groups: readonly (readonly string[])[], forMs?: number): Promise<void> {
     const { links } = this.world.rpc;
     links.partition(groups);
-    return this.#mendLater(() => {
+    return this.#healLater(() => {
       for (const [index, group] of groups.entries()) {
         for (const other of groups.flatMap((names, at) => (at === index ? [] : names))) {
-          for (const name of group) links.mend(name, other);
+          for (const name of group) links.heal(name, other);
         }
       }
     }, forMs);
   }
 
-  async #mendLater(mend: () => void, afterMs = 500 + this.below(10_000)): Promise<void> {
+  async #healLater(repairAll: () => void, afterMs = 500 + this.below(10_000)): Promise<void> {
     await this.world.sleep(afterMs);
-    mend();
+    repairAll();
   }
 
   async #allUndone(): Promise<void> {
     await Promise.all(this.#pending);
   }
 
-  #two(): readonly [string, string] {
+  #twoMachines(): readonly [string, string] {
     const [a, b] = this.#shuffled(this.world.nodes);
     return [must(a, "two nodes").machine, must(b, "two nodes").machine];
   }
@@ -386,7 +392,7 @@ export class FaultSchedule {
     return shuffled;
   }
 
-  #tell(node: ClusterNode): void {
-    this.world.verdict.tell(`  node ${node.id}`);
+  #logTarget(node: ClusterNode): void {
+    this.world.verdict.logEvent(`  node ${node.id}`);
   }
 }

@@ -13,7 +13,7 @@ import type { SimClock } from "../runtime/clock.ts";
 export class Gate {
   readonly #clock: SimClock;
   #waiting: (() => void)[] = [];
-  #isShut = false;
+  #isClosed = false;
   #isDead = false;
   #hasRun = true;
 
@@ -25,24 +25,24 @@ export class Gate {
    * Whether the process needs checking: it has run since the last call, or it is paused and may be
    * falling behind. Resets the first condition.
    */
-  takeNews(): boolean {
-    const hasNews = this.#hasRun || this.#isShut;
+  takeActivity(): boolean {
+    const hasActivity = this.#hasRun || this.#isClosed;
     this.#hasRun = false;
-    return hasNews;
+    return hasActivity;
   }
 
-  get isShut(): boolean {
-    return this.#isShut;
+  get isClosed(): boolean {
+    return this.#isClosed;
   }
 
   /** Pauses the process, like SIGSTOP or a blocked event loop. */
-  shut(): void {
-    this.#isShut = true;
+  close(): void {
+    this.#isClosed = true;
   }
 
   /** Resumes the process, like SIGCONT. Each queued event runs in its own tick. */
   open(): void {
-    this.#isShut = false;
+    this.#isClosed = false;
     this.#passOne();
   }
 
@@ -53,7 +53,7 @@ export class Gate {
 
   readonly pass = (event: () => void): void => {
     if (this.#isDead) return;
-    if (this.#isShut || this.#waiting.length > 0) this.#waiting.push(event);
+    if (this.#isClosed || this.#waiting.length > 0) this.#waiting.push(event);
     else this.#run(event);
   };
 
@@ -67,9 +67,9 @@ export class Gate {
     });
 
   #passOne(): void {
-    if (this.#isShut || this.#isDead || this.#waiting.length === 0) return;
+    if (this.#isClosed || this.#isDead || this.#waiting.length === 0) return;
     this.#clock.schedule("io", 0, () => {
-      if (this.#isShut || this.#isDead) return;
+      if (this.#isClosed || this.#isDead) return;
       const event = this.#waiting.shift();
       if (event !== undefined) this.#run(event);
       this.#passOne();
@@ -170,15 +170,15 @@ function gatedNet(net: Net, { pass, later }: Gate): Net {
  * the process has attached a listener.
  */
 function connectionGate(connection: Connection, pass: Gate["pass"]): Connection {
-  let told: ConnectionListener | null = null;
+  let attached: ConnectionListener | null = null;
   connection.listen({
     onData: (chunk) => {
       const bytes = Buffer.from(chunk);
-      pass(() => told?.onData(bytes));
+      pass(() => attached?.onData(bytes));
     },
-    onDrain: () => pass(() => told?.onDrain()),
-    onEnd: () => pass(() => told?.onEnd()),
-    onClose: (error) => pass(() => told?.onClose(error)),
+    onDrain: () => pass(() => attached?.onDrain()),
+    onEnd: () => pass(() => attached?.onEnd()),
+    onClose: (error) => pass(() => attached?.onClose(error)),
   });
   const { remoteAddress, remotePort, localAddress, localPort } = connection;
   return {
@@ -189,7 +189,7 @@ function connectionGate(connection: Connection, pass: Gate["pass"]): Connection 
     get queuedBytes() {
       return connection.queuedBytes;
     },
-    listen: (listener) => void (told = listener),
+    listen: (listener) => void (attached = listener),
     write: (buffers, onSent) => connection.write(buffers, onSent),
     pause: () => connection.pause(),
     resume: () => connection.resume(),
@@ -220,7 +220,7 @@ function gatedStream({ pass }: Gate) {
     });
   return {
     hear: (listener: RpcStreamListener): RpcStreamListener => ({
-      onOpen: (answer) => unlessOver(() => listener.onOpen?.(answer)),
+      onOpen: (response) => unlessOver(() => listener.onOpen?.(response)),
       onMessage: (message) => unlessOver(() => listener.onMessage(message)),
       ...(listener.onDrain && { onDrain: () => unlessOver(() => listener.onDrain?.()) }),
       onEnd: (end) => unlessOver(() => listener.onEnd(end)),

@@ -5,7 +5,7 @@ import { checkErrorCode, type ClientWorld, pick } from "../clients/cluster-clien
 import { GroupHistory } from "../clients/group-history.ts";
 import { fetchCommitted, type GroupWorld } from "../clients/group-requests.ts";
 import { type MemberOptions, SimMember } from "../clients/member.ts";
-import { SimOutsider } from "../clients/outsider.ts";
+import { SimGroupAdmin } from "../clients/group-admin.ts";
 import type { ClusterWorld } from "./world.ts";
 
 const OFFSETS = { topic: "__consumer_offsets", partitionIndex: 0 };
@@ -77,7 +77,7 @@ export class GroupClients {
    * the coordinator shard reloads once its log has recovered: in the same leader epoch or, if
    * records were lost, in the next.
    */
-  look(): void {
+  afterEvent(): void {
     if (this.#plan.memberCount === 0) return;
     const leader = this.#world.partitionLeader(OFFSETS);
     const hosted = leader?.process?.replicas?.partition(OFFSETS.topic, OFFSETS.partitionIndex);
@@ -120,7 +120,7 @@ export class GroupClients {
     if (expiryMs === null) return;
     let isOver = false;
     await this.#outsider("keeper", () => isOver).commitFirst(KEPT);
-    const options = { groupId: KEPT, isCalm: true, sessionTimeoutMs: KEPT_SESSION_MS };
+    const options = { groupId: KEPT, isPassive: true, sessionTimeoutMs: KEPT_SESSION_MS };
     const kept = this.#member("kept-member", () => isOver, options).run();
     await this.#world.sleep(expiryMs + 2 * sessionTimeoutMs + EXPIRY_SLACK_MS);
     await this.#expectExpired();
@@ -135,7 +135,7 @@ export class GroupClients {
     const { verdict } = this.#world;
     for (const groupId of [MEMBERS, OUTSIDE]) {
       const offsets = await this.#fetchOffsets(groupId, { mayExpire: true });
-      verdict.that(
+      verdict.check(
         "G10",
         offsets.every((offset) => offset < 0),
         () => `Group ${groupId} still has the offsets ${offsets.join()} after their retention`,
@@ -150,7 +150,7 @@ export class GroupClients {
       );
       return response.errorCode === 0 ? response.groups.map(({ groupId }) => groupId).join() : null;
     });
-    verdict.that(
+    verdict.check(
       "G10",
       listed === KEPT,
       () => `ListGroups returns [${listed}], expected [${KEPT}]`,
@@ -190,9 +190,9 @@ export class GroupClients {
     }
   }
 
-  #outsider(name: string, isOver: () => boolean): SimOutsider {
+  #outsider(name: string, isOver: () => boolean): SimGroupAdmin {
     const world = { ...this.#groupWorld(this.#world.clientWorld(name)), isOver };
-    return new SimOutsider(world, { name, groupId: OUTSIDE, otherGroupId: MEMBERS });
+    return new SimGroupAdmin(world, { name, groupId: OUTSIDE, otherGroupId: MEMBERS });
   }
 
   #member(name: string, isOver: () => boolean, overrides: Partial<MemberOptions>): SimMember {
@@ -207,7 +207,7 @@ export class GroupClients {
         name,
         groupId: MEMBERS,
         groupInstanceId: null,
-        isCalm: false,
+        isPassive: false,
         pauseMs,
         sessionTimeoutMs,
         rebalanceTimeoutMs,
@@ -243,11 +243,11 @@ export class GroupClients {
     const { net, random, bootstrapPorts, sleep, config } = this.#clients;
     for (;;) {
       try {
-        const guide = await SimClient.connect(net, pick(random, bootstrapPorts), clientId);
+        const bootstrap = await SimClient.connect(net, pick(random, bootstrapPorts), clientId);
         const body = { key: MEMBERS, coordinatorKeys: [] };
-        const version = guide.version(APIS.findCoordinator, 3);
-        const found = await guide.request(APIS.findCoordinator, version, body);
-        guide.close();
+        const version = bootstrap.version(APIS.findCoordinator, 3);
+        const found = await bootstrap.request(APIS.findCoordinator, version, body);
+        bootstrap.close();
         checkErrorCode(this.#clients, APIS.findCoordinator, found.errorCode);
         if (found.errorCode === 0) {
           const client = await SimClient.connect(net, found.port, clientId);

@@ -8,13 +8,13 @@ import {
   type TopicImage,
   topicOverrides,
 } from "../../server/metadata/image.ts";
-import type { Verdict } from "../runtime/verdict.ts";
+import type { CheckResult } from "../runtime/check-result.ts";
 import type { ClusterNode } from "./node.ts";
 import type { CommittedRecord } from "./reference-log.ts";
 
 /** Checks the controller's invariants on every committed metadata record and batch. */
 export class ImageChecks {
-  readonly #verdict: Verdict;
+  readonly #verdict: CheckResult;
   readonly #nodes: readonly ClusterNode[];
   readonly #mayLose: boolean;
   readonly #topicIds = new Set<Uuid>();
@@ -23,12 +23,12 @@ export class ImageChecks {
    * For each broker that restarted uncleanly, the ISR and ELR memberships that it must lose before
    * it is unfenced (rule `restart-fencing`). Entries are "topic id/partition/leader epoch".
    */
-  readonly #owed = new Map<number, Set<string>>();
+  readonly #staleMemberships = new Map<number, Set<string>>();
   electionCount = 0;
   uncleanStartCount = 0;
 
   constructor(
-    verdict: Verdict,
+    verdict: CheckResult,
     nodes: readonly ClusterNode[],
     { mayLose }: { readonly mayLose: boolean },
   ) {
@@ -41,28 +41,30 @@ export class ImageChecks {
     if (entry.kind === "registerBroker") {
       const { brokerId, brokerEpoch } = entry.record;
       const isFresh = brokerEpoch === offset && !this.#brokerEpochs.has(brokerEpoch);
-      this.#verdict.that("K16", isFresh, () => `broker ${brokerId}: ${brokerEpoch} at ${offset}`);
+      this.#verdict.check("K16", isFresh, () => `broker ${brokerId}: ${brokerEpoch} at ${offset}`);
       this.#brokerEpochs.add(brokerEpoch);
       this.#onRegistered(brokerId, before);
     }
     if (entry.kind === "topic") {
       const { topicId, name } = entry.record;
-      this.#verdict.that("E16", !this.#topicIds.has(topicId), () => `${name} again: ${topicId}`);
+      this.#verdict.check("E16", !this.#topicIds.has(topicId), () => `${name} again: ${topicId}`);
       this.#topicIds.add(topicId);
     }
     if (entry.kind === "producerIds") {
       const { nextProducerId } = entry.record;
-      this.#verdict.that("X4", nextProducerId > before.nextProducerId, () => `${nextProducerId}`);
+      this.#verdict.check("X4", nextProducerId > before.nextProducerId, () => `${nextProducerId}`);
     }
-    for (const [brokerId, places] of this.#owed) {
-      for (const place of places) if (!hasPlace(after, brokerId, place)) places.delete(place);
+    for (const [brokerId, memberships] of this.#staleMemberships) {
+      for (const membership of memberships)
+        if (!hasMembership(after, brokerId, membership)) memberships.delete(membership);
       if (after.brokers.get(brokerId)?.isFenced !== false) continue;
-      this.#verdict.that(
+      this.#verdict.check(
         "R5",
-        places.size === 0,
-        () => `broker ${brokerId} is unfenced at ${offset}, and still in ${[...places].join(", ")}`,
+        memberships.size === 0,
+        () =>
+          `broker ${brokerId} is unfenced at ${offset}, and still in ${[...memberships].join(", ")}`,
       );
-      this.#owed.delete(brokerId);
+      this.#staleMemberships.delete(brokerId);
     }
   }
 
@@ -87,29 +89,33 @@ export class ImageChecks {
     // next one.
     node.cleanStarts = node.cleanStarts.slice(-1);
     if (!isUnclean) {
-      this.#owed.delete(brokerId);
+      this.#staleMemberships.delete(brokerId);
       return;
     }
-    const places = [...before.topicsById.values()].flatMap(({ topicId, partitions }) =>
+    const memberships = [...before.topicsById.values()].flatMap(({ topicId, partitions }) =>
       partitions.flatMap((partition) => {
-        const place = `${topicId}/${partition.partitionIndex}/${partition.leaderEpoch}`;
-        return isMember(partition, brokerId) ? [place] : [];
+        const membership = `${topicId}/${partition.partitionIndex}/${partition.leaderEpoch}`;
+        return isMember(partition, brokerId) ? [membership] : [];
       }),
     );
-    if (places.length > 0) this.uncleanStartCount += 1;
-    this.#owed.set(brokerId, new Set(places));
+    if (memberships.length > 0) this.uncleanStartCount += 1;
+    this.#staleMemberships.set(brokerId, new Set(memberships));
   }
 
   #checkPartition({ name }: TopicImage, partition: PartitionImage, image: MetadataImage): void {
     const { leader, isr, eligibleLeaderReplicas: elr, partitionIndex } = partition;
     const text = (): string => `${name}-${partitionIndex}: ${JSON.stringify(partition)}`;
-    this.#verdict.that("R-6", leader === NO_LEADER || isr.includes(leader), text);
-    this.#verdict.that(
+    this.#verdict.check("R-6", leader === NO_LEADER || isr.includes(leader), text);
+    this.#verdict.check(
       "R-16",
       elr.every((id) => !isr.includes(id)),
       text,
     );
-    this.#verdict.that("R-6", leader === NO_LEADER || !isGone(image.brokers.get(leader)), text);
+    this.#verdict.check(
+      "R-6",
+      leader === NO_LEADER || !isFencedOrUnregistered(image.brokers.get(leader)),
+      text,
+    );
   }
 
   #checkChange(
@@ -120,20 +126,20 @@ export class ImageChecks {
     const text = (): string =>
       `${name}-${partition.partitionIndex}: ${JSON.stringify(old)} to ${JSON.stringify(partition)}`;
     const { leader, leaderEpoch, isr, eligibleLeaderReplicas: elr } = partition;
-    this.#verdict.that("R-13", partition.partitionEpoch > old.partitionEpoch, text);
+    this.#verdict.check("R-13", partition.partitionEpoch > old.partitionEpoch, text);
     const isNewLeader = leader !== old.leader;
     const isEpochRight = isNewLeader
       ? leaderEpoch > old.leaderEpoch
       : leaderEpoch >= old.leaderEpoch;
-    this.#verdict.that("R-9", isEpochRight, text);
+    this.#verdict.check("R-9", isEpochRight, text);
     const joined = isr.filter((id) => !old.isr.includes(id));
-    this.#verdict.that(
+    this.#verdict.check(
       "R-12",
-      joined.every((id) => !isGone(after.brokers.get(id))),
+      joined.every((id) => !isFencedOrUnregistered(after.brokers.get(id))),
       text,
     );
     const eligible = elr.filter((id) => !old.eligibleLeaderReplicas.includes(id));
-    this.#verdict.that(
+    this.#verdict.check(
       "R-16",
       eligible.every((id) => old.isr.includes(id)),
       text,
@@ -146,7 +152,7 @@ export class ImageChecks {
     // So may a new replica when a reassignment completes: the old leader proposed an ISR that drops
     // itself and includes the new leader.
     const isHandedOver = old.removingReplicas.includes(old.leader) && isReassigned(partition);
-    this.#verdict.that("R-18", isKnown || isHandedOver || this.#mayBeUnclean(name, after), text);
+    this.#verdict.check("R-18", isKnown || isHandedOver || this.#mayBeUnclean(name, after), text);
   }
 
   #mayBeUnclean(topic: string, image: MetadataImage): boolean {
@@ -159,7 +165,7 @@ function isReassigned({ addingReplicas, removingReplicas }: PartitionImage): boo
   return addingReplicas.length + removingReplicas.length === 0;
 }
 
-function isGone(broker: BrokerImage | undefined): boolean {
+function isFencedOrUnregistered(broker: BrokerImage | undefined): boolean {
   return broker === undefined || broker.isFenced;
 }
 
@@ -171,8 +177,8 @@ function isMember({ isr, eligibleLeaderReplicas }: PartitionImage, brokerId: num
  * Whether the broker is still in the ISR or ELR of the partition, in the leader epoch that
  * `membership` names.
  */
-function hasPlace(image: MetadataImage, brokerId: number, place: string): boolean {
-  const [topicId, index, leaderEpoch] = place.split("/");
+function hasMembership(image: MetadataImage, brokerId: number, membership: string): boolean {
+  const [topicId, index, leaderEpoch] = membership.split("/");
   const partition = findPartition(image, {
     topicId: topicId as Uuid,
     partitionIndex: Number(index),

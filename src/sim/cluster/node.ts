@@ -16,7 +16,7 @@ import type { SimHost, SimNet } from "../runtime/net.ts";
 import type { SimRpcHost, SimRpcNet } from "../runtime/rpc.ts";
 import type { Trace } from "../runtime/trace.ts";
 import { traced } from "../runtime/traced-ports.ts";
-import { PlatterLog } from "./durable-log.ts";
+import { DurableLog } from "./durable-log.ts";
 import { Gate, gated } from "./gate.ts";
 
 /** Hooks through which the checkers observe a node's internals. */
@@ -26,8 +26,8 @@ export interface NodeWatcher {
   /** Wraps the RPC port of a starting process, to see the messages it sends and receives. */
   watchRpc(node: ClusterNode, rpc: Rpc): Rpc;
   /** Called when a process fails to start. */
-  onRefusal(node: ClusterNode, error: unknown): void;
-  onLog(node: ClusterNode, level: string, facts: object, message: string): void;
+  onStartFailure(node: ClusterNode, error: unknown): void;
+  onLog(node: ClusterNode, level: string, fields: object, message: string): void;
 }
 
 export interface ClusterNodeDependencies {
@@ -81,7 +81,7 @@ export class ClusterNode {
   readonly options: ClusterNodeOptions;
   readonly #dependencies: ClusterNodeDependencies;
   disk: SimDisk;
-  platter: PlatterLog;
+  durableLog: DurableLog;
   process: NodeProcess | null = null;
   /**
    * The directory id that the node last announced to a peer, or null if it has not announced one
@@ -97,7 +97,7 @@ export class ClusterNode {
    * Whether the quorum-state file was corrupted. The node must never vote with this disk again
    * (invariant `no-vote-without-state`).
    */
-  hasLostItsVote = false;
+  hasCorruptVoteFile = false;
   /** Number of times the disk was wiped, losing the node's votes and acknowledged writes. */
   wipeCount = 0;
   wallOffsetMs = 0;
@@ -107,7 +107,7 @@ export class ClusterNode {
     this.#dependencies = dependencies;
     this.options = options;
     this.disk = this.#newDisk();
-    this.platter = new PlatterLog(this.disk.platter, options.logDirectory);
+    this.durableLog = new DurableLog(this.disk.durable, options.logDirectory);
   }
 
   get id(): number {
@@ -131,7 +131,7 @@ export class ClusterNode {
     const { random, offload, trace, watcher, wrapPorts } = this.#dependencies;
     if (this.process !== null) return;
     this.startCount += 1;
-    this.cleanStarts.push(this.#hasCleanMark());
+    this.cleanStarts.push(this.#hasCleanShutdownMarker());
     const name = `${this.machine}-${this.startCount}`;
     trace.add("start", name);
     const process = this.#newProcess();
@@ -146,27 +146,31 @@ export class ClusterNode {
       logger: this.#logger(),
       openRpc: () => Promise.resolve(watcher.watchRpc(this, process.rpc)),
     };
-    const shown = traced(
+    const tracedPorts = traced(
       gated(ports, process.gate, () => this.wallOffsetMs),
       trace,
     );
     try {
-      process.broker = await createBroker(wrapPorts?.(shown) ?? shown, this.options.config, {
-        testHooks: {
-          watchRaft: (raft) => {
-            process.raft = raft;
-            return watcher.watchRaft(this, raft);
+      process.broker = await createBroker(
+        wrapPorts?.(tracedPorts) ?? tracedPorts,
+        this.options.config,
+        {
+          testHooks: {
+            watchRaft: (raft) => {
+              process.raft = raft;
+              return watcher.watchRaft(this, raft);
+            },
+            watchReplicas: (replicas) => {
+              process.replicas = replicas;
+            },
           },
-          watchReplicas: (replicas) => {
-            process.replicas = replicas;
+          onMetadataLost: (error) => {
+            if (this.process !== process) return;
+            watcher.onLog(this, "fatal", { error }, "the process ends with its metadata log");
+            this.kill();
           },
         },
-        onMetadataLost: (error) => {
-          if (this.process !== process) return;
-          watcher.onLog(this, "fatal", { error }, "the process ends with its metadata log");
-          this.kill();
-        },
-      });
+      );
       await process.broker.start();
       process.isStarted = true;
       trace.add("started", name);
@@ -174,7 +178,7 @@ export class ClusterNode {
       trace.add("refused", name, error instanceof Error ? error.message : String(error));
       if (this.process !== process) return;
       this.#end("kill");
-      watcher.onRefusal(this, error);
+      watcher.onStartFailure(this, error);
     }
   }
 
@@ -209,10 +213,10 @@ export class ClusterNode {
    * Simulates a power loss. Unsynced writes may be lost, and peers get no connection reset: they
    * notice only when the node is back or a timeout expires.
    */
-  cutPower(): void {
+  powerOff(): void {
     this.#dependencies.trace.add("power cut", this.machine);
     this.#end("power");
-    for (const { path, survival } of this.disk.cutPower())
+    for (const { path, survival } of this.disk.powerOff())
       this.#dependencies.trace.add("fate", path, survival);
   }
 
@@ -235,16 +239,16 @@ export class ClusterNode {
    * Flips one bit, selected by `chance`, in the quorum-state file. The node must be powered off.
    * Returns false if the file does not exist yet.
    */
-  damageVote(chance: number): boolean {
-    const { platter } = this.disk;
+  corruptVoteFile(chance: number): boolean {
+    const { durable: durableLog } = this.disk;
     const path = `${this.options.logDirectory}/__cluster_metadata-0/quorum-state`;
-    const bytes = platter.files().get(path);
+    const bytes = durableLog.files().get(path);
     if (bytes === undefined || bytes.length === 0) return false;
-    const damaged = Buffer.from(bytes);
-    const at = chance % damaged.length;
-    damaged[at] = (damaged[at] ?? 0) ^ (1 << (chance % 7));
-    void platter.openNow(path).writev([damaged], 0);
-    this.hasLostItsVote = true;
+    const corrupted = Buffer.from(bytes);
+    const at = chance % corrupted.length;
+    corrupted[at] = (corrupted[at] ?? 0) ^ (1 << (chance % 7));
+    void durableLog.openNow(path).writev([corrupted], 0);
+    this.hasCorruptVoteFile = true;
     return true;
   }
 
@@ -254,9 +258,9 @@ export class ClusterNode {
     this.#dependencies.trace.add("wipe", this.machine);
     this.wipeCount += 1;
     this.directoryId = null;
-    this.hasLostItsVote = false;
+    this.hasCorruptVoteFile = false;
     this.disk = this.#newDisk();
-    this.platter = new PlatterLog(this.disk.platter, this.options.logDirectory);
+    this.durableLog = new DurableLog(this.disk.durable, this.options.logDirectory);
   }
 
   #end(how: "kill" | "power"): void {
@@ -267,7 +271,7 @@ export class ClusterNode {
     process.clock.kill();
     process.disk.kill();
     process.host.kill();
-    if (how === "power") process.rpc.cutPower();
+    if (how === "power") process.rpc.powerOff();
     else process.rpc.kill();
   }
 
@@ -275,8 +279,8 @@ export class ClusterNode {
    * Whether the clean shutdown marker is on disk. A process that dies before removing the marker
    * has changed nothing, so the marker is still accurate.
    */
-  #hasCleanMark(): boolean {
-    return this.disk.platter.namesIn(this.options.logDirectory).includes(".kafka_cleanshutdown");
+  #hasCleanShutdownMarker(): boolean {
+    return this.disk.durable.namesIn(this.options.logDirectory).includes(".kafka_cleanshutdown");
   }
 
   #newDisk(): SimDisk {
@@ -294,8 +298,8 @@ export class ClusterNode {
     const { watcher } = this.#dependencies;
     const at =
       (level: string) =>
-      (facts: object, message: string): void =>
-        watcher.onLog(this, level, facts, message);
+      (fields: object, message: string): void =>
+        watcher.onLog(this, level, fields, message);
     const ignore = (): void => undefined;
     const logger: Logger = {
       debug: ignore,
@@ -318,11 +322,12 @@ function busyOffload(
   { clock, random }: { readonly clock: Clock; readonly random: Random },
   maxDelayMs: number,
 ): Offload {
-  const turn = (): Promise<void> =>
+  const waitForThread = (): Promise<void> =>
     new Promise((resolve) => void clock.after(randomBelow(random, maxDelayMs), resolve));
   return {
     decompress: (type, bytes, maxBytes) =>
-      turn().then(() => offload.decompress(type, bytes, maxBytes)),
-    compress: (type, bytes, level) => turn().then(() => offload.compress(type, bytes, level)),
+      waitForThread().then(() => offload.decompress(type, bytes, maxBytes)),
+    compress: (type, bytes, level) =>
+      waitForThread().then(() => offload.compress(type, bytes, level)),
   };
 }

@@ -25,7 +25,7 @@ export interface ClusterPlan {
   /** A single node runs without a controller listener, like the embedded broker. */
   readonly nodes: readonly PlannedNode[];
   /** Broker config for every node, in addition to its id, roles and listeners. */
-  readonly settings: Readonly<Record<string, string>>;
+  readonly config: Readonly<Record<string, string>>;
   /** Whether each node has a second log directory on its own disk, which holds only partitions. */
   readonly hasSecondDisk: boolean;
   /** The topics that `TopicAdmin.createAll` creates. */
@@ -45,7 +45,7 @@ export interface ClusterPlan {
   /**
    * On average, one in this many writes on a client connection may arrive split into random chunks.
    */
-  readonly cutOneIn: number;
+  readonly splitOneIn: number;
   /** The age at which the kernel writes dirty pages back without an fsync. */
   readonly writebackAgeMs: number;
   /** The longest that compression work waits for a worker thread. */
@@ -58,7 +58,7 @@ export interface ClusterPlan {
 
 export const DEFAULT_PLAN: ClusterPlan = {
   nodes: [1, 2, 3].map((nodeId) => ({ nodeId, isBroker: true, isController: true })),
-  settings: {},
+  config: {},
   hasSecondDisk: false,
   topics: [],
   isElrEnabled: true,
@@ -66,7 +66,7 @@ export const DEFAULT_PLAN: ClusterPlan = {
   mayLose: false,
   mayFailToStart: true,
   mayLogErrors: true,
-  cutOneIn: 1,
+  splitOneIn: 1,
   // Short, so that a run sees both dirty pages and pages that were written back.
   writebackAgeMs: 1_000,
   maxOffloadDelayMs: 200,
@@ -89,15 +89,15 @@ export function nodeOptionsOf(plan: ClusterPlan, node: PlannedNode): ClusterNode
   const otherDirectories = plan.hasSecondDisk ? [SECOND_DIRECTORY] : [];
   const clientListener = `PLAINTEXT://127.0.0.1:${clientPort}`;
   const isSingle = plan.nodes.length === 1;
-  const settings: Record<string, string> = {
+  const properties: Record<string, string> = {
     "node.id": String(node.nodeId),
-    ...(isSingle ? { listeners: clientListener } : quorumSettings(plan, node, clientListener)),
+    ...(isSingle ? { listeners: clientListener } : quorumConfig(plan, node, clientListener)),
     "log.dirs": [LOG_DIRECTORY, ...otherDirectories].join(","),
     "log.segment.bytes": "1048576",
     "offsets.topic.num.partitions": "1",
-    ...plan.settings,
+    ...plan.config,
   };
-  const given = Object.entries(settings).map(([key, value]) => ({ key, value, where: "sim" }));
+  const given = Object.entries(properties).map(([key, value]) => ({ key, value, where: "sim" }));
   const { config } = resolveConfig([...(isSingle ? BUILT_IN_CONFIG : []), ...given]);
   const { writebackAgeMs, maxOffloadDelayMs } = plan;
   return {
@@ -111,7 +111,7 @@ export function nodeOptionsOf(plan: ClusterPlan, node: PlannedNode): ClusterNode
   };
 }
 
-function quorumSettings(
+function quorumConfig(
   { nodes }: ClusterPlan,
   { nodeId, isBroker, isController }: PlannedNode,
   clientListener: string,

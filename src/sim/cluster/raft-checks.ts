@@ -4,7 +4,7 @@ import type { CommittedBatch } from "../../raft/log/committed-batches.ts";
 import type { RaftClient, RaftListener, SnapshotPart } from "../../raft/raft-client.ts";
 import { ImageBuilder } from "../../server/metadata/image-builder.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../server/metadata/image.ts";
-import type { Verdict } from "../runtime/verdict.ts";
+import type { CheckResult } from "../runtime/check-result.ts";
 import type { ClusterNode, NodeProcess } from "./node.ts";
 import type { ReferenceLog } from "./reference-log.ts";
 import type { WireChecks } from "./wire-checks.ts";
@@ -13,9 +13,9 @@ import type { WireChecks } from "./wire-checks.ts";
  * A leader that has had no fetches from a majority for this long must have resigned (invariant
  * `pre-vote-and-check-quorum`).
  */
-const MAX_LONELY_MS = 4_500;
+const MAX_WITHOUT_MAJORITY_MS = 4_500;
 
-const LOOK_INTERVAL_MS = 20;
+const CHECK_INTERVAL_MS = 20;
 
 interface State {
   readonly highWatermark: number;
@@ -25,7 +25,7 @@ interface State {
 }
 
 /** The Raft state of one process at its last check. */
-interface Look {
+interface Observation {
   readonly state: State;
   /** When the process entered its current role and epoch, or last resumed from a pause. */
   readonly sinceMs: number;
@@ -33,7 +33,7 @@ interface Look {
 }
 
 interface Dependencies {
-  readonly verdict: Verdict;
+  readonly verdict: CheckResult;
   readonly wire: WireChecks;
   readonly reference: ReferenceLog;
   readonly nowMs: () => number;
@@ -47,7 +47,7 @@ interface Dependencies {
  */
 export class RaftChecks {
   readonly #dependencies: Dependencies;
-  readonly #looks = new WeakMap<NodeProcess, Look>();
+  readonly #observations = new WeakMap<NodeProcess, Observation>();
   /** Processes whose metadata log has failed at least once. */
   readonly #failed = new WeakSet<NodeProcess>();
 
@@ -77,12 +77,12 @@ export class RaftChecks {
       createSnapshot: (endOffset, timestampMs, records) => {
         const values = [...records];
         const expected = reference.imageAt(endOffset);
-        verdict.that(
+        verdict.check(
           "K11",
           imageText(replayed(values)) === imageText(expected),
           () => `node ${node.id} takes a snapshot to ${endOffset}`,
         );
-        verdict.tell(`node ${node.id} takes a snapshot to ${endOffset}`);
+        verdict.logEvent(`node ${node.id} takes a snapshot to ${endOffset}`);
         return raft.createSnapshot(endOffset, timestampMs, values);
       },
       close: () => raft.close(),
@@ -91,20 +91,20 @@ export class RaftChecks {
 
   #listener(node: ClusterNode, raft: RaftClient, listener: RaftListener): RaftListener {
     const { verdict, reference, wire } = this.#dependencies;
-    const given = { offset: 0, leads: false };
+    const delivered = { offset: 0, leads: false };
     let parts: Buffer[] = [];
     return {
       onCommitted: (batches) => {
-        for (const batch of batches) this.#onDelivered(node, raft, given, batch);
+        for (const batch of batches) this.#onDelivered(node, raft, delivered, batch);
         listener.onCommitted(batches);
       },
       onSnapshot: (part) => {
-        verdict.that("K12", !given.leads, () => `node ${node.id} leads, and loads a snapshot`);
+        verdict.check("K12", !delivered.leads, () => `node ${node.id} leads, and loads a snapshot`);
         if (part.isFirst) parts = [];
         parts.push(...part.records.map((record) => Buffer.from(record)));
         if (part.isLast) {
-          this.#onLoaded(node, given.offset, part, parts);
-          given.offset = part.endOffset;
+          this.#onLoaded(node, delivered.offset, part, parts);
+          delivered.offset = part.endOffset;
         }
         listener.onSnapshot?.(part);
       },
@@ -112,21 +112,22 @@ export class RaftChecks {
       onLeaderChange: (leader) => {
         const { leaderId, leaderEpoch } = leader;
         if (leaderId !== null) wire.onLeader(`node ${node.id}`, leaderId, leaderEpoch);
-        given.leads = leaderId === node.id;
-        if (given.leads) {
+        delivered.leads = leaderId === node.id;
+        if (delivered.leads) {
           const needed = reference.endBefore(leaderEpoch);
-          verdict.that(
+          verdict.check(
             "K4",
-            given.offset >= needed,
-            () => `node ${node.id} leads ${leaderEpoch}, was given ${given.offset} of ${needed}`,
+            delivered.offset >= needed,
+            () =>
+              `node ${node.id} leads ${leaderEpoch}, was given ${delivered.offset} of ${needed}`,
           );
         }
         listener.onLeaderChange(leader);
       },
       onFailure: (error) => {
-        given.leads = false;
+        delivered.leads = false;
         if (node.process !== null) this.#failed.add(node.process);
-        verdict.tell(`node ${node.id}: its log has failed: ${error.message}`);
+        verdict.logEvent(`node ${node.id}: its log has failed: ${error.message}`);
         listener.onFailure(error);
       },
     };
@@ -135,18 +136,18 @@ export class RaftChecks {
   #onDelivered(
     node: ClusterNode,
     raft: RaftClient,
-    given: { offset: number },
+    delivered: { offset: number },
     batch: CommittedBatch,
   ): void {
     const { verdict, reference } = this.#dependencies;
-    verdict.that(
+    verdict.check(
       "K17",
-      batch.baseOffset === given.offset,
-      () => `node ${node.id} was given ${batch.baseOffset} after ${given.offset}`,
+      batch.baseOffset === delivered.offset,
+      () => `node ${node.id} was given ${batch.baseOffset} after ${delivered.offset}`,
     );
-    given.offset = batch.lastOffset + 1;
+    delivered.offset = batch.lastOffset + 1;
     if (!reference.isNew(batch)) {
-      verdict.that(
+      verdict.check(
         "K5",
         reference.has(batch),
         () => `node ${node.id} was given another ${batch.baseOffset}`,
@@ -154,8 +155,8 @@ export class RaftChecks {
       return;
     }
     const { leader, highWatermark } = raft;
-    if (leader.leaderId === node.id && highWatermark === given.offset) {
-      verdict.that(
+    if (leader.leaderId === node.id && highWatermark === delivered.offset) {
+      verdict.check(
         "K8",
         batch.leaderEpoch === leader.leaderEpoch,
         () =>
@@ -173,56 +174,56 @@ export class RaftChecks {
   ): void {
     const { verdict, reference } = this.#dependencies;
     const { endOffset } = part;
-    verdict.that("K17", endOffset >= before, () => `node ${node.id} went back to ${endOffset}`);
+    verdict.check("K17", endOffset >= before, () => `node ${node.id} went back to ${endOffset}`);
     const isSame = imageText(replayed(values)) === imageText(reference.imageAt(endOffset));
-    verdict.that("K11", isSame, () => `node ${node.id} loads a snapshot to ${endOffset}`);
-    verdict.tell(`node ${node.id} begins with the snapshot to ${endOffset}`);
+    verdict.check("K11", isSame, () => `node ${node.id} loads a snapshot to ${endOffset}`);
+    verdict.logEvent(`node ${node.id} begins with the snapshot to ${endOffset}`);
   }
 
   /** Checks the nodes that took part in the last event. */
-  look(nodes: readonly ClusterNode[]): void {
-    for (const node of nodes) if (node.process?.raft) this.#lookAt(node, node.process);
+  afterEvent(nodes: readonly ClusterNode[]): void {
+    for (const node of nodes) if (node.process?.raft) this.#checkNode(node, node.process);
   }
 
-  #lookAt(node: ClusterNode, process: NodeProcess): void {
+  #checkNode(node: ClusterNode, process: NodeProcess): void {
     const { raft } = process;
     if (raft === null) return;
     const { verdict, wire, nowMs } = this.#dependencies;
     const { leader, highWatermark, nextOffset } = raft;
-    const before = this.#looks.get(process);
+    const before = this.#observations.get(process);
     const epoch = leader.leaderEpoch;
     const isLeader = leader.leaderId === node.id;
     const now = { highWatermark, nextOffset, epoch, isLeader };
     // With the state unchanged, only the time-based invariants can fail, and checking those
     // occasionally is enough.
-    if (before && isSame(before.state, now) && nowMs() - before.atMs < LOOK_INTERVAL_MS) return;
+    if (before && isSame(before.state, now) && nowMs() - before.atMs < CHECK_INTERVAL_MS) return;
     const sinceMs = this.#sinceMs(process, before, now);
-    this.#looks.set(process, { state: now, sinceMs, atMs: nowMs() });
-    verdict.that(
+    this.#observations.set(process, { state: now, sinceMs, atMs: nowMs() });
+    verdict.check(
       "K10",
       nextOffset >= highWatermark,
       () => `node ${node.id} has ${nextOffset}, committed is ${highWatermark}`,
     );
     if (before === undefined) {
-      this.#lookAtVoters(node, raft);
+      this.#checkVoters(node, raft);
       return;
     }
     this.#compare(node, process, before.state, now);
     if (!isLeader) return;
     if (!before.state.isLeader || epoch !== before.state.epoch)
       wire.onLeader(node.machine, node.id, epoch);
-    if (!process.gate.isShut) this.#lookAtMajority(node, process, sinceMs);
+    if (!process.gate.isClosed) this.#checkQuorumContact(node, process, sinceMs);
   }
 
-  #sinceMs({ gate }: NodeProcess, before: Look | undefined, now: State): number {
-    const goesOn =
-      before?.state.isLeader === now.isLeader && before.state.epoch === now.epoch && !gate.isShut;
-    return goesOn ? before.sinceMs : this.#dependencies.nowMs();
+  #sinceMs({ gate }: NodeProcess, before: Observation | undefined, now: State): number {
+    const isUnchanged =
+      before?.state.isLeader === now.isLeader && before.state.epoch === now.epoch && !gate.isClosed;
+    return isUnchanged ? before.sinceMs : this.#dependencies.nowMs();
   }
 
   #compare(node: ClusterNode, process: NodeProcess, before: State, now: State): void {
     const { verdict } = this.#dependencies;
-    verdict.that(
+    verdict.check(
       "K9",
       now.highWatermark >= before.highWatermark,
       () =>
@@ -230,16 +231,16 @@ export class RaftChecks {
     );
     // An epoch that could not be persisted on a full disk was never sent to a peer, so after
     // recovery the node may fall back to the persisted one.
-    const keptEpoch = this.#failed.has(process)
-      ? (node.platter.state()?.leaderEpoch ?? 0)
+    const durableEpoch = this.#failed.has(process)
+      ? (node.durableLog.state()?.leaderEpoch ?? 0)
       : Infinity;
-    verdict.that(
+    verdict.check(
       "K7",
-      now.epoch >= Math.min(before.epoch, keptEpoch),
+      now.epoch >= Math.min(before.epoch, durableEpoch),
       () => `node ${node.id} goes from epoch ${before.epoch} to ${now.epoch}`,
     );
     if (!now.isLeader || !before.isLeader || now.epoch !== before.epoch) return;
-    verdict.that(
+    verdict.check(
       "K2",
       now.nextOffset >= before.nextOffset,
       () => `leader ${node.id} cuts its log from ${before.nextOffset} to ${now.nextOffset}`,
@@ -247,33 +248,37 @@ export class RaftChecks {
   }
 
   /** Checks that all nodes have the same, complete voter set. No workload changes the voters. */
-  #lookAtVoters(node: ClusterNode, raft: RaftClient): void {
+  #checkVoters(node: ClusterNode, raft: RaftClient): void {
     const { verdict, wire } = this.#dependencies;
     const { voters } = raft.quorum;
     if (voters.length === 0) return;
     wire.voters ??= voters;
     const textOf = (keys: readonly ReplicaKey[]): string =>
       keys.map(replicaKeyString).sort().join();
-    const [known, said] = [textOf(wire.voters), textOf(voters)];
-    verdict.that("K13", known === said, () => `node ${node.id} goes by ${said}, not ${known}`);
-    verdict.that(
+    const [known, actual] = [textOf(wire.voters), textOf(voters)];
+    verdict.check("K13", known === actual, () => `node ${node.id} goes by ${actual}, not ${known}`);
+    verdict.check(
       "R14",
       voters.length === this.#dependencies.voterCount,
-      () => `a cluster of ${said} alone was founded`,
+      () => `a cluster of ${actual} alone was founded`,
     );
-    verdict.that("R14", known === said, () => `node ${node.id} is of ${said}, not of ${known}`);
+    verdict.check(
+      "R14",
+      known === actual,
+      () => `node ${node.id} is of ${actual}, not of ${known}`,
+    );
   }
 
-  #lookAtMajority(node: ClusterNode, process: NodeProcess, sinceMs: number): void {
+  #checkQuorumContact(node: ClusterNode, process: NodeProcess, sinceMs: number): void {
     const { verdict, wire, nowMs } = this.#dependencies;
-    const heard = wire.heardAtMs.get(process) ?? new Map<number, number>();
+    const lastFetchMs = wire.lastFetchAtMs.get(process) ?? new Map<number, number>();
     const others = (wire.voters ?? []).filter(({ nodeId }) => nodeId !== node.id);
-    const times = others.map(({ nodeId }) => heard.get(nodeId) ?? 0).sort((a, b) => b - a);
+    const times = others.map(({ nodeId }) => lastFetchMs.get(nodeId) ?? 0).sort((a, b) => b - a);
     const needed = Math.floor((others.length + 1) / 2);
     const lastMs = Math.max(sinceMs, times[needed - 1] ?? nowMs());
-    verdict.that(
+    verdict.check(
       "K15",
-      nowMs() - lastMs < MAX_LONELY_MS,
+      nowMs() - lastMs < MAX_WITHOUT_MAJORITY_MS,
       () => `${node.id} leads, and has heard no majority since ${Math.round(lastMs)} ms`,
     );
   }

@@ -13,7 +13,7 @@ import {
 } from "../clients/cluster-client.ts";
 import type { Fault } from "./faults.ts";
 import type { PlannedTopic } from "./plan.ts";
-import type { ClusterWorld, Place } from "./world.ts";
+import type { ClusterWorld, PartitionRef } from "./world.ts";
 
 const ELR_FEATURE = "eligible.leader.replicas.version";
 const SAFE_DOWNGRADE = 2;
@@ -62,8 +62,11 @@ export class TopicAdmin {
     const start = topic.replicas === undefined ? first : 0;
     const assignments = Array.from({ length: partitionCount }, (_, partitionIndex) => ({
       partitionIndex,
-      brokerIds: Array.from({ length: replicationFactor }, (__, place) =>
-        must(ids[(start + partitionIndex + place) % ids.length], "as many brokers as replicas"),
+      brokerIds: Array.from({ length: replicationFactor }, (__, replicaIndex) =>
+        must(
+          ids[(start + partitionIndex + replicaIndex) % ids.length],
+          "as many brokers as replicas",
+        ),
       ),
     }));
     const configs = Object.entries(config).map(([key, value]) => ({ name: key, value }));
@@ -75,11 +78,11 @@ export class TopicAdmin {
     let topicId: Uuid | null = null;
     await this.#untilDone(async (client, connection) => {
       const body = { topics: [wanted], timeoutMs: TIMEOUT_MS };
-      const answer = await client.request(connection, APIS.createTopics, { version: 7, body });
-      const [created] = answer.topics;
+      const response = await client.request(connection, APIS.createTopics, { version: 7, body });
+      const [created] = response.topics;
       checkErrorCode(this.#world, APIS.createTopics, created?.errorCode ?? 0);
       if (created?.errorCode === 0) ({ topicId } = created);
-      return isOne(created?.errorCode, "NONE", "TOPIC_ALREADY_EXISTS");
+      return isErrorOneOf(created?.errorCode, "NONE", "TOPIC_ALREADY_EXISTS");
     });
     return topicId;
   }
@@ -87,8 +90,8 @@ export class TopicAdmin {
   async delete(name: string): Promise<void> {
     await this.#untilDone(async (client, connection) => {
       const body = { topics: [{ name, topicId: ZERO_UUID }], timeoutMs: TIMEOUT_MS };
-      const answer = await client.request(connection, APIS.deleteTopics, { version: 6, body });
-      return isOne(answer.responses[0]?.errorCode, "NONE", "UNKNOWN_TOPIC_OR_PARTITION");
+      const response = await client.request(connection, APIS.deleteTopics, { version: 6, body });
+      return isErrorOneOf(response.responses[0]?.errorCode, "NONE", "UNKNOWN_TOPIC_OR_PARTITION");
     });
   }
 
@@ -96,9 +99,11 @@ export class TopicAdmin {
    * Reassigns the partition to `replicas` and requests a preferred election, which makes the first
    * replica the leader if it is in sync.
    */
-  async lead(place: Place, replicas: readonly number[]): Promise<void> {
-    await this.#move(place, replicas);
-    await this.#elect([{ topic: place.topic, partitions: [place.partitionIndex] }]);
+  async moveLeadership(topicPartition: PartitionRef, replicas: readonly number[]): Promise<void> {
+    await this.#move(topicPartition, replicas);
+    await this.#elect([
+      { topic: topicPartition.topic, partitions: [topicPartition.partitionIndex] },
+    ]);
   }
 
   /**
@@ -107,10 +112,10 @@ export class TopicAdmin {
    */
   async moveBetweenDisks(): Promise<void> {
     const { random } = this.#world;
-    const { topic, partitionIndex } = pick(random, this.#cluster.places);
+    const { topic, partitionIndex } = pick(random, this.#cluster.partitions);
     const { id, options } = pick(random, this.#cluster.brokers);
     const path = pick(random, [options.logDirectory, ...options.otherDirectories]);
-    this.#cluster.verdict.tell(`  ${topic}-${partitionIndex} on ${id} to ${path}`);
+    this.#cluster.verdict.logEvent(`  ${topic}-${partitionIndex} on ${id} to ${path}`);
     const body = { dirs: [{ path, topics: [{ name: topic, partitions: [partitionIndex] }] }] };
     const toBroker = { ...this.#world, bootstrapPorts: [options.clientPort] };
     await this.#tryOnce(async (client, connection) => {
@@ -132,7 +137,7 @@ export class TopicAdmin {
   /** Reassigns a random partition to two or three random brokers in random order. */
   async #reassign(): Promise<void> {
     const { random } = this.#world;
-    const place = pick(random, this.#cluster.places);
+    const topicPartition = pick(random, this.#cluster.partitions);
     const left = this.#cluster.brokers.map(({ id }) => id);
     const count = randomBelow(random, 4) === 0 ? 2 : 3;
     const replicas = Array.from({ length: count }, () => {
@@ -140,11 +145,11 @@ export class TopicAdmin {
       left.splice(left.indexOf(id), 1);
       return id;
     });
-    await this.#move(place, replicas);
+    await this.#move(topicPartition, replicas);
   }
 
-  async #move({ topic, partitionIndex }: Place, replicas: readonly number[]): Promise<void> {
-    this.#cluster.verdict.tell(`  ${topic}-${partitionIndex} to ${replicas.join()}`);
+  async #move({ topic, partitionIndex }: PartitionRef, replicas: readonly number[]): Promise<void> {
+    this.#cluster.verdict.logEvent(`  ${topic}-${partitionIndex} to ${replicas.join()}`);
     const topics = [{ name: topic, partitions: [{ partitionIndex, replicas: [...replicas] }] }];
     await this.#tryOnce(async (client, connection) => {
       const body = { topics, timeoutMs: TIMEOUT_MS };
@@ -161,8 +166,8 @@ export class TopicAdmin {
     };
     await this.#untilDone(async (client, connection) => {
       const body = { timeoutMs: TIMEOUT_MS, featureUpdates: [update] };
-      const answer = await client.request(connection, APIS.updateFeatures, { version: 1, body });
-      return answer.errorCode === 0;
+      const response = await client.request(connection, APIS.updateFeatures, { version: 1, body });
+      return response.errorCode === 0;
     });
   }
 
@@ -190,6 +195,6 @@ export class TopicAdmin {
 
 type Change<T> = (client: ClusterClient, connection: SimClient) => Promise<T>;
 
-function isOne(errorCode: number | undefined, ...names: readonly ErrorName[]): boolean {
+function isErrorOneOf(errorCode: number | undefined, ...names: readonly ErrorName[]): boolean {
   return names.includes(errorName(errorCode ?? 0));
 }

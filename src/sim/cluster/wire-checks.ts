@@ -5,7 +5,7 @@ import { isSameReplica, type ReplicaKey, replicaKeyString } from "../../raft/cor
 import { RAFT_SERVICE } from "../../raft/transport/peer-transport.ts";
 import { decodeRaftMessage } from "../../raft/transport/raft-codec.ts";
 import type { RaftMessage } from "../../raft/transport/transport.ts";
-import type { Verdict } from "../runtime/verdict.ts";
+import type { CheckResult } from "../runtime/check-result.ts";
 import type { ClusterNode, NodeProcess } from "./node.ts";
 
 type Vote = Extract<RaftMessage, { kind: "vote" }>;
@@ -15,7 +15,7 @@ type Vote = Extract<RaftMessage, { kind: "vote" }>;
  * the time of sending.
  */
 export class WireChecks {
-  readonly #verdict: Verdict;
+  readonly #verdict: CheckResult;
   readonly #clusterId: string;
   /** The voters that the quorum was bootstrapped with, or null until a node reports them. */
   voters: readonly ReplicaKey[] | null = null;
@@ -23,14 +23,14 @@ export class WireChecks {
   readonly #leaders = new Map<number, number>();
   /** The candidate that each replica voted for, keyed by "replica/epoch". */
   readonly #votes = new Map<string, number>();
-  readonly #saidEpochs = new Map<string, { process: number; before: number; greatest: number }>();
+  readonly #sentEpochs = new Map<string, { process: number; before: number; max: number }>();
   /** The voters that have granted a process a pre-vote since it last became a candidate. */
   readonly #preVotes = new WeakMap<NodeProcess, Set<number>>();
   /** For each process, when it last received a fetch from each node. */
-  readonly heardAtMs = new WeakMap<NodeProcess, Map<number, number>>();
+  readonly lastFetchAtMs = new WeakMap<NodeProcess, Map<number, number>>();
   readonly #nowMs: () => number;
 
-  constructor(verdict: Verdict, clusterId: string, nowMs: () => number) {
+  constructor(verdict: CheckResult, clusterId: string, nowMs: () => number) {
     this.#verdict = verdict;
     this.#clusterId = clusterId;
     this.#nowMs = nowMs;
@@ -49,18 +49,21 @@ export class WireChecks {
         // Ignore messages that a process sends in the tick in which it is killed: they are never
         // delivered.
         if (node.process === process && target !== null) {
-          this.#onSaid(node, process, target, decodeRaftMessage(message));
+          this.#onSent(node, process, target, decodeRaftMessage(message));
         }
         stream.send(message);
       },
       end: () => stream.end(),
       destroy: () => stream.destroy(),
     });
-    const hear = (listener: RpcStreamListener, from: () => number | null): RpcStreamListener => ({
-      onOpen: (answer) => listener.onOpen?.(answer),
+    const tapListener = (
+      listener: RpcStreamListener,
+      from: () => number | null,
+    ): RpcStreamListener => ({
+      onOpen: (response) => listener.onOpen?.(response),
       onMessage: (message) => {
         const sender = from();
-        if (sender !== null) this.#onHeard(process, sender, decodeRaftMessage(message));
+        if (sender !== null) this.#onReceived(process, sender, decodeRaftMessage(message));
         listener.onMessage(message);
       },
       onDrain: () => listener.onDrain?.(),
@@ -71,11 +74,12 @@ export class WireChecks {
       (opening) => {
         const admission = inner(opening);
         if (admission.kind !== "admitted") return admission;
-        this.#learn(node, admission.response);
+        this.#recordDirectoryId(node, admission.response);
         const peer = this.#helloOf(opening.bytes)?.nodeId ?? null;
         return {
           ...admission,
-          onStream: (stream) => hear(admission.onStream(tap(stream, () => peer)), () => peer),
+          onStream: (stream) =>
+            tapListener(admission.onStream(tap(stream, () => peer)), () => peer),
         };
       };
     return {
@@ -91,9 +95,9 @@ export class WireChecks {
         ),
       open: (address, name, opening, listener) => {
         if (name !== RAFT_SERVICE) return rpc.open(address, name, opening, listener);
-        this.#learn(node, opening);
+        this.#recordDirectoryId(node, opening);
         const peer = (): number => Number(address.host.slice(1));
-        return tap(rpc.open(address, name, opening, hear(listener, peer)), peer);
+        return tap(rpc.open(address, name, opening, tapListener(listener, peer)), peer);
       },
     };
   }
@@ -102,14 +106,14 @@ export class WireChecks {
    * Records that `source` regards `leaderId` as the leader of `epoch`, and checks that the epoch
    * has no other leader (invariant `election-safety`).
    */
-  onLeader(teller: string, leaderId: number, epoch: number): void {
+  onLeader(source: string, leaderId: number, epoch: number): void {
     const known = this.#leaders.get(epoch) ?? leaderId;
-    this.#verdict.that(
+    this.#verdict.check(
       "K1",
       known === leaderId,
-      () => `${teller}: ${leaderId} leads ${epoch}, not ${known}`,
+      () => `${source}: ${leaderId} leads ${epoch}, not ${known}`,
     );
-    if (!this.#leaders.has(epoch)) this.#verdict.tell(`node ${leaderId} leads epoch ${epoch}`);
+    if (!this.#leaders.has(epoch)) this.#verdict.logEvent(`node ${leaderId} leads epoch ${epoch}`);
     this.#leaders.set(epoch, known);
   }
 
@@ -123,20 +127,20 @@ export class WireChecks {
   }
 
   #helloOf(bytes: Buffer): Hello | null {
-    const nobody = { nodeId: -1, directoryId: ZERO_UUID, brokerEpoch: null, address: null };
-    const result = checkHello(bytes, { ...nobody, clusterId: this.#clusterId });
+    const anonymous = { nodeId: -1, directoryId: ZERO_UUID, brokerEpoch: null, address: null };
+    const result = checkHello(bytes, { ...anonymous, clusterId: this.#clusterId });
     return result.kind === "peer" ? result.hello : null;
   }
 
-  #learn(node: ClusterNode, hello: Buffer): void {
+  #recordDirectoryId(node: ClusterNode, hello: Buffer): void {
     node.directoryId = this.#helloOf(hello)?.directoryId ?? node.directoryId;
   }
 
-  #onHeard(process: NodeProcess, from: number, message: RaftMessage): void {
+  #onReceived(process: NodeProcess, from: number, message: RaftMessage): void {
     if (message.kind === "fetch" || message.kind === "fetchSnapshot") {
-      const heard = this.heardAtMs.get(process) ?? new Map<number, number>();
-      heard.set(from, this.#nowMs());
-      this.heardAtMs.set(process, heard);
+      const fetchTimes = this.lastFetchAtMs.get(process) ?? new Map<number, number>();
+      fetchTimes.set(from, this.#nowMs());
+      this.lastFetchAtMs.set(process, fetchTimes);
     }
     if (message.kind === "voteResponse" && message.isPreVote && message.isGranted) {
       const granted = this.#preVotes.get(process) ?? new Set();
@@ -144,29 +148,29 @@ export class WireChecks {
     }
   }
 
-  #onSaid(node: ClusterNode, process: NodeProcess, to: number, message: RaftMessage): void {
+  #onSent(node: ClusterNode, process: NodeProcess, to: number, message: RaftMessage): void {
     if (!("epoch" in message) || node.directoryId === null) return;
     const key = replicaKeyString({ nodeId: node.id, directoryId: node.directoryId });
     const { epoch } = message;
-    const state = node.platter.state();
+    const state = node.durableLog.state();
     const durable = state?.leaderEpoch ?? 0;
-    this.#verdict.that(
+    this.#verdict.check(
       "K7",
       durable >= epoch,
       () => `${key} says ${message.kind} ${epoch}, its disk ${durable}`,
     );
     // Messages of one process may be reordered, so compare only with the epochs that earlier
     // processes sent.
-    const said = this.#saidEpochs.get(key) ?? { process: 0, before: 0, greatest: 0 };
-    if (said.process !== process.number) said.before = said.greatest;
-    this.#verdict.that(
+    const sent = this.#sentEpochs.get(key) ?? { process: 0, before: 0, max: 0 };
+    if (sent.process !== process.number) sent.before = sent.max;
+    this.#verdict.check(
       "K7",
-      epoch >= said.before,
-      () => `${key} says ${message.kind} in ${epoch}, and has said ${said.before}`,
+      epoch >= sent.before,
+      () => `${key} says ${message.kind} in ${epoch}, and has said ${sent.before}`,
     );
-    said.process = process.number;
-    said.greatest = Math.max(said.greatest, epoch);
-    this.#saidEpochs.set(key, said);
+    sent.process = process.number;
+    sent.max = Math.max(sent.max, epoch);
+    this.#sentEpochs.set(key, sent);
     this.#onRole(node, process, to, message);
   }
 
@@ -175,14 +179,14 @@ export class WireChecks {
     switch (message.kind) {
       case "beginQuorumEpoch":
         this.onLeader(`node ${node.id}`, node.id, message.epoch);
-        this.#verdict.that(
+        this.#verdict.check(
           "K14",
           this.isVoter(node),
           () => `observer ${key} leads ${message.epoch}`,
         );
         break;
       case "fetch":
-        this.#onPromise(node, message.fetchOffset);
+        this.#onFetchSent(node, message.fetchOffset);
         break;
       case "vote":
         if (!message.isPreVote) this.#onCandidacy(node, process, message);
@@ -197,9 +201,9 @@ export class WireChecks {
     }
   }
 
-  #onPromise(node: ClusterNode, fetchOffset: number): void {
-    const synced = node.platter.endOffset();
-    this.#verdict.that(
+  #onFetchSent(node: ClusterNode, fetchOffset: number): void {
+    const synced = node.durableLog.endOffset();
+    this.#verdict.check(
       "K9",
       synced >= fetchOffset,
       () => `${node.id} promised ${fetchOffset}, synced ${synced}`,
@@ -212,13 +216,13 @@ export class WireChecks {
     if (!this.#votes.has(vote)) {
       const granted = this.#preVotes.get(process)?.size ?? 0;
       const needed = Math.floor((this.voters?.length ?? 0) / 2);
-      this.#verdict.that(
+      this.#verdict.check(
         "K15",
         granted >= needed,
         () => `${key} stands for ${epoch} with ${granted} pre-votes of others`,
       );
       this.#preVotes.delete(process);
-      this.#verdict.tell(`node ${node.id} stands for election in epoch ${epoch}`);
+      this.#verdict.logEvent(`node ${node.id} stands for election in epoch ${epoch}`);
     }
     this.#onVote(node, { key, epoch, candidateId: node.id });
   }
@@ -228,18 +232,18 @@ export class WireChecks {
     vote: { readonly key: string; readonly epoch: number; readonly candidateId: number },
   ): void {
     const { key, epoch, candidateId } = vote;
-    this.#verdict.that("K14", this.isVoter(node), () => `observer ${key} votes in ${epoch}`);
-    this.#verdict.that("K18", !node.hasLostItsVote, () => `${key} votes in ${epoch}`);
+    this.#verdict.check("K14", this.isVoter(node), () => `observer ${key} votes in ${epoch}`);
+    this.#verdict.check("K18", !node.hasCorruptVoteFile, () => `${key} votes in ${epoch}`);
     const name = `${key}/${epoch}`;
     const first = this.#votes.get(name) ?? candidateId;
-    this.#verdict.that(
+    this.#verdict.check(
       "K6",
       first === candidateId,
       () => `${name} is given to ${first} and ${candidateId}`,
     );
     this.#votes.set(name, first);
-    const state = node.platter.state();
-    const isKept = (state?.leaderEpoch ?? 0) > epoch || state?.voted?.nodeId === candidateId;
-    this.#verdict.that("K6", isKept, () => `${name} is not on the disk`);
+    const state = node.durableLog.state();
+    const isDurable = (state?.leaderEpoch ?? 0) > epoch || state?.voted?.nodeId === candidateId;
+    this.#verdict.check("K6", isDurable, () => `${name} is not on the disk`);
   }
 }

@@ -9,7 +9,7 @@ import { SimClock } from "../runtime/clock.ts";
 import { SimNet } from "../runtime/net.ts";
 import { SimRpcNet } from "../runtime/rpc.ts";
 import type { Trace } from "../runtime/trace.ts";
-import { Verdict } from "../runtime/verdict.ts";
+import { CheckResult } from "../runtime/check-result.ts";
 import { type ClientWorld, partitionsOf, type TopicPartition } from "../clients/cluster-client.ts";
 import { HistoryRecorder } from "../clients/recorder.ts";
 import { ImageChecks } from "./image-checks.ts";
@@ -20,7 +20,7 @@ import { type CommittedRecord, ReferenceLog } from "./reference-log.ts";
 import { WireChecks } from "./wire-checks.ts";
 
 /** Identifies a partition by topic name and index. */
-export interface Place {
+export interface PartitionRef {
   readonly topic: string;
   readonly partitionIndex: number;
 }
@@ -38,7 +38,7 @@ export interface WorldDependencies extends Pick<
 /** Hooks through which a workload adds its own checks. */
 export interface WorldObserver {
   /** Called after each event with the nodes whose process ran in it or is paused. */
-  look?(nodes: readonly ClusterNode[]): void;
+  afterEvent?(nodes: readonly ClusterNode[]): void;
   /** Called after a metadata batch is committed, with the images before and after it. */
   onApplied?(before: MetadataImage, after: MetadataImage): void;
   /** Wraps the RPC port of a starting process, like `NodeWatcher.watchRpc`. */
@@ -59,7 +59,7 @@ export class ClusterWorld implements NodeWatcher {
   readonly clock = new SimClock();
   readonly history = new HistoryRecorder();
   readonly trace: Trace;
-  readonly verdict = new Verdict(() => this.clock.nowMs);
+  readonly verdict = new CheckResult(() => this.clock.nowMs);
   readonly rpc: SimRpcNet;
   readonly net: SimNet;
   readonly nodes: readonly ClusterNode[];
@@ -70,7 +70,7 @@ export class ClusterWorld implements NodeWatcher {
   /**
    * Ids of the nodes whose files were corrupted on purpose, and which may therefore fail to start.
    */
-  readonly damaged = new Set<number>();
+  readonly corruptedNodes = new Set<number>();
   /** Set by the workload, if it has one. */
   observer: WorldObserver = {};
   readonly #clientRandom: Random;
@@ -124,7 +124,7 @@ export class ClusterWorld implements NodeWatcher {
    */
   get leader(): ClusterNode | null {
     const leaders = this.nodes.filter(
-      ({ id, process }) => process?.raft?.leader.leaderId === id && !process.gate.isShut,
+      ({ id, process }) => process?.raft?.leader.leaderId === id && !process.gate.isClosed,
     );
     const epochOf = ({ process }: ClusterNode): number => process?.raft?.leader.leaderEpoch ?? 0;
     leaders.sort((a, b) => epochOf(b) - epochOf(a));
@@ -132,7 +132,7 @@ export class ClusterWorld implements NodeWatcher {
   }
 
   /** All partitions of the plan's topics. */
-  get places(): readonly TopicPartition[] {
+  get partitions(): readonly TopicPartition[] {
     return partitionsOf(this.plan.topics);
   }
 
@@ -142,7 +142,7 @@ export class ClusterWorld implements NodeWatcher {
     return {
       net,
       clock,
-      verdict,
+      result: verdict,
       history,
       config: plan.clients,
       mayLose: plan.mayLose,
@@ -155,7 +155,7 @@ export class ClusterWorld implements NodeWatcher {
   }
 
   /** The partition's state in the committed metadata, or undefined if it does not exist. */
-  partition({ topic, partitionIndex }: Place): PartitionImage | undefined {
+  partition({ topic, partitionIndex }: PartitionRef): PartitionImage | undefined {
     return this.reference.image.topicsByName.get(topic)?.partitions[partitionIndex];
   }
 
@@ -167,8 +167,8 @@ export class ClusterWorld implements NodeWatcher {
   }
 
   /** The partition's leader according to the committed metadata, or null if it has none. */
-  partitionLeader(place: Place): ClusterNode | null {
-    const { leader = -1 } = this.partition(place) ?? {};
+  partitionLeader(topicPartition: PartitionRef): ClusterNode | null {
+    const { leader = -1 } = this.partition(topicPartition) ?? {};
     return leader < 0 ? null : this.node(leader);
   }
 
@@ -176,9 +176,14 @@ export class ClusterWorld implements NodeWatcher {
    * The node's replica of the partition. Undefined if the node is down or hosts no such replica, or
    * the replica is offline.
    */
-  replica(node: ClusterNode, place: Place): Partition | FollowedPartition | undefined {
+  replica(
+    node: ClusterNode,
+    topicPartition: PartitionRef,
+  ): Partition | FollowedPartition | undefined {
     const topics = node.process?.replicas;
-    const replica = topics?.topicByName(place.topic)?.partitions.get(place.partitionIndex);
+    const replica = topics
+      ?.topicByName(topicPartition.topic)
+      ?.partitions.get(topicPartition.partitionIndex);
     return replica instanceof Partition || replica instanceof FollowedPartition
       ? replica
       : undefined;
@@ -198,11 +203,11 @@ export class ClusterWorld implements NodeWatcher {
   }
 
   /** Runs the invariant checks on the nodes that took part in the last event. */
-  look(): void {
-    const nodes = this.nodes.filter(({ process }) => process?.gate.takeNews());
+  afterEvent(): void {
+    const nodes = this.nodes.filter(({ process }) => process?.gate.takeActivity());
     if (nodes.length === 0) return;
-    this.raft.look(nodes);
-    this.observer.look?.(nodes);
+    this.raft.afterEvent(nodes);
+    this.observer.afterEvent?.(nodes);
   }
 
   sleep(ms: number): Promise<void> {
@@ -220,10 +225,10 @@ export class ClusterWorld implements NodeWatcher {
     return this.observer.watchRpc?.(node, watched) ?? watched;
   }
 
-  onRefusal(node: ClusterNode, error: unknown): void {
+  onStartFailure(node: ClusterNode, error: unknown): void {
     const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-    this.verdict.tell(`node ${node.id} gives up: ${text}`);
-    if (this.damaged.has(node.id)) return;
+    this.verdict.logEvent(`node ${node.id} gives up: ${text}`);
+    if (this.corruptedNodes.has(node.id)) return;
     const stack = error instanceof Error ? error.stack : "";
     // A node may legitimately fail to start on a failing disk.
     const isExplained = error instanceof Error && /DiskError|KafkaError/.test(error.name);
@@ -231,15 +236,15 @@ export class ClusterWorld implements NodeWatcher {
     this.verdict.report("crash", `node ${node.id} does not start: ${text}\n${stack ?? ""}`);
   }
 
-  onLog(node: ClusterNode, level: string, facts: object, message: string): void {
-    const error: unknown = Reflect.get(facts, "error");
+  onLog(node: ClusterNode, level: string, fields: object, message: string): void {
+    const error: unknown = Reflect.get(fields, "error");
     const cause = error instanceof Error ? ` (${error.message})` : "";
     const text = `node ${node.id} ${level}: ${message}${cause}`;
     if (level === "warn") {
       this.observer.onWarning?.(text);
       return;
     }
-    this.verdict.tell(text);
+    this.verdict.logEvent(text);
     if (this.plan.mayLogErrors) return;
     this.verdict.report("complaint", error instanceof Error ? `${text}\n${error.stack}` : text);
   }
@@ -250,14 +255,14 @@ export class ClusterWorld implements NodeWatcher {
    */
   #checkMajority(baseOffset: number, leaderEpoch: number): void {
     const voters = this.wire.voters ?? [];
-    const kept = this.controllers.filter(({ wipeCount, platter }) => {
-      if (wipeCount > 0 || platter.snapshotEnd() > baseOffset) return true;
-      return platter.holds({ baseOffset, leaderEpoch });
+    const durableCount = this.controllers.filter(({ wipeCount, durableLog }) => {
+      if (wipeCount > 0 || durableLog.snapshotEnd() > baseOffset) return true;
+      return durableLog.holds({ baseOffset, leaderEpoch });
     }).length;
-    this.verdict.that(
+    this.verdict.check(
       "K9",
-      kept > voters.length / 2,
-      () => `${baseOffset}/${leaderEpoch} is committed, and on ${kept} platters`,
+      durableCount > voters.length / 2,
+      () => `${baseOffset}/${leaderEpoch} is committed, and on ${durableCount} platters`,
     );
   }
 }

@@ -4,7 +4,7 @@ import type { Clock, Timer } from "../../base/clock.ts";
 export type EventKind = "timer" | "io";
 
 /** The lifetime of a simulated process. Its pending events are discarded once it is over. */
-interface Life {
+interface Lifetime {
   isOver: boolean;
 }
 
@@ -12,18 +12,18 @@ class Event implements Timer {
   readonly dueMs: number;
   readonly order: number;
   readonly callback: () => void;
-  readonly life: Life;
+  readonly lifetime: Lifetime;
   isCancelled = false;
 
-  constructor(dueMs: number, order: number, callback: () => void, life: Life) {
+  constructor(dueMs: number, order: number, callback: () => void, lifetime: Lifetime) {
     this.dueMs = dueMs;
     this.order = order;
     this.callback = callback;
-    this.life = life;
+    this.lifetime = lifetime;
   }
 
-  get isOff(): boolean {
-    return this.isCancelled || this.life.isOver;
+  get isDiscarded(): boolean {
+    return this.isCancelled || this.lifetime.isOver;
   }
 
   cancel(): void {
@@ -32,7 +32,7 @@ class Event implements Timer {
 }
 
 /** The lifetime of events that belong to the simulation itself and not to a process. */
-const ENDLESS: Life = { isOver: false };
+const SIMULATION_LIFETIME: Lifetime = { isOver: false };
 
 /** Wall-clock time at the start of every run: 2027-01-15, an arbitrary fixed date. */
 const START_WALL_MS = 1_800_000_000_000;
@@ -49,7 +49,7 @@ export class SimClock {
   };
   readonly #polls: Event[] = [];
   /** The `afterPoll` callbacks that were queued when the current poll phase began. */
-  readonly #pollsInTurn: Event[] = [];
+  readonly #currentPolls: Event[] = [];
   #phase: "timers" | "io" | "polls" = "timers";
   #nowMs = 0;
   #nextOrder = 0;
@@ -68,15 +68,20 @@ export class SimClock {
     return this.#eventCount;
   }
 
-  schedule(kind: EventKind, delayMs: number, callback: () => void, life = ENDLESS): Timer {
+  schedule(
+    kind: EventKind,
+    delayMs: number,
+    callback: () => void,
+    lifetime = SIMULATION_LIFETIME,
+  ): Timer {
     const dueMs = this.#nowMs + Math.max(0, delayMs);
-    const event = new Event(dueMs, this.#nextOrder++, callback, life);
+    const event = new Event(dueMs, this.#nextOrder++, callback, lifetime);
     this.#queues[kind].push(event);
     return event;
   }
 
-  afterPoll(callback: () => void, life = ENDLESS): void {
-    this.#polls.push(new Event(this.#nowMs, this.#nextOrder++, callback, life));
+  afterPoll(callback: () => void, lifetime = SIMULATION_LIFETIME): void {
+    this.#polls.push(new Event(this.#nowMs, this.#nextOrder++, callback, lifetime));
   }
 
   /**
@@ -98,7 +103,7 @@ export class SimClock {
       }
       const { timer, io } = this.#queues;
       // A callback queued by another `afterPoll` callback runs before time advances.
-      if (this.#polls.length + this.#pollsInTurn.length > 0) continue;
+      if (this.#polls.length + this.#currentPolls.length > 0) continue;
       const nextMs = Math.min(timer.firstMs(), io.firstMs());
       if (nextMs === Infinity) return null;
       this.#nowMs = Math.max(this.#nowMs, nextMs);
@@ -114,7 +119,7 @@ export class SimClock {
       else if (this.#phase === "io") {
         this.#phase = "polls";
         // Append, because a stall may have interrupted the previous poll phase.
-        if (this.#polls.length > 0) this.#pollsInTurn.push(...this.#polls.splice(0));
+        if (this.#polls.length > 0) this.#currentPolls.push(...this.#polls.splice(0));
       } else this.#phase = "timers";
     }
     return null;
@@ -127,8 +132,8 @@ export class SimClock {
       case "io":
         return this.#queues.io.takeDue(this.#nowMs);
       case "polls": {
-        let event = this.#pollsInTurn.shift();
-        while (event?.isOff === true) event = this.#pollsInTurn.shift();
+        let event = this.#currentPolls.shift();
+        while (event?.isDiscarded === true) event = this.#currentPolls.shift();
         return event ?? null;
       }
     }
@@ -138,7 +143,7 @@ export class SimClock {
 /** The clock of one simulated process. `kill` discards its pending timers and callbacks. */
 export class ProcessClock implements Clock {
   readonly #clock: SimClock;
-  #life: Life = { isOver: false };
+  #lifetime: Lifetime = { isOver: false };
 
   constructor(clock: SimClock) {
     this.#clock = clock;
@@ -154,18 +159,18 @@ export class ProcessClock implements Clock {
 
   after(delayMs: number, callback: () => void): Timer {
     // Node's timers fire on whole milliseconds, never early.
-    return this.#clock.schedule("timer", Math.ceil(delayMs), callback, this.#life);
+    return this.#clock.schedule("timer", Math.ceil(delayMs), callback, this.#lifetime);
   }
 
   afterPoll(callback: () => void): void {
-    this.#clock.afterPoll(callback, this.#life);
+    this.#clock.afterPoll(callback, this.#lifetime);
   }
 
   kill(): void {
-    this.#life.isOver = true;
+    this.#lifetime.isOver = true;
     // The killed process's code still runs to the end of this tick. Work that it starts then finds
     // its ports closed.
-    this.#life = { isOver: false };
+    this.#lifetime = { isOver: false };
   }
 }
 
@@ -187,7 +192,7 @@ class EventQueue {
     if (this.#heap.length < this.#sweepCount) return;
     const events = this.#heap;
     this.#heap = [];
-    for (const each of events) if (!each.isOff) this.#insert(each);
+    for (const each of events) if (!each.isDiscarded) this.#insert(each);
     this.#sweepCount = Math.max(MIN_SWEEP_COUNT, 2 * this.#heap.length);
   }
 
@@ -213,7 +218,7 @@ class EventQueue {
   }
 
   #dropCancelled(): void {
-    while (this.#heap[0]?.isOff === true) this.#pop();
+    while (this.#heap[0]?.isDiscarded === true) this.#pop();
   }
 
   #pop(): void {

@@ -35,7 +35,7 @@ const DELAYS = {
  * call has a seeded random latency, so calls complete in random order.
  */
 export class SimDisk {
-  readonly platter = new MemoryDisk();
+  readonly durable = new MemoryDisk();
   readonly #clock: SimClock;
   readonly #random: Random;
   readonly #options: SimDiskOptions;
@@ -54,7 +54,7 @@ export class SimDisk {
     this.#clock = dependencies.clock;
     this.#random = dependencies.random;
     this.#options = options;
-    for (const directory of options.directories) void this.platter.mkdir(directory);
+    for (const directory of options.directories) void this.durable.mkdir(directory);
     this.#kernel = this.#bootKernel();
   }
 
@@ -76,13 +76,13 @@ export class SimDisk {
    * Simulates a power loss and reboot: a random part of the unsynced changes survives. The caller
    * must kill the machine's processes first. Returns the outcome for each dirty file.
    */
-  cutPower(): { readonly path: string; readonly survival: Survival }[] {
+  powerOff(): { readonly path: string; readonly survival: Survival }[] {
     const { device, clock, cache } = this.#kernel;
     device.kill();
     clock.kill();
-    const fates = cache.roots.flatMap((root) => this.#survive(root));
+    const outcomes = cache.roots.flatMap((root) => this.#survive(root));
     this.#kernel = this.#bootKernel();
-    return fates;
+    return outcomes;
   }
 
   #survive(root: VolatileRoot): { path: string; survival: Survival }[] {
@@ -92,36 +92,36 @@ export class SimDisk {
       // which the next start cleans up.
       for (const directory of directoriesOf(change)) {
         if (directory.location !== null) continue;
-        const place = tree.temporaryLocation();
-        void this.platter.mkdir(must(tree.locationPath(place), "the root has a place"));
-        directory.location = place;
+        const location = tree.temporaryLocation();
+        void this.durable.mkdir(must(tree.locationPath(location), "the root has a place"));
+        directory.location = location;
       }
       const step = tree.stepFor(change);
       switch (step.kind) {
         case "create-file":
-          this.platter.openNow(step.path, { create: true });
+          this.durable.openNow(step.path, { create: true });
           break;
         case "create-directory":
-          void this.platter.mkdir(step.path);
+          void this.durable.mkdir(step.path);
           break;
         case "rename":
-          void this.platter.rename(step.from, step.to);
+          void this.durable.rename(step.from, step.to);
           break;
         case "remove":
-          void this.platter.remove(step.path);
+          void this.durable.remove(step.path);
           break;
       }
       tree.settle(change);
     }
     return [...root.cachedFiles()].flatMap(({ path, layers }) => {
-      const survival = surviveBytes(layers, this.platter.openNow(path), this.#random);
+      const survival = surviveBytes(layers, this.durable.openNow(path), this.#random);
       return survival === null ? [] : [{ path, survival }];
     });
   }
 
   #bootKernel() {
     const clock = new ProcessClock(this.#clock);
-    const device = new ProcessDisk(this.platter, {
+    const device = new ProcessDisk(this.durable, {
       delay: this.#delays("device"),
       random: this.#fork("device"),
       locks: new Map(),
@@ -231,8 +231,8 @@ export class ProcessDisk implements Disk {
     for (const { file, buffers, position } of this.#writesInFlight) {
       const bytes = Buffer.concat(buffers);
       const doneBytes = [0, randomBelow(random, bytes.length + 1), bytes.length];
-      const cut = must(doneBytes[randomBelow(random, 3)], "one of three fates");
-      if (cut > 0) void file.writev([bytes.subarray(0, cut)], position);
+      const writtenBytes = must(doneBytes[randomBelow(random, 3)], "one of three fates");
+      if (writtenBytes > 0) void file.writev([bytes.subarray(0, writtenBytes)], position);
     }
     for (const file of this.#openFiles) void file.close();
     for (const [directory, owner] of locks) if (owner === this) locks.delete(directory);

@@ -130,13 +130,13 @@ export class Guard {
     Error.stackTraceLimit = 30;
     const stack = new Error(what).stack ?? "";
     Error.stackTraceLimit = stackTraceLimit;
-    if (isForeign(stack)) return;
+    if (isOutsideSimulation(stack)) return;
     this.violations.push({ what, stack });
   }
 }
 
 /** Whether the stack holds only frames of the test runner or of Node itself. */
-function isForeign(stack: string): boolean {
+function isOutsideSimulation(stack: string): boolean {
   const frames = stack
     .split("\n")
     .slice(1)

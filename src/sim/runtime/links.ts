@@ -4,8 +4,8 @@ import { type Random, randomBelow } from "../../base/random.ts";
 const LATENCY_MS = 0.5;
 
 interface LinksListener {
-  onCut(from: string, to: string): void;
-  onMended(): void;
+  onBlocked(from: string, to: string): void;
+  onHealed(): void;
 }
 
 /** The network links between machines. Each direction can be delayed or blocked independently. */
@@ -13,9 +13,9 @@ export class SimLinks {
   readonly #random: Random;
   readonly #listener: LinksListener;
   /** Blocked directions, each with an id that distinguishes this block from earlier ones. */
-  readonly #cuts = new Map<string, number>();
+  readonly #blocks = new Map<string, number>();
   readonly #delaysMs = new Map<string, number>();
-  #cutCount = 0;
+  #blockCount = 0;
 
   constructor(dependencies: { readonly random: Random }, listener: LinksListener) {
     this.#random = dependencies.random;
@@ -26,12 +26,12 @@ export class SimLinks {
    * Blocks traffic in one direction. Messages in flight wait, and are delivered if the link heals
    * in time.
    */
-  cut(from: string, to: string): void {
+  block(from: string, to: string): void {
     const direction = directionOf(from, to);
-    if (this.#cuts.has(direction)) return;
-    this.#cutCount += 1;
-    this.#cuts.set(direction, this.#cutCount);
-    this.#listener.onCut(from, to);
+    if (this.#blocks.has(direction)) return;
+    this.#blockCount += 1;
+    this.#blocks.set(direction, this.#blockCount);
+    this.#listener.onBlocked(from, to);
   }
 
   /**
@@ -41,20 +41,20 @@ export class SimLinks {
   partition(groups: readonly (readonly string[])[]): void {
     for (const [index, group] of groups.entries()) {
       for (const other of groups.flatMap((machines, at) => (at === index ? [] : machines))) {
-        for (const machine of group) this.cut(machine, other);
+        for (const machine of group) this.block(machine, other);
       }
     }
   }
 
-  mend(from: string, to: string): void {
-    if (this.#cuts.delete(directionOf(from, to))) this.#listener.onMended();
+  heal(from: string, to: string): void {
+    if (this.#blocks.delete(directionOf(from, to))) this.#listener.onHealed();
   }
 
   /** Removes all blocks and delays. */
-  mendAll(): void {
-    this.#cuts.clear();
+  healAll(): void {
+    this.#blocks.clear();
     this.#delaysMs.clear();
-    this.#listener.onMended();
+    this.#listener.onHealed();
   }
 
   /** Adds `delayMs` to the latency of later messages in this direction. 0 removes the delay. */
@@ -62,13 +62,13 @@ export class SimLinks {
     this.#delaysMs.set(directionOf(from, to), delayMs);
   }
 
-  isCut(from: string, to: string): boolean {
-    return this.#cuts.size > 0 && this.#cuts.has(directionOf(from, to));
+  isBlocked(from: string, to: string): boolean {
+    return this.#blocks.size > 0 && this.#blocks.has(directionOf(from, to));
   }
 
   /** Returns the unique id of the block on this direction, or null if it is not blocked. */
-  cutOf(from: string, to: string): number | null {
-    return this.#cuts.get(directionOf(from, to)) ?? null;
+  blockId(from: string, to: string): number | null {
+    return this.#blocks.get(directionOf(from, to)) ?? null;
   }
 
   /**

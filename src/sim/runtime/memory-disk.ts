@@ -156,9 +156,9 @@ export class MemoryDisk implements Disk {
     return paths;
   }
 
-  #visit(look: (path: string, node: Node) => void): void {
+  #visit(visitor: (path: string, node: Node) => void): void {
     const visit = (node: Node, path: string): void => {
-      look(path, node);
+      visitor(path, node);
       if (node.kind === "file") return;
       for (const [name, child] of node.entries) visit(child, `${path}/${name}`);
     };

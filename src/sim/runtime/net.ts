@@ -28,7 +28,7 @@ export class NetError extends Error {
 export class SimNet {
   readonly #clock: SimClock;
   readonly #random: Random;
-  readonly #cutOneIn: number;
+  readonly #splitOneIn: number;
   readonly #listeners = new Map<
     number,
     { host: SimHost; accept: (connection: Connection) => void }
@@ -38,11 +38,11 @@ export class SimNet {
   /** One write in `splitOneIn` may be split into random chunks. By default every write may be. */
   constructor(
     dependencies: { readonly clock: SimClock; readonly random: Random },
-    { cutOneIn = 1 }: { readonly cutOneIn?: number } = {},
+    { splitOneIn = 1 }: { readonly splitOneIn?: number } = {},
   ) {
     this.#clock = dependencies.clock;
     this.#random = dependencies.random;
-    this.#cutOneIn = cutOneIn;
+    this.#splitOneIn = splitOneIn;
   }
 
   /** Creates the view of the network for a new process. */
@@ -72,7 +72,7 @@ export class SimNet {
           random: this.#random,
           client,
           server: { host: "127.0.0.1", port },
-          cutOneIn: this.#cutOneIn,
+          splitOneIn: this.#splitOneIn,
         });
         listener.host.adopt(far);
         listener.accept(far);
@@ -147,7 +147,7 @@ interface PairOptions {
   readonly random: Random;
   readonly client: Address;
   readonly server: Address;
-  readonly cutOneIn: number;
+  readonly splitOneIn: number;
 }
 
 function connectionPair(options: PairOptions): [Endpoint, Endpoint] {
@@ -166,14 +166,14 @@ class Endpoint implements Connection {
   readonly localPort: number;
   readonly #clock: SimClock;
   readonly #random: Random;
-  readonly #cutOneIn: number;
+  readonly #splitOneIn: number;
   #peer: Endpoint | null = null;
   #listener: ConnectionListener | null = null;
   /** Bytes written to this end and not yet delivered to the peer. */
   #unsent: Buffer[] = [];
   #unsentBytes = 0;
   /** Write callbacks, called once `#unsent` no longer refers to the writer's buffers. */
-  #onTaken: OnSent[] = [];
+  #sentCallbacks: OnSent[] = [];
   #isAboveHighWater = false;
   #isEnding = false;
   #hasSentEnd = false;
@@ -186,7 +186,7 @@ class Endpoint implements Connection {
   constructor(options: PairOptions, local: Address, remote: Address) {
     this.#clock = options.clock;
     this.#random = options.random;
-    this.#cutOneIn = options.cutOneIn;
+    this.#splitOneIn = options.splitOneIn;
     this.localAddress = local.host;
     this.localPort = local.port;
     this.remoteAddress = remote.host;
@@ -219,7 +219,7 @@ class Endpoint implements Connection {
       this.#unsent.push(Buffer.from(buffer.buffer, buffer.byteOffset, buffer.length));
       this.#unsentBytes += buffer.length;
     }
-    if (onSent !== undefined) this.#onTaken.push(onSent);
+    if (onSent !== undefined) this.#sentCallbacks.push(onSent);
     this.#deliver();
     if (this.#unsentBytes > HIGH_WATER_BYTES) this.#isAboveHighWater = true;
     return !this.#isAboveHighWater;
@@ -255,7 +255,7 @@ class Endpoint implements Connection {
   kill(): void {
     if (this.#state === "closed" || this.#state === "dead") return;
     this.#state = "dead";
-    this.#onTaken = [];
+    this.#sentCallbacks = [];
     this.#dropSomeUnsent();
     this.#far.#reset();
   }
@@ -273,12 +273,12 @@ class Endpoint implements Connection {
     const kept = bytes.subarray(0, randomBelow(this.#random, bytes.length + 1));
     this.#unsent = kept.length === 0 ? [] : [kept];
     this.#unsentBytes = kept.length;
-    this.#later(() => this.#tellTaken(new NetError("ECONNRESET")));
+    this.#later(() => this.#notifySent(new NetError("ECONNRESET")));
   }
 
   /** Calls the pending write callbacks, after which the writer may reuse its buffers. */
-  #tellTaken(error: Error | null): void {
-    for (const onSent of this.#onTaken.splice(0)) onSent(error);
+  #notifySent(error: Error | null): void {
+    for (const onSent of this.#sentCallbacks.splice(0)) onSent(error);
   }
 
   /** Closes this end with ECONNRESET after a delay, because the peer went away without a FIN. */
@@ -316,7 +316,7 @@ class Endpoint implements Connection {
     const rest = bytes.subarray(size);
     this.#unsent = rest.length === 0 ? [] : [rest];
     this.#unsentBytes = rest.length;
-    this.#tellTaken(null);
+    this.#notifySent(null);
     this.#far.#listener?.onData(bytes.subarray(0, size));
     if (this.#unsentBytes === 0 && this.#isAboveHighWater) {
       this.#isAboveHighWater = false;
@@ -328,10 +328,10 @@ class Endpoint implements Connection {
 
   #chunkBytes(length: number): number {
     const random = this.#random;
-    if (this.#cutOneIn > 1 && randomBelow(random, this.#cutOneIn) > 0) return length;
+    if (this.#splitOneIn > 1 && randomBelow(random, this.#splitOneIn) > 0) return length;
     // Sometimes deliver only a few bytes, to split frames at unusual positions.
-    const most = randomBelow(random, 4) === 0 ? Math.min(length, 40) : length;
-    return randomBelow(random, 3) === 0 ? 1 + randomBelow(random, most) : most;
+    const maxBytes = randomBelow(random, 4) === 0 ? Math.min(length, 40) : length;
+    return randomBelow(random, 3) === 0 ? 1 + randomBelow(random, maxBytes) : maxBytes;
   }
 
   #handOverEnd(): void {
@@ -352,7 +352,7 @@ class Endpoint implements Connection {
     this.#closeError = error;
     this.#unsent = [];
     this.#unsentBytes = 0;
-    this.#tellTaken(error ?? new NetError("ECONNRESET"));
+    this.#notifySent(error ?? new NetError("ECONNRESET"));
     this.#listener?.onClose(error);
   }
 

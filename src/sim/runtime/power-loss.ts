@@ -10,7 +10,7 @@ export const SURVIVALS = ["none", "whole", "prefix", "pages", "torn", "zeros"] a
 export type Survival = (typeof SURVIVALS)[number];
 
 /** Synchronous access to a file on durable storage, used to apply a power loss. */
-export interface PlatterFile {
+export interface DurableFile {
   readonly length: number;
   writeNow(buffers: readonly Uint8Array[], position: number): void;
   truncateNow(length: number): void;
@@ -28,22 +28,22 @@ export interface PlatterFile {
  */
 export function surviveBytes(
   layers: FileLayers,
-  platter: PlatterFile,
+  durable: DurableFile,
   random: Random,
 ): Survival | null {
   if (!layers.isDirty) return null;
   const survival = SURVIVALS[randomBelow(random, SURVIVALS.length)] ?? "none";
   if (survival === "none") return survival;
-  const start = platter.length;
+  const start = durable.length;
   for (const layer of layers.layers) {
-    applyLayer(layer, platter, () => isWritten(survival, random));
+    applyLayer(layer, durable, () => isWritten(survival, random));
   }
-  const cut =
-    platter.length <= start
-      ? platter.length
-      : start + randomBelow(random, platter.length - start + 1);
-  if (survival === "prefix") platter.truncateNow(cut);
-  if (survival === "torn") tear(platter, cut, random);
+  const survivingLength =
+    durable.length <= start
+      ? durable.length
+      : start + randomBelow(random, durable.length - start + 1);
+  if (survival === "prefix") durable.truncateNow(survivingLength);
+  if (survival === "torn") tear(durable, survivingLength, random);
   return survival;
 }
 
@@ -66,12 +66,12 @@ export function survivingNames<T>(
   });
 }
 
-function applyLayer(layer: Layer, platter: PlatterFile, survives: () => boolean): void {
-  if (layer.cutTo < platter.length) platter.truncateNow(layer.cutTo);
+function applyLayer(layer: Layer, durable: DurableFile, survives: () => boolean): void {
+  if (layer.cutTo < durable.length) durable.truncateNow(layer.cutTo);
   for (const { position, bytes } of pagesOf(layer)) {
-    if (survives()) platter.writeNow([bytes], position);
+    if (survives()) durable.writeNow([bytes], position);
   }
-  if (platter.length < layer.length) platter.truncateNow(layer.length);
+  if (durable.length < layer.length) durable.truncateNow(layer.length);
 }
 
 /** Decides whether one page reaches durable storage, given the file's outcome. */
@@ -80,8 +80,8 @@ function isWritten(survival: Survival, random: Random): boolean {
   return survival !== "zeros";
 }
 
-function tear(platter: PlatterFile, at: number, random: Random): void {
-  platter.truncateNow(at);
+function tear(durable: DurableFile, at: number, random: Random): void {
+  durable.truncateNow(at);
   const garbageBytes = Math.min(SECTOR_BYTES - (at % SECTOR_BYTES), 1 + randomBelow(random, 64));
-  platter.writeNow([random.bytes(garbageBytes)], at);
+  durable.writeNow([random.bytes(garbageBytes)], at);
 }

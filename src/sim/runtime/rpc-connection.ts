@@ -81,8 +81,8 @@ export class SimRpcConnection {
     this.opener.listen(listener);
     there.push(0, () => this.#onOpening());
     dependencies.clock.schedule("timer", OPEN_TIMEOUT_MS, () => {
-      if (this.opener.isAnswered) return;
-      this.opener.giveUp(OPEN_TIMED_OUT);
+      if (this.opener.isAdmitted) return;
+      this.opener.timeOut(OPEN_TIMED_OUT);
     });
   }
 
@@ -111,10 +111,10 @@ export class SimRpcConnection {
   }
 
   /** Handles a power loss of the owner's machine. The peer notices only when its ping times out. */
-  onPowerCut(owner: Owner): void {
+  onPowerLoss(owner: Owner): void {
     for (const end of this.#endsOf(owner)) {
       end.die({ isSilent: true });
-      this.#missAnswers(end.peer, () => true);
+      this.#schedulePingTimeout(end.peer, () => true);
     }
   }
 
@@ -127,21 +127,21 @@ export class SimRpcConnection {
   /**
    * Handles a blocked link: both ends lose the stream by ping timeout, unless the link heals first.
    */
-  onCut(from: string, to: string): void {
+  onBlocked(from: string, to: string): void {
     const { links } = this.#dependencies;
-    const cut = links.cutOf(from, to);
+    const blockId = links.blockId(from, to);
     // A connection that is not accepted yet is covered by the open timeout.
     if (this.#accepter === null) return;
     for (const end of [this.opener, this.#accepting]) {
-      this.#missAnswers(end, () => links.cutOf(from, to) === cut);
+      this.#schedulePingTimeout(end, () => links.blockId(from, to) === blockId);
     }
   }
 
-  #missAnswers(end: StreamEnd, isStill: () => boolean): void {
+  #schedulePingTimeout(end: StreamEnd, isStillUnreachable: () => boolean): void {
     const { clock, random } = this.#dependencies;
     const delayMs = PING_MS + randomBelow(random, PING_MS);
     clock.schedule("timer", delayMs, () => {
-      if (isStill()) end.giveUp(LOST);
+      if (isStillUnreachable()) end.timeOut(LOST);
     });
   }
 
@@ -154,7 +154,7 @@ export class SimRpcConnection {
     const accepter = this.#options.accepter();
     if (accepter.kind === "silent") return;
     if (accepter.kind === "refused") {
-      this.#answer({ kind: "refused", message: "connect ECONNREFUSED" });
+      this.#failOpening({ kind: "refused", message: "connect ECONNREFUSED" });
       return;
     }
     const { service: name, opening, owner } = this.#options;
@@ -165,18 +165,18 @@ export class SimRpcConnection {
     };
     if (admission.kind === "silent") return;
     if (admission.kind === "rejected") {
-      this.#answer({ kind: "rejected", message: admission.message });
+      this.#failOpening({ kind: "rejected", message: admission.message });
       return;
     }
     this.#accepter = accepter.owner;
-    this.#accepting.pushAnswer(admission.response);
+    this.#accepting.pushResponse(admission.response);
     this.#accepting.listen(admission.onStream(this.#accepting));
   }
 
   /**
    * Fails the opening: closes the accepting end, which has no owner, and sends `end` to the opener.
    */
-  #answer(end: RpcEnd): void {
+  #failOpening(end: RpcEnd): void {
     this.#accepting.die({ isSilent: true });
     this.#accepting.pushEnd(end);
   }
@@ -203,7 +203,7 @@ class StreamEnd implements RpcStream {
   #peer: StreamEnd | null = null;
   #listener: RpcStreamListener | null = null;
   #state: "open" | "closed" | "dead" | "deadInSilence" = "open";
-  #isAnswered = false;
+  #isAdmitted = false;
 
   constructor(out: Pipe, options: EndOptions) {
     this.#out = out;
@@ -226,12 +226,12 @@ class StreamEnd implements RpcStream {
     return this.#state !== "open";
   }
 
-  get isDeadInSilence(): boolean {
+  get isSilentlyDead(): boolean {
     return this.#state === "deadInSilence";
   }
 
-  get isAnswered(): boolean {
-    return this.#isAnswered;
+  get isAdmitted(): boolean {
+    return this.#isAdmitted;
   }
 
   get queuedBytes(): number {
@@ -254,7 +254,7 @@ class StreamEnd implements RpcStream {
     if (this.#state !== "open") return;
     const { maxMessageBytes } = this.#options;
     this.#out.push(message.length, () => {
-      if (message.length > maxMessageBytes) this.peer.#refuse();
+      if (message.length > maxMessageBytes) this.peer.#rejectOversized();
       else this.peer.#receive(message);
     });
   }
@@ -272,11 +272,11 @@ class StreamEnd implements RpcStream {
   }
 
   /** Sends the response that admits the opener. */
-  pushAnswer(answer: Buffer): void {
+  pushResponse(response: Buffer): void {
     this.#out.push(0, () => {
       if (this.peer.#state !== "open") return;
-      this.peer.#isAnswered = true;
-      this.peer.#listener?.onOpen?.(answer);
+      this.peer.#isAdmitted = true;
+      this.peer.#listener?.onOpen?.(response);
     });
   }
 
@@ -312,7 +312,7 @@ class StreamEnd implements RpcStream {
   }
 
   /** Closes this end after a timeout and resets the peer. */
-  giveUp(end: RpcEnd): void {
+  timeOut(end: RpcEnd): void {
     if (this.#state !== "open") return;
     this.resetPeer();
     this.finish(end);
@@ -321,11 +321,11 @@ class StreamEnd implements RpcStream {
   #receive(message: Buffer): void {
     if (this.#state === "open") this.#listener?.onMessage(message);
     // A rebooted machine does not know the connection and resets it.
-    else if (this.isDeadInSilence && this.#options.hasPower(this.machine)) this.pushEnd(LOST);
+    else if (this.isSilentlyDead && this.#options.hasPower(this.machine)) this.pushEnd(LOST);
   }
 
   /** Rejects a message that exceeds the size limit, and closes the stream. */
-  #refuse(): void {
+  #rejectOversized(): void {
     if (this.#state !== "open") return;
     this.pushEnd({ kind: "rejected", message: "the message is too long" });
     this.#close("closed");
@@ -338,7 +338,7 @@ class StreamEnd implements RpcStream {
   }
 }
 
-interface Parcel {
+interface Packet {
   readonly bytes: number;
   readonly deliver: () => void;
 }
@@ -350,7 +350,7 @@ class Pipe {
   onDrain: () => void = () => undefined;
   readonly #to: string;
   readonly #dependencies: ConnectionDependencies;
-  #parcels: Parcel[] = [];
+  #packets: Packet[] = [];
   /** Number of packets that became due while the link was blocked. */
   #heldCount = 0;
   #lastDueMs = 0;
@@ -368,14 +368,14 @@ class Pipe {
   }
 
   push(bytes: number, deliver: () => void): void {
-    this.#parcels.push({ bytes, deliver });
+    this.#packets.push({ bytes, deliver });
     this.#queuedBytes += bytes;
     this.#schedule();
   }
 
   resume(): void {
     const { links } = this.#dependencies;
-    if (links.isCut(this.from, this.#to)) return;
+    if (links.isBlocked(this.from, this.#to)) return;
     for (; this.#heldCount > 0; this.#heldCount -= 1) this.#schedule();
   }
 
@@ -386,15 +386,15 @@ class Pipe {
 
   /** Drops a random suffix of the packets in flight. */
   dropSome(): void {
-    this.#keep(randomBelow(this.#dependencies.random, this.#parcels.length + 1));
+    this.#keep(randomBelow(this.#dependencies.random, this.#packets.length + 1));
   }
 
   #keep(count: number): void {
     // Dropped packets keep their slots in the queue, so that later packets do not arrive early.
-    this.#parcels = this.#parcels.map((parcel, index) =>
-      index < count ? parcel : { bytes: 0, deliver: () => undefined },
+    this.#packets = this.#packets.map((packet, index) =>
+      index < count ? packet : { bytes: 0, deliver: () => undefined },
     );
-    this.#queuedBytes = this.#parcels.reduce((sum, { bytes }) => sum + bytes, 0);
+    this.#queuedBytes = this.#packets.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   #schedule(): void {
@@ -405,13 +405,13 @@ class Pipe {
   }
 
   #onDue(): void {
-    if (this.#dependencies.links.isCut(this.from, this.#to)) {
+    if (this.#dependencies.links.isBlocked(this.from, this.#to)) {
       this.#heldCount += 1;
       return;
     }
-    const parcel = must(this.#parcels.shift(), "each event of a pipe has its parcel");
-    this.#queuedBytes -= parcel.bytes;
-    parcel.deliver();
-    if (parcel.bytes > 0 && this.#queuedBytes === 0) this.onDrain();
+    const packet = must(this.#packets.shift(), "each event of a pipe has its parcel");
+    this.#queuedBytes -= packet.bytes;
+    packet.deliver();
+    if (packet.bytes > 0 && this.#queuedBytes === 0) this.onDrain();
   }
 }

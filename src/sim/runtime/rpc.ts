@@ -44,8 +44,9 @@ export class SimRpcNet {
     this.#dependencies = dependencies;
     this.#maxMessageBytes = options.maxMessageBytes ?? MAX_MESSAGE_BYTES;
     this.links = new SimLinks(dependencies, {
-      onCut: (from, to) => this.#eachBetween(from, to, (connection) => connection.onCut(from, to)),
-      onMended: () => this.#each((connection) => connection.resume()),
+      onBlocked: (from, to) =>
+        this.#eachBetween(from, to, (connection) => connection.onBlocked(from, to)),
+      onHealed: () => this.#each((connection) => connection.resume()),
     });
   }
 
@@ -63,9 +64,9 @@ export class SimRpcNet {
       onListenerClosed: () => this.#each((connection) => connection.onListenerClosed(host)),
       open: (...call) => this.#open(host, ...call),
       kill: () => this.#each((connection) => connection.onProcessDeath(host)),
-      cutPower: () => {
+      powerOff: () => {
         this.#machinesWithoutPower.add(machine);
-        this.#each((connection) => connection.onPowerCut(host));
+        this.#each((connection) => connection.onPowerLoss(host));
       },
     });
     return host;
@@ -128,7 +129,7 @@ interface HostPorts {
   onListenerClosed(): void;
   open: Rpc["open"];
   kill(): void;
-  cutPower(): void;
+  powerOff(): void;
 }
 
 /** The Rpc port of one simulated process. */
@@ -183,9 +184,9 @@ export class SimRpcHost implements Rpc {
   }
 
   /** Simulates a power loss: peers notice nothing until a ping times out or the machine reboots. */
-  cutPower(): void {
+  powerOff(): void {
     this.#die();
-    this.#ports.cutPower();
+    this.#ports.powerOff();
   }
 
   #die(): void {

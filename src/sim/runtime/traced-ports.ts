@@ -23,8 +23,8 @@ export function traced(ports: Ports, trace: Trace): Ports {
 
 function tracedClock(clock: Clock, trace: Trace): Clock {
   return {
-    nowMs: () => told(trace, "nowMs", clock.nowMs()),
-    wallMs: () => told(trace, "wallMs", clock.wallMs()),
+    nowMs: () => traceValue(trace, "nowMs", clock.nowMs()),
+    wallMs: () => traceValue(trace, "wallMs", clock.wallMs()),
     after: (delayMs, callback) => {
       trace.add("after", delayMs);
       const timer = clock.after(delayMs, () => {
@@ -52,7 +52,7 @@ function tracedDisk(disk: Disk, trace: Trace): Disk {
   return {
     open: async (path, options) => {
       const { create, truncate } = options ?? {};
-      const file = await toldLater(
+      const file = await traceCall(
         trace,
         () => disk.open(path, options),
         "open",
@@ -62,23 +62,23 @@ function tracedDisk(disk: Disk, trace: Trace): Disk {
       );
       return tracedFile(file, trace);
     },
-    rename: (from, to) => toldLater(trace, () => disk.rename(from, to), "rename", from, to),
-    remove: (path) => toldLater(trace, () => disk.remove(path), "remove", path),
-    mkdir: (path) => toldLater(trace, () => disk.mkdir(path), "mkdir", path),
+    rename: (from, to) => traceCall(trace, () => disk.rename(from, to), "rename", from, to),
+    remove: (path) => traceCall(trace, () => disk.remove(path), "remove", path),
+    mkdir: (path) => traceCall(trace, () => disk.mkdir(path), "mkdir", path),
     list: async (path) => {
-      const names = await toldLater(trace, () => disk.list(path), "list", path);
+      const names = await traceCall(trace, () => disk.list(path), "list", path);
       trace.add("names", ...names);
       return names;
     },
-    syncDir: (path) => toldLater(trace, () => disk.syncDir(path), "syncDir", path),
+    syncDir: (path) => traceCall(trace, () => disk.syncDir(path), "syncDir", path),
     statfs: async (path) => {
-      const space = await toldLater(trace, () => disk.statfs(path), "statfs", path);
+      const space = await traceCall(trace, () => disk.statfs(path), "statfs", path);
       trace.add("space", space.totalBytes, space.usableBytes);
       return space;
     },
     lock: async (directory) => {
-      const lock = await toldLater(trace, () => disk.lock(directory), "lock", directory);
-      return { release: () => toldLater(trace, () => lock.release(), "release", directory) };
+      const lock = await traceCall(trace, () => disk.lock(directory), "lock", directory);
+      return { release: () => traceCall(trace, () => lock.release(), "release", directory) };
     },
   };
 }
@@ -88,7 +88,7 @@ function tracedFile(file: DiskFile, trace: Trace): DiskFile {
   return {
     path,
     read: async (target, position) => {
-      const bytes = await toldLater(
+      const bytes = await traceCall(
         trace,
         () => file.read(target, position),
         "read",
@@ -99,11 +99,11 @@ function tracedFile(file: DiskFile, trace: Trace): DiskFile {
       return bytes;
     },
     writev: (buffers, position) =>
-      toldLater(trace, () => file.writev(buffers, position), "writev", path, position, ...buffers),
-    datasync: () => toldLater(trace, () => file.datasync(), "datasync", path),
-    truncate: (length) => toldLater(trace, () => file.truncate(length), "truncate", path, length),
-    size: () => toldLater(trace, () => file.size(), "size", path),
-    close: () => toldLater(trace, () => file.close(), "close", path),
+      traceCall(trace, () => file.writev(buffers, position), "writev", path, position, ...buffers),
+    datasync: () => traceCall(trace, () => file.datasync(), "datasync", path),
+    truncate: (length) => traceCall(trace, () => file.truncate(length), "truncate", path, length),
+    size: () => traceCall(trace, () => file.size(), "size", path),
+    close: () => traceCall(trace, () => file.close(), "close", path),
   };
 }
 
@@ -115,12 +115,12 @@ function tracedNet(net: Net, trace: Trace): Net {
           trace.add("connection", connection.remotePort, connection.localPort);
           onConnection(tracedConnection(connection, trace));
         });
-      const listener = await toldLater(trace, start, "listen", address.host, address.port);
+      const listener = await traceCall(trace, start, "listen", address.host, address.port);
       trace.add("bound", listener.port);
       return {
         host: listener.host,
         port: listener.port,
-        close: () => toldLater(trace, () => listener.close(), "unlisten", listener.port),
+        close: () => traceCall(trace, () => listener.close(), "unlisten", listener.port),
       };
     },
   };
@@ -134,7 +134,7 @@ function tracedConnection(connection: Connection, trace: Trace): Connection {
     localAddress,
     localPort,
     get queuedBytes() {
-      return told(trace, "queued", connection.queuedBytes);
+      return traceValue(trace, "queued", connection.queuedBytes);
     },
     listen: (listener) => {
       trace.add("listening", remotePort);
@@ -159,7 +159,7 @@ function tracedConnection(connection: Connection, trace: Trace): Connection {
     },
     write: (buffers, onSent) => {
       trace.add("write", remotePort, ...buffers);
-      return told(trace, "written", connection.write(buffers, onSent));
+      return traceValue(trace, "written", connection.write(buffers, onSent));
     },
     pause: () => {
       trace.add("pause", remotePort);
@@ -182,7 +182,7 @@ function tracedConnection(connection: Connection, trace: Trace): Connection {
 
 function tracedRandom(random: Random, trace: Trace): Random {
   return {
-    uint32: () => told(trace, "uint32", random.uint32()),
+    uint32: () => traceValue(trace, "uint32", random.uint32()),
     bytes: (length) => {
       const bytes = random.bytes(length);
       trace.add("random", bytes);
@@ -198,16 +198,23 @@ function tracedRandom(random: Random, trace: Trace): Random {
 function tracedOffload(offload: Offload, trace: Trace): Offload {
   return {
     decompress: async (type, bytes, maxBytes) => {
-      const inflate = () => offload.decompress(type, bytes, maxBytes);
-      const inflated = await toldLater(trace, inflate, "inflate", type, bytes, maxBytes);
-      trace.add("inflated", inflated);
-      return inflated;
+      const decompress = () => offload.decompress(type, bytes, maxBytes);
+      const decompressed = await traceCall(trace, decompress, "inflate", type, bytes, maxBytes);
+      trace.add("inflated", decompressed);
+      return decompressed;
     },
     compress: async (type, bytes, level) => {
-      const deflate = () => offload.compress(type, bytes, level);
-      const deflated = await toldLater(trace, deflate, "deflate", type, bytes, level ?? "default");
-      trace.add("deflated", deflated);
-      return deflated;
+      const compress = () => offload.compress(type, bytes, level);
+      const compressed = await traceCall(
+        trace,
+        compress,
+        "deflate",
+        type,
+        bytes,
+        level ?? "default",
+      );
+      trace.add("deflated", compressed);
+      return compressed;
     },
   };
 }
@@ -217,29 +224,29 @@ function tracedOffload(offload: Offload, trace: Trace): Offload {
  * contain machine-specific paths.
  */
 function tracedLogger(logger: Logger, trace: Trace): Logger {
-  const tell =
+  const tracedLevel =
     (level: "debug" | "info" | "warn" | "error" | "fatal") =>
-    (facts: object, message: string): void => {
+    (fields: object, message: string): void => {
       trace.add("log", level, message);
-      logger[level](facts, message);
+      logger[level](fields, message);
     };
   return {
-    debug: tell("debug"),
-    info: tell("info"),
-    warn: tell("warn"),
-    error: tell("error"),
-    fatal: tell("fatal"),
-    child: (facts) => tracedLogger(logger.child(facts), trace),
+    debug: tracedLevel("debug"),
+    info: tracedLevel("info"),
+    warn: tracedLevel("warn"),
+    error: tracedLevel("error"),
+    fatal: tracedLevel("fatal"),
+    child: (fields) => tracedLogger(logger.child(fields), trace),
   };
 }
 
-function told<T extends TraceValue>(trace: Trace, name: string, value: T): T {
+function traceValue<T extends TraceValue>(trace: Trace, name: string, value: T): T {
   trace.add(name, value);
   return value;
 }
 
 /** Traces an asynchronous call when it starts, and its outcome when it settles. */
-async function toldLater<T>(
+async function traceCall<T>(
   trace: Trace,
   call: () => Promise<T>,
   name: string,
@@ -307,9 +314,9 @@ function tracedRpc(rpc: Rpc, trace: Trace): Rpc {
 
 function tracedListener(listener: RpcStreamListener, trace: Trace): RpcStreamListener {
   return {
-    onOpen: (answer) => {
-      trace.add("rpc opened", answer);
-      listener.onOpen?.(answer);
+    onOpen: (response) => {
+      trace.add("rpc opened", response);
+      listener.onOpen?.(response);
     },
     onMessage: (message) => {
       trace.add("rpc message", message);

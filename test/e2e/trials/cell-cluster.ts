@@ -5,7 +5,7 @@ import type { BlockedLink, LocalNodes } from "../../../src/cluster/local-nodes.t
 import { freePorts } from "../../../src/cluster/ports.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import {
-  type DurabilitySettings,
+  type DurabilityConfig,
   type Flush,
   type Replica,
   REPLICAS,
@@ -170,7 +170,7 @@ export class CellCluster {
     });
   }
 
-  async createTopics(topics: ReadonlyMap<string, DurabilitySettings>): Promise<void> {
+  async createTopics(topics: ReadonlyMap<string, DurabilityConfig>): Promise<void> {
     // List F2 before F1, so that an unclean election picks the most outdated replica.
     const assignments = [{ partitionIndex: 0, brokerIds: [NODE_OF.L, NODE_OF.F2, NODE_OF.F1] }];
     await this.#retry("the topics are created", async (client) => {

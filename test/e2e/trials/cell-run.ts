@@ -1,13 +1,13 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type {
-  DurabilitySettings,
+  DurabilityConfig,
   Fault,
   Replica,
   Row,
   StartIsr,
 } from "../../../src/lab/matrix/cells.ts";
 import { expect, type Loss } from "../../../src/lab/matrix/expectation.ts";
-import { type AckedRecord, judge } from "../../../src/lab/matrix/check-run.ts";
+import { type AckedRecord, checkRun } from "../../../src/lab/matrix/check-run.ts";
 import { readLog } from "../kill/audit.ts";
 import { until } from "../../support/until.ts";
 import { CellCluster, FLUSH_INTERVAL_MS, LEASE_MS, NODE_OF } from "./cell-cluster.ts";
@@ -19,7 +19,7 @@ export interface FaultPlan {
   readonly isElrEnabled: boolean;
   readonly fault: Fault & { readonly kind: Kind };
   /** The configurations to test in the same run, each with its own topic. */
-  readonly plans: readonly { readonly row: Row; readonly settings: DurabilitySettings }[];
+  readonly plans: readonly { readonly row: Row; readonly settings: DurabilityConfig }[];
 }
 
 /** The result of one fault for one topic. */
@@ -48,7 +48,7 @@ interface InjectedFault {
 
 interface Topic {
   readonly name: string;
-  readonly settings: DurabilitySettings;
+  readonly settings: DurabilityConfig;
   readonly writer: CellWriter;
 }
 
@@ -178,7 +178,7 @@ async function outcomeOf(
       ? { ...ack, ackedMs: faultMs }
       : ack;
   const log = await readLog(bootstrap.join(","), name);
-  const { lost, violations } = judge({
+  const { lost, violations } = checkRun({
     ...{ settings, startIsr, fault, faultMs, wentOn },
     acked: LEADER_LIVES.has(fault.kind) ? acked : acked.map(backdate),
     found: new Map(log.map(({ offset, value }) => [offset, String(value)])),

@@ -1,7 +1,7 @@
 import { must } from "../../../src/base/assert.ts";
 import {
   COURSES,
-  type DurabilitySettings,
+  type DurabilityConfig,
   type Fault,
   type Row,
 } from "../../../src/lab/matrix/cells.ts";
@@ -26,7 +26,7 @@ export interface CellTrial extends Outcome {
   readonly cell: string;
   readonly isElrEnabled: boolean;
   readonly course: string;
-  readonly settings: DurabilitySettings;
+  readonly settings: DurabilityConfig;
   readonly allowed: readonly Loss[];
   readonly folder?: string;
 }
@@ -129,7 +129,7 @@ function settingsFor(
   { settings }: Row,
   fault: Fault,
   attempt: number,
-): DurabilitySettings {
+): DurabilityConfig {
   const possible = settings.filter((each) => each.isElrEnabled === isElrEnabled);
   const losing = possible.filter((each) => expect(each, startIsr, fault).allowed.length > 0);
   const among = losing.length > 0 ? losing : possible;

@@ -144,7 +144,7 @@ export class QuorumChecks {
     if (message.kind === "promised") this.#checkPromise(machine);
     if (!("epoch" in message)) return;
     const { key } = machine;
-    const { platter: durable } = machine.host.disk;
+    const { durable } = machine.host.disk;
     const state = durableQuorumState(durable);
     const durableEpoch = state?.leaderEpoch ?? 0;
     const { epoch } = message;
@@ -188,7 +188,7 @@ export class QuorumChecks {
 
   /** Checks that a formation promise is durable before it is sent (rule `quorum-bootstrap`). */
   #checkPromise({ key, host }: Machine): void {
-    const bytes = host.disk.platter.files().get(`/data/${FORMATION_FILE}`) ?? Buffer.alloc(0);
+    const bytes = host.disk.durable.files().get(`/data/${FORMATION_FILE}`) ?? Buffer.alloc(0);
     const isPersisted = /"promised"|"formed"/.test(bytes.toString("utf8"));
     this.#check(isPersisted, "quorum-bootstrap", `the promise of ${key.nodeId} is not durable`);
   }
@@ -202,8 +202,8 @@ export class QuorumChecks {
       const isOriginal = this.voters.some((voter) => isSameReplica(voter, key));
       const isVotersId = this.voters.some(({ nodeId }) => nodeId === key.nodeId);
       if (!isOriginal) return isVotersId;
-      if (durableSnapshotEnd(host.disk.platter) > baseOffset) return true;
-      return durableBatches(host.disk.platter).some(
+      if (durableSnapshotEnd(host.disk.durable) > baseOffset) return true;
+      return durableBatches(host.disk.durable).some(
         (batch) => batch.baseOffset === baseOffset && batch.leaderEpoch === leaderEpoch,
       );
     }).length;

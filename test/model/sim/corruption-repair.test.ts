@@ -11,32 +11,32 @@ beforeAll(async () => {
   offload = await InlineOffload.open();
 });
 
-const PLACE = { topic: "orders", partitionIndex: 0 };
+const PARTITION = { topic: "orders", partitionIndex: 0 };
 
 /**
  * Flips one bit of the log's third batch in the node's durable storage, whether or not the node is
  * running.
  */
-function rot(node: ClusterNode, byte = 65): void {
-  const { platter } = node.disk;
-  const directory = `${node.options.logDirectory}/${PLACE.topic}-${PLACE.partitionIndex}`;
+function flipBit(node: ClusterNode, byte = 65): void {
+  const { durable } = node.disk;
+  const directory = `${node.options.logDirectory}/${PARTITION.topic}-${PARTITION.partitionIndex}`;
   const path = `${directory}/00000000000000000000.log`;
-  const bytes = Buffer.from(platter.files().get(path)!);
+  const bytes = Buffer.from(durable.files().get(path)!);
   let at = byte;
   for (let batch = 0; batch < 2; batch += 1) at += batchSizeBytes(bytes, at - byte);
   bytes[at] = bytes[at]! ^ 16;
-  platter.openNow(path).writeNow([bytes.subarray(at, at + 1)], at);
+  durable.openNow(path).writeNow([bytes.subarray(at, at + 1)], at);
 }
 
-const damageOf = (world: ClusterWorld, node: ClusterNode) =>
-  world.replica(node, PLACE)?.log.corruptRanges ?? [];
+const corruptRangesOf = (world: ClusterWorld, node: ClusterNode) =>
+  world.replica(node, PARTITION)?.log.corruptRanges ?? [];
 
 /**
  * Reads the replica's whole log. Resolves with the name of the first error, or null if there is
  * none.
  */
 async function readAll(world: ClusterWorld, node: ClusterNode): Promise<string | null> {
-  const log = world.replica(node, PLACE)?.log;
+  const log = world.replica(node, PARTITION)?.log;
   if (log === undefined) return "NOT_LEADER_OR_FOLLOWER";
   try {
     for (let offset = 0; offset < log.writtenEndOffset;) {
@@ -56,7 +56,7 @@ async function run(script: DataScript, seed = 3): Promise<void> {
     plan: (drawn) => ({
       ...drawn,
       hasSecondDisk: false,
-      settings: { ...drawn.settings, "holdfast.tail.cache.bytes": "0" },
+      config: { ...drawn.config, "holdfast.tail.cache.bytes": "0" },
     }),
   });
   // An acknowledged record that is never served would be reported as a finding.
@@ -71,12 +71,16 @@ test(
     const seen: unknown[] = [];
     await run(async ({ world }) => {
       await world.sleep(12_000);
-      const leader = world.partitionLeader(PLACE)!;
-      rot(leader);
+      const leader = world.partitionLeader(PARTITION)!;
+      flipBit(leader);
       // The read fails with a retriable error, so a consumer would retry on the next leader.
-      seen.push(await readAll(world, leader), damageOf(world, leader).length);
-      await until(world, () => damageOf(world, leader).length === 0, "the leader's log is whole");
-      seen.push(await readAll(world, leader), world.partitionLeader(PLACE) === leader);
+      seen.push(await readAll(world, leader), corruptRangesOf(world, leader).length);
+      await until(
+        world,
+        () => corruptRangesOf(world, leader).length === 0,
+        "the leader's log is whole",
+      );
+      seen.push(await readAll(world, leader), world.partitionLeader(PARTITION) === leader);
     });
     expect(seen).toEqual(["NOT_LEADER_OR_FOLLOWER", 1, null, false]);
   },
@@ -89,13 +93,17 @@ test(
     const seen: unknown[] = [];
     await run(async ({ world }) => {
       await world.sleep(12_000);
-      const leader = world.partitionLeader(PLACE);
+      const leader = world.partitionLeader(PARTITION);
       const follower = world.brokers.find((node) => node !== leader)!;
-      follower.cutPower();
-      rot(follower);
+      follower.powerOff();
+      flipBit(follower);
       world.start(follower);
-      await until(world, () => damageOf(world, follower).length > 0, "the recovery finds it");
-      await until(world, () => damageOf(world, follower).length === 0, "it is repaired");
+      await until(
+        world,
+        () => corruptRangesOf(world, follower).length > 0,
+        "the recovery finds it",
+      );
+      await until(world, () => corruptRangesOf(world, follower).length === 0, "it is repaired");
       seen.push(await readAll(world, follower));
     });
     expect(seen).toEqual([null]);
@@ -112,9 +120,9 @@ test(
       for (const [index, node] of world.brokers.entries()) {
         // Corrupt the batch's length on the first broker, its checksum on the second and its
         // records on the third.
-        rot(node, [9, 18, 70][index]);
+        flipBit(node, [9, 18, 70][index]);
         seen.rotten += 1;
-        const rebooted = faults.reboot(faults.any(), (each) => each.cutPower());
+        const rebooted = faults.reboot(faults.anyNode(), (each) => each.powerOff());
         const isRead = async (): Promise<boolean> => (await readAll(world, node)) === null;
         for (let round = 0; round < 600 && !(await isRead()); round += 1) await world.sleep(100);
         if (await isRead()) seen.repaired += 1;

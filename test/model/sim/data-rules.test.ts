@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { DATA_RULES, RULES } from "../../../src/sim/runtime/verdict.ts";
+import { DATA_RULES, RULES } from "../../../src/sim/runtime/check-result.ts";
 
 test("every R id of the invariants has a checker", () => {
   const ids = Array.from({ length: 20 }, (_, index) => `R-${index + 1}`);

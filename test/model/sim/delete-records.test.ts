@@ -6,7 +6,7 @@ import { ReplicaManager } from "../../../src/replica/manager.ts";
 import { formCluster, isInSync, until } from "../../../src/sim/cluster/convergence.ts";
 import { driveWorld } from "../../../src/sim/cluster/drive.ts";
 import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
-import { PLACE, threeNodes } from "./support/three-nodes.ts";
+import { PARTITION, threeNodes } from "./support/three-nodes.ts";
 import { assignmentOf, batch, LOG_CONFIG } from "../../unit/replica/support.ts";
 import { diskWorld, LOG_DIRECTORY } from "../../support/sim-world.ts";
 
@@ -29,27 +29,27 @@ test.each(Array.from({ length: 20 }, (_, seed) => seed))(
       );
       const replicas = new ReplicaManager({ nodeId: 1, clock, logger, logs });
       const partition = await run(replicas.becomeLeader(assignmentOf({ config: CONFIG })));
-      const cut = (): void => world.losePower();
-      return { replicas, partition, cut };
+      const powerOff = (): void => world.losePower();
+      return { replicas, partition, cut: powerOff };
     };
-    let answered = 0;
-    for (let life = 0; life < 4; life += 1) {
-      const { replicas, partition, cut } = await start();
-      expect(partition.logStartOffset).toBeGreaterThanOrEqual(answered);
+    let ackedStartOffset = 0;
+    for (let restart = 0; restart < 4; restart += 1) {
+      const { replicas, partition, cut: powerOff } = await start();
+      expect(partition.logStartOffset).toBeGreaterThanOrEqual(ackedStartOffset);
       for (let i = 0; i < 6; i += 1) {
         const options = { requiredAcks: -1, origin: "client" } as const;
         await run(partition.appendAsLeader(batch(3, { valueBytes: 40 }), options).acked);
       }
       const offset = partition.logStartOffset + 5 + (seed % 3);
       const deletion = replicas.deletions.deleteBefore(partition, offset, 1_000);
-      answered = (await run(deletion)).lowWatermark;
-      expect(answered).toBe(offset);
+      ackedStartOffset = (await run(deletion)).lowWatermark;
+      expect(ackedStartOffset).toBe(offset);
       // This deletion is still in flight at the power loss, so it may or may not take effect.
       replicas.deletions.deleteBefore(partition, -1, 1_000).catch(() => undefined);
-      cut();
+      powerOff();
     }
     const { partition } = await start();
-    expect(partition.logStartOffset).toBeGreaterThanOrEqual(answered);
+    expect(partition.logStartOffset).toBeGreaterThanOrEqual(ackedStartOffset);
     expect(partition.logEndOffset).toBe(4 * 18);
   },
 );
@@ -68,20 +68,20 @@ test.each([
       await formCluster(world, new SeededRandom(seed));
       await new TopicAdmin(world, "admin").createAll();
       await until(world, isInSync, "all replicas are in sync");
-      const leader = must(world.partitionLeader(PLACE), "somebody leads");
+      const leader = must(world.partitionLeader(PARTITION), "somebody leads");
       const replicas = must(leader.process?.replicas, "it runs");
-      const partition = must(replicas.partition(PLACE.topic, 0), "it knows that it leads");
+      const partition = must(replicas.partition(PARTITION.topic, 0), "it knows that it leads");
       await partition.appendAsLeader(batch(10), { requiredAcks: -1, origin: "client" }).acked;
       const outcome = await replicas.deletions.deleteBefore(partition, 7, 10_000);
       expect(outcome).toEqual({ lowWatermark: 7, isTimedOut: false });
       const others = world.brokers.filter((node) => node !== leader);
       if (fault === "the leader dies") leader.kill();
-      else for (const node of world.brokers) node.cutPower();
+      else for (const node of world.brokers) node.powerOff();
       for (const node of others) world.start(node);
-      const nextLed = () =>
-        others.flatMap(({ process }) => process?.replicas?.partition(PLACE.topic, 0) ?? []);
-      await until(world, () => nextLed().length > 0, "another leads");
-      startOffset = must(nextLed()[0], "it leads").logStartOffset;
+      const newLeaderPartitions = () =>
+        others.flatMap(({ process }) => process?.replicas?.partition(PARTITION.topic, 0) ?? []);
+      await until(world, () => newLeaderPartitions().length > 0, "another leads");
+      startOffset = must(newLeaderPartitions()[0], "it leads").logStartOffset;
     });
     expect(world.verdict.findings).toEqual([]);
     expect(startOffset).toBe(7);

@@ -7,18 +7,18 @@ import { buildBatch } from "../../../src/protocol/records/batch-builder.ts";
 import { ClusterClient } from "../../../src/sim/clients/cluster-client.ts";
 import { isInSync } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
-import { PLACE, runScript, threeNodes } from "./support/three-nodes.ts";
+import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
 
 // kafkajs does not track leader epochs, and librdkafka forgets them when it bootstraps again.
 // Either client may therefore return from the new leader to a deposed one that is partitioned away,
 // and trust its responses.
 
-const { topic, partitionIndex } = PLACE;
+const { topic, partitionIndex } = PARTITION;
 
-type Ask = (client: ClusterClient, brokerId: number) => Promise<ErrorName>;
+type SendRequest = (client: ClusterClient, brokerId: number) => Promise<ErrorName>;
 
 const produce =
-  (baseSequence: number): Ask =>
+  (baseSequence: number): SendRequest =>
   async (client, brokerId) => {
     const records = buildBatch({
       records: [{ key: null, value: null }],
@@ -35,7 +35,7 @@ const produce =
     return errorName(responses[0]!.partitionResponses[0]!.errorCode);
   };
 
-const endOfNextEpoch: Ask = async (client, brokerId) => {
+const endOfNextEpoch: SendRequest = async (client, brokerId) => {
   const { leaderEpoch } = must(client.leaderOf(topic, partitionIndex), "it is led");
   const partitions = [{ partition: partitionIndex, currentLeaderEpoch: -1, leaderEpoch }];
   const { topics } = await client.request(
@@ -53,7 +53,7 @@ const endOfNextEpoch: Ask = async (client, brokerId) => {
  * Fetches as a consumer that has read both records from the new leader: at an offset beyond the
  * deposed leader's log end.
  */
-const fetchAfterBoth: Ask = async (client, brokerId) => {
+const fetchAfterBoth: SendRequest = async (client, brokerId) => {
   const partitions = [{ partition: partitionIndex, fetchOffset: 2, partitionMaxBytes: 1_000 }];
   const limits = { maxWaitMs: 0, minBytes: 1, maxBytes: 1_000, isolationLevel: 0 };
   const { responses } = await client.request(await client.broker(brokerId), APIS.fetch, {
@@ -63,7 +63,7 @@ const fetchAfterBoth: Ask = async (client, brokerId) => {
   return errorName(responses[0]!.partitions[0]!.errorCode);
 };
 
-const deleteBoth: Ask = async (client, brokerId) => {
+const deleteBoth: SendRequest = async (client, brokerId) => {
   const partitions = [{ partitionIndex, offset: 2 }];
   const { topics } = await client.request(await client.broker(brokerId), APIS.deleteRecords, {
     version: 2,
@@ -99,7 +99,7 @@ describe.each([
   ["R-19: the end of the next leader's epoch", endOfNextEpoch],
   ["a fetch beyond its log end", fetchAfterBoth],
   ["a deletion of what the next leader has", deleteBoth],
-])("a leader that was deposed unawares, asked for %s (R15)", (_what, ask) => {
+])("a leader that was deposed unawares, asked for %s (R15)", (_what, send) => {
   // With the last two seeds, the deposed leader's heartbeat reaches a controller before it receives
   // the new metadata.
   test.each([1, 27, 51])(
@@ -107,16 +107,16 @@ describe.each([
     async (seed) => {
       const random = new SeededRandom(`deposed leader ${seed}`);
       const world = await threeNodes(random);
-      const answers = new Set<ErrorName>();
+      const errors = new Set<ErrorName>();
       await runScript(world, random, async () => {
         const client = new ClusterClient(world.clientWorld("client"), "client");
         const deposedId = await depose(world, client);
-        answers.add(await ask(client, deposedId));
-        world.rpc.links.mendAll();
-        while (!isInSync(world)) answers.add(await ask(client, deposedId));
+        errors.add(await send(client, deposedId));
+        world.rpc.links.healAll();
+        while (!isInSync(world)) errors.add(await send(client, deposedId));
         client.close();
       });
-      expect([...answers]).toEqual(["NOT_LEADER_OR_FOLLOWER"]);
+      expect([...errors]).toEqual(["NOT_LEADER_OR_FOLLOWER"]);
     },
   );
 });

@@ -55,18 +55,20 @@ describe("a run of the simulator", () => {
 
   test("real chance that reaches the broker changes the hash", async () => {
     let draw = 1;
-    const chance: Random = {
+    const unseeded: Random = {
       uint32: () => draw++,
       bytes: (length) => Buffer.alloc(length, draw++),
-      fork: () => chance,
+      fork: () => unseeded,
     };
-    const chancy = (ports: Ports): Ports => ({ ...ports, random: chance });
-    expect((await run(2, chancy)).hash).not.toBe((await run(2, chancy)).hash);
+    const withUnseededRandom = (ports: Ports): Ports => ({ ...ports, random: unseeded });
+    expect((await run(2, withUnseededRandom)).hash).not.toBe(
+      (await run(2, withUnseededRandom)).hash,
+    );
   });
 });
 
 /** Wraps a disk so that fsync of a topic's log segment reports success and does nothing. */
-function lying(disk: Disk): Disk {
+function withoutFsync(disk: Disk): Disk {
   return {
     open: async (path, options) => {
       const file = await disk.open(path, options);
@@ -90,7 +92,7 @@ describe("the simulator can fail", () => {
     // gone (rule `repair-from-replica`).
     const found: string[] = [];
     for (let seed = 1; seed <= 20 && found.length === 0; seed += 1) {
-      const result = await run(seed, (ports) => ({ ...ports, disk: lying(ports.disk) }));
+      const result = await run(seed, (ports) => ({ ...ports, disk: withoutFsync(ports.disk) }));
       for (const { rule, detail } of result.findings) {
         if (
           (rule === "history" && /^(lost-write|unseen):/.test(detail)) ||

@@ -4,14 +4,14 @@ import { SeededRandom } from "../../../src/base/random.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { errorName } from "../../../src/protocol/errors/kafka-error.ts";
 import { ClusterClient } from "../../../src/sim/clients/cluster-client.ts";
-import { PLACE, runScript, threeNodes } from "./support/three-nodes.ts";
+import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
 
 const PREFERRED = 0;
 
 test("whoever waits for records while another takes the lead is sent to that one (KIP-951)", async () => {
   const random = new SeededRandom("leader hints");
   const world = await threeNodes(random);
-  const { topic, partitionIndex } = PLACE;
+  const { topic, partitionIndex } = PARTITION;
   await runScript(world, random, async () => {
     const client = new ClusterClient(world.clientWorld("consumer"), "consumer");
     await client.refresh([topic]);
@@ -45,9 +45,9 @@ test("whoever waits for records while another takes the lead is sent to that one
     });
 
     const { responses, nodeEndpoints } = await fetched;
-    const answer = responses[0]?.partitions[0];
-    expect(errorName(answer?.errorCode ?? 0)).toBe("NOT_LEADER_OR_FOLLOWER");
-    expect(answer?.currentLeader).toEqual({ leaderId: nextId, leaderEpoch: leaderEpoch + 1 });
+    const response = responses[0]?.partitions[0];
+    expect(errorName(response?.errorCode ?? 0)).toBe("NOT_LEADER_OR_FOLLOWER");
+    expect(response?.currentLeader).toEqual({ leaderId: nextId, leaderEpoch: leaderEpoch + 1 });
     expect(nodeEndpoints.map(({ nodeId }) => nodeId)).toEqual([nextId]);
     client.close();
   });

@@ -27,12 +27,12 @@ async function crashes(seed: number, flushMessages: number): Promise<{ lostCount
   /** The batches that the log is expected to hold, in offset order. */
   let batches: Buffer[] = [];
   let lostCount = 0;
-  for (let life = 0; life < 6; life += 1) {
+  for (let restart = 0; restart < 6; restart += 1) {
     const opening = Log.open(world.startProcess(), {
       directory: `${LOG_DIRECTORY}/topic-0`,
       config: { ...CONFIG, flushMessages },
     });
-    const cut = (): boolean => {
+    const crash = (): boolean => {
       world.kill();
       if (randomBelow(random, 3) === 0) return false;
       world.losePower();
@@ -42,7 +42,7 @@ async function crashes(seed: number, flushMessages: number): Promise<{ lostCount
       // Crash during recovery: the next recovery must reach the same result (invariant
       // `recovery-is-idempotent`).
       await steps(randomBelow(random, 30));
-      cut();
+      crash();
       continue;
     }
     const log = await run(opening);
@@ -57,14 +57,14 @@ async function crashes(seed: number, flushMessages: number): Promise<{ lostCount
         records: [{ key: null, value: random.bytes(randomBelow(random, 300)) }],
         timestampMs: clock.wallMs,
       });
-      log.append(batch, { leaderEpoch: life, origin: "client" });
+      log.append(batch, { leaderEpoch: restart, origin: "client" });
       batches.push(batch);
       if (randomBelow(random, 3) === 0) await steps(randomBelow(random, 12));
     }
     await steps(randomBelow(random, 20));
     const { writtenEndOffset, flushedEndOffset, safeEndOffset } = log;
     if (flushMessages === 1) expect(safeEndOffset).toBe(flushedEndOffset);
-    const durableEndOffset = cut() ? flushedEndOffset : writtenEndOffset;
+    const durableEndOffset = crash() ? flushedEndOffset : writtenEndOffset;
     const after = await run(reopened(world));
     // The log must be a prefix of what was appended, with every batch that had to survive
     // (invariants `recovery-yields-prefix` and `recovery-keeps-fsynced`, rule `write-before-ack`).

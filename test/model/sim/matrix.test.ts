@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from "vitest";
 import { InlineOffload } from "../../../src/server/process/offload.ts";
-import { columnsOf, selectCells, storyOf } from "../../../src/sim/workloads/matrix/grid.ts";
+import { columnsOf, selectCells, eventsOf } from "../../../src/sim/workloads/matrix/grid.ts";
 import { type ColumnRun, runColumn } from "../../../src/sim/workloads/matrix/run.ts";
 
 const TIMEOUT = { timeout: 120_000 };
@@ -43,7 +43,7 @@ test(
     const [again] = await run("A10/power-all", 4);
     expect(again?.hash).toBe(runs[0]?.hash);
     // The event log includes only the selected row's topic.
-    const story = storyOf(again!, selectCells("A10/power-all")).join("\n");
+    const story = eventsOf(again!, selectCells("A10/power-all")).join("\n");
     expect(story).toMatch(/ A10: .* power-all, .* A10: /s);
     expect(story).not.toContain(" A1: ");
   },

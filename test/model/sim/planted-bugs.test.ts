@@ -2,9 +2,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { PLANTED_DATA_BUGS } from "./planted-data-bugs.ts";
-import { PLANTED_BUGS } from "./planted-quorum-bugs.ts";
+import { PLANTED_QUORUM_BUGS } from "./planted-quorum-bugs.ts";
 
-test.each([...PLANTED_DATA_BUGS, ...PLANTED_BUGS])(
+test.each([...PLANTED_DATA_BUGS, ...PLANTED_QUORUM_BUGS])(
   "$name: the source has one place for it",
   ({ file, from }) => {
     expect(readFileSync(join("src", file), "utf8").split(from)).toHaveLength(2);

@@ -10,7 +10,7 @@ export interface PlantedBug {
 }
 
 /** Bugs in the metadata quorum and the controller that the quorum workload must find. */
-export const PLANTED_BUGS: readonly PlantedBug[] = [
+export const PLANTED_QUORUM_BUGS: readonly PlantedBug[] = [
   {
     name: "fenced broker elected",
     file: "server/controller/partition-change.ts",

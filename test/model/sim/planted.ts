@@ -8,7 +8,7 @@ import type * as OffloadModule from "../../../src/server/process/offload.ts";
 import type * as DataModule from "../../../src/sim/workloads/data/run.ts";
 import type * as QuorumModule from "../../../src/sim/workloads/quorum/run.ts";
 import { PLANTED_DATA_BUGS } from "./planted-data-bugs.ts";
-import { PLANTED_BUGS, type PlantedBug } from "./planted-quorum-bugs.ts";
+import { PLANTED_QUORUM_BUGS, type PlantedBug } from "./planted-quorum-bugs.ts";
 
 type Run = typeof DataModule.runDataSeed | typeof QuorumModule.runQuorumSeed;
 type Load = (file: string) => Promise<unknown>;
@@ -26,7 +26,7 @@ const WORKLOADS: Readonly<Record<string, Workload>> = {
       ((await load("sim/workloads/data/run.ts")) as typeof DataModule).runDataSeed,
   },
   quorum: {
-    ...{ bugs: PLANTED_BUGS, entry: "sim/workloads/quorum/run.ts" },
+    ...{ bugs: PLANTED_QUORUM_BUGS, entry: "sim/workloads/quorum/run.ts" },
     run: async (load) =>
       ((await load("sim/workloads/quorum/run.ts")) as typeof QuorumModule).runQuorumSeed,
   },

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import { InlineOffload } from "../../../src/server/process/offload.ts";
-import { RULES } from "../../../src/sim/runtime/verdict.ts";
+import { RULES } from "../../../src/sim/runtime/check-result.ts";
 import { type QuorumRunResult, runQuorumSeed } from "../../../src/sim/workloads/quorum/run.ts";
 
 let offload: InlineOffload;
@@ -14,12 +14,12 @@ function run(seed: number): Promise<QuorumRunResult> {
   return runQuorumSeed({ seed, offload });
 }
 
-const known = new Map<number, Promise<QuorumRunResult>>();
+const results = new Map<number, Promise<QuorumRunResult>>();
 
 /** Returns the result of a seed. A run takes seconds, so all tests share it. */
 function resultOf(seed: number): Promise<QuorumRunResult> {
-  const result = known.get(seed) ?? run(seed);
-  known.set(seed, result);
+  const result = results.get(seed) ?? run(seed);
+  results.set(seed, result);
   return result;
 }
 
@@ -28,13 +28,13 @@ const K_IDS = Array.from({ length: 18 }, (_, index) => `K${index + 1}`);
 describe("a run of several nodes", { timeout: 120_000 }, () => {
   test("every K id has a checker, and a few runs make each of them look", async () => {
     expect(Object.keys(RULES)).toEqual(expect.arrayContaining(K_IDS));
-    const looked = new Set<string>();
+    const exercised = new Set<string>();
     for (const seed of [1, 2, 9]) {
-      const { looks, findings } = await resultOf(seed);
+      const { checkCounts, findings } = await resultOf(seed);
       expect(findings).toEqual([]);
-      for (const [rule, count] of looks) if (count > 0) looked.add(rule);
+      for (const [rule, count] of checkCounts) if (count > 0) exercised.add(rule);
     }
-    expect(Object.keys(RULES).filter((rule) => !looked.has(rule))).toEqual([]);
+    expect(Object.keys(RULES).filter((rule) => !exercised.has(rule))).toEqual([]);
   });
 
   test("a seed is sixty seconds of faults, two hundred commands and three faults at least", async () => {

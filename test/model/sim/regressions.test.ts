@@ -13,13 +13,13 @@ import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
 import { ReplicaChecks } from "../../../src/sim/workloads/data/replica-checks.ts";
 import { checkKillIsDetected } from "../../../src/sim/workloads/data/run.ts";
-import { PLACE, runScript, threeNodes } from "./support/three-nodes.ts";
+import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
 import { batch } from "../../unit/replica/support.ts";
 
 // Scenarios that random seeds once ran into. Each test scripts its scenario and asserts that it occurred,
 // because the course of a seed changes with every change to the broker.
 
-const { topic, partitionIndex } = PLACE;
+const { topic, partitionIndex } = PARTITION;
 
 /** Brokers 1 to 3, and node 4 as the only controller. */
 const SEPARATE_CONTROLLER = [1, 2, 3, 4].map((nodeId) => ({
@@ -30,8 +30,8 @@ const SEPARATE_CONTROLLER = [1, 2, 3, 4].map((nodeId) => ({
 
 /** The partition's leader, its replica there, and the other brokers. */
 function leadership(world: ClusterWorld) {
-  const leader = must(world.partitionLeader(PLACE), "the partition has a leader");
-  const partition = world.replica(leader, PLACE);
+  const leader = must(world.partitionLeader(PARTITION), "the partition has a leader");
+  const partition = world.replica(leader, PARTITION);
   if (!(partition instanceof Partition)) throw new Error("The leader has not opened the partition");
   return { leader, partition, followers: world.brokers.filter((node) => node !== leader) };
 }
@@ -120,7 +120,7 @@ describe("the broker", { timeout: 60_000 }, () => {
           config: { "min.insync.replicas": "2" },
         },
       ],
-      settings: {
+      config: {
         "log.flush.interval.messages": "1",
         "replica.lag.time.max.ms": "800",
         "holdfast.tail.cache.bytes": "0",
@@ -128,16 +128,16 @@ describe("the broker", { timeout: 60_000 }, () => {
     });
     await runScript(world, random, async () => {
       const { leader, partition, followers } = leadership(world);
-      const isr = (): readonly number[] => world.partition(PLACE)!.isr;
+      const isr = (): readonly number[] => world.partition(PARTITION)!.isr;
       await append(world);
       world.rpc.links.partition([[leader.machine], followers.map(({ machine }) => machine)]);
       await until(world, () => isr().length === 1, "the leader is alone in the ISR");
 
       // Corrupt an uncommitted batch that no follower has, and let a read discover it.
       await append(world, 1);
-      const { platter } = leader.disk;
+      const { durable } = leader.disk;
       const path = `${leader.options.logDirectory}/${topic}-0/00000000000000000000.log`;
-      platter.openNow(path).writeNow([Buffer.of(0xff)], platter.files().get(path)!.length - 2);
+      durable.openNow(path).writeNow([Buffer.of(0xff)], durable.files().get(path)!.length - 2);
       const read = partition.log.read({
         offset: 1,
         endOffset: 2,
@@ -149,10 +149,10 @@ describe("the broker", { timeout: 60_000 }, () => {
 
       // By now the leader's attempts to resign have backed off to intervals of more than 20 s.
       await world.sleep(27_000);
-      expect(world.partitionLeader(PLACE)).toBe(leader);
-      world.rpc.links.mendAll();
+      expect(world.partitionLeader(PARTITION)).toBe(leader);
+      world.rpc.links.healAll();
       await until(world, () => isr().some((id) => id !== leader.id), "a follower is in the ISR");
-      const hasNewLeader = (): boolean => followers.includes(world.partitionLeader(PLACE)!);
+      const hasNewLeader = (): boolean => followers.includes(world.partitionLeader(PARTITION)!);
       await until(world, hasNewLeader, "a follower leads", 2_000);
     });
   });
@@ -187,12 +187,12 @@ describe("the simulator", { timeout: 60_000 }, () => {
     const polledOffsets = (): number[] =>
       world.history.polledBy("consumer", `${topic}-0`).map(({ offset }) => offset);
     // Only consumers check this invariant here, once for each batch that they receive.
-    const receivedBatches = (): number => world.verdict.looks.get("S1") ?? 0;
+    const receivedBatches = (): number => world.verdict.checkCounts.get("S1") ?? 0;
     await runScript(world, random, async () => {
       const { leader, followers } = leadership(world);
       await append(world);
       world.isolate(leader);
-      leader.process!.gate.shut();
+      leader.process!.gate.close();
 
       // The unknown topic makes the consumer refresh its metadata while its fetch waits at the paused leader.
       const topics = [topic, "unknown"].map((name) => ({ name, partitionCount: 1 }));
@@ -235,8 +235,8 @@ describe("the simulator", { timeout: 60_000 }, () => {
       const { topicId } = partition;
       let checkedHighWatermark = -1;
       world.observer = {
-        look: (nodes) => {
-          checks.look(nodes);
+        afterEvent: (nodes) => {
+          checks.afterEvent(nodes);
           checkedHighWatermark = partition.highWatermark;
         },
       };
@@ -255,6 +255,6 @@ describe("the simulator", { timeout: 60_000 }, () => {
         maxAgeMs: 0,
       });
     });
-    expect(world.verdict.looks.get("R-17")).toBe(1);
+    expect(world.verdict.checkCounts.get("R-17")).toBe(1);
   });
 });

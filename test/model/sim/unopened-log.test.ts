@@ -9,14 +9,14 @@ beforeAll(async () => {
   offload = await InlineOffload.open();
 });
 
-const PLACE = { topic: "orders", partitionIndex: 0 };
+const PARTITION = { topic: "orders", partitionIndex: 0 };
 
 /**
  * Makes every operation on the segments of this one log fail. The rest of the log directory keeps
  * working.
  */
-function refuseLog({ process, options }: ClusterNode): void {
-  const path = `${options.logDirectory}/${PLACE.topic}-${PLACE.partitionIndex}/*.log`;
+function failLogAccess({ process, options }: ClusterNode): void {
+  const path = `${options.logDirectory}/${PARTITION.topic}-${PARTITION.partitionIndex}/*.log`;
   process!.faults.setRules([{ path, times: Infinity, fault: { kind: "error", code: "EUCLEAN" } }]);
 }
 
@@ -35,14 +35,18 @@ test(
       }),
       script: async ({ world }) => {
         await world.sleep(5_000);
-        const last = world.partitionLeader(PLACE)!;
+        const last = world.partitionLeader(PARTITION)!;
         const others = world.brokers.filter((node) => node !== last);
         for (const node of [...others, last]) await node.stop();
         world.start(last);
-        refuseLog(last);
-        await until(world, () => world.partitionLeader(PLACE) === last, "the last one leads again");
+        failLogAccess(last);
+        await until(
+          world,
+          () => world.partitionLeader(PARTITION) === last,
+          "the last one leads again",
+        );
         for (const node of others) world.start(node);
-        const isLedByOther = (): boolean => others.includes(world.partitionLeader(PLACE)!);
+        const isLedByOther = (): boolean => others.includes(world.partitionLeader(PARTITION)!);
         await until(world, isLedByOther, "another one leads");
         last.kill();
         world.start(last);

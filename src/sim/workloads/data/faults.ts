@@ -18,8 +18,9 @@ export function dataFaults(plan: ClusterPlan, admin: TopicAdmin): Readonly<Recor
     // Permanent disk loss is left to the quorum workload: this one checks what each replica had on
     // its disk.
     ...Object.fromEntries(Object.entries(FAULTS).filter(([name]) => !/wiped|vote/.test(name))),
-    "power cut of a slow disk": (it) => it.cutPowerOfSlowDisk(it.any()),
-    "power cut of a broken disk": (it) => it.breakDisk(it.any(), (node) => node.cutPower()),
+    "power cut of a slow disk": (schedule) => schedule.powerOffWithSlowDisk(schedule.anyNode()),
+    "power cut of a broken disk": (schedule) =>
+      schedule.breakDisk(schedule.anyNode(), (node) => node.powerOff()),
     ...admin.changes,
     ...leaderFaults(admin),
     ...(plan.hasSecondDisk && secondDiskFaults(admin)),
@@ -29,8 +30,8 @@ export function dataFaults(plan: ClusterPlan, admin: TopicAdmin): Readonly<Recor
 /** Faults aimed at partition leaders. */
 function leaderFaults(admin: TopicAdmin): Readonly<Record<string, Fault>> {
   return {
-    "partition leader cut off": (it) => cutOff(it),
-    "leadership to and fro": (it) => leadToAndFro(it, admin),
+    "partition leader cut off": (schedule) => isolatePartitionLeader(schedule),
+    "leadership to and fro": (schedule) => moveLeadershipAndBack(schedule, admin),
   };
 }
 
@@ -38,54 +39,62 @@ function leaderFaults(admin: TopicAdmin): Readonly<Record<string, Fault>> {
  * Isolates a partition leader for longer than its session, so that another broker is elected while
  * clients can still reach the old one (rule `leader-lease`).
  */
-async function cutOff(it: FaultSchedule): Promise<void> {
-  const { world } = it;
-  const place = must(world.places[it.below(world.places.length)], "a partition");
-  await it.isolate(world.partitionLeader(place) ?? it.any(), LONG_MS + it.below(4_000));
+async function isolatePartitionLeader(schedule: FaultSchedule): Promise<void> {
+  const { world } = schedule;
+  const topicPartition = must(
+    world.partitions[schedule.below(world.partitions.length)],
+    "a partition",
+  );
+  await schedule.isolate(
+    world.partitionLeader(topicPartition) ?? schedule.anyNode(),
+    LONG_MS + schedule.below(4_000),
+  );
 }
 
 /**
  * Moves leadership to another replica and back while the two cannot reach each other (KIP-279).
  * Each ends up with records that the other lacks, in an epoch that the other does not know.
  */
-async function leadToAndFro(it: FaultSchedule, admin: TopicAdmin): Promise<void> {
-  const { world } = it;
+async function moveLeadershipAndBack(schedule: FaultSchedule, admin: TopicAdmin): Promise<void> {
+  const { world } = schedule;
   // Exclude the active controller: a broker that cannot reach it would not learn that it is the
   // leader.
-  const mayBeParted = (id: number): boolean => id >= 0 && id !== world.leader?.id;
-  const choices = world.places.flatMap((place) => {
-    const { leader = -1, isr = [], replicas = [] } = world.partition(place) ?? {};
-    const others = isr.filter((id) => id !== leader && mayBeParted(id));
-    return mayBeParted(leader) ? others.map((other) => ({ place, leader, other, replicas })) : [];
+  const mayBePartitioned = (id: number): boolean => id >= 0 && id !== world.leader?.id;
+  const choices = world.partitions.flatMap((topicPartition) => {
+    const { leader = -1, isr = [], replicas = [] } = world.partition(topicPartition) ?? {};
+    const others = isr.filter((id) => id !== leader && mayBePartitioned(id));
+    return mayBePartitioned(leader)
+      ? others.map((other) => ({ place: topicPartition, leader, other, replicas }))
+      : [];
   });
-  const choice = choices[it.below(choices.length)];
+  const choice = choices[schedule.below(choices.length)];
   if (choice === undefined) return;
-  const { place, leader, other, replicas } = choice;
+  const { place: topicPartition, leader, other, replicas } = choice;
   const { links } = world.rpc;
   const [one, two] = [world.node(leader).machine, world.node(other).machine];
-  links.cut(one, two);
-  links.cut(two, one);
+  links.block(one, two);
+  links.block(two, one);
   for (const next of [other, leader]) {
-    await world.sleep(500 + it.below(700));
-    await admin.lead(place, [next, ...replicas.filter((id) => id !== next)]);
+    await world.sleep(500 + schedule.below(700));
+    await admin.moveLeadership(topicPartition, [next, ...replicas.filter((id) => id !== next)]);
   }
-  await world.sleep(it.below(1_000));
-  links.mend(one, two);
-  links.mend(two, one);
+  await world.sleep(schedule.below(1_000));
+  links.heal(one, two);
+  links.heal(two, one);
 }
 
 /** Faults of the second disk, which holds only partitions. The broker keeps running without it. */
 function secondDiskFaults(admin: TopicAdmin): Readonly<Record<string, Fault>> {
   return {
-    "second disk fails": (it) => fail(it),
-    "second disk is full": (it) => {
+    "second disk fails": (schedule) => failSecondDisk(schedule),
+    "second disk is full": (schedule) => {
       // Fail only writes, because a failed fsync is final whatever its cause.
       const full = onSecondDisk({ kind: "error", code: "ENOSPC" }, WRITES);
-      return it.disturb(it.any(), full, 500 + it.below(4_000));
+      return schedule.injectDiskFaults(schedule.anyNode(), full, 500 + schedule.below(4_000));
     },
-    "second disk stalls": (it) => {
-      const slow = onSecondDisk({ kind: "delay", ms: 200 + it.below(6_000) });
-      return it.disturb(it.any(), slow, 500 + it.below(8_000));
+    "second disk stalls": (schedule) => {
+      const slow = onSecondDisk({ kind: "delay", ms: 200 + schedule.below(6_000) });
+      return schedule.injectDiskFaults(schedule.anyNode(), slow, 500 + schedule.below(8_000));
     },
     "replica to the other disk": () => admin.moveBetweenDisks(),
   };
@@ -95,11 +104,15 @@ function secondDiskFaults(admin: TopicAdmin): Readonly<Record<string, Fault>> {
  * Fails a node's second disk and then restarts the node, since the log directory stays offline
  * until a restart (rule `fsync-failure-is-final`).
  */
-async function fail(it: FaultSchedule): Promise<void> {
-  const node = it.any();
-  await it.disturb(node, onSecondDisk({ kind: "error", code: "EIO" }), 1_000 + it.below(8_000));
-  if (it.below(2) === 0) await it.restart(node);
-  else await it.reboot(node, (each) => each.cutPower());
+async function failSecondDisk(schedule: FaultSchedule): Promise<void> {
+  const node = schedule.anyNode();
+  await schedule.injectDiskFaults(
+    node,
+    onSecondDisk({ kind: "error", code: "EIO" }),
+    1_000 + schedule.below(8_000),
+  );
+  if (schedule.below(2) === 0) await schedule.restart(node);
+  else await schedule.reboot(node, (each) => each.powerOff());
 }
 
 function onSecondDisk(

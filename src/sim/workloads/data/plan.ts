@@ -10,7 +10,7 @@ export interface DataPlan extends ClusterPlan {
   readonly readerCount: number;
   readonly groups: GroupPlan;
   /** Whether an extra topic is repeatedly created and deleted during the run. */
-  readonly hasFleetingTopic: boolean;
+  readonly hasRecreatedTopic: boolean;
 }
 
 /** Draws a random plan. Callers that need a specific case spread the result and override fields. */
@@ -21,15 +21,15 @@ export function planOf(random: Random): DataPlan {
   });
   // These topics make the broker decompress or recompress batches, so other events can happen
   // between receiving a batch and appending it.
-  const unpacked = { "min.insync.replicas": "2", "compression.type": "uncompressed" };
-  const packed = { "min.insync.replicas": "2", "compression.type": "lz4" };
+  const uncompressed = { "min.insync.replicas": "2", "compression.type": "uncompressed" };
+  const compressed = { "min.insync.replicas": "2", "compression.type": "lz4" };
   return {
     ...DEFAULT_PLAN,
     nodes,
-    cutOneIn: 20,
+    splitOneIn: 20,
     topics: [
-      { name: "orders", partitionCount: 2, replicationFactor: 3, config: unpacked },
-      { name: "events", partitionCount: 1, replicationFactor: 3, config: packed },
+      { name: "orders", partitionCount: 2, replicationFactor: 3, config: uncompressed },
+      { name: "events", partitionCount: 1, replicationFactor: 3, config: compressed },
     ],
     producers: [
       {
@@ -54,9 +54,9 @@ export function planOf(random: Random): DataPlan {
       rebalanceTimeoutMs: 2_000,
       expiryMs: null,
     },
-    hasFleetingTopic: randomBelow(random, 2) === 0,
+    hasRecreatedTopic: randomBelow(random, 2) === 0,
     isElrEnabled: randomBelow(random, 5) > 0,
-    settings: {
+    config: {
       "log.flush.interval.messages": "1",
       "min.insync.replicas": "2",
       // Shorter than many faults, so that leaders also shrink the ISR.

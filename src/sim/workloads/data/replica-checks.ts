@@ -20,8 +20,8 @@ import {
 } from "../../../server/peers/control-codec.ts";
 import type { Ack } from "../../clients/producer.ts";
 import type { ClusterNode, NodeProcess } from "../../cluster/node.ts";
-import type { ClusterWorld, Place } from "../../cluster/world.ts";
-import { PartitionStory } from "./partition-story.ts";
+import type { ClusterWorld, PartitionRef } from "../../cluster/world.ts";
+import { PartitionTracker } from "./partition-tracker.ts";
 
 /** The leader lease: broker.session.timeout.ms minus two seconds (rule `leader-lease`). */
 const LEASE_MS = 7_000;
@@ -29,8 +29,8 @@ const LEASE_MS = 7_000;
 const SLACK_MS = 1_000;
 
 /** The state of a replica at its last check. */
-interface Seen {
-  readonly story: PartitionStory;
+interface ReplicaObservation {
+  readonly tracker: PartitionTracker;
   log: PartitionLog;
   highWatermark: number;
   leaderEpoch: number;
@@ -45,8 +45,8 @@ export class ReplicaChecks {
    */
   readonly #mayLose: boolean;
   /** Keyed by "topic id/partition index". */
-  readonly #stories = new Map<string, PartitionStory>();
-  readonly #seen = new WeakMap<Replica, Seen>();
+  readonly #trackers = new Map<string, PartitionTracker>();
+  readonly #seen = new WeakMap<Replica, ReplicaObservation>();
   readonly #leases = new LeaseWatch(() => this.#world.clock.nowMs);
   readonly #watchedLogs = new WeakSet<PartitionLog>();
 
@@ -55,7 +55,7 @@ export class ReplicaChecks {
     this.#mayLose = world.plan.mayLose;
   }
 
-  look(nodes: readonly ClusterNode[]): void {
+  afterEvent(nodes: readonly ClusterNode[]): void {
     for (const node of nodes) {
       const { process } = node;
       if (process === null || process.replicas === null) continue;
@@ -63,7 +63,7 @@ export class ReplicaChecks {
       if (process.raft?.leader.leaderId === node.id) this.#leases.confirm(process);
       for (const topic of process.replicas.topics) {
         for (const [partitionIndex, hosted] of topic.partitions) {
-          this.#lookAt(node, topic, partitionIndex, hosted);
+          this.#checkReplica(node, topic, partitionIndex, hosted);
         }
       }
     }
@@ -81,12 +81,12 @@ export class ReplicaChecks {
   onAck(ack: Ack): void {
     const { brokerId, topicId, partitionIndex, endOffset, acks } = ack;
     const { verdict, nodes } = this.#world;
-    const story = this.#stories.get(`${topicId}/${partitionIndex}`);
-    if (story === undefined) return;
+    const tracker = this.#trackers.get(`${topicId}/${partitionIndex}`);
+    if (tracker === undefined) return;
     const text = (): string =>
-      `${story.name}: node ${brokerId} has acked ${endOffset - 1} with acks ${acks}`;
+      `${tracker.name}: node ${brokerId} has acked ${endOffset - 1} with acks ${acks}`;
     if (acks === -1 && !this.#mayLose) {
-      verdict.that("R-17", story.committedEndOffset >= endOffset, text);
+      verdict.check("R-17", tracker.committedEndOffset >= endOffset, text);
     }
     for (const { id, process } of nodes) {
       if (id === brokerId && process !== null) this.#checkLeader(process, ack, text);
@@ -100,7 +100,7 @@ export class ReplicaChecks {
     // Skip a delayed acknowledgement: since it was sent, the broker may have truncated its log and
     // become the leader again.
     const isWritten = maxAgeMs > 0 || hosted.log.writtenEndOffset >= endOffset;
-    this.#world.verdict.that("R1", isWritten, text);
+    this.#world.verdict.check("R1", isWritten, text);
     // If the leader is the only ISR member, no other broker can have been elected.
     if (hosted.isr.length > 1) this.#checkLease(process, maxAgeMs, text);
   }
@@ -112,7 +112,7 @@ export class ReplicaChecks {
   #checkLease(process: NodeProcess, maxAgeMs: number, text: () => string): void {
     const { verdict, clock } = this.#world;
     const silentMs = clock.nowMs - this.#leases.confirmedMs(process);
-    verdict.that(
+    verdict.check(
       "R-17",
       silentMs - maxAgeMs < LEASE_MS + SLACK_MS,
       () => `${text()}, and no controller has known it for ${Math.round(silentMs)} ms`,
@@ -134,54 +134,55 @@ export class ReplicaChecks {
     }
   }
 
-  #lookAt(
+  #checkReplica(
     node: ClusterNode,
     topic: HostedTopic,
     partitionIndex: number,
     hosted: HostedPartition,
   ): void {
     if (hosted instanceof OfflinePartition) return;
-    const seen = this.#seen.get(hosted) ?? this.#begin(node, topic, partitionIndex, hosted);
+    const seen = this.#seen.get(hosted) ?? this.#startWatching(node, topic, partitionIndex, hosted);
     if (seen.log !== hosted.log) this.#watchLog(node, seen, hosted);
     const { highWatermark } = hosted;
     if (hosted instanceof FollowedPartition) {
-      if (highWatermark !== seen.highWatermark) this.#onFollowerMark(node, seen, highWatermark);
+      if (highWatermark !== seen.highWatermark)
+        this.#onFollowerHighWatermark(node, seen, highWatermark);
       seen.highWatermark = highWatermark;
       return;
     }
     if (!hosted.isLeader) return;
     if (hosted.leaderEpoch !== seen.leaderEpoch) this.#onLeader(node, seen, hosted);
-    if (highWatermark !== seen.highWatermark) this.#onLeaderMark(node, seen, hosted);
+    if (highWatermark !== seen.highWatermark) this.#onLeaderHighWatermark(node, seen, hosted);
   }
 
-  #begin(
+  #startWatching(
     node: ClusterNode,
     { name, topicId }: HostedTopic,
     partitionIndex: number,
     hosted: Replica,
-  ): Seen {
+  ): ReplicaObservation {
     const key = `${topicId}/${partitionIndex}`;
-    let story = this.#stories.get(key);
-    if (story === undefined) {
+    let tracker = this.#trackers.get(key);
+    if (tracker === undefined) {
       const { verdict } = this.#world;
-      story = new PartitionStory(verdict, {
+      tracker = new PartitionTracker(verdict, {
         topicId,
         partitionIndex,
         name,
         mayLose: this.#mayLose,
       });
-      this.#stories.set(key, story);
+      this.#trackers.set(key, tracker);
     }
     const { log, highWatermark, leaderEpoch } = hosted;
-    const seen: Seen = { story, log, highWatermark, leaderEpoch };
+    const seen: ReplicaObservation = { tracker, log, highWatermark, leaderEpoch };
     this.#seen.set(hosted, seen);
     this.#watchLog(node, seen, hosted);
     if (hosted instanceof Partition) {
       this.#onLeader(node, seen, hosted);
-      this.#watchProposals(story, hosted);
-      this.#watchEnd(node, seen, hosted);
+      this.#watchProposals(tracker, hosted);
+      this.#watchResign(node, seen, hosted);
     } else {
-      story.onFollower(node.id, leaderEpoch);
+      tracker.onFollower(node.id, leaderEpoch);
     }
     return seen;
   }
@@ -190,20 +191,21 @@ export class ReplicaChecks {
    * Checks the high watermark when a leader resigns. The check after the event would miss an
    * advance made in the same event.
    */
-  #watchEnd(node: ClusterNode, seen: Seen, partition: Partition): void {
+  #watchResign(node: ClusterNode, seen: ReplicaObservation, partition: Partition): void {
     const resign = partition.resign.bind(partition);
     partition.resign = () => {
-      if (partition.highWatermark !== seen.highWatermark) this.#onLeaderMark(node, seen, partition);
+      if (partition.highWatermark !== seen.highWatermark)
+        this.#onLeaderHighWatermark(node, seen, partition);
       resign();
     };
   }
 
-  #watchProposals(story: PartitionStory, partition: Partition): void {
+  #watchProposals(tracker: PartitionTracker, partition: Partition): void {
     const propose = partition.proposeIsr.bind(partition);
     partition.proposeIsr = (lagMaxMs, brokers) => {
       const proposal = propose(lagMaxMs, brokers);
       for (const { brokerId } of proposal?.members ?? []) {
-        if (!partition.isr.includes(brokerId)) this.#onProposed(story, partition, brokerId);
+        if (!partition.isr.includes(brokerId)) this.#onProposed(tracker, partition, brokerId);
       }
       return proposal;
     };
@@ -213,17 +215,17 @@ export class ReplicaChecks {
    * Checks that a replica proposed for the ISR has every committed record, fsynced if the flush
    * policy requires it (invariant `isr-join-caught-up`, rule `flush-on-followers`).
    */
-  #onProposed(story: PartitionStory, partition: Partition, nodeId: number): void {
+  #onProposed(tracker: PartitionTracker, partition: Partition, nodeId: number): void {
     const { topicId, partitionIndex, leaderEpoch } = partition;
     // The controller rejects proposals from a deposed leader.
-    if (this.#mayLose || this.#agreed(partition)?.leaderEpoch !== leaderEpoch) return;
+    if (this.#mayLose || this.#controllerState(partition)?.leaderEpoch !== leaderEpoch) return;
     const replica = this.#replica(nodeId, topicId, partitionIndex);
     // A replica that has crashed since is rejected, or is removed from the ISR again (rule
     // `restart-fencing`).
     if (replica === undefined) return;
     const { safeEndOffset } = replica.log;
-    const { committedEndOffset, name } = story;
-    this.#world.verdict.that(
+    const { committedEndOffset, name } = tracker;
+    this.#world.verdict.check(
       "R-12",
       safeEndOffset >= committedEndOffset,
       () => `${name}: node ${nodeId} is to join with ${safeEndOffset} of ${committedEndOffset}`,
@@ -236,42 +238,42 @@ export class ReplicaChecks {
   }
 
   /** Intercepts the log's appends and truncations and mirrors them in the replica's shadow log. */
-  #watchLog(node: ClusterNode, seen: Seen, hosted: Replica): void {
+  #watchLog(node: ClusterNode, seen: ReplicaObservation, hosted: Replica): void {
     const { log, topicId, partitionIndex } = hosted;
     seen.log = log;
     if (this.#watchedLogs.has(log)) return;
     this.#watchedLogs.add(log);
     this.#watchReads(node, seen, log);
-    const { story } = seen;
-    story.onOpen(node.id, log.logEndOffset);
+    const { tracker } = seen;
+    tracker.onOpen(node.id, log.logEndOffset);
     const append = log.append.bind(log);
     log.append = (batch, options) => {
       const result = append(batch, options);
       if (result.kind !== "appended") return result;
-      this.#world.verdict.that(
+      this.#world.verdict.check(
         "R-9",
         this.#replica(node.id, topicId, partitionIndex) instanceof Partition,
-        () => `${story.name}: node ${node.id} follows, and appends as leader`,
+        () => `${tracker.name}: node ${node.id} follows, and appends as leader`,
       );
-      story.onAppend(node.id, batch);
+      tracker.onAppend(node.id, batch);
       return result;
     };
     const appendReplicated = log.appendReplicated.bind(log);
     log.appendReplicated = (batch) => {
       appendReplicated(batch);
-      story.onAppend(node.id, batch);
+      tracker.onAppend(node.id, batch);
     };
     const truncateTo = log.truncateTo.bind(log);
     log.truncateTo = async (endOffset) => {
-      story.onCut(node.id, endOffset);
+      tracker.onTruncate(node.id, endOffset);
       await truncateTo(endOffset);
-      story.ghost(node.id).cutTo(log.logEndOffset);
+      tracker.shadow(node.id).truncateTo(log.logEndOffset);
     };
     const startAt = log.truncateFullyAndStartAt.bind(log);
     log.truncateFullyAndStartAt = async (offset) => {
-      story.onCut(node.id, offset);
+      tracker.onTruncate(node.id, offset);
       await startAt(offset);
-      story.ghost(node.id).beginAt(offset);
+      tracker.shadow(node.id).beginAt(offset);
     };
   }
 
@@ -279,77 +281,81 @@ export class ReplicaChecks {
    * Checks that no read, for a client or a follower, returns a corrupt batch (invariant
    * `batch-checksum-valid`).
    */
-  #watchReads(node: ClusterNode, { story }: Seen, log: PartitionLog): void {
+  #watchReads(node: ClusterNode, { tracker }: ReplicaObservation, log: PartitionLog): void {
     const read = log.read.bind(log);
     log.read = async (options) => {
       const result = await read(options);
       const { records } = result;
       for (let at = 0; at < records.length; at += batchSizeBytes(records, at)) {
-        this.#world.verdict.that(
+        this.#world.verdict.check(
           "S2",
           isBatchCrcValid(records, at),
-          () => `${story.name}: node ${node.id} reads a damaged batch at ${options.offset}`,
+          () => `${tracker.name}: node ${node.id} reads a damaged batch at ${options.offset}`,
         );
       }
       return result;
     };
   }
 
-  #onLeader(node: ClusterNode, seen: Seen, partition: Partition): void {
+  #onLeader(node: ClusterNode, seen: ReplicaObservation, partition: Partition): void {
     seen.leaderEpoch = partition.leaderEpoch;
-    seen.story.onLeader(node.id, partition.leaderEpoch);
+    seen.tracker.onLeader(node.id, partition.leaderEpoch);
   }
 
   /**
    * Checks that a follower's high watermark does not exceed what a leader has committed (invariant
    * `follower-high-watermark-bounded`).
    */
-  #onFollowerMark(node: ClusterNode, { story }: Seen, highWatermark: number): void {
-    const { committedEndOffset } = story;
+  #onFollowerHighWatermark(
+    node: ClusterNode,
+    { tracker }: ReplicaObservation,
+    highWatermark: number,
+  ): void {
+    const { committedEndOffset } = tracker;
     if (this.#mayLose) return;
-    this.#world.verdict.that(
+    this.#world.verdict.check(
       "R-14",
       highWatermark <= committedEndOffset,
-      () => `${story.name}: node ${node.id} follows to ${highWatermark} of ${committedEndOffset}`,
+      () => `${tracker.name}: node ${node.id} follows to ${highWatermark} of ${committedEndOffset}`,
     );
   }
 
-  #onLeaderMark(node: ClusterNode, seen: Seen, partition: Partition): void {
+  #onLeaderHighWatermark(node: ClusterNode, seen: ReplicaObservation, partition: Partition): void {
     const { verdict } = this.#world;
-    const { story } = seen;
+    const { tracker } = seen;
     const { highWatermark, leaderEpoch, isr, isrSizes } = partition;
     const text = (): string =>
-      `${story.name}: leader ${node.id} of ${leaderEpoch} with ${isr.join()} goes ` +
+      `${tracker.name}: leader ${node.id} of ${leaderEpoch} with ${isr.join()} goes ` +
       `from ${seen.highWatermark} to ${highWatermark}`;
-    verdict.that("R-8", highWatermark > seen.highWatermark, text);
+    verdict.check("R-8", highWatermark > seen.highWatermark, text);
     const needed = Math.min(isrSizes.minInsyncReplicas, partition.replicas.length);
-    verdict.that("R-15", isr.length >= needed, text);
+    verdict.check("R-15", isr.length >= needed, text);
     seen.highWatermark = highWatermark;
-    const agreed = this.#agreed(partition);
-    story.onCommitted(node.id, { highWatermark, leaderEpoch, isr, agreed, text });
+    const controllerState = this.#controllerState(partition);
+    tracker.onCommitted(node.id, { highWatermark, leaderEpoch, isr, controllerState, text });
   }
 
-  #agreed(partition: Partition): PartitionImage | undefined {
+  #controllerState(partition: Partition): PartitionImage | undefined {
     return findPartition(this.#world.reference.image, partition);
   }
 
   #onChange(topic: TopicImage, old: PartitionImage, partition: PartitionImage): void {
-    const story = this.#stories.get(`${topic.topicId}/${partition.partitionIndex}`);
-    if (story === undefined) return;
+    const tracker = this.#trackers.get(`${topic.topicId}/${partition.partitionIndex}`);
+    if (tracker === undefined) return;
     const text = (): string =>
-      `${story.name}: ${JSON.stringify(old)} to ${JSON.stringify(partition)}`;
-    story.onReplicas(partition.replicas);
+      `${tracker.name}: ${JSON.stringify(old)} to ${JSON.stringify(partition)}`;
+    tracker.onReplicas(partition.replicas);
     for (const id of partition.isr) {
-      if (!old.isr.includes(id)) story.hasCommitted("R-12", id, text);
+      if (!old.isr.includes(id)) tracker.checkHasCommitted("R-12", id, text);
     }
-    for (const id of partition.eligibleLeaderReplicas) story.hasCommitted("R-16", id, text);
-    const gone = old.replicas.filter((id) => !partition.replicas.includes(id));
+    for (const id of partition.eligibleLeaderReplicas) tracker.checkHasCommitted("R-16", id, text);
+    const removed = old.replicas.filter((id) => !partition.replicas.includes(id));
     const wasNew = (id: number): boolean => old.addingReplicas.includes(id);
     // No replica was removed, or only those being added, because the reassignment was cancelled.
-    if (gone.every(wasNew)) return;
+    if (removed.every(wasNew)) return;
     const added = partition.replicas.filter((id) => !old.replicas.includes(id) || wasNew(id));
-    const awaited = added.length < gone.length ? partition.replicas : added;
-    this.#world.verdict.that(
+    const awaited = added.length < removed.length ? partition.replicas : added;
+    this.#world.verdict.check(
       "R-20",
       awaited.every((id) => partition.isr.includes(id)),
       text,
@@ -387,20 +393,20 @@ class LeaseWatch {
         if (service !== CONTROL_SERVICE) return rpc.open(address, service, opening, listener);
         const sentMs = new Map<number, number>();
         const stream = rpc.open(address, service, opening, {
-          onOpen: (answer) => listener.onOpen?.(answer),
+          onOpen: (response) => listener.onOpen?.(response),
           onMessage: (message) => {
-            this.#onAnswer(process, sentMs, message);
+            this.#onResponse(process, sentMs, message);
             listener.onMessage(message);
           },
           onDrain: () => listener.onDrain?.(),
           onEnd: (end) => listener.onEnd(end),
         });
-        return this.#noting(stream, sentMs);
+        return this.#recordingHeartbeats(stream, sentMs);
       },
     };
   }
 
-  #noting(stream: RpcStream, sentMs: Map<number, number>): RpcStream {
+  #recordingHeartbeats(stream: RpcStream, sentMs: Map<number, number>): RpcStream {
     return {
       remote: stream.remote,
       get queuedBytes() {
@@ -418,7 +424,7 @@ class LeaseWatch {
     };
   }
 
-  #onAnswer(process: NodeProcess, sentMs: Map<number, number>, message: Buffer): void {
+  #onResponse(process: NodeProcess, sentMs: Map<number, number>, message: Buffer): void {
     const { correlationId, outcome } = decodeControlResponse(message);
     const heartbeatMs = sentMs.get(correlationId);
     if (heartbeatMs === undefined || outcome.kind !== "success") return;
@@ -434,13 +440,13 @@ const MAX_BYTES = 1_000_000;
  * are in sync.
  */
 export async function compareReplicas(world: ClusterWorld): Promise<void> {
-  for (const place of world.places) await comparePlace(world, place);
+  for (const topicPartition of world.partitions) await comparePartition(world, topicPartition);
 }
 
-async function comparePlace(world: ClusterWorld, place: Place): Promise<void> {
+async function comparePartition(world: ClusterWorld, topicPartition: PartitionRef): Promise<void> {
   const { verdict } = world;
-  const replicas = (world.partition(place)?.replicas ?? []).flatMap((id) => {
-    const replica = world.replica(world.node(id), place);
+  const replicas = (world.partition(topicPartition)?.replicas ?? []).flatMap((id) => {
+    const replica = world.replica(world.node(id), topicPartition);
     return replica === undefined ? [] : [{ id, replica }];
   });
   const from = Math.max(...replicas.map(({ replica }) => replica.log.logStartOffset));
@@ -450,10 +456,11 @@ async function comparePlace(world: ClusterWorld, place: Place): Promise<void> {
     const bytes = await readBetween(replica.log, from, to);
     first ??= { id, bytes };
     const { id: other, bytes: expected } = first;
-    verdict.that(
+    verdict.check(
       "R-1",
       bytes.equals(expected),
-      () => `${place.topic}-${place.partitionIndex} of ${id} is not that of ${other}`,
+      () =>
+        `${topicPartition.topic}-${topicPartition.partitionIndex} of ${id} is not that of ${other}`,
     );
   }
 }

@@ -8,7 +8,7 @@ import { type AckedRecord, FINAL_READER } from "../../clients/recorder.ts";
 import { CONVERGENCE_MS, formCluster, isInSync, until } from "../../cluster/convergence.ts";
 import {
   createWorld,
-  type DrivenWorld,
+  type WorldRunResult,
   driveWorld,
   type SeedOptions,
 } from "../../cluster/drive.ts";
@@ -33,7 +33,7 @@ const MAX_FAULTY_MS = 240_000;
  * controller's commit.
  */
 const MAX_DETECTION_MS = 1_500;
-const FLEETING = "fleeting";
+const RECREATED_TOPIC = "fleeting";
 
 /**
  * A scripted scenario that replaces the random faults. All faults are repaired when it resolves.
@@ -50,7 +50,7 @@ export interface DataRunOptions extends SeedOptions {
   readonly script?: DataScript;
 }
 
-export interface DataRunResult extends DrivenWorld {
+export interface DataRunResult extends WorldRunResult {
   readonly plan: DataPlan;
   /** Duration of the fault phase, in virtual milliseconds. */
   readonly faultyMs: number;
@@ -73,18 +73,18 @@ export async function runDataSeed(options: DataRunOptions): Promise<DataRunResul
   const plan = options.plan?.(drawn) ?? drawn;
   const world = createWorld(plan, random, options);
   const scenario = new DataScenario(world, plan, random.fork("scenario"));
-  const driven = await driveWorld(world, random.fork("stalls"), () => scenario.run(options.script));
+  const result = await driveWorld(world, random.fork("stalls"), () => scenario.run(options.script));
   const { report, faultyMs, faults } = scenario;
-  const { history, places } = world;
+  const { history, partitions } = world;
   return {
-    ...driven,
+    ...result,
     plan,
     faultyMs,
     report,
     faults: Object.fromEntries(faults.counts),
     ackedOperationCount: history.ackedOperationCount,
     acked: history.acked,
-    lost: report === null ? [] : history.lost(places.map(({ key }) => key)),
+    lost: report === null ? [] : history.lost(partitions.map(({ key }) => key)),
     operations: history.counts,
   };
 }
@@ -115,9 +115,9 @@ class DataScenario {
     const checks = new ReplicaChecks(world);
     this.#checks = checks;
     world.observer = {
-      look: (nodes) => {
-        checks.look(nodes);
-        this.#groups.look();
+      afterEvent: (nodes) => {
+        checks.afterEvent(nodes);
+        this.#groups.afterEvent();
       },
       watchRpc: (node, rpc) => checks.watchRpc(node, rpc),
       onApplied: (before, after) => {
@@ -138,10 +138,10 @@ class DataScenario {
     if (!(await until(world, isInSync, "topics in sync"))) return;
     const clients = this.#startClients();
     const beganMs = clock.nowMs;
-    if (script === undefined) await this.#goWrong(beganMs);
+    if (script === undefined) await this.#injectFaults(beganMs);
     else await script({ world, faults: this.faults });
     this.faultyMs = clock.nowMs - beganMs;
-    await this.faults.mend();
+    await this.faults.repairAll();
     this.#isOver = true;
     await Promise.all(clients);
     if (!(await until(world, isInSync, "all replicas in sync"))) return;
@@ -163,7 +163,7 @@ class DataScenario {
     });
   }
 
-  async #goWrong(beganMs: number): Promise<void> {
+  async #injectFaults(beganMs: number): Promise<void> {
     const { clock, verdict, history } = this.#world;
     const isEnough = (): boolean =>
       history.ackedOperationCount >= MIN_ACKED && this.faults.count >= MIN_FAULTS;
@@ -177,7 +177,7 @@ class DataScenario {
   }
 
   #startClients(): Promise<void>[] {
-    const { producers, readerCount, hasFleetingTopic } = this.#plan;
+    const { producers, readerCount, hasRecreatedTopic } = this.#plan;
     const isOver = (): boolean => this.#isOver;
     return [
       ...producers.map((options) =>
@@ -188,7 +188,7 @@ class DataScenario {
         return new SimConsumer(this.#clientWorld(name), { name }).run(isOver);
       }),
       this.#groups.run(() => isOver),
-      ...(hasFleetingTopic ? [this.#runFleetingTopic()] : []),
+      ...(hasRecreatedTopic ? [this.#runRecreatedTopic()] : []),
     ];
   }
 
@@ -206,27 +206,39 @@ class DataScenario {
    * incarnation as a separate partition, so records of an earlier one must not reappear (invariant
    * `deleted-topic-stays-deleted`).
    */
-  async #runFleetingTopic(): Promise<void> {
-    const admin = new TopicAdmin(this.#world, FLEETING);
-    const [producerWorld, consumerWorld] = [this.#clientWorld(FLEETING), this.#clientWorld("")];
+  async #runRecreatedTopic(): Promise<void> {
+    const admin = new TopicAdmin(this.#world, RECREATED_TOPIC);
+    const [producerWorld, consumerWorld] = [
+      this.#clientWorld(RECREATED_TOPIC),
+      this.#clientWorld(""),
+    ];
     const { random, sleep } = producerWorld;
-    for (let life = 1; !this.#isOver; life += 1) {
-      const label = `${FLEETING}.${life}`;
-      const topic = { name: FLEETING, partitionCount: 1, replicationFactor: 3, config: {}, label };
+    for (let incarnation = 1; !this.#isOver; incarnation += 1) {
+      const label = `${RECREATED_TOPIC}.${incarnation}`;
+      const topic = {
+        name: RECREATED_TOPIC,
+        partitionCount: 1,
+        replicationFactor: 3,
+        config: {},
+        label,
+      };
       this.#deletedKeys.push(`${label}-0`);
-      const topicIds = new Map([[FLEETING, await createAnew(admin, topic, random)]]);
+      const topicIds = new Map([[RECREATED_TOPIC, await createFresh(admin, topic, random)]]);
       let isDone = false;
       const shared = { topics: [topic], topicIds, isOver: () => isDone || this.#isOver };
       const producer = new SimProducer(
         { ...producerWorld, ...shared },
-        { name: `producer.${life}`, acks: -1, isIdempotent: true, batchesPerSecond: 3 },
+        { name: `producer.${incarnation}`, acks: -1, isIdempotent: true, batchesPerSecond: 3 },
       );
-      const consumer = new SimConsumer({ ...consumerWorld, ...shared }, { name: `reader.${life}` });
+      const consumer = new SimConsumer(
+        { ...consumerWorld, ...shared },
+        { name: `reader.${incarnation}` },
+      );
       const clients = [producer.run(), consumer.run(shared.isOver)];
       await sleep(1_000 + randomBelow(random, 8_000));
       isDone = true;
       // Delete while the producer still waits for acknowledgements, even if some nodes are down.
-      await admin.delete(FLEETING);
+      await admin.delete(RECREATED_TOPIC);
       producer.abandon();
       await Promise.all(clients);
     }
@@ -238,7 +250,7 @@ class DataScenario {
  * the id, because lagging brokers report earlier incarnations and a delayed request may create
  * another.
  */
-async function createAnew(admin: TopicAdmin, topic: PlannedTopic, random: Random): Promise<Uuid> {
+async function createFresh(admin: TopicAdmin, topic: PlannedTopic, random: Random): Promise<Uuid> {
   for (;;) {
     const topicId = await admin.create(topic, randomBelow(random, 3));
     if (topicId !== null) return topicId;
@@ -252,17 +264,17 @@ async function createAnew(admin: TopicAdmin, topic: PlannedTopic, random: Random
  */
 export async function checkKillIsDetected(world: ClusterWorld, node: ClusterNode): Promise<void> {
   const { controllers, reference, clock, verdict } = world;
-  const isMissed = (): boolean => reference.image.brokers.get(node.id)?.isFenced === true;
-  verdict.tell(`node ${node.id} is killed, and nothing else`);
+  const isFenced = (): boolean => reference.image.brokers.get(node.id)?.isFenced === true;
+  verdict.logEvent(`node ${node.id} is killed, and nothing else`);
   node.kill();
   let sinceMs = clock.nowMs;
-  while (!isMissed() && clock.nowMs < sinceMs + MAX_DETECTION_MS) {
+  while (!isFenced() && clock.nowMs < sinceMs + MAX_DETECTION_MS) {
     // A disk that is still stalled by the last fault may keep the quorum from committing, so
     // restart the timer.
     if (controllers.some(({ process }) => process?.faults.isDelaying)) sinceMs = clock.nowMs;
     await world.sleep(20);
   }
-  verdict.that("R16", isMissed(), () => `node ${node.id} is not fenced`);
+  verdict.check("R16", isFenced(), () => `node ${node.id} is not fenced`);
   world.start(node);
   await until(world, isInSync, "all replicas in sync after a kill");
 }

@@ -2,7 +2,7 @@ import { type Random, randomBelow } from "../../../base/random.ts";
 import { batchSizeBytes, completeBatchesBytes } from "../../../protocol/records/batch.ts";
 import type { NewFaultRule } from "../../../storage/disk/fault-rules.ts";
 import type { Fault } from "../../../lab/matrix/cells.ts";
-import { BROKEN, FULL } from "../../cluster/faults.ts";
+import { FSYNC_FAILS, DISK_FULL } from "../../cluster/faults.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import type { ClusterWorld } from "../../cluster/world.ts";
 
@@ -61,29 +61,34 @@ export function inject({ world, random, topics }: Injection, fault: Fault): Prom
   const [leader] = replicasOf(world);
   switch (fault.kind) {
     case "kill-leader":
-      return away(world, leader, () => leader.kill(), DEAD_MS);
+      return stopAndRestart(world, leader, () => leader.kill(), DEAD_MS);
     case "power-leader":
-      return away(world, leader, () => leader.cutPower(), SILENT_MS);
+      return stopAndRestart(world, leader, () => leader.powerOff(), SILENT_MS);
     case "kill-all":
-      return allAway(world, fault, random, (node) => node.kill());
+      return stopAndRestartAll(world, fault, random, (node) => node.kill());
     case "power-all":
-      return allAway(world, fault, random, (node) => node.cutPower());
+      return stopAndRestartAll(world, fault, random, (node) => node.powerOff());
     case "partition-leader":
       return partition(world, leader);
     case "pause-leader":
       return pause(world, leader);
     case "disk-full":
-      return disturb(world, leader, FULL, DEAD_MS);
+      return applyDiskFaults(world, leader, DISK_FULL, DEAD_MS);
     case "fsync-error":
       return failSyncs(world, leader);
     case "slow-disk":
-      return disturb(world, leader, slow(fault.course === "long" ? 20_000 : 300), SLOW_DISK_MS);
+      return applyDiskFaults(
+        world,
+        leader,
+        slow(fault.course === "long" ? 20_000 : 300),
+        SLOW_DISK_MS,
+      );
     case "bit-flip":
       return flipBits(world, fault, topics);
   }
 }
 
-async function away(
+async function stopAndRestart(
   world: ClusterWorld,
   node: ClusterNode,
   end: () => void,
@@ -98,7 +103,7 @@ async function away(
  * Stops all nodes at the same instant, then restarts them. In some variants one follower returns
  * long before the rest.
  */
-async function allAway(
+async function stopAndRestartAll(
   world: ClusterWorld,
   { course }: Fault,
   random: Random,
@@ -134,13 +139,13 @@ async function partition(world: ClusterWorld, node: ClusterNode): Promise<void> 
  */
 async function pause(world: ClusterWorld, node: ClusterNode): Promise<void> {
   const { process } = node;
-  process?.gate.shut();
+  process?.gate.close();
   world.isolate(node);
   await world.sleep(SILENT_MS);
   process?.gate.open();
 }
 
-async function disturb(
+async function applyDiskFaults(
   world: ClusterWorld,
   { process }: ClusterNode,
   rules: readonly NewFaultRule[],
@@ -156,8 +161,8 @@ async function disturb(
  * (rule `fsync-failure-is-final`).
  */
 async function failSyncs(world: ClusterWorld, node: ClusterNode): Promise<void> {
-  await disturb(world, node, BROKEN, FAILED_MS);
-  node.cutPower();
+  await applyDiskFaults(world, node, FSYNC_FAILS, FAILED_MS);
+  node.powerOff();
   await world.sleep(100);
   void node.start();
 }
@@ -180,7 +185,7 @@ async function flipBits(
     for (const { machine } of followers) world.rpc.breakConnections(leader.machine, machine);
   }
   for (const topic of topics) await flipBit(leader, topic, isAlone ? 1 : 0.8);
-  if (isAlone) world.rpc.links.mendAll();
+  if (isAlone) world.rpc.links.healAll();
   await world.sleep(DEAD_MS);
 }
 
@@ -191,7 +196,7 @@ async function flipBits(
 async function flipBit(
   { disk, options }: ClusterNode,
   topic: string,
-  place: number,
+  fraction: number,
 ): Promise<void> {
   const file = await disk
     .process()
@@ -201,7 +206,7 @@ async function flipBit(
   const positions: number[] = [];
   const end = completeBatchesBytes(bytes);
   for (let at = 0; at < end; at += batchSizeBytes(bytes, at)) positions.push(at);
-  const batch = positions[Math.floor((positions.length - 1) * place)] ?? 0;
+  const batch = positions[Math.floor((positions.length - 1) * fraction)] ?? 0;
   // Flip a bit in the records, so that the length and offset fields stay intact.
   const at = batch + batchSizeBytes(bytes, batch) - 1;
   await file.writev([Buffer.of((bytes[at] ?? 0) ^ 1)], at);

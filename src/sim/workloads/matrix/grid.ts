@@ -17,7 +17,7 @@ export interface Cell {
 }
 
 /** The result of comparing all runs of a cell with its prediction. */
-export type CellVerdict =
+export type CellResult =
   | "as predicted"
   /**
    * A run lost records that should have survived, or its availability differed from the prediction.
@@ -33,7 +33,7 @@ export interface CellReport extends Cell {
   readonly expected: string;
   /** The number of runs that lost records, by loss class. */
   readonly observed: ReadonlyMap<Loss, number>;
-  readonly verdict: CellVerdict;
+  readonly verdict: CellResult;
   /** The first seed with a violation or, if there is none, with a loss. */
   readonly witnessSeed: number | null;
   readonly runs: readonly SeedRun[];
@@ -76,8 +76,8 @@ export function columnsOf(cells: readonly Cell[]): readonly Column[] {
             row.startIsr === startIsr &&
             row.settings.some((each) => each.isElrEnabled === isElrEnabled),
         );
-        const isAsked = cells.some((cell) => cell.kind === kind && rows.includes(cell.row));
-        return isAsked ? [{ kind, startIsr, isElrEnabled, rows }] : [];
+        const isSelected = cells.some((cell) => cell.kind === kind && rows.includes(cell.row));
+        return isSelected ? [{ kind, startIsr, isElrEnabled, rows }] : [];
       }),
     ),
   );
@@ -116,7 +116,7 @@ export function reportOf(cell: Cell, columns: readonly ColumnRun[]): CellReport 
 }
 
 /** Returns a run's event log, without the events of rows that are not among `cells`. */
-export function storyOf({ column, story }: ColumnRun, cells: readonly Cell[]): readonly string[] {
+export function eventsOf({ column, story }: ColumnRun, cells: readonly Cell[]): readonly string[] {
   const others = column.rows.filter((row) => !cells.some((cell) => cell.row === row));
   return story.filter((event) => !others.some(({ id }) => event.includes(` ${id}: `)));
 }

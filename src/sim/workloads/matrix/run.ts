@@ -8,7 +8,7 @@ import {
   type Row,
   type StartIsr,
 } from "../../../lab/matrix/cells.ts";
-import { judge, type Judgement } from "../../../lab/matrix/check-run.ts";
+import { checkRun, type CheckResult } from "../../../lab/matrix/check-run.ts";
 import { createWorld, driveWorld } from "../../cluster/drive.ts";
 import {
   clusterPlanOf,
@@ -29,7 +29,7 @@ export interface Column {
 }
 
 /** The checked outcome of one row in one run. */
-export interface CellRun extends Judgement {
+export interface CellRun extends CheckResult {
   readonly row: Row;
   readonly outcome: PartitionOutcome;
 }
@@ -58,12 +58,14 @@ export async function runColumn(
   const random = new SeededRandom(`matrix-${kind}-${startIsr}-${isElrEnabled}-${seed}`);
   const world = createWorld(clusterPlanOf(plan), random, { offload });
   const scenario = new MatrixScenario(world, plan, random.fork("scenario"));
-  const { hash, eventCount, story, findings } = await driveWorld(world, random.fork("stalls"), () =>
-    scenario.run(),
+  const { hash, eventCount, events, findings } = await driveWorld(
+    world,
+    random.fork("stalls"),
+    () => scenario.run(),
   );
   const cells = column.rows.flatMap((row) => {
-    const facts = scenario.outcomes.get(row.id);
-    return facts === undefined ? [] : [{ row, outcome: facts, ...judge(facts) }];
+    const outcome = scenario.outcomes.get(row.id);
+    return outcome === undefined ? [] : [{ row, outcome, ...checkRun(outcome) }];
   });
   return {
     column,
@@ -73,7 +75,7 @@ export async function runColumn(
     cells,
     findings: findings.map(({ rule, detail }) => `${rule}: ${detail}`),
     eventCount,
-    story,
+    story: events,
   };
 }
 
@@ -83,15 +85,15 @@ export async function runColumn(
  */
 function planOf({ kind, startIsr, isElrEnabled, rows }: Column, seed: number): ColumnPlan {
   const courses: readonly Course[] = COURSES[kind];
-  const turn = seed - 1;
-  const courseIndex = turn % courses.length;
+  const seedIndex = seed - 1;
+  const courseIndex = seedIndex % courses.length;
   const course = must(courses[courseIndex], "a fault has a course");
   const topics = rows.map(({ id, settings }) => {
     const possible = settings.filter((each) => each.isElrEnabled === isElrEnabled);
     // The later variants mostly need an unclean election to lose records, so start with the last
     // configuration, which enables it.
     const first = courseIndex > 0 ? possible.length - 1 : 0;
-    const index = (first + Math.floor(turn / courses.length)) % possible.length;
+    const index = (first + Math.floor(seedIndex / courses.length)) % possible.length;
     return { name: id, settings: must(possible[index], "a row has settings") };
   });
   return { startIsr, isElrEnabled, fault: { kind, course }, isSlow: seed % 2 === 0, topics };

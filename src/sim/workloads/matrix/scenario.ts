@@ -12,7 +12,7 @@ import {
   type PartitionImage,
 } from "../../../server/metadata/image.ts";
 import {
-  type DurabilitySettings,
+  type DurabilityConfig,
   type Fault,
   type FaultKind,
   type Flush,
@@ -20,13 +20,13 @@ import {
   REPLICAS,
   type StartIsr,
 } from "../../../lab/matrix/cells.ts";
-import type { AckedRecord, PartitionFacts } from "../../../lab/matrix/check-run.ts";
+import type { AckedRecord, PartitionObservation } from "../../../lab/matrix/check-run.ts";
 import type { MemoryDisk } from "../../runtime/memory-disk.ts";
 import { DEFAULT_CLIENT_CONFIG } from "../../clients/cluster-client.ts";
 import { SimConsumer } from "../../clients/consumer.ts";
 import { type ProducerOptions, SimProducer } from "../../clients/producer.ts";
 import { FINAL_READER } from "../../clients/recorder.ts";
-import { CONVERGENCE_MS, isWhole, until, waitFor } from "../../cluster/convergence.ts";
+import { CONVERGENCE_MS, isQuorumConverged, until, waitFor } from "../../cluster/convergence.ts";
 import { type ClusterPlan, DEFAULT_PLAN } from "../../cluster/plan.ts";
 import { TopicAdmin } from "../../cluster/topic-admin.ts";
 import type { ClusterWorld } from "../../cluster/world.ts";
@@ -39,7 +39,7 @@ const SESSION_MS = 3_000;
 const LEASE_MS = SESSION_MS - 2_000;
 const FORMATION_MS = 20_000;
 const HEALING_MS = 90_000;
-const DAMAGED_MS = 5_000;
+const REPAIR_WAIT_MS = 5_000;
 /** Min number of acknowledged records per topic before the fault. */
 const MIN_ACKS = 5;
 /**
@@ -55,7 +55,7 @@ const SKIP_CORRUPT_MS = 3_000;
 /** The topic that tests one row of the matrix. */
 export interface RowTopic {
   readonly name: string;
-  readonly settings: DurabilitySettings;
+  readonly settings: DurabilityConfig;
 }
 
 /** The parameters of one matrix run. */
@@ -69,7 +69,7 @@ export interface ColumnPlan {
 }
 
 /** The observations about one row's partition, with extra measurements for the report. */
-export interface PartitionOutcome extends PartitionFacts {
+export interface PartitionOutcome extends PartitionObservation {
   readonly acked: readonly (AckedRecord & { readonly valueBytes: number })[];
   readonly sentCount: number;
   /** Time from the last ack before the fault to the first ack after it. */
@@ -86,7 +86,7 @@ export function clusterPlanOf({ fault: { kind }, isElrEnabled, topics }: ColumnP
       isBroker: nodeId !== CONTROLLER_ID,
       isController: nodeId === CONTROLLER_ID,
     })),
-    settings: {
+    config: {
       "replica.lag.time.max.ms": String(LAG_MAX_MS),
       "broker.session.timeout.ms": String(SESSION_MS),
       "broker.heartbeat.interval.ms": "150",
@@ -101,7 +101,7 @@ export function clusterPlanOf({ fault: { kind }, isElrEnabled, topics }: ColumnP
       name,
       partitionCount: 1,
       replicationFactor: 3,
-      config: topicSettings(settings),
+      config: topicConfig(settings),
       // List F2 before F1, so that an unclean election picks the stalest replica.
       replicas: [leaderId, last, first],
     })),
@@ -155,7 +155,7 @@ export class MatrixScenario {
     this.#random = random;
     world.observer = {
       onApplied: (before, after) => this.#onApplied(before, after),
-      onWarning: (text) => world.verdict.tell(text),
+      onWarning: (text) => world.verdict.logEvent(text),
     };
     this.#producers = new Map(
       plan.topics.map(({ name, settings: { acks } }) => [
@@ -169,26 +169,33 @@ export class MatrixScenario {
     const world = this.#world;
     const { fault, topics } = this.#plan;
     for (const node of world.nodes) world.start(node);
-    await until(world, isWhole, "all brokers are there", FORMATION_MS);
+    await until(world, isQuorumConverged, "all brokers are there", FORMATION_MS);
     await new TopicAdmin(world, "admin").createAll();
     const producers = [...this.#producers.values()];
     const written = Promise.all(producers.map((producer) => producer.run()));
     await this.#reachStartState();
     for (const producer of producers) producer.batchesPerSecond = RATES.busy;
-    await this.#closeToAnAck();
+    await this.#waitForRandomAck();
     const { nowMs: faultMs } = world.clock;
     const before = this.#stateNow();
     const random = this.#random.fork("fault");
     const lasting = inject({ world, random, topics: topics.map(({ name }) => name) }, fault);
     for (const producer of producers) producer.batchesPerSecond = RATES.after;
-    world.verdict.tell(`${fault.kind}, ${fault.course}`);
+    world.verdict.logEvent(`${fault.kind}, ${fault.course}`);
     await lasting;
-    world.rpc.links.mendAll();
+    world.rpc.links.healAll();
     const healedMs = world.clock.nowMs;
     // A follower cannot replicate past an unrepairable batch, so the ISR may never become full
     // again.
-    if (fault.kind === "bit-flip") await waitFor(world, () => this.#isWhole(), DAMAGED_MS);
-    else await until(world, () => this.#isWhole(), "all replicas are in sync again", HEALING_MS);
+    if (fault.kind === "bit-flip")
+      await waitFor(world, () => this.#isFullyReplicated(), REPAIR_WAIT_MS);
+    else
+      await until(
+        world,
+        () => this.#isFullyReplicated(),
+        "all replicas are in sync again",
+        HEALING_MS,
+      );
     this.#isOver = true;
     for (const producer of producers) producer.abandon();
     await written;
@@ -230,9 +237,11 @@ export class MatrixScenario {
       for (const { partitionIndex, leader, leaderEpoch: epoch, isr } of partitions) {
         const known = before.topicsByName.get(topic)?.partitions[partitionIndex];
         if (known?.leaderEpoch === epoch && known.isr === isr) continue;
-        this.#world.verdict.tell(`${topic}: epoch ${epoch}, leader ${leader}, ISR ${isr.join()}`);
-        const isThere = leader !== NO_LEADER && this.#world.node(leader).isRunning;
-        if (known?.leaderEpoch !== epoch && isThere) {
+        this.#world.verdict.logEvent(
+          `${topic}: epoch ${epoch}, leader ${leader}, ISR ${isr.join()}`,
+        );
+        const isLeaderRunning = leader !== NO_LEADER && this.#world.node(leader).isRunning;
+        if (known?.leaderEpoch !== epoch && isLeaderRunning) {
           this.#leaderships.push({ topic, leader, epoch });
         }
       }
@@ -245,9 +254,9 @@ export class MatrixScenario {
    */
   async #reachStartState(): Promise<void> {
     const world = this.#world;
-    const heard = this.#plan.topics.filter(({ settings }) => settings.acks !== 0);
+    const ackedTopics = this.#plan.topics.filter(({ settings }) => settings.acks !== 0);
     const hasAcks = (): boolean =>
-      heard.every(({ name }) => this.#ackedOf(name).length >= MIN_ACKS);
+      ackedTopics.every(({ name }) => this.#ackedOf(name).length >= MIN_ACKS);
     await until(world, hasAcks, "acks for all", FORMATION_MS);
     await world.sleep(randomBelow(this.#random, MAX_START_DELAY_MS));
     const [leader, ...followers] = replicasOf(world);
@@ -267,7 +276,7 @@ export class MatrixScenario {
   }
 
   /** Resolves in the same simulator event in which a producer receives a randomly chosen ack. */
-  async #closeToAnAck(): Promise<void> {
+  async #waitForRandomAck(): Promise<void> {
     let left = 20 + randomBelow(this.#random, 60);
     const acked = new Promise<void>((resolve) => {
       this.#onAck = () => {
@@ -285,7 +294,7 @@ export class MatrixScenario {
     return new Map(
       this.#plan.topics.map(({ name }) => {
         const ends = brokers.map(({ disk, options }) =>
-          syncedEndOffset(disk.platter, `${options.logDirectory}/${name}-0`),
+          syncedEndOffset(disk.durable, `${options.logDirectory}/${name}-0`),
         );
         const syncedEndOffsets = Object.fromEntries(
           REPLICAS.map((replica, index) => [replica, ends[index] ?? 0]),
@@ -331,7 +340,9 @@ export class MatrixScenario {
         found: await this.#readBack(name),
         wentOn:
           showsAvailability && settings.acks !== 0
-            ? acked.some(({ ackedMs }) => ackedMs > healedMs - LAST_MS && ackedMs <= healedMs)
+            ? acked.some(
+                ({ ackedMs }) => ackedMs > healedMs - AVAILABILITY_WINDOW_MS && ackedMs <= healedMs,
+              )
             : null,
         flushIntervalMs: FLUSH_INTERVAL_MS,
         leaseMs: LEASE_MS,
@@ -342,10 +353,10 @@ export class MatrixScenario {
   }
 
   #partitions(): readonly PartitionImage[] {
-    return this.#world.places.flatMap((place) => this.#world.partition(place) ?? []);
+    return this.#world.partitions.flatMap((place) => this.#world.partition(place) ?? []);
   }
 
-  #isWhole(): boolean {
+  #isFullyReplicated(): boolean {
     return this.#partitions().every(
       ({ isr, replicas, leader }) => leader !== -1 && isr.length === replicas.length,
     );
@@ -373,7 +384,7 @@ export class MatrixScenario {
 }
 
 /** Writes count as available if one is acknowledged within this time before the fault ends. */
-const LAST_MS = 1_000;
+const AVAILABILITY_WINDOW_MS = 1_000;
 const SHOWS_AVAILABILITY: ReadonlySet<FaultKind> = new Set([
   "kill-leader",
   "partition-leader",
@@ -383,17 +394,17 @@ const SHOWS_AVAILABILITY: ReadonlySet<FaultKind> = new Set([
   "slow-disk",
 ]);
 
-const FLUSH_SETTINGS: Readonly<Record<Flush, Readonly<Record<string, string>>>> = {
+const FLUSH_CONFIGS: Readonly<Record<Flush, Readonly<Record<string, string>>>> = {
   never: {},
   interval: { "flush.ms": String(FLUSH_INTERVAL_MS) },
   every: { "flush.messages": "1" },
 };
 
-function topicSettings(settings: DurabilitySettings): Readonly<Record<string, string>> {
+function topicConfig(settings: DurabilityConfig): Readonly<Record<string, string>> {
   return {
     "min.insync.replicas": String(settings.minInsyncReplicas),
     "unclean.leader.election.enable": String(settings.isUncleanElectionEnabled),
-    ...FLUSH_SETTINGS[settings.flush],
+    ...FLUSH_CONFIGS[settings.flush],
   };
 }
 
@@ -411,9 +422,9 @@ function writeGapOf(acked: readonly AckedRecord[], faultMs: number, healedMs: nu
  * Returns the end offset that the log in `directory` would have after a power loss that discards
  * all unsynced writes.
  */
-function syncedEndOffset(platter: MemoryDisk, directory: string): number {
+function syncedEndOffset(durable: MemoryDisk, directory: string): number {
   let endOffset = 0;
-  for (const [path, bytes] of platter.files()) {
+  for (const [path, bytes] of durable.files()) {
     if (!path.startsWith(`${directory}/`) || !path.endsWith(".log")) continue;
     const end = completeBatchesBytes(bytes);
     for (let position = 0; position < end; position += batchSizeBytes(bytes, position)) {

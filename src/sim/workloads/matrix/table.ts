@@ -1,6 +1,6 @@
-import type { DurabilitySettings, Row } from "../../../lab/matrix/cells.ts";
+import type { DurabilityConfig, Row } from "../../../lab/matrix/cells.ts";
 import { LOSSES } from "../../../lab/matrix/expectation.ts";
-import { cellName, type CellReport, type CellVerdict } from "./grid.ts";
+import { cellName, type CellReport, type CellResult } from "./grid.ts";
 
 type Paint = (text: string) => string;
 
@@ -80,7 +80,7 @@ function missingOf({ sentCount, found }: CellReport["runs"][number]["cell"]["out
   return sentCount + 1 - found.size;
 }
 
-function paintVerdict(verdict: CellVerdict, { good, loss, bad }: Colours): Paint {
+function paintVerdict(verdict: CellResult, { good, loss, bad }: Colours): Paint {
   if (verdict === "as predicted") return good;
   return verdict === "VIOLATION" ? bad : loss;
 }
@@ -92,7 +92,7 @@ function settingsText({ settings }: Row): string {
   const acks = [...new Set(settings.map((each) => each.acks))];
   const [first] = settings;
   if (first === undefined) return "";
-  const common = (of: (each: DurabilitySettings) => boolean, name: string): string => {
+  const common = (of: (each: DurabilityConfig) => boolean, name: string): string => {
     const values = new Set(settings.map(of));
     return values.size > 1 ? "" : ` ${name}${values.has(true) ? "+" : "-"}`;
   };

@@ -9,7 +9,7 @@ import {
   completeBatchesBytes,
   isBatchCrcValid,
 } from "../../../protocol/records/batch.ts";
-import type { Verdict } from "../../runtime/verdict.ts";
+import type { CheckResult } from "../../runtime/check-result.ts";
 import {
   checkErrorCode,
   type ClientConfig,
@@ -24,7 +24,7 @@ import { FINAL_READER } from "../../clients/recorder.ts";
 import { CONVERGENCE_MS, until } from "../../cluster/convergence.ts";
 import {
   createWorld,
-  type DrivenWorld,
+  type WorldRunResult,
   driveWorld,
   type SeedOptions,
 } from "../../cluster/drive.ts";
@@ -78,12 +78,12 @@ export interface NodePlan extends ClusterPlan {
   readonly groupActionCount: number;
   /** The number of crashes while the clients are busy. More follow when they have finished. */
   readonly crashCount: number;
-  readonly mayCutPower: boolean;
+  readonly mayLosePower: boolean;
   /** Whether every batch is fsynced before it is acknowledged. */
   readonly flushesEveryBatch: boolean;
 }
 
-export interface NodeRunResult extends DrivenWorld {
+export interface NodeRunResult extends WorldRunResult {
   readonly plan: NodePlan;
   /** Duration of the phase with clients and crashes, in virtual milliseconds. */
   readonly faultyMs: number;
@@ -101,16 +101,16 @@ export async function runNodeSeed(options: SeedOptions): Promise<NodeRunResult> 
   const plan = planOf(random.fork("plan"));
   const world = createWorld(plan, random, options);
   const scenario = new NodeScenario(world, plan, random.fork("scenario"));
-  const driven = await driveWorld(world, random.fork("stalls"), () => scenario.run());
-  const { history, places } = world;
+  const result = await driveWorld(world, random.fork("stalls"), () => scenario.run());
+  const { history, partitions } = world;
   return {
-    ...driven,
+    ...result,
     plan,
     faultyMs: scenario.faultyMs,
     faults: scenario.crashes,
     sentCount: scenario.producers.reduce((sum, { sentCount }) => sum + sentCount, 0),
     ackedCount: history.acked.length,
-    lostCount: history.lost(places.map(({ key }) => key)).length,
+    lostCount: history.lost(partitions.map(({ key }) => key)).length,
     groups: scenario.groups.history.counts,
   };
 }
@@ -148,12 +148,12 @@ class NodeScenario {
     await crashes;
     this.faultyMs = clock.nowMs;
     // The newest records are the most at risk, so crash once more after the last acknowledgement.
-    const lastCrash = this.#plan.mayCutPower ? "power cut" : "kill -9";
+    const lastCrash = this.#plan.mayLosePower ? "power cut" : "kill -9";
     await this.#crash(lastCrash);
     // A producer that starts after the crashes must not be given an id that was used before them.
     await this.#produce("late-producer", -1, 1);
     const idsNow = await this.#topicIds();
-    verdict.that(
+    verdict.check(
       "R12",
       idsNow === topicIds,
       () => `The topic ids changed from ${topicIds} to ${idsNow}`,
@@ -212,7 +212,7 @@ class NodeScenario {
 
   async #crashRepeatedly(): Promise<void> {
     const random = this.#random.fork("crashes");
-    const kinds: readonly Crash[] = this.#plan.mayCutPower
+    const kinds: readonly Crash[] = this.#plan.mayLosePower
       ? ["power cut", "kill -9", "power cut", "clean restart"]
       : ["kill -9", "kill -9", "kill -9", "clean restart"];
     for (let count = 0; count < this.#plan.crashCount && this.#isBusy; count += 1) {
@@ -226,10 +226,10 @@ class NodeScenario {
   /** Ends the process and starts a new one. One time in four it returns before the new one serves. */
   async #crash(kind: Crash): Promise<void> {
     this.crashes[kind] += 1;
-    this.#world.verdict.tell(kind);
+    this.#world.verdict.logEvent(kind);
     if (kind === "clean restart") await this.#node.stop();
     else if (kind === "kill -9") this.#node.kill();
-    else this.#node.cutPower();
+    else this.#node.powerOff();
     await this.#world.sleep(randomBelow(this.#random, 100));
     const started = this.#start();
     if (randomBelow(this.#random, 4) > 0) await started;
@@ -254,7 +254,7 @@ class NodeScenario {
     const client = new ClusterClient(this.#world.clientWorld(name), name);
     await until(this.#world, () => this.#node.process?.isStarted === true, "the node has started");
     const endOffsets = new Map<string, number>();
-    for (const { topic, partitionIndex, key } of this.#world.places) {
+    for (const { topic, partitionIndex, key } of this.#world.partitions) {
       const topics = [{ name: topic, partitions: [{ partitionIndex, timestamp: -1n }] }];
       const body = { replicaId: -1, isolationLevel: 0, topics };
       const response = await client.request(await client.any(), APIS.listOffsets, {
@@ -271,14 +271,14 @@ class NodeScenario {
 
   /** A clean shutdown and restart must not change any log, whatever the flush policy. */
   async #checkCleanRestart(): Promise<void> {
-    const { history, verdict, places } = this.#world;
+    const { history, verdict, partitions } = this.#world;
     await this.#node.stop();
     await this.#start();
     await this.#readAll("after-restart");
-    for (const { key } of places) {
+    for (const { key } of partitions) {
       const before = history.polledBy(FINAL_READER, key);
       const after = history.polledBy("after-restart", key);
-      verdict.that(
+      verdict.check(
         "S3",
         JSON.stringify(before) === JSON.stringify(after),
         () =>
@@ -299,21 +299,23 @@ function trueAfter(count: number): () => boolean {
 
 function planOf(random: Random): NodePlan {
   const flushesEveryBatch = randomBelow(random, 2) === 0;
-  const mayCutPower = flushesEveryBatch ? randomBelow(random, 8) > 0 : randomBelow(random, 4) === 0;
-  const mayLose = mayCutPower && !flushesEveryBatch;
+  const mayLosePower = flushesEveryBatch
+    ? randomBelow(random, 8) > 0
+    : randomBelow(random, 4) === 0;
+  const mayLose = mayLosePower && !flushesEveryBatch;
   const groups = groupPlanOf(random.fork("groups"), mayLose);
   const partitionCount = 1 + randomBelow(random, 3);
   return {
     ...DEFAULT_PLAN,
     nodes: [{ nodeId: 1, isBroker: true, isController: true }],
     hasSecondDisk: randomBelow(random, 2) === 0,
-    settings: {
+    config: {
       // Segments roll by time, and by size only with large values, because the minimum segment size
       // is 1 MiB.
       "log.roll.ms": pick(random, ["604800000", "2000", "500"]),
       "log.index.interval.bytes": pick(random, ["4096", "500"]),
       ...(flushesEveryBatch && { "log.flush.interval.messages": "1" }),
-      ...groupSettings(random, groups),
+      ...groupConfig(random, groups),
     },
     topics: Array.from({ length: 1 + randomBelow(random, 2) }, (_, index) => ({
       name: `topic-${index}`,
@@ -341,7 +343,7 @@ function planOf(random: Random): NodePlan {
     groups,
     groupActionCount: 20 + randomBelow(random, 60),
     crashCount: 1 + randomBelow(random, 4),
-    mayCutPower,
+    mayLosePower,
     flushesEveryBatch,
   };
 }
@@ -364,7 +366,7 @@ function groupPlanOf(random: Random, mayLose: boolean): GroupPlan {
  * Broker config for fast rebalances. In half of the runs, __consumer_offsets is also compacted
  * continuously.
  */
-function groupSettings(random: Random, plan: GroupPlan): Record<string, string> {
+function groupConfig(random: Random, plan: GroupPlan): Record<string, string> {
   return {
     "offsets.topic.num.partitions": String(1 + randomBelow(random, 3)),
     "group.min.session.timeout.ms": "1",
@@ -386,8 +388,8 @@ function groupSettings(random: Random, plan: GroupPlan): Record<string, string> 
  * Checks that after a clean shutdown every segment on disk consists of complete, valid batches with
  * increasing offsets (invariants `offsets-increase` and `batch-checksum-valid`).
  */
-function checkSegments({ disk }: ClusterNode, verdict: Verdict): void {
-  for (const [path, bytes] of disk.platter.files()) {
+function checkSegments({ disk }: ClusterNode, verdict: CheckResult): void {
+  for (const [path, bytes] of disk.durable.files()) {
     // Stray directories and those awaiting deletion are not recovered, so they may still have torn
     // writes.
     if (!/\/\d{20}\.log$/.test(path) || /-(stray|delete)\//.test(path)) continue;

@@ -6,7 +6,7 @@ import { errorName } from "../../../protocol/errors/kafka-error.ts";
 import { TOPIC_RESOURCE } from "../../../server/metadata/image.ts";
 import { ConnectionLostError, SimClient } from "../../clients/client.ts";
 import type { SimNet } from "../../runtime/net.ts";
-import type { AdminHistory, TopicFacts } from "./admin-history.ts";
+import type { AdminHistory, ExpectedTopic } from "./admin-history.ts";
 
 export interface AdminWorld {
   readonly net: SimNet;
@@ -28,14 +28,14 @@ const MAX_TOPICS = 8;
 const SET = 0;
 
 /** The outcome of an admin request, as far as the client can tell. */
-type Answer = "done" | "refused" | "unknown";
+type Outcome = "done" | "refused" | "unknown";
 
 /**
  * Errors that mean the change was definitely not applied. TOPIC_ALREADY_EXISTS is not among them:
  * the same request may have created the topic, because brokers, like Kafka's, forward it again when
  * the controller's response is lost.
  */
-const REFUSALS = new Set([
+const DEFINITE_ERRORS = new Set([
   "INVALID_REPLICATION_FACTOR",
   "UNKNOWN_TOPIC_OR_PARTITION",
   "INVALID_PARTITIONS",
@@ -66,23 +66,27 @@ export class AdminClient {
   }
 
   /** Tries to create a new topic until it succeeds. Returns false if the deadline passes first. */
-  async createAtLast(deadlineMs: number): Promise<boolean> {
+  async createTopicBefore(deadlineMs: number): Promise<boolean> {
     while (this.#world.nowMs() < deadlineMs) {
-      const facts = this.#newTopic();
-      const answer = await this.#answered("create", facts, () => this.#create(facts));
-      if (answer === "done") return true;
+      const expected = this.#newTopic();
+      const outcome = await this.#attempt("create", expected, () => this.#create(expected));
+      if (outcome === "done") return true;
       await this.#world.sleep(200);
     }
     return false;
   }
 
   /** Fetches the metadata of all topics from the broker at `port`. Throws ConnectionLostError. */
-  async served(port: number) {
+  async fetchMetadata(port: number) {
     const client = await SimClient.connect(this.#world.net, port, this.#name);
     const request = { topics: null, includeTopicAuthorizedOperations: false };
-    const answer = await client.request(APIS.metadata, client.version(APIS.metadata, 12), request);
+    const response = await client.request(
+      APIS.metadata,
+      client.version(APIS.metadata, 12),
+      request,
+    );
     client.close();
-    return answer;
+    return response;
   }
 
   async #tryOne(): Promise<void> {
@@ -90,23 +94,24 @@ export class AdminClient {
     const mine = history.topics.filter(
       ({ name, mayExist }) => mayExist && name.startsWith(`${this.#name}-`),
     );
-    const facts = mine[randomBelow(random, Math.max(1, mine.length))];
+    const expected = mine[randomBelow(random, Math.max(1, mine.length))];
     const draw = randomBelow(random, 100);
-    if (facts === undefined || (draw < 30 && mine.length < MAX_TOPICS)) {
+    if (expected === undefined || (draw < 30 && mine.length < MAX_TOPICS)) {
       const created = this.#topicToCreate();
-      await this.#answered("create", created, () => this.#create(created));
-    } else if (draw < 55) await this.#answered("alter", facts, () => this.#alterConfig(facts));
-    else if (draw < 65) await this.#answered("grow", facts, () => this.#createPartitions(facts));
-    else if (draw < 85) await this.#answered("delete", facts, () => this.#delete(facts));
-    else if (draw < 92) await this.#answered("elect", facts, () => this.#elect(facts));
-    else await this.#answered("producer id", null, () => this.#producerId());
+      await this.#attempt("create", created, () => this.#create(created));
+    } else if (draw < 55) await this.#attempt("alter", expected, () => this.#alterConfig(expected));
+    else if (draw < 65)
+      await this.#attempt("grow", expected, () => this.#createPartitions(expected));
+    else if (draw < 85) await this.#attempt("delete", expected, () => this.#delete(expected));
+    else if (draw < 92) await this.#attempt("elect", expected, () => this.#elect(expected));
+    else await this.#attempt("producer id", null, () => this.#producerId());
   }
 
   /**
    * Picks the topic to create: usually a new name, sometimes a deleted one (invariant
    * `deleted-topic-stays-deleted`).
    */
-  #topicToCreate(): TopicFacts {
+  #topicToCreate(): ExpectedTopic {
     const { random, history } = this.#world;
     const gone = history.topics.filter(
       ({ name, mayExist }) => !mayExist && name.startsWith(`${this.#name}-`),
@@ -115,85 +120,85 @@ export class AdminClient {
     return again !== undefined && randomBelow(random, 3) === 0 ? again : this.#newTopic();
   }
 
-  #newTopic(): TopicFacts {
+  #newTopic(): ExpectedTopic {
     this.#topicCount += 1;
     return this.#world.history.newTopic(`${this.#name}-${this.#topicCount}`);
   }
 
   /** Runs one change and records its outcome. If the response is lost, the outcome is unknown. */
-  async #answered(
+  async #attempt(
     what: string,
-    facts: TopicFacts | null,
-    change: () => Promise<Answer>,
-  ): Promise<Answer> {
+    expected: ExpectedTopic | null,
+    change: () => Promise<Outcome>,
+  ): Promise<Outcome> {
     const { history, nowMs } = this.#world;
-    let answer: Answer = "unknown";
-    facts?.events.push(`${Math.round(nowMs())} ms ${what}`);
+    let outcome: Outcome = "unknown";
+    expected?.events.push(`${Math.round(nowMs())} ms ${what}`);
     try {
-      answer = await change();
-      facts?.events.push(`${Math.round(nowMs())} ms ${answer}`);
+      outcome = await change();
+      expected?.events.push(`${Math.round(nowMs())} ms ${outcome}`);
     } catch (error) {
       if (!(error instanceof ConnectionLostError)) throw error;
-      facts?.events.push(`${Math.round(nowMs())} ms lost`);
+      expected?.events.push(`${Math.round(nowMs())} ms lost`);
       this.#client?.close();
       this.#client = null;
     }
-    if (answer === "unknown") {
+    if (outcome === "unknown") {
       history.unknownCount += 1;
       // Sometimes switch brokers: another one may be able to reach the controller.
       if (randomBelow(this.#world.random, 2) === 0) this.#client = null;
     }
-    if (answer === "refused") history.refusedCount += 1;
-    return answer;
+    if (outcome === "refused") history.rejectedCount += 1;
+    return outcome;
   }
 
-  async #create(facts: TopicFacts): Promise<Answer> {
+  async #create(expected: ExpectedTopic): Promise<Outcome> {
     const { random, brokerCount, history } = this.#world;
     const numPartitions = 1 + randomBelow(random, 2);
     const replicationFactor = Math.min(brokerCount, randomBelow(random, 4) === 0 ? 1 : 3);
     const client = await this.#connected();
-    const wasGone = !facts.mayExist;
-    const { openChanges } = facts;
-    const wasOpen = openChanges.create;
-    facts.mayExist = true;
-    facts.topicId = null;
-    facts.partitionCounts.add(numPartitions);
-    openChanges.create = true;
-    const { topics } = await this.#within(
+    const wasGone = !expected.mayExist;
+    const { pendingChanges } = expected;
+    const wasOpen = pendingChanges.create;
+    expected.mayExist = true;
+    expected.topicId = null;
+    expected.partitionCounts.add(numPartitions);
+    pendingChanges.create = true;
+    const { topics } = await this.#withTimeout(
       client.request(APIS.createTopics, client.version(APIS.createTopics, 7), {
         topics: [
-          { name: facts.name, numPartitions, replicationFactor, assignments: [], configs: [] },
+          { name: expected.name, numPartitions, replicationFactor, assignments: [], configs: [] },
         ],
         timeoutMs: TIMEOUT_MS,
         validateOnly: false,
       }),
     );
     const result = must(topics[0], "one topic was asked for");
-    const answer = this.#answerOf(result.errorCode);
-    if (answer !== "unknown") openChanges.create = wasOpen;
-    if (answer === "done") {
-      facts.mayBeGone = openChanges.delete;
-      if (!wasOpen && !openChanges.delete) facts.topicId = result.topicId;
-      if (!wasOpen) facts.partitionCounts = new Set([numPartitions]);
-      facts.retentions = new Set([null, ...openChanges.retentions]);
-      history.onAnswer(facts);
-    } else if (answer === "refused" && wasGone && !wasOpen) {
-      facts.mayExist = false;
-      facts.partitionCounts.clear();
+    const outcome = this.#outcomeOf(result.errorCode);
+    if (outcome !== "unknown") pendingChanges.create = wasOpen;
+    if (outcome === "done") {
+      expected.mayBeGone = pendingChanges.delete;
+      if (!wasOpen && !pendingChanges.delete) expected.topicId = result.topicId;
+      if (!wasOpen) expected.partitionCounts = new Set([numPartitions]);
+      expected.retentions = new Set([null, ...pendingChanges.retentions]);
+      history.onAcked(expected);
+    } else if (outcome === "refused" && wasGone && !wasOpen) {
+      expected.mayExist = false;
+      expected.partitionCounts.clear();
     }
-    return answer;
+    return outcome;
   }
 
-  async #delete(facts: TopicFacts): Promise<Answer> {
+  async #delete(expected: ExpectedTopic): Promise<Outcome> {
     const { history } = this.#world;
     const client = await this.#connected();
-    const { openChanges } = facts;
-    const wasOpen = openChanges.delete;
-    facts.mayBeGone = true;
-    openChanges.delete = true;
-    const { responses } = await this.#within(
+    const { pendingChanges } = expected;
+    const wasOpen = pendingChanges.delete;
+    expected.mayBeGone = true;
+    pendingChanges.delete = true;
+    const { responses } = await this.#withTimeout(
       client.request(APIS.deleteTopics, client.version(APIS.deleteTopics, 6), {
-        topics: [{ name: facts.name, topicId: ZERO_UUID }],
+        topics: [{ name: expected.name, topicId: ZERO_UUID }],
         timeoutMs: TIMEOUT_MS,
       }),
     );
@@ -201,84 +206,84 @@ export class AdminClient {
     const name = errorName(result.errorCode);
     // An earlier attempt whose response was lost may have deleted the topic.
     if (name === "UNKNOWN_TOPIC_OR_PARTITION") return "unknown";
-    const answer = this.#answerOf(result.errorCode);
-    if (answer !== "unknown") openChanges.delete = wasOpen;
-    if (answer !== "done") return answer;
-    facts.mayExist = openChanges.create;
+    const outcome = this.#outcomeOf(result.errorCode);
+    if (outcome !== "unknown") pendingChanges.delete = wasOpen;
+    if (outcome !== "done") return outcome;
+    expected.mayExist = pendingChanges.create;
     history.deletedIds.add(result.topicId);
-    if (!openChanges.create) facts.partitionCounts = new Set();
-    facts.retentions = new Set([null, ...openChanges.retentions]);
-    facts.topicId = null;
-    history.onAnswer(facts);
-    return answer;
+    if (!pendingChanges.create) expected.partitionCounts = new Set();
+    expected.retentions = new Set([null, ...pendingChanges.retentions]);
+    expected.topicId = null;
+    history.onAcked(expected);
+    return outcome;
   }
 
-  async #createPartitions(facts: TopicFacts): Promise<Answer> {
-    const count = Math.max(...facts.partitionCounts, 1) + 1;
+  async #createPartitions(expected: ExpectedTopic): Promise<Outcome> {
+    const count = Math.max(...expected.partitionCounts, 1) + 1;
     if (count > 3) return "refused";
     const client = await this.#connected();
-    facts.partitionCounts.add(count);
-    const { results } = await this.#within(
+    expected.partitionCounts.add(count);
+    const { results } = await this.#withTimeout(
       client.request(APIS.createPartitions, client.version(APIS.createPartitions, 3), {
-        topics: [{ name: facts.name, count, assignments: null }],
+        topics: [{ name: expected.name, count, assignments: null }],
         timeoutMs: TIMEOUT_MS,
         validateOnly: false,
       }),
     );
-    const answer = this.#answerOf(must(results[0], "one topic was named").errorCode);
-    if (answer !== "done") return answer;
-    if (!facts.openChanges.create) facts.partitionCounts = new Set([count]);
-    facts.mayBeGone = facts.openChanges.delete;
-    this.#world.history.onAnswer(facts);
-    return answer;
+    const outcome = this.#outcomeOf(must(results[0], "one topic was named").errorCode);
+    if (outcome !== "done") return outcome;
+    if (!expected.pendingChanges.create) expected.partitionCounts = new Set([count]);
+    expected.mayBeGone = expected.pendingChanges.delete;
+    this.#world.history.onAcked(expected);
+    return outcome;
   }
 
-  async #alterConfig(facts: TopicFacts): Promise<Answer> {
+  async #alterConfig(expected: ExpectedTopic): Promise<Outcome> {
     const value = String(1_000_000 + randomBelow(this.#world.random, 1_000_000));
     const client = await this.#connected();
-    const { openChanges } = facts;
-    facts.retentions.add(value);
-    openChanges.retentions.add(value);
+    const { pendingChanges } = expected;
+    expected.retentions.add(value);
+    pendingChanges.retentions.add(value);
     const config = { name: "retention.ms", configOperation: SET, value };
-    const { responses } = await this.#within(
+    const { responses } = await this.#withTimeout(
       client.request(
         APIS.incrementalAlterConfigs,
         client.version(APIS.incrementalAlterConfigs, 1),
         {
           resources: [
-            { resourceType: TOPIC_RESOURCE, resourceName: facts.name, configs: [config] },
+            { resourceType: TOPIC_RESOURCE, resourceName: expected.name, configs: [config] },
           ],
           validateOnly: false,
         },
       ),
     );
-    const answer = this.#answerOf(must(responses[0], "one resource was named").errorCode);
-    if (answer !== "unknown") openChanges.retentions.delete(value);
-    if (answer !== "done") return answer;
-    facts.retentions = new Set([value, ...openChanges.retentions]);
+    const outcome = this.#outcomeOf(must(responses[0], "one resource was named").errorCode);
+    if (outcome !== "unknown") pendingChanges.retentions.delete(value);
+    if (outcome !== "done") return outcome;
+    expected.retentions = new Set([value, ...pendingChanges.retentions]);
     // A create request with an unknown outcome may still recreate the topic without the override.
-    if (openChanges.create) facts.retentions.add(null);
-    facts.mayBeGone = openChanges.delete;
-    this.#world.history.onAnswer(facts);
-    return answer;
+    if (pendingChanges.create) expected.retentions.add(null);
+    expected.mayBeGone = pendingChanges.delete;
+    this.#world.history.onAcked(expected);
+    return outcome;
   }
 
   /** Requests a preferred leader election for partition 0, which may be a no-op. */
-  async #elect({ name }: TopicFacts): Promise<Answer> {
+  async #elect({ name }: ExpectedTopic): Promise<Outcome> {
     const client = await this.#connected();
-    const { errorCode } = await this.#within(
+    const { errorCode } = await this.#withTimeout(
       client.request(APIS.electLeaders, client.version(APIS.electLeaders, 2), {
         electionType: 0,
         topicPartitions: [{ topic: name, partitions: [0] }],
         timeoutMs: TIMEOUT_MS,
       }),
     );
-    return this.#answerOf(errorCode);
+    return this.#outcomeOf(errorCode);
   }
 
-  async #producerId(): Promise<Answer> {
+  async #producerId(): Promise<Outcome> {
     const client = await this.#connected();
-    const answer = await this.#within(
+    const response = await this.#withTimeout(
       client.request(APIS.initProducerId, client.version(APIS.initProducerId, 4), {
         transactionalId: null,
         transactionTimeoutMs: 60_000,
@@ -288,8 +293,8 @@ export class AdminClient {
         keepPreparedTxn: false,
       }),
     );
-    if (answer.errorCode === 0) this.#world.history.onProducerId(answer.producerId);
-    return this.#answerOf(answer.errorCode);
+    if (response.errorCode === 0) this.#world.history.onProducerId(response.producerId);
+    return this.#outcomeOf(response.errorCode);
   }
 
   async #connected(): Promise<SimClient> {
@@ -299,7 +304,7 @@ export class AdminClient {
     const port = must(ports[randomBelow(random, ports.length)], "there are brokers");
     const connecting = SimClient.connect(net, port, this.#name);
     try {
-      this.#client = await this.#within(connecting);
+      this.#client = await this.#withTimeout(connecting);
     } catch (error) {
       // Close the connection if it is established after the timeout.
       void connecting.then(
@@ -315,7 +320,7 @@ export class AdminClient {
    * Rejects with ConnectionLostError if the promise takes too long, for example because the broker
    * is paused.
    */
-  async #within<T>(promise: Promise<T>): Promise<T> {
+  async #withTimeout<T>(promise: Promise<T>): Promise<T> {
     const late = this.#world.sleep(2 * TIMEOUT_MS).then(() => {
       throw new ConnectionLostError("no answer in time");
     });
@@ -324,9 +329,9 @@ export class AdminClient {
   }
 
   /** Maps an error code to the outcome of the change. */
-  #answerOf(errorCode: number): Answer {
+  #outcomeOf(errorCode: number): Outcome {
     this.#world.history.onErrorCode(errorCode);
     if (errorCode === 0) return "done";
-    return REFUSALS.has(errorName(errorCode)) ? "refused" : "unknown";
+    return DEFINITE_ERRORS.has(errorName(errorCode)) ? "refused" : "unknown";
   }
 }

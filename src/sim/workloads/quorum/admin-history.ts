@@ -1,14 +1,14 @@
 import type { Uuid } from "../../../base/ids.ts";
 import { errorName } from "../../../protocol/errors/kafka-error.ts";
 import { type MetadataImage, topicOverrides } from "../../../server/metadata/image.ts";
-import type { Verdict } from "../../runtime/verdict.ts";
+import type { CheckResult } from "../../runtime/check-result.ts";
 import type { ReferenceLog } from "../../cluster/reference-log.ts";
 
 /**
  * The states that a topic may be in, according to the only client that changes it. A set has
  * several values when a lost response leaves the outcome unknown.
  */
-export interface TopicFacts {
+export interface ExpectedTopic {
   readonly name: string;
   /** Whether the topic may exist. `mayBeGone` is whether it may be absent; both can be true. */
   mayExist: boolean;
@@ -21,7 +21,7 @@ export interface TopicFacts {
    * Changes with an unknown outcome. They may still be applied at any time, because disconnecting
    * does not cancel a request.
    */
-  readonly openChanges: { create: boolean; delete: boolean; readonly retentions: Set<string> };
+  readonly pendingChanges: { create: boolean; delete: boolean; readonly retentions: Set<string> };
   /** The requests and outcomes for this topic, included in findings. */
   readonly events: string[];
 }
@@ -31,22 +31,22 @@ export interface TopicFacts {
  * them.
  */
 export class AdminHistory {
-  readonly topics: TopicFacts[] = [];
+  readonly topics: ExpectedTopic[] = [];
   readonly deletedIds = new Set<Uuid>();
-  answeredCount = 0;
+  ackedCount = 0;
   unknownCount = 0;
-  refusedCount = 0;
-  readonly #verdict: Verdict;
+  rejectedCount = 0;
+  readonly #verdict: CheckResult;
   readonly #reference: ReferenceLog;
   readonly #producerIds = new Set<number>();
 
-  constructor(verdict: Verdict, reference: ReferenceLog) {
+  constructor(verdict: CheckResult, reference: ReferenceLog) {
     this.#verdict = verdict;
     this.#reference = reference;
   }
 
-  newTopic(name: string): TopicFacts {
-    const facts: TopicFacts = {
+  newTopic(name: string): ExpectedTopic {
+    const expected: ExpectedTopic = {
       name,
       mayExist: false,
       mayBeGone: true,
@@ -54,10 +54,10 @@ export class AdminHistory {
       partitionCounts: new Set(),
       retentions: new Set([null]),
       events: [],
-      openChanges: { create: false, delete: false, retentions: new Set() },
+      pendingChanges: { create: false, delete: false, retentions: new Set() },
     };
-    this.topics.push(facts);
-    return facts;
+    this.topics.push(expected);
+    return expected;
   }
 
   /**
@@ -66,14 +66,18 @@ export class AdminHistory {
    */
   onErrorCode(errorCode: number): void {
     const error = errorName(errorCode);
-    this.#verdict.that("forwarding", error !== "NOT_CONTROLLER", () => `a client is told ${error}`);
+    this.#verdict.check(
+      "forwarding",
+      error !== "NOT_CONTROLLER",
+      () => `a client is told ${error}`,
+    );
   }
 
   onProducerId(producerId: number): void {
-    this.#verdict.that("X4", !this.#producerIds.has(producerId), () => `${producerId} twice`);
+    this.#verdict.check("X4", !this.#producerIds.has(producerId), () => `${producerId} twice`);
     this.#producerIds.add(producerId);
     const { nextProducerId } = this.#reference.image;
-    this.#verdict.that(
+    this.#verdict.check(
       "E15",
       producerId < nextProducerId,
       () => `producer id ${producerId} is answered, and ${nextProducerId} is agreed on`,
@@ -84,40 +88,40 @@ export class AdminHistory {
    * Checks that a change is already committed when it is acknowledged (invariant
    * `acked-metadata-survives`).
    */
-  onAnswer(facts: TopicFacts): void {
-    this.answeredCount += 1;
-    this.#judge(facts, this.#reference.image, "when it was answered");
+  onAcked(expected: ExpectedTopic): void {
+    this.ackedCount += 1;
+    this.#check(expected, this.#reference.image, "when it was answered");
   }
 
   /**
    * Checks `image` against all acknowledged changes. `where` says in findings when the check was
    * made.
    */
-  judgeAll(image: MetadataImage, where: string): void {
-    for (const facts of this.topics) this.#judge(facts, image, where);
+  checkAll(image: MetadataImage, where: string): void {
+    for (const expected of this.topics) this.#check(expected, image, where);
     for (const id of this.deletedIds) {
-      this.#verdict.that("E16", !image.topicsById.has(id), () => `${id} is back, ${where}`);
+      this.#verdict.check("E16", !image.topicsById.has(id), () => `${id} is back, ${where}`);
     }
   }
 
-  #judge(facts: TopicFacts, image: MetadataImage, where: string): void {
-    const { name, mayExist, mayBeGone, topicId, partitionCounts, retentions } = facts;
+  #check(expected: ExpectedTopic, image: MetadataImage, where: string): void {
+    const { name, mayExist, mayBeGone, topicId, partitionCounts, retentions } = expected;
     const topic = image.topicsByName.get(name);
-    const that = (isRight: boolean, what: string): void =>
-      this.#verdict.that(
+    const check = (isRight: boolean, what: string): void =>
+      this.#verdict.check(
         "E15",
         isRight,
-        () => `${name} ${what}, ${where}; ${facts.events.join("; ")}`,
+        () => `${name} ${what}, ${where}; ${expected.events.join("; ")}`,
       );
     if (topic === undefined) {
-      that(mayBeGone, "is missing");
+      check(mayBeGone, "is missing");
       return;
     }
-    that(mayExist, "is there, and was deleted or never made");
-    if (topicId !== null) that(topic.topicId === topicId, "has another id");
+    check(mayExist, "is there, and was deleted or never made");
+    if (topicId !== null) check(topic.topicId === topicId, "has another id");
     const count = topic.partitions.length;
-    if (partitionCounts.size > 0) that(partitionCounts.has(count), `has ${count} partitions`);
+    if (partitionCounts.size > 0) check(partitionCounts.has(count), `has ${count} partitions`);
     const retention = topicOverrides(image, name).get("retention.ms") ?? null;
-    that(retentions.has(retention), `has retention.ms ${retention}`);
+    check(retentions.has(retention), `has retention.ms ${retention}`);
   }
 }

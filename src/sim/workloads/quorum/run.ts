@@ -1,15 +1,15 @@
 import { type Random, randomBelow, SeededRandom } from "../../../base/random.ts";
 import type { MetadataImage } from "../../../server/metadata/image.ts";
 import {
-  comparePlatters,
+  compareDurableLogs,
   CONVERGENCE_MS,
   formCluster,
-  isWhole,
+  isQuorumConverged,
   until,
 } from "../../cluster/convergence.ts";
 import {
   createWorld,
-  type DrivenWorld,
+  type WorldRunResult,
   driveWorld,
   type SeedOptions,
 } from "../../cluster/drive.ts";
@@ -31,14 +31,14 @@ const MAX_FAULTY_MS = 240_000;
 /** Time that each broker has to apply and serve the final committed metadata. */
 const SERVED_MS = 20_000;
 
-export interface QuorumRunResult extends DrivenWorld {
+export interface QuorumRunResult extends WorldRunResult {
   readonly plan: QuorumPlan;
   /** Duration of the fault phase, in virtual milliseconds. */
   readonly faultyMs: number;
   readonly commandCount: number;
   readonly faults: Readonly<Record<string, number>>;
   readonly epochCount: number;
-  readonly answeredCount: number;
+  readonly ackedCount: number;
   readonly unknownCount: number;
   readonly uncleanStartCount: number;
 }
@@ -52,15 +52,15 @@ export async function runQuorumSeed(options: SeedOptions): Promise<QuorumRunResu
   const plan = planOf(random.fork("plan"));
   const world = createWorld(plan, random, options);
   const scenario = new QuorumScenario(world, plan, random.fork("scenario"));
-  const driven = await driveWorld(world, random.fork("stalls"), () => scenario.run());
+  const result = await driveWorld(world, random.fork("stalls"), () => scenario.run());
   return {
-    ...driven,
+    ...result,
     plan,
     faultyMs: scenario.faultyMs,
     commandCount: world.reference.commandCount,
     faults: Object.fromEntries(scenario.faults),
     epochCount: world.wire.epochCount,
-    answeredCount: scenario.history.answeredCount,
+    ackedCount: scenario.history.ackedCount,
     unknownCount: scenario.history.unknownCount,
     uncleanStartCount: world.images.uncleanStartCount,
   };
@@ -96,7 +96,7 @@ function planOf(random: Random): QuorumPlan {
     ...DEFAULT_PLAN,
     nodes,
     clientCount: 3 + randomBelow(random, 3),
-    settings:
+    config:
       randomBelow(random, 2) === 0
         ? {}
         : {
@@ -150,7 +150,7 @@ class QuorumScenario {
       return (passedMs >= FAULTY_MS && isEnough) || passedMs >= MAX_FAULTY_MS;
     });
     this.faultyMs = clock.nowMs - beganMs;
-    await this.#schedule.mend();
+    await this.#schedule.repairAll();
     this.#isOver = true;
     await Promise.all(clients);
     await this.#converge();
@@ -186,13 +186,13 @@ class QuorumScenario {
    */
   async #converge(): Promise<void> {
     const { clock, verdict, reference } = this.#world;
-    if (!(await until(this.#world, isWhole, "one cluster"))) return;
+    if (!(await until(this.#world, isQuorumConverged, "one cluster"))) return;
     const client = this.#client("last");
-    const isMade = await client.createAtLast(clock.nowMs + CONVERGENCE_MS);
-    verdict.that("E15", isMade, () => "no new topic can be made");
-    await until(this.#world, isWhole, "one cluster after the last topic");
-    this.history.judgeAll(reference.image, "in the end");
-    comparePlatters(this.#world);
+    const isCreated = await client.createTopicBefore(clock.nowMs + CONVERGENCE_MS);
+    verdict.check("E15", isCreated, () => "no new topic can be made");
+    await until(this.#world, isQuorumConverged, "one cluster after the last topic");
+    this.history.checkAll(reference.image, "in the end");
+    compareDurableLogs(this.#world);
     for (const node of this.#world.brokers) await this.#compareServed(client, node);
   }
 
@@ -202,26 +202,30 @@ class QuorumScenario {
    */
   async #compareServed(client: AdminClient, node: ClusterNode): Promise<void> {
     const { clock, verdict, reference } = this.#world;
-    const agreed = agreedText(reference.image);
+    const committed = committedText(reference.image);
     const deadlineMs = clock.nowMs + SERVED_MS;
     let served = await this.#servedText(client, node);
     // Brokers apply committed metadata with a delay.
-    while (served.text !== agreed && clock.nowMs < deadlineMs) {
+    while (served.text !== committed && clock.nowMs < deadlineMs) {
       await this.#world.sleep(50);
       served = await this.#servedText(client, node);
     }
     const { text, brokers } = served;
     const known = idsText(unfencedIds(reference.image));
-    verdict.that(
+    verdict.check(
       "K16",
       brokers === known,
       () => `node ${node.id} tells of ${brokers}, not ${known}`,
     );
-    verdict.that("E15", text === agreed, () => `node ${node.id} serves ${text}, not ${agreed}`);
+    verdict.check(
+      "E15",
+      text === committed,
+      () => `node ${node.id} serves ${text}, not ${committed}`,
+    );
   }
 
   async #servedText(client: AdminClient, { options }: ClusterNode) {
-    const { brokers, topics } = await client.served(options.clientPort);
+    const { brokers, topics } = await client.fetchMetadata(options.clientPort);
     const names = topics.map(({ name, topicId, partitions }) =>
       topicText(name, topicId, partitions.length),
     );
@@ -230,7 +234,7 @@ class QuorumScenario {
   }
 }
 
-function agreedText(image: MetadataImage): string {
+function committedText(image: MetadataImage): string {
   const names = [...image.topicsByName.values()].map(({ name, topicId, partitions }) =>
     topicText(name, topicId, partitions.length),
   );

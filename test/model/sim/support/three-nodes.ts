@@ -6,11 +6,11 @@ import { formCluster, isInSync, until } from "../../../../src/sim/cluster/conver
 import { driveWorld } from "../../../../src/sim/cluster/drive.ts";
 import { type ClusterPlan, DEFAULT_PLAN } from "../../../../src/sim/cluster/plan.ts";
 import { TopicAdmin } from "../../../../src/sim/cluster/topic-admin.ts";
-import { ClusterWorld, type Place } from "../../../../src/sim/cluster/world.ts";
+import { ClusterWorld, type PartitionRef } from "../../../../src/sim/cluster/world.ts";
 import { planOf } from "../../../../src/sim/workloads/data/plan.ts";
 
 /** The only partition of the cluster's only topic. */
-export const PLACE: Place = { topic: "orders", partitionIndex: 0 };
+export const PARTITION: PartitionRef = { topic: "orders", partitionIndex: 0 };
 
 /**
  * Creates an idle three-node cluster in which every node is a replica of `PARTITION`. `overrides`
@@ -26,8 +26,8 @@ export async function threeNodes(
   const plan = {
     ...drawn,
     nodes: DEFAULT_PLAN.nodes,
-    settings: { ...drawn.settings, "holdfast.recovery.wait.ms": "1000" },
-    topics: [{ name: PLACE.topic, partitionCount: 1, replicationFactor: 3, config }],
+    config: { ...drawn.config, "holdfast.recovery.wait.ms": "1000" },
+    topics: [{ name: PARTITION.topic, partitionCount: 1, replicationFactor: 3, config }],
     ...overrides,
   };
   const offload = await InlineOffload.open();

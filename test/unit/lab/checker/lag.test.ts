@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { MAX_POINTS, Series } from "../../../../src/lab/checker/series.ts";
-import { Story, polls, sends } from "./support/story.ts";
+import { HistoryBuilder, polls, sends } from "./support/history-builder.ts";
 
-let story = new Story();
+let history = new HistoryBuilder();
 beforeEach(() => {
-  story = new Story();
+  history = new HistoryBuilder();
 });
 
 function at(startedMs: number, endedMs = startedMs) {
@@ -13,44 +13,44 @@ function at(startedMs: number, endedMs = startedMs) {
 
 describe("realtime lag", () => {
   test("of who has all there is is nothing", () => {
-    story.send("p", sends("k", "a@0"), at(1));
-    story.assign("c", ["k"], at(2));
-    story.poll("c", polls("k", "a@0"), at(50));
-    expect(story.check()).toMatchObject({ lags: [], worstLag: null });
-    expect(story.check().lagOverTime).toEqual([{ atMs: 50, value: 0 }]);
+    history.send("p", sends("k", "a@0"), at(1));
+    history.assign("c", ["k"], at(2));
+    history.poll("c", polls("k", "a@0"), at(50));
+    expect(history.check()).toMatchObject({ lags: [], worstLag: null });
+    expect(history.check().lagOverTime).toEqual([{ atMs: 50, value: 0 }]);
   });
 
   test("is the time since the first that a consumer misses was there, at least", () => {
-    story.send("p", sends("k", "a@0"), at(1, 2));
-    story.send("p", sends("k", "b@1"), at(3, 10));
-    story.send("p", sends("k", "c@2"), at(11, 20));
-    story.assign("c", ["k"], at(21));
-    story.poll("c", polls("k", "a@0"), at(30, 40));
-    story.poll("c", polls("k", ""), at(45, 50));
-    story.poll("c", polls("k", "b@1 c@2"), at(55, 60));
-    const { lags, worstLag, lagOverTime } = story.check();
+    history.send("p", sends("k", "a@0"), at(1, 2));
+    history.send("p", sends("k", "b@1"), at(3, 10));
+    history.send("p", sends("k", "c@2"), at(11, 20));
+    history.assign("c", ["k"], at(21));
+    history.poll("c", polls("k", "a@0"), at(30, 40));
+    history.poll("c", polls("k", ""), at(45, 50));
+    history.poll("c", polls("k", "b@1 c@2"), at(55, 60));
+    const { lags, worstLag, lagOverTime } = history.check();
     expect(worstLag).toEqual({ process: "c", key: "k", atMs: 45, lagMs: 35 });
     expect(lags).toEqual([worstLag]);
     expect(lagOverTime.map(({ value }) => value)).toEqual([20, 35, 0]);
   });
 
   test("of an assigned key begins with its first record, of a subscription with the first polled", () => {
-    story.send("p", sends("k", "a@0"), at(1, 10));
-    story.assign("c", ["k", "other"], at(11));
-    story.subscribe("d", ["k"], at(11));
-    story.poll("c", polls("k", ""), at(30));
-    story.poll("d", polls("k", ""), at(30));
-    expect(story.check().lags).toEqual([{ process: "c", key: "k", atMs: 30, lagMs: 20 }]);
+    history.send("p", sends("k", "a@0"), at(1, 10));
+    history.assign("c", ["k", "other"], at(11));
+    history.subscribe("d", ["k"], at(11));
+    history.poll("c", polls("k", ""), at(30));
+    history.poll("d", polls("k", ""), at(30));
+    expect(history.check().lags).toEqual([{ process: "c", key: "k", atMs: 30, lagMs: 20 }]);
   });
 
   test("the worst of several is told", () => {
-    story.send("p", [...sends("k", "a@0"), ...sends("l", "b@0")], at(1, 10));
-    story.assign("c", ["k"], at(11));
-    story.assign("d", ["l"], at(11));
-    story.poll("c", [], at(20));
-    story.poll("d", [], at(40));
-    story.poll("c", [], at(30));
-    const { lags, worstLag } = story.check();
+    history.send("p", [...sends("k", "a@0"), ...sends("l", "b@0")], at(1, 10));
+    history.assign("c", ["k"], at(11));
+    history.assign("d", ["l"], at(11));
+    history.poll("c", [], at(20));
+    history.poll("d", [], at(40));
+    history.poll("c", [], at(30));
+    const { lags, worstLag } = history.check();
     expect(lags.map(({ process, lagMs }) => [process, lagMs])).toEqual([
       ["c", 20],
       ["d", 30],
@@ -59,40 +59,40 @@ describe("realtime lag", () => {
   });
 
   test("goes on over an assignment that keeps the key, and that fails", () => {
-    story.send("p", sends("k", "a@0 b@1"), at(1, 10));
-    story.assign("c", ["k"], at(11));
-    story.poll("c", polls("k", "a@0 b@1"), at(12));
-    story.assign("c", ["k", "l"], at(13));
-    story.assign("c", ["l"], { ...at(14), outcome: "fail" });
-    story.poll("c", [], at(90));
-    expect(story.check().lags).toEqual([]);
+    history.send("p", sends("k", "a@0 b@1"), at(1, 10));
+    history.assign("c", ["k"], at(11));
+    history.poll("c", polls("k", "a@0 b@1"), at(12));
+    history.assign("c", ["k", "l"], at(13));
+    history.assign("c", ["l"], { ...at(14), outcome: "fail" });
+    history.poll("c", [], at(90));
+    expect(history.check().lags).toEqual([]);
   });
 
   test("is not counted of keys that were taken away, nor after a seek, a crash or an unknown assignment", () => {
-    story.send("p", sends("k", "a@0 b@1"), at(1, 10));
+    history.send("p", sends("k", "a@0 b@1"), at(1, 10));
     for (const [process, change] of [
-      ["taken", () => story.poll("taken", [], { ...at(21), rebalancedKeys: ["k"] })],
-      ["seeks", () => story.assign("seeks", ["k"], { ...at(21), seeks: true })],
-      ["crashed", () => story.crash("crashed", at(21))],
-      ["unknown", () => story.assign("unknown", ["k"], { ...at(21), outcome: "info" })],
+      ["taken", () => history.poll("taken", [], { ...at(21), rebalancedKeys: ["k"] })],
+      ["seeks", () => history.assign("seeks", ["k"], { ...at(21), seeks: true })],
+      ["crashed", () => history.crash("crashed", at(21))],
+      ["unknown", () => history.assign("unknown", ["k"], { ...at(21), outcome: "info" })],
     ] as const) {
-      story.assign(process, ["k"], at(5));
+      history.assign(process, ["k"], at(5));
       change();
-      story.poll(process, [], at(30));
+      history.poll(process, [], at(30));
     }
-    expect(story.check().lags).toEqual([]);
+    expect(history.check().lags).toEqual([]);
   });
 
   test("counts what was acked or polled committed, and polls that succeeded", () => {
-    story.txn("p", sends("k", "x@5"), { ...at(1), outcome: "info" });
-    story.poll("u", polls("k", "x@5"), { ...at(2), isolation: "read_uncommitted" });
-    story.send("p", sends("k", "a"), at(3));
-    story.assign("c", ["k"], at(4));
-    story.poll("c", [], at(90));
-    expect(story.check().lags).toEqual([]);
-    story.poll("d", polls("k", "x@5"), at(10));
-    story.poll("c", [], { ...at(80), outcome: "info" });
-    expect(story.check().lags).toEqual([{ process: "c", key: "k", atMs: 90, lagMs: 80 }]);
+    history.txn("p", sends("k", "x@5"), { ...at(1), outcome: "info" });
+    history.poll("u", polls("k", "x@5"), { ...at(2), isolation: "read_uncommitted" });
+    history.send("p", sends("k", "a"), at(3));
+    history.assign("c", ["k"], at(4));
+    history.poll("c", [], at(90));
+    expect(history.check().lags).toEqual([]);
+    history.poll("d", polls("k", "x@5"), at(10));
+    history.poll("c", [], { ...at(80), outcome: "info" });
+    expect(history.check().lags).toEqual([{ process: "c", key: "k", atMs: 90, lagMs: 80 }]);
   });
 });
 

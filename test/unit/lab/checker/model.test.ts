@@ -5,7 +5,7 @@ import { ERROR_TYPES, describeCase } from "../../../../src/lab/checker/report.ts
 import type { Case, ErrorType } from "../../../../src/lab/checker/report.ts";
 import { runModel } from "./support/model.ts";
 import type { ModelRun } from "./support/model.ts";
-import { Garden } from "./support/mutations.ts";
+import { AnomalyInjector } from "./support/mutations.ts";
 
 const STEPS = 600;
 const runs = new Map<number, ModelRun>();
@@ -17,11 +17,11 @@ function runOf(seed: number): ModelRun {
 }
 
 function casesOf(
-  { facts }: Pick<ModelRun, "facts">,
+  { retention }: Pick<ModelRun, "retention">,
   operations: readonly Operation[],
   antiDependencies = false,
 ): Case[] {
-  const options = { keys: facts, rebalancesAreLogged: true, antiDependencies };
+  const options = { keys: retention, rebalancesAreLogged: true, antiDependencies };
   return [...checkHistory(operations, options).cases.values()].flat();
 }
 
@@ -36,18 +36,18 @@ describe("histories of a broker that makes no mistake", () => {
       const cases = casesOf(run, run.operations);
       expect(intolerable(cases), `seed ${seed}`).toEqual([]);
       for (const { type } of cases) types.add(type);
-      expect(checkHistory(run.operations, { keys: run.facts }).unseenOverTime.at(-1)!.value).toBe(
-        0,
-      );
+      expect(
+        checkHistory(run.operations, { keys: run.retention }).unseenOverTime.at(-1)!.value,
+      ).toBe(0);
     }
     // The histories do contain the anomalies that Kafka allows.
     expect([...types]).toEqual(expect.arrayContaining(["G1a", "int-send-skip", "G0", "G1c"]));
   });
 
   test("are not, if what excuses them is left out", () => {
-    const excuses: Record<string, (run: ModelRun) => string[]> = {
+    const omissions: Record<string, (run: ModelRun) => string[]> = {
       "retention and compaction": ({ operations }) =>
-        intolerable(casesOf({ facts: new Map() }, operations)),
+        intolerable(casesOf({ retention: new Map() }, operations)),
       rebalances: (run) =>
         intolerable(
           casesOf(
@@ -81,9 +81,9 @@ describe("histories of a broker that makes no mistake", () => {
           ),
         ),
     };
-    for (const [excuse, wrongs] of Object.entries(excuses)) {
-      const wrong = Array.from({ length: 10 }, (_, seed) => wrongs(runOf(seed + 1))).flat();
-      expect(wrong.length, excuse).toBeGreaterThan(0);
+    for (const [omission, errorsOf] of Object.entries(omissions)) {
+      const errors = Array.from({ length: 10 }, (_, seed) => errorsOf(runOf(seed + 1))).flat();
+      expect(errors.length, omission).toBeGreaterThan(0);
     }
   });
 });
@@ -93,13 +93,13 @@ describe("of what is planted into such a history, the checker finds", () => {
     test(`${type}, wherever it is`, () => {
       for (let seed = 1; seed <= 40; seed += 1) {
         const run = runOf(seed);
-        const garden = new Garden(run, seed);
-        const { facts, witness } = garden.plant[type]();
-        const cases = casesOf(run, garden.operations, type.startsWith("G2"));
+        const injector = new AnomalyInjector(run, seed);
+        const { fields, witness } = injector.plant[type]();
+        const cases = casesOf(run, injector.operations, type.startsWith("G2"));
         const found = cases.filter(
           (each) => each.type === type && each.operations.includes(witness),
         );
-        expect(found, `seed ${seed}`).toContainEqual(expect.objectContaining(facts));
+        expect(found, `seed ${seed}`).toContainEqual(expect.objectContaining(fields));
       }
     });
   }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { Fault } from "../../../../src/lab/matrix/cells.ts";
-import { judge, type PartitionFacts } from "../../../../src/lab/matrix/check-run.ts";
+import { checkRun, type PartitionObservation } from "../../../../src/lab/matrix/check-run.ts";
 
 const FAULT_MS = 10_000;
 
@@ -8,7 +8,7 @@ const FAULT_MS = 10_000;
  * Returns a run with min ISR 2 and no flush policy, in which three records were acknowledged 30, 20
  * and 10 ms before the fault and all survived.
  */
-function facts(changes: Partial<PartitionFacts> = {}): PartitionFacts {
+function observation(changes: Partial<PartitionObservation> = {}): PartitionObservation {
   const acked = [0, 1, 2].map((offset) => ({
     ...{ value: `r${offset}`, offset, ackedMs: FAULT_MS - 30 + 10 * offset },
     ackedBy: "L" as const,
@@ -36,20 +36,20 @@ const LOST_LAST = new Map([
   [1, "r1"],
 ]);
 const KILLED: Fault = { kind: "kill-leader", course: "usual" };
-const { settings } = facts();
+const { settings } = observation();
 
 describe("a run is held against the promise", () => {
   test("nothing lost: nothing to say", () => {
-    expect(judge(facts())).toMatchObject({ lost: [], violations: [] });
+    expect(checkRun(observation())).toMatchObject({ lost: [], violations: [] });
   });
 
   test("what was synced nowhere may go with the power of all", () => {
-    const { lost, violations } = judge(facts({ found: LOST_LAST }));
+    const { lost, violations } = checkRun(observation({ found: LOST_LAST }));
     expect(lost).toEqual([{ offset: 2, loss: "W", rule: "R4" }]);
     expect(violations).toEqual([]);
   });
 
-  test.each<[string, Partial<PartitionFacts>, RegExp]>([
+  test.each<[string, Partial<PartitionObservation>, RegExp]>([
     ["a copy had synced it", { syncedEndOffsets: { L: 0, F1: 3, F2: 0 } }, /had synced it/],
     ["every ack waits for a sync", { settings: { ...settings, flush: "every" } }, /nothing may be/],
     [
@@ -68,23 +68,25 @@ describe("a run is held against the promise", () => {
       /the lease was over/,
     ],
   ])("a loss is a violation where %s", (_name, changes, violation) => {
-    const { lost, violations } = judge(facts({ found: LOST_LAST, ...changes }));
+    const { lost, violations } = checkRun(observation({ found: LOST_LAST, ...changes }));
     expect(lost).toHaveLength(1);
     expect(violations).toEqual([expect.stringMatching(violation)]);
   });
 
   test("a record that moved, or is there twice, is a violation whatever the settings are", () => {
     const moved = new Map([...LOST_LAST, [7, "r2"]]);
-    expect(judge(facts({ found: moved })).violations).toEqual(["r2 was acked at 2, and is at 7"]);
-    const twice = new Map([...facts().found, [7, "r2"]]);
-    expect(judge(facts({ found: twice })).violations).toContain("a record is there twice");
+    expect(checkRun(observation({ found: moved })).violations).toEqual([
+      "r2 was acked at 2, and is at 7",
+    ]);
+    const twice = new Map([...observation().found, [7, "r2"]]);
+    expect(checkRun(observation({ found: twice })).violations).toContain("a record is there twice");
   });
 
   test("so are writes that should go on, and stop; or the other way round", () => {
-    const stopped = facts({ fault: KILLED, successor: "F1", wentOn: false });
-    expect(judge(stopped).violations).toEqual(["writes should go on, and stopped"]);
-    const threeAsked = { ...settings, minInsyncReplicas: 3 } as const;
-    const wentOn = { ...stopped, settings: threeAsked, wentOn: true };
-    expect(judge(wentOn).violations).toEqual(["writes went on, and should stop"]);
+    const stopped = observation({ fault: KILLED, successor: "F1", wentOn: false });
+    expect(checkRun(stopped).violations).toEqual(["writes should go on, and stopped"]);
+    const minIsr3 = { ...settings, minInsyncReplicas: 3 } as const;
+    const wentOn = { ...stopped, settings: minIsr3, wentOn: true };
+    expect(checkRun(wentOn).violations).toEqual(["writes went on, and should stop"]);
   });
 });

@@ -188,7 +188,7 @@ describe("PeerTransport", () => {
     const again = await start(2);
     await nodes.runFor(1_500);
     one.unreachable.length = 0;
-    again.rpc.cutPower();
+    again.rpc.powerOff();
     await nodes.runFor(10_000);
     expect(one.unreachable.filter((id) => id === 2)).toEqual([]);
   });
@@ -262,7 +262,7 @@ describe("PeerTransport", () => {
   test("bounds the queue for a stalled peer and drops the rest", async () => {
     const [one, two] = [await start(1), await start(2)];
     await nodes.runFor(100);
-    nodes.net.links.cut("node-1", "node-2");
+    nodes.net.links.block("node-1", "node-2");
     const bytes = Buffer.alloc(1024 * 1024);
     const batch = { baseOffset: 0, endOffset: 1, leaderEpoch: 1, bytes };
     for (let count = 0; count < 100; count += 1) {
@@ -275,7 +275,7 @@ describe("PeerTransport", () => {
         outcome: { kind: "records", batches: [batch] },
       });
     }
-    nodes.net.links.mendAll();
+    nodes.net.links.healAll();
     await nodes.runFor(100);
     expect(two.received.length).toBeGreaterThan(7);
     expect(two.received.length).toBeLessThan(11);

@@ -52,13 +52,13 @@ class Chaos {
         net.breakConnections(...machines);
         break;
       case 1:
-        net.links.cut(...machines);
+        net.links.block(...machines);
         break;
       case 2:
         net.links.delay(...machines, randomBelow(this.#random, 50));
         break;
       case 3:
-        if (this.#chance(2)) net.links.mendAll();
+        if (this.#chance(2)) net.links.healAll();
         break;
       case 4:
         this.#elect(partition);
@@ -105,7 +105,7 @@ class Chaos {
 
   /** Removes all faults and runs until the replicas have had time to converge. */
   async heal(): Promise<void> {
-    this.world.nodes.net.links.mendAll();
+    this.world.nodes.net.links.healAll();
     for (const [partition, { led }] of this.#leaderPartitions.entries()) {
       led.beforeRead = quick;
       for (const follower of FOLLOWERS) {

@@ -459,11 +459,11 @@ describe("replication streams", () => {
       ] as const) {
         for (let index = 0; index < 100; index += 1) {
           led.append({ sizeBytes: 20_000 });
-          if (index === 50) world.nodes.net.links.cut(from, to);
+          if (index === 50) world.nodes.net.links.block(from, to);
           await world.nodes.runFor(1);
         }
         await world.nodes.runFor(partitionMs);
-        world.nodes.net.links.mendAll();
+        world.nodes.net.links.healAll();
         await world.nodes.runFor(3_000);
         expectEqual(led, followed);
       }
@@ -723,7 +723,7 @@ describe("replication streams", () => {
     follow(0);
     await world.nodes.runFor(50);
     expect(led.progress.get(2)).toEqual({ received: 1, safe: 1 });
-    follower.rpc.cutPower();
+    follower.rpc.powerOff();
     const again = world.follower(2, () => 200);
     const followed = follow(0, { writeMs: Infinity }, again);
     await world.nodes.runFor(10);

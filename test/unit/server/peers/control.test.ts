@@ -303,7 +303,7 @@ describe("the control stream", () => {
       await outcomeOf(nine.client.request(request("x"), 5_000));
       await outcomeOf(eight.client.request(request("x"), 5_000));
       nodes.net.links.partition([["node-1"], ["node-9"]]);
-      eight.rpc.cutPower();
+      eight.rpc.powerOff();
       await nodes.runFor(20_000);
       expect(one.lost).toEqual([]);
     });

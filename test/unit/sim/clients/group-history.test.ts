@@ -1,5 +1,9 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { GroupHistory, type Told, type Write } from "../../../../src/sim/clients/group-history.ts";
+import {
+  GroupHistory,
+  type MemberRequest,
+  type Write,
+} from "../../../../src/sim/clients/group-history.ts";
 
 const R = "group/topic-0";
 const KEPT = { mayExpire: false };
@@ -36,7 +40,7 @@ function read(id: string | null, options = KEPT): string[] {
   return findings.splice(0);
 }
 
-function told(memberId: string, generationId: number): Told {
+function request(memberId: string, generationId: number): MemberRequest {
   return { groupId: "group", memberId, generationId, sentAt: history.tick(), run: history.run };
 }
 
@@ -59,7 +63,7 @@ describe("offsets: the checker sees", () => {
   });
 
   test("what was refused, and what nobody committed", () => {
-    history.onRefusal(history.startWrite(R, "a"));
+    history.onRejection(history.startWrite(R, "a"));
     expect(read("a")).toEqual(["G3"]);
     expect(read("never")).toEqual(["G3"]);
   });
@@ -118,14 +122,14 @@ describe("offsets: the checker sees", () => {
 
 describe("members: the checker sees", () => {
   function joined(memberId: string, generationId: number, leader = memberId, isNew = false): void {
-    history.onJoined(told(memberId, generationId), leader, isNew);
+    history.onJoined(request(memberId, generationId), leader, isNew);
   }
   function synced(memberId: string, generationId: number, text: string): void {
-    history.onSynced(told(memberId, generationId), text);
+    history.onSynced(request(memberId, generationId), text);
   }
 
   test("nothing wrong when the next coordinator responds to a JoinGroup sent before the failover", () => {
-    const join = told("a", 1);
+    const join = request("a", 1);
     history.onFailover();
     history.onJoined(join, "a", false);
     synced("a", 1, "x:1 a t-0");
@@ -140,11 +144,11 @@ describe("members: the checker sees", () => {
     joined("b", 1, "a");
     synced("a", 1, "x:1 a t-0");
     synced("b", 1, "x:1 b t-1");
-    history.onAccepted(told("b", 1), "commit");
+    history.onAccepted(request("b", 1), "commit");
     joined("a", 2);
     synced("a", 2, "x:2 a t-0,t-1");
     history.onStart();
-    history.onAccepted(told("a", 2), "commit");
+    history.onAccepted(request("a", 2), "commit");
     expect(findings).toEqual([]);
   });
 
@@ -162,7 +166,7 @@ describe("members: the checker sees", () => {
   });
 
   test("a join that was sent before the newer generation was known may bring the older", () => {
-    const early = told("b", 1);
+    const early = request("b", 1);
     joined("a", 2);
     history.onJoined(early, "b", false);
     expect(findings).toEqual([]);
@@ -192,26 +196,26 @@ describe("members: the checker sees", () => {
   test("commits and heartbeats of old generations and of fenced instances (G2)", () => {
     joined("a", 1);
     joined("a", 2);
-    history.onAccepted(told("a", 1), "commit");
-    history.onAccepted(told("a", 1), "heartbeat");
+    history.onAccepted(request("a", 1), "commit");
+    history.onAccepted(request("a", 1), "heartbeat");
     expect(findings.splice(0)).toEqual(["G2", "G2"]);
     joined("static-1-x", 2, "a", true);
     joined("static-1-y", 2, "a", true);
-    history.onAccepted(told("static-1-x", 2), "commit");
+    history.onAccepted(request("static-1-x", 2), "commit");
     expect(findings).toEqual(["G2"]);
   });
 
   test("members that have left (G11), but not while the coordinator may still load", () => {
     joined("a", 1);
-    history.onLeft(told("a", 1));
-    history.onAccepted(told("a", 1), "heartbeat");
+    history.onLeft(request("a", 1));
+    history.onAccepted(request("a", 1), "heartbeat");
     expect(findings.splice(0)).toEqual(["G11"]);
     history.onStart();
-    history.onLeft(told("a", 1));
-    history.onAccepted(told("a", 1), "heartbeat");
+    history.onLeft(request("a", 1));
+    history.onAccepted(request("a", 1), "heartbeat");
     expect(findings.splice(0)).toEqual([]);
-    history.onServed(told("a", 1));
-    history.onAccepted(told("a", 1), "heartbeat");
+    history.onServed(request("a", 1));
+    history.onAccepted(request("a", 1), "heartbeat");
     expect(findings).toEqual(["G11"]);
   });
 });

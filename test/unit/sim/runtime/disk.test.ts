@@ -24,10 +24,10 @@ async function durableFile(disk: Disk, name: string, text: string): Promise<Disk
 
 describe("SimDisk", () => {
   test("a file of the platter that is opened empty has zeros where it grows, not what it had", () => {
-    const { platter } = diskWorld(0).disk;
-    platter.openNow("/a", { create: true }).writeNow([Buffer.from("old")], 0);
-    platter.openNow("/a", { truncate: true }).truncateNow(3);
-    expect(platter.contentOf("/a")).toEqual(Buffer.alloc(3));
+    const { durable } = diskWorld(0).disk;
+    durable.openNow("/a", { create: true }).writeNow([Buffer.from("old")], 0);
+    durable.openNow("/a", { truncate: true }).truncateNow(3);
+    expect(durable.contentOf("/a")).toEqual(Buffer.alloc(3));
   });
 
   test("the size of a closed file is refused as all else is", async () => {
@@ -65,7 +65,7 @@ describe("SimDisk", () => {
       const file = await run(durableFile(process, "a", "0".repeat(5000)));
       await run(file.writev([Buffer.alloc(20_000, "1")], 5000));
       process.kill();
-      for (const fate of disk.cutPower()) survivals.add(fate.survival);
+      for (const outcome of disk.powerOff()) survivals.add(outcome.survival);
       const content = await run(contentOf(disk.process(), "a"));
       expect(content?.slice(0, 5000)).toBe("0".repeat(5000));
       contents.add(String(content));
@@ -85,7 +85,7 @@ describe("SimDisk", () => {
       await run(file.datasync());
       await run(process.rename(`${LOG_DIRECTORY}/new`, `${LOG_DIRECTORY}/old`));
       process.kill();
-      disk.cutPower();
+      disk.powerOff();
       const after = disk.process();
       const names = await run(after.list(LOG_DIRECTORY));
       const content = await run(contentOf(after, "old"));
@@ -107,7 +107,7 @@ describe("SimDisk", () => {
         void process.syncDir(LOG_DIRECTORY);
         await steps(count);
         process.kill();
-        disk.cutPower();
+        disk.powerOff();
         expect((await run(contentOf(disk.process(), "a")))?.slice(0, 7)).toBe("durable");
       }),
       { numRuns: 100 },
@@ -139,7 +139,7 @@ describe("SimDisk", () => {
     }
     expect(disk.dirtyBytes).toBe(0);
     process.kill();
-    disk.cutPower();
+    disk.powerOff();
     expect(await run(contentOf(disk.process(), "a"))).toBe("x".repeat(10_000));
   });
 });

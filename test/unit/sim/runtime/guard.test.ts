@@ -5,7 +5,7 @@ import { eventLoopTick, SystemClock } from "../../../../src/base/clock.ts";
 import { Guard } from "../../../../src/sim/runtime/guard.ts";
 import { SystemRandom } from "../../../../src/base/random.ts";
 
-async function whatIsSeen(use: () => unknown): Promise<string[]> {
+async function violationsOf(use: () => unknown): Promise<string[]> {
   const guard = new Guard();
   await guard.run(async () => {
     await eventLoopTick();
@@ -31,11 +31,11 @@ test.each<[string, () => unknown]>([
   ["crypto.randomBytes", () => randomBytes(4)],
   ["crypto.randomBytes", () => new SystemRandom().uint32()],
 ])("the guard sees %s", async (what, use) => {
-  expect(await whatIsSeen(use)).toContain(what);
+  expect(await violationsOf(use)).toContain(what);
 });
 
 test("the guard lets dates of a given time pass, and the runner's own turns", async () => {
-  const seen = await whatIsSeen(async () => {
+  const seen = await violationsOf(async () => {
     expect(new Date(0).toISOString()).toBe("1970-01-01T00:00:00.000Z");
     expect(new Date(0)).toBeInstanceOf(Date);
     expect(Date.UTC(1970, 0)).toBe(0);
@@ -47,7 +47,7 @@ test("the guard lets dates of a given time pass, and the runner's own turns", as
 test("after the guard everything is as it was", async () => {
   const before = [Date, setTimeout, Math.random.bind(Math), performance.now.bind(performance)];
   const originals = [Date, setTimeout, setImmediate, Reflect.get(Math, "random")];
-  await whatIsSeen(() => Date.now());
+  await violationsOf(() => Date.now());
   expect([Date, setTimeout, setImmediate, Reflect.get(Math, "random")]).toEqual(originals);
   expect(Date).toBe(before[0]);
 });

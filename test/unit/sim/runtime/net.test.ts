@@ -44,7 +44,7 @@ async function connected(seed: number) {
 
 describe("SimNet", () => {
   test("bytes arrive whole and in order, in chunks that differ by seed", async () => {
-    const cuts = new Set<string>();
+    const chunkings = new Set<string>();
     for (let seed = 0; seed < 20; seed += 1) {
       const { client, server, settle } = await connected(seed);
       const text = Array.from({ length: 300 }, (_, i) => String(i)).join(",");
@@ -53,9 +53,9 @@ describe("SimNet", () => {
       }
       await settle();
       expect(server.text()).toBe(text);
-      cuts.add(server.seen.chunks.map(({ length }) => length).join());
+      chunkings.add(server.seen.chunks.map(({ length }) => length).join());
     }
-    expect(cuts.size).toBeGreaterThan(8);
+    expect(chunkings.size).toBeGreaterThan(8);
   });
 
   test("a writer above the high-water mark is told, and told again when it is empty", async () => {

@@ -18,7 +18,7 @@ describeRpcContract("SimRpcNet", () => {
 const ADDRESS = { host: "b", port: 9093 };
 const SERVICE = "test.Any/Exchange";
 
-interface Told {
+interface Observed {
   readonly messages: string[];
   readonly ends: RpcEnd["kind"][];
   opens: number;
@@ -29,13 +29,13 @@ describe("the faults of SimRpcNet", () => {
   let nodes: SimNodes;
   let a: SimRpcHost;
   let b: SimRpcHost;
-  let far: Told;
+  let far: Observed;
 
-  function told(): Told {
+  function observed(): Observed {
     return { messages: [], ends: [], opens: 0, stream: null };
   }
 
-  function listenerOf(one: Told) {
+  function listenerOf(one: Observed) {
     return {
       onOpen: () => void (one.opens += 1),
       onMessage: (message: Buffer) => void one.messages.push(message.toString()),
@@ -47,19 +47,19 @@ describe("the faults of SimRpcNet", () => {
     kind: "admitted",
     response: Buffer.from("yes"),
     onStream: (stream) => {
-      far = told();
+      far = observed();
       far.stream = stream;
       return listenerOf(far);
     },
   });
 
-  function open(): Told {
-    const near = told();
+  function open(): Observed {
+    const near = observed();
     near.stream = a.open(ADDRESS, SERVICE, Buffer.from("a"), listenerOf(near));
     return near;
   }
 
-  async function connect(): Promise<Told> {
+  async function connect(): Promise<Observed> {
     const near = open();
     await nodes.until(() => near.opens === 1);
     return near;
@@ -67,7 +67,7 @@ describe("the faults of SimRpcNet", () => {
 
   beforeEach(async () => {
     nodes = new SimNodes();
-    far = told();
+    far = observed();
     a = nodes.net.host("a");
     b = nodes.net.host("b");
     await b.listen(ADDRESS, new Map([[SERVICE, service]]));
@@ -95,11 +95,11 @@ describe("the faults of SimRpcNet", () => {
   });
 
   test("an opening that was given up never arrives, however late the way is mended", async () => {
-    nodes.net.links.cut("a", "b");
+    nodes.net.links.block("a", "b");
     const near = open();
     await nodes.runFor(3_100);
     expect(near.ends).toEqual(["timedOut"]);
-    nodes.net.links.mendAll();
+    nodes.net.links.healAll();
     await nodes.runFor(1_000);
     expect(far.stream).toBeNull();
   });
@@ -131,7 +131,7 @@ describe("the faults of SimRpcNet", () => {
 
   test("a power cut is noticed by silence only, within four seconds", async () => {
     const near = await connect();
-    b.cutPower();
+    b.powerOff();
     await nodes.runFor(1_900);
     expect(near.ends).toEqual([]);
     const again = open();
@@ -143,7 +143,7 @@ describe("the faults of SimRpcNet", () => {
 
   test("a machine that is back resets the streams of before at their next message", async () => {
     const near = await connect();
-    b.cutPower();
+    b.powerOff();
     await nodes.runFor(100);
     b = nodes.net.host("b");
     near.stream!.send(Buffer.from("are you there?"));
@@ -156,14 +156,14 @@ describe("the faults of SimRpcNet", () => {
 
   test("a short cut only delays, in both directions by itself", async () => {
     const near = await connect();
-    nodes.net.links.cut("a", "b");
+    nodes.net.links.block("a", "b");
     near.stream!.send(Buffer.from("one"));
     near.stream!.send(Buffer.from("two"));
     far.stream!.send(Buffer.from("the other way"));
     await nodes.runFor(1_000);
     expect([near.messages, far.messages]).toEqual([["the other way"], []]);
     expect(near.stream!.queuedBytes).toBe(6);
-    nodes.net.links.mend("a", "b");
+    nodes.net.links.heal("a", "b");
     await nodes.runFor(50);
     expect(far.messages).toEqual(["one", "two"]);
     await nodes.runFor(5_000);
@@ -172,20 +172,20 @@ describe("the faults of SimRpcNet", () => {
 
   test("a cut of one way only breaks both ends when it lasts, and openings time out", async () => {
     const near = await connect();
-    nodes.net.links.cut("b", "a");
+    nodes.net.links.block("b", "a");
     const again = open();
     await nodes.runFor(4_100);
     expect([near.ends, far.opens, again.ends]).toEqual([["lost"], 0, ["timedOut"]]);
-    nodes.net.links.mendAll();
+    nodes.net.links.healAll();
     await connect();
   });
 
   test("two short cuts do not add up to a long one", async () => {
     const near = await connect();
     for (let round = 0; round < 10; round += 1) {
-      nodes.net.links.cut("a", "b");
+      nodes.net.links.block("a", "b");
       await nodes.runFor(1_500);
-      nodes.net.links.mend("a", "b");
+      nodes.net.links.heal("a", "b");
       await nodes.runFor(100);
     }
     expect([near.ends, far.ends]).toEqual([[], []]);
@@ -193,13 +193,13 @@ describe("the faults of SimRpcNet", () => {
 
   test("machines of different groups of a partition do not reach each other, others reach all", async () => {
     nodes.net.links.partition([["a"], ["b", "c"]]);
-    const cut = open();
-    const fromC = told();
+    const blocked = open();
+    const fromC = observed();
     nodes.net.host("c").open(ADDRESS, SERVICE, Buffer.from("c"), listenerOf(fromC));
-    const fromD = told();
+    const fromD = observed();
     nodes.net.host("d").open(ADDRESS, SERVICE, Buffer.from("d"), listenerOf(fromD));
     await nodes.runFor(3_100);
-    expect([cut.ends, fromC.opens, fromD.opens]).toEqual([["timedOut"], 1, 1]);
+    expect([blocked.ends, fromC.opens, fromD.opens]).toEqual([["timedOut"], 1, 1]);
   });
 
   test("a delay holds for one direction, and keeps the order", async () => {

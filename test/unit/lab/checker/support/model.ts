@@ -1,5 +1,5 @@
 import type {
-  KeyFacts,
+  KeyRetention,
   Operation,
   Poll,
   Send,
@@ -38,7 +38,7 @@ class ModelLog {
 
 interface Client {
   readonly name: string;
-  readonly isDirty: boolean;
+  readonly readsUncommitted: boolean;
   /**
    * The remaining steps of the client's current operation. The last step completes the operation.
    */
@@ -56,7 +56,7 @@ interface Client {
 /** The result of a model run: a history without errors, and the logs that it produced. */
 export interface ModelRun {
   readonly operations: Operation[];
-  readonly facts: ReadonlyMap<string, KeyFacts>;
+  readonly retention: ReadonlyMap<string, KeyRetention>;
   readonly logs: ReadonlyMap<string, ModelLog>;
   /** A time after the end of every operation. */
   readonly endMs: number;
@@ -101,7 +101,7 @@ class Model {
     this.#random = randomOf(seed);
     this.#clients = ["a", "b", "c", "d", "u"].map((name) => ({
       name,
-      isDirty: name === "u",
+      readsUncommitted: name === "u",
       work: [],
       isSubscribed: false,
       positions: new Map(),
@@ -131,59 +131,60 @@ class Model {
     }
     for (const next of this.#late.splice(0)) next();
     this.#readAll();
-    const facts = new Map<string, KeyFacts>([
+    const retention = new Map<string, KeyRetention>([
       ["deleted", { logStartOffset: this.#log("deleted").startOffset }],
       ["compacted", { isCompacted: true }],
     ]);
-    return { operations: this.#operations, facts, logs: this.#logs, endMs: this.#nowMs + 1 };
+    return { operations: this.#operations, retention, logs: this.#logs, endMs: this.#nowMs + 1 };
   }
 
   #begin(client: Client): void {
     const dice = this.#random(100);
-    const choices: readonly (readonly [below: number, begin: () => void])[] = client.isDirty
-      ? [
-          [10, () => this.#assign(client)],
-          [100, () => this.#poll(client)],
-        ]
-      : [
-          [30, () => this.#send(client)],
-          [60, () => this.#poll(client)],
-          [88, () => this.#transaction(client)],
-          [92, () => this.#assign(client)],
-          [95, () => this.#subscribe(client)],
-          [98, () => this.#repeat(client)],
-          [100, () => this.#crash(client)],
-        ];
+    const choices: readonly (readonly [below: number, begin: () => void])[] =
+      client.readsUncommitted
+        ? [
+            [10, () => this.#assign(client)],
+            [100, () => this.#poll(client)],
+          ]
+        : [
+            [30, () => this.#send(client)],
+            [60, () => this.#poll(client)],
+            [88, () => this.#transaction(client)],
+            [92, () => this.#assign(client)],
+            [95, () => this.#subscribe(client)],
+            [98, () => this.#retry(client)],
+            [100, () => this.#crash(client)],
+          ];
     choices.find(([below]) => dice < below)?.[1]();
   }
 
   #send(client: Client): void {
     const startedMs = this.#nowMs;
-    const fate = this.#pick(["ok", "ok", "ok", "ok", "acklost", "lost", "refused", "late"]);
+    const result = this.#pick(["ok", "ok", "ok", "ok", "acklost", "lost", "refused", "late"]);
     const drafts = Array.from({ length: 1 + this.#random(3) }, () => this.#draft(client));
     const steps: Send[] = [];
     const write = (draft: Send): ModelRecord =>
       this.#log(draft.key).append(draft.value, draft.recordKey ?? "", "committed");
     for (const draft of drafts) {
       client.work.push(() => {
-        const isWritten = fate === "ok" || fate === "acklost";
+        const isWritten = result === "ok" || result === "acklost";
         const record = isWritten ? write(draft) : null;
-        if (fate === "late") this.#late.push(() => void write(draft));
+        if (result === "late") this.#late.push(() => void write(draft));
         // Some acks carry no offset.
-        const isTold = fate === "ok" && this.#random(5) > 0;
-        steps.push(isTold && record !== null ? { ...draft, offset: record.offset } : draft);
-        if (fate === "acklost" || fate === "lost") client.unknown.push({ ...draft, record });
+        const hasOffset = result === "ok" && this.#random(5) > 0;
+        steps.push(hasOffset && record !== null ? { ...draft, offset: record.offset } : draft);
+        if (result === "acklost" || result === "lost") client.unknown.push({ ...draft, record });
       });
     }
     client.work.push(() => {
-      const outcome = fate === "ok" ? "ok" : fate === "refused" ? "fail" : "info";
+      const outcome = result === "ok" ? "ok" : result === "refused" ? "fail" : "info";
       this.#add({ kind: "send", process: client.name, outcome, steps, ...this.#since(startedMs) });
-      if (fate === "late") client.work.unshift(() => this.#crash(client));
+      if (result === "late") client.work.unshift(() => this.#crash(client));
     });
   }
 
   /** Retries an indeterminate send. The broker deduplicates it if the first attempt was stored. */
-  #repeat(client: Client): void {
+  #retry(client: Client): void {
     const unknown = client.unknown.shift();
     if (unknown === undefined) return;
     const startedMs = this.#nowMs;
@@ -210,29 +211,29 @@ class Model {
       });
     }
     client.work.push(() => {
-      const fate = this.#pick(["ok", "ok", "ok", "fail", "info", "info"] as const);
-      const isCommitted = fate === "ok" || (fate === "info" && this.#random(2) === 0);
+      const result = this.#pick(["ok", "ok", "ok", "fail", "info", "info"] as const);
+      const isCommitted = result === "ok" || (result === "info" && this.#random(2) === 0);
       for (const record of open) record.state = isCommitted ? "committed" : "aborted";
       // The transaction marker takes an offset.
       for (const key of new Set(steps.map((step) => step.key))) this.#log(key).nextOffset += 1;
       const operation: TransactionOperation = {
         kind: "txn",
         process: client.name,
-        outcome: fate,
+        outcome: result,
         steps,
         ...this.#since(startedMs),
         ...takeRebalanced(client),
       };
       this.#add(operation);
-      if (fate === "ok") this.#settle(client);
-      else if (this.#random(2) === 0) goBack(client, steps);
+      if (result === "ok") this.#settle(client);
+      else if (this.#random(2) === 0) rewind(client, steps);
     });
   }
 
   #poll(client: Client): void {
     const startedMs = this.#nowMs;
     const steps: Poll[] = [];
-    const isolation = client.isDirty ? "read_uncommitted" : "read_committed";
+    const isolation = client.readsUncommitted ? "read_uncommitted" : "read_committed";
     client.work.push(() => steps.push(...this.#pollOnce(client)));
     if (this.#random(3) === 0) client.work.push(() => steps.push(...this.#pollOnce(client)));
     client.work.push(() => {
@@ -247,11 +248,11 @@ class Model {
     if (client.positions.size === 0) return [];
     const key = this.#pick([...client.positions.keys()]);
     const log = this.#log(key);
-    const end = client.isDirty ? log.nextOffset : log.lastStableOffset;
+    const end = client.readsUncommitted ? log.nextOffset : log.lastStableOffset;
     const from = Math.max(client.positions.get(key)!, log.startOffset);
     const max = 1 + this.#random(8);
     const isShown = ({ state }: ModelRecord): boolean =>
-      state === "committed" || (client.isDirty && state !== "removed");
+      state === "committed" || (client.readsUncommitted && state !== "removed");
     const records = log.records
       .filter((record) => record.offset >= from && record.offset < end && isShown(record))
       .slice(0, max);
@@ -397,7 +398,7 @@ function takeRebalanced(client: Client): { readonly rebalancedKeys?: readonly st
  * Rewinds the client after a failed transaction, to its positions after the last successful
  * operation.
  */
-function goBack(client: Client, steps: readonly (Send | Poll)[]): void {
+function rewind(client: Client, steps: readonly (Send | Poll)[]): void {
   for (const step of steps) {
     const position = step.kind === "poll" ? client.settled.get(step.key) : undefined;
     if (position !== undefined) client.positions.set(step.key, position);

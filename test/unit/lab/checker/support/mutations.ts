@@ -9,7 +9,7 @@ import type {
 import type { ErrorType } from "../../../../../src/lab/checker/report.ts";
 import { randomOf } from "./model.ts";
 import type { ModelRun } from "./model.ts";
-import { polls, sends } from "./story.ts";
+import { polls, sends } from "./history-builder.ts";
 
 /**
  * The case that the checker must report for a planted anomaly: it has these `fields`, and `witness`
@@ -17,21 +17,21 @@ import { polls, sends } from "./story.ts";
  */
 export interface Planted {
   readonly type: ErrorType;
-  readonly facts: Readonly<Record<string, unknown>>;
+  readonly fields: Readonly<Record<string, unknown>>;
   readonly witness: DataOperation;
 }
 
-interface PollPlace {
+interface PollLocation {
   readonly index: number;
   readonly operation: PollOperation;
   readonly step: Poll;
 }
 
 /** The keys without retention or compaction, from which no record may be missing. */
-const WHOLE = ["k", "l"];
+const RETAINED_KEYS = ["k", "l"];
 
 /** Plants one anomaly of a chosen type in a copy of a correct history. */
-export class Garden {
+export class AnomalyInjector {
   readonly operations: Operation[];
   readonly #run: ModelRun;
   readonly #random: (below: number) => number;
@@ -46,50 +46,50 @@ export class Garden {
 
   readonly plant: Record<ErrorType, () => Planted> = {
     "inconsistent-offsets": () => {
-      const place = this.#pick(this.#pollsOf("final", 1));
-      const at = this.#random(place.step.records.length);
-      const { offset } = place.step.records[at]!;
-      this.#since({
+      const location = this.#pick(this.#pollsOf("final", 1));
+      const at = this.#random(location.step.records.length);
+      const { offset } = location.step.records[at]!;
+      this.#add({
         kind: "send",
         process: "x",
         outcome: "info",
-        steps: sends(place.step.key, "x"),
+        steps: sends(location.step.key, "x"),
       });
       // A new consumer polls a different value at that offset, which causes no ordering anomaly.
-      const witness = this.#reads("y", place.step.key, `x@${offset}`);
-      return { type: "inconsistent-offsets", facts: { key: place.step.key, offset }, witness };
+      const witness = this.#reads("y", location.step.key, `x@${offset}`);
+      return { type: "inconsistent-offsets", fields: { key: location.step.key, offset }, witness };
     },
     duplicate: () => {
       const { step } = this.#pick(this.#pollsOf("final", 1));
       const { value } = this.#pick(step.records);
       const witness = this.#reads("y", step.key, `${value}@${this.#end(step.key)}`);
-      return { type: "duplicate", facts: { key: step.key, value }, witness };
+      return { type: "duplicate", fields: { key: step.key, value }, witness };
     },
-    "lost-write": () => this.#forget(),
+    "lost-write": () => this.#loseWrite(),
     unseen: () => {
       const witness = this.#sent("x", "k", `x@${this.#end("k")}`);
-      return { type: "unseen", facts: { key: "k", value: "x" }, witness };
+      return { type: "unseen", fields: { key: "k", value: "x" }, witness };
     },
     C21: () => {
       const witness = this.#reads("y", "k", `x@${this.#end("k")}`);
-      return { type: "C21", facts: { key: "k", value: "x" }, witness };
+      return { type: "C21", fields: { key: "k", value: "x" }, witness };
     },
     "records-unaltered": () => {
       const record = { value: "x", offset: this.#end("k") };
       const send: Send = { kind: "send", key: "k", ...record, digest: "sent" };
-      this.#since({ kind: "send", process: "x", outcome: "ok", steps: [send] });
+      this.#add({ kind: "send", process: "x", outcome: "ok", steps: [send] });
       const poll: Poll = { kind: "poll", key: "k", records: [{ ...record, digest: "altered" }] };
-      const witness = this.#since({ kind: "poll", process: "y", outcome: "ok", steps: [poll] });
-      return { type: "records-unaltered", facts: { key: "k", value: "x" }, witness };
+      const witness = this.#add({ kind: "poll", process: "y", outcome: "ok", steps: [poll] });
+      return { type: "records-unaltered", fields: { key: "k", value: "x" }, witness };
     },
     "unique-producer-ids": () => {
       const producer = { producerId: this.#random(1000), producerEpoch: 0 };
       const send = (process: string): DataOperation => {
         const steps = sends("k", process);
-        return this.#since({ kind: "send", process, outcome: "info", steps, producer });
+        return this.#add({ kind: "send", process, outcome: "info", steps, producer });
       };
       send("x");
-      return { type: "unique-producer-ids", facts: producer, witness: send("y") };
+      return { type: "unique-producer-ids", fields: producer, witness: send("y") };
     },
     G1a: () => {
       const failed = this.operations.filter(
@@ -99,7 +99,7 @@ export class Garden {
       const witness = this.#pick(failed);
       const { key, value, offset = 0 } = this.#pick(sendsOf(witness));
       this.#reads("y", key, `${value}@${offset}`);
-      return { type: "G1a", facts: { key, value, isTolerated: false }, witness };
+      return { type: "G1a", fields: { key, value, isTolerated: false }, witness };
     },
     "precommitted-read": () => {
       const committed = this.operations.flatMap((operation, index) =>
@@ -112,86 +112,86 @@ export class Garden {
       const steps = [...operation.steps, ...polls(key, `${value}@${offset}`)];
       const witness = { ...operation, steps };
       this.operations[index] = witness;
-      return { type: "precommitted-read", facts: { key, value }, witness };
+      return { type: "precommitted-read", fields: { key, value }, witness };
     },
     "int-poll-skip": () => {
-      const place = this.#pick(this.#pollsOf("final", 3));
-      const { key, records } = place.step;
+      const location = this.#pick(this.#pollsOf("final", 3));
+      const { key, records } = location.step;
       const at = 1 + this.#random(records.length - 2);
-      const witness = this.#replace(place, records.toSpliced(at, 1));
+      const witness = this.#replace(location, records.toSpliced(at, 1));
       // Another consumer polls the skipped record, or it would also count as lost.
       this.#reads("y", key, `${records[at]!.value}@${records[at]!.offset}`);
       const [from, to] = [records[at - 1]!.offset, records[at + 1]!.offset];
-      return { type: "int-poll-skip", facts: { key, from, to }, witness };
+      return { type: "int-poll-skip", fields: { key, from, to }, witness };
     },
     "poll-skip": () => {
       const [before, after] = this.#neighbours(2);
       const { key, records } = after.step;
       const witness = this.#replace(after, records.slice(1));
       this.#reads("y", key, `${records[0]!.value}@${records[0]!.offset}`);
-      const facts = { key, from: before.step.records.at(-1)!.offset, to: records[1]!.offset };
-      return { type: "poll-skip", facts, witness };
+      const fields = { key, from: before.step.records.at(-1)!.offset, to: records[1]!.offset };
+      return { type: "poll-skip", fields, witness };
     },
     "int-nonmonotonic-poll": () => {
-      const place = this.#pick(this.#pollsOf("final", 2));
-      const { key, records } = place.step;
+      const location = this.#pick(this.#pollsOf("final", 2));
+      const { key, records } = location.step;
       const at = this.#random(records.length - 1);
       const [one, two] = [records[at]!, records[at + 1]!];
-      const witness = this.#replace(place, records.toSpliced(at, 2, two, one));
-      const facts = { key, from: two.offset, to: one.offset };
-      return { type: "int-nonmonotonic-poll", facts, witness };
+      const witness = this.#replace(location, records.toSpliced(at, 2, two, one));
+      const fields = { key, from: two.offset, to: one.offset };
+      return { type: "int-nonmonotonic-poll", fields, witness };
     },
     "nonmonotonic-poll": () => {
       const [before, after] = this.#neighbours(1);
       const last = before.step.records.at(-1)!;
       const witness = this.#replace(after, [last, ...after.step.records]);
-      const facts = { key: after.step.key, from: last.offset, to: last.offset };
-      return { type: "nonmonotonic-poll", facts, witness };
+      const fields = { key: after.step.key, from: last.offset, to: last.offset };
+      return { type: "nonmonotonic-poll", fields, witness };
     },
     "int-nonmonotonic-send": () => {
       const end = this.#end("k");
       const witness = this.#txn("x", sends("k", `x@${end + 1} y@${end}`));
       this.#reads("y", "k", `y@${end} x@${end + 1}`);
-      const facts = { key: "k", from: end + 1, to: end };
-      return { type: "int-nonmonotonic-send", facts, witness };
+      const fields = { key: "k", from: end + 1, to: end };
+      return { type: "int-nonmonotonic-send", fields, witness };
     },
     "nonmonotonic-send": () => {
       const end = this.#end("k");
       this.#sent("x", "k", `x@${end + 1}`);
       const witness = this.#sent("x", "k", `y@${end}`);
       this.#reads("y", "k", `y@${end} x@${end + 1}`);
-      const facts = { key: "k", from: end + 1, to: end };
-      return { type: "nonmonotonic-send", facts, witness };
+      const fields = { key: "k", from: end + 1, to: end };
+      return { type: "nonmonotonic-send", fields, witness };
     },
     "int-send-skip": () => {
       const end = this.#end("k");
       const witness = this.#txn("x", sends("k", `x@${end} z@${end + 2}`));
       this.#sent("y", "k", `y@${end + 1}`);
       this.#reads("y", "k", `x@${end} y@${end + 1} z@${end + 2}`);
-      const facts = { key: "k", from: end, to: end + 2, skipped: ["y"] };
-      return { type: "int-send-skip", facts, witness };
+      const fields = { key: "k", from: end, to: end + 2, skipped: ["y"] };
+      return { type: "int-send-skip", fields, witness };
     },
     G0: () => {
-      const witness = this.#atOnce("x", [...sends("m", "a@0"), ...sends("n", "b@1")]);
-      this.#atOnce("y", [...sends("m", "c@1"), ...sends("n", "d@0")]);
+      const witness = this.#concurrentTxn("x", [...sends("m", "a@0"), ...sends("n", "b@1")]);
+      this.#concurrentTxn("y", [...sends("m", "c@1"), ...sends("n", "d@0")]);
       this.#readTwo("a@0 c@1", "d@0 b@1");
-      return { type: "G0", facts: { isTolerated: true }, witness };
+      return { type: "G0", fields: { isTolerated: true }, witness };
     },
-    "G0-process": () => this.#writesInTurn("x", "x", "G0-process"),
-    "G0-realtime": () => this.#writesInTurn("x", "y", "G0-realtime"),
+    "G0-process": () => this.#writeCycle("x", "x", "G0-process"),
+    "G0-realtime": () => this.#writeCycle("x", "y", "G0-realtime"),
     G1c: () => {
-      const witness = this.#atOnce("x", [...sends("m", "a@0"), ...polls("n", "b@0")]);
-      this.#atOnce("y", [...sends("n", "b@0"), ...polls("m", "a@0")]);
-      return { type: "G1c", facts: { isTolerated: false }, witness };
+      const witness = this.#concurrentTxn("x", [...sends("m", "a@0"), ...polls("n", "b@0")]);
+      this.#concurrentTxn("y", [...sends("n", "b@0"), ...polls("m", "a@0")]);
+      return { type: "G1c", fields: { isTolerated: false }, witness };
     },
-    "G1c-process": () => this.#readInTurn("x", "x", "G1c-process"),
-    "G1c-realtime": () => this.#readInTurn("x", "y", "G1c-realtime"),
+    "G1c-process": () => this.#readCycle("x", "x", "G1c-process"),
+    "G1c-realtime": () => this.#readCycle("x", "y", "G1c-realtime"),
     G2: () => {
-      this.#atOnce("w", [...sends("m", "a@0"), ...sends("n", "b@0")]);
-      const witness = this.#atOnce("x", [...polls("m", "a@0"), ...sends("n", "c@1")]);
-      this.#atOnce("y", [...polls("n", "b@0"), ...sends("m", "d@1")]);
+      this.#concurrentTxn("w", [...sends("m", "a@0"), ...sends("n", "b@0")]);
+      const witness = this.#concurrentTxn("x", [...polls("m", "a@0"), ...sends("n", "c@1")]);
+      this.#concurrentTxn("y", [...polls("n", "b@0"), ...sends("m", "d@1")]);
       this.#readTwo("a@0 d@1", "b@0 c@1");
-      return { type: "G2", facts: { isTolerated: true }, witness };
+      return { type: "G2", fields: { isTolerated: true }, witness };
     },
     "G2-process": () => this.#staleRead("x", "x", "G2-process"),
     "G2-realtime": () => this.#staleRead("x", "y", "G2-realtime"),
@@ -201,23 +201,23 @@ export class Garden {
    * Plants a write cycle: two consecutive sends, and a concurrent transaction that writes before
    * the first and after the second.
    */
-  #writesInTurn(first: string, second: string, type: ErrorType): Planted {
+  #writeCycle(first: string, second: string, type: ErrorType): Planted {
     const startedMs = this.#nowMs;
     const witness = this.#sent(first, "m", "a@1");
     this.#sent(second, "n", "b@0");
     const steps = [...sends("m", "c@0"), ...sends("n", "d@1")];
-    this.#since({ kind: "txn", process: "z", outcome: "ok", steps }, startedMs);
+    this.#add({ kind: "txn", process: "z", outcome: "ok", steps }, startedMs);
     this.#readTwo("c@0 a@1", "b@0 d@1");
-    return { type, facts: { isTolerated: true }, witness };
+    return { type, fields: { isTolerated: true }, witness };
   }
 
-  #readInTurn(first: string, second: string, type: ErrorType): Planted {
+  #readCycle(first: string, second: string, type: ErrorType): Planted {
     const startedMs = this.#nowMs;
     const witness = this.#reads(first, "m", "a@0");
     this.#sent(second, "n", "b@0");
     const steps = [...polls("n", "b@0"), ...sends("m", "a@0")];
-    this.#since({ kind: "txn", process: "z", outcome: "ok", steps }, startedMs);
-    return { type, facts: { isTolerated: false }, witness };
+    this.#add({ kind: "txn", process: "z", outcome: "ok", steps }, startedMs);
+    return { type, fields: { isTolerated: false }, witness };
   }
 
   #staleRead(writer: string, reader: string, type: ErrorType): Planted {
@@ -225,11 +225,11 @@ export class Garden {
     this.#sent(writer, "m", "b@1");
     const witness = this.#reads(reader, "m", "a@0");
     this.#reads(reader, "m", "b@1");
-    return { type, facts: { isTolerated: true }, witness };
+    return { type, fields: { isTolerated: true }, witness };
   }
 
   /** Plants a lost write: removes an acknowledged record from all polls, which continue past it. */
-  #forget(): Planted {
+  #loseWrite(): Planted {
     const written = this.operations.flatMap((operation) =>
       operation.kind !== "crash" && "steps" in operation && operation.outcome === "ok"
         ? sendsOf(operation).map((send) => ({ operation, send }))
@@ -240,7 +240,7 @@ export class Garden {
     const { operation: witness, send } = this.#pick(
       written.filter(
         ({ send: { key, offset } }) =>
-          WHOLE.includes(key) && offset !== undefined && offset < lastOf(key),
+          RETAINED_KEYS.includes(key) && offset !== undefined && offset < lastOf(key),
       ),
     );
     for (const [index, operation] of this.operations.entries()) {
@@ -253,35 +253,37 @@ export class Garden {
       // The cast is safe: the mapping above preserves the kind of each step.
       if (operation !== witness) this.operations[index] = { ...operation, steps } as Operation;
     }
-    return { type: "lost-write", facts: { key: send.key, value: send.value }, witness };
+    return { type: "lost-write", fields: { key: send.key, value: send.value }, witness };
   }
 
   /**
    * Picks two consecutive polls of one key by the final reader. The second has at least
    * `minRecords` records.
    */
-  #neighbours(least: number): [PollPlace, PollPlace] {
-    const pairs = WHOLE.flatMap((key) => {
-      const places = this.#pollsOf("final", 1, key);
-      return places.flatMap((after, index): [PollPlace, PollPlace][] => {
-        const before = places[index - 1];
-        return before !== undefined && after.step.records.length >= least ? [[before, after]] : [];
+  #neighbours(minRecords: number): [PollLocation, PollLocation] {
+    const pairs = RETAINED_KEYS.flatMap((key) => {
+      const locations = this.#pollsOf("final", 1, key);
+      return locations.flatMap((after, index): [PollLocation, PollLocation][] => {
+        const before = locations[index - 1];
+        return before !== undefined && after.step.records.length >= minRecords
+          ? [[before, after]]
+          : [];
       });
     });
     return this.#pick(pairs);
   }
 
-  #pollsOf(process: string, least: number, key?: string): PollPlace[] {
+  #pollsOf(process: string, minRecords: number, key?: string): PollLocation[] {
     return this.operations.flatMap((operation, index) => {
       if (operation.kind !== "poll" || operation.process !== process) return [];
       return operation.steps.flatMap((step) => {
-        const isWanted = key === undefined ? WHOLE.includes(step.key) : step.key === key;
-        return isWanted && step.records.length >= least ? [{ index, operation, step }] : [];
+        const isWanted = key === undefined ? RETAINED_KEYS.includes(step.key) : step.key === key;
+        return isWanted && step.records.length >= minRecords ? [{ index, operation, step }] : [];
       });
     });
   }
 
-  #replace({ index, operation }: PollPlace, records: Poll["records"]): PollOperation {
+  #replace({ index, operation }: PollLocation, records: Poll["records"]): PollOperation {
     const changed = { ...operation, steps: [{ ...operation.steps[0]!, records }] };
     this.operations[index] = changed;
     return changed;
@@ -292,7 +294,7 @@ export class Garden {
   }
 
   #reads(process: string, key: string, text: string): DataOperation {
-    return this.#since({ kind: "poll", process, outcome: "ok", steps: polls(key, text) });
+    return this.#add({ kind: "poll", process, outcome: "ok", steps: polls(key, text) });
   }
 
   #readTwo(m: string, n: string): void {
@@ -301,19 +303,19 @@ export class Garden {
   }
 
   #sent(process: string, key: string, text: string): DataOperation {
-    return this.#since({ kind: "send", process, outcome: "ok", steps: sends(key, text) });
+    return this.#add({ kind: "send", process, outcome: "ok", steps: sends(key, text) });
   }
 
   #txn(process: string, steps: (Send | Poll)[]): DataOperation {
-    return this.#since({ kind: "txn", process, outcome: "ok", steps });
+    return this.#add({ kind: "txn", process, outcome: "ok", steps });
   }
 
-  #atOnce(process: string, steps: (Send | Poll)[]): DataOperation {
-    return this.#since({ kind: "txn", process, outcome: "ok", steps }, this.#run.endMs);
+  #concurrentTxn(process: string, steps: (Send | Poll)[]): DataOperation {
+    return this.#add({ kind: "txn", process, outcome: "ok", steps }, this.#run.endMs);
   }
 
   /** Adds an operation that ends now. It starts at `startedMs`, by default just before its end. */
-  #since(
+  #add(
     operation:
       | Omit<PollOperation, "startedMs" | "endedMs">
       | Omit<TransactionOperation, "startedMs" | "endedMs">

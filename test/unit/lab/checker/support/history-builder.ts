@@ -41,7 +41,7 @@ function words(text: string): string[] {
  * Builds a history for a test. By default each operation succeeds and ends before the next one
  * begins.
  */
-export class Story {
+export class HistoryBuilder {
   readonly operations: Operation[] = [];
   #nowMs = 0;
 

@@ -90,20 +90,20 @@ export interface Finding {
 }
 
 /** Collects the result of a run: the findings, the number of checks per rule, and an event log. */
-export class Verdict {
+export class CheckResult {
   readonly findings: Finding[] = [];
   /** Number of times each rule was checked. */
-  readonly looks = new Map<Rule, number>();
+  readonly checkCounts = new Map<Rule, number>();
   /** The event log: one timestamped line per notable event, for diagnosing a finding. */
-  readonly story: string[] = [];
+  readonly events: string[] = [];
   readonly #nowMs: () => number;
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
   }
 
-  that(rule: Rule, condition: boolean, detail: () => string): void {
-    this.looks.set(rule, (this.looks.get(rule) ?? 0) + 1);
+  check(rule: Rule, condition: boolean, detail: () => string): void {
+    this.checkCounts.set(rule, (this.checkCounts.get(rule) ?? 0) + 1);
     if (!condition) this.report(rule, detail());
   }
 
@@ -111,7 +111,7 @@ export class Verdict {
     this.findings.push({ rule, detail: `${detail} (at ${Math.round(this.#nowMs())} ms)` });
   }
 
-  tell(event: string): void {
-    this.story.push(`${Math.round(this.#nowMs())} ms: ${event}`);
+  logEvent(event: string): void {
+    this.events.push(`${Math.round(this.#nowMs())} ms: ${event}`);
   }
 }

@@ -5,16 +5,16 @@ import {
   batchNextOffset,
 } from "../../../protocol/records/batch.ts";
 import type { PartitionImage } from "../../../server/metadata/image.ts";
-import type { Rule, Verdict } from "../../runtime/verdict.ts";
+import type { Rule, CheckResult } from "../../runtime/check-result.ts";
 
 /** Describes one advance of a leader's high watermark. */
-export interface Committed {
+export interface HighWatermarkAdvance {
   readonly highWatermark: number;
   readonly leaderEpoch: number;
   /** The ISR as the leader knows it. */
   readonly isr: readonly number[];
   /** The partition's state in the committed metadata, which the leader may not have applied yet. */
-  readonly agreed: PartitionImage | undefined;
+  readonly controllerState: PartitionImage | undefined;
   readonly text: () => string;
 }
 
@@ -22,21 +22,21 @@ export interface Committed {
  * Tracks one partition across all nodes, with a shadow log per replica, and checks the replication
  * invariants that compare replicas.
  */
-export class PartitionStory {
+export class PartitionTracker {
   readonly name: string;
-  readonly #verdict: Verdict;
+  readonly #verdict: CheckResult;
   readonly #mayLose: boolean;
-  readonly #batches = new GhostBatches();
-  readonly #ghosts = new Map<number, GhostLog>();
+  readonly #batches = new ShadowBatches();
+  readonly #shadows = new Map<number, ShadowLog>();
   /** The leader's node id for each leader epoch. */
   readonly #leaders = new Map<number, number>();
   /** The nodes that have been followers in each leader epoch. */
   readonly #followers = new Map<number, Set<number>>();
   /** The last batch committed in each leader epoch. */
-  readonly #commits = new Map<number, GhostBatch>();
+  readonly #commits = new Map<number, ShadowBatch>();
 
   constructor(
-    verdict: Verdict,
+    verdict: CheckResult,
     {
       topicId,
       partitionIndex,
@@ -59,13 +59,13 @@ export class PartitionStory {
     return this.#lastCommitted()?.nextOffset ?? 0;
   }
 
-  ghost(nodeId: number): GhostLog {
-    let ghost = this.#ghosts.get(nodeId);
-    if (ghost === undefined) {
-      ghost = new GhostLog();
-      this.#ghosts.set(nodeId, ghost);
+  shadow(nodeId: number): ShadowLog {
+    let shadow = this.#shadows.get(nodeId);
+    if (shadow === undefined) {
+      shadow = new ShadowLog();
+      this.#shadows.set(nodeId, shadow);
     }
-    return ghost;
+    return shadow;
   }
 
   /**
@@ -74,24 +74,24 @@ export class PartitionStory {
    * `recovery-yields-prefix` and `recovery-keeps-fsynced`).
    */
   onOpen(nodeId: number, logEndOffset: number): void {
-    const ghost = this.ghost(nodeId);
-    const { endOffset, promisedOffset } = ghost;
-    if (logEndOffset === 0 && promisedOffset === 0) {
-      this.#ghosts.delete(nodeId);
+    const shadow = this.shadow(nodeId);
+    const { endOffset, mustKeepOffset } = shadow;
+    if (logEndOffset === 0 && mustKeepOffset === 0) {
+      this.#shadows.delete(nodeId);
       return;
     }
     if (!this.#mayLose) {
-      this.#verdict.that(
+      this.#verdict.check(
         "S4",
-        logEndOffset >= promisedOffset,
+        logEndOffset >= mustKeepOffset,
         () =>
-          `${this.name}: node ${nodeId} had ${promisedOffset} for safe, and opens ${logEndOffset}`,
+          `${this.name}: node ${nodeId} had ${mustKeepOffset} for safe, and opens ${logEndOffset}`,
       );
     }
-    ghost.cutTo(logEndOffset);
-    this.#verdict.that(
+    shadow.truncateTo(logEndOffset);
+    this.#verdict.check(
       "S3",
-      ghost.endOffset === logEndOffset,
+      shadow.endOffset === logEndOffset,
       () => `${this.name}: node ${nodeId} had ${endOffset}, and opens ${logEndOffset}`,
     );
   }
@@ -101,8 +101,8 @@ export class PartitionStory {
    * because a removed replica may act as leader until it learns of the change.
    */
   onReplicas(replicas: readonly number[]): void {
-    for (const [nodeId, ghost] of this.#ghosts) {
-      if (!replicas.includes(nodeId)) ghost.promisedOffset = 0;
+    for (const [nodeId, shadow] of this.#shadows) {
+      if (!replicas.includes(nodeId)) shadow.mustKeepOffset = 0;
     }
   }
 
@@ -110,40 +110,44 @@ export class PartitionStory {
    * Records an append and checks it against the other replicas (invariant `replica-log-matching`).
    */
   onAppend(nodeId: number, bytes: Buffer): void {
-    const ghost = this.ghost(nodeId);
+    const shadow = this.shadow(nodeId);
     const baseOffset = batchBaseOffset(bytes);
-    if (baseOffset < ghost.endOffset) this.#takeBack(nodeId, baseOffset);
-    const { batch, problem } = this.#batches.note(bytes, ghost.last);
-    this.#verdict.that("R-1", problem === null, () => `${this.name}: on node ${nodeId} ${problem}`);
-    ghost.push(batch);
+    if (baseOffset < shadow.endOffset) this.#rollBack(nodeId, baseOffset);
+    const { batch, problem } = this.#batches.intern(bytes, shadow.last);
+    this.#verdict.check(
+      "R-1",
+      problem === null,
+      () => `${this.name}: on node ${nodeId} ${problem}`,
+    );
+    shadow.push(batch);
   }
 
   /**
    * Removes appends that the log rolled back because the disk was full. They were never written or
    * replicated, and their offsets are assigned again.
    */
-  #takeBack(nodeId: number, endOffset: number): void {
-    const { promisedOffset } = this.ghost(nodeId);
-    this.#verdict.that(
+  #rollBack(nodeId: number, endOffset: number): void {
+    const { mustKeepOffset } = this.shadow(nodeId);
+    this.#verdict.check(
       "S4",
-      this.#mayLose || promisedOffset <= endOffset,
+      this.#mayLose || mustKeepOffset <= endOffset,
       () =>
-        `${this.name}: node ${nodeId} had ${promisedOffset} for safe, and goes on at ${endOffset}`,
+        `${this.name}: node ${nodeId} had ${mustKeepOffset} for safe, and goes on at ${endOffset}`,
     );
-    const others = [...this.#ghosts].filter(([id]) => id !== nodeId);
-    for (const batch of this.ghost(nodeId).cutTo(endOffset)) {
-      if (!others.some(([, ghost]) => ghost.has(batch))) this.#batches.forget(batch);
+    const others = [...this.#shadows].filter(([id]) => id !== nodeId);
+    for (const batch of this.shadow(nodeId).truncateTo(endOffset)) {
+      if (!others.some(([, shadow]) => shadow.has(batch))) this.#batches.forget(batch);
     }
   }
 
   /** Checks that a truncation removes no committed batch (invariant `no-committed-truncation`). */
-  onCut(nodeId: number, endOffset: number): void {
+  onTruncate(nodeId: number, endOffset: number): void {
     if (this.#mayLose) return;
-    const ghost = this.ghost(nodeId);
+    const shadow = this.shadow(nodeId);
     let batch = this.#lastCommitted();
-    while (batch !== null && batch.nextOffset > ghost.endOffset) batch = batch.previous;
-    const isKept = batch === null || !ghost.has(batch) || batch.nextOffset <= endOffset;
-    this.#verdict.that(
+    while (batch !== null && batch.nextOffset > shadow.endOffset) batch = batch.previous;
+    const isKept = batch === null || !shadow.has(batch) || batch.nextOffset <= endOffset;
+    this.#verdict.check(
       "R-11",
       isKept,
       () => `${this.name}: node ${nodeId} cuts to ${endOffset} of ${batch?.nextOffset}`,
@@ -161,7 +165,7 @@ export class PartitionStory {
    */
   onLeader(nodeId: number, leaderEpoch: number): void {
     const known = this.#leaders.get(leaderEpoch) ?? nodeId;
-    this.#verdict.that(
+    this.#verdict.check(
       "R-9",
       known === nodeId,
       () => `${this.name}: ${known} and ${nodeId} lead in epoch ${leaderEpoch}`,
@@ -169,73 +173,75 @@ export class PartitionStory {
     this.#leaders.set(leaderEpoch, nodeId);
     const needed = this.#lastCommitted(leaderEpoch);
     if (needed === null) return;
-    const hasAll = this.ghost(nodeId).has(needed);
+    const hasAll = this.shadow(nodeId).has(needed);
     if (!this.#mayLose) {
       const text = (): string =>
         `${this.name}: ${nodeId} leads in epoch ${leaderEpoch} without ${needed.nextOffset - 1}`;
-      this.#verdict.that("R-2", hasAll, text);
+      this.#verdict.check("R-2", hasAll, text);
     } else if (!hasAll) this.#commits.clear();
   }
 
-  onCommitted(nodeId: number, committed: Committed): void {
+  onCommitted(nodeId: number, committed: HighWatermarkAdvance): void {
     const { highWatermark, leaderEpoch, isr, text } = committed;
-    const batch = this.ghost(nodeId).endingAt(highWatermark);
+    const batch = this.shadow(nodeId).endingAt(highWatermark);
     if (batch === null) return;
     this.#commits.set(leaderEpoch, batch);
     const followers = this.#followers.get(leaderEpoch);
     for (const id of isr) {
-      const hasSpoken = id === nodeId || followers?.has(id) === true;
-      this.#verdict.that("R-10", hasSpoken, () => `${text()}: ${id} has not followed in it`);
+      const hasFollowed = id === nodeId || followers?.has(id) === true;
+      this.#verdict.check("R-10", hasFollowed, () => `${text()}: ${id} has not followed in it`);
     }
     if (this.#mayLose) return;
     for (const id of isr) {
-      this.#has("R-3", id, batch, text);
-      if (committed.agreed?.replicas.includes(id) !== true) continue;
-      const ghost = this.ghost(id);
-      ghost.promisedOffset = Math.max(ghost.promisedOffset, highWatermark);
+      this.#checkHas("R-3", id, batch, text);
+      if (committed.controllerState?.replicas.includes(id) !== true) continue;
+      const shadow = this.shadow(id);
+      shadow.mustKeepOffset = Math.max(shadow.mustKeepOffset, highWatermark);
     }
     for (const [epoch, leaderId] of this.#leaders) {
-      if (epoch > leaderEpoch) this.#has("R-2", leaderId, batch, text);
+      if (epoch > leaderEpoch) this.#checkHas("R-2", leaderId, batch, text);
     }
-    if (committed.agreed !== undefined) this.#compareAgreed(committed, committed.agreed, batch);
+    if (committed.controllerState !== undefined)
+      this.#checkControllerState(committed, committed.controllerState, batch);
   }
 
   /**
    * Checks a committed batch against the ISR and ELR in the committed metadata, which the leader
    * may not have applied yet.
    */
-  #compareAgreed(
-    { leaderEpoch, text }: Committed,
-    agreed: PartitionImage,
-    batch: GhostBatch,
+  #checkControllerState(
+    { leaderEpoch, text }: HighWatermarkAdvance,
+    controllerState: PartitionImage,
+    batch: ShadowBatch,
   ): void {
-    for (const id of agreed.isr) {
-      this.#has("R-4", id, batch, text);
-      if (agreed.leaderEpoch === leaderEpoch) this.#has("R-5", id, batch, text);
+    for (const id of controllerState.isr) {
+      this.#checkHas("R-4", id, batch, text);
+      if (controllerState.leaderEpoch === leaderEpoch) this.#checkHas("R-5", id, batch, text);
       // This includes a replica that the leader proposed and whose addition it has not yet seen
       // confirmed.
-      this.#has("R-7", id, batch, text);
+      this.#checkHas("R-7", id, batch, text);
     }
-    for (const id of agreed.eligibleLeaderReplicas) this.#has("R-16", id, batch, text);
+    for (const id of controllerState.eligibleLeaderReplicas)
+      this.#checkHas("R-16", id, batch, text);
   }
 
   /** Checks that the node has every committed batch, and reports a violation of `rule` if not. */
-  hasCommitted(rule: Rule, nodeId: number, text: () => string): void {
+  checkHasCommitted(rule: Rule, nodeId: number, text: () => string): void {
     const needed = this.#lastCommitted();
-    if (needed !== null && !this.#mayLose) this.#has(rule, nodeId, needed, text);
+    if (needed !== null && !this.#mayLose) this.#checkHas(rule, nodeId, needed, text);
   }
 
-  #has(rule: Rule, nodeId: number, batch: GhostBatch, text: () => string): void {
-    this.#verdict.that(
+  #checkHas(rule: Rule, nodeId: number, batch: ShadowBatch, text: () => string): void {
+    this.#verdict.check(
       rule,
-      this.ghost(nodeId).has(batch),
+      this.shadow(nodeId).has(batch),
       () => `${text()}: ${nodeId} has not ${batch.nextOffset - 1}/${batch.leaderEpoch}`,
     );
   }
 
   /** The last batch committed in any epoch before `leaderEpoch`, or null if there is none. */
-  #lastCommitted(leaderEpoch = Infinity): GhostBatch | null {
-    let last: GhostBatch | null = null;
+  #lastCommitted(leaderEpoch = Infinity): ShadowBatch | null {
+    let last: ShadowBatch | null = null;
     for (const [epoch, batch] of this.#commits) {
       if (epoch < leaderEpoch && batch.nextOffset > (last?.nextOffset ?? 0)) last = batch;
     }
@@ -247,30 +253,30 @@ export class PartitionStory {
  * One batch of a partition. All shadow logs that contain the batch share this object, so two logs
  * with the same last batch are equal up to it.
  */
-export interface GhostBatch {
+export interface ShadowBatch {
   readonly baseOffset: number;
   readonly nextOffset: number;
   readonly leaderEpoch: number;
   readonly crc: number;
   /** The preceding batch, or null if every log seen with this batch starts with it. */
-  previous: GhostBatch | null;
+  previous: ShadowBatch | null;
 }
 
 /**
  * All batches ever appended to any replica of a partition, one object per base offset and leader
  * epoch.
  */
-class GhostBatches {
-  readonly #byOffset = new Map<number, GhostBatch[]>();
+class ShadowBatches {
+  readonly #byOffset = new Map<number, ShadowBatch[]>();
 
   /**
    * Returns the shared object for a batch, creating it if it is new. `problem` describes any
    * conflict with an earlier batch of the same offset and epoch (invariant `replica-log-matching`).
    */
-  note(
+  intern(
     bytes: Buffer,
-    previous: GhostBatch | null,
-  ): { readonly batch: GhostBatch; readonly problem: string | null } {
+    previous: ShadowBatch | null,
+  ): { readonly batch: ShadowBatch; readonly problem: string | null } {
     const baseOffset = batchBaseOffset(bytes);
     const leaderEpoch = batchLeaderEpoch(bytes);
     const crc = batchCrc(bytes);
@@ -284,16 +290,16 @@ class GhostBatches {
       return { batch, problem: null };
     }
     const isSame = found.crc === crc;
-    const isBehindSame =
+    const hasSamePredecessor =
       previous === null || found.previous === null || found.previous === previous;
     found.previous ??= previous;
-    if (isSame && isBehindSame) return { batch: found, problem: null };
+    if (isSame && hasSamePredecessor) return { batch: found, problem: null };
     const what = isSame ? "comes behind another batch" : "has other bytes";
     return { batch: found, problem: `${baseOffset}/${leaderEpoch} ${what}` };
   }
 
   /** Forgets a batch that was rolled back before it was written or replicated. */
-  forget({ baseOffset, leaderEpoch }: GhostBatch): void {
+  forget({ baseOffset, leaderEpoch }: ShadowBatch): void {
     const known = this.#byOffset.get(baseOffset) ?? [];
     this.#byOffset.set(
       baseOffset,
@@ -306,31 +312,31 @@ class GhostBatches {
  * A model of one replica's log, kept up to date by observing the calls to the real log. It outlives
  * the process, so recovery can be checked against it.
  */
-export class GhostLog {
-  #batches: GhostBatch[] = [];
+export class ShadowLog {
+  #batches: ShadowBatch[] = [];
   #startOffset = 0;
   /**
    * The offset up to which the replica must keep its log through any crash, given the run's config.
    */
-  promisedOffset = 0;
+  mustKeepOffset = 0;
 
   get endOffset(): number {
     return this.#batches.at(-1)?.nextOffset ?? this.#startOffset;
   }
 
-  get last(): GhostBatch | null {
+  get last(): ShadowBatch | null {
     return this.#batches.at(-1) ?? null;
   }
 
-  push(batch: GhostBatch): void {
+  push(batch: ShadowBatch): void {
     this.#batches.push(batch);
   }
 
   /** Removes and returns the batches that end after `endOffset`. */
-  cutTo(endOffset: number): readonly GhostBatch[] {
+  truncateTo(endOffset: number): readonly ShadowBatch[] {
     let count = this.#batches.length;
     while (count > 0 && (this.#batches[count - 1]?.nextOffset ?? 0) > endOffset) count -= 1;
-    this.promisedOffset = Math.min(this.promisedOffset, endOffset);
+    this.mustKeepOffset = Math.min(this.mustKeepOffset, endOffset);
     return this.#batches.splice(count);
   }
 
@@ -341,7 +347,7 @@ export class GhostLog {
   }
 
   /** The batch whose next offset is `offset`, or null if there is none. */
-  endingAt(offset: number): GhostBatch | null {
+  endingAt(offset: number): ShadowBatch | null {
     // Search backwards: it is almost always one of the last batches.
     for (let index = this.#batches.length - 1; index >= 0; index -= 1) {
       const batch = this.#batches[index];
@@ -355,7 +361,7 @@ export class GhostLog {
    * Whether the log contains the batch, and therefore all earlier ones. Batches below the log start
    * offset count as present.
    */
-  has(batch: GhostBatch): boolean {
+  has(batch: ShadowBatch): boolean {
     if (this.endingAt(batch.nextOffset) === batch) return true;
     return batch.nextOffset <= (this.#batches[0]?.baseOffset ?? this.#startOffset);
   }

@@ -2,22 +2,22 @@ import { randomBelow } from "../../base/random.ts";
 import { APIS } from "../../protocol/apis.ts";
 import { errorName } from "../../protocol/errors/kafka-error.ts";
 import { ConnectionLostError, type SimClient } from "./client.ts";
-import type { TopicFacts } from "./cluster-client.ts";
+import type { ResolvedTopic } from "./cluster-client.ts";
 import {
   commitOnce,
-  COORDINATOR_AWAY,
+  COORDINATOR_RETRY_ERRORS,
   fetchCommitted,
   findCoordinator,
   type GroupWorld,
   registerOf,
-  settle,
+  recordOutcome,
 } from "./group-requests.ts";
 
-export interface OutsiderWorld extends GroupWorld {
+export interface GroupAdminWorld extends GroupWorld {
   isOver(): boolean;
 }
 
-export interface OutsiderOptions {
+export interface GroupAdminOptions {
   readonly name: string;
   /**
    * The group for which this client commits. It has no members, and other standalone clients share
@@ -32,13 +32,13 @@ export interface OutsiderOptions {
  * A client that uses group APIs without joining a group. It commits random offsets, deletes offsets
  * and the group itself, and fetches, lists and describes groups.
  */
-export class SimOutsider {
-  readonly #world: OutsiderWorld;
-  readonly #options: OutsiderOptions;
+export class SimGroupAdmin {
+  readonly #world: GroupAdminWorld;
+  readonly #options: GroupAdminOptions;
   #client: SimClient | null = null;
   #serial = 0;
 
-  constructor(world: OutsiderWorld, options: OutsiderOptions) {
+  constructor(world: GroupAdminWorld, options: GroupAdminOptions) {
     this.#world = world;
     this.#options = options;
   }
@@ -101,14 +101,14 @@ export class SimOutsider {
     }
   }
 
-  #someTopic(): TopicFacts {
+  #someTopic(): ResolvedTopic {
     const { topics, random } = this.#world;
     const topic = topics[randomBelow(random, topics.length)];
     if (topic === undefined) throw new Error("a scenario has topics");
     return topic;
   }
 
-  #commit(client: SimClient, groupId: string, topic: TopicFacts): Promise<string> {
+  #commit(client: SimClient, groupId: string, topic: ResolvedTopic): Promise<string> {
     const { random } = this.#world;
     this.#serial += 1;
     const partitions = Array.from({ length: topic.partitionCount }, (_, index) => index);
@@ -124,18 +124,18 @@ export class SimOutsider {
     });
   }
 
-  async #deleteOffsets(client: SimClient, topic: TopicFacts): Promise<void> {
+  async #deleteOffsets(client: SimClient, topic: ResolvedTopic): Promise<void> {
     const { groups, random } = this.#world;
     const { groupId } = this.#options;
     const partitionIndex = randomBelow(random, topic.partitionCount);
     const write = groups.startWrite(registerOf(groupId, topic.name, partitionIndex), null);
-    const answer = await client.request(APIS.offsetDelete, client.version(APIS.offsetDelete, 0), {
+    const response = await client.request(APIS.offsetDelete, client.version(APIS.offsetDelete, 0), {
       groupId,
       topics: [{ name: topic.name, partitions: [{ partitionIndex }] }],
     });
-    const partition = answer.topics[0]?.partitions[0];
-    const code = answer.errorCode === 0 ? (partition?.errorCode ?? 0) : answer.errorCode;
-    settle(this.#world, write, errorName(code), `OffsetDelete for ${groupId}`);
+    const partition = response.topics[0]?.partitions[0];
+    const code = response.errorCode === 0 ? (partition?.errorCode ?? 0) : response.errorCode;
+    recordOutcome(this.#world, write, errorName(code), `OffsetDelete for ${groupId}`);
   }
 
   async #deleteGroup(client: SimClient): Promise<void> {
@@ -147,9 +147,9 @@ export class SimOutsider {
       ),
     );
     const version = client.version(APIS.deleteGroups, randomBelow(random, 4));
-    const answer = await client.request(APIS.deleteGroups, version, { groupsNames: [groupId] });
-    const error = errorName(answer.results[0]?.errorCode ?? 0);
-    for (const write of writes) settle(this.#world, write, error, `DeleteGroups ${groupId}`);
+    const response = await client.request(APIS.deleteGroups, version, { groupsNames: [groupId] });
+    const error = errorName(response.results[0]?.errorCode ?? 0);
+    for (const write of writes) recordOutcome(this.#world, write, error, `DeleteGroups ${groupId}`);
   }
 
   /**
@@ -157,36 +157,36 @@ export class SimOutsider {
    * offsets.
    */
   async #list(client: SimClient): Promise<void> {
-    const { groups, verdict, random } = this.#world;
+    const { groups, result, random } = this.#world;
     const { otherGroupId } = this.#options;
     const version = client.version(APIS.listGroups, randomBelow(random, 6));
     const filter = { statesFilter: [], typesFilter: version >= 5 ? ["classic"] : [] };
     const listed = await client.request(APIS.listGroups, version, filter);
     const error = errorName(listed.errorCode);
-    if (COORDINATOR_AWAY.has(error)) return;
+    if (COORDINATOR_RETRY_ERRORS.has(error)) return;
     const isThere = listed.groups.some(({ groupId }) => groupId === otherGroupId);
-    if (error !== "NONE") verdict.report("refusal", `ListGroups answered ${error}`);
+    if (error !== "NONE") result.report("refusal", `ListGroups answered ${error}`);
     else if (!isThere && groups.keepsAll) {
-      verdict.report("G3", `ListGroups does not show ${otherGroupId}`);
+      result.report("G3", `ListGroups does not show ${otherGroupId}`);
     }
     await this.#describe(client);
   }
 
   async #describe(client: SimClient): Promise<void> {
-    const { groups, verdict, random } = this.#world;
+    const { groups, result, random } = this.#world;
     const { otherGroupId } = this.#options;
     const version = client.version(APIS.describeGroups, randomBelow(random, 7));
-    const answer = await client.request(APIS.describeGroups, version, {
+    const response = await client.request(APIS.describeGroups, version, {
       groups: [otherGroupId],
       includeAuthorizedOperations: false,
     });
-    const [group] = answer.groups;
+    const [group] = response.groups;
     const error = errorName(group?.errorCode ?? 0);
-    if (COORDINATOR_AWAY.has(error) || !groups.keepsAll) return;
+    if (COORDINATOR_RETRY_ERRORS.has(error) || !groups.keepsAll) return;
     const { groupState = "", members = [] } = group ?? {};
     const isRight = groupState !== "Dead" && (groupState === "Empty") === (members.length === 0);
     if (error === "NONE" && isRight) return;
     const text = `${groupState} with ${members.length} members, ${error}`;
-    verdict.report("G3", `${otherGroupId} is described as ${text}`);
+    result.report("G3", `${otherGroupId} is described as ${text}`);
   }
 }
